@@ -31,10 +31,11 @@ package struct ShardTask: Sendable {
       $0.member("index", Int(index))
       $0.member("attempt", Int(attempt))
     }
-    bytes = writer.bytes
     // The submitter's members go on where ours end.
-    bytes[bytes.count - 1] = UInt8(ascii: ",")
-    bytes += task.dropFirst()
-    bytes.append(0x0a)
+    writer.bytes[writer.bytes.count - 1] = UInt8(ascii: ",")
+    writer.bytes += task.dropFirst()
+    writer.endLine()
+    // Last: a change of bytes that the writer holds, too, would copy all lines before this one.
+    bytes = writer.bytes
   }
 }

@@ -61,6 +61,17 @@ import Testing
     #expect(place.index == 7 && place.attempt == 2 && others == ["task"])
   }
 
+  @Test("a task's line is added without a copy of those before it")
+  func tasksInPlace() {
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(1_000)
+    let place = bytes.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) }
+    for index: UInt32 in 0..<3 {
+      ShardTask.write(index: index, attempt: 1, task: Array(#"{"task":"echo"}"#.utf8)[...], into: &bytes)
+      #expect(bytes.withUnsafeBytes { UInt(bitPattern: $0.baseAddress) } == place)
+    }
+  }
+
   @Test("a node's list of shards reads back, and what is no such list is told as what it is")
   func held() throws {
     let shards = [
