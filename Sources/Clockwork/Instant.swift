@@ -28,6 +28,7 @@ package struct Instant: Comparable, Hashable, Sendable {
 
 extension Duration {
   /// Whole nanoseconds, saturating at 292 years.
+  @usableFromInline
   package var inNanoseconds: Int64 {
     // What is below nine seconds needs no division of 128 bits.
     if let few = Int64(exactly: attoseconds) { return few / 1_000_000_000 }

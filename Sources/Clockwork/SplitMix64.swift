@@ -17,6 +17,7 @@ package struct SplitMix64: RandomNumberGenerator, Sendable {
 
 extension RandomNumberGenerator {
   /// A duration between zero and `limit`, evenly spread: "full jitter".
+  @inlinable
   package mutating func jitter(upTo limit: Duration) -> Duration {
     let nanoseconds = limit.inNanoseconds
     return nanoseconds <= 0 ? .zero : .nanoseconds(Int64.random(in: 0...nanoseconds, using: &self))

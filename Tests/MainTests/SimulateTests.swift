@@ -7,7 +7,11 @@ import Testing
 
 @Suite("simulate on the command line") struct SimulateTests {
   private func run(_ arguments: [String]) throws -> (report: Report, expected: ExpectedRecord?) {
-    try SimulateCommand.run(try FlagScanner(Command.simulate.flags).scan(arguments, environment: { _ in nil }))
+    try SimulateCommand.membership(flags(arguments))
+  }
+
+  private func flags(_ arguments: [String]) throws -> ScannedFlags {
+    try FlagScanner(Command.simulate.flags).scan(arguments, environment: { _ in nil })
   }
 
   private func withFile<Value>(_ text: String, _ body: (String) throws -> Value) throws -> Value {
@@ -38,6 +42,21 @@ import Testing
       let text = expected?.difference(from: report.record) ?? ""
       #expect(text.contains("line 2 after ----") && text.contains("expected something else"), "\(text)")
       #expect(text.contains(record[1]))
+    }
+  }
+
+  @Test("of several runs each is the one that its seed repeats, and one that fails hides no other")
+  func runs() throws {
+    let several = try flags(["batch", "--seed", "7", "--runs", "3", "--nodes", "2"])
+    var digests: [UInt64] = []
+    let status = try SimulateCommand.eachRun(several) { run in
+      digests.append(try SimulateCommand.batch(several, run: run).digest)
+      return run != 0
+    }
+    #expect(status == .failed && Set(digests).count == 3)
+    #expect(try digests.last == SimulateCommand.batch(flags(["batch", "--seed", "9", "--nodes", "2"])).digest)
+    for wrong in [["--runs", "0"], ["--runs", "2", "--trace", "all.txt"]] {
+      #expect(throws: UsageError.self) { try SimulateCommand.eachRun(flags(wrong)) { _ in true } }
     }
   }
 

@@ -7,7 +7,7 @@ import Simulation
 extension SimulateCommand {
   static func showScaling(_ flags: ScannedFlags) throws -> ExitCode {
     try refuse(["members", "lifeguard"], of: "membership", flags)
-    for name in ["seed", "trace"] where flags.has(name) {
+    for name in ["seed", "runs", "trace"] where flags.has(name) {
       throw flags.error(name, "\(DispatchScaling.scenario) measures: no two of its runs are the same")
     }
     let nodes = try flags.integer("nodes", in: DispatchScaling.sizes) ?? 5

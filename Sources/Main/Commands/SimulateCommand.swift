@@ -22,6 +22,7 @@ extension Command {
       """,
     flags: [
       Flag("seed", .value("S"), "where chance comes from (default: another one each time; the report names it)"),
+      Flag("runs", .value("N"), "so many runs, each with the next seed and a report of its own (default 1)"),
       Flag(
         "members", .value("N"), "membership: how many, 2 to 10000 (default 5); each holds all, so memory grows as N²"),
       Flag("nodes", .value("N"), "batch: how many, 1 to 100 (default 5); 1 to 1000 for \(DispatchScaling.scenario)"),
@@ -39,23 +40,36 @@ extension Command {
       throw UsageError("which machine? membership or batch: ignareo simulate batch")
     }
     switch machine {
-    case "membership": return try SimulateCommand.showMembership(flags)
+    case "membership": return try SimulateCommand.eachRun(flags) { try SimulateCommand.showMembership(flags, run: $0) }
     case "batch" where flags.text("scenario") == DispatchScaling.scenario:
       return try SimulateCommand.showScaling(flags)
-    case "batch": return try SimulateCommand.show(SimulateCommand.batch(flags), flags) ? .well : .failed
+    case "batch":
+      return try SimulateCommand.eachRun(flags) {
+        try SimulateCommand.show(SimulateCommand.batch(flags, run: $0), flags)
+      }
     default: throw UsageError(origin: "'\(Table.printable(machine))'", why: "no machine; membership and batch are")
     }
   }
 }
 
 enum SimulateCommand {
-  static func showMembership(_ flags: ScannedFlags) throws -> ExitCode {
-    let (report, expected) = try run(flags)
+  /// Goes on behind a run that fails. In one process, for to start one takes longer than a small run.
+  ///
+  /// - Parameter passes: makes the run of that number, from 0.
+  static func eachRun(_ flags: ScannedFlags, _ passes: (UInt64) throws -> Bool) throws -> ExitCode {
+    let runs = try flags.integer("runs", in: 1...10_000_000) ?? 1
+    if runs > 1, flags.has("trace") { throw flags.error("trace", "it is of one run: name its --seed, without --runs") }
+    return try (0..<UInt64(runs)).count(where: passes) == runs ? .well : .failed
+  }
+
+  /// - Returns: whether all checkers passed, and the run is as its record says.
+  static func showMembership(_ flags: ScannedFlags, run: UInt64) throws -> Bool {
+    let (report, expected) = try membership(flags, run: run)
     let passed = try show(report, flags)
     if let other = expected?.isOther { Terminal.say("ignareo simulate: the record is not compared: \(other)") }
-    guard let difference = expected?.difference(from: report.record) else { return passed ? .well : .failed }
+    guard let difference = expected?.difference(from: report.record) else { return passed }
     Terminal.say("ignareo simulate: FAILED record: \(difference)")
-    return .failed
+    return false
   }
 
   /// - Returns: whether all checkers passed.
@@ -65,14 +79,13 @@ enum SimulateCommand {
     return report.passed
   }
 
-  static func run(_ flags: ScannedFlags) throws -> (report: Report, expected: ExpectedRecord?) {
+  static func membership(_ flags: ScannedFlags, run: UInt64 = 0) throws -> (report: Report, expected: ExpectedRecord?) {
     try refuse(["nodes", "beside"], of: "batch", flags)
-    var chance = SystemRandomNumberGenerator()
     let given = try seed(flags)
     let wanted = try flags.integer("members", in: MembershipSimulation.sizes)
     let name = flags.text("scenario") ?? "chaos"
     let file = name.hasSuffix(".txt") ? try read(name, flags) : nil
-    let seed = given ?? file?.scenario.seed ?? UInt64.random(in: 0..<1_000_000, using: &chance)
+    let seed = (given ?? file?.scenario.seed ?? anySeed) &+ run
     let members = wanted ?? file?.scenario.members ?? 5
     guard var scenario = file?.scenario ?? Scenario.named(name, seed: seed, members: members) else {
       throw flags.error("scenario", "'\(Table.printable(name))' is none of \(Scenario.names.joined(separator: ", "))")
@@ -95,11 +108,10 @@ enum SimulateCommand {
     return (report, ExpectedRecord(lines: record, path: name, isOther: isOwn ? nil : owned))
   }
 
-  static func batch(_ flags: ScannedFlags) throws -> BatchReport {
+  static func batch(_ flags: ScannedFlags, run: UInt64 = 0) throws -> BatchReport {
     try refuse(["members", "lifeguard"], of: "membership", flags)
     if flags.has("beside") { throw flags.error("beside", "it is for the scenario \(DispatchScaling.scenario) alone") }
-    var chance = SystemRandomNumberGenerator()
-    let seed = try seed(flags) ?? UInt64.random(in: 0..<1_000_000, using: &chance)
+    let seed = try (seed(flags) ?? anySeed) &+ run
     let nodes = try flags.integer("nodes", in: BatchSimulation.sizes) ?? 5
     let name = flags.text("scenario") ?? "chaos"
     let written = name.hasSuffix(".txt") ? try readBatches(name, flags) : nil
@@ -121,6 +133,8 @@ enum SimulateCommand {
     file.flush()
     if let failure = file.failure { throw failure }
   }
+
+  private static let anySeed = UInt64.random(in: 0..<1_000_000)
 
   static func seed(_ flags: ScannedFlags) throws(UsageError) -> UInt64? {
     guard let text = flags.text("seed") else { return nil }

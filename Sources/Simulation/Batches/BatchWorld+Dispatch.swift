@@ -23,8 +23,10 @@ extension BatchWorld {
 
   private mutating func take(_ input: DispatchMachine.Input) {
     guard let time = coordinator?.clock.shown(at: now) else { return }
-    let nodes = (coordinator?.polled ?? []).sorted().map { workers[$0].name }
-    coordinator?.machine.expectedNodes = nodes.isEmpty ? nil : nodes
+    if let coordinator, coordinator.machine.takeover.count > 0 {
+      let nodes = coordinator.polled.sorted().map { workers[$0].name }
+      coordinator.machine.expectedNodes = nodes.isEmpty ? nil : nodes
+    }
     var effects: [DispatchMachine.Effect] = []
     coordinator?.machine.handle(input, at: time, into: &effects)
     checkers.idleness.took(input, effects, at: now)

@@ -5,7 +5,8 @@ import Messages
 /// The virtual world of one or more coordinators: their disks, the nodes that they share, their submitters, what lies
 /// ahead, and who watches.
 struct BatchWorld {
-  enum Event {
+  /// Indirect: the heap moves each many times, and a few are large.
+  indirect enum Event {
     case step(BatchScenario.Step)
     // Those outside.
     case submit(Int)

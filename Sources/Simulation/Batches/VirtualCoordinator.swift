@@ -3,7 +3,9 @@ import Clockwork
 
 /// A coordinator's process: the production dispatch machine and the journal's memory, and around them what
 /// `ResultKeeper` and `BatchBook` do.
-struct VirtualCoordinator {
+///
+/// A class, for the world looks at it after each event, and would copy all of it for that.
+final class VirtualCoordinator {
   /// As `BatchRecord` and `BatchJournal` keep it.
   struct Batch {
     let manifest: BatchManifest

@@ -3,7 +3,8 @@ import Swim
 
 /// The virtual world: its members, its network, what lies ahead, and who watches.
 struct MembershipWorld {
-  enum Event {
+  /// Indirect: the heap moves each many times, and a few are large.
+  indirect enum Event {
     case start(Int)
     case wake(Int, life: Int)
     case input(Int, life: Int, Swim.Input)
