@@ -38,8 +38,7 @@ enum DecimalText {
         digits[place] = ASCII.zero + UInt8(truncatingIfNeeded: rest % 10)
         rest /= 10
       }
-      let text = digits[place...]
-      bytes.append(addingCapacity: text.count) { for digit in text { $0.append(digit) } }
+      bytes.append(contentsOf: UnsafeBufferPointer(rebasing: digits[place...]))
     }
   }
 }

@@ -22,7 +22,13 @@ package struct JSONLayout {
     guard place + count <= span.count else { return false }
     // The program's own constant: it lives as long as the program.
     let wanted = text.utf8Start
-    for step in 0..<count where span[place &+ step] != wanted[step] { return false }
+    var done = 0
+    while done + 8 <= count {
+      let word = span.bytes.unsafeLoadUnaligned(fromByteOffset: place + done, as: UInt64.self)
+      guard word == UnsafeRawPointer(wanted + done).loadUnaligned(as: UInt64.self) else { return false }
+      done += 8
+    }
+    for step in done..<count where span[place &+ step] != wanted[step] { return false }
     return true
   }
 

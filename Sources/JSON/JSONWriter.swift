@@ -60,7 +60,7 @@ package struct JSONWriter: Sendable {
     bytes.append(addingCapacity: utf8.count + 4) { text in
       if needsComma { text.append(ASCII.comma) }
       text.append(ASCII.quote)
-      for byte in utf8 { text.append(byte) }
+      text.withUnsafeMutableBufferPointer { room, count in count = room[count...].initialize(fromContentsOf: utf8) }
       text.append(ASCII.quote)
       text.append(ASCII.colon)
     }

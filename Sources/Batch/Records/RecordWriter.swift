@@ -18,14 +18,12 @@ package struct RecordWriter {
   }
 
   mutating func uint8(_ value: UInt8) { bytes.append(value) }
-  mutating func uint16(_ value: UInt16) { number(UInt64(value), bytes: 2) }
-  mutating func uint32(_ value: UInt32) { number(UInt64(value), bytes: 4) }
-  mutating func uint64(_ value: UInt64) { number(value, bytes: 8) }
+  mutating func uint16(_ value: UInt16) { number(value) }
+  mutating func uint32(_ value: UInt32) { number(value) }
+  mutating func uint64(_ value: UInt64) { number(value) }
 
-  private mutating func number(_ value: UInt64, bytes count: Int) {
-    bytes.append(addingCapacity: count) {
-      for place in 0..<count { $0.append(UInt8(truncatingIfNeeded: value >> UInt64(8 * place))) }
-    }
+  private mutating func number(_ value: some FixedWidthInteger) {
+    withUnsafeBytes(of: value.littleEndian) { bytes.append(contentsOf: $0) }
   }
 
   mutating func raw(_ value: ArraySlice<UInt8>) { bytes.append(contentsOf: value) }
@@ -46,35 +44,36 @@ package struct RecordWriter {
 
 /// Reads a payload from front to back; nil, from then on, where it is too short.
 struct RecordReader {
-  private(set) var rest: ArraySlice<UInt8>
+  private let payload: ArraySlice<UInt8>
+  /// Behind what was read, from the first byte.
+  private var place = 0
   private(set) var isShort = false
 
-  init(_ payload: ArraySlice<UInt8>) { rest = payload }
+  init(_ payload: ArraySlice<UInt8>) { self.payload = payload }
 
-  mutating func uint8() -> UInt8 { UInt8(truncatingIfNeeded: number(1)) }
-  mutating func uint16() -> UInt16 { UInt16(truncatingIfNeeded: number(2)) }
-  mutating func uint32() -> UInt32 { UInt32(truncatingIfNeeded: number(4)) }
-  mutating func uint64() -> UInt64 { number(8) }
+  var rest: ArraySlice<UInt8> { payload[(payload.startIndex + place)...] }
+
+  mutating func uint8() -> UInt8 { number() }
+  mutating func uint16() -> UInt16 { number() }
+  mutating func uint32() -> UInt32 { number() }
+  mutating func uint64() -> UInt64 { number() }
   mutating func text() -> String { String(decoding: bytes(Int(uint16())), as: UTF8.self) }
 
   mutating func bytes(_ count: Int) -> ArraySlice<UInt8> {
-    guard count <= rest.count, !isShort else {
-      isShort = true
-      return []
-    }
-    defer { rest = rest.dropFirst(count) }
-    return rest.prefix(count)
+    guard let start = step(over: count) else { return [] }
+    return payload[payload.startIndex + start..<payload.startIndex + place]
   }
 
-  private mutating func number(_ count: Int) -> UInt64 {
-    guard count <= rest.count, !isShort else {
-      isShort = true
-      return 0
-    }
-    var value: UInt64 = 0
-    let start = rest.startIndex
-    for place in 0..<count { value |= UInt64(rest[start + place]) << UInt64(8 * place) }
-    rest = rest[(start + count)...]
-    return value
+  private mutating func number<Number: FixedWidthInteger & BitwiseCopyable>() -> Number {
+    guard let start = step(over: MemoryLayout<Number>.size) else { return 0 }
+    return Number(littleEndian: payload.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: start, as: Number.self) })
+  }
+
+  /// - Returns: where these bytes begin; nil where they are not all there.
+  private mutating func step(over count: Int) -> Int? {
+    isShort = isShort || count > payload.count - place
+    guard !isShort else { return nil }
+    place += count
+    return place - count
   }
 }

@@ -82,7 +82,8 @@ extension Scheduler {
         guard let place = place(for: Int(entry.index), of: batch, besides: shards[slot].node, among: places, at: now)
         else {
           lacksRoom = true
-          continue
+          // Where no other node has room at all, the shard's other tasks need not ask.
+          if places.contains(where: { $0.room > 0 && $0.node != shards[slot].node }) { continue } else { break }
         }
         places[place].entries.append(entry)
         places[place].room -= 1

@@ -6,7 +6,7 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class TaskDraft: LineDraft {
-  private(set) var table = TaskTable()
+  @exclusivity(unchecked) private(set) var table = TaskTable()
   /// Of the table, which is copied where only its count is asked for.
   private var count = 0
   private(set) var hasIDs = false

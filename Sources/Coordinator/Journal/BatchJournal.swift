@@ -30,7 +30,7 @@ final class BatchJournal {
   private(set) var taskCount = 0
   /// The last result's `seq`.
   private(set) var resultCount = 0
-  var taskPlaces = SparsePlaces()
+  @exclusivity(unchecked) var taskPlaces = SparsePlaces()
   /// Where those stand that follow what was read last: mostly they are read next.
   var nextTask: SparsePlaces.Place?
   var nextResult: SparsePlaces.Place?
@@ -43,7 +43,7 @@ final class BatchJournal {
   private var lastNode: (name: String, number: UInt16)?
   private var lanesWritten: UInt32 = 0
   /// What was appended and is not handed to the engine yet: in pieces, for a record is small.
-  private var taskWriter = RecordWriter()
+  @exclusivity(unchecked) private var taskWriter = RecordWriter()
   private var resultWriter = RecordWriter()
   /// Where the engine's logs end; nil when the engine is to be asked.
   private var taskEnd: Int?

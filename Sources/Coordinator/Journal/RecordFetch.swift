@@ -44,6 +44,7 @@ final class RecordFetch<Value: Sendable>: @unchecked Sendable {
     (self.engine, self.log, self.wanted, self.byteLimit) = (engine, log, wanted, byteLimit)
     (self.number, self.make) = (number, make)
     spans = places.spans(of: wanted, from: known, to: engine.end(of: log))
+    found.reserveCapacity(wanted.count)
   }
 
   func start(_ then: @escaping (Result<Value, UnreadableLog>) -> Void) { perform(plan(), then) }

@@ -8,7 +8,7 @@ final class ShardReader: LineTaker {
   private let pool: TaskPool
   private let reservation: Reservation
   private let done: (ShardReader, Problem?) -> Void
-  private(set) var lines: [ShardedTask] = []
+  @exclusivity(unchecked) private(set) var lines: [ShardedTask] = []
   private(set) var bytes = 0
 
   /// - Parameter done: called once, when all lines are read, or with why they are not. No room is kept any more then.

@@ -31,9 +31,9 @@ final class ShardRun: @unchecked Sendable {
   let receivedAt: Instant
 
   private var phase = Phase.running
-  private var records: [Int: TaskRecord] = [:]
+  @exclusivity(unchecked) private var records: [Int: TaskRecord] = [:]
   private var keptBack: [TaskRecord] = []
-  private var pending = JSONWriter()
+  @exclusivity(unchecked) private var pending = JSONWriter()
   private var pendingLines = 0
   /// Results whose lines are written beside the loop, for they are long.
   private var linesUnderWay = 0
@@ -65,6 +65,7 @@ final class ShardRun: @unchecked Sendable {
   /// Begins the answer and the tasks.
   func start(_ lines: [ShardedTask], on exchange: HTTPExchange) {
     outlet.attach(exchange, after: 0)
+    records.reserveCapacity(lines.count)
     for line in lines {
       switch line.draft {
       case .success(let draft):

@@ -1,7 +1,9 @@
 package import JSON
 
 /// A task as it was submitted, checked and ready to be registered.
-package struct CheckedTask: Sendable {
+///
+/// A class: it is handed on several times, and a record that is kept after its end has no room to spare for it.
+package final class CheckedTask: Sendable {
   package let type: TaskType
   package let prepared: PreparedTask
   /// The submitter's own name for it.
@@ -21,7 +23,7 @@ package struct CheckedTask: Sendable {
   /// Reads a task object.
   ///
   /// - Throws: `badArguments`, `unknownTask` or `tooLarge`, with the pointer of what is wrong.
-  package init(_ value: JSONValue, types: TaskTypes) throws(TaskFailure) {
+  package convenience init(_ value: JSONValue, types: TaskTypes) throws(TaskFailure) {
     guard value.bytes.count <= Limits.taskBytes else { throw Self.tooLarge }
     guard value.kind == .object else { throw Self.noObject }
     var fields = Fields()

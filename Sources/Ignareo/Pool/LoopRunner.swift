@@ -20,9 +20,9 @@ package final class LoopRunner: @unchecked Sendable {
   /// Reads long answers while the loop goes on. Nil where the process gets no further thread: then the loop does it.
   private(set) lazy var reader = try? SideThread("answers")
   /// What has yet to be handed to the loop's executor, and what was and has not begun.
-  private var waiting = StartLines<AttemptRun>()
+  @exclusivity(unchecked) private var waiting = StartLines<AttemptRun>()
   private var starting = 0
-  private var reports: [AttemptReport] = []
+  @exclusivity(unchecked) private var reports: [AttemptReport] = []
   /// Attempts that may wait for their places, in the order in which they began to.
   private var holds = FIFO<(Attempt, @Sendable ([AttemptReport]) -> Void)>()
   private var holdTimer: LoopTimer?

@@ -12,9 +12,9 @@ final class TaskTypeCounts {
   var error = 0
   var cancelled = 0
   /// From a task's registration to its first start; none of a task that never started.
-  private(set) var queued = DurationHistogram()
+  @exclusivity(unchecked) private(set) var queued = DurationHistogram()
   /// Of each attempt, from its body's beginning to its end.
-  private(set) var run = DurationHistogram()
+  @exclusivity(unchecked) private(set) var run = DurationHistogram()
 
   init(name: String) { self.name = name }
 

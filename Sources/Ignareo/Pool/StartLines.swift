@@ -21,7 +21,7 @@ final class StartLine: Sendable {
 struct StartLines<Element> {
   private final class Line {
     let id: StartLine
-    var elements = FIFO<Element>()
+    @exclusivity(unchecked) var elements = FIFO<Element>()
 
     init(_ id: StartLine) { self.id = id }
   }

@@ -14,12 +14,14 @@ package final class TaskPool: @unchecked Sendable {
   let runners: [LoopRunner]
   let log: Log
 
-  var table = TaskRegistry()
+  // Unchecked, here and on a task's further way, is what calls nobody back while it changes: the checks would be an
+  // eighth of what a task costs.
+  @exclusivity(unchecked) var table = TaskRegistry()
   /// The queued ones, in the order in which they start; some that are not queued any more stand there, too.
-  private var line = StartLines<TaskRecord>()
+  @exclusivity(unchecked) private var line = StartLines<TaskRecord>()
   private(set) var isDraining = false
-  var meter: LoadMeter
-  private(set) var counts: PoolCounts
+  @exclusivity(unchecked) var meter: LoadMeter
+  @exclusivity(unchecked) private(set) var counts: PoolCounts
   /// The JSON text of the tasks that have not ended, in bytes.
   private(set) var heldBytes = 0
   /// The values of the tasks that have ended, in bytes.
@@ -30,12 +32,12 @@ package final class TaskPool: @unchecked Sendable {
   /// For what tasks receive, and for their values until they are sent. Set before the first of them.
   var bodies: BodyBudget?
   /// The attempts that each loop has in its hands, those included that ignore their cancellation.
-  private var placesTaken: [Int]
-  private var generator: SplitMix64
+  @exclusivity(unchecked) private var placesTaken: [Int]
+  @exclusivity(unchecked) private var generator: SplitMix64
   /// How many tasks were ever registered; gives each its place in their order.
   private var registered = 0
   private var whenIdle: [() -> Void] = []
-  var room = PoolRoom()
+  @exclusivity(unchecked) var room = PoolRoom()
 
   /// - Parameter runners: one for each loop; the first one's is the pool's own.
   /// - Parameter memory: what the whole node may take.
@@ -110,11 +112,16 @@ package final class TaskPool: @unchecked Sendable {
     guard table[.queued].first != nil else { return }
     var taken = placesTaken.reduce(0, +)
     var outboxes: [[Attempt]] = runners.map { _ in [] }
+    // Nothing is written meanwhile: a shard whose reader keeps up need not be asked for each of its tasks.
+    var flowing: ShardRun?
     while taken < capacity, let record = nextQueued() {
-      if case .shard(let shard, _) = record.owner, shard.isCongested {
-        table.move(record, to: .keptBack)
-        shard.hold(record)
-        continue
+      if case .shard(let shard, _) = record.owner, shard !== flowing {
+        guard !shard.isCongested else {
+          table.move(record, to: .keptBack)
+          shard.hold(record)
+          continue
+        }
+        flowing = shard
       }
       let place = placesTaken.indices.min { placesTaken[$0] < placesTaken[$1] }!
       outboxes[place].append(begin(record, at: place))
