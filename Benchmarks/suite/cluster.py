@@ -13,9 +13,10 @@ HOST = "127.0.0.1"
 
 
 class Member(workshop.Process):
-    def __init__(self, role, name, *flags):
-        command = [workshop.product("ignareo"), role, "--name", name, "--http", f"{HOST}:0", "--gossip", f"{HOST}:0"]
-        super().__init__([*command, "--profile", "local", *flags])
+    def __init__(self, role, name, *flags, program=None):
+        """program: the command that stands for `ignareo`, where that is not this checkout's own."""
+        command = [*(program or [workshop.product("ignareo")]), role, "--name", name, "--profile", "local"]
+        super().__init__([*command, "--http", f"{HOST}:0", "--gossip", f"{HOST}:0", *flags])
         line = json.loads(self.first_line)
         self.http, self.gossip = line["http"], line["gossip"]
 
@@ -27,13 +28,14 @@ class Member(workshop.Process):
 class Cluster:
     """Ended at the end of a with block, its data removed."""
 
-    def __init__(self, nodes=2, journal="files", node_flags=()):
+    def __init__(self, nodes=2, journal="files", node_flags=(), program=None):
         os.makedirs(workshop.PLACE, exist_ok=True)
         # Beside the project: a folder such as /tmp may be memory, where nothing is ever synced.
         self.data = tempfile.mkdtemp(prefix="data-", dir=workshop.PLACE)
         self.flags = ["--data", self.data, "--journal", journal]
-        self.coordinator = Member("coordinator", "coordinator", *self.flags)
-        self.nodes = [Member("node", f"n{i}", "--join", self.coordinator.gossip, *node_flags) for i in range(nodes)]
+        self.coordinator = Member("coordinator", "coordinator", *self.flags, program=program)
+        node_flags = ["--join", self.coordinator.gossip, *node_flags]
+        self.nodes = [Member("node", f"n{i}", *node_flags, program=program) for i in range(nodes)]
         wait(self.all_nodes_are_known, 20)
 
     def all_nodes_are_known(self):

@@ -15,6 +15,7 @@ from peers.processor import processor_seconds
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 PEERS = os.path.join(ROOT, "Benchmarks", "peers")
 PLACE = os.path.join(ROOT, ".benchmarks")
+RELEASED = os.path.join(ROOT, ".build", "released", ".build", "release", "ignareo")
 PYTHON = os.path.join(PLACE, "venv", "bin", "python")
 # sbin is no part of every user's path.
 SEARCH = os.environ.get("PATH", "") + ":/usr/sbin:/sbin"
@@ -62,6 +63,18 @@ def available(contenders):
 def needs(*conditions):
     """The first unmet of (is there, what it is)."""
     return next((what for is_there, what in conditions if not is_there), None)
+
+
+def counted(program: str, folder: str) -> list[str]:
+    """The command that runs a program under callgrind, which leaves its count in the folder, named by the process."""
+    # Debian's valgrind gives up on the debug information that clang writes.
+    subprocess.run(["strip", "--strip-debug", "-o", f"{folder}/program", program], check=True)
+    # Threads take turns there: unless that is fair, a member misses its probes and is taken for dead.
+    return ["valgrind", "--tool=callgrind", "--fair-sched=yes", f"--callgrind-out-file={folder}/%p", f"{folder}/program"]
+
+
+def needs_released() -> str | None:
+    return needs((os.path.exists(RELEASED), "the first release, which Tests/upgrade builds"))
 
 
 def pinned(core, command):
