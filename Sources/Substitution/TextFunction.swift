@@ -21,7 +21,7 @@ package enum TextFunction: String, CaseIterable, Sendable {
   package func applied(to text: [UInt8]) throws(Failure) -> [UInt8] {
     switch self {
     case .url: PercentCode.encoded(text)
-    case .unescape: HTMLText.unescaped(text)
+    case .unescape: EntityText.unescaped(text)
     case .base64: Self.base64(text)
     case .trim: Self.trimmed(text)
     case .number: try ShownNumber.json(of: text)

@@ -30,8 +30,8 @@ struct BatchSimulationTests {
 
   @Test("in the worlds of the seeds there happens what they are for")
   func worlds() throws {
-    func figures(_ name: String) throws -> BatchFigures {
-      var sum = BatchFigures()
+    func figures(_ name: String) throws -> BatchRunFigures {
+      var sum = BatchRunFigures()
       for seed in UInt64(1)...12 {
         let scenario = try #require(BatchScenario.named(name, seed: seed))
         let figures = BatchSimulation.run(seed: seed, nodes: 5, scenario: scenario).figures

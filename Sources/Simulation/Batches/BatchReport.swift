@@ -1,5 +1,5 @@
 /// What a run was made of.
-package struct BatchFigures: Sendable, Equatable {
+package struct BatchRunFigures: Sendable, Equatable {
   package var batches = 0
   package var tasks = 0
   package var shards = 0
@@ -28,7 +28,7 @@ package struct BatchReport: SimulationReport {
   package let trace: [String]
   package let firstFailure: Int?
   package let digest: UInt64
-  package let figures: BatchFigures
+  package let figures: BatchRunFigures
 
   package var isChecked: Bool { true }
 

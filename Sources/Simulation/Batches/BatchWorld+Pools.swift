@@ -161,7 +161,7 @@ extension BatchWorld {
     guard !addition.taken.isEmpty, let first = coordinator?.batches[id]?.total else { return }
     let sources = batches[addition.number].sources.map { pools[$0] }
     for (place, uses) in addition.taken.enumerated() {
-      checkers.pools.made(TaskPlace(batch: addition.number, index: first + place), of: uses, from: sources)
+      checkers.pools.made(BatchTask(batch: addition.number, index: first + place), of: uses, from: sources)
     }
     feedPools(.made(id, first: first, addition.taken))
   }
@@ -223,7 +223,7 @@ extension BatchWorld {
     let (width, sources) = (joining.sources.count, batches[number].sources.map { pools[$0] })
     for index in recovery.seqs.indices {
       let uses = Array(recovery.taken[index * width..<(index + 1) * width])
-      checkers.pools.made(TaskPlace(batch: number, index: index), of: uses, from: sources)
+      checkers.pools.made(BatchTask(batch: number, index: index), of: uses, from: sources)
     }
     beginTaking(for: id)
     if !recovery.isOpen { stopTaking(for: id) }

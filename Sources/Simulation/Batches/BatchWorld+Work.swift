@@ -84,7 +84,7 @@ extension BatchWorld {
   /// What became of it outside, whatever anybody is told.
   mutating func noteEnd(of run: VirtualWorker.Run, hasActed: Bool) {
     checkers.repeats.ends(run.index, of: run.batch, hasActed: hasActed)
-    if hasActed { checkers.pools.acted(TaskPlace(batch: run.batch, index: run.index), at: now) }
+    if hasActed { checkers.pools.acted(BatchTask(batch: run.batch, index: run.index), at: now) }
   }
 
   /// What a node has not begun goes back at once: it drains, or was asked for it.

@@ -61,7 +61,7 @@ struct BatchWorld {
   var now = Instant.zero
   var trace = Trace(isKept: true)
   var checkers = BatchCheckers()
-  var figures = BatchFigures()
+  var figures = BatchRunFigures()
 
   var membership: MembershipWorld
   var batches: [VirtualBatch] = []

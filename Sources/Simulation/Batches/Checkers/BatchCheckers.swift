@@ -2,7 +2,7 @@ import Batch
 import Clockwork
 
 /// A task, wherever it runs.
-struct TaskPlace: Hashable {
+struct BatchTask: Hashable {
   let batch: Int
   let index: Int
 }

@@ -7,11 +7,11 @@ import Messages
 struct LossChecker {
   private(set) var failures: [Finding] = []
   /// Tasks that nodes began, and those of exchanges that were lost.
-  private var excused: Set<TaskPlace> = []
+  private var excused: Set<BatchTask> = []
   /// Batches that a coordinator took over: it knows only what its journal says.
   private var inherited: Set<Int> = []
 
-  mutating func began(_ index: Int, of batch: Int) { excused.insert(TaskPlace(batch: batch, index: index)) }
+  mutating func began(_ index: Int, of batch: Int) { excused.insert(BatchTask(batch: batch, index: index)) }
 
   mutating func lost(_ shard: Shard, of batch: Int) {
     for entry in shard.entries { began(Int(entry.index), of: batch) }
@@ -23,7 +23,7 @@ struct LossChecker {
     // Its deadline was over before anybody could say.
     if case .failure(.deadline, _) = end.detail { return }
     guard end.status == .unknown, !inherited.contains(batch), failures.count < 3,
-      !excused.contains(TaskPlace(batch: batch, index: end.index))
+      !excused.contains(BatchTask(batch: batch, index: end.index))
     else { return }
     failures.append(
       Finding(

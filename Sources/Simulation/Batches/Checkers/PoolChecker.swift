@@ -10,17 +10,17 @@ struct PoolChecker {
 
   private(set) var failures: [Finding] = []
   /// By task, the items of pools that do not lend.
-  private var items: [TaskPlace: [Item]] = [:]
-  private var users: [Item: TaskPlace] = [:]
+  private var items: [BatchTask: [Item]] = [:]
+  private var users: [Item: BatchTask] = [:]
 
   /// A task is durable, and so is what it took.
-  mutating func made(_ task: TaskPlace, of uses: [ItemUse], from pools: [VirtualPool]) {
+  mutating func made(_ task: BatchTask, of uses: [ItemUse], from pools: [VirtualPool]) {
     items[task] = zip(uses, pools).filter { $1.use == .once && $0 != .none }
       .map { Item(pool: $1.number, number: $0.item) }
   }
 
   /// The world outside has seen the task, and its items with it.
-  mutating func acted(_ task: TaskPlace, at now: Instant) {
+  mutating func acted(_ task: BatchTask, at now: Instant) {
     for item in items[task] ?? [] {
       let first = users[item] ?? task
       users[item] = first

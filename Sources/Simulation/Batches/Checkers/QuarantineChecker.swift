@@ -5,7 +5,7 @@ import Clockwork
 /// itself: how much of it the next one knows depends on what was durable when the last one died.
 struct QuarantineChecker {
   private struct Attempt: Hashable {
-    let task: TaskPlace
+    let task: BatchTask
     let life: Int
   }
 
@@ -17,7 +17,7 @@ struct QuarantineChecker {
   var greatest: Int { nodes.values.max() ?? 0 }
 
   mutating func tookDown(_ index: Int, of batch: Int, during life: Int, at now: Instant) {
-    let task = Attempt(task: TaskPlace(batch: batch, index: index), life: life)
+    let task = Attempt(task: BatchTask(batch: batch, index: index), life: life)
     nodes[task, default: 0] += 1
     guard nodes[task] == Self.most + 1 else { return }
     failures.append(

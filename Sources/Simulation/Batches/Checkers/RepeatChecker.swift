@@ -10,10 +10,10 @@ struct RepeatChecker {
   }
 
   private(set) var failures: [Finding] = []
-  private var tasks: [TaskPlace: Attempts] = [:]
+  private var tasks: [BatchTask: Attempts] = [:]
 
   mutating func begins(_ index: Int, of batch: Int, isRepeatable: Bool, on node: String, at now: Instant) {
-    let attempts = tasks[TaskPlace(batch: batch, index: index)] ?? Attempts()
+    let attempts = tasks[BatchTask(batch: batch, index: index)] ?? Attempts()
     if !isRepeatable, attempts.underWay + attempts.acted > 0 {
       let before = attempts.acted > 0 ? "has acted" : "is under way"
       failures.append(
@@ -22,11 +22,11 @@ struct RepeatChecker {
           text: "task \(index) of batch \(batch) must not repeat, \(before), and begins again on \(node) at \(now.text)"
         ))
     }
-    tasks[TaskPlace(batch: batch, index: index), default: Attempts()].underWay += 1
+    tasks[BatchTask(batch: batch, index: index), default: Attempts()].underWay += 1
   }
 
   mutating func ends(_ index: Int, of batch: Int, hasActed: Bool) {
-    tasks[TaskPlace(batch: batch, index: index), default: Attempts()].underWay -= 1
-    if hasActed { tasks[TaskPlace(batch: batch, index: index), default: Attempts()].acted += 1 }
+    tasks[BatchTask(batch: batch, index: index), default: Attempts()].underWay -= 1
+    if hasActed { tasks[BatchTask(batch: batch, index: index), default: Attempts()].acted += 1 }
   }
 }

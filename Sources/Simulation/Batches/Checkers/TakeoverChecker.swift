@@ -7,17 +7,17 @@ import Messages
 struct TakeoverChecker {
   private(set) var failures: [Finding] = []
   /// Tasks that the present process of a coordinator has sent or taken up: what becomes of these it has heard itself.
-  private var heard: [Int: Set<TaskPlace>] = [:]
+  private var heard: [Int: Set<BatchTask>] = [:]
 
   mutating func took(_ shard: Shard, of batch: Int, during life: Int) {
-    for entry in shard.entries { heard[life, default: []].insert(TaskPlace(batch: batch, index: Int(entry.index))) }
+    for entry in shard.entries { heard[life, default: []].insert(BatchTask(batch: batch, index: Int(entry.index))) }
   }
 
   /// - Parameter runs: whether the node of its last attempt can be reached, and has run it since before that process
   ///   began.
   mutating func ended(_ end: TaskEnd, of batch: Int, during life: Int, runs: Bool, at now: Instant) {
     guard runs, end.status == .unknown, failures.count < 3,
-      heard[life]?.contains(TaskPlace(batch: batch, index: end.index)) != true
+      heard[life]?.contains(BatchTask(batch: batch, index: end.index)) != true
     else { return }
     failures.append(
       Finding(

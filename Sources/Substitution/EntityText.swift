@@ -1,5 +1,5 @@
 /// Text as HTML writes it: `&amp;`, `&eacute;`, `&#8364;`, `&#x20AC;`.
-enum HTMLText {
+enum EntityText {
   /// Each entity read once: `&amp;lt;` gives `&lt;`. What is none stays as it is.
   static func unescaped(_ text: [UInt8]) -> [UInt8] {
     var result: [UInt8] = []
