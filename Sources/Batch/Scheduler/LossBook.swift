@@ -49,7 +49,7 @@ struct LossBook: Sendable {
   private var losses: [NodeLoss] = []
   private var records: [UInt32: Record] = [:]
   /// Suspects that wait to be tried.
-  var waiting = Fifo<UInt32>()
+  private(set) var waiting = Fifo<UInt32>()
   /// How many suspects are tried together: more while there are very many.
   private(set) var trialSize = 1
 
@@ -88,6 +88,9 @@ struct LossBook: Sendable {
     defer { if waiting.isEmpty { trialSize = 1 } }
     return waiting.popFirst()
   }
+
+  /// The first suspect cannot be tried now: it goes behind the others.
+  mutating func passOver() { if let first = waiting.popFirst() { waiting.append(first) } }
 
   /// How many may be on trial together with this one.
   func company(of index: Int) -> Int { min(trialSize, Int(self[index]?.company ?? .max)) }

@@ -12,8 +12,6 @@ struct NodeState: Sendable {
   /// Slots of its task types.
   var types: [Int] = []
   var narrow = NarrowPlaces()
-  /// By type slot, the queue of turns of keyed lanes whose home it is.
-  var ownQueues: [Int: Int] = [:]
   /// Tasks sent and not ended.
   var out = 0
   /// Those of them that may wait for their start.

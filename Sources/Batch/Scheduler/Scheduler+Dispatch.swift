@@ -95,7 +95,7 @@ extension Scheduler {
       guard !nodes[node].narrow.hasWorkers || nodes[node].narrow.room(for: types[type].worker) > 0 else {
         return [Int]()
       }
-      return [types[type].queue] + (nodes[node].ownQueues[type].map { [$0] } ?? [])
+      return [types[type].queue] + (homes.queue(at: node, for: type).map { [$0] } ?? [])
     }
   }
 
@@ -144,7 +144,7 @@ extension Scheduler {
     guard turns.homes > 0, nodes[node].takesShards(at: now), nodes[node].room > 0 else { return false }
     for type in nodes[node].types {
       for other in nodeList where other != node {
-        guard let queue = nodes[other].ownQueues[type], let turn = turns.next(in: queue, of: &batches),
+        guard let queue = homes.queue(at: other, for: type), let turn = turns.next(in: queue, of: &batches),
           let batch = batches.slot(of: turn.batch),
           mayHandOn(other, at: now) || lacksPlaces(other, for: turn, of: batch)
         else { continue }

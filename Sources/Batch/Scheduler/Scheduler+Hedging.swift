@@ -31,12 +31,7 @@ extension Scheduler {
   }
 
   private mutating func armHedging(of batch: Int, _ due: Instant, at now: Instant) {
-    guard !batches[batch].watch.isArmed else { return }
-    batches[batch].watch.isArmed = true
-    let earliest = batches[batch].watch.scannedAt.map { $0 + SchedulerLimits.hedgeScanGap } ?? now
-    // No later, since the timer of a batch that ends meanwhile stays.
-    let latest = now + SchedulerLimits.longestHedgeWait
-    timers.set(max(min(due, latest), earliest), .stragglers(batches.key(of: batch)))
+    if let due = batches[batch].watch.arm(for: due, at: now) { timers.set(due, .stragglers(batches.key(of: batch))) }
   }
 
   /// The batches that found no room for a copy look again: a node has changed.
@@ -50,14 +45,14 @@ extension Scheduler {
   mutating func hedgeStragglers(at now: Instant, into effects: inout [Effect]) {
     for key in hedges.takeDue() {
       guard let batch = batches.slot(of: key) else { continue }
-      batches[batch].watch.isArmed = false
+      batches[batch].watch.timerFired()
       if batches[batch].mayHedge, !batches[batch].rests { hedge(batch, at: now, into: &effects) }
     }
   }
 
   private mutating func hedge(_ batch: Int, at now: Instant, into effects: inout [Effect]) {
     guard let patience = batches[batch].watch.patience else { return }
-    batches[batch].watch.scannedAt = now
+    batches[batch].watch.scanned(at: now)
     let unrepeatable = Set(batches[batch].types.map(\.type).filter { !isRepeatable(type: $0) })
     var places = hedgePlaces(at: now)
     var lacksRoom = places.isEmpty

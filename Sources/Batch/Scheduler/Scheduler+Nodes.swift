@@ -23,7 +23,7 @@ extension Scheduler {
     mustDispatchAll = true
     switch (old.availability == .open, report.availability == .open) {
     case (false, true): for type in nodes[node].types { replaceLanes(ofType: type) }
-    case (true, false): for queue in nodes[node].ownQueues.values.sorted() { replaceLanes(of: queue) }
+    case (true, false): for queue in homes.queues(at: node) { replaceLanes(of: queue) }
     case (true, true) where hasOtherTypes:
       for type in nodes[node].types { replaceLanes(ofType: type) }
     default: break
@@ -74,7 +74,7 @@ extension Scheduler {
   }
 
   mutating func closeOwnQueue(ofNode node: Int, type: Int) {
-    guard let queue = nodes[node].ownQueues.removeValue(forKey: type) else { return }
+    guard let queue = homes.close(at: node, for: type) else { return }
     replaceLanes(of: queue)
     turns.removeQueue(queue, ofHome: true)
     releaseType(type)

@@ -17,7 +17,7 @@ extension Scheduler {
       enter(lane, of: batch, queue: ownQueue(ofNode: home, type: type))
     } else {
       batches[batch].lanes[lane].place = .homeless
-      types[type].homeless.append(Limiter.Waiter(batch: batches.key(of: batch), lane: UInt32(lane)))
+      homes.addHomeless(Limiter.Waiter(batch: batches.key(of: batch), lane: UInt32(lane)), of: type)
     }
   }
 
@@ -32,9 +32,9 @@ extension Scheduler {
   }
 
   private mutating func ownQueue(ofNode node: Int, type: Int) -> Int {
-    if let queue = nodes[node].ownQueues[type] { return queue }
+    if let queue = homes.queue(at: node, for: type) { return queue }
     let queue = turns.makeQueue(ofHome: true)
-    nodes[node].ownQueues[type] = queue
+    homes.open(queue, at: node, for: type)
     types[type].references += 1
     return queue
   }
@@ -61,11 +61,9 @@ extension Scheduler {
   /// After a node with the type has opened: lanes that it ranks highest for come to it.
   mutating func replaceLanes(ofType type: Int) {
     for node in nodeList {
-      if let queue = nodes[node].ownQueues[type] { replaceLanes(of: queue) }
+      if let queue = homes.queue(at: node, for: type) { replaceLanes(of: queue) }
     }
-    let homeless = types[type].homeless
-    types[type].homeless = []
-    for waiter in homeless {
+    for waiter in homes.takeHomeless(of: type) {
       guard let batch = batches.slot(of: waiter.batch) else { continue }
       guard case .homeless = batches[batch].lanes[Int(waiter.lane)].place else { continue }
       batches[batch].lanes[Int(waiter.lane)].place = .nowhere

@@ -128,8 +128,7 @@ extension Scheduler {
       let index = Int(first)
       let company = batches[batch].losses.company(of: index)
       guard company > entries.count, mayTry(index, of: batch, on: node, at: now) else {
-        _ = batches[batch].losses.waiting.popFirst()
-        batches[batch].losses.waiting.append(first)
+        batches[batch].losses.passOver()
         continue
       }
       size = min(size, company)

@@ -57,8 +57,6 @@ package struct Scheduler: Sendable {
     var isRepeatable: Bool?
     /// Turns of lanes without a key, which any node of the type may serve.
     let queue: Int
-    /// Lanes with a key that no open node can run.
-    var homeless: [Limiter.Waiter] = []
   }
 
   enum TimerKind: Sendable {
@@ -89,6 +87,7 @@ package struct Scheduler: Sendable {
   var places = PlaceUses()
   var pauses = KeyPauses()
   var turns = Turns()
+  var homes = Homes()
   var hedges = Hedges()
   var waitingElsewhere = WaitingElsewhere()
   var recalls = Recalls()
@@ -218,6 +217,7 @@ package struct Scheduler: Sendable {
     types[slot].references -= 1
     guard types[slot].references == 0 else { return }
     turns.removeQueue(types[slot].queue)
+    homes.takeHomeless(of: slot)
     typeSlots[types[slot].wish] = nil
     types.remove(slot)
   }

@@ -4,14 +4,27 @@ import Messages
 /// What a batch knows of its slow attempts.
 struct StragglerWatch: Sendable {
   /// Microseconds that ended attempts were on their nodes.
-  var times = Histogram()
+  private var times = Histogram()
   /// By index, the slot of the shard that carries the second copy of a running task; its link names the first one's.
   private(set) var copies: [Int: Int] = [:]
   /// Copies that were ever sent.
   private(set) var hedged = 0
   /// Whether a timer is set.
-  var isArmed = false
-  var scannedAt: Instant?
+  private(set) var isArmed = false
+  private var scannedAt: Instant?
+
+  /// - Returns: for when a timer is to be set; nil where one is.
+  mutating func arm(for due: Instant, at now: Instant) -> Instant? {
+    guard !isArmed else { return nil }
+    isArmed = true
+    let earliest = scannedAt.map { $0 + SchedulerLimits.hedgeScanGap } ?? now
+    // No later, since the timer of a batch that ends meanwhile stays.
+    return max(min(due, now + SchedulerLimits.longestHedgeWait), earliest)
+  }
+
+  mutating func timerFired() { isArmed = false }
+
+  mutating func scanned(at now: Instant) { scannedAt = now }
 
   mutating func record(_ end: AttemptEnd) {
     times.record(UInt64(max(0, min((end.startedMilliseconds + end.durationMilliseconds) * 1_000, 1e15))))
