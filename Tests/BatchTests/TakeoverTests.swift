@@ -38,6 +38,20 @@ import Testing
     #expect(forgotten.ends.map(\.index) == [1, 3] && forgotten.ends.allSatisfy { $0.status == .unknown })
   }
 
+  @Test("a failure that the log has is not heard again; the attempt after it is, and the one that a copy was of")
+  func heardBefore() {
+    func table(counted: UInt16) -> TaskTable {
+      let note = #"{"attempt":1,"node":"a","started_ms":0,"ended_ms":0,"error":{"code":"timeout"},"shard":"#
+      let detail = Array("\(note)\"\(Self.shards[1].text)\"}".utf8)[...]
+      let logs = Logs.logs(total: 6, results: [], also: [.attempt(index: 4, attempts: counted, detail: detail)])
+      return Logs.recover(logs.tasks.flatMap { $0 }, logs.results.flatMap { $0 })
+        .takeOver(Logs.id, kept: (0...2).map { Self.kept($0, on: "a", [4]) }, hasAnswered: { _ in true }).table
+    }
+    #expect(table(counted: 1).adopted.map(\.wireID) == [Self.shards[2]])
+    #expect(table(counted: 0).adopted.map(\.wireID) == [Self.shards[2], Self.shards[0]])
+    #expect(table(counted: 1).slots[4].hasTimedOut)
+  }
+
   @Test("of several shards with a task, the latest comes first")
   func order() {
     let kept = [0, 2, 1].map { Self.kept($0, on: "a", [4]) }

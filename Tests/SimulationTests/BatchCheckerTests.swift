@@ -24,6 +24,12 @@ struct BatchCheckerTests {
   @Test("sums: a task of each batch does not reach the scheduler")
   func sums() throws { try expect("sums", .losesTask, in: "calm") }
 
+  @Test("sums: what comes to an open batch does not reach the machine")
+  func sumsOfOpenBatches() throws { try expect("sums", .losesAddition, in: "calm") }
+
+  @Test("attempts: a coordinator that starts hears of failures again that its journal has")
+  func attempts() throws { try expect("attempts", .hearsTwice, in: "coordinator") }
+
   @Test("limits: the scheduler hears of none")
   func limits() throws { try expect("limits", .impolite, in: "calm") }
 

@@ -50,8 +50,8 @@ extension DispatchMachine {
   package enum Effect: Sendable {
     /// Tasks of one batch have their one result each.
     case ended([TaskEnd])
-    /// An attempt that was not its task's last.
-    case attemptFailed(FailedAttempt)
+    /// An attempt that was not its task's last, and the shard whose answer told of it.
+    case attemptFailed(FailedAttempt, toldBy: UUIDv7?)
     /// A task's target wants to be left alone, also by a coordinator that is started again.
     case paused(PauseNote)
     /// A node went down under tasks: a coordinator that is started again is to count that, too.

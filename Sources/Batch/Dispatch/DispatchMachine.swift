@@ -148,7 +148,7 @@ package struct DispatchMachine: Sendable {
     case .fetch(let id, _, let indexes):
       begin(Cancellation(shard: id, indexes: indexes, handsBack: true), into: &effects)
     case .dropShard(let id): if ways.removeValue(forKey: id) != nil { effects.append(.breakOff(id)) }
-    case .attemptFailed(let attempt): effects.append(.attemptFailed(attempt))
+    case .attemptFailed(let attempt): effects.append(.attemptFailed(attempt, toldBy: ways[attempt.shard]?.wireID))
     case .nodeLost(let loss): effects.append(.nodeLost(loss))
     case .paused(let pause): effects.append(.paused(pause))
     case .batchEnded(let id, let progress): effects.append(.batchEnded(id, progress))

@@ -18,7 +18,9 @@ extension BatchRecovery {
     // may not run twice; an earlier one would tell that they did not act, while they do.
     table.adopted = kept.sorted { $0.wireID > $1.wireID }.compactMap { shard in
       var shard = shard
-      shard.indexes.removeAll { sent[$0].map { $0.shard != shard.wireID } ?? false }
+      shard.indexes.removeAll { [id = shard.wireID] in
+        sent[$0].map { $0.shard != id } ?? heard[$0]?.contains(id) ?? false
+      }
       return shard.indexes.isEmpty ? nil : shard
     }
     ends += settleSent(batch, &table, hasAnswered)

@@ -1,10 +1,11 @@
 package import Clockwork
 import JSON
+import Messages
 
 /// Reads a batch back from its logs: first the log of tasks, then that of results.
 ///
 /// What was never promised (tasks without their `accepted`) is left out; what is damaged costs its own record and no
-/// other. Reads no JSON of tasks and results but the first failures', so that ten million take seconds.
+/// other. Reads no JSON of tasks and results but that of failures, so that ten million take seconds.
 package struct BatchRecovery: Sendable {
   /// An attempt that is under way on a node, as far as the log knows, and may have acted.
   package struct Sent: Hashable, Sendable {
@@ -48,6 +49,8 @@ package struct BatchRecovery: Sendable {
   package private(set) var notes: [Note] = []
   /// By index, tasks without a result that are not repeatable and may have begun.
   package private(set) var sent: [UInt32: Sent] = [:]
+  /// By index, of tasks without a result that have failed before.
+  private(set) var heard: [UInt32: HeardShards] = [:]
   /// By index, tasks whose target wants to be left alone, and until when: milliseconds since 1970.
   package private(set) var pauses: [UInt32: Int64] = [:]
   /// Lives of nodes that ended under tasks, the latest last.
@@ -176,12 +179,7 @@ package struct BatchRecovery: Sendable {
       noteNode(number)
     case .result(let result)?: add(result, at: offset)
     case .attempt(let index, let attempts, let detail)?:
-      guard index < table.count, seqs[index] == 0 else { return }
-      retried += 1
-      sent[UInt32(index)] = nil
-      table.markMayHaveActed(index)
-      table.restore(index, as: .queued, attempts: attempts)
-      if notes.count < noteLimit { notes.append(Note(index: index, detail: Array(detail))) }
+      if index < table.count, seqs[index] == 0 { addAttempt(of: index, counted: attempts, Array(detail)) }
     case .sent(let shard, let node, let indexes)?:
       for index in indexes where Int(index) < table.count && seqs[Int(index)] == 0 {
         sent[index] = Sent(shard: shard, node: node)
@@ -201,6 +199,19 @@ package struct BatchRecovery: Sendable {
     }
   }
 
+  private mutating func addAttempt(of index: Int, counted: UInt16, _ detail: [UInt8]) {
+    let note = AttemptNote(detail)
+    if let shard = note?.shard {
+      heard[UInt32(index), default: HeardShards()].add(shard, endsAttempt: counted > table.attempts(of: index))
+    }
+    if note?.error["code"]?.string == ErrorCode.timeout.rawValue { table.markTimedOut(index) }
+    retried += 1
+    sent[UInt32(index)] = nil
+    table.markMayHaveActed(index)
+    table.restore(index, as: .queued, attempts: counted)
+    if notes.count < noteLimit { notes.append(Note(index: index, detail: detail)) }
+  }
+
   /// The first result of a task counts.
   private mutating func add(_ result: JournalRecord.ResultRecord, at offset: Int) {
     let index = Int(result.index)
@@ -212,6 +223,7 @@ package struct BatchRecovery: Sendable {
     resultCount = Int(result.seq)
     seqs[index] = result.seq
     sent[result.index] = nil
+    if !heard.isEmpty { heard[result.index] = nil }
     if result.itemsEnd != .used { itemsEnds[result.index] = result.itemsEnd }
     table.restore(index, as: result.status, attempts: result.attempts)
     if result.status != .ok { noteFailure(result) }

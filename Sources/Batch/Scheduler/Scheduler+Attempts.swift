@@ -251,7 +251,7 @@ extension Scheduler {
     effects.append(
       .attemptFailed(
         FailedAttempt(
-          batch: batches[shard.batch].id, index: index, attempt: attempt,
+          shard: shards.key(of: slot), batch: batches[shard.batch].id, index: index, attempt: attempt,
           attemptsCounted: Int(batches[shard.batch].tasks[index].attempts), node: nodes[shard.node].name,
           startedAt: min(started, now), endedAt: now, destination: batches[shard.batch].destination(of: index),
           place: batches[shard.batch].place(of: index), error: error)))

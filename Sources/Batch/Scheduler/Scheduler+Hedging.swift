@@ -162,6 +162,7 @@ extension Scheduler {
       return true
     case .error(let error):
       if !error.hasBegun { noteRefusal(end, error, of: slot, at: now) }
+      if error.code == .timeout { batches[batch].noteTimeout(of: end.index) }
       notePause(error.retryAfter ?? .zero, askedOf: end.index, of: batch, at: now, into: &effects)
       if !end.wasHandedBack { noteCopy(end.index, of: slot, end: end, error: error.json, at: now, into: &effects) }
     case .cancelled, .notBegun, .lostTask: break

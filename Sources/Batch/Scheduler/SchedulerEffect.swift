@@ -122,6 +122,7 @@ package struct PauseNote: Sendable {
 }
 
 package struct FailedAttempt: Sendable {
+  let shard: ShardID
   package let batch: UUIDv7
   package let index: Int
   package let attempt: Int

@@ -112,6 +112,9 @@ package struct TaskTable: Sendable {
   /// A coordinator before this one may have sent it.
   package mutating func markMayHaveActed(_ index: Int) { slots[index].mayHaveActed = true }
 
+  /// An attempt of it has used up its time.
+  mutating func markTimedOut(_ index: Int) { slots[index].hasTimedOut = true }
+
   /// Whether it is repeatable, or may be so by its type.
   func mayRepeat(_ index: Int) -> Bool { slots[index].isRepeatable || slots[index].followsType }
 

@@ -128,10 +128,10 @@ final class BatchRecord {
   }
 
   /// - Returns: what failed where.
-  func note(_ failed: FailedAttempt) -> ErrorSource {
+  func note(_ failed: FailedAttempt, toldBy shard: UUIDv7?) -> ErrorSource {
     let source = ErrorSource(JSONValue(trusted: failed.error))
     figures.note(failed, source)
-    let note = AttemptNote(failed, in: self)
+    let note = AttemptNote(failed, toldBy: shard, timestamp(of:))
     attempts.add(note, of: failed.index)
     journal.appendAttempt(of: failed.index, counted: failed.attemptsCounted, detail: note.bytes)
     return source

@@ -180,7 +180,8 @@ final class Dispatcher: @unchecked Sendable {
   private func perform(_ effect: DispatchMachine.Effect) {
     switch effect {
     case .ended(let ends): if let batch = ends.first.flatMap({ book[$0.batch] }) { keeper.store(ends, of: batch) }
-    case .attemptFailed(let attempt): if let batch = book[attempt.batch] { keeper.note(attempt, of: batch) }
+    case .attemptFailed(let attempt, let shard):
+      if let batch = book[attempt.batch] { keeper.note(attempt, toldBy: shard, of: batch) }
     case .nodeLost(let loss): book[loss.batch]?.note(loss)
     case .paused(let pause):
       guard let batch = book[pause.batch] else { return }

@@ -182,8 +182,8 @@ final class ResultKeeper {
   }
 
   /// An attempt that is not its task's last.
-  func note(_ failed: FailedAttempt, of batch: BatchRecord) {
-    places.note(failed, batch.note(failed))
+  func note(_ failed: FailedAttempt, toldBy shard: UUIDv7?, of batch: BatchRecord) {
+    places.note(failed, batch.note(failed, toldBy: shard))
   }
 
   private func finish(_ batch: BatchRecord, _ progress: BatchProgress) {

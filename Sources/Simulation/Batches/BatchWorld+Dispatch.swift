@@ -38,9 +38,10 @@ extension BatchWorld {
   private mutating func perform(_ effect: DispatchMachine.Effect) {
     switch effect {
     case .ended(let ends): if let first = ends.first { store(ends, of: first.batch) }
-    case .attemptFailed(let attempt):
+    case .attemptFailed(let attempt, let shard):
+      let note = AttemptNote(attempt, toldBy: fault == .hearsTwice ? nil : shard) { _ in wallClock }
       let attempts = UInt16(clamping: attempt.attemptsCounted)
-      append(.attempt(index: attempt.index, attempts: attempts, detail: attempt.error), of: attempt.batch)
+      append(.attempt(index: attempt.index, attempts: attempts, detail: note.bytes[...]), of: attempt.batch)
     case .nodeLost(let loss):
       let record = JournalRecord.LossRecord(
         node: loss.node, life: loss.life, at: wallClock.milliseconds, trialSize: UInt32(clamping: loss.trialSize),
@@ -93,6 +94,7 @@ extension BatchWorld {
       return
     }
     trace.line(now, "a shard with \(shard.node) is over: \(end)")
+    if end == .garbled, let batch = numbers[shard.batch] { checkers.attempts.garbled(shard, of: batch) }
     if end.tookNothing { coordinator?.shards[shard.id] = nil } else { excuse(shard.id) }
   }
 

@@ -85,6 +85,7 @@ extension BatchWorld {
     guard let batch = coordinator?.batches[id], let life = coordinator?.life else { return }
     let log = VirtualDisk.Log(batch: id, kind: .results)
     for end in ends {
+      checkers.attempts.ended(end, of: batch.number, at: now)
       checkers.losses.ended(end, of: batch.number, at: now)
       checkers.takeovers.ended(end, of: batch.number, during: life, runs: runs(end, of: batch.number), at: now)
       if end.status == .unknown, case .failure(.deadline, _) = end.detail { figures.overdue += 1 }

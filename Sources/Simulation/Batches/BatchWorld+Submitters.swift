@@ -146,7 +146,7 @@ extension BatchWorld {
     guard let addition = coordinator?.additions.removeValue(forKey: id) else { return }
     noteTaken(addition, by: id)
     coordinator?.batches[id]?.grow(by: addition.count, lanes: addition.lanes)
-    feed(.tasksAdded(id, addition.table))
+    if fault != .losesAddition { feed(.tasksAdded(id, addition.table)) }
   }
 
   mutating func closed(_ id: UUIDv7) {

@@ -36,6 +36,7 @@ extension BatchWorld {
     }
     figures.attempts += 1
     checkers.fairness.began(run.seat)
+    checkers.attempts.began(run.index, of: run.batch)
     checkers.losses.began(run.index, of: run.batch)
     checkers.wishes.begins(run.index, of: batches[run.batch], on: workers[node], at: now)
     checkers.repeats.begins(

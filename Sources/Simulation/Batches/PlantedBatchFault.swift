@@ -30,4 +30,8 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   case goesByItsName
   /// A coordinator that starts does not read what running batches took from pools.
   case forgetsTakes
+  /// The journal does not say which shard told of a failed attempt.
+  case hearsTwice
+  /// What comes to an open batch does not reach the machine.
+  case losesAddition
 }

@@ -11,6 +11,7 @@ struct BatchTask: Hashable {
 struct BatchCheckers {
   var results = ResultChecker()
   var repeats = RepeatChecker()
+  var attempts = AttemptChecker()
   var sums = SumChecker()
   var liveness = LivenessChecker()
   var idleness = IdleChecker()
@@ -42,7 +43,7 @@ struct BatchCheckers {
     !(results.failures.isEmpty && repeats.failures.isEmpty && sums.failures.isEmpty && liveness.failures.isEmpty
       && idleness.failures.isEmpty && quarantine.failures.isEmpty && fairness.failures.isEmpty
       && losses.failures.isEmpty && wishes.failures.isEmpty && takeovers.failures.isEmpty && pools.failures.isEmpty
-      && pauses.failures.isEmpty
+      && pauses.failures.isEmpty && attempts.failures.isEmpty
       && ofSeats.allSatisfy { $0.readers.failures.isEmpty && $0.limits.failures.isEmpty })
   }
 
@@ -50,7 +51,7 @@ struct BatchCheckers {
     results.failures + repeats.failures + ofSeats.flatMap(\.readers.failures) + sums.failures
       + ofSeats.flatMap(\.limits.failures) + liveness.failures + idleness.failures + quarantine.failures
       + fairness.failures + losses.failures + wishes.failures + takeovers.failures + pools.failures
-      + pauses.failures
+      + pauses.failures + attempts.failures
   }
 }
 

@@ -1,0 +1,46 @@
+package import Clockwork
+package import JSON
+
+/// An attempt that failed, as users see it and as the journal keeps it.
+package struct AttemptNote: Sendable {
+  package let attempt: Int
+  package let node: String
+  package let startedAt: Timestamp
+  package let endedAt: Timestamp
+  /// The error object.
+  package let error: JSONValue
+  /// The shard whose answer told of it; nil for one that was lost, and where the first release wrote it.
+  let shard: UUIDv7?
+
+  /// - Parameter timestamp: what the calendar says of a moment.
+  package init(_ failed: FailedAttempt, toldBy shard: UUIDv7?, _ timestamp: (Instant) -> Timestamp) {
+    (attempt, node, self.shard) = (failed.attempt, failed.node, shard)
+    (startedAt, endedAt) = (timestamp(failed.startedAt), timestamp(failed.endedAt))
+    error = JSONValue(trusted: failed.error).detached
+  }
+
+  /// Nil for what no coordinator wrote.
+  package init?(_ bytes: [UInt8]) {
+    guard let json = try? JSONValue.parse(bytes), let attempt = json["attempt"]?.int,
+      let node = json["node"]?.string, let started = json["started_ms"]?.int, let ended = json["ended_ms"]?.int,
+      let error = json["error"]
+    else { return nil }
+    (self.attempt, self.node, self.error) = (attempt, node, error)
+    shard = json["shard"]?.string.flatMap { UUIDv7($0) }
+    startedAt = Timestamp(milliseconds: Int64(started))
+    endedAt = Timestamp(milliseconds: Int64(ended))
+  }
+
+  package var bytes: [UInt8] {
+    var writer = JSONWriter()
+    writer.object {
+      $0.member("attempt", attempt)
+      $0.member("node", node)
+      $0.member("started_ms", startedAt.milliseconds)
+      $0.member("ended_ms", endedAt.milliseconds)
+      $0.member("error", error)
+      $0.member("shard", ifPresent: shard?.text)
+    }
+    return writer.bytes
+  }
+}
