@@ -30,6 +30,13 @@ struct BatchCheckerTests {
   @Test("attempts: a coordinator that starts hears of failures again that its journal has")
   func attempts() throws { try expect("attempts", .hearsTwice, in: "coordinator") }
 
+  @Test("retry-after: the pauses that a batch was asked for end with it, for a coordinator that starts")
+  func retryAfters() throws {
+    let small = (10..<60).map { "at 0.\($0)s submit 3\n" }.joined()
+    let text = "\(small)at 1s kill\nat 1.1s start\nat 1.2s submit 60\nat 1.3s submit 60\nuntil 9s"
+    try expect("retry-after", .forgetsRetryAfter, seeds: 1...200) { _ in try BatchScenario(name: "many", text: text) }
+  }
+
   @Test("limits: the scheduler hears of none")
   func limits() throws { try expect("limits", .impolite, in: "calm") }
 

@@ -17,6 +17,8 @@ extension DispatchMachine {
     case change(UUIDv7, BatchChange)
     /// A batch that an earlier coordinator began.
     case restored(RestoredBatch)
+    /// A key's target has asked an earlier coordinator to be left alone, and so much of that is left.
+    case keyPaused(TaskKey, left: Duration)
     /// The cluster is joined: nodes can be asked.
     case joined
     /// Whoever has not said by now what it holds of earlier batches is not waited for.

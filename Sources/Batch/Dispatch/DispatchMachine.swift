@@ -60,6 +60,7 @@ package struct DispatchMachine: Sendable {
     case .pause(let id, let isPaused): if !takeover.pause(id, isPaused) { tell(.pause(id, isPaused)) }
     case .change(let id, let change): if !takeover.change(id, change) { tell(.change(id, change)) }
     case .restored(let batch): takeover.add(batch)
+    case .keyPaused(let key, let left): tell(.keyPaused(key, left: left))
     case .joined: beginTakeover(at: now, into: &effects)
     case .giveOut: giveOut(into: &effects)
     case .node(let report): see(report, at: now, into: &effects)

@@ -19,12 +19,14 @@ package struct BatchOutcome: Sendable, Equatable {
   package var errors: ErrorGroups?
   /// The terms that its submitter had changed: its failures run again on them.
   package var change: BatchChange
+  package var pauses: KeptPauses
 
   package init(
     progress: BatchProgress, finishedAt: Timestamp, resultCount: Int, nodeCounts: [String: Int], durations: Histogram,
-    workedAt: Int64 = 0, damage: String? = nil, errors: ErrorGroups? = nil, change: BatchChange = BatchChange()
+    workedAt: Int64 = 0, damage: String? = nil, errors: ErrorGroups? = nil, change: BatchChange = BatchChange(),
+    pauses: KeptPauses = KeptPauses()
   ) {
-    (self.workedAt, self.errors, self.change) = (workedAt, errors, change)
+    (self.workedAt, self.errors, self.change, self.pauses) = (workedAt, errors, change, pauses)
     (self.progress, self.finishedAt, self.resultCount) = (progress, finishedAt, resultCount)
     (self.nodeCounts, self.durations, self.damage) = (nodeCounts, durations, damage)
   }
@@ -56,7 +58,7 @@ package struct BatchOutcome: Sendable, Equatable {
       durations: Histogram(buckets: buckets, maximum: UInt64(max(0, json["longest"]?.int ?? 0))),
       workedAt: Int64(json["worked_ms"]?.int ?? 0), damage: json["damage"]?.string,
       errors: json["errors"].map { ErrorGroups($0, others: json["other_errors"]?.int ?? 0) },
-      change: json["change"].flatMap { try? BatchChange($0) } ?? BatchChange())
+      change: json["change"].flatMap { try? BatchChange($0) } ?? BatchChange(), pauses: KeptPauses(json["pauses"]))
   }
 
   package func write(into writer: inout JSONWriter) {
@@ -81,6 +83,7 @@ package struct BatchOutcome: Sendable, Equatable {
     writer.member("longest", durations.maximum)
     writer.member("damage", ifPresent: damage)
     if !change.isEmpty { writer.object("change") { change.write(into: &$0) } }
+    if !pauses.isEmpty { writer.object("pauses") { pauses.write(into: &$0) } }
     guard let errors else { return }
     writer.array("errors") { errors.write(into: &$0) }
     if errors.others > 0 { writer.member("other_errors", errors.others) }

@@ -53,6 +53,7 @@ package struct BatchRecovery: Sendable {
   private(set) var heard: [UInt32: HeardShards] = [:]
   /// By index, tasks whose target wants to be left alone, and until when: milliseconds since 1970.
   package private(set) var pauses: [UInt32: Int64] = [:]
+  package private(set) var keyPauses = KeptPauses()
   /// Lives of nodes that ended under tasks, the latest last.
   package private(set) var losses: [JournalRecord.LossRecord] = []
   package private(set) var isCancelled = false
@@ -194,7 +195,10 @@ package struct BatchRecovery: Sendable {
       }
       change.merge(later)
     case .lost(let loss)?: losses.append(loss)
-    case .paused(let index, let until)?: if index < table.count { pauses[index] = until }
+    case .paused(let index, let until)?:
+      guard index < table.count else { return }
+      pauses[index] = until
+      if let key = table.key(of: Int(index)) { keyPauses.add(key, until: Timestamp(milliseconds: until)) }
     default: strays += 1
     }
   }

@@ -114,11 +114,10 @@ extension Scheduler {
   ) {
     guard pause > .zero else { return }
     let until = now + min(pause, SchedulerLimits.pauseCap)
-    if let key = batches[batch].key(of: Int(batches[batch].tasks[index].lane)) {
-      self.pause(key, until: until, at: now)
-    }
+    let key = batches[batch].key(of: Int(batches[batch].tasks[index].lane))
+    if let key { self.pause(key, until: until, at: now) }
     guard pause >= SchedulerLimits.pauseKept else { return }
-    effects.append(.paused(PauseNote(batch: batches[batch].id, index: index, until: until)))
+    effects.append(.paused(PauseNote(batch: batches[batch].id, index: index, key: key, until: until)))
   }
 
   mutating func pause(_ key: TaskKey, until: Instant, at now: Instant) {

@@ -123,6 +123,7 @@ package struct Scheduler: Sendable {
     case .cancel(let id): cancelBatch(id, at: now, into: &effects)
     case .pause(let id, let isPaused): pauseBatch(id, isPaused, at: now, into: &effects)
     case .change(let id, let change): changeBatch(id, change, at: now, into: &effects)
+    case .keyPaused(let key, let left): pause(key, until: now + left, at: now)
     case .full(let isFull): noteRoom(isFull: isFull, at: now)
     case .wake: break
     }

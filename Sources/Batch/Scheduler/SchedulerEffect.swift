@@ -118,6 +118,7 @@ package struct TaskEnd: Sendable {
 package struct PauseNote: Sendable {
   package let batch: UUIDv7
   package let index: Int
+  package let key: TaskKey?
   package let until: Instant
 }
 

@@ -24,6 +24,8 @@ extension Scheduler {
     case cancel(UUIDv7)
     /// Whether the batch is paused: nothing new of it is sent then.
     case pause(UUIDv7, Bool)
+    /// A key's target has asked an earlier coordinator to be left alone, and so much of that is left.
+    case keyPaused(TaskKey, left: Duration)
     /// New terms for a batch's tasks.
     case change(UUIDv7, BatchChange)
     /// Whether there is no room for results: then nothing new is sent.

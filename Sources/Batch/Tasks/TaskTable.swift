@@ -94,12 +94,14 @@ package struct TaskTable: Sendable {
   /// wait for that, and so do others with their keys.
   package mutating func pause(_ dues: [UInt32: Int64]) {
     for (index, due) in dues.sorted(by: { $0.key < $1.key }) where Int(index) < slots.count {
-      let lane = lanes[Int(slots[Int(index)].lane)]
-      if kinds[Int(lane.kind)].hasKey {
-        pauses[TaskKey(hash: lane.keyHash), default: 0] = max(due, pauses[TaskKey(hash: lane.keyHash)] ?? 0)
-      }
+      if let key = key(of: Int(index)) { pauses[key] = max(due, pauses[key] ?? 0) }
       if slots[Int(index)].state == .queued { delay(Int(index), until: due) }
     }
+  }
+
+  func key(of index: Int) -> TaskKey? {
+    let lane = lanes[Int(slots[index].lane)]
+    return kinds[Int(lane.kind)].hasKey ? TaskKey(hash: lane.keyHash) : nil
   }
 
   /// Takes a task's state over as it was kept: queued, or one of the four ends.

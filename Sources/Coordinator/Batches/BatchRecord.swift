@@ -25,6 +25,7 @@ final class BatchRecord {
   /// Nil while it runs.
   private(set) var outcome: Outcome?
   private(set) var attempts = AttemptNotes()
+  private var pauses = KeptPauses()
   private(set) var figures = BatchFigures()
   /// Nil of a batch that had ended under a coordinator that did not keep them, until its results are read.
   var errors: ErrorGroups? = ErrorGroups()
@@ -72,7 +73,7 @@ final class BatchRecord {
     self.init(manifest, journal: journal, instant: Instant(nanoseconds: now.nanoseconds - age.inNanoseconds))
     figures = BatchFigures(durations: recovered.durations, nodeCounts: recovered.nodeCounts)
     retriedBefore = recovered.retried
-    (errors, change) = (recovered.errors, recovered.change)
+    (errors, change, pauses) = (recovered.errors, recovered.change, recovered.keyPauses)
     rate = RateMeter(since: now)
     damage = recovered.damage.isEmpty ? nil : recovered.damage.joined(separator: "; ")
     for note in recovered.notes {
@@ -137,6 +138,12 @@ final class BatchRecord {
     return source
   }
 
+  func note(_ pause: PauseNote) {
+    let until = timestamp(of: pause.until)
+    if let key = pause.key { pauses.add(key, until: until) }
+    journal.appendPaused(pause.index, until: until)
+  }
+
   /// Durable at once: a task that takes its nodes down may bring the coordinator trouble next.
   func note(_ loss: NodeLossNote) {
     journal.appendLost(
@@ -158,7 +165,7 @@ final class BatchRecord {
   func kept(_ progress: BatchProgress, at time: Timestamp, worked: Int64) -> BatchOutcome {
     BatchOutcome(
       progress: progress, finishedAt: time, resultCount: journal.resultCount, nodeCounts: figures.nodeCounts,
-      durations: durations, workedAt: worked, damage: damage, errors: errors, change: change)
+      durations: durations, workedAt: worked, damage: damage, errors: errors, change: change, pauses: pauses)
   }
 
   /// Tasks have ended, and nobody may see it yet.
@@ -203,7 +210,7 @@ final class BatchRecord {
 
   func finish(_ progress: BatchProgress, at time: Timestamp, worked: Int64) {
     feeder?.end()
-    (intake, feeder) = (nil, nil)
+    (intake, feeder, pauses) = (nil, nil, KeptPauses())
     figures.end()
     outcome = Outcome(progress: progress, finishedAt: time, workedAt: worked)
     tellFollowers()

@@ -183,9 +183,7 @@ final class Dispatcher: @unchecked Sendable {
     case .attemptFailed(let attempt, let shard):
       if let batch = book[attempt.batch] { keeper.note(attempt, toldBy: shard, of: batch) }
     case .nodeLost(let loss): book[loss.batch]?.note(loss)
-    case .paused(let pause):
-      guard let batch = book[pause.batch] else { return }
-      batch.journal.appendPaused(pause.index, until: batch.timestamp(of: pause.until))
+    case .paused(let pause): book[pause.batch]?.note(pause)
     case .batchEnded(let id, let progress):
       guard let batch = book[id] else { return }
       batch.last = progress

@@ -30,6 +30,7 @@ extension CoordinatorService {
         "clock_set",
         ["by_s": "\(change / 1_000)", "effect": "none for batches that are younger than the machine's start"])
     }
+    for (key, left) in contents.pauses { dispatcher.feed(.keyPaused(key, left: left)) }
     restorePools(contents)
     for batch in contents.batches { restore(batch, contents) }
     pools.endRestoring()

@@ -51,6 +51,9 @@ extension BatchWorld {
       let left = coordinator.map { pause.until - $0.clock.shown(at: now) } ?? .zero
       let until = wallClock.milliseconds + Int64(left.inMilliseconds)
       append(.paused(index: UInt32(pause.index), until: until), of: pause.batch)
+      guard let key = pause.key else { return }
+      coordinator?.batches[pause.batch]?.pauses.add(key, until: Timestamp(milliseconds: until))
+      checkers.retryAfters.asked(key, until: pause.until, during: seats[present].life)
     case .batchEnded(let id, let progress): end(id, progress)
     case .wake(let time): wake(at: time)
     case .tell(let story): tell(story)
@@ -114,6 +117,8 @@ extension BatchWorld {
     checkers.pauses.sent(number, at: now)
     if let coordinator {
       checkers.limits.sent(shard, batches[number].tasks, at: coordinator.clock.shown(at: now))
+      checkers.retryAfters.sent(
+        shard, of: batches[number], at: coordinator.clock.shown(at: now), during: coordinator.life)
       checkers.takeovers.took(shard, of: number, during: coordinator.life)
     }
     coordinator?.shards[shard.id] = shard

@@ -164,7 +164,7 @@ extension BatchWorld {
     guard let batch = coordinator?.batches[id] else { return }
     let outcome = BatchOutcome(
       progress: progress, finishedAt: wallClock, resultCount: batch.resultCount, nodeCounts: batch.nodeCounts,
-      durations: Histogram())
+      durations: Histogram(), pauses: fault == .forgetsRetryAfter ? KeptPauses() : batch.pauses)
     let log = VirtualDisk.Log(batch: id, kind: .ended)
     coordinator?.journal.create(log)
     coordinator?.journal.appendEnd(batch.manifest, outcome, to: log)

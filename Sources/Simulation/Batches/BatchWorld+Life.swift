@@ -33,9 +33,21 @@ extension BatchWorld {
     if let coordinator {
       checkers.readers.restarted(coordinator, isCancelled: cancelled.contains, at: now)
       for id in coordinator.order { if let batch = coordinator.batches[id] { read(batch) } }
+      for id in coordinator.order { if let batch = coordinator.batches[id] { restorePauses(of: batch, coordinator) } }
     }
     beginOwnMembership()
     feed(.joined)
+  }
+
+  /// The machine hears what the batch has kept, the checker all that its log holds.
+  private mutating func restorePauses(of batch: VirtualCoordinator.Batch, _ coordinator: VirtualCoordinator) {
+    for (key, left) in batch.pauses.left(at: wallClock) { feed(.keyPaused(key, left: left)) }
+    let log = disk.bytes(of: VirtualDisk.Log(batch: batch.manifest.id, kind: .results)) ?? []
+    for case .paused(let index, let until) in JournalRecord.all(in: log) {
+      guard let key = batches[batch.number].tasks[Int(index)].traits.key else { continue }
+      let end = coordinator.clock.shown(at: now) + .milliseconds(until - wallClock.milliseconds)
+      checkers.retryAfters.asked(key, until: end, during: coordinator.life)
+    }
   }
 
   /// A container gives a coordinator another name at each start; what lies with its disk stays.
@@ -74,7 +86,7 @@ extension BatchWorld {
       lanes: recovery.lanesWritten, seqs: recovery.seqs)
     batch.resultCount = recovery.resultCount
     batch.published = recovery.resultCount
-    batch.retriedBefore = recovery.retried
+    (batch.retriedBefore, batch.pauses) = (recovery.retried, recovery.keyPauses)
     for (number, name) in recovery.nodeNames { batch.nodeNumbers[name] = number }
     for result in JournalRecord.results(in: results) { batch.lines[Int(result.seq)] = Array(result.line) }
     batch.ended = BatchProgress()
@@ -154,7 +166,7 @@ extension BatchWorld {
     batch.published = outcome.resultCount
     let results = disk.bytes(of: VirtualDisk.Log(batch: id, kind: .results)) ?? []
     for result in JournalRecord.results(in: results) { batch.lines[Int(result.seq)] = Array(result.line) }
-    batch.outcome = outcome.progress
+    (batch.outcome, batch.pauses) = (outcome.progress, outcome.pauses)
     adopt(batch)
     return true
   }

@@ -59,7 +59,10 @@ extension BatchWorld {
     }
     switch task.temper {
     case .good: return .ok
-    case .shaky: return generator.happens(0.6) ? .error(error(.httpStatus, retryable: true, acts: true)) : .ok
+    case .shaky:
+      var refusal = error(.httpStatus, retryable: true, acts: true)
+      if !isCalm, generator.happens(0.2) { refusal.retryAfter = .seconds(Int.random(in: 1...5, using: &generator)) }
+      return generator.happens(0.6) ? .error(refusal) : .ok
     case .unconnected: return generator.happens(0.6) ? .error(error(.connect, retryable: true, acts: false)) : .ok
     case .hopeless: return .error(error(.badArguments, retryable: false, acts: false))
     case .endless: return .error(error(.timeout, retryable: true, acts: true))

@@ -34,4 +34,6 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   case hearsTwice
   /// What comes to an open batch does not reach the machine.
   case losesAddition
+  /// The pauses that targets have asked for are not kept with a batch's end.
+  case forgetsRetryAfter
 }

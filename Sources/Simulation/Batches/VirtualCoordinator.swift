@@ -26,6 +26,7 @@ final class VirtualCoordinator {
     /// Results that readers may see.
     var published = 0
     var retriedBefore = 0
+    var pauses = KeptPauses()
     /// The scheduler's last word.
     var ended: BatchProgress?
     /// Nil while it runs.

@@ -7,6 +7,8 @@ extension JournalOpening {
   func readBatches() -> Contents {
     var contents = Contents()
     let work = folder.worked
+    (contents.workedTime, contents.clock, contents.now) = (work.workedTime, work.clock, .now)
+    contents.clockChange = contents.now.flatMap { contents.clock.note($0) }
     do throws(JournalError) {
       try folder.removeHalfWritten()
       try folder.endRemovals()
@@ -20,8 +22,8 @@ extension JournalOpening {
       contents.unreadable.append(Unreadable(kind: .batch, path: folder.batches, why: error.text))
     }
     removePools(neverMade, &contents)
-    (contents.workedTime, contents.clock, contents.now) = (work.workedTime, work.clock, .now)
-    contents.clockChange = contents.now.flatMap { contents.clock.note($0) }
+    // To read may have taken seconds.
+    contents.now = .now
     folder.keep(workedTime: work.workedTime)
     return contents
   }
@@ -62,7 +64,7 @@ extension JournalOpening {
     }
     guard let read else { return nil }
     recovery.endTasks(read.scanner)
-    guard recovery.manifest != nil else { return nil }
+    guard let manifest = recovery.manifest else { return nil }
     // What a call brought an open batch without being told that it was taken must not stand before the next one's.
     let end = min(read.end, recovery.promisedEnd)
     try cut(tasks, at: end, read, &contents)
@@ -72,6 +74,7 @@ extension JournalOpening {
       recovery.takeResult(payload, at: offset)
       return true
     }
+    contents.note(recovery.keyPauses, of: manifest)
     if let found {
       recovery.endResults(found.scanner)
       try cut(results, at: found.end, found, &contents)
@@ -85,6 +88,7 @@ extension JournalOpening {
     guard let (batch, read) = try folder.readEnded(id) else { return nil }
     // What follows must not stand behind half a record.
     try cut(JournalLog(batch: id, kind: .ended), at: read.end, read, &contents)
+    contents.note(batch.outcome.pauses, of: batch.manifest)
     let key = IdempotencyKey(batch.manifest)
     guard !batch.isGone else {
       try folder.clearEmptied(id)

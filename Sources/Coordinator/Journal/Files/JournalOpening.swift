@@ -48,12 +48,18 @@ struct JournalOpening: Sendable {
     var takenPools: Set<UUIDv7> = []
     /// What a broken off submission left, and is removed; of each folder its path.
     var removed: [String] = []
+    /// Of batches that run and that have ended, the keys that are to be left alone still.
+    var pauses: [(key: TaskKey, left: Duration)] = []
     var workedTime: Int64 = 0
     var clock = ClockHistory()
     /// The clocks once all was read; nil where nobody can know whether one was set.
     var now: ClockHistory.Reading?
     /// By how many milliseconds the calendar's clock was set since a coordinator last worked here; nil for not at all.
     var clockChange: Int64?
+
+    mutating func note(_ kept: KeptPauses, of manifest: BatchManifest) {
+      if !kept.isEmpty { pauses += kept.left(at: time(sinceBirth: manifest.createdAt)) }
+    }
 
     /// The time now as it would be had nobody set the clock since a batch was born.
     func time(sinceBirth birth: Timestamp) -> Timestamp {

@@ -12,6 +12,7 @@ struct BatchCheckers {
   var results = ResultChecker()
   var repeats = RepeatChecker()
   var attempts = AttemptChecker()
+  var retryAfters = RetryAfterChecker()
   var sums = SumChecker()
   var liveness = LivenessChecker()
   var idleness = IdleChecker()
@@ -43,7 +44,7 @@ struct BatchCheckers {
     !(results.failures.isEmpty && repeats.failures.isEmpty && sums.failures.isEmpty && liveness.failures.isEmpty
       && idleness.failures.isEmpty && quarantine.failures.isEmpty && fairness.failures.isEmpty
       && losses.failures.isEmpty && wishes.failures.isEmpty && takeovers.failures.isEmpty && pools.failures.isEmpty
-      && pauses.failures.isEmpty && attempts.failures.isEmpty
+      && pauses.failures.isEmpty && attempts.failures.isEmpty && retryAfters.failures.isEmpty
       && ofSeats.allSatisfy { $0.readers.failures.isEmpty && $0.limits.failures.isEmpty })
   }
 
@@ -51,7 +52,7 @@ struct BatchCheckers {
     results.failures + repeats.failures + ofSeats.flatMap(\.readers.failures) + sums.failures
       + ofSeats.flatMap(\.limits.failures) + liveness.failures + idleness.failures + quarantine.failures
       + fairness.failures + losses.failures + wishes.failures + takeovers.failures + pools.failures
-      + pauses.failures + attempts.failures
+      + pauses.failures + attempts.failures + retryAfters.failures
   }
 }
 

@@ -40,14 +40,18 @@ struct ResultChecker {
 extension JournalRecord {
   /// The results in the bytes of a log, in their order.
   static func results(in log: [UInt8]) -> [ResultRecord] {
-    var results: [ResultRecord] = []
+    all(in: log).compactMap { if case .result(let result) = $0 { result } else { nil } }
+  }
+
+  static func all(in log: [UInt8]) -> [JournalRecord] {
+    var records: [JournalRecord] = []
     var scanner = RecordScanner()
     func take(_ offset: Int, _ payload: ArraySlice<UInt8>) -> Bool {
-      if case .result(let result)? = JournalRecord(payload) { results.append(result) }
+      if let record = JournalRecord(payload) { records.append(record) }
       return true
     }
     _ = scanner.take(log, take)
     _ = scanner.finish(take)
-    return results
+    return records
   }
 }
