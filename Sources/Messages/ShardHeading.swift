@@ -11,14 +11,19 @@ package struct ShardHeading: Sendable, Equatable {
   package let done: [UUIDv7]
   /// The story that its submission belongs to.
   package let trace: TraceParent?
+  /// What has not begun so long after its arrival is handed back: a deadline is over then, and the coordinator may not
+  /// be there to say so.
+  package let beginWithin: Duration?
   /// Which answers the coordinator understands.
   package let version: Int
 
+  private static let beginName = "begin_within_ms"
+
   package init(
     id: UUIDv7, batch: String?, sender: ShardSender, done: [UUIDv7] = [], trace: TraceParent? = nil,
-    version: Int = MessageVersion.current
+    beginWithin: Duration? = nil, version: Int = MessageVersion.current
   ) {
-    self.trace = trace
+    (self.trace, self.beginWithin) = (trace, beginWithin)
     (self.id, self.batch, self.sender, self.done, self.version) = (id, batch, sender, done, version)
   }
 
@@ -27,6 +32,7 @@ package struct ShardHeading: Sendable, Equatable {
     batch = query["batch"]
     sender = try ShardSender(query)
     trace = query[TraceParent.field].flatMap { TraceParent($0) }
+    beginWithin = query[Self.beginName] == nil ? nil : .milliseconds(try query.number(Self.beginName))
     version = max(1, try query.number(MessageVersion.name))
     var done: [UUIDv7] = []
     for list in query.values("done") {
@@ -40,6 +46,9 @@ package struct ShardHeading: Sendable, Equatable {
     if let batch { items.append(Query.Item(name: "batch", value: batch)) }
     items += sender.items
     if let trace { items.append(Query.Item(name: TraceParent.field, value: trace.text)) }
+    if let beginWithin {
+      items.append(Query.Item(name: Self.beginName, value: String(Int(beginWithin.inMilliseconds.rounded(.up)))))
+    }
     if version > 1 { items.append(Query.Item(name: MessageVersion.name, value: String(version))) }
     if !done.isEmpty { items.append(Query.Item(name: "done", value: done.map(\.text).joined(separator: ","))) }
     return items

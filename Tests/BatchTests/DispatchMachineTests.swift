@@ -13,6 +13,7 @@ private struct Desk {
   private(set) var cancellation = 0
   private(set) var inquiry = 0
   private(set) var ends: [Int: TaskState] = [:]
+  private(set) var beginWithin: Duration?
   private(set) var wakeAt: Instant?
   private var generator = SplitMix64(seed: 7)
 
@@ -37,7 +38,9 @@ private struct Desk {
     case .intend(_, _, let indexes): return "intend \(indexes.map { "\($0)" }.joined(separator: " "))"
     case .takeBack(_, let indexes): return "take back \(indexes.map { "\($0)" }.joined(separator: " "))"
     case .leaveOut(_, let indexes): return "leave out \(indexes.map { "\($0)" }.joined(separator: " "))"
-    case .post(let shard, _): return "post \(shard.entries.map { "\($0.index)" }.joined(separator: " "))"
+    case .post(let shard, _, let time):
+      beginWithin = time
+      return "post \(shard.entries.map { "\($0.index)" }.joined(separator: " "))"
     case .attach(_, _, let count): return "attach after \(count)"
     case .breakOff: return "break off"
     case .cancel(let number, _, _, let wish):
@@ -231,6 +234,23 @@ private struct Desk {
     #expect(
       desk.take(.cancelAnswered(desk.cancellation, isTaken: false)) == ["break off", "ended 0", "done"])
     #expect(desk.ends[0] == .cancelled)
+  }
+
+  @Test("a node hears of a shard's first deadline with its tasks, and of its end for as long as it cannot be reached")
+  func deadlineOnTheNode() {
+    var (desk, table) = (Desk(), TaskTable())
+    _ = desk.node("a", capacity: 3)
+    for deadline: UInt32 in [0, 900_000, 5_000, 4_000] {
+      table.append(TaskTraits(NodeWish(type: "echo"), deadline: deadline), repeatable: true)
+    }
+    desk.take(.batchAdded(desk.id(), table))
+    _ = desk.pass(.seconds(1))
+    #expect(desk.read() == ["post 0 1 2"] && desk.beginWithin == .seconds(4))
+    #expect(desk.pass(.seconds(4)).last == "cancel 1")
+    for _ in 0..<2 * DispatchLimits.cancelRetries {
+      desk.take(.cancelAnswered(desk.cancellation, isTaken: false))
+      #expect(desk.pass(DispatchLimits.cancelRetry) == ["cancel 1"])
+    }
   }
 
   // MARK: After an earlier coordinator

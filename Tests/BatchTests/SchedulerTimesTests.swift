@@ -166,6 +166,24 @@ import Testing
     #expect(driver.ended[id]?.counts.ok == 3)
   }
 
+  @Test("what ended well while no coordinator ran has ended well, though its deadline is over by now")
+  func endedUnheard() throws {
+    var driver = Driver()
+    driver.node("a")
+    driver.now += .seconds(9)
+    let wireID = try #require(UUIDv7("0197a000-0000-7000-8000-000000000011"))
+    let id = driver.batch { table in
+      for _ in 0..<2 { table.append(TaskTraits(Self.echo, deadline: 3_000), repeatable: true) }
+      (table.acceptedAt, table.adopted) = (.zero, [AdoptedShard(wireID: wireID, node: "a", indexes: [0, 1])])
+    }
+    let shard = try #require(driver.attached[wireID])
+    driver.take(.wake)
+    #expect(driver.withdrawn[shard.id] == [0, 1])
+    let ends = [AttemptEnd(index: 0, outcome: .ok([])), AttemptEnd(index: 1, outcome: .cancelled(mayHaveActed: true))]
+    driver.take(.attempts(shard.id, ends))
+    #expect(driver.status(id, 0) == .ok && driver.status(id, 1) == .cancelled)
+  }
+
   @Test("a pause that was kept holds its task and its key after a restart")
   func pausedBefore() {
     var driver = Driver()

@@ -15,6 +15,7 @@ import Testing
     for heading in [
       ShardHeading(id: Self.ids[0], batch: "b", sender: Self.sender, done: Array(Self.ids[1...])),
       ShardHeading(id: Self.ids[0], batch: nil, sender: Self.sender, trace: TraceParentTests.example, version: 1),
+      ShardHeading(id: Self.ids[0], batch: "b", sender: Self.sender, beginWithin: .milliseconds(1_500)),
     ] { #expect(try ShardHeading(Self.sent(heading.items)) == heading) }
     for wish in [
       ShardResumption(after: 0, sender: Self.sender), ShardResumption(after: 12, sender: Self.sender, version: 1),

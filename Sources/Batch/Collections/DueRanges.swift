@@ -28,6 +28,19 @@ struct DueRanges: Sendable {
     }
   }
 
+  /// - Parameter part: behind all before.
+  mutating func append(_ part: Part) { parts.append(part) }
+
+  func due(of index: UInt32) -> Int64? {
+    var range = parts.indices
+    while !range.isEmpty {
+      let middle = range.lowerBound + range.count / 2
+      if (parts[middle].first..<parts[middle].end).contains(index) { return parts[middle].due }
+      range = index < parts[middle].first ? range.lowerBound..<middle : middle + 1..<range.upperBound
+    }
+    return nil
+  }
+
   /// Tasks from this one on were accepted so much later than the batch.
   mutating func delay(from index: Int, by milliseconds: Int64) {
     if let place = parts.lastIndex(where: { $0.first < index }), parts[place].end > index {

@@ -69,8 +69,8 @@ extension DispatchMachine {
     case takeBack(UUIDv7, [UInt32])
     /// Of the tasks that were read these stay behind when the shard goes out.
     case leaveOut(ShardID, [UInt32])
-    /// The tasks that were read go to the shard's node.
-    case post(Shard, wireID: UUIDv7)
+    /// The tasks that were read go to the shard's node, which hands back what it has not begun within that time.
+    case post(Shard, wireID: UUIDv7, beginWithin: Duration?)
     /// The node is asked for the shard's results, behind so many.
     case attach(Shard, wireID: UUIDv7, after: Int)
     /// Of this shard nothing more is to be heard.

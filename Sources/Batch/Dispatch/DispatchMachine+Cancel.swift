@@ -55,7 +55,8 @@ extension DispatchMachine {
   }
 
   /// A node that does not know the shard may not have read it yet, and one that cannot be reached may be in a moment:
-  /// it is asked again. In the end the exchange is broken off: the node cancels by itself what nobody takes up again.
+  /// it is asked again, for single tasks as long as their shard lasts. For a whole shard the exchange is broken off in
+  /// the end: the node cancels by itself what nobody takes up again.
   mutating func cancelAnswered(_ number: Int, _ isTaken: Bool, at now: Instant, into effects: inout [Effect]) {
     guard var cancellation = cancellations.removeValue(forKey: number), let way = ways[cancellation.shard] else {
       return
@@ -64,12 +65,12 @@ extension DispatchMachine {
       // The attempts then end on the exchange.
       cancellation.indexes = cancellation.indexes.map { Array($0.dropFirst(DispatchLimits.indicesCancelled)) }
       if cancellation.indexes?.isEmpty == false { askToCancel(cancellation, into: &effects) }
-    } else if cancellation.triesLeft > 0 {
+    } else if cancellation.triesLeft > 0 || cancellation.indexes != nil {
       // A node that has not come back yet is waited for by itself.
       if !way.isUnseen { cancellation.triesLeft -= 1 }
       cancellations[number] = cancellation
       timers.set(now + DispatchLimits.cancelRetry, .cancel(number))
-    } else if cancellation.indexes == nil {
+    } else {
       effects.append(.breakOff(cancellation.shard))
       end(cancellation.shard, .broken, "it could not be told to cancel", into: &effects)
     }

@@ -49,7 +49,8 @@ extension DispatchMachine {
     ways[id]?.sentAt = now
     takeover.noteOwn(wireID)
     tell(.transmitted(id))
-    effects.append(.post(shard, wireID: wireID))
+    let left = scheduler.firstDeadline(of: shard).map { max(.zero, $0 - now) }
+    effects.append(.post(shard, wireID: wireID, beginWithin: left))
   }
 
   /// What is not wanted any more stays behind: from its node nobody could surely take it back.

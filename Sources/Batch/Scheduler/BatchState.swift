@@ -55,6 +55,7 @@ struct BatchState: Sendable {
   /// Tasks for which a moment comes at which they may begin, or must have ended.
   var delays = TimedTasks()
   var deadlines = TimedTasks()
+  private(set) var deadlinesByIndex = DueRanges()
   private(set) var hasRepeatable = false
 
   /// How much of its share it has had: tasks sent over weight.
@@ -95,7 +96,11 @@ struct BatchState: Sendable {
   /// - Parameter first: the index here of the table's first task.
   mutating func takeTimes(of table: borrowing TaskTable, from first: Int, by milliseconds: Int64 = 0) {
     for part in table.delays.parts { delays.insert(part.moved(by: first, later: milliseconds)) }
-    for part in table.deadlines.parts { deadlines.insert(part.moved(by: first, later: milliseconds)) }
+    for part in table.deadlines.parts {
+      let part = part.moved(by: first, later: milliseconds)
+      deadlines.insert(part)
+      deadlinesByIndex.append(part)
+    }
   }
 
   /// Counts the tasks and puts those that wait into their lanes, but for suspects: when the table is gone, or every

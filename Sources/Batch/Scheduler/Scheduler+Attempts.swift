@@ -71,8 +71,9 @@ extension Scheduler {
     _ end: AttemptEnd, _ error: AttemptError, of slot: Int, at now: Instant, into effects: inout [Effect]
   ) {
     let batch = shards[slot].batch
-    let wasFetched = shards[slot].fetched.remove(UInt32(end.index)) != nil && end.wasHandedBack
-    if !wasFetched { noteRefusal(end, error, of: slot, at: now) }
+    // A shard with a deadline has told its node when to hand back.
+    let wasAsked = shards[slot].fetched.remove(UInt32(end.index)) != nil || !batches[batch].deadlinesByIndex.isEmpty
+    if !(wasAsked && end.wasHandedBack) { noteRefusal(end, error, of: slot, at: now) }
     if finishOverdue(end.index, of: slot, mayHaveActed: false, end, at: now, into: &effects) { return }
     if !end.wasHandedBack {
       let attempt = Int(batches[batch].tasks[end.index].attempts) + 1
@@ -208,7 +209,7 @@ extension Scheduler {
   mutating func loseGarbled(_ index: Int, of slot: Int, at now: Instant, into effects: inout [Effect]) {
     let batch = shards[slot].batch
     let task = batches[batch].tasks[index]
-    guard task.isRepeatable, !batches[batch].isCancelled else {
+    guard task.isRepeatable, !task.isOverdue, !batches[batch].isCancelled else {
       return lose(index, of: slot, .connection, mayHaveActed: true, at: now, into: &effects)
     }
     batches[batch].noteActed(index)

@@ -72,12 +72,19 @@ extension Scheduler {
     endIfDone(batch, at: now, into: &effects)
   }
 
-  /// Its node is to cancel a task whose deadline has come. Of one that is not repeatable it says whether that came in
-  /// time: the task's end waits for that.
+  /// When the first deadline of a shard's tasks is over.
+  func firstDeadline(of shard: Shard) -> Instant? {
+    guard let batch = batchSlots[shard.batch], !batches[batch].deadlinesByIndex.isEmpty else { return nil }
+    let deadlines = batches[batch].deadlinesByIndex
+    return shard.entries.compactMap { deadlines.due(of: $0.index) }.min().map { batches[batch].moment($0) }
+  }
+
+  /// Its node is to cancel a task whose deadline has come. The task's end waits for the node's word where it is not
+  /// repeatable, and where an earlier coordinator sent it: it may have ended well long ago, when nobody listened.
   private mutating func recall(_ index: Int, of batch: Int, at now: Instant, into effects: inout [Effect]) {
     let task = batches[batch].tasks[index]
     let shard = Int(task.link)
-    guard task.isRepeatable else {
+    guard task.isRepeatable, shards[shard].sentBefore == nil || task.isHedged else {
       batches[batch].markOverdue(index)
       recalls.add(index, of: shards.key(of: shard))
       return
@@ -99,10 +106,15 @@ extension Scheduler {
     let batch = shards[slot].batch
     guard batches[batch].tasks[index].isOverdue, !batches[batch].isCancelled else { return false }
     if mayHaveActed { batches[batch].countAttempt(of: index) }
-    let what = mayHaveActed ? "while it ran: it may have acted, and it is not repeatable" : "before it began"
+    let (status, what): (TaskState, String) =
+      switch (batches[batch].tasks[index].isRepeatable, mayHaveActed) {
+      case (true, _): (.cancelled, "while a node had it")
+      case (false, true): (.unknown, "while it ran: it may have acted, and it is not repeatable")
+      case (false, false): (.cancelled, "before it began")
+      }
     finish(
-      index, of: slot, mayHaveActed ? .unknown : .cancelled,
-      .failure(.deadline, message: "its deadline_s was over \(what)"), end, at: now, into: &effects)
+      index, of: slot, status, .failure(.deadline, message: "its deadline_s was over \(what)"), end, at: now,
+      into: &effects)
     return true
   }
 

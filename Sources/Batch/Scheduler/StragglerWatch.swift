@@ -55,7 +55,7 @@ extension BatchState {
   func isHedgeable(_ index: Int, in shard: Int) -> Bool {
     let task = tasks[index]
     return task.state == .running && task.link == UInt32(shard) && task.isRepeatable && !task.isHedged
-      && !task.wasCopied && !task.hasTimedOut && !task.hasLosses && !task.isHeld
+      && !task.wasCopied && !task.hasTimedOut && !task.hasLosses && !task.isHeld && !task.isOverdue
   }
 
   mutating func addCopy(of index: Int, shard: Int) {

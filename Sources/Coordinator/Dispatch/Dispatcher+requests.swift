@@ -50,13 +50,14 @@ extension Dispatcher {
     ShardRequest(node: node, authority: authority, calls: calls)
   }
 
-  func post(_ shard: Shard, _ wireID: UUIDv7) {
+  func post(_ shard: Shard, _ wireID: UUIDv7, beginWithin: Duration?) {
     guard let authority = authorities[shard.node], let body = bodies.removeValue(forKey: shard.id) else {
       return feed(.heard(shard.id, .over(.unsent(why: "its node is gone", isRefused: false))))
     }
     let done = acknowledgements.take(for: shard.node)
     let request = ask(shard.node, at: authority).post(
-      body.bytes, id: wireID, batch: shard.batch, done: done, trace: book[shard.batch]?.manifest.trace, from: sender)
+      body.bytes, id: wireID, batch: shard.batch, done: done, trace: book[shard.batch]?.manifest.trace,
+      beginWithin: beginWithin, from: sender)
     begin(request, for: shard, since: body.chosen) { [weak self] answer in
       switch answer {
       case .refused, .unsent: self?.acknowledgements.add(done, of: shard.node, at: authority)

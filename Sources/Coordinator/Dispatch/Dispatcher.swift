@@ -192,7 +192,7 @@ final class Dispatcher: @unchecked Sendable {
     case .intend(let shard, let wireID, let indexes): intend(shard, wireID, indexes)
     case .takeBack(let batch, let indexes): takeBack(indexes, of: batch)
     case .leaveOut(let id, let indexes): bodies[id]?.drop(Set(indexes.map(Int.init)))
-    case .post(let shard, let wireID): post(shard, wireID)
+    case .post(let shard, let wireID, let time): post(shard, wireID, beginWithin: time)
     case .attach(let shard, let wireID, let count): attach(shard, wireID, after: count)
     case .breakOff(let id):
       bodies[id] = nil

@@ -18,9 +18,11 @@ struct ShardRequest {
   ///   - done: shards whose results the node need not keep any more.
   ///   - trace: the story that the batch belongs to.
   func post(
-    _ body: [UInt8], id: UUIDv7, batch: UUIDv7, done: [UUIDv7], trace: TraceParent? = nil, from sender: ShardSender
+    _ body: [UInt8], id: UUIDv7, batch: UUIDv7, done: [UUIDv7], trace: TraceParent? = nil,
+    beginWithin: Duration? = nil, from sender: ShardSender
   ) -> HTTPClientRequest {
-    let heading = ShardHeading(id: id, batch: batch.text, sender: sender, done: done, trace: trace)
+    let heading = ShardHeading(
+      id: id, batch: batch.text, sender: sender, done: done, trace: trace, beginWithin: beginWithin)
     var request = request("/shards", heading.items, method: "POST")
     request.headers.add("Content-Type", "application/x-ndjson")
     request.body = .bytes(body)

@@ -89,7 +89,7 @@ final class ShardEndpoints {
     note(heading.sender)
     let shard = ShardRun(heading, lines: lines, pool: pool, shelf: shelf)
     shelf.add(shard)
-    shard.start(lines, on: exchange)
+    shard.start(lines, within: heading.beginWithin, on: exchange)
   }
 
   private func admit(_ heading: ShardHeading) throws(Problem) {

@@ -48,6 +48,8 @@ final class ShardRun: @unchecked Sendable {
   /// What was last told of tasks that are here and have not begun; nil where nobody knows what was heard of it.
   private var toldHeld: [Int]? = []
   private var heldTimer: LoopTimer?
+  /// Hands back what has not begun in time.
+  private var beginTimer: LoopTimer?
   /// Whether its coordinator waits to hear that tasks have begun.
   private var tellsStarts = false
   private lazy var outlet = ShardOutlet(backlog: shelf?.bounds.backlog ?? 0) { [unowned self] in note($0) }
@@ -63,7 +65,7 @@ final class ShardRun: @unchecked Sendable {
   }
 
   /// Begins the answer and the tasks.
-  func start(_ lines: [ShardedTask], on exchange: HTTPExchange) {
+  func start(_ lines: [ShardedTask], within time: Duration?, on exchange: HTTPExchange) {
     outlet.attach(exchange, after: 0)
     records.reserveCapacity(lines.count)
     for line in lines {
@@ -81,6 +83,11 @@ final class ShardRun: @unchecked Sendable {
       // Said also where none waits.
       toldHeld = nil
       placesChanged()
+    }
+    if time == .zero {
+      _ = handBack(nil)
+    } else if let time {
+      beginTimer = pool.loop.schedule(after: time) { [weak self] in _ = self?.handBack(nil) }
     }
     pool.fillPlaces()
     endIfDone()
@@ -309,6 +316,7 @@ final class ShardRun: @unchecked Sendable {
     phase = .over
     (pending, pendingLines, keptBack) = (JSONWriter(), 0, [])
     heldTimer?.cancel()
+    beginTimer?.cancel()
     share?.hold(0)
     let left = cancel(nil)
     if wasRunning || wasUnread {

@@ -48,6 +48,11 @@ extension NodeDescription {
             "description":"the story that the tasks belong to, as W3C Trace Context writes it"
           },
           {
+            "name":"begin_within_ms","in":"query",
+            "description":"tasks that have not begun after so many milliseconds are handed back",
+            "schema":{"type":"integer","minimum":0}
+          },
+          {
             "name":"done","in":"query","style":"form","explode":false,
             "description":"shards of this coordinator whose results it has for good: they are forgotten here. May \#
     be given several times.",

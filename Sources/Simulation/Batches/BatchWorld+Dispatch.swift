@@ -65,7 +65,10 @@ extension BatchWorld {
     case .takeBack(let batch, let indexes): append(.returned(indexes: indexes), of: batch)
     // The request is made of the shard's entries when it goes out.
     case .leaveOut: break
-    case .post(let shard, let wireID): request(.post(shard), for: shard, wireID)
+    case .post(let shard, let wireID, let time):
+      request(.post(shard), for: shard, wireID)
+      guard let time, let node = workers.firstIndex(where: { $0.name == shard.node }) else { return }
+      heap.plan(.handsBack(node, wireID), at: now + latency.upperBound + time)
     case .attach(let shard, let wireID, let count):
       if let batch = numbers[shard.batch], let coordinator {
         checkers.limits.adopted(shard, batches[batch].tasks, coordinator.machine.scheduler)

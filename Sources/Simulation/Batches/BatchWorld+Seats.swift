@@ -49,7 +49,7 @@ extension BatchWorld {
     case .arrives(let number), .heard(let number, _), .fails(let number, _), .garbles(let number),
       .silence(let number, _):
       requests[number].map { seat(ofLife: $0.life) }
-    case .step, .forgets, .letsGo, .acts, .finishes, .wakesUp, .leave, .comesBack, .calm, .quiet, .over: nil
+    case .step, .forgets, .letsGo, .handsBack, .acts, .finishes, .wakesUp, .leave, .comesBack, .calm, .quiet, .over: nil
     }
   }
 

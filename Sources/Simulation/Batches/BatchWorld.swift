@@ -33,6 +33,7 @@ struct BatchWorld {
     case cancels(Int, life: Int, number: Int, UUIDv7, ShardCancellation)
     case forgets(Int, life: Int, UUIDv7)
     case letsGo(Int, life: Int, UUIDv7, round: Int)
+    case handsBack(Int, UUIDv7)
     case acts(Int, life: Int, run: Int)
     case finishes(Int, life: Int, run: Int)
     case poll(Int, life: Int)
@@ -157,7 +158,8 @@ struct BatchWorld {
     case .over: isOver = true
     case .wake, .committed, .retryDisk, .told: happenAtCoordinator(event)
     case .arrives, .heard, .fails, .garbles, .silence: happenOnTheWay(event)
-    case .asked, .cancels, .forgets, .letsGo, .acts, .finishes, .poll, .report, .wakesUp, .leave, .comesBack:
+    case .asked, .cancels, .forgets, .letsGo, .handsBack, .acts, .finishes, .poll, .report, .wakesUp, .leave,
+      .comesBack:
       happenAtNode(event)
     }
   }
@@ -195,6 +197,7 @@ struct BatchWorld {
     case .letsGo(let node, let life, let shard, let round):
       guard workers[node].life == life, workers[node].shelf[shard]?.isForsaken(since: round) == true else { return }
       letGo(shard, on: node, isDone: false)
+    case .handsBack(let node, let shard): handBack(on: node) { $0.shard == shard }
     case .acts(let node, let life, let run): if workers[node].life == life { workers[node].runs[run]?.hasActed = true }
     case .finishes(let node, let life, let run): if workers[node].life == life { finish(run, on: node) }
     case .poll(let node, let life): if isLife(life) { poll(node) }
