@@ -106,6 +106,41 @@ import Testing
     #expect(driver.fetched.isEmpty)
   }
 
+  @Test("slow tasks that follow quick ones come back though no other node wants them, and can be overtaken")
+  func slowAfterQuick() throws {
+    var driver = Driver()
+    driver.take(report("a", 2))
+    _ = driver.batch(of: 300, type: "w")
+    driver.drain()
+    let slow = driver.batch(of: 150, type: "w", key: "account")
+    #expect(out(driver, on: "a") == 150)
+    for shard in driver.open { driver.take(.held(shard.id, shard.entries.map { Int($0.index) }.filter { $0 > 1 })) }
+    driver.pass(.milliseconds(600))
+    #expect(handBack(&driver) >= 146)
+    let urgent = driver.batch(of: 1, type: "w", priority: 100)
+    let first = try #require(driver.open.first)
+    driver.take(.attempts(first.id, [0, 1].map { AttemptEnd(index: $0, outcome: .ok([]), durationMilliseconds: 600) }))
+    #expect(driver.open.contains { $0.batch == urgent } && driver.ended[slow] == nil && driver.failed.isEmpty)
+  }
+
+  @Test("what waits on a node comes back when its key's target asks for a pause, and stays until that is over")
+  func pausedWhileHeld() throws {
+    var driver = Driver()
+    driver.take(report("a", 2))
+    _ = driver.batch(of: 4, type: "w", key: "shop")
+    let shard = try #require(driver.open.first)
+    driver.take(.held(shard.id, [2, 3]))
+    let error = AttemptError(
+      code: .httpStatus, json: Array("{}".utf8)[...], isRetryable: true, mayHaveActed: false, retryAfter: .seconds(30))
+    driver.take(.attempts(shard.id, [AttemptEnd(index: 0, outcome: .error(error))]))
+    driver.pass(.milliseconds(300))
+    #expect(handBack(&driver) == 2)
+    driver.pass(.seconds(29))
+    #expect(driver.open.count == 1)
+    driver.pass(.seconds(1))
+    #expect(driver.open.dropFirst().flatMap(\.entries).map(\.index) == [2, 3])
+  }
+
   /// A node that has ten connections to a host, and a hundred flows that must not run twice.
   private func flows(_ driver: inout Driver) -> UUIDv7 {
     var report = NodeReport(name: "a", capacity: 1000, taskTypes: ["flow"])

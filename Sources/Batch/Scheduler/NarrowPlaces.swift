@@ -29,7 +29,9 @@ struct NarrowPlaces: Sendable {
     var free: Int { places - out }
 
     /// With short tasks more are on their way than run.
-    var ahead: Int {
+    var ahead: Int { ahead(of: length) }
+
+    func ahead(of length: Double?) -> Int {
       let ahead = length.map { Double(places) * SchedulerLimits.shardWork.inSeconds / max($0, 1e-4) }
       // Some for slow ones, too: each one by itself would cost an exchange.
       return max(1, places / SchedulerLimits.aheadAtLeast, ahead.map { Int(min($0, 1e6)) } ?? aheadAtFirst)
@@ -65,6 +67,19 @@ struct NarrowPlaces: Sendable {
 
   /// How many of them begin here at once.
   func free(for name: Name) -> Int { uses[name]?.free ?? (name.isHost ? toHost ?? .max : .max) }
+
+  /// Tasks have waited here for much longer than they were meant to: they are slower than those by which the node was
+  /// given so many, and none of them may have ended to say so.
+  ///
+  /// - Returns: how many of them are too many. A few are not worth their way back.
+  mutating func surplus(of name: Name, after wait: Duration) -> Int {
+    guard let use = uses[name] else { return 0 }
+    let length = max(use.length ?? 0, wait.inSeconds)
+    let (waiting, wanted) = (-use.free, max(use.ahead(of: length), use.ahead(of: nil)))
+    guard waiting > 2 * wanted else { return 0 }
+    uses[name]?.length = length
+    return waiting - wanted
+  }
 
   /// None is to wait here for a place until one that has it has ended.
   mutating func keepNoneWaiting(for name: Name) { uses[name]?.keepsNoneWaiting = true }

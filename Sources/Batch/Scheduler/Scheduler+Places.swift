@@ -29,6 +29,12 @@ extension Scheduler {
     if nodes[node].narrow.hasWorkers { nodes[node].narrow.keepNoneWaiting(for: worker(of: lane, in: batch)) }
   }
 
+  /// What a task of the lane takes for as long as it runs, if a node has few of them.
+  func narrowPlace(of lane: Int, in batch: Int) -> NarrowPlaces.Name {
+    let host = batches[batch].lanes[lane].host
+    return host == 0 || isFlow(lane, in: batch) ? worker(of: lane, in: batch) : .host(host)
+  }
+
   /// The first lane of a stream of which the node begins a task soon.
   func laneWithPlace(in stream: Int, of batch: Int, on node: Int) -> LaneStream.Position? {
     batches[batch].streams[stream].position(in: batches[batch].lanes, looks: SchedulerLimits.lanesLookedAt) {

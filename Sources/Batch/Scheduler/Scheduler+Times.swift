@@ -136,6 +136,7 @@ extension Scheduler {
     let until = min(until, now + SchedulerLimits.pauseCap)
     guard until > now, pauses.pause(key, until: until) else { return }
     timers.set(until, .pause(key))
+    waitingElsewhere.hurry(at: now)
   }
 
   mutating func endPause(_ key: TaskKey, at now: Instant) {

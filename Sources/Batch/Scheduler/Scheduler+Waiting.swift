@@ -1,17 +1,25 @@
 import Clockwork
 import Messages
 
-/// Shards of which tasks wait on their nodes, and when it is looked next whether others have places for them.
+/// Shards of which tasks wait on their nodes, and when it is looked next whether they are to come back.
 struct WaitingElsewhere: Sendable {
   private var shards = Fifo<ShardID>()
-  private(set) var isArmed = false
+  private var isArmed = false
+  private var hurriesUntil = Instant.zero
   private(set) var isDue = false
 
-  var isEmpty: Bool { shards.isEmpty }
-
   mutating func add(_ shard: ShardID) { shards.append(shard) }
-  mutating func arm() { isArmed = true }
   mutating func look() { (isArmed, isDue) = (false, true) }
+
+  /// A key is to be left alone, and tasks of it may wait anywhere.
+  mutating func hurry(at now: Instant) { hurriesUntil = now + SchedulerLimits.hurryAfterPause }
+
+  /// - Returns: for when a timer is to be set; nil where none is wanted.
+  mutating func arm(at now: Instant) -> Instant? {
+    guard !isArmed, !shards.isEmpty else { return nil }
+    isArmed = true
+    return now + (now < hurriesUntil ? SchedulerLimits.hurriedLookGap : SchedulerLimits.waitingLookGap)
+  }
 
   /// Those that have waited longest for a look.
   mutating func take(_ most: Int) -> [ShardID] {
@@ -20,9 +28,10 @@ struct WaitingElsewhere: Sendable {
   }
 }
 
-/// A task that waits on its node, for a worker's process or a connection to its host, begins at once elsewhere when
-/// another node has a place by now: its own node is asked to hand it back. One with a key stays, for one node is to
-/// have all of that key.
+/// A node is asked to hand back a task that waits there, for a worker's process or a connection to its host:
+/// - when the target of its key wants to be left alone;
+/// - when far more wait than the node begins soon: nothing could overtake them, and all would be lost with the node;
+/// - when another node has a place by now. For that, one with a key stays: one node is to have all of that key.
 extension Scheduler {
   mutating func watchWaiting(_ slot: Int, at now: Instant) {
     guard !shards[slot].isWatched else { return }
@@ -32,9 +41,7 @@ extension Scheduler {
   }
 
   private mutating func lookLater(at now: Instant) {
-    guard !waitingElsewhere.isArmed, !waitingElsewhere.isEmpty else { return }
-    waitingElsewhere.arm()
-    timers.set(now + SchedulerLimits.waitingLookGap, .waiting)
+    if let due = waitingElsewhere.arm(at: now) { timers.set(due, .waiting) }
   }
 
   /// Behind all that could be sent: what has a place now, nothing in line wants.
@@ -43,7 +50,7 @@ extension Scheduler {
     var lanesLeft = SchedulerLimits.waitingLanesLookedAt
     for key in waitingElsewhere.take(SchedulerLimits.waitingShardsLookedAt) {
       guard let slot = shards.slot(of: key), let batch = batches.slot(of: shards[slot].batchKey) else { continue }
-      let waiting = shards[slot].entries.lazy.map { Int($0.index) }.filter { [self] index in
+      let waiting = shards[slot].entries.map { Int($0.index) }.filter { index in
         isRunning(index, of: batch, in: slot) && batches[batch].tasks[index].isHeld
       }
       guard !waiting.isEmpty else {
@@ -52,19 +59,42 @@ extension Scheduler {
       }
       waitingElsewhere.add(key)
       // What is on its way back has its place elsewhere already.
-      guard shards[slot].fetched.isEmpty, !isFull, !batches[batch].rests, !batches[batch].isCancelled else { continue }
-      fetch(Array(waiting), of: slot, lanesLeft: &lanesLeft, at: now, into: &effects)
+      guard shards[slot].fetched.isEmpty, !batches[batch].isCancelled else { continue }
+      let single = waiting.filter { !batches[batch].tasks[$0].isHedged }
+      var fetched = unwanted(among: single, of: slot, at: now)
+      if fetched.isEmpty { fetched = wantedElsewhere(among: single, of: slot, lanesLeft: &lanesLeft, at: now) }
+      guard !fetched.isEmpty else { continue }
+      shards[slot].fetched.formUnion(fetched.map { UInt32($0) })
+      effects.append(.fetch(key, node: nodes[shards[slot].node].name, fetched))
     }
     lookLater(at: now)
   }
 
-  private mutating func fetch(
-    _ waiting: [Int], of slot: Int, lanesLeft: inout Int, at now: Instant, into effects: inout [Effect]
-  ) {
+  /// Those whose key is left alone, and those that are too many. The last one first, for each goes to the front of its
+  /// lane.
+  private mutating func unwanted(among waiting: [Int], of slot: Int, at now: Instant) -> [Int] {
+    let (batch, node, wait) = (shards[slot].batch, shards[slot].node, now - shards[slot].sentAt)
+    var surplus: [NarrowPlaces.Name: Int] = [:]
+    return waiting.reversed().filter { index in
+      let lane = Int(batches[batch].tasks[index].lane)
+      if !pauses.isEmpty, let key = batches[batch].key(of: lane), pauses.end(of: key, at: now) != nil { return true }
+      guard wait >= SchedulerLimits.heldTooLong else { return false }
+      let place = narrowPlace(of: lane, in: batch)
+      let left = surplus[place] ?? nodes[node].narrow.surplus(of: place, after: wait)
+      surplus[place] = left - 1
+      return left > 0
+    }
+  }
+
+  /// Those that other nodes would begin at once.
+  private mutating func wantedElsewhere(
+    among waiting: [Int], of slot: Int, lanesLeft: inout Int, at now: Instant
+  ) -> [Int] {
     let (batch, node) = (shards[slot].batch, shards[slot].node)
+    guard !isFull, !batches[batch].rests else { return [] }
     var places: [Int: Int] = [:]
     var (fetched, lanes): ([Int], Set<Int>) = ([], [])
-    for index in waiting where !batches[batch].tasks[index].isHedged && mayWaitForPlace(index, of: batch, on: node) {
+    for index in waiting where mayWaitForPlace(index, of: batch, on: node) {
       let lane = Int(batches[batch].tasks[index].lane)
       if places[lane] == nil {
         guard lanesLeft > 0 else { break }
@@ -76,10 +106,8 @@ extension Scheduler {
       fetched.append(index)
       lanes.insert(lane)
     }
-    guard !fetched.isEmpty else { return }
     for lane in lanes { keepNoneWaiting(for: lane, of: batch, on: node) }
-    shards[slot].fetched.formUnion(fetched.map { UInt32($0) })
-    effects.append(.fetch(shards.key(of: slot), node: nodes[node].name, fetched))
+    return fetched
   }
 
   /// How many tasks of a lane the other nodes would begin at once.

@@ -104,6 +104,12 @@ enum SchedulerLimits {
   static let waitingLookGap: Duration = .milliseconds(250)
   static let waitingShardsLookedAt = 16
   static let waitingLanesLookedAt = 16
+  /// A node's connection rests for a second after a `Retry-After`. For so long the looks follow each other sooner, so
+  /// that all which waits for it is back by then.
+  static let hurryAfterPause: Duration = .seconds(1)
+  static let hurriedLookGap: Duration = .milliseconds(10)
+  /// A node is given what waits for `shardWork`: what waits so long was taken for quicker than it is.
+  static let heldTooLong: Duration = shardWork * 5
   /// Attempts that must have ended before a percentile says anything.
   static let hedgeSamples: UInt64 = 10
   /// Of so many tasks of a batch one may run twice at a time, and always a few.

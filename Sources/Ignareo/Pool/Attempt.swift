@@ -46,6 +46,7 @@ final class Attempt: @unchecked Sendable {
   let timeout: Duration
   /// As the task's submitter said; nil: nothing.
   let saysRepeatable: Bool?
+  let hasKey: Bool
   /// Which of the pool's runners it was given to.
   let place: Int
   /// Those among which it waits there for its start.
@@ -63,7 +64,7 @@ final class Attempt: @unchecked Sendable {
     startLine = record.startLine
     typeName = draft.type.name
     prepared = draft.prepared
-    (timeout, saysRepeatable) = (draft.timeout, draft.saysRepeatable)
+    (timeout, saysRepeatable, hasKey) = (draft.timeout, draft.saysRepeatable, draft.hasKey)
     self.number = number
     self.place = place
   }

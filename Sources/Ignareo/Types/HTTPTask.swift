@@ -61,6 +61,7 @@ enum HTTPTask {
     var request = arguments.request
     if let body { request.bodyUse = body }
     request.isIdempotent = context.run.shared.saysRepeatable
+    request.restsAfterRetryAfter = context.run.shared.hasKey
     // What an answer sets that points on is sent where it points: consent and login pages count on that.
     request.cookies = request.cookies ?? CookieJar()
     let attempt = context.run.shared

@@ -215,6 +215,7 @@ package final class HTTPClient: @unchecked Sendable {
       last.place = transfer.place
     }
     if case .failure(let error) = result { errors[error.code, default: 0] += 1 }
+    if let freed, transfer.request.restsAfterRetryAfter, let head = transfer.head { restPlace(at: freed, after: head) }
     if let freed { isClosed ? returnPlaces(of: freed) : placeFreed(at: freed) }
     transfer.tellOwner(result)
   }
