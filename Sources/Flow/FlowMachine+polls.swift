@@ -45,16 +45,19 @@ extension FlowMachine {
     // The last request is cut off by the poll's own end: what was seen before says more.
     let isCutOff = failure.code == .timeout && poll.deadline.map { now + FlowLimits.shortestPause >= $0.at } ?? false
     if !isCutOff || poll.rounds == 1 { poll.trouble = failure.message }
-    return try rest(poll, now)
+    return try rest(poll, now, retryAfter: failure.retryAfter)
   }
 
-  /// Rounds begin `every` after one another, and never before the last one's answer is there.
-  private mutating func rest(_ poll: Poll, _ now: Instant) throws(FlowFailure) -> Effect {
-    let next = max(now, poll.roundBegan + poll.every)
+  /// Rounds begin `every` after one another, never before the last one's answer is there, nor sooner than that asks.
+  private mutating func rest(_ poll: Poll, _ now: Instant, retryAfter: Duration? = nil) throws(FlowFailure) -> Effect {
+    let next = max(now + (retryAfter ?? .zero), poll.roundBegan + poll.every)
     if let deadline = poll.deadline, next >= deadline.at {
       let length = "\(deadline.after.secondsText) s and \(poll.rounds) \(poll.rounds == 1 ? "round" : "rounds")"
       let end = poll.trouble == nil ? "the condition was not met within \(length)" : "still no better after \(length)"
-      throw FlowFailure(.timeout, "\(end)\(seen(by: poll))")
+      let pause = retryAfter.map { "; its Retry-After of \($0.secondsText) s leaves no time for another" } ?? ""
+      var failure = FlowFailure(.timeout, "\(end)\(seen(by: poll))\(pause)")
+      failure.retryAfter = retryAfter
+      throw failure
     }
     state = .resting(poll)
     return .sleep(until: next)

@@ -12,8 +12,9 @@ package enum RetryAfter {
   }
 
   private static func seconds(_ value: ArraySlice<UInt8>, _ headers: HTTPHeaders, _ now: Timestamp) -> Int64? {
-    if value.allSatisfy(Octet.isDigit) {
-      return value.isEmpty ? nil : Int64(String(decoding: value, as: UTF8.self)) ?? most
+    // HTTP has no fractions there, and servers write them all the same.
+    if value.allSatisfy({ Octet.isDigit($0) || $0 == UInt8(ascii: ".") }) {
+      return Double(String(decoding: value, as: UTF8.self)).map { Int64(min($0.rounded(.up), Double(most))) }
     }
     guard let until = date(value) else { return nil }
     let from = headers.firstValue("date").flatMap(date) ?? now

@@ -95,6 +95,14 @@ struct HiccupTests {
     }
   }
 
+  @Test("a server that asks for a pause gets it, also from the next attempt where the poll ends before")
+  func retryAfter() throws {
+    var busy = Self.busy
+    busy.retryAfter = .seconds(3)
+    let run = FlowRun(try poll(#""every_s":0.5,"for_s":7"#)) { _, _ in .failure(busy) }
+    #expect(run.times == [0, 3, 6] && run.failure?.code == .timeout && run.failure?.retryAfter == .seconds(3))
+  }
+
   @Test("a name or a certificate that was good a moment ago may be good again")
   func known() throws {
     for code in [FlowFailure.Code.dns, .tls] {
