@@ -18,6 +18,9 @@ enum GossipLimits {
   static let resolveRefresh: Duration = .seconds(60)
   /// The same complaint is logged again after so long.
   static let complaintInterval: Duration = .seconds(60)
+  /// How long a member waits for the one before it in its folder to be found dead, and how often it asks.
+  static let predecessorWait: Duration = .seconds(45)
+  static let predecessorLook: Duration = .seconds(1)
   /// Dropped garbage is logged at most this often, summed up.
   static let garbageLogInterval: Duration = .seconds(1)
   /// One source's garbage of one kind is logged again after a second, two, four … and at most so long; and how many

@@ -20,6 +20,22 @@ import Testing
     return try await Party.start(options, role: .coordinator, dataFolder: folder)
   }
 
+  @Test("a coordinator that comes back under its name at another address waits until the one before is found dead")
+  func predecessor() async throws {
+    let folder = try TemporaryFolder()
+    let node = try await Party.start("n")
+    let killed = try await Party.start("c", join: [node.gossip], role: .coordinator)
+    try await node.sees("c", "n")
+    let file = try PeersFile.open(folder: folder.path)
+    try file.write([RememberedPeer(name: "n", address: node.membership.boundAddress, lastAlive: 1_767_225_600)])
+    file.close()
+    await killed.kill()
+    let next = try await remembering("c", in: folder.path)
+    try await next.sees("c", "n")
+    await next.kill()
+    await node.kill()
+  }
+
   @Test("peers read back as they were written, and the old file is gone whole")
   func roundTrip() throws {
     let folder = try TemporaryFolder()

@@ -1,5 +1,5 @@
 import Clockwork
-package import Flags
+import Flags
 import HTTP
 package import Loop
 import Swim
@@ -25,7 +25,7 @@ package final class Membership: @unchecked Sendable {
   private var isFeeding = false
   private var timer: LoopTimer?
   private var joinAddresses: JoinAddresses?
-  private var peers: PeersMemory?
+  private(set) var peers: PeersMemory?
   /// Whether `--join` named anybody; else it looks for those that it remembers.
   private(set) var wasToldToJoin = false
   private var joinExchanges: Set<Swim.OutgoingExchange> = []
@@ -54,7 +54,7 @@ package final class Membership: @unchecked Sendable {
   }
 
   /// What a start waits for: the first answer through a join address.
-  private enum FirstWord {
+  enum FirstWord {
     case welcome
     /// A live member elsewhere has this name already.
     case nameTaken(by: Swim.Address)
@@ -76,16 +76,10 @@ package final class Membership: @unchecked Sendable {
       seed: generator.next())
   }
 
-  /// Binds, introduces this process and begins to join. On the loop.
-  ///
-  /// - Parameters:
-  ///   - http: where this process's API is bound; others are told how to dial it.
-  ///   - tags: the member's own, shown at `/nodes`.
-  ///   - dataFolder: where the other members are remembered, so that a restart finds them; nil for nowhere.
-  /// - Throws: when the port is taken, a flag cannot be meant, the key file cannot be read, or the name is taken.
-  package static func start(
-    _ options: MembershipOptions, role: MemberRole, http: SocketAddress, tags: [String: String] = [:],
-    dataFolder: String? = nil, on loop: EventLoop, log: Log
+  /// One that listens, and has said nothing yet.
+  static func bind(
+    _ options: MembershipOptions, role: MemberRole, http: SocketAddress, tags: [String: String], on loop: EventLoop,
+    log: Log
   ) async throws(StartError) -> Membership {
     let keyring: Keyring?
     do throws(UsageError) {
@@ -120,7 +114,6 @@ package final class Membership: @unchecked Sendable {
         options, name, bound, advertised, meta, transport, arrivals, figures, loop, log)
       arrivals.membership = membership
       membership.warnOfAddresses()
-      try await membership.begin(joining: options.join, remembering: dataFolder)
       return membership
     } catch {
       transport.close()
@@ -145,14 +138,14 @@ package final class Membership: @unchecked Sendable {
     return parts.joined(separator: "\(HostName.own ?? "member")-\(port)")
   }
 
-  private func begin(joining given: [Authority], remembering folder: String?) async throws(StartError) {
+  func begin(joining given: [Authority], remembering folder: String?) async -> FirstWord {
     wasToldToJoin = !given.isEmpty
     peers = folder.map { PeersMemory(folder: $0, on: loop, log: log) }
     transport.understood = { [weak self] in self?.understood($0, $1, $2) }
     let authorities = given + (peers?.addresses.map { Authority(host: $0.ip, port: $0.port) } ?? [])
     feed(.start)
-    guard !authorities.isEmpty else { return }
-    let word = await withUnsafeContinuation { (continuation: UnsafeContinuation<FirstWord, Never>) in
+    guard !authorities.isEmpty else { return .welcome }
+    return await withUnsafeContinuation { (continuation: UnsafeContinuation<FirstWord, Never>) in
       let timer = loop.schedule(after: GossipLimits.firstWord) { [weak self] in self?.firstWord?(.welcome) }
       firstWord = { [weak self] word in
         timer.cancel()
@@ -163,11 +156,6 @@ package final class Membership: @unchecked Sendable {
       joinAddresses = addresses
       join(addresses.all)
     }
-    guard case .nameTaken(let other) = word else { return }
-    close()
-    throw StartError(
-      "the name '\(name)' is taken by a live member at \(other); choose another --name, or stop that one first "
-        + "(if it was killed, it is found dead within seconds)")
   }
 
   private func join(_ addresses: [SocketAddress]) {

@@ -12,6 +12,7 @@ final class PeersMemory: @unchecked Sendable {
   private var file: PeersFile?
   private var peers: [String: RememberedPeer] = [:]
   private var alive: Set<String> = []
+  private var wasUsed = false
   private var isDirty = false
   private var isSaving = false
   private var timer: LoopTimer?
@@ -30,6 +31,7 @@ final class PeersMemory: @unchecked Sendable {
       file = opened
       let (remembered, badLines) = try opened.read()
       for peer in remembered { peers[peer.name] = peer }
+      wasUsed = !remembered.isEmpty
       if badLines > 0 {
         log.warning(
           "peers_damaged",
@@ -53,6 +55,12 @@ final class PeersMemory: @unchecked Sendable {
   var addresses: [SocketAddress] {
     loop.assertCurrent()
     return newest.map(\.address)
+  }
+
+  /// Whether the folder was a member's before, and none of the others had that name.
+  func remembersCluster(without name: String) -> Bool {
+    loop.assertCurrent()
+    return wasUsed && peers[name] == nil
   }
 
   func note(_ change: MemberChange, _ member: ClusterMember) {
