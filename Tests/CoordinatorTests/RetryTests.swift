@@ -51,6 +51,21 @@ import Testing
       })
   }
 
+  @Test("what missed its deadline runs again by its code alone, though it ended as cancelled")
+  func deadline() async throws {
+    try await RestartTests.run(
+      { coordinator, _ in
+        let path = try await coordinator.submit(#"[{"task":"echo","deadline_s":0.01}]"#)
+        _ = try await coordinator.done(path)
+        return path
+      },
+      { coordinator, path async throws in
+        #expect(try await coordinator.send("POST", "\(path)/retry", body: "").status == 409)
+        #expect(try await coordinator.send("POST", "\(path)/retry?code=deadline", body: "").status == 202)
+        return path
+      })
+  }
+
   @Test("a paused batch stays paused with the next coordinator, until it is let go on")
   func paused() async throws {
     try await RestartTests.run(

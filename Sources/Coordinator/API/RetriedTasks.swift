@@ -43,7 +43,9 @@ struct RetryChoice: Sendable {
         }
       }
     }
-    self.statuses = statuses.isEmpty ? [.error] : statuses
+    // No task ends as `error` with that code.
+    let usual: Set<TaskState> = codes.contains(.deadline) ? [.error, .cancelled] : [.error]
+    self.statuses = statuses.isEmpty ? usual : statuses
     self.codes = codes.isEmpty ? nil : codes
     self.hosts = hosts.isEmpty ? nil : hosts
   }

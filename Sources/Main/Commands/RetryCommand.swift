@@ -17,7 +17,7 @@ extension Command {
       Exit status: 0 every task is ok now, 1 a task failed again or there was nothing to run.
       """,
     flags: ClusterClient.flags + [
-      Flag("status", .list("S"), "how they ended: error (the default), cancelled, unknown"),
+      Flag("status", .list("S"), "how they ended: error (the default), cancelled (that of --code deadline), unknown"),
       Flag("code", .list("C"), "only tasks whose error has this code, such as timeout"),
       Flag("host", .list("H"), "only tasks that failed at this host, as `ignareo errors ID` names it"),
       Flag("again", .toggle, "run them once more though they ran again before"),
@@ -55,7 +55,9 @@ struct RetryPlan: Sendable {
     }
     try Self.check(flags, "status", ["error", "cancelled", "unknown"])
     try Self.check(flags, "code", ErrorCode.allCases.map(\.rawValue))
-    (statuses, codes) = (flags.has("status") ? Set(flags.texts("status")) : ["error"], Set(flags.texts("code")))
+    codes = Set(flags.texts("code"))
+    let usual = codes.contains(ErrorCode.deadline.rawValue) ? ["error", "cancelled"] : ["error"]
+    statuses = Set(flags.has("status") ? flags.texts("status") : usual)
     hosts = Set(flags.texts("host").map { $0.lowercased() })
     let parts = ["status", "code", "host", "name"].flatMap { name in
       (name == "name" ? [flags.text(name)].compactMap { $0 } : flags.texts(name)).map {

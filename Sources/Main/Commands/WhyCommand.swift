@@ -107,7 +107,9 @@ enum WhyCommand {
     let until = answer["until"]?.string.map { ", until \($0)" } ?? ""
     let types = answer["missing_task_types"]?.elements?.compactMap(\.string).joined(separator: ", ") ?? ""
     return switch reason {
-    case "capacity": "It waits for places: all that nodes may run at once is running. More nodes, or --capacity, help."
+    case "capacity":
+      "It waits for places: all that nodes may run at once is running. More nodes help, or on each more "
+        + "--connections-per-host, --worker-processes or --capacity."
     case "task_type":
       "No living node has the task type \(types.isEmpty ? "it needs" : types): `ignareo tasks` lists them."
     case "where": "No living node has the tags that `where` asks for: `ignareo nodes --json` shows theirs."
