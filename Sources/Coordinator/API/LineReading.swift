@@ -38,7 +38,8 @@ struct LineReading<Value: Sendable>: Sendable {
   }
 
   mutating func takeFound() -> [(line: Int, value: Result<Value, TaskSpecError>)] {
-    defer { found = [] }
+    // The next piece has about as many lines.
+    defer { found.removeAll(keepingCapacity: true) }
     return found
   }
 }

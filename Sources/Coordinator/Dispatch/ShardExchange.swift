@@ -106,6 +106,7 @@ final class ShardExchange: @unchecked Sendable {
   }
 
   private func take(_ found: [ShardLines.Found]) {
+    ends.reserveCapacity(found.count)
     for found in found where !isOver {
       switch found {
       case .line(.attempt(let end)): ends.append(end)
@@ -125,7 +126,7 @@ final class ShardExchange: @unchecked Sendable {
   private func tell() {
     guard !ends.isEmpty, !isOver else { return }
     let told = ends
-    ends.removeAll(keepingCapacity: true)
+    ends = []
     onNews(.results(told))
   }
 

@@ -12,6 +12,9 @@ final class ShardLines: @unchecked Sendable {
     case senseless(index: Int?, why: String, isCut: Bool)
   }
 
+  /// To make room for all at once: an array that grows copies what it has.
+  private static let usualLineBytes = 160
+
   private var lines = LineSplitter(limit: CoordinatorLimits.resultLineBytes)
 
   /// Whether these bytes end a line so long that others would have to wait until it is read.
@@ -22,6 +25,7 @@ final class ShardLines: @unchecked Sendable {
   /// - Returns: all that has come in full.
   func take(_ bytes: [UInt8]) -> [Found] {
     var found: [Found] = []
+    found.reserveCapacity(bytes.count / Self.usualLineBytes)
     do throws(LineSplitter.TooLong) { try lines.take(bytes) { line, _ in found.append(Self.read(line)) } } catch {
       let why = "it answered with a line of more than \(lines.limit) bytes"
       found.append(.senseless(index: ShardLine.index(atBeginningOf: error.beginning), why: why, isCut: true))
