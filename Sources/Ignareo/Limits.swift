@@ -74,6 +74,8 @@ package enum Limits {
   static func connections(within openFiles: Int) -> Int { max(16, (openFiles - 64) / 4 * 3) }
   /// A task that waits so long for its connection or process is told to be queued still.
   static let heldToldAfter: Duration = .milliseconds(100)
+  /// A deadline is over later here than for the coordinator, by the time that its shard took to come: at most so much.
+  static let deadlineLag: Duration = .milliseconds(500)
   /// The same where the coordinator waits for it to send more.
   static let startsToldAfter: Duration = .milliseconds(10)
   package static let mostConnectionsPerHost = 1_000_000

@@ -1,3 +1,5 @@
+import Clockwork
+import HTTP
 import JSON
 import Loop
 import Net
@@ -17,12 +19,12 @@ struct PlaceTests {
     var exchanges: [HTTPExchange] = []
   }
 
-  private func shard(of count: Int, _ node: NodeBench, _ site: Website) -> Shard {
+  private func shard(of count: Int, _ node: NodeBench, _ site: Website, query: String = "") -> Shard {
     Shard(
       node,
       (0..<count).map {
-        #"{"index":\#($0),"attempt":1,"task":"http","args":{"url":"\#(site.url("/\($0)"))","method":"POST"}}"#
-      })
+        #"{"index":\#($0),"key":"k","task":"http","args":{"url":"\#(site.url("/\($0)"))","method":"POST"}}"#
+      }, query: "&batch=b&coordinator=c&epoch=1\(query)")
   }
 
   /// A shard takes all of a node's connections to a site that does not answer, and so many of its tasks wait.
@@ -49,6 +51,39 @@ struct PlaceTests {
       try await eventually(node.loop, "all have ended") { shard.isComplete }
       // The last one began when a connection was free, and not when its loop had time for it.
       #expect(shard.lines.compactMap { $0["held_ms"]?.double }.max() ?? 0 >= 30)
+    }
+  }
+
+  @Test("what has not begun when a deadline is over goes back, though no coordinator says so", arguments: [0, 20])
+  func deadline(milliseconds: Int) async throws {
+    try await withNode(capacity: 1000) { node async throws in
+      let held = HeldAnswers()
+      let site = try Website(node.loop) { _, exchange in held.exchanges.append(exchange) }
+      defer { site.close() }
+      let shard = shard(of: Self.connections + 4, node, site, query: "&begin_within_ms=\(milliseconds)")
+      try await eventually(node.loop, "each was sent or came back") {
+        shard.lines.count { $0["begun"]?.bool == false } + held.exchanges.count == Self.connections + 4
+      }
+      #expect(held.exchanges.count <= (milliseconds == 0 ? 0 : Self.connections))
+    }
+  }
+
+  @Test("what is cancelled with others does not take the connections that these leave")
+  func cancelledTogether() async throws {
+    try await withFullSite(waiting: 40, capacity: 1000) { node, _, shard async throws in
+      _ = try await node.ask("DELETE", "/shards/\(shard.id)?keep=true")
+      try await eventually(node.loop, "all have ended") { shard.isComplete }
+      #expect(shard.lines.count { $0["effect"]?.bool == true } == Self.connections)
+    }
+  }
+
+  @Test("a connection rests after a Retry-After, so that the coordinator can call off what waits for it")
+  func retryAfter() async throws {
+    try await withFullSite(waiting: 1, capacity: 1000) { node, held, _ async throws in
+      let refused = node.loop.now
+      for exchange in held.exchanges { exchange.respond(status: 429, headers: ["Retry-After": "600"]) }
+      try await eventually(node.loop, "the last one is asked") { held.exchanges.count > Self.connections }
+      #expect(node.loop.now - refused > .milliseconds(900))
     }
   }
 

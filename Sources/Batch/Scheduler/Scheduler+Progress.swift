@@ -106,7 +106,7 @@ extension Scheduler {
     return progress
   }
 
-  private func waitingReason(of task: TaskSlot, in batch: Int) -> WaitingReason? {
+  func waitingReason(of task: TaskSlot, in batch: Int) -> WaitingReason? {
     if batches[batch].isPaused, !batches[batch].isCancelled, task.state == .backoff || task.state == .queued {
       return .paused
     }

@@ -42,14 +42,14 @@ extension Scheduler {
     guard let batch = batches.slot(of: key), !batches[batch].isCancelled, batches[batch].deadlines.timerFired(at: now)
     else { return }
     let due = batches[batch].deadlines.takeDue(by: batches[batch].age(at: now), upTo: SchedulerLimits.timedSlice)
-    var reason: String?
+    var reasons: [UInt32: String] = [:]
     var suspects: Set<UInt32> = []
     for part in due {
       for index in part.first..<part.end {
         let task = batches[batch].tasks[Int(index)]
         let state = task.state
         if state == .queued {
-          reason = reason ?? progress(inSlot: batch).waitingFor?.name
+          reasons[task.lane] = reasons[task.lane] ?? waitingReason(of: task, in: batch)?.name
           if batches[batch].isSuspect(Int(index)) {
             suspects.insert(index)
           } else {
@@ -59,7 +59,7 @@ extension Scheduler {
         }
         switch state {
         case .queued, .backoff:
-          let cause = state == .backoff ? "backoff" : reason ?? "capacity"
+          let cause = state == .backoff ? "backoff" : reasons[task.lane] ?? "capacity"
           let message = "its deadline_s was over while it waited (\(cause))"
           endWaiting(Int(index), of: batch, .failure(.deadline, message: message), at: now, into: &effects)
         case .running: recall(Int(index), of: batch, at: now, into: &effects)

@@ -29,7 +29,7 @@ struct WaitingElsewhere: Sendable {
 }
 
 /// A node is asked to hand back a task that waits there, for a worker's process or a connection to its host:
-/// - when the target of its key wants to be left alone;
+/// - when its batch is paused, or the target of its key wants to be left alone;
 /// - when far more wait than the node begins soon: nothing could overtake them, and all would be lost with the node;
 /// - when another node has a place by now. For that, one with a key stays: one node is to have all of that key.
 extension Scheduler {
@@ -70,10 +70,11 @@ extension Scheduler {
     lookLater(at: now)
   }
 
-  /// Those whose key is left alone, and those that are too many. The last one first, for each goes to the front of its
+  /// Those that are not to begin now, and those that are too many. The last one first, for each goes to the front of its
   /// lane.
   private mutating func unwanted(among waiting: [Int], of slot: Int, at now: Instant) -> [Int] {
     let (batch, node, wait) = (shards[slot].batch, shards[slot].node, now - shards[slot].sentAt)
+    if batches[batch].isPaused { return waiting.reversed() }
     var surplus: [NarrowPlaces.Name: Int] = [:]
     return waiting.reversed().filter { index in
       let lane = Int(batches[batch].tasks[index].lane)

@@ -89,7 +89,7 @@ final class ShardEndpoints {
     note(heading.sender)
     let shard = ShardRun(heading, lines: lines, pool: pool, shelf: shelf)
     shelf.add(shard)
-    shard.start(lines, within: heading.beginWithin, on: exchange)
+    shard.start(lines, on: exchange)
   }
 
   private func admit(_ heading: ShardHeading) throws(Problem) {
@@ -179,6 +179,10 @@ final class ShardEndpoints {
       return exchange.respond(error)
     }
     let hadEnded = shard.hasEnded
+    if choice.indexes != nil, !choice.handsBack {
+      // Tasks that end by their deadline leave places, which those must not get whose deadline is the same.
+      for other in Array(shelf.shards.values) { other.handBack(ifDueBy: pool.loop.now + Limits.deadlineLag) }
+    }
     let cancelled = choice.handsBack ? shard.handBack(choice.indexes) : shard.cancel(choice.indexes)
     if hadEnded, choice.indexes == nil, !choice.keeps, !choice.handsBack { shard.letGo(isDone: true) }
     var writer = JSONWriter()

@@ -50,6 +50,7 @@ final class ShardRun: @unchecked Sendable {
   private var heldTimer: LoopTimer?
   /// Hands back what has not begun in time.
   private var beginTimer: LoopTimer?
+  private var beginBy: Instant?
   /// Whether its coordinator waits to hear that tasks have begun.
   private var tellsStarts = false
   private lazy var outlet = ShardOutlet(backlog: shelf?.bounds.backlog ?? 0) { [unowned self] in note($0) }
@@ -62,10 +63,11 @@ final class ShardRun: @unchecked Sendable {
     indexes = lines.map(\.index)
     startLine = StartLine(sender: heading.sender.name, trace: heading.trace)
     receivedAt = MonotonicClock.now
+    if let time = heading.beginWithin { beginBy = receivedAt + time }
   }
 
   /// Begins the answer and the tasks.
-  func start(_ lines: [ShardedTask], within time: Duration?, on exchange: HTTPExchange) {
+  func start(_ lines: [ShardedTask], on exchange: HTTPExchange) {
     outlet.attach(exchange, after: 0)
     records.reserveCapacity(lines.count)
     for line in lines {
@@ -84,11 +86,8 @@ final class ShardRun: @unchecked Sendable {
       toldHeld = nil
       placesChanged()
     }
-    if time == .zero {
-      _ = handBack(nil)
-    } else if let time {
-      beginTimer = pool.loop.schedule(after: time) { [weak self] in _ = self?.handBack(nil) }
-    }
+    handBack(ifDueBy: receivedAt)
+    if let beginBy { beginTimer = pool.loop.schedule(at: beginBy) { [weak self] in self?.handBack(ifDueBy: beginBy) } }
     pool.fillPlaces()
     endIfDone()
   }
@@ -120,6 +119,13 @@ final class ShardRun: @unchecked Sendable {
     let chosen = records(of: indexes)
     pool.handBack(chosen)
     return chosen.count
+  }
+
+  /// Gives back all that has not begun, if the time for that is over by then.
+  func handBack(ifDueBy moment: Instant) {
+    guard let due = beginBy, due <= moment else { return }
+    beginBy = nil
+    _ = handBack(nil)
   }
 
   private func records(of indexes: [Int]?) -> [TaskRecord] {

@@ -33,6 +33,7 @@ extension HTTPClient {
       }
     } onCancel: {
       // On any thread, and perhaps before the transfer has begun.
+      if loop.isCurrent { transfer.isUnwanted = true }
       loop.execute { transfer.cancel() }
     }
   }

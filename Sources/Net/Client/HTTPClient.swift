@@ -122,6 +122,7 @@ package final class HTTPClient: @unchecked Sendable {
 
   /// Gives a transfer with a place at its origin to an engine.
   func launch(_ transfer: HTTPTransfer, at origin: Origin, hopStart: Instant) {
+    guard !transfer.isUnwanted else { return }
     if let denial = denial(of: transfer, at: origin) {
       // Not from within the call: its owner may still be setting itself up.
       return loop.execute { [self] in fail(transfer, .forbidden, denial) }

@@ -69,6 +69,8 @@ package final class HTTPTransfer: @unchecked Sendable {
   /// Called once, when it first has a place among its host's connections, where somebody wants to know: then its
   /// timeout counts from there, and not from its start.
   var whenPlaced: (() -> Void)?
+  /// Its cancellation is on its way: it is not to take a place that others free by theirs.
+  var isUnwanted = false
   /// Told when its body has to wait for room, and when it reads on: that time is not the server's.
   var whenHeld: ((Bool) -> Void)?
   /// Since when its body waits for room.
