@@ -77,12 +77,14 @@ struct PlaceTests {
     }
   }
 
-  @Test("a connection rests after a Retry-After, so that the coordinator can call off what waits for it")
+  @Test("after a Retry-After what waits with the same key is not sent, and others get the connection")
   func retryAfter() async throws {
     try await withFullSite(waiting: 1, capacity: 1000) { node, held, _ async throws in
-      let refused = node.loop.now
-      for exchange in held.exchanges { exchange.respond(status: 429, headers: ["Retry-After": "600"]) }
-      try await eventually(node.loop, "the last one is asked") { held.exchanges.count > Self.connections }
+      let (refused, host) = (node.loop.now, held.exchanges[0].request.headers["Host"] ?? "")
+      for exchange in held.exchanges { exchange.respond(status: 429, headers: ["Retry-After": "1"]) }
+      let other = Shard(node, [#"{"index":0,"key":"other","task":"http","args":{"url":"http://\#(host)/other"}}"#])
+      try await eventually(node.loop, "both are asked") { held.exchanges.count == Self.connections + 2 }
+      #expect(other.status == 200 && held.exchanges.contains { $0.request.path == "/other" })
       #expect(node.loop.now - refused > .milliseconds(900))
     }
   }

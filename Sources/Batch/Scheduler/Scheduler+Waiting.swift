@@ -11,8 +11,8 @@ struct WaitingElsewhere: Sendable {
   mutating func add(_ shard: ShardID) { shards.append(shard) }
   mutating func look() { (isArmed, isDue) = (false, true) }
 
-  /// A key is to be left alone, and tasks of it may wait anywhere.
-  mutating func hurry(at now: Instant) { hurriesUntil = now + SchedulerLimits.hurryAfterPause }
+  /// Tasks are to come back, and more of their kind may wait in any shard.
+  mutating func hurry(at now: Instant) { hurriesUntil = now + SchedulerLimits.hurry }
 
   /// - Returns: for when a timer is to be set; nil where none is wanted.
   mutating func arm(at now: Instant) -> Instant? {
@@ -62,7 +62,11 @@ extension Scheduler {
       guard shards[slot].fetched.isEmpty, !batches[batch].isCancelled else { continue }
       let single = waiting.filter { !batches[batch].tasks[$0].isHedged }
       var fetched = unwanted(among: single, of: slot, at: now)
-      if fetched.isEmpty { fetched = wantedElsewhere(among: single, of: slot, lanesLeft: &lanesLeft, at: now) }
+      if fetched.isEmpty {
+        fetched = wantedElsewhere(among: single, of: slot, lanesLeft: &lanesLeft, at: now)
+      } else {
+        waitingElsewhere.hurry(at: now)
+      }
       guard !fetched.isEmpty else { continue }
       shards[slot].fetched.formUnion(fetched.map { UInt32($0) })
       effects.append(.fetch(key, node: nodes[shards[slot].node].name, fetched))
@@ -70,8 +74,8 @@ extension Scheduler {
     lookLater(at: now)
   }
 
-  /// Those that are not to begin now, and those that are too many. The last one first, for each goes to the front of its
-  /// lane.
+  /// Those that are not to begin now, and those that are too many. The last one first, for each goes to the front of
+  /// its lane.
   private mutating func unwanted(among waiting: [Int], of slot: Int, at now: Instant) -> [Int] {
     let (batch, node, wait) = (shards[slot].batch, shards[slot].node, now - shards[slot].sentAt)
     if batches[batch].isPaused { return waiting.reversed() }

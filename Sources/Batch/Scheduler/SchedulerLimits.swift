@@ -104,9 +104,8 @@ enum SchedulerLimits {
   static let waitingLookGap: Duration = .milliseconds(250)
   static let waitingShardsLookedAt = 16
   static let waitingLanesLookedAt = 16
-  /// A node's connection rests for a second after a `Retry-After`. For so long the looks follow each other sooner, so
-  /// that all which waits for it is back by then.
-  static let hurryAfterPause: Duration = .seconds(1)
+  /// Where much is to come back, the looks follow each other sooner for a while.
+  static let hurry: Duration = .seconds(1)
   static let hurriedLookGap: Duration = .milliseconds(10)
   /// A node is given what waits for `shardWork`: what waits so long was taken for quicker than it is.
   static let heldTooLong: Duration = shardWork * 5

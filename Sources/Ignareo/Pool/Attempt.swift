@@ -46,7 +46,8 @@ final class Attempt: @unchecked Sendable {
   let timeout: Duration
   /// As the task's submitter said; nil: nothing.
   let saysRepeatable: Bool?
-  let hasKey: Bool
+  /// Nil also for a task of the node's own: keys are an affair of coordinators.
+  let key: String?
   /// Which of the pool's runners it was given to.
   let place: Int
   /// Those among which it waits there for its start.
@@ -64,7 +65,8 @@ final class Attempt: @unchecked Sendable {
     startLine = record.startLine
     typeName = draft.type.name
     prepared = draft.prepared
-    (timeout, saysRepeatable, hasKey) = (draft.timeout, draft.saysRepeatable, draft.hasKey)
+    (timeout, saysRepeatable) = (draft.timeout, draft.saysRepeatable)
+    key = startLine.sender == nil ? nil : draft.key
     self.number = number
     self.place = place
   }

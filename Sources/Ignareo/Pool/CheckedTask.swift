@@ -8,7 +8,7 @@ package final class CheckedTask: Sendable {
   package let prepared: PreparedTask
   /// The submitter's own name for it.
   package let name: String?
-  package let hasKey: Bool
+  package let key: String?
   package let timeout: Duration
   /// A limit on all of it, from its registration.
   package let deadline: Duration?
@@ -44,7 +44,7 @@ package final class CheckedTask: Sendable {
     }
     prepared = try Self.prepare(type, fields.arguments)
     self.type = type
-    (name, hasKey) = (fields.name, fields.key != nil)
+    (name, key) = (fields.name, fields.key)
     timeout = fields.timeout ?? type.timeout
     (deadline, delay) = (fields.deadline, fields.delay ?? .zero)
     attempts = fields.attempts ?? 1

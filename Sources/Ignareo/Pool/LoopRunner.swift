@@ -91,7 +91,7 @@ package final class LoopRunner: @unchecked Sendable {
       super.init(
         Shared(
           runner: runner, attempt: attempt.number, saysRepeatable: attempt.saysRepeatable,
-          hasKey: attempt.hasKey, trace: attempt.startLine.trace))
+          key: attempt.key, trace: attempt.startLine.trace))
     }
 
     override var deadline: Instant { attempt.deadline }

@@ -57,16 +57,15 @@ class TaskRun: Carried, @unchecked Sendable {
     /// What its submitter said. Of a task that must not run twice, no request is sent twice either, whatever HTTP says
     /// of its method.
     let saysRepeatable: Bool?
-    /// Whether a `Retry-After` that it gets holds for other tasks, too.
-    let hasKey: Bool
+    /// A `Retry-After` that it gets holds for the other tasks with this key.
+    let key: String?
 
     /// The story that it belongs to.
     let trace: TraceParent?
 
-    init(runner: LoopRunner, attempt: Int, saysRepeatable: Bool? = nil, hasKey: Bool = false, trace: TraceParent? = nil)
-    {
+    init(runner: LoopRunner, attempt: Int, saysRepeatable: Bool? = nil, key: String? = nil, trace: TraceParent? = nil) {
       (self.runner, self.attempt, self.saysRepeatable) = (runner, attempt, saysRepeatable)
-      (self.hasKey, self.trace) = (hasKey, trace)
+      (self.key, self.trace) = (key, trace)
     }
   }
 

@@ -61,7 +61,9 @@ enum HTTPTask {
     var request = arguments.request
     if let body { request.bodyUse = body }
     request.isIdempotent = context.run.shared.saysRepeatable
-    request.restsAfterRetryAfter = context.run.shared.hasKey
+    if let key = context.run.shared.key, !arguments.expected.contains(429), !arguments.expected.contains(503) {
+      request.pauseKey = key == "@host" ? arguments.host : key
+    }
     // What an answer sets that points on is sent where it points: consent and login pages count on that.
     request.cookies = request.cookies ?? CookieJar()
     let attempt = context.run.shared

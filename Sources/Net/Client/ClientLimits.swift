@@ -7,8 +7,9 @@ package enum ClientLimits {
   /// A body counts against the budget of all in pieces of so many bytes, and who waits there looks so often for room.
   static let countedPiece = 64 << 10
   static let roomLook: Duration = .milliseconds(20)
-  /// For `HTTPClientRequest.restsAfterRetryAfter`: the shortest pause that a server can ask for.
-  static let placeRest: Duration = .seconds(1)
+  /// A longer `Retry-After` is the coordinator's to keep: a node works no longer than this without one.
+  static let longestPause: Duration = .seconds(60)
+  static let pausedKeys = 10_000
   /// Where no descriptor is to be had, a dial is tried again so often until its time is over.
   static let descriptorWait: Duration = .milliseconds(50)
   /// Reserved for a body at its announcement; more only as it comes.

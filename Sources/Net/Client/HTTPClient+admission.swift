@@ -1,5 +1,4 @@
 import Clockwork
-import HTTP
 import Loop
 
 /// The way to a place among the connections: the origin, its addresses, its own limit, and the limit of all.
@@ -74,17 +73,6 @@ extension HTTPClient {
     while running < configuration.maxConnections, let next = starved.popFirst() {
       next.isStarved = false
       serve(next, atMost: 1)
-    }
-  }
-
-  /// Keeps a place that has just become free empty for a moment, if its last answer asks for a pause.
-  func restPlace(at origin: Origin, after head: HTTPClientResponse.Head) {
-    guard head.status == 429 || head.status == 503, RetryAfter.pause(head.headers, now: WallClock.now) ?? .zero > .zero
-    else { return }
-    origin.running += 1
-    loop.schedule(after: ClientLimits.placeRest) { [self] in
-      origin.running -= 1
-      isClosed ? returnPlaces(of: origin) : placeFreed(at: origin)
     }
   }
 

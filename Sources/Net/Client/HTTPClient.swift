@@ -32,6 +32,8 @@ package final class HTTPClient: @unchecked Sendable {
   weak var reader: HTTPTransfer?
   var roomTimer: LoopTimer?
   @exclusivity(unchecked) private(set) var transfers: [HTTPTransfer] = []
+  /// By `pauseKey`.
+  var pauses: [String: Pause] = [:]
   private(set) var isClosed = false
   /// For `figures`: requests ever begun, and those that came to nothing.
   private(set) var begun = 0
@@ -122,7 +124,7 @@ package final class HTTPClient: @unchecked Sendable {
 
   /// Gives a transfer with a place at its origin to an engine.
   func launch(_ transfer: HTTPTransfer, at origin: Origin, hopStart: Instant) {
-    guard !transfer.isUnwanted else { return }
+    guard !transfer.isUnwanted, !waitsForPause(transfer) else { return }
     if let denial = denial(of: transfer, at: origin) {
       // Not from within the call: its owner may still be setting itself up.
       return loop.execute { [self] in fail(transfer, .forbidden, denial) }
@@ -216,7 +218,7 @@ package final class HTTPClient: @unchecked Sendable {
       last.place = transfer.place
     }
     if case .failure(let error) = result { errors[error.code, default: 0] += 1 }
-    if let freed, transfer.request.restsAfterRetryAfter, let head = transfer.head { restPlace(at: freed, after: head) }
+    notePause(askedOf: transfer)
     if let freed { isClosed ? returnPlaces(of: freed) : placeFreed(at: freed) }
     transfer.tellOwner(result)
   }

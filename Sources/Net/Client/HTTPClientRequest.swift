@@ -72,9 +72,8 @@ package struct HTTPClientRequest: Sendable {
   /// Whether the request may be sent a second time when a kept-alive connection turns out to be dead after it was
   /// sent; nil: as RFC 9110, section 9.2.2, says of its method.
   package var isIdempotent: Bool?
-  /// Whether its place at the host stays empty for a moment when the answer asks for a pause: else the next who waits
-  /// for it is sent before anybody could call that off.
-  package var restsAfterRetryAfter = false
+  /// Requests with the same one obey each other's `Retry-After`, those that tell when they are placed.
+  package var pauseKey: String?
 
   package init(
     _ url: String, method: String = "GET", headers: HTTPHeaders = [:], body: Body = .none
