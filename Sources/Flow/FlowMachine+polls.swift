@@ -13,6 +13,10 @@ extension FlowMachine {
     var isReached = false
     /// Why the last round whose end was seen came to nothing; nil when its condition did not hold.
     var trouble: String?
+    /// Until when the server last asked to be left alone.
+    var pausedUntil: Instant?
+
+    func pauseLeft(at now: Instant) -> Duration? { pausedUntil.flatMap { $0 > now ? $0 - now : nil } }
   }
 
   mutating func round(of poll: Poll, _ now: Instant) throws(FlowFailure) -> Effect {
@@ -45,11 +49,13 @@ extension FlowMachine {
     // The last request is cut off by the poll's own end: what was seen before says more.
     let isCutOff = failure.code == .timeout && poll.deadline.map { now + FlowLimits.shortestPause >= $0.at } ?? false
     if !isCutOff || poll.rounds == 1 { poll.trouble = failure.message }
-    return try rest(poll, now, retryAfter: failure.retryAfter)
+    poll.pausedUntil = failure.retryAfter.map { now + $0 }
+    return try rest(poll, now)
   }
 
   /// Rounds begin `every` after one another, never before the last one's answer is there, nor sooner than that asks.
-  private mutating func rest(_ poll: Poll, _ now: Instant, retryAfter: Duration? = nil) throws(FlowFailure) -> Effect {
+  private mutating func rest(_ poll: Poll, _ now: Instant) throws(FlowFailure) -> Effect {
+    let retryAfter = poll.pauseLeft(at: now)
     let next = max(now + (retryAfter ?? .zero), poll.roundBegan + poll.every)
     if let deadline = poll.deadline, next >= deadline.at {
       let length = "\(deadline.after.secondsText) s and \(poll.rounds) \(poll.rounds == 1 ? "round" : "rounds")"

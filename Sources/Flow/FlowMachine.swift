@@ -64,7 +64,9 @@ package struct FlowMachine: Sendable {
       case (.requesting(_, let poll?), .failed(let failure)): return try roundFailed(poll, failure, now)
       case (_, .failed(let failure)): throw failure
       case (.requesting(_, let poll?), .outOfTime(let why)), (.resting(let poll), .outOfTime(let why)):
-        throw FlowFailure(.timeout, "\(why)\(seen(by: poll))")
+        var failure = FlowFailure(.timeout, "\(why)\(seen(by: poll))")
+        failure.retryAfter = poll.pauseLeft(at: now)
+        throw failure
       case (_, .outOfTime(let why)): throw FlowFailure(.timeout, why)
       case (.before, .start), (.before, .woke): return try advance(now)
       case (.sleeping, .woke): return try advance(past: place, now)

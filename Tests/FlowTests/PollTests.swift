@@ -101,6 +101,15 @@ struct HiccupTests {
     busy.retryAfter = .seconds(3)
     let run = FlowRun(try poll(#""every_s":0.5,"for_s":7"#)) { _, _ in .failure(busy) }
     #expect(run.times == [0, 3, 6] && run.failure?.code == .timeout && run.failure?.retryAfter == .seconds(3))
+    var machine = FlowMachine(try poll(#""every_s":1"#))
+    let date = Timestamp(milliseconds: 0)
+    for input in [FlowMachine.Input.start, .failed(busy)] { _ = machine.handle(input, at: .zero, date: date) }
+    let end = machine.handle(.outOfTime("over"), at: .zero + .seconds(1), date: date)
+    if case .failed(let failure) = end {
+      #expect(failure.retryAfter == .seconds(2))
+    } else {
+      Issue.record("it goes on")
+    }
   }
 
   @Test("a name or a certificate that was good a moment ago may be good again")
