@@ -70,9 +70,13 @@ struct PlaceTests {
 
   @Test("what is cancelled with others does not take the connections that these leave")
   func cancelledTogether() async throws {
-    try await withFullSite(waiting: 40, capacity: 1000) { node, _, shard async throws in
+    try await withFullSite(waiting: 40, capacity: 1000) { node, held, shard async throws in
+      let host = held.exchanges[0].request.headers["Host"] ?? ""
+      let sibling = Shard(node, [#"{"index":999,"task":"http","args":{"url":"http://\#(host)/"}}"#])
+      try await eventually(node.loop, "it is taken") { sibling.status == 200 }
       _ = try await node.ask("DELETE", "/shards/\(shard.id)?keep=true")
-      try await eventually(node.loop, "all have ended") { shard.isComplete }
+      try await eventually(node.loop, "all have ended") { shard.isComplete && sibling.isComplete }
+      #expect(sibling.lines.contains { $0["begun"]?.bool == false })
       #expect(shard.lines.count { $0["effect"]?.bool == true } == Self.connections)
     }
   }

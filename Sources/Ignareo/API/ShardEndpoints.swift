@@ -167,6 +167,18 @@ final class ShardEndpoints {
 
   // MARK: DELETE /shards/{id}
 
+  /// What is cancelled leaves places, which tasks must not get whose own cancellation is a moment behind: those with
+  /// the same deadline, or in other shards of a batch that is cancelled.
+  private func handBackDoomed(with shard: ShardRun, _ choice: ShardCancellation) {
+    for other in Array(shelf.shards.values) {
+      if choice.indexes != nil {
+        other.handBack(ifDueBy: pool.loop.now + Limits.deadlineLag)
+      } else if choice.keeps, other !== shard, shard.batch != nil, other.batch == shard.batch {
+        other.handBackRest()
+      }
+    }
+  }
+
   /// Cancels what has not ended. A shard that has ended is forgotten: who asks has its results.
   func cancel(_ id: String, _ exchange: HTTPExchange) {
     guard let id = UUIDv7(id), let shard = shelf[id] else {
@@ -179,10 +191,7 @@ final class ShardEndpoints {
       return exchange.respond(error)
     }
     let hadEnded = shard.hasEnded
-    if choice.indexes != nil, !choice.handsBack {
-      // Tasks that end by their deadline leave places, which those must not get whose deadline is the same.
-      for other in Array(shelf.shards.values) { other.handBack(ifDueBy: pool.loop.now + Limits.deadlineLag) }
-    }
+    if !hadEnded, !choice.handsBack { handBackDoomed(with: shard, choice) }
     let cancelled = choice.handsBack ? shard.handBack(choice.indexes) : shard.cancel(choice.indexes)
     if hadEnded, choice.indexes == nil, !choice.keeps, !choice.handsBack { shard.letGo(isDone: true) }
     var writer = JSONWriter()

@@ -51,6 +51,7 @@ final class ShardRun: @unchecked Sendable {
   /// Hands back what has not begun in time.
   private var beginTimer: LoopTimer?
   private var beginBy: Instant?
+  private var hasHandedBackRest = false
   /// Whether its coordinator waits to hear that tasks have begun.
   private var tellsStarts = false
   private lazy var outlet = ShardOutlet(backlog: shelf?.bounds.backlog ?? 0) { [unowned self] in note($0) }
@@ -123,8 +124,13 @@ final class ShardRun: @unchecked Sendable {
 
   /// Gives back all that has not begun, if the time for that is over by then.
   func handBack(ifDueBy moment: Instant) {
-    guard let due = beginBy, due <= moment else { return }
-    beginBy = nil
+    if let beginBy, beginBy <= moment { handBackRest() }
+  }
+
+  /// Gives back all that has not begun. Once, however many ask.
+  func handBackRest() {
+    guard !hasHandedBackRest else { return }
+    hasHandedBackRest = true
     _ = handBack(nil)
   }
 
