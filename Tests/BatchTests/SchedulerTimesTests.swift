@@ -173,12 +173,15 @@ import Testing
     driver.now += .seconds(9)
     let wireID = try #require(UUIDv7("0197a000-0000-7000-8000-000000000011"))
     let id = driver.batch { table in
-      for _ in 0..<2 { table.append(TaskTraits(Self.echo, deadline: 3_000), repeatable: true) }
-      (table.acceptedAt, table.adopted) = (.zero, [AdoptedShard(wireID: wireID, node: "a", indexes: [0, 1])])
+      for _ in 0..<3 { table.append(TaskTraits(Self.echo, deadline: 3_000), attempts: 5, repeatable: true) }
+      (table.acceptedAt, table.adopted) = (.zero, [AdoptedShard(wireID: wireID, node: "a", indexes: [0, 1, 2])])
     }
     let shard = try #require(driver.attached[wireID])
     driver.take(.wake)
-    #expect(driver.withdrawn[shard.id] == [0, 1])
+    #expect(driver.withdrawn[shard.id] == [0, 1, 2])
+    let busy = AttemptError(code: .httpStatus, json: Array("{}".utf8)[...], isRetryable: true, mayHaveActed: true)
+    driver.take(.attempts(shard.id, [AttemptEnd(index: 2, outcome: .error(busy))]))
+    #expect(driver.status(id, 2) == .cancelled)
     let ends = [AttemptEnd(index: 0, outcome: .ok([])), AttemptEnd(index: 1, outcome: .cancelled(mayHaveActed: true))]
     driver.take(.attempts(shard.id, ends))
     #expect(driver.status(id, 0) == .ok && driver.status(id, 1) == .cancelled)

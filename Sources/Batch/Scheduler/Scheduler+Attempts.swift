@@ -47,7 +47,10 @@ extension Scheduler {
       notePause(error.retryAfter ?? .zero, askedOf: end.index, of: batch, at: now, into: &effects)
       let task = batches[batch].tasks[end.index]
       let mayRepeat = error.isRetryable && (task.isRepeatable || !error.mayHaveActed)
-      if mayRepeat, task.attempts < task.attemptsAllowed, !batches[batch].isCancelled, !task.isOverdue {
+      if mayRepeat, task.attempts < task.attemptsAllowed, !batches[batch].isCancelled,
+        task.isRepeatable || !task.isOverdue
+      {
+        if finishOverdue(end.index, of: slot, mayHaveActed: false, end, at: now, into: &effects) { return }
         backOff(end.index, of: slot, error, end, at: now, into: &effects)
       } else {
         let status = error.leavesUnknown && !task.isRepeatable ? TaskState.unknown : .error

@@ -80,11 +80,12 @@ extension Scheduler {
   }
 
   /// Its node is to cancel a task whose deadline has come. The task's end waits for the node's word where it is not
-  /// repeatable, and where an earlier coordinator sent it: it may have ended well long ago, when nobody listened.
+  /// repeatable, and where it has just been taken over: it may have ended well long ago, when nobody listened.
   private mutating func recall(_ index: Int, of batch: Int, at now: Instant, into effects: inout [Effect]) {
     let task = batches[batch].tasks[index]
     let shard = Int(task.link)
-    guard task.isRepeatable, shards[shard].sentBefore == nil || task.isHedged else {
+    let isUnheard = shards[shard].sentBefore != nil && now - shards[shard].sentAt < SchedulerLimits.adoptedIsHeardAfter
+    guard task.isRepeatable, !isUnheard || task.isHedged else {
       batches[batch].markOverdue(index)
       recalls.add(index, of: shards.key(of: shard))
       return

@@ -104,6 +104,8 @@ enum SchedulerLimits {
   static let waitingLookGap: Duration = .milliseconds(250)
   static let waitingShardsLookedAt = 16
   static let waitingLanesLookedAt = 16
+  /// By then a node has told what has ended of a shard that was taken over.
+  static let adoptedIsHeardAfter: Duration = .seconds(1)
   /// Where much is to come back, the looks follow each other sooner for a while.
   static let hurry: Duration = .seconds(1)
   static let hurriedLookGap: Duration = .milliseconds(10)
