@@ -1,6 +1,7 @@
 """What a task of `dispatch` takes in the coordinator and on a node, as callgrind counts: all threads, without the kernel.
 
-Unlike a time, this hardly depends on the machine's day. One round takes minutes, and is enough.
+One round is enough, on a machine that does nothing else. Members that have to share their cores count up to twice as
+many: the size of their shards and the number of their turns go by the clock.
 """
 
 import json
