@@ -43,6 +43,10 @@ extension EasyHandle {
       headerLines = lines
       shim_set_list(easy, CURLOPT_HTTPHEADER, headerList)
     }
+    if request.proxy != nil, let credentials = request.headers["Proxy-Authorization"] {
+      proxyHeaderList = Self.list(["Proxy-Authorization: \(credentials)"])
+      shim_set_list(easy, CURLOPT_PROXYHEADER, proxyHeaderList)
+    }
     if wanted.hasBody { loadBody(request.body) }
   }
 
@@ -53,6 +57,11 @@ extension EasyHandle {
       shim_set_list(easy, CURLOPT_RESOLVE, nil)
       curl_slist_free_all(addressList)
       addressList = nil
+    }
+    if proxyHeaderList != nil {
+      shim_set_list(easy, CURLOPT_PROXYHEADER, nil)
+      curl_slist_free_all(proxyHeaderList)
+      proxyHeaderList = nil
     }
     names = []
     endRelay()
@@ -93,6 +102,8 @@ extension EasyHandle {
     if request.headers.isEmpty, !hasBody { return lines }
     for (name, value) in request.headers.all where !Self.areTheClients.contains(name.lowercased()) {
       if unpacksHere, name.lowercased() == "accept-encoding" { continue }
+      // These lines pass through a CONNECT or SOCKS tunnel to the site.
+      if request.proxy != nil, name.lowercased() == "proxy-authorization" { continue }
       // A header without a value is spelled with a semicolon: with a colon libcurl would leave it out.
       lines.append(value.isEmpty ? "\(name);" : "\(name): \(value)")
     }

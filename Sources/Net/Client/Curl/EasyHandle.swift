@@ -28,6 +28,8 @@ final class EasyHandle: @unchecked Sendable {
   var shape: EasyShape?
   /// The header lines libcurl reads while the transfer runs; owned here, freed when they are replaced.
   var headerList: UnsafeMutablePointer<curl_slist>?
+  /// Header lines for the proxy alone; owned here, freed when the transfer is over.
+  var proxyHeaderList: UnsafeMutablePointer<curl_slist>?
   /// Addresses handed to libcurl's cache; owned here, freed when the transfer is over.
   var addressList: UnsafeMutablePointer<curl_slist>?
   /// The same addresses, for whom they are given back to when libcurl never saw them.
@@ -73,6 +75,7 @@ final class EasyHandle: @unchecked Sendable {
     curl_easy_cleanup(easy)
     curl_slist_free_all(headerList)
     curl_slist_free_all(addressList)
+    curl_slist_free_all(proxyHeaderList)
     words.deallocate()
   }
 
