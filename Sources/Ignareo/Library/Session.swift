@@ -79,7 +79,10 @@ public final class Session: @unchecked Sendable {
     _ method: String, _ url: String, _ query: [(name: String, value: String)], _ headers: [String: String],
     _ content: Content?, _ timeout: Duration?, _ followsRedirects: Bool?
   ) throws(TaskFailure) -> HTTPTransfer {
-    runner.client.transfer(for: try request(method, url, query, headers, content, timeout, followsRedirects))
+    let request = try request(method, url, query, headers, content, timeout, followsRedirects)
+    let transfer = runner.client.transfer(for: request)
+    transfer.whenHeld = { [shared] in shared.noteHeld($0) }
+    return transfer
   }
 
   private func request(

@@ -35,6 +35,7 @@ extension HTTPClient {
     if origin.waiting.isEmpty, hasPlace(at: origin) {
       launch(transfer, at: origin, hopStart: transfer.redirects == 0 ? transfer.startedAt : MonotonicClock.now)
     } else {
+      transfer.stopClock()
       origin.enqueue(transfer)
       serve(origin)
     }

@@ -19,6 +19,7 @@ extension HTTPClient {
 
   /// Takes its place again like any request: the present one may be somebody else's turn.
   func goOn(_ transfer: HTTPTransfer, with next: HTTPClientRequest) {
+    transfer.finishPermit()
     let origin = release(transfer)
     transfer.goOn(with: next)
     admit(transfer)

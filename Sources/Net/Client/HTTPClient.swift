@@ -124,7 +124,8 @@ package final class HTTPClient: @unchecked Sendable {
 
   /// Gives a transfer with a place at its origin to an engine.
   func launch(_ transfer: HTTPTransfer, at origin: Origin, hopStart: Instant) {
-    guard !transfer.isUnwanted, !waitsForPause(transfer) else { return }
+    guard !transfer.isUnwanted, !waitsForPause(transfer), transfer.passesGate() else { return }
+    transfer.startClock()
     if let denial = denial(of: transfer, at: origin) {
       // Not from within the call: its owner may still be setting itself up.
       return loop.execute { [self] in fail(transfer, .forbidden, denial) }
@@ -143,7 +144,7 @@ package final class HTTPClient: @unchecked Sendable {
     let handle = pool.popLast() ?? EasyHandle(sockets: multi.sockets)
     transfer.state = .running(.curl(handle), origin)
     handle.load(transfer, configuration, names: origins.takeEntries(for: origin))
-    multi.add(handle)
+    transfer.whenClearToSend { self.multi.add(handle) }
   }
 
   /// The server speaks nothing that the loop's own engine speaks: this request and later ones are libcurl's.
@@ -218,6 +219,7 @@ package final class HTTPClient: @unchecked Sendable {
       last.place = transfer.place
     }
     if case .failure(let error) = result { errors[error.code, default: 0] += 1 }
+    if case .failure(let error) = result { transfer.finishPermit(error.code) } else { transfer.finishPermit() }
     notePause(askedOf: transfer)
     if let freed { isClosed ? returnPlaces(of: freed) : placeFreed(at: freed) }
     transfer.tellOwner(result)

@@ -74,6 +74,10 @@ package struct HTTPClientRequest: Sendable {
   package var isIdempotent: Bool?
   /// Requests with the same one obey each other's `Retry-After`, those that tell when they are placed.
   package var pauseKey: String?
+  /// Decides when each hop may go to its host.
+  package var gate: (any RequestGate)?
+  /// The resolver serves groups in turn, so that one batch's slow names do not delay another's.
+  package var lookupGroup = 0
 
   package init(
     _ url: String, method: String = "GET", headers: HTTPHeaders = [:], body: Body = .none

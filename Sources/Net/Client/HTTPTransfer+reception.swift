@@ -11,6 +11,9 @@ extension HTTPTransfer {
   /// - Parameter announced: bytes of the decoded body, where that is known.
   func received(_ head: HTTPClientResponse.Head, announcing announced: Int?) -> Bool {
     lastActivity = client.loop.now
+    if let sentAt {
+      hopOutcome = .response(status: head.status, headers: head.headers, latency: MonotonicClock.now - sentAt)
+    }
     // An answer that points on sets cookies, too: login pages do little else.
     request.cookies?.take(head.headers, from: cookiePlace)
     detour = head.status < 300 ? nil : detour(behind: head)

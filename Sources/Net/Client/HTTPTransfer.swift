@@ -68,16 +68,21 @@ package final class HTTPTransfer: @unchecked Sendable {
   var idleTimer: LoopTimer?
   /// Called once, when it first has a place among its host's connections, where somebody wants to know: then its
   /// timeout counts from there, and not from its start.
-  var whenPlaced: (() -> Void)?
+  package var whenPlaced: (() -> Void)?
   /// Its cancellation is on its way: it is not to take a place that others free by theirs.
   var isUnwanted = false
   /// Told when its body has to wait for room, and when it reads on: that time is not the server's.
-  var whenHeld: ((Bool) -> Void)?
+  package var whenHeld: ((Bool) -> Void)?
   /// Since when its body waits for room.
   var heldSince: Instant?
   /// When the whole timeout is over; never, where there is none.
   var deadline = Instant.distantFuture
   var redirects = 0
+  var permit: (any RequestPermit)?
+  var isAdmitted = false
+  var isAtGate = false
+  var sentAt: Instant?
+  var hopOutcome: HopOutcome?
   /// Bytes of the requests of earlier hops, and of this hop's on a kept-alive connection that died or on one that has
   /// handed its answer over.
   var sentBefore = 0

@@ -89,6 +89,15 @@ final class HTTP1Connection: TCPConnectionDelegate, @unchecked Sendable {
   func begin(_ transfer: HTTPTransfer) {
     state = .busy(transfer)
     transfer.state = .running(.direct(self), origin)
+    (sentAtStart, hasAnswered, headIsRead) = (tcp.sentBytes, false, false)
+    guard transfer.permit != nil else { return send(transfer) }
+    guard !transfer.isAtGate else { return }
+    transfer.whenClearToSend {
+      if case .running(.direct(let connection), _) = transfer.state { connection.send(transfer) }
+    }
+  }
+
+  private func send(_ transfer: HTTPTransfer) {
     transfer.timesReadyToSend = 1
     parser.requestMethod = transfer.request.method
     (hasAnswered, headIsRead, answerHasEnded, isHeld, interimBytes) = (false, false, false, false, 0)
