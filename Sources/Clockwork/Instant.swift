@@ -2,8 +2,8 @@
 ///
 /// Machines are handed one as `now`; they own no clock. The loop takes it from CLOCK_MONOTONIC, a simulator from its
 /// virtual time.
-package struct Instant: Comparable, Hashable, Sendable {
-  package var nanoseconds: Int64
+@usableFromInline package struct Instant: Comparable, Hashable, Sendable {
+  @usableFromInline package var nanoseconds: Int64
 
   package init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
 
@@ -11,7 +11,7 @@ package struct Instant: Comparable, Hashable, Sendable {
   /// Later than every other moment: "never".
   package static let distantFuture = Instant(nanoseconds: .max)
 
-  package static func < (left: Instant, right: Instant) -> Bool { left.nanoseconds < right.nanoseconds }
+  @inlinable package static func < (left: Instant, right: Instant) -> Bool { left.nanoseconds < right.nanoseconds }
 
   /// Saturates at `distantFuture`, so that a deadline of "never" stays never.
   package static func + (left: Instant, right: Duration) -> Instant {

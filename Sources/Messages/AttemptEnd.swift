@@ -61,11 +61,14 @@ package struct AttemptError: Sendable {
   package var hasBegun: Bool
   /// How long whoever was asked wants to be left alone.
   package var retryAfter: Duration?
+  /// The host was down under an adaptive limit, so the attempt does not count.
+  package var isExcused: Bool
 
   package init(
     code: ErrorCode?, json: ArraySlice<UInt8>, isRetryable: Bool, mayHaveActed: Bool, hasBegun: Bool = true,
-    retryAfter: Duration? = nil
+    retryAfter: Duration? = nil, isExcused: Bool = false
   ) {
+    self.isExcused = isExcused
     self.retryAfter = retryAfter
     self.code = code
     self.json = json

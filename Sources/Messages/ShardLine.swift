@@ -8,7 +8,7 @@ package enum ShardLine: Sendable {
   /// the load.
   case load
   /// The tasks of the shard that the node holds and has not begun; all others run, or have ended.
-  case held([Int])
+  case held([HeldTask])
   /// The last line: everything was told.
   case end
 
@@ -25,7 +25,7 @@ package enum ShardLine: Sendable {
     guard let value = try? JSONValue.parse(bytes, depthLimit: Self.depth, eachMember: { reading.take($0, $1) }),
       value.kind == .object
     else { return nil }
-    if let held = reading.held {
+    if let held = reading.heldTasks {
       self = .held(held)
     } else if reading.isLoad {
       self = .load
@@ -60,11 +60,24 @@ package enum ShardLine: Sendable {
 
   // MARK: Writing
 
-  /// A line that a coordinator of the first release takes for a load.
-  package static func write(held indexes: [Int], into writer: inout JSONWriter) {
+  /// A line that a coordinator of the first release takes for a load. The reasons are a separate member, which
+  /// version 2 ignores: runs of `[reason, count]` in the order of `held`.
+  package static func write(held tasks: [HeldTask], into writer: inout JSONWriter) {
     writer.object { line in
       line.object("load") { _ in }
-      line.array("held") { array in for index in indexes { array.int(index) } }
+      line.array("held") { array in for task in tasks { array.int(task.index) } }
+      guard tasks.contains(where: { $0.reason != .capacity }) else { return }
+      line.array("reasons") { runs in
+        var remaining = tasks[...]
+        while let reason = remaining.first?.reason {
+          let count = remaining.prefix { $0.reason == reason }.count
+          runs.array { run in
+            run.string(reason.rawValue)
+            run.int(count)
+          }
+          remaining.removeFirst(count)
+        }
+      }
     }
     writer.endLine()
   }
@@ -83,6 +96,8 @@ package enum ShardLine: Sendable {
     var heldMilliseconds = 0.0
     var hasBegun = true
     var held: [Int]?
+    var reasons: JSONValue?
+    var isExcused = false
     var isLoad = false
     var isEnd = false
 
@@ -99,10 +114,27 @@ package enum ShardLine: Sendable {
       case "held_ms": heldMilliseconds = value.double ?? 0
       case "begun": hasBegun = value.bool ?? true
       case "held": held = value.elements.map { $0.compactMap(\.int) }
+      case "reasons": reasons = value
+      case "excused": isExcused = value.bool ?? false
       case "load": isLoad = true
       case "end": isEnd = value.bool == true
       default: break
       }
+    }
+
+    /// A missing or unknown reason reads as `capacity`.
+    var heldTasks: [HeldTask]? {
+      guard var tasks = held?.map({ HeldTask(index: $0) }) else { return nil }
+      var remaining = tasks.indices
+      for run in reasons?.elements.map(Array.init) ?? [] {
+        guard let pair = run.elements.map(Array.init), pair.count == 2, let count = pair[1].int, count >= 0 else {
+          break
+        }
+        let reason = pair[0].string.flatMap(HoldReason.init) ?? .capacity
+        for offset in remaining.prefix(count) { tasks[offset].reason = reason }
+        remaining = remaining.dropFirst(count)
+      }
+      return tasks
     }
 
     var attempt: AttemptEnd? {
@@ -119,6 +151,7 @@ package enum ShardLine: Sendable {
       guard status.isString("error"), let error, error.kind == .object else { return nil }
       var read = AttemptError(reading: error, effect: effect, hasBegun: hasBegun)
       read.retryAfter = retryAfter
+      read.isExcused = isExcused
       return .error(read)
     }
   }
@@ -167,6 +200,7 @@ extension AttemptEnd {
         line.member("status", "error")
         line.member("error", raw: error.withEffect)
         if !error.hasBegun { line.member("begun", false) }
+        if error.isExcused { line.member("excused", true) }
         if let pause = error.retryAfter { line.member("retry_after_ms", pause.inMilliseconds) }
       case .cancelled(let mayHaveActed):
         line.member("status", "cancelled")

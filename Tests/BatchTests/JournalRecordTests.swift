@@ -1,5 +1,6 @@
 import Clockwork
 import JSON
+import Messages
 import Testing
 
 @testable import Batch

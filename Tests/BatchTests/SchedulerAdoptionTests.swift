@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Messages
 import Testing
 
 @Suite struct SchedulerAdoptionTests {

@@ -103,8 +103,9 @@ import Testing
       #expect("\(read)" == "\(end)")
     }
     var writer = JSONWriter()
-    ShardLine.write(held: [3, 17], into: &writer)
-    guard case .held([3, 17])? = ShardLine(writer.bytes.dropLast()) else {
+    let tasks = [HeldTask(index: 3), HeldTask(index: 17)]
+    ShardLine.write(held: tasks, into: &writer)
+    guard case .held(tasks)? = ShardLine(writer.bytes.dropLast()) else {
       Issue.record("\(writer.bytes)")
       return
     }

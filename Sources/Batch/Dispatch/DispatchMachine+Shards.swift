@@ -87,9 +87,9 @@ extension DispatchMachine {
       ways[id]?.hear(ends.count)
       noteHandedBack(ends, of: id, into: &effects)
       tell(.attempts(id, ends))
-    case .held(let indexes):
+    case .held(let tasks):
       ways[id]?.outage.isOver()
-      tell(.held(id, indexes))
+      tell(.held(id, tasks.map(\.index)))
     case .alive: ways[id]?.outage.isOver()
     case .taken(let number): noteTaken(id, after: number, into: &effects)
     case .unreadable(let index, let why, let isCut):

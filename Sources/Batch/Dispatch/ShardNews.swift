@@ -7,7 +7,7 @@ package enum ShardNews: Sendable {
   case taken(after: Int?)
   case results([AttemptEnd])
   /// Tasks of the shard that the node has and has not begun; it has begun all others.
-  case held([Int])
+  case held([HeldTask])
   /// The node says that it lives.
   case alive
   /// A result that cannot be read, and of which task it is, where that can be told. `isCut`: nothing behind it can be

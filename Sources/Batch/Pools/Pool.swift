@@ -1,3 +1,5 @@
+import Clockwork
+
 /// One pool inside the machine. A fresh item costs nothing, one that is lent two bytes and its place in a line; the
 /// items themselves are elsewhere.
 package struct Pool: Sendable {

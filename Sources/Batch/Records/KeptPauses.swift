@@ -1,5 +1,6 @@
 package import Clockwork
 import JSON
+package import Messages
 
 /// Keys of a batch whose targets asked to be left alone, and until when. They outlast the batch in the record of its
 /// end, for the next batch may have the same keys.

@@ -1,3 +1,5 @@
+import Messages
+
 /// What tasks have in common, as a batch's log keeps it. Format 1 had the type, priority, key and limit; what came
 /// later stands behind them, each where its flag says so.
 extension TaskTraits {

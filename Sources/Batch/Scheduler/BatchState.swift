@@ -1,4 +1,5 @@
 import Clockwork
+import Messages
 
 /// A batch as its submitter sees it.
 package struct BatchProgress: Sendable, Equatable {

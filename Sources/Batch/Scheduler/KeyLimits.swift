@@ -1,4 +1,5 @@
 import Clockwork
+import Messages
 
 /// What is owed to keys, over all batches: a limiter for each key that a batch has come to.
 struct KeyLimits: Sendable {

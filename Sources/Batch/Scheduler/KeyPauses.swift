@@ -1,4 +1,5 @@
 import Clockwork
+import Messages
 
 /// Keys whose tasks have been told to come again later, and the lanes that wait for that.
 struct KeyPauses: Sendable {

@@ -1,3 +1,5 @@
+import Messages
+
 /// What tasks of one lane have in common beside their key. A batch has few kinds, but may have a lane for each task.
 struct LaneKind: Hashable, Sendable {
   /// The number of the type in its batch.

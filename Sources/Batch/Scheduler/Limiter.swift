@@ -1,4 +1,5 @@
 import Clockwork
+import Messages
 
 /// The politeness owed to one key, over all batches.
 ///

@@ -1,4 +1,5 @@
 import Clockwork
+import Messages
 
 /// Places of which a node has fewer than it has for tasks: a worker's processes, connections to one host. A task of
 /// theirs begins when it has one. A node is given no more of them than it begins soon, so that the others can still go

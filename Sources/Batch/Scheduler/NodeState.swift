@@ -1,4 +1,5 @@
 import Clockwork
+import Messages
 
 /// A node inside the scheduler: its window, its speed, and whether it takes work.
 struct NodeState: Sendable {

@@ -1,4 +1,5 @@
 package import Clockwork
+package import Messages
 
 /// What a task that waits at its key's limit has before it.
 package struct PlaceInLine: Sendable, Equatable {

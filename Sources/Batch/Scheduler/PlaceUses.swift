@@ -1,3 +1,5 @@
+package import Messages
+
 /// What a task turns to: its key, or the host where it has none.
 package struct TaskPlace: Hashable, Sendable {
   /// Keys are hashes of 64 bits, hosts numbers of 32.

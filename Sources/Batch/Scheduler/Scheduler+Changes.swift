@@ -1,4 +1,5 @@
 package import Clockwork
+import Messages
 
 /// New priorities and limits for a batch that runs. Nothing here looks at each of its lanes, for there may be millions.
 extension Scheduler {

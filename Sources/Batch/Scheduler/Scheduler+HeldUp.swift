@@ -1,4 +1,5 @@
 package import Clockwork
+package import Messages
 
 /// Tasks that wait for a type that no node has, or for tags that none has with it.
 package struct UnmetWish: Sendable {

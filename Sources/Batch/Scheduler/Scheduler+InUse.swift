@@ -1,4 +1,5 @@
 package import Clockwork
+package import Messages
 
 /// An attempt that is under way.
 package struct RunningTask: Sendable {

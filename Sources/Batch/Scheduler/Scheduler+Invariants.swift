@@ -1,3 +1,5 @@
+import Clockwork
+
 /// What must hold between two inputs. Debug builds check it after each; a whole recount only where it is cheap.
 extension Scheduler {
   func invariantsHold() -> Bool {

@@ -1,4 +1,5 @@
 import Clockwork
+import Messages
 
 /// Where a lane waits for its turn: lanes without a key at their type, lanes with a key at their home.
 extension Scheduler {

@@ -1,4 +1,5 @@
 package import Clockwork
+import Messages
 
 /// Decides which task of which batch runs on which node and when, and gives every task exactly one result.
 ///

@@ -1,3 +1,5 @@
+import Clockwork
+
 /// Queues in which streams of lanes wait for their turn: one for each task type, and one for each node that is home to
 /// keys of a type.
 struct Turns: Sendable {

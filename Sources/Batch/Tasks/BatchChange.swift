@@ -1,4 +1,5 @@
 package import JSON
+package import Messages
 
 /// New terms for a batch that runs: they hold for its tasks that have not been sent, and for those that come.
 package struct BatchChange: Sendable, Equatable {

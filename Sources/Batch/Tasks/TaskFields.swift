@@ -1,4 +1,5 @@
 package import JSON
+package import Messages
 
 /// The members of a task object that are there, checked one by one; in a submission's defaults any may be missing.
 package struct TaskFields: Sendable {

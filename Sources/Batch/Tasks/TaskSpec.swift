@@ -1,4 +1,5 @@
 package import JSON
+package import Messages
 
 /// A submitted task: its bytes, which travel to the node as they are, and the few fields that a coordinator needs.
 package struct TaskSpec: Sendable {

@@ -1,4 +1,5 @@
 package import Clockwork
+package import Messages
 
 /// What the scheduler must know of a batch's tasks: 12 bytes a task, and one lane for each set of tasks that differ
 /// only in their arguments, at 40 bytes and up to 11 more by which it is found again.

@@ -1,3 +1,5 @@
+package import Messages
+
 /// What tasks may have in common beside their arguments. Tasks of one batch that have all of it in common are alike to
 /// the scheduler.
 package struct TaskTraits: Hashable, Sendable {

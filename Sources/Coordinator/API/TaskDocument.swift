@@ -2,6 +2,7 @@ import Batch
 import Clockwork
 import JSON
 import Loop
+import Messages
 
 /// `GET /batches/{id}/tasks/{index}`: where a task stands, its attempts, and why it waits.
 struct TaskDocument {

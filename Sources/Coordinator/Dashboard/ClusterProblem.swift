@@ -1,6 +1,7 @@
 import Batch
 import Clockwork
 import JSON
+import Messages
 
 /// Something that holds tasks up: what a dashboard shows before all else.
 struct ClusterProblem {

@@ -1,6 +1,7 @@
 import Batch
 import Clockwork
 import JSON
+import Messages
 
 /// What hosts and keys are called: the scheduler knows them by numbers, and only their tasks say the names.
 ///

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Messages
 
 /// How hosts and keys have answered of late, over all batches: counted as attempts end.
 struct PlaceTally {

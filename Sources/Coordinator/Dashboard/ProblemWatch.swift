@@ -2,6 +2,7 @@ import Batch
 import Clockwork
 import JSON
 import Loop
+import Messages
 
 /// Finds what holds tasks up, and remembers since when each of it does.
 ///

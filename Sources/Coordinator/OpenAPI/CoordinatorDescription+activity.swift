@@ -1,3 +1,5 @@
+import Messages
+
 extension CoordinatorDescription {
   /// What tasks turn to, and a batch's last quarter of an hour.
   static let activitySection = #"""

@@ -1,3 +1,5 @@
+import Messages
+
 extension CoordinatorDescription {
   /// What a batch is, and what comes of its tasks.
   static let batchSchemas = #"""

@@ -1,3 +1,5 @@
+import Messages
+
 extension CoordinatorDescription {
   /// What is sent to a coordinator, and what it says to what it does not take.
   static let submissionSchemas = #"""

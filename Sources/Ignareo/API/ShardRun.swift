@@ -162,7 +162,7 @@ final class ShardRun: @unchecked Sendable {
     guard held != toldHeld else { return }
     flush()
     var line = JSONWriter()
-    ShardLine.write(held: held, into: &line)
+    ShardLine.write(held: held.map { HeldTask(index: $0) }, into: &line)
     if outlet.mention(line.bytes) { toldHeld = held }
   }
 

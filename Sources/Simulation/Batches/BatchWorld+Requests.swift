@@ -104,7 +104,7 @@ extension BatchWorld {
     kept.told += Array(repeating: end, count: times)
     workers[node].shelf[shard] = kept
     guard let reader = kept.reader else { return tellLate(end, kept) }
-    if generator.happens(0.2) { say(.held(workers[node].held(of: shard)), on: reader) }
+    if generator.happens(0.2) { say(.held(workers[node].held(of: shard).map { HeldTask(index: $0) }), on: reader) }
     for _ in 0..<times { say(.results([end]), on: reader) }
     if kept.open.isEmpty { say(.over(.whole), on: reader) }
   }

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Messages
 
 /// A task of a virtual batch: what the coordinator is told of it, and what becomes of it on a node.
 struct VirtualTask {

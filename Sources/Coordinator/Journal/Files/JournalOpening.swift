@@ -2,6 +2,7 @@ import Batch
 import Clockwork
 import Glibc
 import Loop
+import Messages
 
 /// Opens a journal's folder, which one process at a time may use, and reads back what it holds. Blocks.
 struct JournalOpening: Sendable {

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Messages
 
 /// Never more of a key at once than its tasks allow, and never faster. Counts what the coordinator has out, from the
 /// moment it sends it: what a node still runs whose exchange broke is none of that, and a new process begins anew.

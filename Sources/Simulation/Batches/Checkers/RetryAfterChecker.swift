@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Messages
 
 /// Nothing of a key is sent while its target wants to be left alone, by the coordinator that heard it or by one that
 /// has it on its disk. Times are those of that coordinator's clock.

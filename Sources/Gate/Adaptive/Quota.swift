@@ -1,0 +1,33 @@
+package import Clockwork
+package import HTTP
+import Messages
+
+/// One allowance that a server announces in rate-limit headers, such as requests or tokens per minute.
+package struct Quota: Equatable, Sendable {
+  /// Further quotas of a response are ignored.
+  package static let maximumCount = 8
+
+  /// Identifies the quota across responses.
+  package let id: UInt64
+  package var limit: Double?
+  package var remaining: Double
+  /// The time until the whole allowance is available again.
+  package var reset: Duration?
+
+  package init(name: some StringProtocol, limit: Double? = nil, remaining: Double, reset: Duration? = nil) {
+    id = TaskKey(name.utf8).hash
+    (self.limit, self.remaining, self.reset) = (limit, remaining, reset)
+  }
+
+  /// Reads the IETF draft's `RateLimit`, the `*RateLimit-{Limit,Remaining,Reset}*` families and Shopify's call limit.
+  /// Malformed fields are ignored.
+  ///
+  /// - Parameter now: the reference for absolute reset times if the response has no `Date`.
+  package static func all(in headers: HTTPHeaders, now: Timestamp? = nil) -> [Quota] {
+    var fields = QuotaFields()
+    headers.forEach { fields.read(name: $0, value: $1) }
+    guard !fields.isEmpty else { return [] }
+    let date = headers["date"].flatMap(HTTPDate.unixSeconds).map { Double($0) }
+    return fields.quotas(unixSeconds: date ?? now.map { Double($0.milliseconds) / 1e3 })
+  }
+}

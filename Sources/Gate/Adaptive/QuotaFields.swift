@@ -1,0 +1,89 @@
+/// Groups the rate-limit fields of one response by the quota that they describe.
+struct QuotaFields {
+  private struct Group {
+    let name: String
+    var limit: Double?
+    var remaining: Double?
+    var reset: Substring?
+  }
+
+  private static let maximumFieldBytes = 512
+  private static let marker = Array("limit".utf8)
+
+  private var groups: [Group] = []
+
+  var isEmpty: Bool { groups.isEmpty }
+
+  mutating func read(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) {
+    guard name.count + value.count <= Self.maximumFieldBytes, Self.mentionsLimit(name) else { return }
+    let name = String(decoding: name, as: UTF8.self).lowercased()
+    let value = String(decoding: value, as: UTF8.self)[...]
+    switch name {
+    case "ratelimit", "ratelimit-policy": readList(value)
+    case "x-shopify-shop-api-call-limit":
+      let numbers = value.split(separator: "/").map(Self.number)
+      guard numbers.count == 2, let used = numbers[0], let size = numbers[1] else { return }
+      update(name) { ($0.limit, $0.remaining) = (size, max(0, size - used)) }
+    default: readSingle(name, value)
+    }
+  }
+
+  func quotas(unixSeconds now: Double?) -> [Quota] {
+    groups.compactMap { group in
+      guard let remaining = group.remaining else { return nil }
+      return Quota(
+        name: group.name, limit: group.limit.flatMap { $0 >= remaining && $0 > 0 ? $0 : nil }, remaining: remaining,
+        reset: group.reset.flatMap { ResetTime.delay($0, unixSeconds: now) })
+    }
+  }
+
+  /// A plain decimal. `Double` alone also accepts signs, "nan" and hexadecimal.
+  static func number(_ text: Substring) -> Double? {
+    guard text.utf8.count <= 24, text.utf8.allSatisfy({ (0x30...0x39).contains($0) || $0 == 0x2e }) else { return nil }
+    return Double(text)
+  }
+
+  /// Rejects nearly every field without allocating.
+  private static func mentionsLimit(_ name: ArraySlice<UInt8>) -> Bool {
+    name.indices.contains { name[$0] | 0x20 == 0x6c && name[$0...].starts(with: marker) { $0 | 0x20 == $1 } }
+  }
+
+  /// `x-ratelimit-remaining-tokens`, `anthropic-ratelimit-tokens-remaining`, `x-rate-limit-reset`.
+  private mutating func readSingle(_ name: String, _ value: Substring) {
+    let words = name.split(separator: "-")
+    let start = words.indices.first { words[$0] == "ratelimit" || words[...$0].suffix(2) == ["rate", "limit"] }
+    guard let start else { return }
+    var suffix = words[(start + 1)...].filter { $0 != "after" }
+    guard let role = suffix.firstIndex(where: { $0 == "limit" || $0 == "remaining" || $0 == "reset" }) else { return }
+    set(suffix.remove(at: role), to: value, in: suffix.joined(separator: "-"))
+  }
+
+  /// `"minute";r=50;t=30, "day";r=900`, or `limit=100, remaining=50, reset=30` of earlier drafts.
+  private mutating func readList(_ value: Substring) {
+    for item in value.split(separator: ",") {
+      var name = ""
+      for part in item.filter({ $0 != " " && $0 != "\"" }).split(separator: ";") {
+        let pair = part.split(separator: "=", maxSplits: 1)
+        if pair.count == 2 { set(pair[0], to: pair[1], in: name) } else if name.isEmpty { name = String(part) }
+      }
+    }
+  }
+
+  private mutating func set(_ role: Substring, to value: Substring, in name: String) {
+    // Some servers append the policy: `100, 100;w=60`.
+    let number = Self.number(value.prefix { $0 != "," && $0 != ";" })
+    switch role {
+    case "limit", "q": update(name) { $0.limit = number }
+    case "remaining", "r": update(name) { $0.remaining = number }
+    case "reset", "t": update(name) { $0.reset = value }
+    default: break
+    }
+  }
+
+  private mutating func update(_ name: String, _ change: (inout Group) -> Void) {
+    if let index = groups.firstIndex(where: { $0.name == name }) { return change(&groups[index]) }
+    guard groups.count < Quota.maximumCount else { return }
+    groups.append(Group(name: name))
+    change(&groups[groups.count - 1])
+  }
+}
