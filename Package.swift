@@ -55,11 +55,12 @@ let package = Package(
     .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
 
     machine("Clockwork"),
-    machine("JSON"),
+    target("JSONScan"),
+    machine("JSON", ["JSONScan"]),
     machine("Pattern"),
     machine("Substitution", ["JSON"]),
     machine("Flow", ["Clockwork", "JSON", "Pattern", "Substitution"]),
-    machine("HTTP", ["Clockwork"]),
+    machine("HTTP", ["Clockwork", "Checksum"]),
     machine("Swim", ["Clockwork"]),
     machine("Messages", ["Clockwork", "JSON", "HTTP"]),
     machine("Gate", ["Clockwork", "HTTP", "Messages"]),
@@ -101,6 +102,7 @@ let package = Package(
     sharedByTests("Certificates", ["COpenSSL"]),
 
     tests(of: "Clockwork", ["Clockwork"]),
+    tests(of: "JSONScan", ["JSON", "Clockwork"]),
     tests(of: "JSON", ["JSON"]),
     tests(of: "Pages", ["Pages"]),
     tests(of: "Pattern", ["Pattern", "Clockwork", "JSON"], resources: [.copy("Vectors")]),

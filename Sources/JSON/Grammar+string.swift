@@ -11,6 +11,7 @@ extension Grammar {
       case 0..<0x20: throw JSONError(.controlCharacter, at: place)
       default: place = try multibyte(bytes, from: place)
       }
+      place = StringScan.validate(bytes, from: place)
     }
   }
 

@@ -73,6 +73,26 @@ package struct JSONWriter: Sendable {
     follows = true
   }
 
+  /// Which characters a text uses.
+  package enum Repertoire: Sendable { case ascii, unicode }
+
+  /// Validates and escapes a text in one pass.
+  ///
+  /// - Returns: nil if it is not UTF-8; nothing is written then.
+  @discardableResult
+  package mutating func string(validating text: [UInt8]) -> Repertoire? {
+    let start = bytes.count
+    begin()
+    bytes.append(ASCII.quote)
+    guard let repertoire = text.withUnsafeBufferPointer({ StringScan.escape($0, into: &bytes) }) else {
+      bytes.removeSubrange(start...)
+      return nil
+    }
+    bytes.append(ASCII.quote)
+    follows = true
+    return repertoire
+  }
+
   package mutating func int(_ value: some BinaryInteger & CustomStringConvertible) {
     begin()
     bytes.append(contentsOf: value.description.utf8)
@@ -151,32 +171,10 @@ package struct JSONWriter: Sendable {
     var text = text
     bytes.append(ASCII.quote)
     text.withUTF8 { utf8 in
-      var start = 0
-      while true {
-        let place = Grammar.plainRun(utf8.span, from: start, isChecked: true)
-        bytes.append(contentsOf: utf8[start..<place])
-        guard place < utf8.count else { break }
-        escape(utf8[place])
-        start = place + 1
-      }
+      let plain = Grammar.plainRun(utf8.span, from: 0, isChecked: true)
+      bytes.append(contentsOf: utf8[..<plain])
+      if plain < utf8.count { StringScan.escape(UnsafeBufferPointer(rebasing: utf8[plain...]), into: &bytes) }
     }
     bytes.append(ASCII.quote)
-  }
-
-  private mutating func escape(_ byte: UInt8) {
-    bytes.append(ASCII.backslash)
-    switch byte {
-    case ASCII.quote, ASCII.backslash: bytes.append(byte)
-    case 0x08: bytes.append(UInt8(ascii: "b"))
-    case 0x0c: bytes.append(UInt8(ascii: "f"))
-    case 0x0a: bytes.append(UInt8(ascii: "n"))
-    case 0x0d: bytes.append(UInt8(ascii: "r"))
-    case 0x09: bytes.append(UInt8(ascii: "t"))
-    default:
-      bytes.append(contentsOf: "u00".utf8)
-      bytes.append(byte < 0x10 ? ASCII.zero : UInt8(ascii: "1"))
-      let digit = byte & 0xf
-      bytes.append(digit < 10 ? ASCII.zero + digit : UInt8(ascii: "a") + digit - 10)
-    }
   }
 }

@@ -13,7 +13,7 @@ enum Skip {
     while true {
       place = Grammar.plainRun(bytes, from: place, isChecked: true)
       if bytes[place] == ASCII.quote { return place + 1 }
-      place += 2
+      place = StringScan.skip(bytes, from: place + 2)
     }
   }
 

@@ -16,6 +16,13 @@ import Testing
     }
   }
 
+  @Test("gzip's checksum is CRC-32 at every length")
+  func gzip() {
+    #expect(checksum_crc32(0, "123456789", 9) == 0xcbf4_3926)
+    let bytes = (0..<600).map { UInt8(truncatingIfNeeded: $0 * $0 / 7) }
+    #expect(bytes.indices.allSatisfy { checksum_crc32(7, bytes, $0) == checksum_crc32_by_tables(7, bytes, $0) })
+  }
+
   @Test("a checksum goes on where another ended")
   func checksumInParts() {
     let bytes = (0..<1_000).map { UInt8(truncatingIfNeeded: $0 &* 7) }

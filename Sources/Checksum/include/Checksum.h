@@ -10,3 +10,9 @@ uint32_t checksum_crc32c(uint32_t before, const void *bytes, size_t count);
 
 /// The same on processors without an instruction for it.
 uint32_t checksum_crc32c_by_tables(uint32_t before, const void *bytes, size_t count);
+
+/// The CRC-32 of gzip: RFC 1952, section 8.
+uint32_t checksum_crc32(uint32_t before, const void *bytes, size_t count);
+
+/// The same on processors without instructions for it.
+uint32_t checksum_crc32_by_tables(uint32_t before, const void *bytes, size_t count);

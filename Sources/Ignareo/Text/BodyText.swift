@@ -1,5 +1,6 @@
 internal import Charsets
 internal import Glibc
+internal import JSON
 
 /// What an answer's body is as text: which bytes of it, and in which charset.
 ///
@@ -25,7 +26,10 @@ enum BodyText {
   /// - Parameters:
   ///   - type: the value of `Content-Type`.
   ///   - isJSON: it is wanted as JSON, whatever its type says.
-  static func of(_ body: [UInt8], type: ArraySlice<UInt8>?, isJSON: Bool = false) -> BodyText {
+  ///   - validated: set if the body is already known to be UTF-8.
+  static func of(
+    _ body: [UInt8], type: ArraySlice<UInt8>?, isJSON: Bool = false, validated: JSONWriter.Repertoire? = nil
+  ) -> BodyText {
     // Most answers name UTF-8, and need nothing of this.
     lazy var kind = isJSON ? .json : Kind(type)
     let units = body.prefix(4).contains(0) && kind == .json ? units(body) : nil
@@ -34,7 +38,7 @@ enum BodyText {
     }
     let named = type.flatMap { CharsetName.value(of: "charset", in: $0) }.flatMap { Charset(label: $0) }
     if named == nil || named == .utf8 || kind == .json {
-      let (isUTF8, isASCII) = look(body)
+      let (isUTF8, isASCII) = validated.map { (true, $0 == .ascii) } ?? look(body)
       if isUTF8 {
         // A page that is all ASCII reads alike in every charset, but for one that works by escapes.
         guard named == nil, !isASCII || hasEscape(body), kind.mayNameCharset else { return .plain(from: 0) }

@@ -39,6 +39,7 @@ enum HTTPTask {
     if response.body.count > Limits.answerReadAtOnce, let reader = context.runner.reader {
       return try await reader.run(on: context.runner.loop) { valueAtOnce(response, arguments) }.get()
     }
+    if let value = verbatimValue(response, arguments) { return value }
     let text = arguments.wants.contains(.body) ? try await BodyText.read(response, context) : nil
     let json = arguments.wants.contains(.json) ? try await BodyText.read(response, isJSON: true, context) : nil
     return try value(response, arguments, text: text, json: json)
@@ -47,6 +48,7 @@ enum HTTPTask {
   private static func valueAtOnce(
     _ response: HTTPClientResponse, _ arguments: HTTPArguments
   ) -> Result<JSONValue, TaskFailure> {
+    if let value = verbatimValue(response, arguments) { return .success(value) }
     let type = response.headers.firstValue("content-type")
     let text = arguments.wants.contains(.body) ? BodyText.read(response.body, type: type) : nil
     let json = arguments.wants.contains(.json) ? BodyText.read(response.body, type: type, isJSON: true) : nil
@@ -155,12 +157,37 @@ enum HTTPTask {
     _ response: HTTPClientResponse, _ arguments: HTTPArguments, text: [UInt8]? = nil, json: [UInt8]? = nil
   ) throws(TaskFailure) -> JSONValue {
     let document = arguments.wants.contains(.json) ? try self.json(json ?? response.body, response, arguments) : nil
-    return .object { value in
+    return value(response, arguments, document: document) { value in
+      guard let text else { return value.member("body_base64", Base64.encode(response.body)) }
+      value.key("body")
+      if value.string(validating: text) == nil { value.string(String(decoding: text, as: UTF8.self)) }
+    }
+  }
+
+  /// Most bodies are UTF-8: one pass validates and escapes them. Nil for a body that must be decoded or parsed.
+  private static func verbatimValue(_ response: HTTPClientResponse, _ arguments: HTTPArguments) -> JSONValue? {
+    guard arguments.wants.contains(.body), !arguments.wants.contains(.json) else { return nil }
+    var repertoire: JSONWriter.Repertoire?
+    let value = value(response, arguments, document: nil) {
+      $0.key("body")
+      repertoire = $0.string(validating: response.body)
+    }
+    let type = response.headers.firstValue("content-type")
+    guard let repertoire, case .plain(from: 0) = BodyText.of(response.body, type: type, validated: repertoire) else {
+      return nil
+    }
+    return value
+  }
+
+  private static func value(
+    _ response: HTTPClientResponse, _ arguments: HTTPArguments, document: JSONValue?, body: (inout JSONWriter) -> Void
+  ) -> JSONValue {
+    .object { value in
       if arguments.wants.contains(.status) { value.member("status", response.status) }
       value.member("url", response.url)
       value.member("http_version", response.httpVersion)
       if arguments.wants.contains(.headers) { write(response.headers, into: &value) }
-      if arguments.wants.contains(.body) { write(text, of: response, into: &value) }
+      if arguments.wants.contains(.body) { body(&value) }
       if let document { value.member("json", document) }
       if arguments.wants.contains(.bytes) { value.member("bytes", response.bodyBytes) }
       if arguments.wants.contains(.timing) { write(response.timing, into: &value) }
@@ -175,15 +202,6 @@ enum HTTPTask {
       let kind = AnswerKind(status: response.status, contentType: response.headers["content-type"])
       throw TaskFailure(
         .assertion, "\(arguments.host) answered \(request(arguments)) with \(kind.insteadOfJSON(text, error))")
-    }
-  }
-
-  private static func write(_ text: [UInt8]?, of response: HTTPClientResponse, into value: inout JSONWriter) {
-    if let text {
-      // Guarded by: `BodyText`, which gives nothing but UTF-8.
-      value.member("body", String(copying: UTF8Span(unchecked: text.span)))
-    } else {
-      value.member("body_base64", Base64.encode(response.body))
     }
   }
 

@@ -4,6 +4,7 @@ import JSON
 @c(LLVMFuzzerTestOneInput)
 public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
+  checkEscaping(bytes)
   do throws(JSONError) {
     let value = try JSONValue.parse(bytes)
     let slice = value.bytes
@@ -21,6 +22,14 @@ public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     checkError(error, bytes)
   }
   return 0
+}
+
+private func checkEscaping(_ bytes: [UInt8]) {
+  var writer = JSONWriter()
+  let isText = writer.string(validating: bytes) != nil
+  require(isText == (String(validating: bytes, as: UTF8.self) != nil), "the writer misjudges UTF-8")
+  guard isText else { return }
+  require((try? JSONValue.parse(writer.bytes))?.string?.utf8.elementsEqual(bytes) == true, "escaping changed a text")
 }
 
 private func checkError(_ error: JSONError, _ bytes: [UInt8]) {

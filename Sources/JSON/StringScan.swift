@@ -1,0 +1,46 @@
+import JSONScan
+
+/// Vectorized scans of long strings. `JSONScan.h` has their contracts.
+enum StringScan {
+  /// Fewer bytes are left to scalar code.
+  private static let block = 64
+  private static let stackBytes = 1_024
+
+  @inline(__always)
+  static func validate(_ bytes: Span<UInt8>, from start: Int) -> Int {
+    guard bytes.count - start >= block else { return start }
+    return bytes.withUnsafeBufferPointer { jsonscan_validate($0.baseAddress, $0.count, start) }
+  }
+
+  @inline(__always)
+  static func skip(_ bytes: Span<UInt8>, from start: Int) -> Int {
+    guard bytes.count - start >= block else { return start }
+    return bytes.withUnsafeBufferPointer { jsonscan_skip($0.baseAddress, $0.count, start) }
+  }
+
+  /// Appends the text with escapes and without quotes.
+  ///
+  /// - Returns: nil if it is not UTF-8; a part of it may have been appended then.
+  @discardableResult
+  static func escape(_ text: UnsafeBufferPointer<UInt8>, into bytes: inout [UInt8]) -> JSONWriter.Repertoire? {
+    var state = jsonscan_escaping()
+    while !state.is_done {
+      let left = text.count - state.consumed
+      // An eighth more is enough for most pages.
+      let capacity = left + left / 8 + Int(jsonscan_escape_capacity)
+      if capacity <= stackBytes {
+        // Short values are kept by the million, and must not carry the spare capacity.
+        withUnsafeTemporaryAllocation(of: UInt8.self, capacity: stackBytes) { buffer in
+          bytes += buffer[..<jsonscan_escape(text.baseAddress, text.count, buffer.baseAddress, buffer.count, &state)]
+        }
+        continue
+      }
+      bytes.append(addingCapacity: capacity) { output in
+        output.withUnsafeMutableBufferPointer { buffer, count in
+          count += jsonscan_escape(text.baseAddress, text.count, buffer.baseAddress! + count, capacity, &state)
+        }
+      }
+    }
+    return state.is_invalid ? nil : state.has_non_ascii ? .unicode : .ascii
+  }
+}
