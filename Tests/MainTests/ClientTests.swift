@@ -80,6 +80,21 @@ import Testing
       targets == ["/batches/b/results?after=0&follow=true", "/batches/b/results?after=2&follow=true", "/batches/b"])
   }
 
+  @Test("lines that are no results are skipped, with and without validation", arguments: [true, false])
+  func skipsOtherLines(validates: Bool) throws {
+    let lines = [#"{"seq":1,"a":1}"#, #"{"seq":1,"a":1}"#, #"{"seq":9,"a":"#, #"{"summary":{}}"#, #"{"a":1, "seq":2}"#]
+    let seqs = try FakeCoordinator.serve { exchange, _ in
+      exchange.respond(text: lines.joined(separator: "\n") + "\n")
+    } _: { client, _ in
+      let seen = Seen()
+      try await ResultReader(client, "b", after: 0, validates: validates) {
+        seen.lines.append((try? JSONValue.parse($0))?["seq"]?.int ?? -1)
+      }.read(follow: false)
+      return seen.lines
+    }
+    #expect(seqs == [1, 2])
+  }
+
   @Test("a stream that ends while the batch runs is read on")
   func readsOn() throws {
     let seqs = try FakeCoordinator.serve { exchange, fake in

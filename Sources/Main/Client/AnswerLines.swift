@@ -1,3 +1,5 @@
+import Net
+
 /// Takes a stream of bytes apart into lines, whatever pieces it comes in.
 struct AnswerLines {
   private var pending: [UInt8] = []
@@ -7,14 +9,13 @@ struct AnswerLines {
     _ piece: [UInt8], _ body: (ArraySlice<UInt8>) throws(Failure) -> Void
   ) throws(Failure) {
     var start = piece.startIndex
-    while let end = piece[start...].firstIndex(of: UInt8(ascii: "\n")) {
+    while let end = LineSplitter.lineBreak(in: piece[...], from: start) {
       if pending.isEmpty {
         try body(piece[start..<end])
       } else {
         pending += piece[start..<end]
-        let line = pending
-        pending.removeAll(keepingCapacity: true)
-        try body(line[...])
+        defer { pending.removeAll(keepingCapacity: true) }
+        try body(pending[...])
       }
       start = end + 1
     }

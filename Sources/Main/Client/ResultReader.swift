@@ -13,19 +13,21 @@ final class ResultReader: @unchecked Sendable {
   private(set) var after: Int
   /// How the results that are wanted must have ended; empty for any.
   private let statuses: [String]
+  private let validates: Bool
   private let line: (ArraySlice<UInt8>) -> Void
   private let pause: () -> Void
 
   /// - Parameters:
+  ///   - validates: false if `line` only copies the bytes, which the coordinator has validated.
   ///   - line: takes each result, one line without its line break.
   ///   - pause: called when all that has come was handed out: the moment to flush.
   init(
-    _ client: ClusterClient, _ id: String, after: Int, statuses: [String] = [],
+    _ client: ClusterClient, _ id: String, after: Int, statuses: [String] = [], validates: Bool = true,
     line: @escaping (ArraySlice<UInt8>) -> Void,
     pause: @escaping () -> Void = {}
   ) {
     (self.client, self.id, self.after, self.statuses) = (client, id, after, statuses)
-    (self.line, self.pause) = (line, pause)
+    (self.validates, self.line, self.pause) = (validates, line, pause)
   }
 
   /// - Parameter follow: stay until the batch has ended.
@@ -50,6 +52,19 @@ final class ResultReader: @unchecked Sendable {
     }
   }
 
+  private func seq(of line: ArraySlice<UInt8>) -> Int? {
+    var layout = JSONLayout(line)
+    if !validates, line.last == UInt8(ascii: "}"), layout.skip("{\"seq\":"), let seq = layout.count(), layout.skip(",")
+    {
+      return seq
+    }
+    var seq: Int?
+    let result = try? JSONValue.parse(line) { key, value in
+      if case "seq" = key { seq = value.int }
+    }
+    return result == nil ? nil : seq
+  }
+
   private func readOnce(follow: Bool) async throws(Failure) {
     var lines = AnswerLines()
     let wanted = statuses.isEmpty ? "" : "&status=\(statuses.joined(separator: ","))"
@@ -57,7 +72,7 @@ final class ResultReader: @unchecked Sendable {
     try await client.stream("/batches/\(id)/results?\(query)") { [self] chunk in
       lines.feed(chunk) { line in
         // A line without a number is no result (a stream may end with a summary).
-        guard let seq = (try? JSONValue.parse(line))?["seq"]?.int, seq > after else { return }
+        guard let seq = seq(of: line), seq > after else { return }
         after = seq
         self.line(line)
       }

@@ -94,7 +94,8 @@ struct ResultsPlan {
       return try await end(client, writer, output)
     }
     let reader = ResultReader(
-      client, id.description, after: after, statuses: statuses, line: writer.add, pause: writer.flush)
+      client, id.description, after: after, statuses: statuses, validates: writer.parsesLines, line: writer.add,
+      pause: writer.flush)
     do throws(Failure) {
       try await reader.read(follow: follow)
     } catch {

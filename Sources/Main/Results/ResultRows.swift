@@ -38,6 +38,9 @@ struct ResultRows {
     }
   }
 
+  /// Whether lines go through unchanged.
+  var isVerbatim: Bool { if case .passing = state { true } else { false } }
+
   /// - Parameter line: a result without its line break.
   /// - Returns: remarks for the person in front.
   mutating func take(_ line: ArraySlice<UInt8>, into bytes: inout [UInt8]) -> [String] {

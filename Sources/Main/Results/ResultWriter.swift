@@ -15,8 +15,12 @@ final class ResultWriter: @unchecked Sendable {
     (table, self.output) = (ResultTable(names: names, width: width), output)
   }
 
+  /// Whether it looks into the lines, which must then be valid JSON.
+  var parsesLines: Bool { rows?.isVerbatim != true }
+
   func add(_ line: ArraySlice<UInt8>) {
     count += 1
+    guard parsesLines else { return output.add(line) }
     table?.take(line)
     var bytes: [UInt8] = []
     let remarks = rows?.take(line, into: &bytes)

@@ -13,7 +13,8 @@ struct FollowedBatch: Sendable {
   func end(_ choice: OutputChoice, _ output: OutputFile?) async throws(Failure) -> (JSONValue, BatchStatus) {
     let writer = output.map { ResultWriter(choice, $0) }
     let reading = writer.map { writer in
-      let reader = ResultReader(client, id, after: 0, line: writer.add, pause: writer.flush)
+      let reader = ResultReader(
+        client, id, after: 0, validates: writer.parsesLines, line: writer.add, pause: writer.flush)
       return client.loop.spawn { try await reader.read(follow: true) }
     }
     defer {

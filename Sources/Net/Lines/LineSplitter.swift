@@ -88,7 +88,7 @@ package struct LineSplitter {
   }
 
   /// By `memchr`, which looks at 32 bytes in a step.
-  private static func lineBreak(in bytes: ArraySlice<UInt8>, from start: Int) -> Int? {
+  package static func lineBreak(in bytes: ArraySlice<UInt8>, from start: Int) -> Int? {
     bytes.withUnsafeBytes { buffer in
       let offset = start - bytes.startIndex
       guard offset < buffer.count, let base = buffer.baseAddress,
