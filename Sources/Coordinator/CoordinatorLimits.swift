@@ -51,6 +51,13 @@ enum CoordinatorLimits {
   /// Results with more bytes are written beside the loop, and so are further ones in one turn.
   static let resultBytesAtOnce = 1 << 20
   static let resultsWrittenInTurn = 32
+  /// A steady trickle of results is committed at this interval, or as soon as a batch has so many or so many bytes.
+  static let commitInterval: Duration = .milliseconds(100)
+  static let coalescedResults = 256
+  static let coalescedBytes = 512 << 10
+  /// Memory for the ids of dispatched tasks, and for results that followers read next.
+  static let cachedIDBytes = 16 << 20
+  static let recentResultBytes = 8 << 20
   /// Bytes of a node's refusal that are read.
   static let refusalBytes = 16 << 10
   /// How soon the journal is asked again for what it could not read, and how often before a reader's answer, which has

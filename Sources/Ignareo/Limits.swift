@@ -39,6 +39,13 @@ package enum Limits {
   package static let envelopeBytes = 1024
   /// Results of a shard that are gathered before they are handed to its connection.
   package static let shardPieceBytes = 64 << 10
+  /// A steady trickle of results is sent at this interval, or as soon as a shard has so many.
+  static let resultInterval = Duration.milliseconds(50)
+  static let coalescedResults = 64
+  /// Bytes of large results without a receipt, for each loop, beyond which HTTP requests wait; and how long a result
+  /// counts at least.
+  static let resultWindowBytes = 4 << 20
+  static let receiptTimeout = Duration.milliseconds(500)
   /// A shard whose exchange broke goes on for so long: a coordinator that comes back finds its tasks still running.
   static let shardGrace = Duration.seconds(60)
   /// A shard that has ended is forgotten after so long, if its coordinator does not say before that it has everything.

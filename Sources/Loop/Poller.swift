@@ -81,7 +81,8 @@ final class Poller: @unchecked Sendable {
     guard epoll >= 0 else { throw LoopError(errno: errno, "epoll_create1") }
     wakeUpDescriptor = eventfd(0, Int32(EFD_CLOEXEC | EFD_NONBLOCK))
     guard wakeUpDescriptor >= 0 else { throw LoopError(errno: errno, "eventfd") }
-    var event = epoll_event(events: Readiness.read.rawValue, data: epoll_data_t(u64: Self.wakeUpKey))
+    // Edge-triggered: each write is an event, so the 64-bit counter never has to be read.
+    var event = epoll_event(events: Readiness.read.rawValue | EPOLLET.rawValue, data: epoll_data_t(u64: Self.wakeUpKey))
     guard epoll_ctl(epoll, EPOLL_CTL_ADD, wakeUpDescriptor, &event) == 0 else {
       throw LoopError(errno: errno, "epoll_ctl of the wake-up")
     }
@@ -143,11 +144,7 @@ final class Poller: @unchecked Sendable {
   func dispatch(afterSome: () -> Void) {
     for index in 0..<readyCount {
       let key = events[index].data.u64
-      if key == Self.wakeUpKey {
-        var count: UInt64 = 0
-        _ = read(wakeUpDescriptor, &count, 8)
-        continue
-      }
+      if key == Self.wakeUpKey { continue }
       let slot = Int(key >> 32)
       guard slot < watches.count, let watch = watches[slot], watch.key == key else { continue }
       watch.handler?(Readiness(rawValue: events[index].events))

@@ -96,8 +96,9 @@ private final class SideQueue: @unchecked Sendable {
   func append(_ work: @escaping Work) {
     pthread_mutex_lock(mutex)
     waiting.append(work)
-    pthread_cond_signal(filled)
     pthread_mutex_unlock(mutex)
+    // After the unlock, or the woken thread would block on the mutex at once.
+    pthread_cond_signal(filled)
   }
 
   func close() {

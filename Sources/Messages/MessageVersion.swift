@@ -5,7 +5,7 @@
 /// - 2: a node tells of tasks that it holds and has not begun, of its narrow places and repeatable types, and of a
 ///   newer epoch in a field of its own.
 package enum MessageVersion {
-  package static let current = 2
+  package static let current = 3
   /// The parameter and the member under which it is told.
   package static let name = "messages"
 }

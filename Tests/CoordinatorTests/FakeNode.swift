@@ -33,6 +33,8 @@ final class FakeNode: HTTPHandler, @unchecked Sendable {
   private(set) var attaches: [Int] = []
   /// Shards that it need not keep, as it was told with others.
   private(set) var done: [String] = []
+  /// Gets the `durable` parameters of each receipt.
+  var onReceipt: ([String]) -> Void = { _ in }
   /// Those that it was told to forget.
   private(set) var forgotten: [String] = []
   /// Answers for a shard that an earlier coordinator sent.
@@ -69,6 +71,9 @@ final class FakeNode: HTTPHandler, @unchecked Sendable {
         begun += shard.tasks.compactMap { $0["index"]?.int }
         behave(shard)
       }
+    case ("PATCH", "shards"):
+      onReceipt(exchange.request.query.values("durable"))
+      exchange.respond(status: 204)
     case ("GET", "shards") where parts.count == 2: attach(parts[1], exchange)
     case ("GET", "shards"):
       heldAsked += 1

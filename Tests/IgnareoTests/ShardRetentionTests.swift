@@ -76,6 +76,43 @@ struct ShardRetentionTests {
     }
   }
 
+  @Test("a receipt from the shard's own coordinator frees its lines")
+  func receipt() async throws {
+    try await withNode(types: Self.largeTypes) { node async throws in
+      let shard = try await ended(node, [#"{"index":9,"task":"missing"}"#] + large(4))
+      let before = try #require(try await node.metrics()["ignareo_shards_held_bytes"])
+      for (query, status) in [("d&epoch=1", 204), ("c&epoch=0", 409), ("c&epoch=1&durable=\(shard.id).-1", 400)] {
+        #expect(try await node.ask("PATCH", "/shards?durable=\(shard.id).4&coordinator=\(query)").status == status)
+      }
+      #expect(try await node.metrics()["ignareo_shards_held_bytes"] == before)
+      #expect(try await node.ask("PATCH", "/shards?durable=\(shard.id).4&coordinator=c&epoch=1").status == 204)
+      #expect(try await node.metrics()["ignareo_shards_held_bytes"] ?? before < before / 3)
+      // A restarted coordinator gets the rest, and does not wait for the task that was handed back.
+      let kept = try await node.ask("GET", "/shards").json["shards"]?.elements?.first
+      #expect(kept?["indexes"]?.text == "[0,1,2,3]" && kept?["ended"]?.int == 4)
+      let rest = Shard(again: shard.id, node, after: 0)
+      try await eventually(node.loop, "the end") { rest.end != nil }
+      #expect(rest.isComplete && rest.start == 4 && rest.indexes.count == 1)
+    }
+  }
+
+  @Test("the window opens with a receipt, when one is overdue, and when its shard is gone")
+  func window() {
+    let window = ResultWindow(limit: 100)
+    var share: ResultWindow.Share? = ResultWindow.Share(of: window)
+    let openings: [() -> Void] = [
+      { share?.release(through: 2) }, { share?.releaseOverdue(at: .zero + Limits.receiptTimeout) }, { share = nil },
+    ]
+    for open in openings {
+      share?.add(line: 2, bytes: 101, at: .zero)
+      share?.release(through: 1)
+      share?.releaseOverdue(at: .zero)
+      #expect(window.isFull)
+      open()
+      #expect(!window.isFull)
+    }
+  }
+
   @Test("an id that is held is not taken a second time")
   func twice() async throws {
     try await withNode { node async throws in

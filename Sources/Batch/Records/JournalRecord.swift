@@ -286,7 +286,8 @@ extension JournalRecord.TaskRecord {
 }
 
 extension JournalRecord.ResultRecord {
-  package func write(into writer: inout RecordWriter) {
+  /// - Parameter rest: appends to the line in place, which saves a copy of a long value.
+  package func write(into writer: inout RecordWriter, rest: (inout [UInt8]) -> Void = { _ in }) {
     writer.record(.result) {
       $0.uint32(seq)
       $0.uint32(index)
@@ -295,6 +296,7 @@ extension JournalRecord.ResultRecord {
       $0.uint16(attempts)
       $0.uint64(durationMicroseconds)
       $0.raw(line)
+      rest(&$0.bytes)
     }
   }
 }

@@ -35,9 +35,7 @@ final class ResultEndpoints {
       throw .badParameter("by", fields.joined(separator: " and "), "one field, such as value.status")
     }
     var summary = ResultSummary(by: by.map { $0.split(separator: ".").map(String.init) } ?? [])
-    ResultWalk(batch, exchange) {
-      summary.take($0)
-    } then: {
+    let respond = {
       var writer = JSONWriter()
       writer.object {
         Self.write(batch, into: &$0)
@@ -45,7 +43,12 @@ final class ResultEndpoints {
         $0.object("duration_ms") { BatchDocument.writeDurations(batch.durations, into: &$0) }
       }
       exchange.respond(json: writer.bytes)
-    }.go()
+    }
+    guard by ?? "status" == "status", batch.summary.results == batch.resultCount, batch.damage == nil else {
+      return ResultWalk(batch, exchange, take: { summary.take($0) }, then: respond).go()
+    }
+    summary = batch.summary
+    respond()
   }
 
   /// Failures, alike ones together.

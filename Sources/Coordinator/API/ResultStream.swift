@@ -20,6 +20,9 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     case index(Int)
   }
 
+  /// Shorter lines are joined into one chunk; longer ones are not worth the copy.
+  private static let joinedLineBytes = 8 << 10
+
   private let exchange: HTTPExchange
   private let batch: BatchRecord
   private let dispatcher: Dispatcher
@@ -113,6 +116,11 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     let last = batch.resultCount
     guard seq < last else { return false }
     isReading = true
+    if let lines = dispatcher.keeper.recent.lines(of: batch.id, after: seq, upTo: CoordinatorLimits.readBytes) {
+      position = .seq(seq + lines.count)
+      take(lines)
+      return true
+    }
     batch.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.readBytes) { [self] read in
       guard case .success(let lines) = read else { return readLater() }
       position = .seq(lines.last?.seq ?? last)
@@ -159,8 +167,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
       let render: @Sendable () -> [UInt8] = { [selection] in selection.render(chosen) }
       return SideThread.compute(bytes, on: exchange.loop, render) { [self] in write([$0[...]]) }
     }
-    // A long one is passed on as it is, without a copy.
-    write(bytes > 2 * CoordinatorLimits.readBytes ? chosen.map(\.bytes) : [selection.render(chosen)[...]])
+    write(bytes > chosen.count * Self.joinedLineBytes ? chosen.map(\.bytes) : [selection.render(chosen)[...]])
   }
 
   private func write(_ pieces: [ArraySlice<UInt8>]) {
@@ -185,5 +192,6 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     isOver = true
     dispatcher.readers -= 1
     batch.unfollow(self)
+    dispatcher.keeper.unfollowed(batch)
   }
 }

@@ -1,10 +1,11 @@
+import Batch
 import JSON
 
 /// Results counted by a field, and their errors by code with an example each.
 struct ResultSummary {
   /// The field's path inside a result; empty counts by status.
   private let path: [String]
-  private var results = 0
+  private(set) var results = 0
   /// By the field's text, in the order of first sight.
   private var groups: [String: Int] = [:]
   /// Results whose field has a value beyond the number of groups that are told.
@@ -12,6 +13,21 @@ struct ResultSummary {
   private var errors: [String: (count: Int, example: JSONValue)] = [:]
 
   init(by path: [String]) { self.path = path.isEmpty ? ["status"] : path }
+
+  /// Counts by status, without looking at the values.
+  init(byStatusOf lines: [ResultLine]) {
+    self.init(by: [])
+    results = lines.count { $0.status == .ok }
+    if results > 0 { groups["ok"] = results }
+    for line in lines where line.status != .ok { take(JSONValue(trusted: line.bytes.dropLast())) }
+  }
+
+  /// Adds later results. Both summaries count by status.
+  mutating func add(_ later: ResultSummary) {
+    results += later.results
+    groups.merge(later.groups, uniquingKeysWith: +)
+    errors.merge(later.errors) { ($0.count + $1.count, $0.example) }
+  }
 
   mutating func take(_ result: JSONValue) {
     results += 1

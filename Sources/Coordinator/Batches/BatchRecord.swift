@@ -1,6 +1,7 @@
 import Batch
 import Clockwork
 import JSON
+import Loop
 
 /// A batch as the API knows it: who it is, how far it is, and who follows it.
 ///
@@ -22,6 +23,10 @@ final class BatchRecord {
   var delivery: ResultDelivery?
   /// Results that readers may see: those that are durable.
   private(set) var resultCount: Int
+  /// By status, of the durable results that this process wrote.
+  var summary = ResultSummary(by: [])
+  /// When tasks were last added, if any were after its creation.
+  private(set) var grewAt: Instant?
   /// Nil while it runs.
   private(set) var outcome: Outcome?
   private(set) var attempts = AttemptNotes()
@@ -189,6 +194,7 @@ final class BatchRecord {
   /// More tasks are promised.
   func grow(by count: Int) {
     total += count
+    grewAt = MonotonicClock.now
     last.counts.grow(by: count)
   }
 
@@ -218,6 +224,7 @@ final class BatchRecord {
 
   // MARK: Followers
 
+  var isFollowed: Bool { !followers.isEmpty }
   func follow(_ follower: some BatchFollower) { followers[ObjectIdentifier(follower)] = follower }
   func unfollow(_ follower: some BatchFollower) { followers[ObjectIdentifier(follower)] = nil }
 

@@ -10,9 +10,9 @@ extension Dispatcher {
   // MARK: A shard's tasks
 
   func read(_ shard: Shard) {
-    guard let journal = book[shard.batch]?.journal else { return }
+    guard let batch = book[shard.batch] else { return }
     let (entries, chosen) = (shard.entries, loop.now)
-    journal.readTasks(entries.map { Int($0.index) }, make: { ShardBody(entries, $0, chosen: chosen) }) {
+    keeper.ids.readTasks(entries.map { Int($0.index) }, of: batch, make: { ShardBody(entries, $0, chosen: chosen) }) {
       [weak self] read in
       guard let self, machine.awaitsTasks(of: shard.id) else { return }
       take(try? read.get(), of: shard)
@@ -58,7 +58,7 @@ extension Dispatcher {
     let request = ask(shard.node, at: authority).post(
       body.bytes, id: wireID, batch: shard.batch, done: done, trace: book[shard.batch]?.manifest.trace,
       beginWithin: beginWithin, from: sender)
-    begin(request, for: shard, since: body.chosen) { [weak self] answer in
+    begin(request, at: ResultReceipts.Cursor(shard: shard, wireID: wireID), since: body.chosen) { [weak self] answer in
       switch answer {
       case .refused, .unsent: self?.acknowledgements.add(done, of: shard.node, at: authority)
       case .whole, .broken: break
@@ -70,14 +70,16 @@ extension Dispatcher {
     guard let authority = authorities[shard.node] else {
       return feed(.heard(shard.id, .over(.broken(why: "its node is gone", isRefused: false))))
     }
-    begin(ask(shard.node, at: authority).attach(wireID, after: count, from: sender), for: shard) { _ in }
+    let cursor = ResultReceipts.Cursor(shard: shard, wireID: wireID, lines: count)
+    begin(ask(shard.node, at: authority).attach(wireID, after: count, from: sender), at: cursor) { _ in }
   }
 
   private func begin(
-    _ request: HTTPClientRequest, for shard: Shard, since chosen: Instant? = nil,
+    _ request: HTTPClientRequest, at cursor: ResultReceipts.Cursor, since chosen: Instant? = nil,
     _ onAnswer: @escaping (ShardAnswer) -> Void
   ) {
-    let id = shard.id
+    let id = cursor.shard.id
+    var cursor = cursor
     let exchange = ShardExchange(on: loop, readingBudget, resultReader) { [weak self] news in
       guard let self else { return }
       if case .taken = news, let chosen { dispatchTimes.record(loop.now - chosen) }
@@ -85,6 +87,7 @@ extension Dispatcher {
         if let epoch = exchanges.removeValue(forKey: id)?.refusedEpoch { exceed(epoch) }
         onAnswer(answer)
       }
+      receipts.note(news, at: &cursor)
       feed(.heard(id, news))
     }
     exchanges[id] = exchange
@@ -117,6 +120,18 @@ extension Dispatcher {
         acknowledgements.add([wireID], of: shard.node, at: authority)
       }
       if let batch = book[shard.batch] { keeper.mark(batch, tell) } else { tell() }
+    }
+  }
+
+  func makeReceipts() -> ResultReceipts {
+    ResultReceipts(on: loop) { [book, keeper] id, then in
+      guard let batch = book[id] else { return then() }
+      keeper.mark(batch, then)
+      keeper.flush(batch)
+    } send: { [weak self] node, lines in
+      guard let self, let authority = authorities[node] else { return }
+      let request = ask(node, at: authority).confirm(ShardReceipt(sender: sender, lines: lines))
+      _ = control.start(request, onHead: { _ in }, onBody: { _ in }, onEnd: { _ in })
     }
   }
 

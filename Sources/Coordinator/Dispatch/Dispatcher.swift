@@ -21,6 +21,7 @@ final class Dispatcher: @unchecked Sendable {
   let control: HTTPClient
   let keeper: ResultKeeper
   let acknowledgements: Acknowledgements
+  private(set) lazy var receipts = makeReceipts()
   /// For what all exchanges bring together.
   let readingBudget: TurnBudget
   let resultReader = try? SideThread("result-lines")
@@ -104,6 +105,7 @@ final class Dispatcher: @unchecked Sendable {
   private func forget(_ name: String) {
     (authorities[name], refusals[name]) = (nil, nil)
     acknowledgements.forget(name)
+    receipts.forget(name)
   }
 
   // MARK: What others ask

@@ -30,8 +30,13 @@ final class ResultKeeper {
   private(set) var places = PlaceTally()
   /// Batches whose end is on its way to the disk.
   private(set) var ending = 0
-  /// What waits behind a read of the tasks' own names, or behind results that are being written beside the loop.
+  /// What waits for a postponed commit, for a read of task ids, or for results that are being written off the loop.
   private var waiting: [UUIDv7: FIFO<Entry>] = [:]
+  /// How much waits of batches whose next commit is postponed.
+  private var postponed: [UUIDv7: (results: Int, bytes: Int)] = [:]
+  private let coalescer: Coalescer
+  let ids = TaskIDCache()
+  private(set) var recent = RecentResults()
   /// Results that the loop writes in a turn.
   private let budget: TurnBudget
   /// Of values that have come and are not in the journal yet.
@@ -43,14 +48,42 @@ final class ResultKeeper {
   init(loop: EventLoop, log: Log, worked: @escaping () -> Int64) {
     (self.loop, self.log, self.worked) = (loop, log, worked)
     tally = ResultTally(since: loop.now)
+    coalescer = Coalescer(interval: CoordinatorLimits.commitInterval, on: loop)
     budget = TurnBudget(of: CoordinatorLimits.resultsWrittenInTurn, on: loop)
   }
 
   func store(_ ends: [TaskEnd], of batch: BatchRecord) {
-    waitingBytes += ResultRecords.byteCount(of: ends)
-    take(.results(ends, batch.hide(ends)), of: batch)
+    let bytes = ResultRecords.byteCount(of: ends)
+    waitingBytes += bytes
+    let entry = Entry.results(ends, batch.hide(ends))
+    let waits = postpone(ends.count, bytes: bytes, of: batch)
+    take(entry, of: batch)
+    if !waits { flush(batch) }
     // They fill the room before they are in the journal.
     if waitingBytes > CoordinatorLimits.resultBytesAtOnce { onStored() }
+  }
+
+  /// Lets few results wait for more: a commit costs far more than a result. A batch's last ones never wait.
+  private func postpone(_ results: Int, bytes: Int, of batch: BatchRecord) -> Bool {
+    guard let before = postponed[batch.id] ?? (waiting[batch.id] == nil ? (0, 0) : nil),
+      before.results + results < CoordinatorLimits.coalescedResults,
+      before.bytes + bytes < CoordinatorLimits.coalescedBytes, batch.resultCount + batch.unseen.total < batch.total,
+      coalescer.postpone(
+        for: batch, workSince: batch.grewAt ?? batch.createdInstant, flush: { [weak self] in self?.flush(batch) })
+    else { return false }
+    postponed[batch.id] = (before.results + results, before.bytes + bytes)
+    if waiting[batch.id] == nil { waiting[batch.id] = FIFO() }
+    return true
+  }
+
+  /// Commits now what was postponed.
+  func flush(_ batch: BatchRecord) {
+    if postponed.removeValue(forKey: batch.id) != nil { goOn(with: batch) }
+  }
+
+  /// A reader has stopped following the batch.
+  func unfollowed(_ batch: BatchRecord) {
+    if !batch.isFollowed { recent.forget(batch.id) }
   }
 
   /// Calls `then` once all that came before of the batch is durable.
@@ -59,6 +92,7 @@ final class ResultKeeper {
   func end(_ batch: BatchRecord, _ progress: BatchProgress) {
     ending += 1
     take(.ended(progress), of: batch)
+    flush(batch)
   }
 
   private func take(_ entry: Entry, of batch: BatchRecord) {
@@ -73,16 +107,13 @@ final class ResultKeeper {
   @discardableResult private func perform(_ entry: Entry, of batch: BatchRecord) -> Bool {
     switch entry {
     case .results(let ends, let hidden):
-      guard batch.hasIDs || mustBeWrittenBeside(ends) else {
-        append(ends, hidden, JournalTasks(), to: batch)
+      let known = batch.hasIDs ? ids.take(ends, of: batch.id) : []
+      if let known, !mustBeWrittenBeside(ends) {
+        append(ends, hidden, known, to: batch)
         return true
       }
       if waiting[batch.id] == nil { waiting[batch.id] = FIFO() }
-      if batch.hasIDs {
-        appendNamed(ends, hidden, to: batch)
-      } else {
-        appendBeside(ends, hidden, JournalTasks(), to: batch)
-      }
+      if let known { appendBeside(ends, hidden, known, to: batch) } else { appendNamed(ends, hidden, to: batch) }
       return false
     case .mark(let then): batch.journal.makeResultsDurable(then)
     case .ended(let progress): finish(batch, progress)
@@ -103,7 +134,7 @@ final class ResultKeeper {
     waiting[batch.id] = nil
   }
 
-  /// Results that came one behind the other are written together.
+  /// Consecutive results are written together.
   private func nextEntry(of batch: BatchRecord) -> Entry? {
     guard case .results(var ends, var hidden)? = waiting[batch.id]?.first else { return waiting[batch.id]?.popFirst() }
     _ = waiting[batch.id]?.popFirst()
@@ -123,21 +154,22 @@ final class ResultKeeper {
   /// Without the names that a submitter gave its tasks he could not tell results apart: they wait until those can be
   /// read.
   private func appendNamed(_ ends: [TaskEnd], _ hidden: TaskCounts, to batch: BatchRecord) {
-    batch.journal.readTasks(ends.map(\.index)) { [self] read in
-      guard case .success(let tasks) = read else {
+    let indexes = ends.map(\.index)
+    batch.journal.readTasks(indexes, make: { TaskIDCache.ids(indexes, in: $0) }) { [self] read in
+      guard case .success(let ids) = read else {
         loop.schedule(after: CoordinatorLimits.readRetry) { [self] in appendNamed(ends, hidden, to: batch) }
         return
       }
-      if mustBeWrittenBeside(ends) { return appendBeside(ends, hidden, tasks, to: batch) }
-      append(ends, hidden, tasks, to: batch)
+      if mustBeWrittenBeside(ends) { return appendBeside(ends, hidden, ids, to: batch) }
+      append(ends, hidden, ids, to: batch)
       goOn(with: batch)
     }
   }
 
   private func appendBeside(
-    _ ends: [TaskEnd], _ hidden: TaskCounts, _ tasks: JournalTasks, to batch: BatchRecord
+    _ ends: [TaskEnd], _ hidden: TaskCounts, _ ids: [[UInt8]], to batch: BatchRecord
   ) {
-    let records = ResultRecords(ends, tasks, of: batch)
+    let records = ResultRecords(ends, ids, of: batch)
     let then = { [self] (written: ResultRecords.Written) in
       append(written, ends, hidden, to: batch)
       goOn(with: batch)
@@ -151,8 +183,8 @@ final class ResultKeeper {
     }
   }
 
-  private func append(_ ends: [TaskEnd], _ hidden: TaskCounts, _ tasks: JournalTasks, to batch: BatchRecord) {
-    append(ResultRecords(ends, tasks, of: batch).write(), ends, hidden, to: batch)
+  private func append(_ ends: [TaskEnd], _ hidden: TaskCounts, _ ids: [[UInt8]], to batch: BatchRecord) {
+    append(ResultRecords(ends, ids, of: batch).write(), ends, hidden, to: batch)
   }
 
   private func append(
@@ -165,6 +197,8 @@ final class ResultKeeper {
     let count = batch.journal.resultCount
     batch.journal.makeResultsDurable { [self, settled] in
       tally.count(hidden, at: loop.now)
+      batch.summary.add(written.summary)
+      if batch.isFollowed { recent.add(written.lines, bytes: written.bytes.count, of: batch.id) }
       batch.publish(count, hidden, at: loop.now)
       if !settled.isEmpty { batch.feeder?.ended(settled) }
     }
@@ -206,6 +240,7 @@ final class ResultKeeper {
     let outcome = batch.kept(progress, at: now, worked: worked)
     batch.journal.end(batch.manifest, outcome) { [self] in
       ending -= 1
+      ids.forget(batch.id)
       batch.finish(progress, at: now, worked: worked)
       onEnded(batch)
       let counts = progress.counts

@@ -9,23 +9,23 @@ struct ResultRecords: Sendable {
     var bytes: [UInt8] = []
     /// Where each of them begins.
     var places: [Int] = []
+    /// Slices of `bytes`.
+    var lines: [ResultLine] = []
+    var summary = ResultSummary(by: [])
   }
 
-  /// What a line has besides its value, and its record besides its line.
-  private static let envelopeBytes = 2 << 10
-
   private let ends: [TaskEnd]
-  private let tasks: JournalTasks
+  private let ids: [[UInt8]]
   private let nodes: [UInt16?]
   private let first: Int
   private let created: Timestamp
   private let usesItems: Bool
 
   /// - Parameters:
-  ///   - tasks: those whose submitter gave them names.
+  ///   - ids: the submitter's id of each task; empty if the batch has none.
   ///   - batch: nothing else may be appended to its results until these are.
-  init(_ ends: [TaskEnd], _ tasks: JournalTasks, of batch: BatchRecord) {
-    (self.ends, self.tasks) = (ends, tasks)
+  init(_ ends: [TaskEnd], _ ids: [[UInt8]], of batch: BatchRecord) {
+    (self.ends, self.ids) = (ends, ids)
     nodes = ends.map { batch.journal.nodeNumber(of: $0) }
     (first, created, usesItems) = (batch.journal.resultCount + 1, batch.createdAt, batch.feeder != nil)
   }
@@ -35,26 +35,32 @@ struct ResultRecords: Sendable {
 
   func write() -> Written {
     // With room for all of it at once: an array that grows copies what it has.
-    var (line, records) = ([UInt8](), RecordWriter())
-    let longest = ends.lazy.map(\.detail.byteCount).max() ?? 0
-    line.reserveCapacity(longest + Self.envelopeBytes)
-    records.bytes.reserveCapacity(Self.byteCount(of: ends) + ends.count * Self.usualBytes + Self.envelopeBytes)
-    var places: [Int] = []
+    var records = RecordWriter()
+    records.bytes.reserveCapacity(ids.reduce(Self.byteCount(of: ends)) { $0 + $1.count } + envelopeBytes)
+    var (places, ranges) = ([Int](), [Range<Int>]())
     places.reserveCapacity(ends.count)
+    ranges.reserveCapacity(ends.count)
     for (place, end) in ends.enumerated() {
       places.append(records.bytes.count)
-      line.removeAll(keepingCapacity: true)
-      TaskResult.write(end, seq: first + place, id: tasks[end.index]?.id, created: created, into: &line)
       JournalRecord.ResultRecord(
         seq: UInt32(first + place), index: UInt32(end.index), status: end.status, node: nodes[place],
         attempts: UInt16(clamping: end.attempts), durationMicroseconds: end.durationMicroseconds,
-        itemsEnd: usesItems ? ItemsEnd(end) : .used, line: line[...]
-      ).write(into: &records)
+        itemsEnd: usesItems ? ItemsEnd(end) : .used, line: []
+      ).write(into: &records) { bytes in
+        let start = bytes.count
+        TaskResult.write(
+          end, seq: first + place, id: ids.isEmpty ? nil : ids[place][...], created: created, into: &bytes)
+        ranges.append(start..<bytes.count)
+      }
     }
-    return Written(bytes: records.bytes, places: places)
+    let lines = ends.indices.map {
+      ResultLine(seq: first + $0, status: ends[$0].status, bytes: records.bytes[ranges[$0]])
+    }
+    return Written(bytes: records.bytes, places: places, lines: lines, summary: ResultSummary(byStatusOf: lines))
   }
 
-  private static let usualBytes = 256
+  /// What the records have besides values and ids.
+  private var envelopeBytes: Int { ends.reduce(0) { $0 + 256 + ($1.node?.utf8.count ?? 0) } }
 }
 
 extension TaskEnd {

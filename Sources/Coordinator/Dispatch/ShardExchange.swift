@@ -84,7 +84,7 @@ final class ShardExchange: @unchecked Sendable {
     if lines.endsLongLine(with: bytes) {
       // By itself: others' results are not to wait for it.
       readBeside { [lines, loop] in SideThread.compute(.max, on: loop, { lines.take(bytes) }, then: $0) }
-    } else if let reader, bytes.count > CoordinatorLimits.resultBytesKept, !budget.take(bytes.count) {
+    } else if let reader, bytes.count > CoordinatorLimits.resultBytesKept, !budget.take(lines.cost(of: bytes)) {
       readBeside { [lines, loop] in reader.run(on: loop, { lines.take(bytes) }, then: $0) }
     } else {
       take(lines.take(bytes))

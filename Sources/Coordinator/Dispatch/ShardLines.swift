@@ -14,18 +14,33 @@ final class ShardLines: @unchecked Sendable {
 
   /// To make room for all at once: an array that grows copies what it has.
   private static let usualLineBytes = 160
+  private static let longLineBytes = 8 << 10
+  private static let longLineDiscount = 64
 
   private var lines = LineSplitter(limit: CoordinatorLimits.resultLineBytes)
 
   /// Whether these bytes end a line so long that others would have to wait until it is read.
   func endsLongLine(with bytes: [UInt8]) -> Bool {
-    lines.heldBytes + bytes.count > CoordinatorLimits.resultLineAtOnce && bytes.contains(UInt8(ascii: "\n"))
+    lines.heldBytes + bytes.count > CoordinatorLimits.resultLineAtOnce
+      && LineSplitter.lineBreak(in: bytes[...], from: 0) != nil
+  }
+
+  /// The work of reading these bytes, in bytes of short lines. A long line is mostly one string, which costs far less.
+  func cost(of bytes: [UInt8]) -> Int {
+    var start = 0
+    for _ in 0...bytes.count / Self.longLineBytes + 1 {
+      guard let end = LineSplitter.lineBreak(in: bytes[...], from: start) else {
+        return (bytes.count + (start > 0 ? lines.heldBytes : 0)) / Self.longLineDiscount
+      }
+      start = end + 1
+    }
+    return bytes.count
   }
 
   /// - Returns: all that has come in full.
   func take(_ bytes: [UInt8]) -> [Found] {
     var found: [Found] = []
-    found.reserveCapacity(bytes.count / Self.usualLineBytes)
+    found.reserveCapacity(cost(of: bytes) / Self.usualLineBytes)
     do throws(LineSplitter.TooLong) { try lines.take(bytes) { line, _ in found.append(Self.read(line)) } } catch {
       let why = "it answered with a line of more than \(lines.limit) bytes"
       found.append(.senseless(index: ShardLine.index(atBeginningOf: error.beginning), why: why, isCut: true))

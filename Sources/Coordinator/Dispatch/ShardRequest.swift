@@ -42,6 +42,12 @@ struct ShardRequest {
     return request
   }
 
+  func confirm(_ receipt: ShardReceipt) -> HTTPClientRequest {
+    var request = request("/shards", receipt.items, method: "PATCH")
+    request.timeout = CoordinatorLimits.nodeAnswer
+    return request
+  }
+
   /// Forgets a shard of which nothing is wanted any more.
   func forget(_ id: UUIDv7) -> HTTPClientRequest { cancel(id, ShardCancellation(keeps: false)) }
 

@@ -4,12 +4,17 @@ struct LogPieces {
   private struct Piece {
     let start: Int
     var bytes: [UInt8]
+    /// Whether short records are still appended to it.
+    var isOpen = true
 
     var end: Int { start + bytes.count }
   }
 
   /// Short records share a piece of up to so many bytes.
   static let pieceBytes = 256 << 10
+
+  /// Records of so many bytes are a piece of their own, and are never copied.
+  private static let ownPieceBytes = 96 << 10
 
   private var pieces: [Piece] = []
   /// The offset in the log of the first byte that is here.
@@ -22,12 +27,14 @@ struct LogPieces {
     guard !bytes.isEmpty else { return }
     // By its place: a copy of the last piece would be a second owner, and cost a copy of its bytes.
     let last = pieces.count - 1
-    if last >= 0, pieces[last].bytes.count + bytes.count <= Self.pieceBytes {
+    if bytes.count >= Self.ownPieceBytes {
+      pieces.append(Piece(start: end, bytes: bytes, isOpen: false))
+    } else if last >= 0, pieces[last].isOpen, pieces[last].bytes.count + bytes.count <= Self.pieceBytes {
       pieces[last].bytes += bytes
     } else {
       pieces.append(Piece(start: end, bytes: bytes))
       // A small log stays small.
-      if last >= 0, bytes.count < Self.pieceBytes { pieces[last + 1].bytes.reserveCapacity(Self.pieceBytes) }
+      if last >= 0, pieces[last].isOpen { pieces[last + 1].bytes.reserveCapacity(Self.pieceBytes) }
     }
     end += bytes.count
   }
@@ -35,13 +42,27 @@ struct LogPieces {
   /// Up to `count` bytes, fewer only where the log ends.
   func read(from offset: Int, count wanted: Int) -> [UInt8] {
     var bytes: [UInt8] = []
-    var piece = self.piece(of: offset)
-    while piece < pieces.count, bytes.count < wanted {
-      let place = max(0, offset + bytes.count - pieces[piece].start)
-      bytes += pieces[piece].bytes[min(place, pieces[piece].bytes.count)...].prefix(wanted - bytes.count)
-      piece += 1
-    }
+    bytes.reserveCapacity(max(0, min(wanted, end - offset)))
+    visit(from: offset, count: wanted) { slice, _ in bytes += slice }
     return bytes
+  }
+
+  /// The same in slices. Only a piece that still grows is copied: a slice would make its next append copy all of it.
+  func slices(from offset: Int, count: Int) -> [ArraySlice<UInt8>] {
+    var slices: [ArraySlice<UInt8>] = []
+    visit(from: offset, count: count) { slice, grows in
+      slices.append(grows ? slice.withUnsafeBufferPointer { ArraySlice($0) } : slice)
+    }
+    return slices
+  }
+
+  private func visit(from offset: Int, count: Int, _ body: (ArraySlice<UInt8>, _ grows: Bool) -> Void) {
+    var (index, done) = (piece(of: offset), 0)
+    while index < pieces.count, done < count {
+      let slice = pieces[index].bytes.dropFirst(max(0, offset + done - pieces[index].start)).prefix(count - done)
+      body(slice, index == pieces.count - 1 && pieces[index].isOpen)
+      (index, done) = (index + 1, done + slice.count)
+    }
   }
 
   /// Takes away what stands behind an offset, which may lie before all that is here.

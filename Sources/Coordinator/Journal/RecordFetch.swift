@@ -167,7 +167,7 @@ final class ResultFetch: @unchecked Sendable {
     found.append(ResultLine(seq: newest, status: result.status, bytes: result.line))
     foundBytes += result.line.count
     end = SparsePlaces.Place(number: newest + 1, offset: offset + RecordFrame.headBytes + payload.count)
-    return foundBytes < wantedBytes
+    return foundBytes < wantedBytes && newest < last
   }
 }
 

@@ -119,6 +119,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     case (.taskTypes, _): exchange.respond(json: pool.types.json)
     case (.socket, _): sockets.open(exchange)
     case (.shards, "POST"): shards.take(exchange)
+    case (.shards, "PATCH"): shards.takeReceipt(exchange)
     case (.shards, _): shards.list(exchange)
     case (.shard(let id), "DELETE"): shards.cancel(id, exchange)
     case (.shard(let id), _): shards.attach(id, exchange)

@@ -93,7 +93,8 @@ enum NodeRoute: Equatable {
 
     var methods: [String] {
       switch self {
-      case .tasks, .keys, .shards: ["GET", "HEAD", "POST"]
+      case .tasks, .keys: ["GET", "HEAD", "POST"]
+      case .shards: ["GET", "HEAD", "POST", "PATCH"]
       case .task: ["GET", "HEAD", "DELETE"]
       case .login: ["GET", "HEAD", "POST", "DELETE"]
       case .socket: ["GET"]

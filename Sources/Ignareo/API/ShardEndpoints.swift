@@ -16,7 +16,7 @@ final class ShardEndpoints {
 
   init(pool: TaskPool, bounds: ShardShelf.Bounds, load: @escaping () -> NodeLoad) {
     (self.pool, self.load) = (pool, load)
-    shelf = ShardShelf(bounds)
+    shelf = ShardShelf(bounds, coalescer: Coalescer(interval: Limits.resultInterval, on: pool.loop))
   }
 
   /// Once a second: a line of load on every exchange.
@@ -120,6 +120,21 @@ final class ShardEndpoints {
   private func forget(_ id: UUIDv7, of coordinator: String) {
     guard let shard = shelf[id], shard.hasEnded, shard.sender.name == coordinator else { return }
     shard.letGo(isDone: true)
+  }
+
+  // MARK: PATCH /shards
+
+  func takeReceipt(_ exchange: HTTPExchange) {
+    do throws(Problem) {
+      let receipt = try TaskQuery.read { () throws(QueryFault) in try ShardReceipt(exchange.request.query) }
+      try admit(receipt.sender)
+      for (id, count) in receipt.lines {
+        if let shard = shelf[id], shard.sender.name == receipt.sender.name { shelf.release(shard, through: count) }
+      }
+      exchange.respond(status: 204)
+    } catch {
+      exchange.respond(error)
+    }
   }
 
   // MARK: GET /shards, GET /shards/{id}

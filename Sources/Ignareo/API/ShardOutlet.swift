@@ -108,6 +108,9 @@ final class ShardOutlet {
   /// Lets go of what was handed over, the oldest first, until no more than so many bytes are left.
   func forgetSent(downTo limit: Int) { lines.forget(through: sent, downTo: limit) }
 
+  /// Frees lines up to that one, as far as the current exchange has sent them.
+  func release(through number: Int) { lines.forget(through: min(number, sent), downTo: 0) }
+
   /// Breaks off an exchange that is being read.
   func cut() {
     guard case .reading(let reading) = reader else { return }

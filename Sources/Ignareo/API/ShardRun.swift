@@ -33,14 +33,13 @@ final class ShardRun: @unchecked Sendable {
   private var phase = Phase.running
   @exclusivity(unchecked) private var records: [Int: TaskRecord] = [:]
   private var keptBack: [TaskRecord] = []
-  @exclusivity(unchecked) private var pending = JSONWriter()
-  private var pendingLines = 0
-  /// Results whose lines are written beside the loop, for they are long.
-  private var linesUnderWay = 0
-  private var bytesUnderWay = 0
+  private lazy var writer = ResultLineWriter(on: pool.loop, receivedAt: receivedAt) { [weak self] in self?.handOver($0)
+  }
+  private lazy var window = shelf?.bounds.window.map { ResultWindow.Share(of: $0) }
+  /// So many of its lines are durable on the coordinator.
+  private var durableLines = 0
   /// What its results take of the node's memory for bodies, until they are sent.
   private lazy var share = pool.bodies.map { BodyShare(of: $0) }
-  private var isFlushDue = false
   /// Runs while nobody reads: then the shard is let go.
   private var timer: LoopTimer?
   /// Which answers its coordinator understands.
@@ -71,6 +70,8 @@ final class ShardRun: @unchecked Sendable {
   func start(_ lines: [ShardedTask], on exchange: HTTPExchange) {
     outlet.attach(exchange, after: 0)
     records.reserveCapacity(lines.count)
+    // A result that is lost with the node costs a non-repeatable task its outcome.
+    if lines.allSatisfy({ (try? $0.draft.get())?.isRepeatable == true }) { writer.coalescer = shelf?.coalescer }
     for line in lines {
       switch line.draft {
       case .success(let draft):
@@ -139,6 +140,7 @@ final class ShardRun: @unchecked Sendable {
   }
 
   func tell(_ load: NodeLoad) {
+    window?.releaseOverdue(at: pool.loop.now)
     guard case .running = phase, isAttached else { return }
     flush()
     var line = JSONWriter()
@@ -174,11 +176,14 @@ final class ShardRun: @unchecked Sendable {
   /// Whether its coordinator is waited for: its exchange broke before everything was told.
   var isDetached: Bool { if case .over = phase { false } else { outlet.isLost } }
   /// How many results there have been.
-  var lineCount: Int { outlet.count + pendingLines }
+  var lineCount: Int { outlet.count + writer.pendingLines }
   /// As `GET /shards` tells it.
   var kept: KeptShard {
-    KeptShard(
-      id: id, batch: nil, epoch: sender.epoch, indexes: indexes, ended: endedCount, isAttached: isAttached)
+    // A restarted coordinator must not wait here for a task that was handed back in a line that is freed.
+    let gone = writer.failedIndexes(through: durableLines)
+    return KeptShard(
+      id: id, batch: nil, epoch: sender.epoch, indexes: indexes.filter { !gone.contains($0) },
+      ended: endedCount - gone.count, isAttached: isAttached)
   }
   /// What it keeps in memory, in bytes, its own record included.
   var weight: Int { Limits.recordBytes + indexes.count * MemoryLayout<Int>.stride + outlet.weight }
@@ -186,10 +191,17 @@ final class ShardRun: @unchecked Sendable {
   /// Lets go of so many bytes of lines that were sent, or of all of them.
   func forgetSent(by bytes: Int) { outlet.forgetSent(downTo: outlet.weight - bytes) }
 
+  /// Frees the lines that are durable on the coordinator.
+  func release(through number: Int) {
+    durableLines = max(durableLines, min(number, outlet.count))
+    window?.release(through: durableLines)
+    outlet.release(through: durableLines)
+  }
+
   // MARK: Back-pressure
 
   var isCongested: Bool {
-    outlet.isCongested || bytesUnderWay > outlet.backlog || (outlet.isLost && shelf?.isFull == true)
+    outlet.isCongested || writer.bytesUnderWay > outlet.backlog || (outlet.isLost && shelf?.isFull == true)
   }
 
   /// Keeps a task back until the reader has caught up.
@@ -208,7 +220,7 @@ final class ShardRun: @unchecked Sendable {
     placesChanged()
   }
 
-  private func countUnsent() { share?.hold(bytesUnderWay + outlet.unsentBytes) }
+  private func countUnsent() { share?.hold(writer.bytesUnderWay + outlet.unsentBytes) }
 
   private func note(_ event: ShardOutlet.Event) {
     if case .over = phase { return }
@@ -219,6 +231,7 @@ final class ShardRun: @unchecked Sendable {
       requeueHeld()
     case .served: rest()
     case .lost:
+      window?.release(through: .max)
       pool.log.info("shard_detached", ["shard": id.text, "coordinator": sender.name])
       if hasEnded { rest() } else { wait(for: shelf?.bounds.grace ?? .zero) }
     }
@@ -255,62 +268,27 @@ final class ShardRun: @unchecked Sendable {
       index: index, outcome: AttemptEnd.Outcome(outcome, startedAt: startedAt, hasBegun: hasBegun),
       startedMilliseconds: ((startedAt ?? MonotonicClock.now) - receivedAt).inMilliseconds,
       durationMilliseconds: duration.inMilliseconds, heldMilliseconds: held.inMilliseconds)
-    if case .ok(let value) = outcome, value.bytes.count > Limits.answerReadAtOnce {
-      return writeBeside(end, bytes: value.bytes.count + Limits.envelopeBytes)
-    }
-    end.write(into: &pending)
-    pendingLines += 1
-    flushSoon()
-  }
-
-  /// A value of 60 MiB is not copied while others wait.
-  private func writeBeside(_ end: AttemptEnd, bytes: Int) {
-    (linesUnderWay, bytesUnderWay) = (linesUnderWay + 1, bytesUnderWay + bytes)
+    guard end.largeValueBytes > Limits.answerReadAtOnce else { return writer.write(end) }
+    writer.writeLong(end) { [self] in endIfDone() }
     countUnsent()
-    let write: @Sendable () -> [UInt8] = {
-      var writer = JSONWriter()
-      writer.bytes.reserveCapacity(bytes)
-      end.write(into: &writer)
-      return writer.bytes
-    }
-    SideThread.compute(bytes, on: pool.loop, write) { [self] line in
-      (linesUnderWay, bytesUnderWay) = (linesUnderWay - 1, bytesUnderWay - bytes)
-      guard case .running = phase else { return }
-      flush()
-      handOver(line, count: 1)
-      endIfDone()
-    }
   }
 
   private func endIfDone() {
-    guard records.isEmpty, linesUnderWay == 0, case .running = phase else { return }
+    guard records.isEmpty, writer.bytesUnderWay == 0, case .running = phase else { return }
     flush()
     phase = .ended
     outlet.close()
     if outlet.isLost { rest() }
   }
 
-  /// What one turn brings leaves together, as far as it is small: what is large must count for `isCongested` at once.
-  private func flushSoon() {
-    if pending.bytes.count > Limits.shardPieceBytes { return flush() }
-    guard !isFlushDue else { return }
-    isFlushDue = true
-    pool.loop.execute { [self] in
-      isFlushDue = false
-      flush()
+  private func flush() { writer.flush() }
+
+  private func handOver(_ lines: ResultLineWriter.Lines) {
+    if lines.largeValueBytes > 0, isAttached, version >= ShardReceipt.version {
+      window?.add(line: outlet.count + lines.count, bytes: lines.largeValueBytes, at: pool.loop.now)
     }
-  }
-
-  private func flush() {
-    guard pendingLines > 0 else { return }
-    let (bytes, count) = (pending.bytes, pendingLines)
-    (pending, pendingLines) = (JSONWriter(), 0)
-    handOver(bytes, count: count)
-  }
-
-  private func handOver(_ bytes: [UInt8], count: Int) {
     let before = weight
-    outlet.append(bytes, count: count)
+    outlet.append(lines.bytes, count: lines.count)
     countUnsent()
     shelf?.grew(self, by: weight - before)
   }
@@ -326,7 +304,8 @@ final class ShardRun: @unchecked Sendable {
     shelf?.remove(self, isDone: isDone)
     let (wasRunning, wasUnread) = (phase == .running, outlet.isLost)
     phase = .over
-    (pending, pendingLines, keptBack) = (JSONWriter(), 0, [])
+    (keptBack, window) = ([], nil)
+    writer.close()
     heldTimer?.cancel()
     beginTimer?.cancel()
     share?.hold(0)

@@ -15,6 +15,8 @@ final class ShardShelf {
     var bytes = Limits.shardResultBytes
     /// Of a shard that runs and that nobody reads, before it begins no more tasks.
     var backlog = Limits.shardBacklogBytes
+    /// Nil: no flow control by receipts.
+    var window: ResultWindow?
   }
 
   let bounds: Bounds
@@ -33,7 +35,10 @@ final class ShardShelf {
   private var denied: Set<UUIDv7> = []
   private var deniedInOrder = FIFO<UUIDv7>()
 
-  init(_ bounds: Bounds) { self.bounds = bounds }
+  /// Shared by all shards, so that their coordinator wakes once for all of them. Nil: results never wait.
+  let coalescer: Coalescer?
+
+  init(_ bounds: Bounds, coalescer: Coalescer? = nil) { (self.bounds, self.coalescer) = (bounds, coalescer) }
 
   subscript(id: UUIDv7) -> ShardRun? { shards[id] }
 
@@ -71,6 +76,13 @@ final class ShardShelf {
   func grew(_ shard: ShardRun, by bytes: Int) {
     activeBytes += bytes
     trim()
+  }
+
+  /// Frees the lines that are durable on the coordinator.
+  func release(_ shard: ShardRun, through number: Int) {
+    let before = shard.weight
+    shard.release(through: number)
+    if shard.restingTurn != nil { restingBytes -= before - shard.weight } else { activeBytes -= before - shard.weight }
   }
 
   /// Lets go of lines that were sent, the oldest of the shard that has most of them, while shards that run hold too

@@ -25,6 +25,23 @@ extension NodeDescription {
           }}
         }}
       },
+      "patch":{
+        "operationId":"patch_shards",
+        "summary":"a coordinator's receipt for results that are durable: the node frees them",
+        "description":"Expected for every 2 MiB of values of 4 KiB or more, from `messages=3` on. The node slows its \#
+    HTTP requests down while receipts are outstanding. Unknown shards are ignored.",
+        "tags":["shards"],
+        "parameters":[
+          {"$ref":"#/components/parameters/coordinator"},
+          {"$ref":"#/components/parameters/epoch"},
+          {
+            "name":"durable","in":"query",
+            "description":"`ID.N`: the first N result lines of that shard. May be given several times.",
+            "schema":{"type":"array","items":{"type":"string"}}
+          }
+        ],
+        "responses":{"204":{"description":"The lines are freed."},"409":{"$ref":"#/components/responses/Conflict"}}
+      },
       "post":{
         "operationId":"post_shards",
         "summary":"takes a shard of a coordinator's batch and streams its results on the same exchange",
@@ -193,7 +210,10 @@ extension NodeDescription {
           "epoch":{"$ref":"#/components/schemas/WholeNumber"},
           "tasks":{"type":"integer","minimum":0},
           "ended":{"type":"integer","minimum":0,"description":"how many of its tasks have ended"},
-          "indexes":{"type":"array","items":{"$ref":"#/components/schemas/WholeNumber"}},
+          "indexes":{
+            "type":"array","items":{"$ref":"#/components/schemas/WholeNumber"},
+            "description":"its tasks, except those whose failure or hand-back has a receipt"
+          },
           "attached":{"type":"boolean","description":"whether somebody reads its results"}
         }
       },

@@ -53,6 +53,9 @@ package final class NodeService: @unchecked Sendable {
       http.maxConnections, max(1, Limits.connections(within: ProcessSetup.openFileLimit) / loops.count))
     http.targets = targets
     http.bodies = BodyBudget(limit: min(Limits.unfinishedBodies, memory / 4))
+    let window = ResultWindow(limit: Limits.resultWindowBytes * max(2, loops.count))
+    var shards = shards
+    shards.window = window
     let workers = WorkerPools(types.workers, on: loops, log: log)
     let runners = loops.map { LoopRunner(loop: $0, types: types, log: log, http: http, workers: workers) }
     let watch = LoopWatch(runners)

@@ -181,10 +181,11 @@ final class FileEngine: JournalEngine, @unchecked Sendable {
         rest.append(tail)
         continue
       }
-      let part = tail.bytes.read(from: tail.durable, count: JournalLimits.partBytes)
-      bytes += part.count
+      let parts = tail.bytes.slices(from: tail.durable, count: JournalLimits.partBytes)
+      let write = JournalWrite(log: tail.log, generation: tail.generation, offset: tail.durable, parts: parts)
+      bytes += write.byteCount
       tail.place = .under(kind)
-      writes.append(JournalWrite(log: tail.log, generation: tail.generation, offset: tail.durable, bytes: part))
+      writes.append(write)
     }
     line = rest
     return writes
@@ -197,8 +198,8 @@ final class FileEngine: JournalEngine, @unchecked Sendable {
       guard let tail = tails[write.log] else { continue }
       tail.place = .nowhere
       if failure == nil, tail.generation == write.generation {
-        tail.durable = write.offset + write.bytes.count
-        pendingBytes -= write.bytes.count
+        tail.durable = write.offset + write.byteCount
+        pendingBytes -= write.byteCount
         ready += shed(tail)
       }
       putInLine(tail)

@@ -9,7 +9,9 @@ struct JournalWrite: Sendable {
   /// The log's, when this was handed over.
   let generation: UInt64
   let offset: Int
-  let bytes: [UInt8]
+  let parts: [ArraySlice<UInt8>]
+
+  var byteCount: Int { parts.reduce(0) { $0 + $1.count } }
 }
 
 /// The folder of a journal. Every call blocks.
@@ -48,7 +50,7 @@ struct JournalFolder: Sendable {
   ///
   /// - Returns: for each what went wrong with it.
   func write(_ group: [JournalWrite]) -> [JournalTrouble?] {
-    guard freeBytes > group.reduce(JournalLimits.spareBytes, { $0 + $1.bytes.count }) else {
+    guard freeBytes > group.reduce(JournalLimits.spareBytes, { $0 + $1.byteCount }) else {
       return group.map { _ in .full }
     }
     var outcomes: [JournalTrouble?] = []
@@ -96,7 +98,11 @@ struct JournalFolder: Sendable {
     guard file >= 0 else { throw JournalError("open \(path)", errno) }
     defer { Glibc.close(file) }
     do throws(JournalError) {
-      try Self.write(write.bytes, at: write.offset, to: file, path)
+      var offset = write.offset
+      for part in write.parts {
+        try Self.write(part, at: offset, to: file, path)
+        offset += part.count
+      }
       guard fdatasync(file) == 0 else { throw JournalError("sync \(path)", errno) }
     } catch {
       creation?.undo()
@@ -125,6 +131,12 @@ struct JournalFolder: Sendable {
   }
 
   static func write(_ bytes: [UInt8], at offset: Int, to file: Int32, _ path: String) throws(JournalError) {
+    try write(bytes[...], at: offset, to: file, path)
+  }
+
+  private static func write(_ bytes: ArraySlice<UInt8>, at offset: Int, to file: Int32, _ path: String)
+    throws(JournalError)
+  {
     var done = 0
     while done < bytes.count {
       let count = bytes.withUnsafeBytes {

@@ -1,0 +1,51 @@
+import Batch
+import Clockwork
+
+/// The submitters' ids of dispatched tasks, which their results repeat. Without it, each result that arrives out of
+/// order costs a read of the task log.
+///
+/// Guarded by: the loop's thread.
+final class TaskIDCache {
+  private static let entryBytes = 80
+
+  private let limit: Int
+  /// By batch and index; empty for a task without an id.
+  private var ids: [UUIDv7: [Int: [UInt8]]] = [:]
+  private var byteCount = 0
+
+  init(limit: Int = CoordinatorLimits.cachedIDBytes) { self.limit = limit }
+
+  /// As `BatchJournal.readTasks`, and remembers their ids as far as they fit.
+  func readTasks<Value: Sendable>(
+    _ indexes: [Int], of batch: BatchRecord, make: @escaping @Sendable (JournalTasks) -> Value,
+    _ then: @escaping (BatchJournal.Readout<Value>) -> Void
+  ) {
+    guard batch.hasIDs, byteCount < limit else { return batch.journal.readTasks(indexes, make: make, then) }
+    batch.journal.readTasks(indexes, make: { (value: make($0), ids: Self.ids(indexes, in: $0)) }) { [self] read in
+      if case .success(let read) = read, batch.outcome == nil {
+        var known = ids.removeValue(forKey: batch.id) ?? [:]
+        for (index, id) in zip(indexes, read.ids) where byteCount < limit {
+          if known.updateValue(id, forKey: index) == nil { byteCount += Self.entryBytes + id.count }
+        }
+        ids[batch.id] = known
+      }
+      then(read.map(\.value))
+    }
+  }
+
+  /// Copies, which do not keep a piece of the log alive.
+  static func ids(_ indexes: [Int], in tasks: JournalTasks) -> [[UInt8]] { indexes.map { Array(tasks[$0]?.id ?? []) } }
+
+  /// Removes the ids of these tasks. Nil unless all of them were cached.
+  func take(_ ends: [TaskEnd], of batch: UUIDv7) -> [[UInt8]]? {
+    guard var known = ids.removeValue(forKey: batch) else { return nil }
+    let found = ends.compactMap { known.removeValue(forKey: $0.index) }
+    if !known.isEmpty { ids[batch] = known }
+    for id in found { byteCount -= Self.entryBytes + id.count }
+    return found.count == ends.count ? found : nil
+  }
+
+  func forget(_ batch: UUIDv7) {
+    for id in (ids.removeValue(forKey: batch) ?? [:]).values { byteCount -= Self.entryBytes + id.count }
+  }
+}

@@ -1,0 +1,75 @@
+import Batch
+import Clockwork
+import JSON
+import Loop
+import Messages
+import Testing
+
+@testable import Coordinator
+
+/// The shortcuts on a result's way to its reader give what the journal would.
+@Suite(.timeLimit(.minutes(2))) struct ResultPathTests {
+  private static func line(_ index: Int, _ text: String) -> String {
+    #"{"index":\#(index),"status":"ok","value":"\#(text)","started_ms":0.1,"duration_ms":1.5}"#
+  }
+
+  private static func tasks(_ count: Int) -> String {
+    "[" + (0..<count).map { #"{"task":"echo","id":"t\#($0)"}"# }.joined(separator: ",") + "]"
+  }
+
+  @Test("a node gets a receipt for large results while their shard runs, and only once they are visible")
+  func receipt() async throws {
+    try await TestCoordinator.run { coordinator in
+      let node = try coordinator.node("n1") { shard in
+        shard.write(Self.line(0, "short"))
+        shard.begin()
+        shard.write(Self.line(1, String(repeating: "x", count: ShardReceipt.intervalBytes)))
+      }
+      var receipts: [String] = []
+      node.onReceipt = {
+        receipts += $0
+        #expect(coordinator.service.dispatcher.book.all.map(\.resultCount) == [2])
+      }
+      _ = try await coordinator.submit(Self.tasks(3))
+      try await coordinator.until { !receipts.isEmpty }
+      #expect(receipts == ["\(node.shards[0].id).2"])
+    }
+  }
+
+  @Test("a malformed page fails its task alone; a follower and the summary agree with the journal")
+  func follower() async throws {
+    try await TestCoordinator.run { coordinator in
+      let page = String(repeating: #"<a href=\"é\">\n"#, count: 8_000)
+      let node = try coordinator.node("n1") { $0.begin() }
+      let path = try await coordinator.submit(Self.tasks(4))
+      let dispatcher = coordinator.service.dispatcher
+      let following = dispatcher.loop.spawn { try await coordinator.get("\(path)/results?follow=true").text }
+      try await coordinator.until { dispatcher.readers == 1 && node.begun.count == 4 }
+      for (index, text) in [(3, page), (0, "short"), (1, page + #"\x"# + page), (2, page)] {
+        node.shards[0].write(Self.line(index, text))
+      }
+      node.shards[0].end()
+      let followed = try await following.value
+      let stored = try await coordinator.get("\(path)/results")
+      #expect(followed.utf8.elementsEqual(stored.body))
+      let lines = try stored.lines
+      #expect(lines.map { $0["id"]?.string } == ["t3", "t0", "t1", "t2"])
+      #expect(lines.map { $0["status"]?.string } == ["ok", "ok", "error", "ok"])
+      let kept = try await coordinator.get("\(path)/summary").json
+      for batch in dispatcher.book.all { batch.summary = ResultSummary(by: []) }
+      #expect(try await coordinator.get("\(path)/summary").json == kept)
+    }
+  }
+
+  @Test("recent results are bounded, and never skip one that is not there")
+  func recent() {
+    let (batch, other) = (WallClock.newIdentifier(), WallClock.newIdentifier())
+    var recent = RecentResults(limit: 100)
+    for (seqs, bytes) in [(1...2, 40), (3...5, 40), (6...6, 101), (7...8, 40)] {
+      recent.add(seqs.map { ResultLine(seq: $0, status: .ok, bytes: [0x0a]) }, bytes: bytes, of: batch)
+    }
+    let found = (0...8).map { recent.lines(of: batch, after: $0, upTo: 2)?.map(\.seq) }
+    #expect(found == [nil, nil, [3, 4], [4, 5], [5], nil, [7, 8], [8], nil])
+    #expect(recent.lines(of: other, after: 2, upTo: 2) == nil)
+  }
+}
