@@ -25,6 +25,8 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   private(set) lazy var isolation = LoopIsolation(self)
   /// For tasks of which there are many.
   package private(set) lazy var carriers = Carriers(loop: self)
+  /// Made at the first lookup. Guarded by: the loop's thread.
+  package lazy var resolver = Resolver(loop: self, files: .system)
   private let inbox = Inbox()
   private let isStopping = Atomic<Bool>(false)
   /// The thread inside `run()`, 0 before. Written once by that thread, read by all.

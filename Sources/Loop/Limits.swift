@@ -48,6 +48,14 @@ package enum LoopLimits {
   static let resolverQueue = 200_000
   /// How long a name may wait for a thread.
   static let resolverWait: Duration = .seconds(60)
+  package static let systemLookupTimeout: Duration = .seconds(10)
+  /// How long a result of `getaddrinfo`, which reports no TTL, is cached.
+  static let systemLookupTTL: Duration = .seconds(30)
+  /// How long lookups wait for resolv.conf and hosts to be read before they use the previous configuration.
+  static let resolverFilesWait: Duration = .seconds(2)
+  static let resolverFilesRetry: Duration = .milliseconds(100)
+  /// DNS responses read from one socket in a turn: a full window, so that a busy loop loses none.
+  static let responsesPerEvent = 512
   /// How long a dial waits for one address before it tries the next beside it: RFC 8305, section 8.
   static let attemptDelay: Duration = .milliseconds(250)
   /// Pending connections that the kernel holds for a listener.

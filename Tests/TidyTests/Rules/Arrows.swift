@@ -1,7 +1,7 @@
 /// Imports are held against the manifest: pure targets stay pure, and every arrow is there and used.
 enum Arrows {
   static let pure: Set = [
-    "Clockwork", "JSON", "HTTP", "Swim", "Batch", "Pattern", "Substitution", "Flow", "Tables",
+    "Clockwork", "JSON", "HTTP", "DNS", "Swim", "Batch", "Pattern", "Substitution", "Flow", "Tables",
     "Simulation",
   ]
   /// What comes with the compiler and the system, for the targets that are not pure.

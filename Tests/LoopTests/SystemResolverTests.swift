@@ -4,7 +4,7 @@ import Testing
 
 @testable import Loop
 
-@Suite("Resolver") struct ResolverTests {
+@Suite("The getaddrinfo thread pool") struct SystemResolverTests {
   /// A lookup that takes as long as a gate is closed, and counts who stands there.
   private final class Gate: Sendable {
     struct State {
@@ -36,10 +36,10 @@ import Testing
     let loop = try EventLoop.start(name: "resolver-test")
     defer { loop.stop() }
     let gate = Gate()
-    let resolver = Resolver { gate.lookUp($0, $1) }
+    let resolver = SystemResolver { gate.lookUp($0, 1) }
     let lookups = (0..<10_000).map { number in
       loop.spawn { () async -> UInt8? in
-        try? await resolver.resolve(host: "host-\(number)", port: 1, on: loop).first?.ipBytes[3]
+        try? await resolver.resolve(host: "host-\(number)", on: loop).first?.ipBytes[3]
       }
     }
     while gate.state.withLock({ $0.standing < LoopLimits.resolverThreads }) { await loop.spawn {}.value }
@@ -55,14 +55,25 @@ import Testing
     let loop = try EventLoop.start(name: "resolver-test")
     defer { loop.stop() }
     let gate = Gate()
-    let resolver = Resolver { gate.lookUp($0, $1) }
+    let resolver = SystemResolver { gate.lookUp($0, 1) }
     do throws(LoopError) {
-      _ = try await resolver.resolve(host: "host-1", port: 1, on: loop, timeout: .milliseconds(20))
+      _ = try await resolver.resolve(host: "host-1", on: loop, timeout: .milliseconds(20))
       Issue.record("the gate is closed")
     } catch {
       #expect(error.code == .timeout && error.context.contains("resolve host-1 within"))
     }
     gate.state.withLock { $0.isOpen = true }
-    #expect(try await resolver.resolve(host: "host-2", port: 1, on: loop).first?.ipBytes == [10, 0, 0, 2])
+    #expect(try await resolver.resolve(host: "host-2", on: loop).first?.ipBytes == [10, 0, 0, 2])
+  }
+}
+
+extension SystemResolver {
+  fileprivate func resolve(
+    host: String, on loop: EventLoop, timeout: Duration = .seconds(10)
+  ) async throws(LoopError) -> [SocketAddress] {
+    let result = await withUnsafeContinuation { (continuation: UnsafeContinuation<Outcome, Never>) in
+      loop.execute { self.lookUp(host, on: loop, timeout: timeout) { continuation.resume(returning: $0) } }
+    }
+    return try result.get()
   }
 }

@@ -1,0 +1,10 @@
+/// The syntax that resolv.conf, hosts, nsswitch.conf and gai.conf share.
+enum ConfigurationLines {
+  /// The whitespace-separated words of each line that has any, in lower case and without comments.
+  static func words(in text: String) -> [[String]] {
+    text.utf8.split(separator: UInt8(ascii: "\n")).compactMap { line in
+      let words = line.prefix { $0 != UInt8(ascii: "#") && $0 != UInt8(ascii: ";") }.split { $0 <= 32 }
+      return words.isEmpty ? nil : words.map { String(decoding: $0.map(DomainName.lowercased), as: UTF8.self) }
+    }
+  }
+}

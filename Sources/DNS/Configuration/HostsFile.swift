@@ -1,0 +1,20 @@
+/// The table of hosts(5).
+package struct HostsFile: Equatable, Sendable {
+  private var table: [String: [IPBytes]] = [:]
+
+  package init() {}
+
+  /// - Parameter address: parses a numeric address.
+  package init(_ text: String, address: (String) -> IPBytes?) {
+    for words in ConfigurationLines.words(in: text) {
+      guard let address = address(words[0]) else { continue }
+      for name in words.dropFirst() {
+        let known = table[name] ?? []
+        if known.count < DNSLimits.addressesPerFamily, !known.contains(address) { table[name] = known + [address] }
+      }
+    }
+  }
+
+  /// - Parameter host: in lower case.
+  subscript(host: String) -> [IPBytes]? { table[host] }
+}

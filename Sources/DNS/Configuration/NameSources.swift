@@ -1,0 +1,56 @@
+/// The `hosts` line of nsswitch.conf(5): the NSS modules that the C library would ask, in order.
+package struct NameSources: Equatable, Sendable {
+  enum Source {
+    case files, dns
+    /// systemd-resolved.
+    case resolved
+    /// Knows only names in `.local`.
+    case multicast
+    /// Knows only this machine's names.
+    case ownNames
+    /// Containers, virtual machines and NetBIOS names, which rarely have a dot.
+    case neighbors
+    /// Any other module, or a known one with unusual actions.
+    case other
+  }
+
+  let sources: [Source]
+
+  /// Leaves every name to the C library.
+  package static let system = NameSources("hosts: other")
+
+  /// - Parameter resolvedIsRunning: if systemd-resolved is not, the C library skips its module.
+  package init(_ text: String, resolvedIsRunning: Bool = false) {
+    let lines = ConfigurationLines.words(in: text).map { $0.joined(separator: " ") }
+    let line = lines.last { $0.hasPrefix("hosts:") || $0.hasPrefix("hosts :") } ?? "hosts: files dns"
+    sources = Self.modules(in: line.drop { $0 != ":" }.dropFirst()).compactMap { name, actions in
+      switch (name, actions) {
+      case ("files", ""): .files
+      case ("dns", ""), ("dns", "!unavail=return"), ("dns", "notfound=return"): .dns
+      case ("resolve", "!unavail=return"): resolvedIsRunning ? .resolved : nil
+      case ("mdns_minimal", _), ("mdns4_minimal", _), ("mdns6_minimal", _):
+        actions.isEmpty || actions == "notfound=return" ? .multicast : .other
+      case ("myhostname", ""): .ownNames
+      case ("mymachines", ""), ("libvirt", ""), ("libvirt_guest", ""), ("wins", ""): .neighbors
+      default: .other
+      }
+    }
+  }
+
+  private static func modules(in line: Substring) -> [(name: String, actions: String)] {
+    var modules: [(name: String, actions: String)] = []
+    var (isInActions, isInName) = (false, false)
+    for character in line {
+      switch character {
+      case "[", "]": (isInActions, isInName) = (character == "[", false)
+      case " ": isInName = false
+      case _ where isInActions: if !modules.isEmpty { modules[modules.count - 1].actions.append(character) }
+      case _ where isInName: modules[modules.count - 1].name.append(character)
+      default:
+        modules.append((String(character), ""))
+        isInName = true
+      }
+    }
+    return modules
+  }
+}

@@ -1,0 +1,76 @@
+package struct NameServer: Hashable, Sendable {
+  package let address: IPBytes
+  package let port: UInt16
+
+  package init(address: IPBytes, port: UInt16 = 53) { (self.address, self.port) = (address, port) }
+}
+
+/// The settings of resolv.conf(5), with glibc's defaults and bounds.
+package struct ResolvConf: Equatable, Sendable {
+  /// Never empty.
+  private(set) var servers = [NameServer(address: [127, 0, 0, 1])]
+  private(set) var timeout = Duration.seconds(5)
+  private(set) var attempts = 2
+  private(set) var rotates = false
+  /// The AAAA query waits for the response to the A query.
+  private(set) var isSequential = false
+  private(set) var skipsIPv6 = false
+  /// The file asks for something that only the C library does.
+  private(set) var needsSystem = false
+  private var search: [String] = []
+  private var ndots = 1
+  private var skipsSingleLabels = false
+
+  package init(servers: [NameServer]) {
+    if !servers.isEmpty { self.servers = Array(servers.prefix(DNSLimits.nameServers)) }
+  }
+
+  /// - Parameters:
+  ///   - hostName: this machine's; its domain is the default search list.
+  ///   - address: parses a numeric address.
+  package init(_ text: String, hostName: String, address: (String) -> IPBytes?) {
+    search = hostName.split(separator: ".", maxSplits: 1).dropFirst().map(String.init)
+    var listed: [NameServer] = []
+    for words in ConfigurationLines.words(in: text) where words.count > 1 {
+      switch words[0] {
+      case "nameserver" where listed.count < DNSLimits.nameServers:
+        // An address with a zone, such as fe80::1%eth0, does not parse.
+        if let address = address(words[1]) { listed.append(NameServer(address: address)) } else { needsSystem = true }
+      case "domain": search = [words[1]]
+      case "search": search = Array(words.dropFirst().prefix(DNSLimits.searchDomains))
+      case "options": for option in words.dropFirst() { apply(option) }
+      default: break
+      }
+    }
+    if !listed.isEmpty { servers = listed }
+  }
+
+  private mutating func apply(_ option: String) {
+    let parts = option.split(separator: ":", maxSplits: 1)
+    switch (parts.first ?? "", parts.last.flatMap { Int($0) }) {
+    case ("ndots", let value?): ndots = min(max(value, 0), 15)
+    case ("timeout", let value?): timeout = .seconds(min(max(value, 1), 30))
+    case ("attempts", let value?): attempts = min(max(value, 1), 5)
+    case ("rotate", _): rotates = true
+    case ("single-request", _), ("single-request-reopen", _): isSequential = true
+    case ("no-aaaa", _): skipsIPv6 = true
+    case ("no-tld-query", _): skipsSingleLabels = true
+    case ("use-vc", _): needsSystem = true
+    default: break
+    }
+  }
+
+  /// The absolute names to try for `host`, in order. Empty if it is not a valid name.
+  func candidates(for host: String) -> [DomainName] {
+    guard let plain = DomainName(host) else { return [] }
+    guard !search.isEmpty, host.utf8.last != UInt8(ascii: ".") else { return [plain] }
+    let dots = host.utf8.count { $0 == UInt8(ascii: ".") }
+    var names = dots >= ndots ? [plain] : []
+    for domain in search {
+      let name = DomainName(domain.utf8.first == UInt8(ascii: ".") ? host + domain : host + "." + domain)
+      if let name, !names.contains(name) { names.append(name) }
+    }
+    if !names.contains(plain), dots > 0 || !skipsSingleLabels { names.append(plain) }
+    return names
+  }
+}

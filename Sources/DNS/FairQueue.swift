@@ -1,0 +1,48 @@
+/// Waiters by group. Groups take turns, and each is first in, first out. All operations take constant time.
+struct FairQueue {
+  private struct Entry {
+    let group: UInt64
+    var previous: WaiterID?
+    var next: WaiterID?
+  }
+
+  /// A doubly linked list for each group.
+  private var entries: [WaiterID: Entry] = [:]
+  /// Has exactly the groups in `turns`. An empty group is dropped at its turn.
+  private var ends: [UInt64: (first: WaiterID?, last: WaiterID?)] = [:]
+  private var turns: ArraySlice<UInt64> = []
+
+  mutating func append(_ waiter: WaiterID, group: UInt64) {
+    let list = ends[group]
+    if list == nil { turns.append(group) }
+    entries[waiter] = Entry(group: group, previous: list?.last)
+    if let last = list?.last { entries[last]?.next = waiter }
+    ends[group] = (list?.first ?? waiter, waiter)
+  }
+
+  mutating func remove(_ waiter: WaiterID) {
+    guard let entry = entries.removeValue(forKey: waiter) else { return }
+    if let previous = entry.previous {
+      entries[previous]?.next = entry.next
+    } else {
+      ends[entry.group]?.first = entry.next
+    }
+    if let next = entry.next {
+      entries[next]?.previous = entry.previous
+    } else {
+      ends[entry.group]?.last = entry.previous
+    }
+  }
+
+  mutating func popFirst() -> WaiterID? {
+    while let group = turns.popFirst() {
+      if let waiter = ends[group]?.first {
+        remove(waiter)
+        turns.append(group)
+        return waiter
+      }
+      ends[group] = nil
+    }
+    return nil
+  }
+}

@@ -1,0 +1,285 @@
+import Clockwork
+
+struct QueryID: Hashable {
+  let number: Int
+}
+
+/// Gets single questions answered: pacing, retransmission, failover between name servers, and TCP after truncation.
+///
+/// A query's timeout counts only the time that it waits for a server, never the time that it is queued here.
+struct QueryMachine {
+  struct Completion {
+    let query: QueryID
+    let host: String
+    let resolution: Resolution
+  }
+
+  private enum Phase {
+    case queued
+    /// Waits for a response, for so long.
+    case sent(Duration)
+    case backingOff
+    case abandoned
+  }
+
+  private enum Slot { case udp, tcp }
+
+  private struct Query {
+    let id: QueryID
+    let host: String
+    let question: Question
+    /// An index into the configured servers.
+    var server: Int
+    var timeout: Duration
+    var phase = Phase.queued
+    var phaseEnd = Instant.distantFuture
+    var slot: Slot?
+    var slotEnd = Instant.distantFuture
+    var usesTCP = false
+    /// Oldest first. Each has its own id, which distinguishes a lost query from a slow response.
+    var transmissions: [(id: UInt16, server: Int)] = []
+    var waited = Duration.zero
+    var waitedForServer = Duration.zero
+    var rejections = 0
+    var wasRefused = false
+    var hasShrunkWindow = false
+  }
+
+  private var settings: ResolvConf
+  private var random: any RandomNumberGenerator
+  private var order: ServerOrder
+  private var window = QueryWindow()
+  private var timers = QueryTimers()
+  private var queries: [QueryID: Query] = [:]
+  private var byWireID: [UInt16: QueryID] = [:]
+  private var udpQueue: ArraySlice<QueryID> = []
+  private var tcpQueue: ArraySlice<QueryID> = []
+  private var tcpConnections = 0
+  private var completions: [Completion] = []
+  private var loadedUntil = Instant.zero
+  private var lastNumber = 0
+
+  init(_ settings: ResolvConf, random: any RandomNumberGenerator) {
+    (self.settings, self.random, order) = (settings, random, ServerOrder(settings))
+  }
+
+  /// Whether a new query would be sent at once.
+  var hasCapacity: Bool { window.hasSlot && udpQueue.isEmpty }
+  var nextDeadline: Instant? { queries.isEmpty ? nil : timers.next }
+
+  mutating func popCompletion() -> Completion? { completions.popLast() }
+
+  // MARK: Inputs
+
+  /// Queries in flight start over with the new servers.
+  mutating func configure(_ settings: ResolvConf, into effects: inout [ResolverEffect]) {
+    guard settings != self.settings else { return }
+    (self.settings, order, udpQueue, tcpQueue) = (settings, ServerOrder(settings), [], [])
+    for query in queries.values.sorted(by: { $0.id.number < $1.id.number }) {
+      cancel(query.id, into: &effects)
+      if case .abandoned = query.phase { continue }
+      enqueue(Query(id: query.id, host: query.host, question: query.question, server: 0, timeout: query.timeout))
+    }
+    window = QueryWindow()
+  }
+
+  mutating func ask(_ question: Question, for host: String, at now: Instant) -> QueryID {
+    if queries.isEmpty { timers = QueryTimers() }
+    lastNumber += 1
+    let id = QueryID(number: lastNumber)
+    let timeout = min(settings.timeout * max(settings.attempts, settings.servers.count), DNSLimits.longestQuery)
+    enqueue(Query(id: id, host: host, question: question, server: order.first(at: now), timeout: timeout))
+    return id
+  }
+
+  mutating func shorten(_ id: QueryID, to timeout: Duration) {
+    if let query = queries[id], timeout < query.timeout { queries[id]?.timeout = timeout }
+  }
+
+  mutating func cancel(_ id: QueryID, into effects: inout [ResolverEffect]) {
+    guard var query = queries.removeValue(forKey: id) else { return }
+    releaseSlot(of: &query)
+    forgetTransmissions(of: &query, into: &effects)
+  }
+
+  /// Cancels a query that the server may still be working on. Its slot stays taken until it expires: otherwise
+  /// cancelling a batch, lookup by lookup, would send all of its queued queries at once.
+  mutating func abandon(_ id: QueryID, into effects: inout [ResolverEffect]) {
+    guard var query = queries[id], query.slot == .udp else { return cancel(id, into: &effects) }
+    forgetTransmissions(of: &query, into: &effects)
+    (query.phase, query.phaseEnd) = (.abandoned, query.slotEnd)
+    store(query)
+  }
+
+  mutating func receive(_ bytes: [UInt8], id: UInt16, at now: Instant, into effects: inout [ResolverEffect]) {
+    guard var query = byWireID[id].flatMap({ queries[$0] }), let response = Response(bytes, to: query.question),
+      let index = query.transmissions.firstIndex(where: { $0.id == id })
+    else { return }
+    let server = query.transmissions[index].server
+    order.responded(server, at: now)
+    switch response {
+    case .final(let resolution):
+      let wasDropped = index > 0 && query.transmissions[index - 1].server == server
+      let wasRejected = query.rejections >= settings.servers.count && !query.hasShrunkWindow
+      if wasDropped || wasRejected { window.shrink() } else { window.grow() }
+      complete(query, resolution, into: &effects)
+    case .truncated where !query.usesTCP:
+      releaseSlot(of: &query)
+      forgetTransmissions(of: &query, into: &effects)
+      (query.usesTCP, query.server, query.waitedForServer) = (true, server, .zero)
+      enqueue(query)
+    case .truncated: fail(id, .malformed, at: now, into: &effects)
+    case .rejected(let failure): fail(id, failure, at: now, into: &effects)
+    }
+  }
+
+  /// One transmission was rejected or could not be delivered.
+  mutating func fail(_ id: UInt16, _ failure: LookupFailure, at now: Instant, into effects: inout [ResolverEffect]) {
+    guard var query = byWireID.removeValue(forKey: id).flatMap({ queries[$0] }) else { return }
+    let isLatest = query.transmissions.last?.id == id
+    query.transmissions.removeAll { $0.id == id }
+    effects.append(.forget(id: id))
+    queries[query.id] = query
+    guard isLatest, case .sent(let wait) = query.phase else { return }
+    query.waited += wait - (query.phaseEnd - now)
+    if case .exhausted = failure { return complete(query, Resolution(failure), into: &effects) }
+    guard query.waited < query.timeout else { return complete(query, Resolution(failure), into: &effects) }
+    query.rejections += 1
+    if failure == .refused { query.wasRefused = true }
+    moveToNextServer(&query)
+    if query.rejections.isMultiple(of: settings.servers.count) {
+      backOff(query, after: failure, at: now, into: &effects)
+    } else {
+      enqueue(query)
+    }
+  }
+
+  mutating func tick(at now: Instant, into effects: inout [ResolverEffect]) {
+    for id in timers.popDue(at: now) {
+      guard var query = queries[id] else { continue }
+      if query.phaseEnd <= now {
+        endPhase(of: query, at: now, into: &effects)
+      } else if query.slotEnd <= now {
+        releaseSlot(of: &query)
+        store(query)
+      }
+    }
+  }
+
+  /// Sends queued queries while there are slots.
+  mutating func send(at now: Instant, into effects: inout [ResolverEffect]) {
+    if queries.count >= DNSLimits.load.queries { loadedUntil = now + DNSLimits.load.time }
+    while window.hasSlot, let id = udpQueue.popFirst() {
+      // A late, truncated response may have moved it to the other queue.
+      if let query = queries[id], !query.usesTCP { transmit(query, at: now, into: &effects) }
+    }
+    while tcpConnections < DNSLimits.tcpConnections, let id = tcpQueue.popFirst() {
+      if let query = queries[id] { transmit(query, at: now, into: &effects) }
+    }
+  }
+
+  // MARK: Transitions
+
+  private mutating func enqueue(_ query: Query) {
+    var query = query
+    releaseSlot(of: &query)
+    (query.phase, query.phaseEnd) = (.queued, .distantFuture)
+    if query.usesTCP { tcpQueue.append(query.id) } else { udpQueue.append(query.id) }
+    queries[query.id] = query
+  }
+
+  private mutating func transmit(_ query: Query, at now: Instant, into effects: inout [ResolverEffect]) {
+    var query = query
+    var id: UInt16
+    repeat { id = UInt16(truncatingIfNeeded: random.next()) } while byWireID[id] != nil
+    if query.transmissions.count == DNSLimits.idsPerQuery {
+      // The first stays, because a slow server responds to it first.
+      forget(query.transmissions.remove(at: 1).id, into: &effects)
+    }
+    byWireID[id] = query.id
+    query.transmissions.append((id, query.server))
+    var wait = query.usesTCP ? settings.timeout : query.waitedForServer + DNSLimits.retransmission
+    if settings.servers.count > 1 { wait = min(wait, settings.timeout - query.waitedForServer) }
+    wait = max(min(wait, query.timeout - query.waited), DNSLimits.slotTime)
+    (query.phase, query.phaseEnd) = (.sent(wait), now + wait)
+    if query.usesTCP {
+      tcpConnections += 1
+      query.slot = .tcp
+    } else {
+      window.acquire()
+      (query.slot, query.slotEnd) = (.udp, now + DNSLimits.slotTime)
+    }
+    let server = settings.servers[query.server]
+    effects.append(.send(query.question.query(id: id), id: id, to: server, overTCP: query.usesTCP))
+    store(query)
+  }
+
+  private mutating func endPhase(of query: Query, at now: Instant, into effects: inout [ResolverEffect]) {
+    var query = query
+    if case .abandoned = query.phase { return cancel(query.id, into: &effects) }
+    guard case .sent(let wait) = query.phase else { return enqueue(query) }
+    query.waited += wait
+    query.waitedForServer += wait
+    // Only after the full timeout: a secondary server is often a public one that lacks the internal names.
+    if query.waitedForServer >= settings.timeout {
+      order.timedOut(query.server, after: settings.timeout, at: now)
+      moveToNextServer(&query)
+    }
+    guard query.waited < query.timeout else { return complete(query, Resolution(.timeout), into: &effects) }
+    if query.usesTCP { forgetTransmissions(of: &query, into: &effects) }
+    enqueue(query)
+  }
+
+  /// Every server has rejected the query once more.
+  private mutating func backOff(
+    _ query: Query, after failure: LookupFailure, at now: Instant, into effects: inout [ResolverEffect]
+  ) {
+    var query = query
+    let rounds = query.rejections / settings.servers.count
+    let refusals = now < loadedUntil ? DNSLimits.refusals.loaded : DNSLimits.refusals.idle
+    guard rounds < (query.wasRefused ? refusals : settings.attempts) else {
+      if query.hasShrunkWindow { window.restore() }
+      return complete(query, Resolution(failure), into: &effects)
+    }
+    if query.wasRefused, !query.hasShrunkWindow {
+      window.shrink()
+      query.hasShrunkWindow = true
+    }
+    let pause = min(DNSLimits.backoff.lowerBound * (1 << (rounds - 1)), DNSLimits.backoff.upperBound)
+    (query.phase, query.phaseEnd) = (.backingOff, now + pause + random.jitter(upTo: pause / 2))
+    // Refusals arrive at once. Freeing their slots at once would run the whole queue into the overloaded server.
+    if query.wasRefused { query.slotEnd = now + DNSLimits.backoff.lowerBound } else { releaseSlot(of: &query) }
+    store(query)
+  }
+
+  private mutating func complete(_ query: Query, _ resolution: Resolution, into effects: inout [ResolverEffect]) {
+    cancel(query.id, into: &effects)
+    completions.append(Completion(query: query.id, host: query.host, resolution: resolution))
+  }
+
+  private mutating func store(_ query: Query) {
+    timers.insert(query.id, at: min(query.slotEnd, query.phaseEnd))
+    queries[query.id] = query
+  }
+
+  private func moveToNextServer(_ query: inout Query) {
+    guard settings.servers.count > 1 else { return }
+    (query.server, query.waitedForServer) = ((query.server + 1) % settings.servers.count, .zero)
+  }
+
+  private mutating func releaseSlot(of query: inout Query) {
+    if query.slot == .udp { window.release() }
+    if query.slot == .tcp { tcpConnections -= 1 }
+    (query.slot, query.slotEnd) = (nil, .distantFuture)
+  }
+
+  private mutating func forgetTransmissions(of query: inout Query, into effects: inout [ResolverEffect]) {
+    for transmission in query.transmissions { forget(transmission.id, into: &effects) }
+    query.transmissions = []
+  }
+
+  private mutating func forget(_ id: UInt16, into effects: inout [ResolverEffect]) {
+    byWireID[id] = nil
+    effects.append(.forget(id: id))
+  }
+}

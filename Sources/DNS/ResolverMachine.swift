@@ -1,0 +1,164 @@
+package import Clockwork
+
+/// A caching stub resolver. Callers that want the same host share one lookup, and queued lookups start in turns by
+/// group. A lookup goes to /etc/hosts, to the name servers or to `getaddrinfo`, as the configuration decides.
+package struct ResolverMachine {
+  private enum Stage {
+    case queuedForDNS([DomainName])
+    case searching(Search, [QueryID])
+    case queuedForSystem
+    case inSystem
+  }
+
+  private struct Lookup {
+    var stage: Stage
+    var thenSystem = false
+    var waiters: Set<WaiterID> = []
+  }
+
+  private var configuration: ResolverConfiguration
+  private var queries: QueryMachine
+  private var cache = ResolutionCache()
+  private var lookups: [String: Lookup] = [:]
+  private var waiters: [WaiterID: (host: String, group: UInt64)] = [:]
+  /// These hold every waiter of a queued lookup, so that it starts at the earliest turn of any of their groups.
+  private var dnsQueue = FairQueue()
+  private var systemQueue = FairQueue()
+  private var searches = 0
+  private var systemLookups = 0
+
+  /// - Parameter random: the source of query ids, which must be unpredictable outside tests.
+  package init(_ configuration: ResolverConfiguration, random: any RandomNumberGenerator) {
+    (self.configuration, queries) = (configuration, QueryMachine(configuration.resolvConf, random: random))
+  }
+
+  package var nextDeadline: Instant? { queries.nextDeadline }
+
+  package mutating func handle(_ input: ResolverInput, at now: Instant, into effects: inout [ResolverEffect]) {
+    switch input {
+    case .lookUp(let waiter, let host, let group):
+      let host = host.utf8.contains { $0 != DomainName.lowercased($0) } ? host.lowercased() : host
+      if let known = add(waiter, host, group, at: now) { effects.append(.finish(waiter, known)) }
+    case .cancel(let waiter): cancel(waiter, into: &effects)
+    case .received(let bytes, let id): queries.receive(bytes, id: id, at: now, into: &effects)
+    case .undeliverable(let id, let failure): queries.fail(id, failure, at: now, into: &effects)
+    case .tick: queries.tick(at: now, into: &effects)
+    case .systemResponded(let host, let resolution):
+      systemLookups -= 1
+      finish(host, resolution, at: now, into: &effects)
+    case .configure(let new):
+      guard new != configuration else { return }
+      (configuration, cache) = (new, ResolutionCache())
+      queries.configure(new.resolvConf, into: &effects)
+    }
+    while let completion = queries.popCompletion() {
+      guard case .searching(var search, let open) = lookups[completion.host]?.stage else { continue }
+      let step = search.take(completion.resolution, at: now)
+      advance(completion.host, search, open.filter { $0 != completion.query }, by: step, at: now, into: &effects)
+    }
+    startQueued(at: now, into: &effects)
+  }
+
+  /// Returns the resolution if it needs no lookup.
+  private mutating func add(_ waiter: WaiterID, _ host: String, _ group: UInt64, at now: Instant) -> Resolution? {
+    if let cached = cache.resolution(of: host, at: now) { return cached }
+    guard waiters.count < DNSLimits.waiters else {
+      return Resolution(.exhausted("\(DNSLimits.waiters) lookups are queued already"))
+    }
+    if lookups[host] == nil {
+      switch configuration.route(host) {
+      case .listed(let addresses): return Resolution(.success(addresses), ttl: DNSLimits.configurationTTL)
+      case .dns([], _): return Resolution(.invalidName)
+      case .dns(let names, let thenSystem): lookups[host] = Lookup(stage: .queuedForDNS(names), thenSystem: thenSystem)
+      case .system: lookups[host] = Lookup(stage: .queuedForSystem)
+      }
+    }
+    waiters[waiter] = (host, group)
+    lookups[host]?.waiters.insert(waiter)
+    switch lookups[host]?.stage {
+    case .queuedForDNS: dnsQueue.append(waiter, group: group)
+    case .queuedForSystem: systemQueue.append(waiter, group: group)
+    default: break
+    }
+    return nil
+  }
+
+  private mutating func cancel(_ waiter: WaiterID, into effects: inout [ResolverEffect]) {
+    guard let host = remove(waiter) else { return }
+    lookups[host]?.waiters.remove(waiter)
+    guard let lookup = lookups[host], lookup.waiters.isEmpty else { return }
+    switch lookup.stage {
+    // `getaddrinfo` cannot be interrupted, and its result is still worth caching.
+    case .inSystem: return
+    case .searching(_, let open):
+      searches -= 1
+      for query in open { queries.abandon(query, into: &effects) }
+    case .queuedForDNS, .queuedForSystem: break
+    }
+    lookups[host] = nil
+  }
+
+  /// Returns the host that it waited for.
+  @discardableResult
+  private mutating func remove(_ waiter: WaiterID) -> String? {
+    dnsQueue.remove(waiter)
+    systemQueue.remove(waiter)
+    return waiters.removeValue(forKey: waiter)?.host
+  }
+
+  private mutating func startQueued(at now: Instant, into effects: inout [ResolverEffect]) {
+    queries.send(at: now, into: &effects)
+    while queries.hasCapacity, searches < DNSLimits.activeLookups, let waiter = dnsQueue.popFirst() {
+      guard let host = waiters[waiter]?.host, case .queuedForDNS(let names) = lookups[host]?.stage else { continue }
+      searches += 1
+      var search = Search(host, candidates: names, configuration, at: now)
+      let step = search.start()
+      advance(host, search, [], by: step, at: now, into: &effects)
+      queries.send(at: now, into: &effects)
+    }
+    while systemLookups < DNSLimits.systemLookups, let waiter = systemQueue.popFirst() {
+      guard let host = waiters[waiter]?.host, case .queuedForSystem = lookups[host]?.stage else { continue }
+      systemLookups += 1
+      lookups[host]?.stage = .inSystem
+      effects.append(.askSystem(host: host))
+    }
+  }
+
+  private mutating func advance(
+    _ host: String, _ search: Search, _ inFlight: [QueryID], by step: Search.Step, at now: Instant,
+    into effects: inout [ResolverEffect]
+  ) {
+    var open = inFlight
+    switch step {
+    case .ask(let questions): open = questions.map { queries.ask($0, for: host, at: now) }
+    case .wait: break
+    case .done(let resolution):
+      searches -= 1
+      for query in open { queries.cancel(query, into: &effects) }
+      // After a timeout, `getaddrinfo` would block a thread on the same silent server, and time out too.
+      guard case .failure(let failure) = resolution.result, failure != .timeout, let lookup = lookups[host],
+        lookup.thenSystem
+      else {
+        return finish(host, resolution, at: now, into: &effects)
+      }
+      lookups[host]?.stage = .queuedForSystem
+      for waiter in Self.inOrder(lookup.waiters) { systemQueue.append(waiter, group: waiters[waiter]?.group ?? 0) }
+      return
+    }
+    for query in open where search.hasAddresses { queries.shorten(query, to: DNSLimits.secondFamily) }
+    lookups[host]?.stage = .searching(search, open)
+  }
+
+  private mutating func finish(
+    _ host: String, _ resolution: Resolution, at now: Instant, into effects: inout [ResolverEffect]
+  ) {
+    let resolution = Resolution(resolution.result, ttl: max(resolution.ttl, DNSLimits.ttl.lowerBound))
+    cache.insert(resolution, for: host, at: now)
+    for waiter in Self.inOrder(lookups.removeValue(forKey: host)?.waiters ?? []) {
+      remove(waiter)
+      effects.append(.finish(waiter, resolution))
+    }
+  }
+
+  private static func inOrder(_ waiters: Set<WaiterID>) -> [WaiterID] { waiters.sorted { $0.number < $1.number } }
+}

@@ -1,0 +1,31 @@
+/// An absolute name in wire format (RFC 1035, section 3.1): uncompressed and in lower case.
+struct DomainName: Hashable, Sendable {
+  static let longest = 255
+
+  let bytes: [UInt8]
+
+  init(wire bytes: [UInt8]) { self.bytes = bytes }
+
+  /// Nil if a label is empty, or if a label or the name is too long. A trailing dot is optional.
+  init?(_ text: String) {
+    var (bytes, lengthOffset) = ([UInt8](), 0)
+    bytes.reserveCapacity(text.utf8.count + 2)
+    bytes.append(0)
+    for byte in text.utf8 {
+      if byte == UInt8(ascii: ".") {
+        guard bytes[lengthOffset] > 0 else { return nil }
+        lengthOffset = bytes.count
+        bytes.append(0)
+      } else {
+        guard bytes[lengthOffset] < 63 else { return nil }
+        bytes[lengthOffset] += 1
+        bytes.append(Self.lowercased(byte))
+      }
+    }
+    if bytes[lengthOffset] > 0 { bytes.append(0) }
+    guard (2...Self.longest).contains(bytes.count) else { return nil }
+    self.bytes = bytes
+  }
+
+  static func lowercased(_ byte: UInt8) -> UInt8 { (65...90).contains(byte) ? byte + 32 : byte }
+}

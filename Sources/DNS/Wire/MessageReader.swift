@@ -1,0 +1,60 @@
+/// Reads the fields of a DNS message in order. Each call returns nil if the message is malformed there.
+struct MessageReader {
+  struct Record {
+    let owner: DomainName
+    let type: Int
+    let isInternet: Bool
+    let ttl: Int
+    /// Offsets into the message.
+    let data: Range<Int>
+  }
+
+  private let bytes: [UInt8]
+  private var offset: Int
+
+  init(_ bytes: [UInt8], at offset: Int) { (self.bytes, self.offset) = (bytes, offset) }
+
+  /// A big-endian integer of `length` bytes.
+  mutating func integer(_ length: Int) -> Int? {
+    guard offset + length <= bytes.count else { return nil }
+    var value = 0
+    for index in offset..<offset + length { value = value << 8 | Int(bytes[index]) }
+    offset += length
+    return value
+  }
+
+  mutating func name() -> DomainName? {
+    var (name, position) = ([UInt8](), offset)
+    name.reserveCapacity(64)
+    var end: Int?
+    // Enough steps for the most labels that a name can have, each after a pointer. Pointer loops run out of them.
+    for _ in 0...DomainName.longest {
+      guard position < bytes.count else { return nil }
+      let length = Int(bytes[position])
+      if length >= 0xc0, position + 1 < bytes.count {
+        end = end ?? position + 2
+        position = (length & 0x3f) << 8 | Int(bytes[position + 1])
+        continue
+      }
+      guard length < 64, position + length < bytes.count, name.count + length < DomainName.longest else { return nil }
+      for index in position...position + length { name.append(DomainName.lowercased(bytes[index])) }
+      position += length + 1
+      if length == 0 {
+        offset = end ?? position
+        return DomainName(wire: name)
+      }
+    }
+    return nil
+  }
+
+  mutating func record() -> Record? {
+    guard let owner = name(), let type = integer(2), let recordClass = integer(2), let ttl = integer(4),
+      let length = integer(2), offset + length <= bytes.count
+    else { return nil }
+    offset += length
+    // RFC 2181, section 8: a TTL with its top bit set counts as zero.
+    return Record(
+      owner: owner, type: type, isInternet: recordClass == 1, ttl: ttl > Int32.max ? 0 : ttl,
+      data: offset - length..<offset)
+  }
+}

@@ -1,0 +1,27 @@
+/// An IP address in network order: 4 bytes or 16.
+package typealias IPBytes = [UInt8]
+
+/// A request for the addresses of one name in one family.
+struct Question: Equatable, Sendable {
+  /// The raw value is the record type: A or AAAA.
+  enum Family: Int {
+    case ipv4 = 1
+    case ipv6 = 28
+
+    var addressLength: Int { self == .ipv4 ? 4 : 16 }
+  }
+
+  let name: DomainName
+  let family: Family
+
+  /// A standard query with recursion desired (RFC 1035, section 4.1). It has no EDNS record: some home routers reject
+  /// one, and addresses rarely need more than 512 bytes.
+  func query(id: UInt16) -> [UInt8] {
+    var bytes = [UInt8](repeating: 0, count: 12 + name.bytes.count + 4)
+    (bytes[0], bytes[1], bytes[2], bytes[5]) = (UInt8(id >> 8), UInt8(id & 255), 1, 1)
+    bytes.replaceSubrange(12..<12 + name.bytes.count, with: name.bytes)
+    bytes[bytes.count - 3] = UInt8(family.rawValue)
+    bytes[bytes.count - 1] = 1
+    return bytes
+  }
+}

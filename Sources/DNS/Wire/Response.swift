@@ -1,0 +1,92 @@
+/// What a name server's message says about a question.
+enum Response: Equatable {
+  /// Addresses, NXDOMAIN or NODATA.
+  case final(Resolution)
+  case truncated
+  /// This server cannot help, but another server or a later attempt may.
+  case rejected(LookupFailure)
+
+  private enum Flag {
+    static let response = 0x8000
+    static let opcode = 0x7800
+    static let authoritative = 0x0400
+    static let truncated = 0x0200
+    static let recursionAvailable = 0x0080
+  }
+
+  private static let codes = (noError: 0, noSuchName: 3, refused: 5)
+  private static let types = (cname: 5, soa: 6)
+
+  /// Nil if `bytes` is not a response to `question`. The caller checks the id and the sender.
+  init?(_ bytes: [UInt8], to question: Question) {
+    var reader = MessageReader(bytes, at: 2)
+    guard let flags = reader.integer(2), flags & (Flag.response | Flag.opcode) == Flag.response,
+      let questions = reader.integer(2), let answers = reader.integer(2), let authorities = reader.integer(2),
+      reader.integer(2) != nil
+    else { return nil }
+    let code = flags & 15
+    let isRejection = code != Self.codes.noError && code != Self.codes.noSuchName
+    // Some servers reject a query with a bare header.
+    if questions > 0 || !isRejection {
+      guard questions == 1, reader.name() == question.name, reader.integer(2) == question.family.rawValue,
+        reader.integer(2) == 1
+      else { return nil }
+    }
+    if isRejection {
+      self = .rejected(code == Self.codes.refused ? .refused : .serverFailure)
+    } else if flags & Flag.truncated != 0 {
+      self = .truncated
+    } else if code == Self.codes.noError, answers == 0, flags & (Flag.authoritative | Flag.recursionAvailable) == 0 {
+      // A referral from a server that does not recurse says nothing about the name.
+      self = .rejected(.serverFailure)
+    } else if let records = Self.records(answers, from: &reader) {
+      if code == Self.codes.noError, let found = Self.addresses(for: question, in: records, of: bytes) {
+        self = .final(found)
+      } else {
+        let ttl = Self.negativeTTL(in: Self.records(authorities, from: &reader) ?? [], of: bytes)
+        self = .final(Resolution(.failure(code == Self.codes.noError ? .noAddress : .noSuchName), ttl: ttl))
+      }
+    } else {
+      self = .rejected(.malformed)
+    }
+  }
+
+  private static func records(_ count: Int, from reader: inout MessageReader) -> [MessageReader.Record]? {
+    var records: [MessageReader.Record] = []
+    for _ in 0..<min(count, DNSLimits.recordsPerResponse) {
+      guard let record = reader.record() else { return nil }
+      if record.isInternet { records.append(record) }
+    }
+    return records
+  }
+
+  /// Follows CNAME records, in whatever order they come. Addresses of names outside that chain are ignored.
+  private static func addresses(
+    for question: Question, in records: [MessageReader.Record], of bytes: [UInt8]
+  ) -> Resolution? {
+    var (name, ttl, addresses) = (question.name, Int.max, [IPBytes]())
+    for _ in 0...DNSLimits.aliases {
+      for record in records where record.type == question.family.rawValue && record.owner == name {
+        guard record.data.count == question.family.addressLength else { continue }
+        let address = Array(bytes[record.data])
+        if addresses.count < DNSLimits.addressesPerFamily, !addresses.contains(address) { addresses.append(address) }
+        ttl = min(ttl, record.ttl)
+      }
+      if !addresses.isEmpty { return Resolution(.success(addresses), ttl: .seconds(ttl)) }
+      guard let alias = records.first(where: { $0.type == types.cname && $0.owner == name }) else { return nil }
+      var reader = MessageReader(bytes, at: alias.data.lowerBound)
+      guard let target = reader.name() else { return nil }
+      (name, ttl) = (target, min(ttl, alias.ttl))
+    }
+    return nil
+  }
+
+  /// RFC 2308, section 5: the lesser of the SOA record's TTL and its last field.
+  private static func negativeTTL(in records: [MessageReader.Record], of bytes: [UInt8]) -> Duration {
+    guard let soa = records.first(where: { $0.type == types.soa && $0.data.count >= 22 }) else {
+      return DNSLimits.defaultNegativeTTL
+    }
+    var reader = MessageReader(bytes, at: soa.data.upperBound - 4)
+    return min(.seconds(min(soa.ttl, reader.integer(4) ?? 0)), DNSLimits.longestNegativeTTL)
+  }
+}

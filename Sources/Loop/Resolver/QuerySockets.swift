@@ -1,0 +1,113 @@
+import DNS
+import Glibc
+
+/// The UDP sockets of a resolver's queries.
+///
+/// Each is connected, so the kernel picks a random source port, drops other senders' datagrams and reports ICMP errors.
+/// A socket closes with its last query, and a busy one is replaced as often as the descriptor limit allows (RFC 5452).
+/// Guarded by: the loop's thread.
+final class QuerySockets {
+  private final class Port {
+    let server: NameServer
+    let descriptor: Int32
+    /// Nil once it is closed.
+    var watch: Watch?
+    var sent = 0
+    var pending = 0
+
+    init(_ server: NameServer, _ descriptor: Int32) { (self.server, self.descriptor) = (server, descriptor) }
+  }
+
+  static let descriptors = 6
+  private static let queriesPerPort = 64
+
+  private let loop: EventLoop
+  private let report: (ResolverInput) -> Void
+  /// Oldest first.
+  private var ports: [Port] = []
+  private var byID: [UInt16: Port] = [:]
+
+  /// - Parameter report: also called from within `send`.
+  init(loop: EventLoop, report: @escaping (ResolverInput) -> Void) { (self.loop, self.report) = (loop, report) }
+
+  func send(_ query: [UInt8], id: UInt16, to server: NameServer) {
+    do throws(LoopError) {
+      let port = try port(for: server)
+      port.sent += 1
+      port.pending += 1
+      byID[id] = port
+      guard Glibc.send(port.descriptor, query, query.count, 0) < 0 else { return }
+      // A full buffer is packet loss, which retransmission handles.
+      if errno != EAGAIN, errno != ENOBUFS, errno != EINTR { fail(port) }
+    } catch {
+      report(.undeliverable(id: id, LookupFailure(transport: error)))
+    }
+  }
+
+  func forget(_ id: UInt16) {
+    guard let port = byID.removeValue(forKey: id) else { return }
+    port.pending -= 1
+    if port.pending == 0 { close(port) }
+  }
+
+  private func port(for server: NameServer) throws(LoopError) -> Port {
+    guard let current = ports.last(where: { $0.server == server }) else { return try open(to: server) }
+    // Each of the other name servers must still be able to get a socket.
+    guard current.sent >= Self.queriesPerPort, ports.count + DNSLimits.nameServers <= Self.descriptors else {
+      return current
+    }
+    return (try? open(to: server)) ?? current
+  }
+
+  private func open(to server: NameServer) throws(LoopError) -> Port {
+    let address = SocketAddress(server)
+    let port = Port(server, try Socket.open(address, stream: false))
+    do throws(LoopError) {
+      Socket.set(port.descriptor, SOL_SOCKET, SO_RCVBUF, LoopLimits.datagramBufferBytes)
+      guard address.withSockAddr({ connect(port.descriptor, $0, $1) }) == 0 else {
+        throw LoopError(errno: errno, "connect to \(address)")
+      }
+      port.watch = try loop.watch(port.descriptor, .read) { [self] _ in receive(on: port) }
+    } catch {
+      Glibc.close(port.descriptor)
+      throw error
+    }
+    ports.append(port)
+    return port
+  }
+
+  private func receive(on port: Port) {
+    for _ in 0..<LoopLimits.responsesPerEvent {
+      guard port.watch != nil else { return }
+      let count = recv(port.descriptor, loop.scratch.baseAddress, loop.scratch.count, 0)
+      guard count >= 0 else { return errno == EAGAIN || errno == EINTR ? () : fail(port) }
+      guard count >= 2 else { continue }
+      let id = UInt16(loop.scratch[0]) << 8 | UInt16(loop.scratch[1])
+      if byID[id] === port { report(.received(Array(loop.scratch[..<count]), id: id)) }
+    }
+  }
+
+  private func fail(_ port: Port) {
+    close(port)
+    for id in byID.keys.filter({ byID[$0] === port }) where byID[id] === port {
+      report(.undeliverable(id: id, .unreachable))
+    }
+  }
+
+  private func close(_ port: Port) {
+    guard let watch = port.watch.take() else { return }
+    watch.cancel()
+    Glibc.close(port.descriptor)
+    ports.removeAll { $0 === port }
+  }
+}
+
+extension SocketAddress {
+  init(_ server: NameServer) { self.init(ipBytes: server.address, port: server.port)! }
+}
+
+extension LookupFailure {
+  init(transport error: LoopError) {
+    self = error.code == .exhausted ? .exhausted(LoopError.text(of: error.errno)) : .unreachable
+  }
+}

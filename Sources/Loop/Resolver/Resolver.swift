@@ -1,0 +1,214 @@
+import Clockwork
+import DNS
+
+/// Resolves host names for one event loop: the shell of `ResolverMachine`.
+///
+/// Guarded by: the loop's thread; each entry asserts it.
+package final class Resolver: @unchecked Sendable {
+  package struct Answer: Sendable {
+    fileprivate let ips: [IPBytes]
+    /// How much longer the addresses may be used.
+    package let ttl: Duration
+
+    /// At least one, in order of preference.
+    package func addresses(port: UInt16) -> [SocketAddress] {
+      ips.compactMap { SocketAddress(ipBytes: $0, port: port) }
+    }
+  }
+
+  package struct Lookup: Sendable {
+    fileprivate let resolver: Resolver
+    fileprivate let id: WaiterID
+
+    /// The completion is not called any more. The queries stop unless another caller waits for the same name.
+    package func cancel() {
+      resolver.loop.assertCurrent()
+      if resolver.callers.removeValue(forKey: id) != nil { resolver.handle(.cancel(id)) }
+    }
+  }
+
+  private struct Caller {
+    let host: String
+    let group: UInt64
+    let completion: (Result<Answer, LoopError>) -> Void
+  }
+
+  /// The most sockets that a resolver holds. An idle one holds none.
+  package static let descriptors = QuerySockets.descriptors + DNSLimits.tcpConnections
+
+  private let loop: EventLoop
+  private let system: SystemResolver
+  private let systemTTL: Duration
+  /// Nil if the configuration is fixed.
+  private let files: ResolverFiles?
+  private var reloadAt = Instant.zero
+  /// Set while new lookups wait for the configuration to be read.
+  private var reloadTimer: LoopTimer?
+
+  private var machine: ResolverMachine
+  private var inputs = FIFO<ResolverInput>()
+  private var effects: [ResolverEffect] = []
+  private var isHandling = false
+  private var timer: (deadline: Instant, handle: LoopTimer)?
+  private lazy var sockets = QuerySockets(loop: loop) { [weak self] in self?.handle($0) }
+  private var tcpQueries: [UInt16: TCPQuery] = [:]
+
+  private var callers: [WaiterID: Caller] = [:]
+  private var lastNumber = 0
+  /// Callers enter and leave the machine in a job of their own, a bounded number per turn.
+  private var arriving = FIFO<WaiterID>()
+  private var finished = FIFO<(WaiterID, Resolution)>()
+  private var isJobScheduled = false
+
+  init(
+    loop: EventLoop, files: ResolverFiles?, configuration: ResolverConfiguration = .init(),
+    system: SystemResolver = .shared, systemTTL: Duration = LoopLimits.systemLookupTTL
+  ) {
+    (self.loop, self.files, self.system, self.systemTTL) = (loop, files, system, systemTTL)
+    machine = ResolverMachine(configuration, random: SystemRandomNumberGenerator())
+  }
+
+  /// Asks these name servers, whatever the system's configuration says.
+  package convenience init(loop: EventLoop, nameServers: [SocketAddress]) {
+    var configuration = ResolverConfiguration()
+    configuration.sources = NameSources("hosts: dns")
+    configuration.resolvConf = ResolvConf(servers: nameServers.map { NameServer(address: $0.ipBytes, port: $0.port) })
+    self.init(loop: loop, files: nil, configuration: configuration)
+  }
+
+  /// Resolves every name by calling `blocking` on a thread pool.
+  package convenience init(
+    loop: EventLoop, blocking: @escaping @Sendable (_ host: String) -> Result<[SocketAddress], LoopError>, ttl: Duration
+  ) {
+    self.init(loop: loop, files: nil, system: SystemResolver(blocking), systemTTL: ttl)
+  }
+
+  /// An uncached call of `getaddrinfo`, from any thread: for the few names that a member listens on, advertises or
+  /// joins. These never queue behind the DNS queries of tasks.
+  ///
+  /// - Throws: `unresolved` with the reason, `timeout`, or `exhausted`.
+  package static func resolve(
+    host: String, port: UInt16, on loop: EventLoop, timeout: Duration = LoopLimits.systemLookupTimeout
+  ) async throws(LoopError) -> [SocketAddress] {
+    if let address = SocketAddress(ip: host, port: port) { return [address] }
+    let result = await withUnsafeContinuation { (continuation: UnsafeContinuation<SystemResolver.Outcome, Never>) in
+      loop.execute {
+        SystemResolver.shared.lookUp(host, on: loop, timeout: timeout) { continuation.resume(returning: $0) }
+      }
+    }
+    return try result.get().map { $0.with(port: port) }
+  }
+
+  /// - Parameters:
+  ///   - group: groups take turns when lookups are queued.
+  ///   - completion: called once, after this returns, unless the lookup is cancelled. The error is `unresolved`, or
+  ///     `exhausted` if the process lacks a descriptor or the queue is full.
+  @discardableResult
+  package func lookUp(
+    _ host: String, group: UInt64 = 0, completion: @escaping (Result<Answer, LoopError>) -> Void
+  ) -> Lookup {
+    loop.assertCurrent()
+    lastNumber += 1
+    let id = WaiterID(lastNumber)
+    callers[id] = Caller(host: host, group: group, completion: completion)
+    if let address = SocketAddress(ip: host, port: 0) {
+      finished.append((id, Resolution(.success([address.ipBytes]), ttl: systemTTL)))
+    } else {
+      arriving.append(id)
+      if let files, reloadAt <= loop.now { reload(files) }
+    }
+    scheduleJob()
+    return Lookup(resolver: self, id: id)
+  }
+
+  private func reload(_ files: ResolverFiles) {
+    reloadAt = .distantFuture
+    let resume = { [self] in
+      reloadTimer.take()?.cancel()
+      scheduleJob()
+    }
+    reloadTimer = loop.schedule(after: LoopLimits.resolverFilesWait, resume)
+    files.load(on: loop) { [self] configuration in
+      reloadAt = loop.now + (configuration == nil ? LoopLimits.resolverFilesRetry : DNSLimits.configurationTTL)
+      if let configuration { handle(.configure(configuration)) }
+      resume()
+    }
+  }
+
+  private func scheduleJob() {
+    guard !isJobScheduled, !finished.isEmpty || (!arriving.isEmpty && reloadTimer == nil) else { return }
+    isJobScheduled = true
+    loop.execute { [self] in
+      for _ in 0..<LoopLimits.startsPerTurn {
+        guard reloadTimer == nil, let id = arriving.popFirst() else { break }
+        if let caller = callers[id] { handle(.lookUp(id, host: caller.host, group: caller.group)) }
+      }
+      for _ in 0..<LoopLimits.startsPerTurn {
+        guard let (id, resolution) = finished.popFirst() else { break }
+        if let caller = callers.removeValue(forKey: id) { caller.completion(Self.result(resolution, for: caller.host)) }
+      }
+      isJobScheduled = false
+      scheduleJob()
+    }
+  }
+
+  /// Inputs that an effect causes are handled after the remaining effects.
+  private func handle(_ input: ResolverInput) {
+    inputs.append(input)
+    guard !isHandling else { return }
+    isHandling = true
+    for _ in 0..<LoopLimits.startsPerTurn {
+      guard let input = inputs.popFirst() else { break }
+      machine.handle(input, at: MonotonicClock.now, into: &effects)
+      for effect in effects { perform(effect) }
+      effects.removeAll(keepingCapacity: true)
+    }
+    isHandling = false
+    scheduleJob()
+    let deadline = inputs.isEmpty ? machine.nextDeadline : loop.now
+    guard deadline != timer?.deadline else { return }
+    timer.take()?.handle.cancel()
+    guard let deadline else { return }
+    let scheduled = loop.schedule(at: deadline) { [self] in
+      timer = nil
+      handle(.tick)
+    }
+    timer = (deadline, scheduled)
+  }
+
+  private func perform(_ effect: ResolverEffect) {
+    switch effect {
+    case .send(let query, let id, let server, overTCP: false): sockets.send(query, id: id, to: server)
+    case .send(let query, let id, let server, overTCP: true):
+      tcpQueries[id] = TCPQuery(query, id: id, to: server, on: loop) { [self] in handle($0) }
+    case .forget(let id):
+      sockets.forget(id)
+      tcpQueries.removeValue(forKey: id)?.close()
+    case .askSystem(let host):
+      system.lookUp(host, on: loop, timeout: LoopLimits.systemLookupTimeout) { [self] in
+        handle(.systemResponded(host: host, resolution($0, for: host)))
+      }
+    case .finish(let id, let resolution): finished.append((id, resolution))
+    }
+  }
+
+  private func resolution(_ outcome: SystemResolver.Outcome, for host: String) -> Resolution {
+    switch outcome {
+    case .success([]): return Resolution(.noAddress)
+    case .success(let addresses): return Resolution(.success(addresses.map(\.ipBytes)), ttl: systemTTL)
+    case .failure(let error):
+      let text = error.errno == 0 ? error.context : error.description
+      let reason = String(text.trimmingPrefix("resolve \(host): "))
+      return Resolution(
+        error.code == .timeout ? .timeout : error.code == .exhausted ? .exhausted(reason) : .system(reason))
+    }
+  }
+
+  private static func result(_ resolution: Resolution, for host: String) -> Result<Answer, LoopError> {
+    switch resolution.result {
+    case .success(let ips): .success(Answer(ips: ips, ttl: resolution.ttl))
+    case .failure(.exhausted(let reason)): .failure(LoopError(.exhausted, "resolve \(host): \(reason)"))
+    case .failure(let failure): .failure(LoopError(.unresolved, "resolve \(host): \(failure)"))
+    }
+  }
+}

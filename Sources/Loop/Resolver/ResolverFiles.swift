@@ -1,0 +1,86 @@
+import DNS
+import Glibc
+
+/// Reads the system's resolver configuration, off the event loops.
+final class ResolverFiles: Sendable {
+  static let system = ResolverFiles(root: "")
+
+  private static let largestFile = 16 << 20
+  private static let thread = try? SideThread("resolver-files")
+
+  private let root: String
+  /// Block lists make the hosts file large, so it is parsed only when it changes, and once for all loops.
+  private let hosts = Lock<(stamp: [Int], table: HostsFile)>(([], HostsFile()))
+
+  /// - Parameter root: the directory that contains `etc`.
+  init(root: String) { self.root = root }
+
+  /// `completion` gets nil if the configuration cannot be read at the moment, as when descriptors are exhausted.
+  func load(on loop: EventLoop, completion: @escaping (ResolverConfiguration?) -> Void) {
+    guard let thread = Self.thread else {
+      loop.schedule(after: .zero) { completion(nil) }
+      return
+    }
+    thread.run(on: loop, { [self] in read() }, then: completion)
+  }
+
+  func read() -> ResolverConfiguration? {
+    var configuration = ResolverConfiguration()
+    guard getenv("HOSTALIASES") == nil, !root.isEmpty || !Self.isInterposed else { return configuration }
+    guard var resolvConf = text(of: "resolv.conf"), let nsswitch = text(of: "nsswitch.conf"),
+      let gaiConf = text(of: "gai.conf"), let hosts = readHosts(), let interfaces = Self.interfaces()
+    else { return nil }
+    if let domains = getenv("LOCALDOMAIN") { resolvConf += "\nsearch \(String(cString: domains)) ." }
+    if let options = getenv("RES_OPTIONS") { resolvConf += "\noptions \(String(cString: options))" }
+    configuration.hostName = HostName.own?.lowercased() ?? ""
+    configuration.resolvConf = ResolvConf(resolvConf, hostName: configuration.hostName, address: Self.address)
+    configuration.sources = NameSources(nsswitch, resolvedIsRunning: access(root + "/run/systemd/resolve", F_OK) == 0)
+    configuration.preference = AddressPreference(interfaces: interfaces, gaiConf: gaiConf)
+    configuration.hosts = hosts
+    return configuration
+  }
+
+  /// Empty for a missing file, which the C library treats alike.
+  private func text(of name: String) -> String? {
+    let path = "\(root)/etc/\(name)"
+    guard access(path, R_OK) == 0 else { return "" }
+    guard let bytes = KernelFile.bytes(at: path, upTo: Self.largestFile), bytes.count < Self.largestFile else {
+      return nil
+    }
+    return String(decoding: bytes, as: UTF8.self)
+  }
+
+  private func readHosts() -> HostsFile? {
+    var status = stat()
+    guard stat(root + "/etc/hosts", &status) == 0 else { return HostsFile() }
+    guard status.st_size < Self.largestFile else { return nil }
+    let stamp = [Int(truncatingIfNeeded: status.st_ino), status.st_size, status.st_ctim.tv_sec, status.st_ctim.tv_nsec]
+    return hosts.withLock { known in
+      if known.stamp != stamp {
+        guard let text = text(of: "hosts") else { return nil }
+        known = (stamp, HostsFile(text, address: Self.address))
+      }
+      return known.table
+    }
+  }
+
+  private static func address(_ text: String) -> IPBytes? { SocketAddress(ip: text, port: 0)?.ipBytes }
+
+  /// This machine's IPv6 addresses. `getifaddrs` would need netlink, which service sandboxes often deny.
+  private static func interfaces() -> [IPBytes]? {
+    let path = "/proc/self/net/if_inet6"
+    guard access(path, R_OK) == 0 else { return [] }
+    return KernelFile.bytes(at: path)?.split(separator: UInt8(ascii: "\n")).compactMap { line in
+      UInt128(String(decoding: line.prefix(32), as: UTF8.self), radix: 16).map {
+        withUnsafeBytes(of: $0.bigEndian) { Array($0) }
+      }
+    }
+  }
+
+  /// Whether a preloaded library, such as proxychains or nss_wrapper, replaces `getaddrinfo`.
+  private static let isInterposed: Bool = {
+    guard getenv("LD_PRELOAD") != nil, let libc = dlopen("libc.so.6", RTLD_LAZY) else { return false }
+    defer { dlclose(libc) }
+    return dlsym(libc, "getaddrinfo") != dlsym(nil, "getaddrinfo")
+  }()
+}

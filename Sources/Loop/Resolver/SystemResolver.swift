@@ -1,0 +1,128 @@
+import Clockwork
+import Glibc
+import Synchronization
+
+/// Calls `getaddrinfo` on a bounded pool of threads. It blocks, for half a minute when a name server is silent.
+final class SystemResolver: Sendable {
+  typealias Outcome = Result<[SocketAddress], LoopError>
+
+  static let shared = SystemResolver(getAddresses)
+
+  /// One queue for all threads, so that a silent name blocks one thread and nothing else.
+  private struct Backlog {
+    var calls = FIFO<Call>()
+    var threads = 0
+  }
+
+  private let backlog = Lock(Backlog())
+  private let blockingLookup: @Sendable (String) -> Outcome
+
+  init(_ blockingLookup: @escaping @Sendable (_ host: String) -> Outcome) { self.blockingLookup = blockingLookup }
+
+  /// Loop thread only.
+  ///
+  /// - Parameters:
+  ///   - timeout: counts from when a thread takes the call. The wait for a thread has its own limit.
+  ///   - completion: called once, in a later job of `loop`.
+  func lookUp(_ host: String, on loop: EventLoop, timeout: Duration, completion: @escaping (Outcome) -> Void) {
+    let call = Call(host, loop, timeout, completion)
+    let (isQueued, needsThread) = backlog.withLock { backlog in
+      guard backlog.calls.count < LoopLimits.resolverQueue else { return (false, false) }
+      backlog.calls.append(call)
+      guard backlog.threads < LoopLimits.resolverThreads else { return (true, false) }
+      backlog.threads += 1
+      return (true, true)
+    }
+    guard isQueued else {
+      let context = "resolve \(host): \(LoopLimits.resolverQueue) lookups are queued already"
+      return loop.execute { call.finish(.failure(LoopError(.exhausted, context))) }
+    }
+    call.limit(LoopLimits.resolverWait, "wait for a thread to resolve \(host)")
+    guard needsThread else { return }
+    // A dispatch queue would have about as many threads as there are cores, however many of them are blocked.
+    let failure = BlockingThread("resolver") { [self] in work() }.start()
+    if failure != 0 { threadDidNotStart(errno: failure) }
+  }
+
+  /// The other threads take over the queue. If there are none, the queued calls fail.
+  private func threadDidNotStart(errno: Int32) {
+    let stranded: [Call] = backlog.withLock { backlog in
+      backlog.threads -= 1
+      var stranded: [Call] = []
+      while backlog.threads == 0, let call = backlog.calls.popFirst() { stranded.append(call) }
+      return stranded
+    }
+    for call in stranded {
+      let error = LoopError(errno: errno, "start a thread to resolve \(call.host)")
+      call.loop.execute { call.finish(.failure(error)) }
+    }
+  }
+
+  private func work() {
+    while let call = next() {
+      guard !call.isOver.load(ordering: .relaxed) else { continue }
+      call.loop.execute { call.limit(call.timeout, "resolve \(call.host)") }
+      let result = blockingLookup(call.host)
+      call.loop.execute { call.finish(result) }
+    }
+  }
+
+  private func next() -> Call? {
+    backlog.withLock { backlog in
+      if let call = backlog.calls.popFirst() { return call }
+      backlog.threads -= 1
+      return nil
+    }
+  }
+
+  @Sendable private static func getAddresses(_ host: String) -> Outcome {
+    var hints = addrinfo()
+    hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
+    hints.ai_flags = AI_ADDRCONFIG
+    var list: UnsafeMutablePointer<addrinfo>?  // Owned by this call, and freed below.
+    errno = 0
+    let failure = getaddrinfo(host, nil, &hints, &list)
+    guard failure == 0 else {
+      if errno == EMFILE || errno == ENFILE { return .failure(LoopError(errno: errno, "resolve \(host)")) }
+      return .failure(LoopError(.unresolved, "resolve \(host): \(String(cString: gai_strerror(failure)))"))
+    }
+    defer { freeaddrinfo(list) }
+    var (addresses, next) = ([SocketAddress](), list)
+    while let entry = next?.pointee {
+      next = entry.ai_next
+      let address = SocketAddress(kernelForm: .init(start: entry.ai_addr, count: Int(entry.ai_addrlen)))
+      if let address, !addresses.contains(address) { addresses.append(address) }
+    }
+    return .success(addresses)
+  }
+}
+
+/// One blocking lookup. Guarded by: the loop's thread, except for the atomic flag, which the pool's threads read.
+private final class Call: @unchecked Sendable {
+  let host: String
+  let loop: EventLoop
+  let isOver = Atomic<Bool>(false)
+  let timeout: Duration
+  private var timer: LoopTimer?
+  private var completion: ((SystemResolver.Outcome) -> Void)?
+
+  init(_ host: String, _ loop: EventLoop, _ timeout: Duration, _ completion: @escaping (SystemResolver.Outcome) -> Void)
+  {
+    (self.host, self.loop, self.timeout, self.completion) = (host, loop, timeout, completion)
+  }
+
+  /// Replaces the previous deadline.
+  func limit(_ duration: Duration, _ context: String) {
+    guard completion != nil else { return }
+    timer?.cancel()
+    timer = loop.schedule(after: duration) { [self] in
+      finish(.failure(LoopError(.timeout, "\(context) within \(duration)")))
+    }
+  }
+
+  func finish(_ result: SystemResolver.Outcome) {
+    isOver.store(true, ordering: .relaxed)
+    timer.take()?.cancel()
+    completion.take()?(result)
+  }
+}

@@ -1,0 +1,51 @@
+import DNS
+
+/// One DNS query over its own TCP connection (RFC 1035, section 4.2.2). The resolver closes it at the query's deadline.
+///
+/// Guarded by: the loop's thread.
+final class TCPQuery: TCPConnectionDelegate {
+  private let id: UInt16
+  /// Nil once it is closed.
+  private var report: ((ResolverInput) -> Void)?
+  private var dial: TCPDial?
+  private var connection: TCPConnection?
+  private var input: [UInt8] = []
+
+  init(
+    _ query: [UInt8], id: UInt16, to server: NameServer, on loop: EventLoop, report: @escaping (ResolverInput) -> Void
+  ) {
+    (self.id, self.report) = (id, report)
+    dial = TCPDial([SocketAddress(server)], on: loop, timeout: LoopLimits.resolverWait) { [self] result in
+      switch result {
+      case .failure(let error): self.report?(.undeliverable(id: id, LookupFailure(transport: error)))
+      case .success(let connection):
+        self.connection = connection
+        connection.delegate = self
+        connection.write([UInt8(query.count >> 8), UInt8(query.count & 255)] + query)
+        connection.startReading()
+      }
+    }
+  }
+
+  func close() {
+    report = nil
+    dial.take()?.cancel()
+    connection.take()?.close()
+  }
+
+  func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
+    bytes.withUnsafeBufferPointer { input += $0 }
+    guard input.count >= 4 else { return }
+    let end = 2 + (Int(input[0]) << 8 | Int(input[1]))
+    guard input.count >= end else { return }
+    if UInt16(input[2]) << 8 | UInt16(input[3]) == id { report?(.received(Array(input[2..<end]), id: id)) }
+    // A response that was accepted has closed this query.
+    report?(.undeliverable(id: id, .malformed))
+  }
+
+  func connectionDrained(_ connection: TCPConnection) {}
+
+  func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
+    report?(.undeliverable(id: id, .unreachable))
+  }
+}
