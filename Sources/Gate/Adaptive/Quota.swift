@@ -9,17 +9,16 @@ package struct Quota: Equatable, Sendable {
 
   /// Identifies the quota across responses.
   package let id: UInt64
-  package var limit: Double?
   package var remaining: Double
   /// The time until the whole allowance is available again.
   package var reset: Duration?
 
-  package init(name: some StringProtocol, limit: Double? = nil, remaining: Double, reset: Duration? = nil) {
+  package init(name: some StringProtocol, remaining: Double, reset: Duration? = nil) {
     id = TaskKey(name.utf8).hash
-    (self.limit, self.remaining, self.reset) = (limit, remaining, reset)
+    (self.remaining, self.reset) = (remaining, reset)
   }
 
-  /// Reads the IETF draft's `RateLimit`, the `*RateLimit-{Limit,Remaining,Reset}*` families and Shopify's call limit.
+  /// Reads the IETF draft's `RateLimit`, the `*RateLimit-{Remaining,Reset}*` families and Shopify's call limit.
   /// Malformed fields are ignored.
   ///
   /// - Parameter now: the reference for absolute reset times if the response has no `Date`.

@@ -2,7 +2,6 @@
 struct QuotaFields {
   private struct Group {
     let name: String
-    var limit: Double?
     var remaining: Double?
     var reset: Substring?
   }
@@ -19,11 +18,11 @@ struct QuotaFields {
     let name = String(decoding: name, as: UTF8.self).lowercased()
     let value = String(decoding: value, as: UTF8.self)[...]
     switch name {
-    case "ratelimit", "ratelimit-policy": readList(value)
+    case "ratelimit": readList(value)
     case "x-shopify-shop-api-call-limit":
       let numbers = value.split(separator: "/").map(Self.number)
       guard numbers.count == 2, let used = numbers[0], let size = numbers[1] else { return }
-      update(name) { ($0.limit, $0.remaining) = (size, max(0, size - used)) }
+      update(name) { $0.remaining = max(0, size - used) }
     default: readSingle(name, value)
     }
   }
@@ -32,7 +31,7 @@ struct QuotaFields {
     groups.compactMap { group in
       guard let remaining = group.remaining else { return nil }
       return Quota(
-        name: group.name, limit: group.limit.flatMap { $0 >= remaining && $0 > 0 ? $0 : nil }, remaining: remaining,
+        name: group.name, remaining: remaining,
         reset: group.reset.flatMap { ResetTime.delay($0, unixSeconds: now) })
     }
   }
@@ -54,7 +53,7 @@ struct QuotaFields {
     let start = words.indices.first { words[$0] == "ratelimit" || words[...$0].suffix(2) == ["rate", "limit"] }
     guard let start else { return }
     var suffix = words[(start + 1)...].filter { $0 != "after" }
-    guard let role = suffix.firstIndex(where: { $0 == "limit" || $0 == "remaining" || $0 == "reset" }) else { return }
+    guard let role = suffix.firstIndex(where: { $0 == "remaining" || $0 == "reset" }) else { return }
     set(suffix.remove(at: role), to: value, in: suffix.joined(separator: "-"))
   }
 
@@ -73,7 +72,6 @@ struct QuotaFields {
     // Some servers append the policy: `100, 100;w=60`.
     let number = Self.number(value.prefix { $0 != "," && $0 != ";" })
     switch role {
-    case "limit", "q": update(name) { $0.limit = number }
     case "remaining", "r": update(name) { $0.remaining = number }
     case "reset", "t": update(name) { $0.reset = value }
     default: break

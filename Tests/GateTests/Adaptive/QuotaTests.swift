@@ -15,7 +15,7 @@ import Testing
       "X-RateLimit-Reset": reset,
     ]
     let quotas = Quota.all(in: headers, now: Timestamp(milliseconds: 0))
-    #expect(quotas == [Quota(name: "", limit: 60, remaining: 7, reset: .seconds(90))])
+    #expect(quotas == [Quota(name: "", remaining: 7, reset: .seconds(90))])
   }
 
   @Test func fieldsAreGroupedByQuota() {
@@ -27,7 +27,6 @@ import Testing
     ]
     let quotas = Quota.all(in: headers)
     #expect(quotas.map(\.remaining) == [1, 2, 3, 4, 5, 6])
-    #expect(quotas.map(\.limit) == [9, nil, 100, nil, 40, 10])
     #expect(quotas.map { $0.reset?.inSeconds } == [nil, nil, 30, 3_600, nil, 5])
     #expect(quotas.first?.id == TaskKey("requests".utf8).hash)
   }

@@ -1,0 +1,75 @@
+import Clockwork
+
+/// A concurrency limit that doubles every round trip until requests queue at the host, and then keeps latency within
+/// about twice its unloaded value.
+///
+/// Latencies are compared as logarithms and less their standard error, so that outliers and noise do not look like a queue.
+struct LatencyWindow: Sendable {
+  private struct Round {
+    var count = 0.0
+    var sum = 0.0
+    var sumOfSquares = 0.0
+    var sumOfLoads = 0.0
+
+    var mean: Double { sum / count }
+    var variance: Double { max(0, sumOfSquares - sum * mean) / (count - 1) }
+    var load: Double { sumOfLoads / count }
+  }
+
+  static let initialSize = 2.0
+  private static let maximumSize = 65_536.0
+  /// Added to every sample: a delay of this order harms no host, and may be the node's own.
+  private static let toleranceMilliseconds = 20.0
+
+  private var window = initialSize
+  /// What each response adds to the window.
+  private var growth = 1.0
+  private var round = Round()
+  private var variance: Double?
+  private var baseline: Round?
+  /// The slowest round since latency became too high.
+  private var congested: Round?
+
+  var size: Int { Int(window) }
+
+  mutating func restart() { (window, growth, round, congested) = (Self.initialSize, 1, Round(), nil) }
+
+  /// - Parameter inFlight: when the request was sent.
+  mutating func record(_ latency: Duration, inFlight: Int) {
+    let load = Double(inFlight)
+    // An unused window proves nothing.
+    window = min(window + growth, max(window, 2 * load + 2), Self.maximumSize)
+    // Sent before the last decrease.
+    guard load <= window + 1 else { return }
+    let milliseconds = max(0, latency.inMilliseconds) + Self.toleranceMilliseconds
+    // Within 0.09 of the binary logarithm.
+    let sample = Double(milliseconds.exponent) + milliseconds.significand - 1
+    round.count += 1
+    round.sum += sample
+    round.sumOfSquares += sample * sample
+    round.sumOfLoads += load
+    guard round.count >= max(6, window / 3) else { return }
+    adjust()
+    round = Round()
+  }
+
+  private mutating func adjust() {
+    let variance = 0.8 * (self.variance ?? round.variance) + 0.2 * round.variance
+    self.variance = variance
+    func error(_ round: Round) -> Double { 1.5 * (variance / round.count).squareRoot() }
+    let base = baseline.flatMap { $0.mean + error($0) < round.mean + error(round) ? $0 : nil } ?? round
+    baseline = base
+    let doublings = (round.mean - error(round)) - (base.mean + error(base))
+    guard doublings > 1 else {
+      (growth, congested) = (doublings < 0.3 ? 1 : 0.1, nil)
+      return
+    }
+    let worst = congested.flatMap { $0.mean + 0.4 > round.mean ? $0 : nil } ?? round
+    if window <= Self.initialSize || round.load < worst.load / 3 && round.mean > worst.mean - 0.4 {
+      // Less load did not help, so the host or its pages have become slower.
+      (baseline, congested, growth) = (round, nil, 1)
+    } else {
+      (window, congested, growth) = (max(Self.initialSize, 0.75 * min(window, round.load + 1)), worst, 0)
+    }
+  }
+}

@@ -1,0 +1,43 @@
+/// Distinguishes overload from the errors that a host returns at any load, with a cumulative sum (CUSUM) test.
+struct OverloadDetector: Sendable {
+  /// After so many decreases in a row that did not stop the errors, load is not their cause.
+  private static let futileDecreases = 4
+  private static let maximumBackground = 0.4
+
+  private var score = 0.0
+  /// The share of requests that fail at any load.
+  private var background = 0.0
+  private var recentErrorRate = 0.0
+  /// Counted since the last decrease that helped.
+  private var futile = (decreases: 0, errors: 0.0, successes: 0.0)
+
+  mutating func recordSuccess() {
+    score = max(0, score - 0.05 - 3 * background)
+    futile.successes += 1
+    recentErrorRate *= 0.998
+    background = min(background, 2 * recentErrorRate)
+  }
+
+  /// Returns whether the host is overloaded.
+  ///
+  /// - Parameter isExplicit: the host asked for less, so one error is enough.
+  mutating func recordError(isExplicit: Bool, inFlight: Int) -> Bool {
+    futile.errors += 1
+    recentErrorRate = 0.998 * recentErrorRate + 0.002
+    let isNoisy = background > 0.005
+    let threshold = 2.5 + min(Double(inFlight / 16), 8) + (isNoisy ? 3 + 15 * background : 0)
+    score = min(score + 1, threshold)
+    return score >= threshold || isExplicit && !isNoisy
+  }
+
+  /// Call when errors return after a decrease. Returns true if they are now considered background errors.
+  mutating func reclassify(decreaseHelped: Bool) -> Bool {
+    futile.decreases += 1
+    guard decreaseHelped || futile.decreases >= Self.futileDecreases else { return false }
+    let share = futile.errors / (futile.errors + futile.successes)
+    futile = (0, 0, 0)
+    guard !decreaseHelped, share < Self.maximumBackground else { return false }
+    (background, recentErrorRate, score) = (share, share, 0)
+    return true
+  }
+}

@@ -1,0 +1,106 @@
+import Clockwork
+
+/// The bounds that overload errors impose. A bound drops to what the host was seen to accept, stays near that for a
+/// while, and then rises ever faster, like the window of CUBIC (RFC 9438).
+struct OverloadLimit: Sendable {
+  enum Signal {
+    /// The host limits the request rate.
+    case tooFast
+    /// The host has too many requests in progress.
+    case tooMany
+  }
+
+  /// Successes between two probes above a bound. A failed probe costs about three errors, hence 1%.
+  private static let probeInterval = 300.0
+  /// At low rates, that many successes would take too long.
+  private static let probeSeconds = 180.0
+  private static let minimumRate = 0.2
+  /// A host that refuses everything must not make its tasks last for days.
+  private static let minimumRateWithoutSuccess = 1.0
+  /// A longer gap between responses is idle time.
+  private static let longestGapSeconds = 6.0
+
+  private var detector = OverloadDetector()
+  private var acceptedConcurrency: Int?
+  private var acceptedRate: Double?
+  /// Halves with each refusal, until a request succeeds.
+  private var backoffRate: Double?
+  /// 0 at a decrease, 1 when the bounds exceed what the host accepted.
+  private var progress = 0.0
+  private var decreasedAt: Instant?
+  /// Whether a request has succeeded that was admitted after the last decrease.
+  private var hasRecovered = true
+  /// Whether recent errors continued down to a concurrency of one.
+  private var hasCollapsed = false
+  /// Since errors last began. A host's rate limiter is empty at both ends, so the quotient is its rate.
+  private var cycle = (successes: 0.0, seconds: 0.0)
+  private var goodput = 0.0
+  private var lastOutcomeAt: Instant?
+
+  private var rise: Double { progress * progress * progress }
+
+  var concurrency: Int? { acceptedConcurrency.map { max(1, $0) + Int(max(1, Double($0) / 10) * rise) } }
+  var ratePerSecond: Double? { backoffRate ?? acceptedRate.map { $0 * (0.9 + 0.1 * rise) } }
+
+  mutating func recordSuccess(admittedAt: Instant, at now: Instant) {
+    let elapsed = advance(to: now)
+    cycle.successes += 1
+    detector.recordSuccess()
+    guard let decreasedAt, admittedAt >= decreasedAt else { return }
+    (hasRecovered, backoffRate) = (true, nil)
+    if acceptedConcurrency == 0 { (acceptedConcurrency, hasCollapsed) = (nil, true) }
+    let interval = max(Self.probeInterval, 4 * Double(acceptedConcurrency ?? 0), 2 * (acceptedRate ?? 0))
+    progress += max(1 / interval, acceptedRate == nil ? 0 : elapsed / Self.probeSeconds)
+    if progress > 3 { removeBounds() }
+  }
+
+  /// Returns true if the host refused every request in flight, so that slow start should begin again.
+  mutating func recordError(_ signal: Signal, inFlight: Int, admittedAt: Instant, at now: Instant) -> Bool {
+    _ = advance(to: now)
+    guard detector.recordError(isExplicit: signal == .tooFast, inFlight: inFlight) else { return false }
+    let isCurrent = decreasedAt.map { admittedAt >= $0 } ?? true
+    let isOnset = hasRecovered && isCurrent
+    if isOnset {
+      if detector.reclassify(decreaseHelped: decreasedAt == nil || progress > 0.6) {
+        removeBounds()
+        return false
+      }
+      goodput = cycle.successes / max(cycle.seconds, 0.01)
+      (acceptedConcurrency, cycle, progress, hasRecovered) = (concurrency, (0, 0), 0, false)
+      decreasedAt = now
+    }
+    // One collapse may be a restart or a run of broken URLs. Errors soon after it suggest a rate limiter that says 503.
+    if signal == .tooFast || hasCollapsed {
+      if isCurrent { decreaseRate(isOnset: isOnset, isExplicit: signal == .tooFast, at: now) }
+      return false
+    }
+    // Each refused request gives up its slot, which leaves as many as the host accepted.
+    acceptedConcurrency = max(0, min(acceptedConcurrency ?? .max, inFlight) - 1)
+    decreasedAt = now
+    return acceptedConcurrency == 0
+  }
+
+  private mutating func decreaseRate(isOnset: Bool, isExplicit: Bool, at now: Instant) {
+    decreasedAt = now
+    let isRefusingAll = goodput == 0 || cycle.seconds > Self.probeSeconds
+    let minimum = isRefusingAll || !isExplicit ? Self.minimumRateWithoutSuccess : Self.minimumRate
+    if !isOnset, let rate = ratePerSecond {
+      backoffRate = max(minimum, rate / 2)
+    } else if goodput == 0 {
+      backoffRate = minimum
+    } else {
+      acceptedRate = max(minimum, goodput)
+    }
+  }
+
+  private mutating func removeBounds() {
+    (acceptedConcurrency, acceptedRate, decreasedAt, hasCollapsed, progress) = (nil, nil, nil, false, 0)
+  }
+
+  private mutating func advance(to now: Instant) -> Double {
+    let elapsed = min(max(0, (now - (lastOutcomeAt ?? now)).inSeconds), Self.longestGapSeconds)
+    lastOutcomeAt = now
+    cycle.seconds += elapsed
+    return elapsed
+  }
+}
