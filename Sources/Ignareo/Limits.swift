@@ -101,8 +101,6 @@ package enum Limits {
   package static let listedTasksByDefault = 100
   package static let longestWait = Duration.seconds(3600)
   package static let longestTimeout = Duration.seconds(30 * 86_400)
-  /// Starts a second of a task's `limit`; a coordinator takes the same.
-  package static let ratePerSecond = 0.000_01...1_000_000.0
   package static let mostAttempts = 1_000
 
   /// How long a cancelled task's own clean-up may take. Its result is given then; its place stays taken until it ends.

@@ -65,10 +65,3 @@ package struct BatchChange: Sendable, Equatable {
     return writer.bytes
   }
 }
-
-extension TaskLimit {
-  package func write(into object: inout JSONWriter) {
-    if let ratePerSecond { object.member("rate_per_s", ratePerSecond) }
-    if let concurrency { object.member("concurrency", concurrency) }
-  }
-}

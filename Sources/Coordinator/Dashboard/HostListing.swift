@@ -3,6 +3,7 @@ import Clockwork
 import HTTP
 import JSON
 import Loop
+import Messages
 import Net
 
 /// `GET /hosts`: a row for each key, and for each host where tasks have none: what it is allowed, what it has, and how

@@ -154,6 +154,8 @@ extension CoordinatorDescription {
           "key":{"type":"string"},
           "rate_per_s":{"type":"number"},
           "concurrency":{"type":"integer"},
+          "auto":{"const":true},
+          "outage_timeout_s":{"type":"number"},
           "node":{"type":"string"},
           "state":{"enum":["slow","suspect"]},
           "text":{"type":"string"},

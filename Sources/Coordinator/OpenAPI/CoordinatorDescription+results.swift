@@ -176,6 +176,8 @@ extension CoordinatorDescription {
               "key":{"type":"string"},
               "rate_per_s":{"type":"number"},
               "concurrency":{"type":"integer"},
+              "auto":{"const":true},
+              "outage_timeout_s":{"type":"number"},
               "running":{"type":"integer","minimum":0,"description":"tasks of the key that run"},
               "ahead":{"type":"integer","minimum":0,"description":"tasks of the key that come first"},
               "eta_s":{"type":"number","minimum":0,"description":"about how long that takes, once tasks have ended"}

@@ -1,4 +1,5 @@
 internal import JSON
+internal import Messages
 
 extension CheckedTask {
   /// The contract's fields of a task, each as it was given, and the first thing that is wrong with them.
@@ -54,17 +55,9 @@ extension CheckedTask {
 
     /// A node heeds no limit, which is the whole cluster's affair; a wrong one is refused all the same.
     private static func checked(limit: Argument) throws(TaskFailure) -> JSONValue {
-      let members = try limit.members()
-      guard !members.isEmpty else { throw limit.refused("must have rate_per_s, concurrency, or both") }
-      for (name, argument) in members {
-        switch name {
-        case "rate_per_s":
-          guard let rate = argument.value.double, Limits.ratePerSecond.contains(rate) else {
-            throw argument.refused("must be a number from 0.00001 (about one a day) to 1000000")
-          }
-        case "concurrency": _ = try argument.integer(in: 1...Int.max)
-        default: throw argument.unknown(among: ["rate_per_s", "concurrency"])
-        }
+      do { _ = try TaskLimit(json: limit.value) } catch {
+        let pointer = JSONPointer(tokens: ["limit"] + (error.field.map { [$0] } ?? []))
+        throw Argument(limit.value, at: pointer.description).refused(error.requirement)
       }
       return limit.value
     }

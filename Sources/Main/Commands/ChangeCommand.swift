@@ -13,7 +13,8 @@ extension Command {
       """,
     flags: ClusterClient.flags + [
       Flag("priority", .value("N"), "from -100 to 100: ten more double the batch's share"),
-      Flag("limit", .repeated("KEY=LIMIT"), "\(LimitText.forms), or none"),
+      Flag("limit", .repeated("KEY=LIMIT"), LimitText.forms),
+      LimitText.outageFlag,
     ]
   ) { flags in
     let id = try BatchID(flags)
@@ -35,13 +36,8 @@ enum ChangeCommand {
       }
       return number
     }
-    var limits: [(String, JSONValue)] = []
-    for (key, text) in try flags.pairs("limit") {
-      guard let limit = text == "none" ? .null : LimitText.value(text) else {
-        throw flags.error("limit", "'\(Table.printable(text))' is no limit; say \(LimitText.forms), or none")
-      }
-      limits.append((key, limit))
-    }
+    let pairs = try flags.pairs("limit")
+    let limits = Array(zip(pairs.map { $0.0 }, try LimitText.values(pairs.map { $0.1 }, flags)))
     guard priority != nil || !limits.isEmpty else {
       throw UsageError("what is to change? Say --priority N or --limit KEY=LIMIT")
     }

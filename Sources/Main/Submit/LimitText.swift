@@ -1,34 +1,87 @@
+import Clockwork
+import Flags
 import JSON
+import Messages
 
-/// A limit as people write it: `20/s`, `2` at once, or both with a comma between.
+/// The syntax of `--limit`: `none`, or a comma-separated list of a rate, a concurrency and `auto`.
 enum LimitText {
-  static let forms = "20/s, 2 (at once) or 20/s,2"
+  static let forms = "20/s, 500/min, 100/h, 2 (at once), 20/s,2, auto, auto,20/s (a ceiling) or none"
+  static let outageFlag = Flag(
+    "outage-timeout", .value("TIME"),
+    "with an auto limit: how long tasks wait for a host that is down, such as 90 (seconds) or 2h (default 10min)")
 
-  /// - Parameter limit: as the API has it; null lets everything go.
-  static func words(_ limit: JSONValue) -> String {
+  private static let units: [Substring: Double] = ["s": 1, "m": 60, "min": 60, "h": 3_600]
+
+  /// - Parameter limit: in the API's form; null is no limit.
+  static func words(_ limit: JSONValue, separator: String = " and ") -> String {
     let bounds = [
-      limit["rate_per_s"]?.double.map { "\(Quantity.exact($0))/s" },
-      limit["concurrency"]?.int.map { "\(Quantity.count($0)) at once" },
+      limit["rate_per_s"]?.double.map(words(rate:)), limit["concurrency"]?.int.map { "\(Quantity.count($0)) at once" },
     ]
-    let words = bounds.compactMap(\.self).joined(separator: " and ")
+    let words = bounds.compactMap(\.self).joined(separator: separator)
+    if limit["auto"]?.bool == true { return words.isEmpty ? "auto" : "auto, up to \(words)" }
     return words.isEmpty ? "none" : words
   }
 
-  /// Nil for what is none.
-  static func value(_ text: String) -> JSONValue? {
-    var (rate, concurrency): (Double?, Int?) = (nil, nil)
+  /// Converts values of `--limit` to the API's form, applying `--outage-timeout`. `none` becomes null.
+  static func values(_ texts: [String], _ flags: ScannedFlags) throws(UsageError) -> [JSONValue] {
+    let limits = try texts.map { text throws(UsageError) in
+      guard let limit = parse(text) else {
+        throw flags.error("limit", "'\(Table.printable(text))' is not a valid limit; use \(forms)")
+      }
+      guard TaskLimit.rates.contains(limit.ratePerSecond ?? 1) else {
+        throw flags.error("limit", "the rate must be from 0.036/h to 1000000/s")
+      }
+      return limit
+    }
+    let timeout = try outageTimeout(flags)
+    guard timeout == nil || limits.contains(where: \.isAuto) else {
+      throw flags.error("outage-timeout", "applies only to the limit auto; set that with --limit")
+    }
+    return limits.map { limit in
+      var limit = limit
+      if limit.isAuto { limit.outageTimeout = timeout }
+      return limit == TaskLimit() ? .null : .object { limit.write(into: &$0) }
+    }
+  }
+
+  private static func parse(_ text: String) -> TaskLimit? {
+    var limit = TaskLimit()
+    if text == "none" { return limit }
     for word in text.split(separator: ",", omittingEmptySubsequences: false) {
-      if word.hasSuffix("/s"), rate == nil, let number = Double(word.dropLast(2)), number > 0, number.isFinite {
-        rate = number
-      } else if concurrency == nil, let number = Int(word), number > 0 {
-        concurrency = number
+      let parts = word.split(separator: "/", omittingEmptySubsequences: false)
+      if word == "auto", !limit.isAuto {
+        limit.isAuto = true
+      } else if limit.concurrency == nil, let number = Int(word), number > 0 {
+        limit.concurrency = number
+      } else if limit.ratePerSecond == nil, parts.count == 2, let count = Double(parts[0]), let unit = units[parts[1]],
+        count / unit > 0
+      {
+        limit.ratePerSecond = count / unit
       } else {
         return nil
       }
     }
-    return .object { limit in
-      if let rate { limit.member("rate_per_s", rate) }
-      if let concurrency { limit.member("concurrency", concurrency) }
+    return limit
+  }
+
+  private static func outageTimeout(_ flags: ScannedFlags) throws(UsageError) -> Duration? {
+    guard let text = flags.text("outage-timeout") else { return nil }
+    let digits = text.prefix { !$0.isLetter }
+    guard let number = Double(digits), let unit = digits == text ? 1 : units[text[digits.endIndex...]],
+      TaskLimit.outageSeconds.contains(number * unit)
+    else {
+      throw flags.error(
+        "outage-timeout", "'\(Table.printable(text))' is not a time from 0.001s to 720h, such as 90, 10min or 2h")
     }
+    return .seconds(number * unit)
+  }
+
+  /// Uses the smallest unit in which three decimals are exact, so that `500/min` is shown as it was written.
+  private static func words(rate: Double) -> String {
+    for (unit, seconds) in [("s", 1.0), ("min", 60), ("h", 3_600)] {
+      let thousandths = rate * seconds * 1_000
+      if abs(thousandths - thousandths.rounded()) < 1e-6 { return "\(Quantity.exact(rate * seconds))/\(unit)" }
+    }
+    return "\(Quantity.exact(rate))/s"
   }
 }

@@ -23,6 +23,7 @@ struct SubmitPlan {
       Flag(
         "limit", .value("LIMIT"),
         "for each host of the tasks' URLs (or each key, where they have one), over all nodes: \(LimitText.forms)"),
+      LimitText.outageFlag,
       Flag("results-to", .value("POOL"), "put the value of each task that is ok into a pool, for another batch"),
       Flag("detach", .toggle, "print the batch's id and leave"),
       Flag("summary-by", .value("FIELD"), "count the results by a field, such as value.status"),
@@ -37,12 +38,7 @@ struct SubmitPlan {
     idempotencyKey = flags.text("idempotency-key")
     detach = flags.has("detach")
     (isOpen, resultsTo) = (flags.has("open"), flags.text("results-to"))
-    limit = try flags.text("limit").map { text throws(UsageError) in
-      guard let limit = LimitText.value(text) else {
-        throw flags.error("limit", "'\(Table.printable(text))' is no limit; say \(LimitText.forms)")
-      }
-      return limit
-    }
+    limit = try LimitText.values(flags.text("limit").map { [$0] } ?? [], flags).first { !$0.isNull }
     (output, conditions) = (try OutputChoice(flags), try FailConditions(flags))
     summaryBy = flags.text("summary-by")
     wantsJSON = flags.has("json")

@@ -5,7 +5,7 @@ import JSON
 enum UploadTarget: Equatable {
   /// A batch of its own; an open one may begin with nothing.
   ///
-  /// - Parameter limit: `rate_per_s`, `concurrency` or both, for each host that tasks turn to.
+  /// - Parameter limit: the `limit` object for each host.
   case batches(isOpen: Bool, resultsTo: String? = nil, limit: JSONValue? = nil)
   /// An open batch.
   case tasks(batch: String)

@@ -56,9 +56,7 @@ struct TopPage {
   }
 
   private static func limit(_ problem: JSONValue) -> String {
-    let rate = problem["rate_per_s"]?.double.map { "\(Quantity.exact($0))/s" }
-    let places = problem["concurrency"]?.int.map { "\(Quantity.count($0)) at once" }
-    return [rate, places].compactMap(\.self).joined(separator: ", ")
+    LimitText.words(problem, separator: ", ")
   }
 
   // MARK: Sums

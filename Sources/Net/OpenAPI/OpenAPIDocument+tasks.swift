@@ -52,8 +52,14 @@ extension OpenAPIDocument {
         "additionalProperties":false,
         "properties":{
           "rate_per_s":{"type":"number","minimum":0.00001,"maximum":1000000},
-          "concurrency":{"type":"integer","minimum":1,"maximum":9223372036854775807}
-        }
+          "concurrency":{"type":"integer","minimum":1,"maximum":9223372036854775807},
+          "auto":{"const":true,"description":"Adapts to the host; `rate_per_s` and `concurrency` are then ceilings."},
+          "outage_timeout_s":{
+            "description":"How long tasks wait for a host that is down without using attempts.",
+            "type":"number","minimum":0.001,"maximum":2592000,"default":600
+          }
+        },
+        "if":{"required":["outage_timeout_s"]},"then":{"required":["auto"]}
       },
       "ErrorCode":{"enum":[
         "timeout","lost","unknown_task","bad_arguments","connect","dns","tls","http_status","too_large","assertion",

@@ -86,6 +86,8 @@ async function copy(content) {
 export function changeLimit({ key, allowed, batch, done }) {
   const rate = h("input", { type: "number", min: "0.00001", max: "1000000", step: "any", name: "rate" });
   const places = h("input", { type: "number", min: "1", step: "1", name: "concurrency" });
+  const auto = h("input", { type: "checkbox", name: "auto" });
+  auto.checked = Boolean(allowed?.auto);
   rate.value = allowed?.rate_per_s ?? "";
   places.value = allowed?.concurrency ?? "";
   form({
@@ -94,11 +96,12 @@ export function changeLimit({ key, allowed, batch, done }) {
       h("div.fields",
         h("label", t("rate_field"), rate),
         h("label", t("concurrency_field"), places)),
+      h("label.toggle", auto, t("auto_field")),
       h("p.soft", t("limit_help")),
     ],
     action: t("change_limit"),
     send: async () => {
-      const next = {};
+      const next = auto.checked ? { auto: true, outage_timeout_s: allowed?.outage_timeout_s } : {};
       if (rate.value) next.rate_per_s = Number(rate.value);
       if (places.value) next.concurrency = Number(places.value);
       const limits = { [key]: Object.keys(next).length ? next : null };

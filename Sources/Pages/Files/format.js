@@ -52,7 +52,7 @@ export function time(text) {
 
 /** `5/s, 2 at a time`: what a limit allows. */
 export function limit(value) {
-  if (!value || (!value.rate_per_s && !value.concurrency)) return t("no_limit");
+  if (!value || (!value.rate_per_s && !value.concurrency && !value.auto)) return t("no_limit");
   const places = value.concurrency && t("at_a_time", { n: count(value.concurrency) });
-  return [value.rate_per_s && rate(value.rate_per_s), places].filter(Boolean).join(", ");
+  return [value.auto && t("auto_limit"), value.rate_per_s && rate(value.rate_per_s), places].filter(Boolean).join(", ");
 }

@@ -175,6 +175,8 @@ const texts = {
   limit_changed: ["The limit of {key} has changed.", "{key} 的限制已修改。"],
   rate_field: ["Starts a second", "每秒启动数"],
   concurrency_field: ["At a time", "同时运行数"],
+  auto_limit: ["auto", "自动"],
+  auto_field: ["Adapt to the host, up to these numbers", "根据网站自动调整，不超过以上数值"],
   no_limit: ["no limit", "不限制"],
   at_a_time: ["{n} at a time", "同时 {n} 个"],
   what_failed: ["What failed", "失败原因"],

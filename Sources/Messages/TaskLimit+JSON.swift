@@ -1,0 +1,70 @@
+import Clockwork
+package import JSON
+
+/// Why a `limit` object is invalid.
+package struct TaskLimitError: Error, Sendable {
+  /// Nil if the error concerns the whole object.
+  package let field: String?
+  /// A sentence without its subject: "must be ...".
+  package let requirement: String
+
+  package var message: String { "\(field ?? "limit") \(requirement)" }
+}
+
+extension TaskLimit {
+  /// Starts per second: from about one a day.
+  package static let rates = 0.000_01...1_000_000.0
+  /// Up to thirty days.
+  package static let outageSeconds = 0.001...2_592_000.0
+
+  /// Reads `{"rate_per_s":5,"concurrency":2,"auto":true,"outage_timeout_s":60}`. It needs one of the first three.
+  package init(json: JSONValue) throws(TaskLimitError) {
+    self.init()
+    let expected = "an object with at least one of rate_per_s, concurrency and \"auto\":true"
+    guard json.kind == .object else { throw Self.invalid(nil, expected, json) }
+    try json.forEachMember { key, value throws(TaskLimitError) in try read(key, value) }
+    guard isAuto || outageTimeout == nil else {
+      throw TaskLimitError(field: "outage_timeout_s", requirement: "needs \"auto\":true")
+    }
+    guard self != TaskLimit() else { throw Self.invalid(nil, expected, json) }
+  }
+
+  /// Writes the members into an open object.
+  package func write(into object: inout JSONWriter) {
+    if let ratePerSecond { object.member("rate_per_s", ratePerSecond) }
+    if let concurrency { object.member("concurrency", concurrency) }
+    if isAuto { object.member("auto", true) }
+    if let outageTimeout { object.member("outage_timeout_s", outageTimeout.inSeconds) }
+  }
+
+  private mutating func read(_ key: JSONKey, _ value: JSONValue) throws(TaskLimitError) {
+    switch key {
+    case "rate_per_s":
+      guard let rate = value.double, Self.rates.contains(rate) else {
+        throw Self.invalid(key.string, "a number from 0.00001 (about one a day) to 1000000", value)
+      }
+      ratePerSecond = rate
+    case "concurrency":
+      guard let number = value.int, number > 0 else { throw Self.invalid(key.string, "an integer from 1", value) }
+      concurrency = number
+    case "auto":
+      // Older nodes reject the member, and only tasks with an adaptive limit are kept away from them.
+      guard value.bool == true else { throw Self.invalid(key.string, "true or left out", value) }
+      isAuto = true
+    case "outage_timeout_s":
+      guard let seconds = value.double, Self.outageSeconds.contains(seconds) else {
+        throw Self.invalid(key.string, "a number of seconds from 0.001 to 2592000 (30 days)", value)
+      }
+      outageTimeout = .seconds(seconds)
+    default:
+      throw TaskLimitError(
+        field: key.shown,
+        requirement: "is not a field of a limit; use rate_per_s, concurrency, auto or outage_timeout_s")
+    }
+  }
+
+  private static func invalid(_ field: String?, _ expected: String, _ value: JSONValue) -> TaskLimitError {
+    TaskLimitError(
+      field: field, requirement: "must be \(expected)" + (value.bytes.count <= 60 ? ", not \(value.text)" : ""))
+  }
+}
