@@ -220,6 +220,7 @@ package final class LoopRunner: @unchecked Sendable {
   /// Takes an attempt back that has not begun; any other goes on.
   func handBack(_ attempt: Attempt, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void) {
     switch attempt.phase {
+    case .held(let run) where run.shared.startClaim?.withdraw() == false: break
     case .waiting, .starting, .held: stop(attempt, .requested, reportTo: delivery)
     case .running, .skipped, .cleaningUp, .abandoned, .over: break
     }

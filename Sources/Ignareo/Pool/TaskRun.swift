@@ -30,6 +30,8 @@ class TaskRun: Carried, @unchecked Sendable {
 
     /// Where the attempt's time has yet to begin.
     var whenBegun: (() -> Void)?
+    /// Set if another loop starts the attempt, in which case `begin()` arrives after the fact.
+    var startClaim: StartClaim?
 
     /// The attempt has all that it waits for.
     func begin() {

@@ -25,6 +25,7 @@ final class WorkerCall: @unchecked Sendable {
   }
 
   let arguments: JSONValue
+  let claim = StartClaim()
   private(set) var state = State.new
   /// How many processes ended without having read it.
   private(set) var returns = 0

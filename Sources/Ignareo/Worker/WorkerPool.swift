@@ -112,6 +112,10 @@ final class WorkerPool: @unchecked Sendable {
     while !queue.isEmpty {
       guard let process = processes.filter(\.hasRoom).min(by: { $0.heldCount < $1.heldCount }) else { break }
       guard let call = queue.popFirst() else { break }
+      guard call.claim.start() else {
+        stop(call)
+        continue
+      }
       lastID += 1
       process.give(call, id: lastID)
     }

@@ -17,7 +17,9 @@ enum WorkerTask {
       throw TaskFailure(.rejected, "the worker '\(name)' runs in the processes of a node, and here is none")
     }
     let (attempt, loop) = (context.run.shared, context.runner.loop)
-    switch await pool.outcome(of: WorkerCall(arguments) { loop.execute { attempt.begin() } }) {
+    let call = WorkerCall(arguments) { loop.execute { attempt.begin() } }
+    attempt.startClaim = call.claim
+    switch await pool.outcome(of: call) {
     case .answered(let value): return value
     case .failed(let failure): throw failure
     case .stopped(let mayHaveTakenEffect, let message):
