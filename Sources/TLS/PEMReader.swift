@@ -14,7 +14,26 @@ enum PEMReader {
 
     deinit { X509_free(pointer) }
 
-    var text: String { PEMReader.text { PEM_write_bio_X509($0, pointer) } }
+    var text: String { withPointer { pointer in PEMReader.text { PEM_write_bio_X509($0, pointer) } } }
+    var names: CertifiedNames { withPointer { CertifiedNames(of: $0) } }
+    var hosts: [String] { withPointer { TLSPeerName.alternativeNames(in: $0).hosts } }
+
+    /// Negative once it has expired.
+    var secondsLeft: Int {
+      var (days, seconds): (Int32, Int32) = (0, 0)
+      _ = withPointer { ASN1_TIME_diff(&days, &seconds, nil, X509_get0_notAfter($0)) }
+      return Int(days) * 86_400 + Int(seconds)
+    }
+
+    func matches(_ key: Key) -> Bool {
+      defer { ERR_clear_error() }
+      return withExtendedLifetime(key) { withPointer { X509_check_private_key($0, key.pointer) == 1 } }
+    }
+
+    /// A copy of `pointer` does not keep a temporary or an array's element alive; this does.
+    private func withPointer<Value>(_ body: (OpaquePointer) -> Value) -> Value {
+      withExtendedLifetime(self) { body(pointer) }
+    }
   }
 
   /// A private key. Guarded by: OpenSSL counts its references, and nobody changes it.

@@ -1,4 +1,5 @@
 import COpenSSL
+import Glibc
 
 /// The certificate authorities that are believed. Reading the system's takes 30 to 60 ms, so that it is done once for
 /// all connections, and never on a loop.
@@ -15,11 +16,14 @@ package final class TLSAuthorities: @unchecked Sendable {
     (store, certificates) = (Self.makeStore(), [])
     ERR_clear_error()
     guard X509_STORE_load_file(store, file) == 1 else {
-      let why = ERR_peek_last_error()
+      // The object is fully initialized, so `deinit` frees the store.
+      let cause = ERR_peek_error()
       ERR_clear_error()
-      X509_STORE_free(store)
-      let words = ERR_reason_error_string(why).map { String(cString: $0) } ?? "it cannot be read"
-      throw TLSFailure(.other, "the authorities in \(file) cannot be used: \(words)")
+      let reason =
+        ERR_GET_LIB(cause) == ERR_LIB_SYS
+        ? String(cString: strerror(ERR_GET_REASON(cause)))
+        : "it is not a valid PEM bundle; convert a DER file with `openssl x509 -inform der -in FILE`"
+      throw TLSFailure(.other, "the CA certificates in \(file) cannot be used: \(reason)")
     }
   }
 

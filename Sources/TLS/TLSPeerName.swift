@@ -49,7 +49,10 @@ enum TLSPeerName {
     defer { shim_free_names(names) }
     var uris: [String] = []
     let hosts: [String] = (0..<shim_count_names(names)).compactMap { index in
-      guard let name = shim_name(names, index) else { return nil }
+      // The value is a union: other kinds, such as otherName and directoryName, are not strings.
+      guard let name = shim_name(names, index), [GEN_DNS, GEN_IPADD, GEN_URI].contains(name.pointee.type) else {
+        return nil
+      }
       let string = shim_string_of(name).assumingMemoryBound(to: ASN1_STRING.self)
       // OpenSSL's own, valid until the list is freed.
       let bytes = UnsafeBufferPointer(start: ASN1_STRING_get0_data(string), count: Int(ASN1_STRING_length(string)))
@@ -81,6 +84,8 @@ enum TLSPeerName {
     guard bytes.count == 4 || bytes.count == 16 else { return nil }
     var text = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
     let family = bytes.count == 4 ? AF_INET : AF_INET6
-    return inet_ntop(family, bytes.baseAddress, &text, socklen_t(text.count)).map { String(cString: $0) }
+    return text.withUnsafeMutableBufferPointer { text in
+      inet_ntop(family, bytes.baseAddress, text.baseAddress, socklen_t(text.count)).map { String(cString: $0) }
+    }
   }
 }

@@ -35,9 +35,7 @@ package struct CertificateAuthority: Sendable {
     // Others that are believed stand beside it: those before it, or the next one where a change was broken off.
     let all = try PEMReader.certificates(in: certificate, called: "authority's certificates")
     let found = try PEMReader.key(in: key, called: "authority")
-    let fitting = all.first { X509_check_private_key($0.pointer, found.pointer) == 1 }
-    ERR_clear_error()
-    guard let fitting else {
+    guard let fitting = all.first(where: { $0.matches(found) }) else {
       throw TLSFailure(.ownCertificate, "the authority's certificate and key do not belong together")
     }
     (own, ownKey) = (fitting, found)
