@@ -67,6 +67,9 @@ def test_failures_run_again(page, cluster):
     page.sees(".failures", "<b>no</b>")
     page.click("button", "Run 2 failed again")
     page.sees(".about", f"Runs failed tasks again of {batch}")
+    page.open(f"/batches/{batch}")
+    page.click("button", "Run 2 failed again")
+    page.sees(".notices", "nothing was sent")
 
 
 def test_the_failures_of_one_host_run_again(page, cluster):

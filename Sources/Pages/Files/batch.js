@@ -52,11 +52,19 @@ export function batch(context, id) {
   const retry = button("", () => again(null, now.error));
   const save = h("a.button", { href: address + "/report", download: `${id}.html` }, t("save"));
 
-  /** A new batch of the tasks that failed: all, or those with a code, at a host. */
+  /** A new batch of the failed tasks that have not been rerun yet: all, or those with a code, at a host. */
   async function again(condition, amount) {
-    const made = await ask(`${address}/retry?${new URLSearchParams(condition ?? {})}`, { method: "POST" });
-    notice(t("runs_again", { tasks: tasks(made.total ?? amount) }));
-    context.go(path("batches", made.id));
+    try {
+      const query = new URLSearchParams({ ...condition, new: true });
+      const made = await ask(`${address}/retry?${query}`, { method: "POST" });
+      notice(t("runs_again", { tasks: tasks(made.total ?? amount) }));
+      context.go(path("batches", made.id));
+    } catch (error) {
+      if (error.code !== "nothing_to_retry") throw error;
+      fill(await ask(address));
+      if (!now.retried_as) throw error;
+      notice(t("already_rerun"));
+    }
   }
 
   function fill(batch) {

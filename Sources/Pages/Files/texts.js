@@ -134,6 +134,7 @@ const texts = {
     "排队和运行中的任务会立即结束，节点上的也一样。已有结果会保留。",
   ],
   runs_again: ["Running again: {tasks}.", "正在重新运行：{tasks}。"],
+  already_rerun: ["These tasks were already rerun, so nothing was sent.", "这些任务已重新运行过，未再次发送。"],
   retry_of: ["Runs failed tasks again of", "重新运行失败任务，来自"],
   retried_as: ["Failed tasks ran again as", "失败任务已重新运行，见"],
   figure_rate: ["Rate", "速率"],
