@@ -28,7 +28,7 @@ func main() {
 	web := len(os.Args) > 4
 	client := &http.Client{Transport: &http.Transport{
 		MaxIdleConns: connections, MaxIdleConnsPerHost: connections, DisableCompression: !web,
-		TLSClientConfig: &tls.Config{ClientSessionCache: tls.NewLRUClientSessionCache(0)},
+		TLSClientConfig: &tls.Config{ClientSessionCache: tls.NewLRUClientSessionCache(0), CurvePreferences: curves()},
 	}}
 	if web {
 		client.Jar, _ = cookiejar.New(nil)

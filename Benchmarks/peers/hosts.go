@@ -3,6 +3,7 @@ package main
 
 import (
 	"bufio"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net/http"
@@ -30,6 +31,7 @@ func peakKilobytes() int {
 
 func main() {
 	tasks, _ := strconv.Atoi(os.Args[1])
+	http.DefaultTransport.(*http.Transport).TLSClientConfig = &tls.Config{CurvePreferences: curves()}
 	var urls []string
 	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
 		urls = append(urls, lines.Text())

@@ -3,7 +3,7 @@
 import json
 import re
 
-from . import workshop
+from . import curve, workshop
 from .api import wrk
 
 SECONDS = 2.0
@@ -20,7 +20,7 @@ class Clients:
     def __init__(self, url, connections, expected, authorities=None, flags=()):
         self.url, self.connections, self.expected, self.flags = url, connections, expected, flags
         self.common = [url, str(connections), str(SECONDS)]
-        self.environment = {"GOMAXPROCS": "1", **(authorities or {})}
+        self.environment = {"GOMAXPROCS": "1", **curve.environment(), **(authorities or {})}
 
     def ignareo(self, *flags):
         return None, self.running(workshop.product("Benchmark"), "fetch", *self.common, *flags)

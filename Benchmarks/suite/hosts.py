@@ -1,13 +1,13 @@
 """10,000 HTTPS hosts, each fetched once: addresses of this machine, nginx on one core, the client on the other.
 
-Both clients as they come, certificates checked. Hosts are addresses, since names would need a name server; 25 of them
+Both clients use the same curve, certificates checked. Hosts are addresses, since names would need a name server; 25 of them
 share a certificate. HOSTS=1000 in the environment takes fewer.
 """
 
 import json
 import os
 
-from . import workshop
+from . import curve, workshop
 from .authority import Authority
 from .contest import Contest
 
@@ -49,7 +49,7 @@ class ManyHosts(workshop.Nginx):
 
     def servers(self):
         authority = Authority(self.folder)
-        self.environment = {"GOMAXPROCS": "1", **authority.environment}
+        self.environment = {"GOMAXPROCS": "1", **curve.environment(), **authority.environment}
         addresses = [f"127.1.{number // 250}.{number % 250 + 1}" for number in range(HOSTS)]
         self.urls = "".join(f"https://{address}:{self.port}/small\n" for address in addresses)
         blocks = [f"ssl_protocols TLSv1.3; server {{ listen {self.port} backlog=4096; {workshop.SMALL} }}"]
