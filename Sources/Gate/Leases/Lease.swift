@@ -1,0 +1,90 @@
+import Clockwork
+import Messages
+
+/// The coordinator's side of one key's lease.
+struct Lease: Sendable {
+  typealias Session = LeaseTable.Session
+
+  private var holder: Session?
+  private var isRecalled = false
+  /// First come, first served.
+  private var queue: [Session] = []
+  /// Slots that earlier holders still use.
+  private var residues: [(session: Session, usage: SlotUsage)] = []
+  /// What the holder knows of them; nil for a holder that was adopted.
+  private var announced: SlotUsage?
+  private var debt: [PaceMark] = []
+  private var releasedAt = Instant.zero
+  /// The longest interval between starts that any node has named.
+  private var interval = Duration.zero
+  private var settled = Instant.zero
+
+  /// When the lease can be forgotten; nil while a node has anything to do with it.
+  var expiry: Instant? { holder == nil && queue.isEmpty && residues.isEmpty ? settled : nil }
+
+  func involves(_ session: Session) -> Bool {
+    holder == session || queue.contains(session) || residues.contains { $0.session == session }
+  }
+
+  mutating func want(by session: Session, interval: Duration) {
+    self.interval = max(self.interval, interval)
+    if holder != session, !queue.contains(session) { queue.append(session) }
+  }
+
+  /// - Returns: false if another node holds the lease.
+  mutating func adopt(by session: Session, interval: Duration) -> Bool {
+    guard holder == nil || holder?.node == session.node else { return false }
+    (holder, isRecalled, announced) = (session, false, nil)
+    self.interval = max(self.interval, interval)
+    return true
+  }
+
+  mutating func release(by session: Session, debt: [PaceMark], at now: Instant) {
+    guard holder == session else { return }
+    (holder, self.debt, releasedAt, settled) = (nil, debt, now, now)
+    for mark in debt {
+      guard let rate = mark.rate else { continue }
+      settled = max(settled, now + (Duration(secondsClamped: 1 / rate) + GateLimits.settling - mark.age))
+    }
+  }
+
+  mutating func setUsage(_ usage: SlotUsage, of session: Session) {
+    residues.removeAll { $0.session == session }
+    if !usage.isZero, holder != session { residues.append((session, usage)) }
+  }
+
+  /// A holder that is lost may have started something at the last moment.
+  mutating func remove(_ session: Session, at now: Instant) {
+    queue.removeAll { $0 == session }
+    setUsage(SlotUsage(), of: session)
+    guard holder == session else { return }
+    release(by: session, debt: PaceMark.Point.allCases.map { PaceMark(point: $0, rate: nil, age: .zero) }, at: now)
+    settled = now + interval
+  }
+
+  /// Issues the orders that the current state calls for.
+  mutating func advance(_ key: TaskKey, at now: Instant, into effects: inout [LeaseTable.Effect]) {
+    if holder == nil, !queue.isEmpty {
+      let next = queue.removeFirst()
+      setUsage(SlotUsage(), of: next)
+      let aged = debt.map { PaceMark(point: $0.point, rate: $0.rate, age: $0.age + (now - releasedAt)) }
+      (holder, isRecalled, announced, debt) = (next, false, elsewhere, [])
+      effects.append(.order(next, .grant(key, elsewhere: elsewhere, debt: aged)))
+    }
+    guard let holder else { return }
+    if announced != elsewhere {
+      announced = elsewhere
+      effects.append(.order(holder, .elsewhere(key, elsewhere)))
+    }
+    if !queue.isEmpty, !isRecalled {
+      isRecalled = true
+      effects.append(.order(holder, .recall(key)))
+    }
+  }
+
+  private var elsewhere: SlotUsage {
+    residues.reduce(SlotUsage()) {
+      SlotUsage(tasks: $0.tasks + $1.usage.tasks, requests: $0.requests + $1.usage.requests)
+    }
+  }
+}

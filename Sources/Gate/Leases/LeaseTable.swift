@@ -1,0 +1,147 @@
+package import Clockwork
+package import Messages
+
+/// Decides which node may spend each key's limit.
+///
+/// A lease is exclusive, and rotates among the nodes that want it. Its pacing debt and the slots that earlier holders
+/// still use pass to the next holder, so a handover waits for no running request and exceeds no limit. Splitting a rate
+/// instead would let every node add its own extra request to the same second.
+package struct LeaseTable: Sendable {
+  /// An ordered, lossless exchange of reports and orders with one node.
+  package struct Session: Hashable, Sendable {
+    package let node: Int
+    fileprivate let serial: Int
+  }
+
+  package enum Effect: Equatable, Sendable {
+    /// For the node's `HostGate`, in order. Discard it if the session has been replaced.
+    case order(Session, LeaseOrder)
+    /// The node was silent for the whole term, and its leases are free. It needs a new session.
+    case expired(Session)
+    /// Call `wake` then. Replaces the previous wakeup.
+    case wake(Instant)
+  }
+
+  private enum Timer: Sendable {
+    case silence(Session)
+    case settled(TaskKey)
+  }
+
+  private struct Peer {
+    var heardAt: Instant
+    var keys: Set<TaskKey> = []
+  }
+
+  private var leases: [TaskKey: Lease] = [:]
+  private var peers: [Session: Peer] = [:]
+  private var timers = Timers<Timer>()
+  private var lastSerial = 0
+  /// False while nodes may still report leases that an earlier coordinator granted.
+  package private(set) var isGranting = false
+
+  package init() {}
+
+  package var keyCount: Int { leases.count }
+
+  /// The node's earlier sessions keep their leases until this one reports `.synced`.
+  ///
+  /// - Parameter node: any number that identifies the node.
+  package mutating func open(node: Int, at now: Instant, into effects: inout [Effect]) -> Session {
+    lastSerial += 1
+    let session = Session(node: node, serial: lastSerial)
+    peers[session] = Peer(heardAt: now)
+    timers.set(now + GateLimits.expiry, .silence(session))
+    requestWakeup(into: &effects)
+    return session
+  }
+
+  /// Ends the adoption of existing leases.
+  package mutating func startGranting(at now: Instant, into effects: inout [Effect]) {
+    guard !isGranting else { return }
+    isGranting = true
+    for key in leases.keys.sorted(by: { $0.hash < $1.hash }) { leases[key]?.advance(key, at: now, into: &effects) }
+  }
+
+  /// Takes a message from a node. Even an empty one renews its leases.
+  package mutating func receive(
+    _ reports: ArraySlice<LeaseReport>, from session: Session, at now: Instant, into effects: inout [Effect]
+  ) {
+    guard peers[session] != nil else { return }
+    peers[session]?.heardAt = now
+    for report in reports {
+      switch report {
+      case .want(let key, let interval):
+        update(key, for: session, at: now, into: &effects) { $0.want(by: session, interval: interval) }
+      case .usage(let key, let usage):
+        update(key, for: session, at: now, into: &effects) { $0.setUsage(usage, of: session) }
+      case .release(let key, let usage, let debt):
+        update(key, for: session, at: now, into: &effects) {
+          $0.release(by: session, debt: debt, at: now)
+          $0.setUsage(usage, of: session)
+        }
+      case .hold(let key, let interval):
+        var isAdopted = false
+        update(key, for: session, at: now, into: &effects) { isAdopted = $0.adopt(by: session, interval: interval) }
+        if !isAdopted { effects.append(.order(session, .recall(key))) }
+      case .synced:
+        for earlier in sessions(of: session.node) where earlier.serial < session.serial {
+          close(earlier, at: now, into: &effects)
+        }
+      }
+    }
+    requestWakeup(into: &effects)
+  }
+
+  /// Frees the leases of a node whose process is known to have ended.
+  package mutating func nodeEnded(_ node: Int, at now: Instant, into effects: inout [Effect]) {
+    for session in sessions(of: node) { close(session, at: now, into: &effects) }
+    requestWakeup(into: &effects)
+  }
+
+  package mutating func wake(at now: Instant, into effects: inout [Effect]) {
+    for _ in 0..<GateLimits.timersPerWake {
+      guard let timer = timers.next(at: now) else { break }
+      switch timer {
+      case .settled(let key): if let expiry = leases[key]?.expiry, expiry <= now { leases[key] = nil }
+      case .silence(let session):
+        guard let heardAt = peers[session]?.heardAt else { continue }
+        if heardAt + GateLimits.expiry > now {
+          timers.set(heardAt + GateLimits.expiry, timer)
+        } else {
+          close(session, at: now, into: &effects)
+          effects.append(.expired(session))
+        }
+      }
+    }
+    requestWakeup(into: &effects)
+  }
+
+  private func sessions(of node: Int) -> [Session] {
+    peers.keys.filter { $0.node == node }.sorted { $0.serial < $1.serial }
+  }
+
+  private mutating func close(_ session: Session, at now: Instant, into effects: inout [Effect]) {
+    guard let peer = peers.removeValue(forKey: session) else { return }
+    for key in peer.keys.sorted(by: { $0.hash < $1.hash }) {
+      update(key, for: session, at: now, into: &effects) { $0.remove(session, at: now) }
+    }
+  }
+
+  private mutating func update(
+    _ key: TaskKey, for session: Session, at now: Instant, into effects: inout [Effect], _ change: (inout Lease) -> Void
+  ) {
+    var lease = leases.removeValue(forKey: key) ?? Lease()
+    change(&lease)
+    if isGranting { lease.advance(key, at: now, into: &effects) }
+    if lease.involves(session) { peers[session]?.keys.insert(key) } else { peers[session]?.keys.remove(key) }
+    if let expiry = lease.expiry {
+      guard expiry > now else { return }
+      timers.set(expiry.roundedUp(toNanoseconds: 250_000_000), .settled(key))
+    }
+    leases[key] = lease
+  }
+
+  private mutating func requestWakeup(into effects: inout [Effect]) {
+    if let due = timers.wake() { effects.append(.wake(due)) }
+  }
+}

@@ -1,0 +1,46 @@
+import Clockwork
+import Messages
+
+/// Paces a host's requests by its `AdaptiveLimit`. It restricts nothing until it has a ceiling.
+struct AdaptivePacer: Sendable {
+  /// At most one. The value is large and most keys have none, so it is stored out of line.
+  private var limit: [AdaptiveLimit] = []
+  private var admissions = Pace()
+  private var starts = Pace()
+
+  var concurrency: Int { limit.isEmpty ? .max : limit[0].concurrency }
+  var ratePerSecond: Double? { limit.isEmpty ? nil : limit[0].ratePerSecond.map { max($0, 1e-6) } }
+  var isDown: Bool { !limit.isEmpty && limit[0].isDown }
+  var retainUntil: Instant { limit.isEmpty ? .zero : limit[0].retainUntil }
+
+  mutating func setCeiling(highestOf limits: [TaskLimit]) {
+    let (rates, slots) = (limits.compactMap(\.ratePerSecond), limits.compactMap(\.concurrency))
+    let ceiling = TaskLimit(
+      ratePerSecond: rates.count == limits.count ? rates.max() : nil,
+      concurrency: slots.count == limits.count ? slots.max() : nil, isAuto: true,
+      outageTimeout: limits.map { $0.outageTimeout ?? TaskLimit.defaultOutageTimeout }.max())
+    if limit.isEmpty { limit = [AdaptiveLimit(ceiling: ceiling)] } else { limit[0].ceiling = ceiling }
+  }
+
+  func due(isStart: Bool) -> Instant {
+    guard !limit.isEmpty else { return .zero }
+    return max(limit[0].notBefore, ratePerSecond.map { (isStart ? starts : admissions).due(at: $0) } ?? .zero)
+  }
+
+  mutating func admit(waitingSince: Instant, at now: Instant) {
+    guard let rate = ratePerSecond else { return admissions.advance(to: now) }
+    admissions.charge(rate, earliest: waitingSince, at: now)
+  }
+
+  /// A start that is repeated because it went stale keeps its ticket.
+  mutating func start(_ ticket: inout AdaptiveLimit.Ticket?, at now: Instant) {
+    if let rate = ratePerSecond { starts.charge(rate, earliest: .zero, at: now) } else { starts.advance(to: now) }
+    if ticket == nil, !limit.isEmpty { ticket = limit[0].didSend(at: now) }
+  }
+
+  mutating func observe(
+    _ outcome: HostOutcome, ticket: AdaptiveLimit.Ticket?, url: UInt64, admittedAt: Instant, at now: Instant
+  ) -> Bool {
+    !limit.isEmpty && limit[0].observe(outcome, ticket: ticket, url: url, admittedAt: admittedAt, at: now)
+  }
+}

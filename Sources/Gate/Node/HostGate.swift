@@ -1,0 +1,187 @@
+package import Clockwork
+package import Messages
+
+/// Enforces one coordinator's limits on one node.
+///
+/// A task or request calls `enter`, waits for `.resume`, finds its connection or process, calls `start`, waits for
+/// `.resume` again, acts, and calls `leave`. A step that need not wait is resumed by the call that asked for it.
+package struct HostGate: Sendable {
+  package enum Effect: Equatable, Sendable {
+    case resume(Claim)
+    /// For the coordinator's `LeaseTable`, in order.
+    case report(LeaseReport)
+    /// Call `wake` then. Replaces the previous wakeup.
+    case wake(Instant)
+  }
+
+  /// Timers cannot be cancelled, so this bounds how long a replaced one stays in the heap.
+  private static let longestTimer = Duration.seconds(10)
+
+  private var indices: [TaskKey: Int] = [:]
+  /// Outside the dictionary, which would move these large values on every rehash and removal.
+  private var gates: [KeyGate] = []
+  private var vacancies: [Int] = []
+  private var timers = Timers<TaskKey>()
+  private var lastID = 0
+  private var validUntil = Instant.zero
+  /// The wakeup that was requested and has not come yet.
+  package private(set) var nextWakeup: Instant?
+
+  package init() {}
+
+  package var keyCount: Int { indices.count }
+
+  /// How long a granted start may remain unused. After that the claim must call `start` again, or the starts that were
+  /// granted to a stalled thread would reach the host together.
+  package static func startValidity(_ limit: TaskLimit) -> Duration? {
+    limit.ratePerSecond.map { .nanoseconds(Pace.toleranceNanoseconds($0)) }
+  }
+
+  // MARK: Claims
+
+  /// - Parameter hasStarted: the task was already running when it got a limit. It takes a slot and is not resumed.
+  package mutating func enter(
+    _ key: TaskKey, _ scope: Claim.Scope, _ terms: Claim.Terms, hasStarted: Bool = false, at now: Instant,
+    into effects: inout [Effect]
+  ) -> Claim {
+    lastID += 1
+    let claim = Claim(key: key, scope: scope, id: lastID)
+    update(claim, at: now, into: &effects) { $0.enter(claim.id, terms, hasStarted: hasStarted, at: now) }
+    return claim
+  }
+
+  package mutating func start(_ claim: Claim, at now: Instant, into effects: inout [Effect]) {
+    update(claim, at: now, into: &effects) { $0.requestStart(claim.id) }
+  }
+
+  package mutating func change(_ claim: Claim, to terms: Claim.Terms, at now: Instant, into effects: inout [Effect]) {
+    update(claim, at: now, into: &effects) { $0.change(claim.id, to: terms) }
+  }
+
+  /// Ends a claim at any step.
+  ///
+  /// - Parameter url: identifies the request across its attempts.
+  /// - Returns: whether a failure is due to an outage of the host under an adaptive limit.
+  @discardableResult
+  package mutating func leave(
+    _ claim: Claim, _ outcome: HostOutcome = .abandoned, url: UInt64 = 0, at now: Instant, into effects: inout [Effect]
+  ) -> Bool {
+    update(claim, at: now, into: &effects) { $0.leave(claim.id, outcome, url: url, at: now) }
+  }
+
+  /// Obeys a `Retry-After`. Call it before the `leave` that would free a slot.
+  package mutating func pause(_ key: TaskKey, until end: Instant, at now: Instant, into effects: inout [Effect]) {
+    update(key, at: now, into: &effects) { $0.pause(until: end) }
+  }
+
+  package func pausedUntil(_ key: TaskKey) -> Instant { indices[key].map { gates[$0].pausedUntil } ?? .zero }
+
+  /// Why the key's waiting claims wait.
+  package func holdReason(_ key: TaskKey, at now: Instant) -> HoldReason {
+    indices[key].map { gates[$0].holdReason(at: now) } ?? .limit
+  }
+
+  // MARK: Leases
+
+  package mutating func obey(_ order: LeaseOrder, at now: Instant, into effects: inout [Effect]) {
+    switch order {
+    case .grant(let key, _, _), .recall(let key), .elsewhere(let key, _):
+      update(key, at: now, into: &effects) { $0.obey(order, at: now) }
+    }
+  }
+
+  /// Extends all leases.
+  ///
+  /// - Parameter sent: when this node sent a message that the coordinator has confirmed. Counting from the
+  ///   confirmation instead would let a stalled node revive leases that have been regranted.
+  package mutating func renew(from sent: Instant, at now: Instant, into effects: inout [Effect]) {
+    let wasValid = now < validUntil
+    validUntil = max(validUntil, min(sent, now) + GateLimits.term)
+    guard !wasValid, now < validUntil else { return }
+    for key in sortedKeys { update(key, at: now, into: &effects) { _ in } }
+  }
+
+  /// Opens a session by reporting all state. The caller discards the reports of the previous session.
+  package mutating func resync(at now: Instant, into effects: inout [Effect]) {
+    for key in sortedKeys {
+      let index = index(of: key)
+      gates[index].resync(isValid: now < validUntil, into: &effects)
+      advance(key, index, at: now, into: &effects)
+    }
+    effects.append(.report(.synced))
+    requestWakeup(into: &effects)
+  }
+
+  /// Gives back each lease once it is unused, so that its debt outlives this node.
+  package mutating func drain(at now: Instant, into effects: inout [Effect]) {
+    for key in sortedKeys { obey(.recall(key), at: now, into: &effects) }
+  }
+
+  package mutating func wake(at now: Instant, into effects: inout [Effect]) {
+    if let due = nextWakeup, due <= now { nextWakeup = nil }
+    for _ in 0..<GateLimits.timersPerWake {
+      guard let key = timers.next(at: now) else { break }
+      if let index = indices[key], gates[index].takeAlarm(at: now) { advance(key, index, at: now, into: &effects) }
+    }
+    requestWakeup(into: &effects)
+  }
+
+  // MARK: Keys
+
+  /// Dictionary order differs between processes, and simulations must be reproducible.
+  private var sortedKeys: [TaskKey] { indices.keys.sorted { $0.hash < $1.hash } }
+
+  private mutating func index(of key: TaskKey) -> Int {
+    if let index = indices[key] { return index }
+    let index = vacancies.popLast() ?? gates.count
+    if index == gates.count { gates.append(KeyGate(key)) } else { gates[index] = KeyGate(key) }
+    indices[key] = index
+    return index
+  }
+
+  private mutating func update<Result>(
+    _ claim: Claim, at now: Instant, into effects: inout [Effect], _ change: (inout Meter) -> Result
+  ) -> Result {
+    update(claim.key, at: now, into: &effects) { $0.withMeter(claim.scope, change) }
+  }
+
+  private mutating func update<Result>(
+    _ key: TaskKey, at now: Instant, into effects: inout [Effect], _ change: (inout KeyGate) -> Result
+  ) -> Result {
+    let index = index(of: key)
+    let result = change(&gates[index])
+    if advance(key, index, at: now, into: &effects) { requestWakeup(into: &effects) }
+    return result
+  }
+
+  /// - Returns: whether a timer was set.
+  @discardableResult
+  private mutating func advance(_ key: TaskKey, _ index: Int, at now: Instant, into effects: inout [Effect]) -> Bool {
+    var due = gates[index].advance(isValid: now < validUntil, at: now, into: &effects)
+    if let expiry = gates[index].expiry(isCrowded: indices.count > GateLimits.comfortableKeys) {
+      guard expiry > now else {
+        gates[index].close(at: now, into: &effects)
+        remove(key, index)
+        return false
+      }
+      due = min(due, expiry)
+    }
+    guard due != .distantFuture else { return false }
+    due = min(due, (now + Self.longestTimer).roundedUp(toNanoseconds: 500_000_000))
+    guard gates[index].setAlarm(due) else { return false }
+    timers.set(due, key)
+    return true
+  }
+
+  private mutating func remove(_ key: TaskKey, _ index: Int) {
+    (indices[key], gates[index]) = (nil, KeyGate(key))
+    vacancies.append(index)
+    if indices.isEmpty { (indices, gates, vacancies) = ([:], [], []) }
+  }
+
+  private mutating func requestWakeup(into effects: inout [Effect]) {
+    guard let due = timers.wake() else { return }
+    nextWakeup = due
+    effects.append(.wake(due))
+  }
+}

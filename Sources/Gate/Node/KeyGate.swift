@@ -1,0 +1,119 @@
+import Clockwork
+import Messages
+
+/// Everything a node knows about one host or custom key.
+struct KeyGate: Sendable {
+  private let key: TaskKey
+  private var tasks = Meter(.task)
+  private var requests = Meter(.request)
+  private var tenure = Tenure()
+  private var elsewhere = SlotUsage()
+  /// What the coordinator counts for this node while it does not hold the lease.
+  private var reportedUsage = SlotUsage()
+  private(set) var pausedUntil = Instant.zero
+  private var idleSince: Instant?
+  /// The earliest timer that is set for this key.
+  private var alarm = Instant.distantFuture
+
+  init(_ key: TaskKey) { self.key = key }
+
+  mutating func withMeter<Result>(_ scope: Claim.Scope, _ body: (inout Meter) -> Result) -> Result {
+    scope == .task ? body(&tasks) : body(&requests)
+  }
+
+  mutating func pause(until end: Instant) { pausedUntil = max(pausedUntil, end) }
+
+  func holdReason(at now: Instant) -> HoldReason {
+    requests.isHostDown ? .hostDown : pausedUntil > now ? .backoff : .limit
+  }
+
+  mutating func obey(_ order: LeaseOrder, at now: Instant) {
+    switch order {
+    case .grant(_, let usage, let debt):
+      tenure.granted(at: now)
+      elsewhere = usage
+      tasks.assume(debt, at: now)
+      requests.assume(debt, at: now)
+    case .recall: tenure.recall()
+    case .elsewhere(_, let usage): elsewhere = usage
+    }
+  }
+
+  mutating func resync(isValid: Bool, into effects: inout [HostGate.Effect]) {
+    tenure.resync(isValid: isValid)
+    reportedUsage = SlotUsage()
+    if tenure.isHeld { effects.append(.report(.hold(key, interval: interval))) }
+  }
+
+  /// Serves the claims and settles the lease.
+  ///
+  /// - Parameter isValid: whether the node's leases are within their term.
+  /// - Returns: when to do so again.
+  mutating func advance(isValid: Bool, at now: Instant, into effects: inout [HostGate.Effect]) -> Instant {
+    idleSince = tasks.isEmpty && requests.isEmpty ? idleSince ?? now : nil
+    let key = key
+    var conditions = Meter.Conditions(
+      hasLease: isValid && tenure.isHeld, elsewhere: elsewhere.requests, pausedUntil: pausedUntil)
+    let ofRequests = requests.serve(conditions, at: now) {
+      effects.append(.resume(Claim(key: key, scope: .request, id: $0)))
+    }
+    conditions.elsewhere = elsewhere.tasks
+    let ofTasks = tasks.serve(conditions, at: now) { effects.append(.resume(Claim(key: key, scope: .task, id: $0))) }
+    if !tenure.isHeld, usage != reportedUsage {
+      reportedUsage = usage
+      effects.append(.report(.usage(key, usage)))
+    }
+    let demand = Tenure.Demand(
+      neededAt: ofRequests.waitsForRemoteSlot ? now : min(ofTasks.needsLeaseAt, ofRequests.needsLeaseAt),
+      waitsForRemoteTask: ofTasks.waitsForRemoteSlot, isConnecting: tasks.connecting + requests.connecting > 0)
+    var wakeup = min(ofTasks.wakeup, ofRequests.wakeup)
+    switch tenure.next(demand, at: now, wakeup: &wakeup) {
+    case .ask: effects.append(.report(.want(key, interval: interval)))
+    case .release:
+      release(at: now, into: &effects)
+      return advance(isValid: isValid, at: now, into: &effects)
+    case nil: break
+    }
+    return wakeup
+  }
+
+  /// When the key can be forgotten; nil while it is in use. A node that can afford it keeps a lease until its debt is
+  /// settled, because there the debt survives a restart of the coordinator.
+  func expiry(isCrowded: Bool) -> Instant? {
+    guard let idleSince, !tenure.isAsked else { return nil }
+    if isCrowded, !requests.isHostDown { return (idleSince + .milliseconds(1)).roundedUp(toNanoseconds: 100_000_000) }
+    return max(idleSince + GateLimits.idle, pausedUntil, tasks.retainUntil, requests.retainUntil)
+      .roundedUp(toNanoseconds: 500_000_000)
+  }
+
+  mutating func close(at now: Instant, into effects: inout [HostGate.Effect]) {
+    if tenure.isHeld { release(at: now, into: &effects) }
+  }
+
+  /// - Returns: whether a timer must be set, because none fires by then.
+  mutating func setAlarm(_ due: Instant) -> Bool {
+    defer { alarm = min(alarm, due) }
+    return due < alarm
+  }
+
+  /// - Returns: false for a timer that an earlier one has replaced.
+  mutating func takeAlarm(at now: Instant) -> Bool {
+    guard alarm <= now else { return false }
+    alarm = .distantFuture
+    return true
+  }
+
+  private var usage: SlotUsage { SlotUsage(tasks: tasks.slots, requests: requests.slots) }
+
+  private var interval: Duration {
+    Duration(secondsClamped: 1 / min(tasks.slowestRate ?? .infinity, requests.slowestRate ?? .infinity))
+  }
+
+  private mutating func release(at now: Instant, into effects: inout [HostGate.Effect]) {
+    var debt: [PaceMark] = []
+    tasks.appendDebt(to: &debt, at: now)
+    requests.appendDebt(to: &debt, at: now)
+    reportedUsage = usage
+    effects.append(.report(.release(key, usage, debt: debt)))
+  }
+}

@@ -1,0 +1,228 @@
+import Clockwork
+import Messages
+
+/// Queues and counts either the tasks or the requests of one key.
+struct Meter: Sendable {
+  /// What the meter cannot know by itself.
+  struct Conditions {
+    var hasLease: Bool
+    /// Slots in use on other nodes.
+    var elsewhere: Int
+    var pausedUntil: Instant
+  }
+
+  /// What the claims that could not be served are waiting for.
+  struct Outlook {
+    /// When time alone lets one go.
+    var wakeup = Instant.distantFuture
+    /// When the lease is next of use.
+    var needsLeaseAt = Instant.distantFuture
+    var waitsForRemoteSlot = false
+  }
+
+  private enum Stage { case awaitingAdmission, admitted, awaitingStart, started }
+
+  private struct State {
+    var terms: Claim.Terms
+    var stage: Stage
+    /// Of its arrival, and later of its admission.
+    var since: Instant
+    var ticket: AdaptiveLimit.Ticket?
+  }
+
+  /// The claims that have the same limit.
+  private struct Lane {
+    let limit: TaskLimit
+    var slots = 0
+    var admissions = ClaimQueue()
+    var starts = ClaimQueue()
+
+    var isEmpty: Bool { slots == 0 && admissions.count == 0 }
+    var isLimited: Bool { limit != TaskLimit() }
+  }
+
+  private let scope: Claim.Scope
+  private var claims: [Int: State] = [:]
+  private var lanes: [Lane] = []
+  private var admissionPacer: Pacer
+  private var startPacer: Pacer
+  private var adaptive = AdaptivePacer()
+  /// Slots taken by claims that have a limit.
+  private(set) var slots = 0
+  /// Admitted claims that need the lease again for their start.
+  private(set) var connecting = 0
+
+  init(_ scope: Claim.Scope) {
+    self.scope = scope
+    admissionPacer = Pacer(scope == .task ? .taskAdmission : .requestAdmission)
+    startPacer = Pacer(scope == .task ? .taskStart : .requestStart)
+  }
+
+  var isEmpty: Bool { claims.isEmpty }
+  var isHostDown: Bool { adaptive.isDown }
+  var slowestRate: Double? { lanes.lazy.compactMap(\.limit.ratePerSecond).min() }
+  /// Until when forgetting the meter would lose something.
+  var retainUntil: Instant { max(admissionPacer.settled, startPacer.settled, adaptive.retainUntil) }
+
+  // MARK: Claims
+
+  mutating func enter(_ id: Int, _ terms: Claim.Terms, hasStarted: Bool, at now: Instant) {
+    insert(id, State(terms: terms, stage: hasStarted ? .started : .awaitingAdmission, since: now))
+  }
+
+  mutating func requestStart(_ id: Int) {
+    update(id) { if $0.stage != .awaitingAdmission { $0.stage = .awaitingStart } }
+  }
+
+  mutating func change(_ id: Int, to terms: Claim.Terms) { update(id) { $0.terms = terms } }
+
+  /// - Returns: whether a failure is due to an outage of the host.
+  mutating func leave(_ id: Int, _ outcome: HostOutcome, url: UInt64, at now: Instant) -> Bool {
+    guard let state = claims.removeValue(forKey: id) else { return false }
+    count(id, state, by: -1)
+    guard state.stage != .awaitingAdmission, adapts(state.terms.limit) || state.ticket != nil else { return false }
+    return adaptive.observe(outcome, ticket: state.ticket, url: url, admittedAt: state.since, at: now)
+  }
+
+  private mutating func insert(_ id: Int, _ state: State) {
+    claims[id] = state
+    count(id, state, by: 1)
+  }
+
+  private mutating func update(_ id: Int, _ change: (inout State) -> Void) {
+    guard var state = claims[id] else { return }
+    count(id, state, by: -1)
+    change(&state)
+    insert(id, state)
+  }
+
+  /// Adds a claim to the queue and the counters of its stage, or removes it from them.
+  private mutating func count(_ id: Int, _ state: State, by step: Int) {
+    let (lane, entry) = (lane(for: state.terms.limit), ClaimQueue.Entry(id, state.terms))
+    switch state.stage {
+    case .awaitingAdmission:
+      return step > 0 ? lanes[lane].admissions.insert(entry) : lanes[lane].admissions.remove(entry)
+    case .awaitingStart: if step > 0 { lanes[lane].starts.insert(entry) } else { lanes[lane].starts.remove(entry) }
+    case .admitted: if state.terms.limit.ratePerSecond != nil { connecting += step }
+    case .started: break
+    }
+    lanes[lane].slots += step
+    if lanes[lane].isLimited { slots += step }
+  }
+
+  private mutating func lane(for limit: TaskLimit) -> Int {
+    if let index = lanes.firstIndex(where: { $0.limit == limit }) { return index }
+    lanes.append(Lane(limit: limit))
+    if let rate = limit.ratePerSecond {
+      admissionPacer.track(rate)
+      startPacer.track(rate)
+    }
+    updateCeiling()
+    return lanes.count - 1
+  }
+
+  private func adapts(_ limit: TaskLimit) -> Bool { limit.isAuto && scope == .request }
+
+  private mutating func updateCeiling() {
+    guard lanes.contains(where: { adapts($0.limit) }) else { return }
+    adaptive.setCeiling(highestOf: lanes.map(\.limit).filter(\.isAuto))
+  }
+
+  // MARK: Serving
+
+  /// Grants every step that the limits allow now.
+  mutating func serve(_ conditions: Conditions, at now: Instant, granted: (Int) -> Void) -> Outlook {
+    prune(at: now)
+    while true {
+      var outlook = Outlook()
+      guard
+        let id = next(isStart: true, conditions, &outlook, at: now)
+          ?? next(isStart: false, conditions, &outlook, at: now)
+      else { return outlook }
+      grant(id, at: now)
+      granted(id)
+    }
+  }
+
+  private mutating func prune(at now: Instant) {
+    if lanes.count > 1, lanes.contains(where: \.isEmpty) {
+      lanes.removeAll(where: \.isEmpty)
+      updateCeiling()
+    }
+    let lanes = lanes
+    admissionPacer.prune(at: now) { rate in lanes.contains { $0.limit.ratePerSecond == rate } }
+    startPacer.prune(at: now) { rate in lanes.contains { $0.limit.ratePerSecond == rate } }
+  }
+
+  private func next(isStart: Bool, _ conditions: Conditions, _ outlook: inout Outlook, at now: Instant) -> Int? {
+    var best: ClaimQueue.Entry?
+    for lane in lanes.indices {
+      guard let first = isStart ? lanes[lane].starts.first : lanes[lane].admissions.first else { continue }
+      let limit = lanes[lane].limit
+      let free = isStart ? .max : freeSlots(in: lane)
+      guard free > 0 else { continue }
+      let needsLease = isStart ? limit.ratePerSecond != nil : lanes[lane].isLimited
+      if conditions.hasLease, free <= conditions.elsewhere {
+        outlook.waitsForRemoteSlot = true
+        continue
+      }
+      let (due, rate) = due(limit, isStart: isStart, pausedUntil: conditions.pausedUntil)
+      if needsLease { outlook.needsLeaseAt = min(outlook.needsLeaseAt, due) }
+      guard conditions.hasLease || !needsLease else { continue }
+      if due <= now {
+        best = min(best ?? first, first)
+      } else {
+        outlook.wakeup = min(outlook.wakeup, rate.map { Pace.wakeup(for: due, rate: $0) } ?? due)
+      }
+    }
+    return best?.id
+  }
+
+  private func freeSlots(in lane: Int) -> Int {
+    let limit = lanes[lane].limit
+    // Claims that wait for their start hold connections; more of them would only hold more.
+    if let rate = limit.ratePerSecond, lanes[lane].starts.count >= max(2, Int(rate / 4)) { return 0 }
+    let adaptiveSlots = adapts(limit) ? adaptive.concurrency - slots : .max
+    guard let own = limit.concurrency else { return adaptiveSlots }
+    let highest = lanes.reduce(own) { $1.isLimited ? max($0, $1.limit.concurrency ?? .max) : $0 }
+    return min(adaptiveSlots, own - lanes[lane].slots, highest - slots)
+  }
+
+  private func due(_ limit: TaskLimit, isStart: Bool, pausedUntil: Instant) -> (Instant, rate: Double?) {
+    var due = limit.ratePerSecond.map { isStart ? startPacer.due(at: $0) : admissionPacer.due(at: $0) } ?? .zero
+    // A task that was admitted continues through a pause, unless its limit is adaptive.
+    if scope == .task ? !isStart : limit.isAuto { due = max(due, pausedUntil) }
+    guard adapts(limit) else { return (due, limit.ratePerSecond) }
+    return (max(due, adaptive.due(isStart: isStart)), adaptive.ratePerSecond ?? limit.ratePerSecond)
+  }
+
+  private mutating func grant(_ id: Int, at now: Instant) {
+    guard var state = claims[id] else { preconditionFailure("claim \(id) is queued after it left") }
+    count(id, state, by: -1)
+    let limit = state.terms.limit
+    if state.stage == .awaitingStart {
+      if let rate = limit.ratePerSecond { startPacer.charge(rate, earliest: .zero, at: now) }
+      if adapts(limit) { adaptive.start(&state.ticket, at: now) }
+      state.stage = .started
+    } else {
+      // Only a task's admission sets the schedule. The later steps keep their tolerance, so they rarely wait again.
+      let earliest = scope == .task ? state.since : .zero
+      if let rate = limit.ratePerSecond { admissionPacer.charge(rate, earliest: earliest, at: now) }
+      if adapts(limit) { adaptive.admit(waitingSince: state.since, at: now) }
+      (state.stage, state.since) = (.admitted, now)
+    }
+    insert(id, state)
+  }
+
+  // MARK: Debt
+
+  func appendDebt(to debt: inout [PaceMark], at now: Instant) {
+    admissionPacer.appendDebt(to: &debt, at: now)
+    startPacer.appendDebt(to: &debt, at: now)
+  }
+
+  mutating func assume(_ debt: [PaceMark], at now: Instant) {
+    admissionPacer.assume(debt, at: now)
+    startPacer.assume(debt, at: now)
+  }
+}

@@ -1,0 +1,69 @@
+import Clockwork
+import Messages
+
+/// All rate limits of one key at one point: each holds by itself, and together they stay within the highest.
+struct Pacer: Sendable {
+  private let point: PaceMark.Point
+  private var total = Pace()
+  /// The highest rate first.
+  private var paces: [(rate: Double, pace: Pace)] = []
+
+  init(_ point: PaceMark.Point) { self.point = point }
+
+  /// A rate that is new to the key begins one interval after the key's last start.
+  mutating func track(_ rate: Double) { _ = index(of: rate, default: total) }
+
+  private mutating func index(of rate: Double, default pace: Pace) -> Int {
+    let index = paces.firstIndex { $0.rate <= rate } ?? paces.count
+    if index == paces.count || paces[index].rate != rate { paces.insert((rate, pace), at: index) }
+    return index
+  }
+
+  func due(at rate: Double) -> Instant {
+    let own = paces.first { $0.rate == rate }?.pace ?? total
+    return max(own.due(at: rate), total.due(at: max(rate, paces.first?.rate ?? rate)))
+  }
+
+  mutating func charge(_ rate: Double, earliest: Instant, at now: Instant) {
+    let index = index(of: rate, default: total)
+    paces[index].pace.charge(rate, earliest: earliest, at: now)
+    total.charge(paces[0].rate, earliest: earliest, at: now)
+  }
+
+  /// When no debt is left.
+  var settled: Instant { paces.reduce(.zero) { max($0, $1.pace.due(at: $1.rate)) } + GateLimits.settling }
+
+  /// Drops settled rates that nothing uses, so that they no longer count as the highest.
+  mutating func prune(at now: Instant, isInUse: (Double) -> Bool) {
+    guard paces.count > 1 else { return }
+    paces.removeAll { $0.pace.due(at: $0.rate) + GateLimits.settling <= now && !isInUse($0.rate) }
+  }
+
+  func appendDebt(to debt: inout [PaceMark], at now: Instant) {
+    guard let last = total.last, settled > now else { return }
+    debt.append(PaceMark(point: point, rate: nil, age: max(.zero, now - last)))
+    for (rate, pace) in paces {
+      if let last = pace.last { debt.append(PaceMark(point: point, rate: rate, age: max(.zero, now - last))) }
+    }
+  }
+
+  /// A debt that names no rate comes from a lost holder, which may have used any of them.
+  mutating func assume(_ debt: [PaceMark], at now: Instant) {
+    var (isOwed, namesRates) = (false, false)
+    for mark in debt where mark.point == point {
+      let moment = now + (.zero - mark.age)
+      if let rate = mark.rate {
+        let index = index(of: rate, default: Pace())
+        paces[index].pace.advance(to: moment)
+        namesRates = true
+      } else {
+        total.advance(to: moment)
+        isOwed = true
+      }
+    }
+    guard isOwed, let last = total.last else { return }
+    for index in paces.indices where !namesRates || paces[index].pace.last == nil {
+      paces[index].pace.advance(to: last)
+    }
+  }
+}

@@ -1,0 +1,66 @@
+import Clockwork
+import Messages
+
+/// A node's side of one lease: when to ask for it, and when to give it back.
+struct Tenure: Sendable {
+  /// What the key's claims need the lease for.
+  struct Demand {
+    var neededAt: Instant
+    /// Tasks on other nodes use the slots. Those tasks may need the lease to finish.
+    var waitsForRemoteTask: Bool
+    var isConnecting: Bool
+  }
+
+  enum Step { case ask, release }
+
+  private enum Phase { case absent, asked, held, recalled }
+
+  private var phase = Phase.absent
+  /// The slice begins when the lease is first of use, which for a slow rate can be long after the grant.
+  private var sliceEnd: Instant?
+  private var asksFrom = Instant.zero
+  /// Varies from grant to grant, so that the same node does not win every start of a slow rate.
+  private var lead = GateLimits.lead
+
+  var isHeld: Bool { phase == .held || phase == .recalled }
+  var isAsked: Bool { phase == .asked }
+
+  mutating func granted(at now: Instant) {
+    (phase, sliceEnd) = (.held, nil)
+    let jitter = TaskKey.mix(UInt64(truncatingIfNeeded: now.nanoseconds)) % UInt64(GateLimits.lead.inNanoseconds)
+    lead = GateLimits.lead + .nanoseconds(jitter)
+  }
+
+  mutating func recall() { if phase == .held { phase = .recalled } }
+
+  /// A new session knows no earlier request or recall.
+  mutating func resync(isValid: Bool) { phase = isHeld && isValid ? .held : .absent }
+
+  /// - Parameter wakeup: lowered to when the decision may change by time alone.
+  mutating func next(_ demand: Demand, at now: Instant, wakeup: inout Instant) -> Step? {
+    let isNeeded = demand.neededAt <= now + lead
+    if isHeld, sliceEnd == nil, isNeeded || demand.isConnecting { sliceEnd = now + GateLimits.slice }
+    switch phase {
+    case .asked, .held: return nil
+    case .absent:
+      guard demand.neededAt != .distantFuture else { return nil }
+      guard isNeeded, now >= asksFrom else {
+        wakeup = min(wakeup, max(asksFrom, demand.neededAt + (.zero - lead)))
+        return nil
+      }
+      phase = .asked
+      return .ask
+    case .recalled:
+      if let sliceEnd, isNeeded || demand.isConnecting {
+        let end = demand.isConnecting ? sliceEnd + GateLimits.connectGrace : sliceEnd
+        guard now >= end else {
+          wakeup = min(wakeup, end)
+          return nil
+        }
+      }
+      phase = .absent
+      if demand.waitsForRemoteTask, !isNeeded { asksFrom = now + GateLimits.retry }
+      return .release
+    }
+  }
+}

@@ -1,0 +1,57 @@
+import JSON
+
+/// The priority and limits that replace those in a batch's task lines, after `PATCH /batches/{id}`.
+///
+/// It is sent on the lease channel, for tasks that a node already has, and as the first line of every later shard.
+package struct BatchOverride: Equatable, Sendable {
+  private static let linePrefix = Array(#"{"override":"#.utf8)
+
+  package var batch: String
+  /// Within one epoch of the coordinator, the highest revision wins.
+  package var revision: Int
+  package var priority: Int8?
+  /// By host or custom key. An empty limit lifts the task's own.
+  package var limits: [String: TaskLimit]
+
+  package init(batch: String, revision: Int, priority: Int8? = nil, limits: [String: TaskLimit] = [:]) {
+    (self.batch, self.revision, self.priority, self.limits) = (batch, revision, priority, limits)
+  }
+
+  /// Nil for any other line of a shard.
+  package init?(line: ArraySlice<UInt8>) {
+    guard line.starts(with: Self.linePrefix), let value = try? JSONValue.parse(line) else { return nil }
+    self.init(value)
+  }
+
+  init?(_ value: JSONValue) {
+    guard let batch = value["override"]?.string, let revision = value["revision"]?.int,
+      let members = value["limits"]?.members
+    else { return nil }
+    self.init(batch: batch, revision: revision, priority: value["priority"]?.int.map { Int8(clamping: $0) })
+    for member in members {
+      guard let limit = member.value.isNull ? TaskLimit() : try? TaskLimit(json: member.value) else { return nil }
+      limits[member.key.string] = limit
+    }
+  }
+
+  package var line: [UInt8] {
+    var writer = JSONWriter()
+    write(into: &writer)
+    writer.endLine()
+    return writer.bytes
+  }
+
+  func write(into writer: inout JSONWriter) {
+    writer.object { object in
+      object.member("override", batch)
+      object.member("revision", revision)
+      if let priority { object.member("priority", Int(priority)) }
+      object.object("limits") { object in
+        for (key, limit) in limits.sorted(by: { $0.key < $1.key }) {
+          object.key(key)
+          if limit == TaskLimit() { object.null() } else { object.object { limit.write(into: &$0) } }
+        }
+      }
+    }
+  }
+}

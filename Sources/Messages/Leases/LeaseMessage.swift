@@ -1,0 +1,58 @@
+import JSON
+
+/// The body of `POST /leases`, and of its response.
+///
+/// Each side numbers its items within a session and repeats them until they are acknowledged, so a message may be lost,
+/// duplicated or overtaken.
+package struct LeaseMessage: Equatable, Sendable {
+  package static let maxBytes = 8 << 20
+
+  /// Chosen by the coordinator. A node responds with 0 to a session that it does not know.
+  package var session: Int
+  /// How many of the peer's items the sender has received.
+  package var received = 0
+  /// How many of the sender's items precede those in this message.
+  package var offset = 0
+  /// The node's clock in milliseconds. The coordinator echoes the latest, which renews all of the node's leases from
+  /// that moment. 0 until the node has responded.
+  package var stamp = 0
+  package var reports: [LeaseReport] = []
+  package var orders: [LeaseOrder] = []
+  package var overrides: [BatchOverride] = []
+
+  package init(session: Int) { self.session = session }
+
+  /// Nil if the bytes are not a valid message.
+  package init?(_ bytes: [UInt8]) {
+    guard let value = try? JSONValue.parse(bytes) else { return nil }
+    let numbers = ["session", "received", "offset", "stamp"].compactMap { value[$0]?.int }
+    guard numbers.count == 4, numbers.allSatisfy({ (0..<1 << 53).contains($0) }),
+      let reports = Self.list(value["reports"], { LeaseRow($0)?.report }),
+      let orders = Self.list(value["orders"], { LeaseRow($0)?.order }),
+      let overrides = Self.list(value["overrides"], { BatchOverride($0) })
+    else { return nil }
+    (session, received, offset, stamp) = (numbers[0], numbers[1], numbers[2], numbers[3])
+    (self.reports, self.orders, self.overrides) = (reports, orders, overrides)
+  }
+
+  private static func list<Item>(_ value: JSONValue?, _ parse: (JSONValue) -> Item?) -> [Item]? {
+    guard let value else { return [] }
+    guard let elements = value.elements else { return nil }
+    let items = elements.compactMap(parse)
+    return items.count == elements.count ? items : nil
+  }
+
+  package var bytes: [UInt8] {
+    var writer = JSONWriter()
+    writer.object { object in
+      object.member("session", session)
+      object.member("received", received)
+      object.member("offset", offset)
+      object.member("stamp", stamp)
+      if !reports.isEmpty { object.array("reports") { for report in reports { LeaseRow.write(report, into: &$0) } } }
+      if !orders.isEmpty { object.array("orders") { for order in orders { LeaseRow.write(order, into: &$0) } } }
+      if !overrides.isEmpty { object.array("overrides") { for override in overrides { override.write(into: &$0) } } }
+    }
+    return writer.bytes
+  }
+}
