@@ -80,11 +80,12 @@ let package = Package(
     target("Role", ["Clockwork", "JSON", "HTTP", "TLS", "Loop", "Net", "Flags", "Gossip"]),
     target(
       "Ignareo",
-      ["Clockwork", "JSON", "Flow", "HTTP", "Messages", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role"]),
+      ["Clockwork", "JSON", "Flow", "HTTP", "Messages", "Gate", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role"]),
     target(
       "Coordinator",
       [
-        "Clockwork", "JSON", "HTTP", "Messages", "Batch", "Loop", "Net", "Flags", "Gossip", "Role", "Pages", "COpenSSL",
+        "Clockwork", "JSON", "HTTP", "Messages", "Batch", "Gate", "Loop", "Net", "Flags", "Gossip", "Role", "Pages",
+        "COpenSSL",
       ]),
     machine("Simulation", ["Clockwork", "Swim", "Messages", "Batch"]),
     .executableTarget(
@@ -127,7 +128,8 @@ let package = Package(
       resources: [.copy("Vectors")]),
     tests(of: "Role", ["Role", "Flags", "Gossip", "Swim", "Loop", "JSON", "HTTP", "Clockwork"]),
     tests(
-      of: "Ignareo", ["Ignareo", "Contract", "Flags", "Gossip", "Role", "Net", "Loop", "JSON", "HTTP", "Clockwork"]),
+      of: "Ignareo",
+      ["Ignareo", "Contract", "Messages", "Flags", "Gossip", "Role", "Net", "Loop", "JSON", "HTTP", "Clockwork"]),
     tests(
       of: "Coordinator",
       [

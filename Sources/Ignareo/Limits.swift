@@ -85,6 +85,19 @@ package enum Limits {
   static let deadlineLag: Duration = .milliseconds(500)
   /// The same where the coordinator waits for it to send more.
   static let startsToldAfter: Duration = .milliseconds(10)
+  /// How often a shard checks whether the set of its held tasks has changed.
+  static let heldReportInterval: Duration = .milliseconds(500)
+  /// The longest `Retry-After` that pauses a key.
+  static let longestKeyPause: Duration = .seconds(3600)
+  /// Changed batches that are remembered per coordinator.
+  static let changedBatches = 1_000
+  /// How many attempts more than the least busy loop a host's own loop may have, plus a quarter.
+  static let loopImbalance = 32
+  /// A key with a limit up to one of these stays on one loop, however many of its tasks wait.
+  static let oneLoopRate = 2_000.0
+  static let oneLoopConcurrency = 32
+  /// A worker process with input unread for this long gets no rate-limited task. Also how often it is checked again.
+  static let workerReadDelay: Duration = .milliseconds(20)
   package static let mostConnectionsPerHost = 1_000_000
   /// The JSON text of all tasks that are queued or running: more is refused as if the queue were full.
   package static let heldBytes = 512 << 20

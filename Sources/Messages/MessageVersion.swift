@@ -1,11 +1,14 @@
 /// Which of each other's words a coordinator and a node understand. Whoever hears more than it knows passes it over,
 /// and whoever speaks to a lower version leaves out what that would refuse. Both sides of the first release say nothing
-/// of a version: 1. What a coordinator asks of a node is the same in all versions, so that it need not know the node's.
+/// of a version: 1.
 ///
 /// - 2: a node tells of tasks that it holds and has not begun, of its narrow places and repeatable types, and of a
 ///   newer epoch in a field of its own.
+/// - 3: a node acknowledges each shard with a start report, and enforces limits under leases.
 package enum MessageVersion {
   package static let current = 3
+  /// The first version with start reports and leases.
+  package static let leases = 3
   /// The parameter and the member under which it is told.
   package static let name = "messages"
 }

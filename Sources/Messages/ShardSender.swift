@@ -12,7 +12,7 @@ package struct ShardSender: Sendable, Equatable {
     epoch = try query.number("epoch")
   }
 
-  var items: [Query.Item] {
+  package var items: [Query.Item] {
     [Query.Item(name: "coordinator", value: name), Query.Item(name: "epoch", value: String(epoch))]
   }
 }

@@ -1,5 +1,6 @@
 package import Clockwork
 package import JSON
+import Messages
 
 /// What failed where, without the words: of all batches together it is counted by this.
 package struct ErrorSource: Hashable, Sendable {

@@ -1,4 +1,5 @@
 import JSON
+import Messages
 
 /// The host and port that an `http` task turns to, as a number: connections to one host are what its tasks wait for.
 /// Two hosts under one number would share the places of one, no more.

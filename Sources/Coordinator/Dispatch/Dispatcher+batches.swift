@@ -1,5 +1,7 @@
 import Batch
+import Clockwork
 import Loop
+import Messages
 
 /// Batches, as the API and the journal know them.
 extension Dispatcher {
@@ -53,6 +55,8 @@ extension Dispatcher {
       batch.journal.append(change)
       batch.change.merge(change)
       if !change.limits.isEmpty { batch.marks.add(Mark(at: loop.now, kind: .limitChanged)) }
+      changeCount += 1
+      if let override = override(of: batch.id) { leases.send(override) }
       feed(.change(batch.id, change))
     }
     if let isPaused {
@@ -63,6 +67,12 @@ extension Dispatcher {
     }
     batch.journal.makeResultsDurable(then)
     batch.tellFollowers()
+  }
+
+  /// What nodes must know of the changes to a batch; nil if there are none.
+  func override(of id: UUIDv7) -> BatchOverride? {
+    guard let change = book[id]?.change, !change.isEmpty else { return nil }
+    return BatchOverride(batch: id.text, revision: changeCount, priority: change.priority, limits: change.limits)
   }
 
   func progress(of batch: BatchRecord) -> BatchProgress {

@@ -55,8 +55,10 @@ extension Dispatcher {
       return feed(.heard(shard.id, .over(.unsent(why: "its node is gone", isRefused: false))))
     }
     let done = acknowledgements.take(for: shard.node)
+    let override = leases.enforcesLimits(shard.node) ? override(of: shard.batch) : nil
     let request = ask(shard.node, at: authority).post(
-      body.bytes, id: wireID, batch: shard.batch, done: done, trace: book[shard.batch]?.manifest.trace,
+      override.map { $0.line + body.bytes } ?? body.bytes, id: wireID, batch: shard.batch, done: done,
+      trace: book[shard.batch]?.manifest.trace,
       beginWithin: beginWithin, from: sender)
     begin(request, at: ResultReceipts.Cursor(shard: shard, wireID: wireID), since: body.chosen) { [weak self] answer in
       switch answer {
@@ -71,6 +73,8 @@ extension Dispatcher {
       return feed(.heard(shard.id, .over(.broken(why: "its node is gone", isRefused: false))))
     }
     let cursor = ResultReceipts.Cursor(shard: shard, wireID: wireID, lines: count)
+    // The previous process may have ended before the node heard of a change.
+    if let override = override(of: shard.batch) { leases.send(override, to: shard.node) }
     begin(ask(shard.node, at: authority).attach(wireID, after: count, from: sender), at: cursor) { _ in }
   }
 

@@ -22,6 +22,12 @@ final class Dispatcher: @unchecked Sendable {
   let keeper: ResultKeeper
   let acknowledgements: Acknowledgements
   private(set) lazy var receipts = makeReceipts()
+  private(set) lazy var leases = LeaseBroker(
+    on: loop, client: control, calls: calls, log: log,
+    sender: { [weak self] in self?.sender.name.isEmpty == false ? self?.sender : nil },
+    expectedNodes: { [weak self] in self?.expectedNodes() })
+  /// Counts the changes to batches, which orders their overrides.
+  var changeCount = 0
   /// For what all exchanges bring together.
   let readingBudget: TurnBudget
   let resultReader = try? SideThread("result-lines")
@@ -105,6 +111,7 @@ final class Dispatcher: @unchecked Sendable {
   private func forget(_ name: String) {
     (authorities[name], refusals[name]) = (nil, nil)
     acknowledgements.forget(name)
+    leases.nodeGone(name)
     receipts.forget(name)
   }
 
@@ -148,6 +155,7 @@ final class Dispatcher: @unchecked Sendable {
     timer?.cancel()
     roomTimer?.cancel()
     acknowledgements.close()
+    leases.close()
     for exchange in exchanges.values { exchange.drop() }
     exchanges = [:]
   }

@@ -30,6 +30,7 @@ final class NodeWatch: @unchecked Sendable {
   private func take(_ load: MemberLoad, of member: ClusterMember) {
     guard let authority = member.meta.http else { return }
     if let node = known[member.name], node.authority != authority { dispatcher.nodeGone(member.name) }
+    dispatcher.leases.nodeSeen(member.name, at: authority, version: load.version)
     var report = NodeReport(
       name: member.name, availability: Self.availability(of: member, load), capacity: load.capacity,
       load: load.running + load.queued, coordinators: load.coordinators, taskTypes: load.taskTypes,

@@ -92,6 +92,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
 
   /// Ends every stream of tasks, and lets every socket end once all is told that is owed to it.
   package func drain() {
+    shards.releaseLeases()
     tasks.endStreams()
     sockets.endAll()
   }
@@ -123,6 +124,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     case (.shards, _): shards.list(exchange)
     case (.shard(let id), "DELETE"): shards.cancel(id, exchange)
     case (.shard(let id), _): shards.attach(id, exchange)
+    case (.leases, _): shards.pollLeases(exchange)
     case (.nodes, _): surroundings.nodes(exchange)
     case (.node(let name), _): surroundings.node(exchange, name)
     case (.nodeDrain(let name), _): surroundings.nodeDrain(exchange, name)

@@ -6,6 +6,7 @@ enum NodeRoute: Equatable {
   case socket
   case shards
   case shard(String)
+  case leases
   case nodes
   case node(String)
   case nodeDrain(String)
@@ -27,6 +28,7 @@ enum NodeRoute: Equatable {
     case (1, "socket"): self = .socket
     case (1, "shards"): self = .shards
     case (2, "shards"): self = .shard(parts[1])
+    case (1, "leases"): self = .leases
     case (1, "nodes"): self = .nodes
     case (2, "nodes"): self = .node(parts[1])
     case (3, "nodes") where parts[2] == "drain": self = .nodeDrain(parts[1])
@@ -50,6 +52,7 @@ enum NodeRoute: Equatable {
     case .socket: .socket
     case .shards: .shards
     case .shard: .shard
+    case .leases: .leases
     case .nodes: .nodes
     case .node: .node
     case .nodeDrain: .nodeDrain
@@ -66,7 +69,7 @@ enum NodeRoute: Equatable {
 
   /// A route without what stands in it: what answers are counted by, and what `/openapi.json` describes.
   enum Template: Int, CaseIterable {
-    case tasks, task, taskTypes, socket, shards, shard, nodes, node, nodeDrain, keys
+    case tasks, task, taskTypes, socket, shards, shard, leases, nodes, node, nodeDrain, keys
     case status, drain, alive, ready, metrics, openAPI, login
 
     var path: String {
@@ -77,6 +80,7 @@ enum NodeRoute: Equatable {
       case .socket: "/socket"
       case .shards: "/shards"
       case .shard: "/shards/{id}"
+      case .leases: "/leases"
       case .nodes: "/nodes"
       case .node: "/nodes/{name}"
       case .nodeDrain: "/nodes/{name}/drain"
@@ -98,7 +102,7 @@ enum NodeRoute: Equatable {
       case .task: ["GET", "HEAD", "DELETE"]
       case .login: ["GET", "HEAD", "POST", "DELETE"]
       case .socket: ["GET"]
-      case .drain, .nodeDrain: ["POST"]
+      case .drain, .nodeDrain, .leases: ["POST"]
       case .shard: ["GET", "DELETE"]
       case .taskTypes, .nodes, .node, .status, .alive, .ready, .metrics, .openAPI: ["GET", "HEAD"]
       }

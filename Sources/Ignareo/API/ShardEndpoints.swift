@@ -5,7 +5,7 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// `/shards`: what coordinators send, take up again and take back.
+/// `/shards` and `/leases`: what coordinators send, take up again and take back.
 ///
 /// Guarded by: the pool's loop.
 final class ShardEndpoints {
@@ -13,6 +13,8 @@ final class ShardEndpoints {
   private let load: () -> NodeLoad
   private let shelf: ShardShelf
   private var epochs = CoordinatorEpochs()
+  /// By coordinator: each one counts its own limits.
+  private var gates: [String: CoordinatorGate] = [:]
 
   init(pool: TaskPool, bounds: ShardShelf.Bounds, load: @escaping () -> NodeLoad) {
     (self.pool, self.load) = (pool, load)
@@ -21,6 +23,8 @@ final class ShardEndpoints {
 
   /// Once a second: a line of load on every exchange.
   func tick() {
+    gates = gates.filter { name, gate in gate.prune(hasShards: shelf.shards.values.contains { $0.sender.name == name })
+    }
     guard !shelf.shards.isEmpty else { return }
     var load = load()
     load.coordinators = coordinators
@@ -31,6 +35,8 @@ final class ShardEndpoints {
   var coordinators: Int {
     Set(shelf.shards.values.lazy.filter { !$0.hasEnded }.map(\.sender.name)).count
   }
+
+  func releaseLeases() { for gate in gates.values { gate.drain() } }
 
   func abandonAll() {
     for shard in Array(shelf.shards.values) { shard.letGo(isDone: false) }
@@ -87,7 +93,9 @@ final class ShardEndpoints {
       return exchange.respond(error)
     }
     note(heading.sender)
-    let shard = ShardRun(heading, lines: lines, pool: pool, shelf: shelf)
+    if let override = reader.override { apply(override, from: heading.sender) }
+    let policy = gate(of: heading.sender).policy(for: heading)
+    let shard = ShardRun(heading, lines: lines, policy: policy, pool: pool, shelf: shelf)
     shelf.add(shard)
     shard.start(lines, on: exchange)
   }
@@ -135,6 +143,45 @@ final class ShardEndpoints {
     } catch {
       exchange.respond(error)
     }
+  }
+
+  // MARK: POST /leases
+
+  func pollLeases(_ exchange: HTTPExchange) {
+    exchange.collectBody(upTo: LeaseMessage.maxBytes) { [self] result in
+      do throws(Problem) {
+        let body = try result.mapError { Problem($0) }.get()
+        let sender = try TaskQuery.read { () throws(QueryFault) in try ShardSender(exchange.request.query) }
+        guard exchange.request.headers.contentType?.essence == "application/json" else {
+          throw .unsupportedMediaType(exchange.request.headers["Content-Type"], expected: "application/json")
+        }
+        guard let message = LeaseMessage(body) else {
+          throw Problem(
+            status: 400, code: "bad_request", title: "The body is not a valid lease message",
+            detail: "See LeaseMessage in /openapi.json.")
+        }
+        try admit(sender)
+        note(sender)
+        for override in message.overrides { apply(override, from: sender) }
+        gate(of: sender).poll(message, exchange)
+      } catch {
+        exchange.respond(error)
+      }
+    }
+  }
+
+  private func gate(of sender: ShardSender) -> CoordinatorGate {
+    if let gate = gates[sender.name] { return gate }
+    if gates.count >= Limits.coordinators { gates = gates.filter { epochs[$0.key] != nil } }
+    let gate = CoordinatorGate(on: pool.loop)
+    gates[sender.name] = gate
+    return gate
+  }
+
+  private func apply(_ override: BatchOverride, from sender: ShardSender) {
+    guard let policy = gate(of: sender).take(override, epoch: sender.epoch) else { return }
+    let shards = shelf.shards.values.filter { $0.batch == override.batch && $0.sender.name == sender.name }
+    for shard in shards.sorted(by: { $0.receivedAt < $1.receivedAt }) { shard.change(to: policy) }
   }
 
   // MARK: GET /shards, GET /shards/{id}

@@ -1,4 +1,5 @@
 internal import HTTP
+internal import Messages
 internal import Net
 
 /// Reads a shard, whose tasks are all taken or none: room is kept for those that have come.
@@ -10,6 +11,7 @@ final class ShardReader: LineTaker {
   private let done: (ShardReader, Problem?) -> Void
   @exclusivity(unchecked) private(set) var lines: [ShardedTask] = []
   private(set) var bytes = 0
+  private(set) var override: BatchOverride?
 
   /// - Parameter done: called once, when all lines are read, or with why they are not. No room is kept any more then.
   init(_ pool: TaskPool, done: @escaping (ShardReader, Problem?) -> Void) {
@@ -23,6 +25,10 @@ final class ShardReader: LineTaker {
   }
 
   func take(_ line: ArraySlice<UInt8>, number: Int) -> LineStream.Verdict {
+    if lines.isEmpty, override == nil, let first = BatchOverride(line: line) {
+      override = first
+      return .next
+    }
     do throws(TaskFailure) {
       lines.append(try ShardedTask(line, types: pool.types))
     } catch {

@@ -1,4 +1,5 @@
 internal import Clockwork
+internal import Gate
 internal import HTTP
 internal import JSON
 internal import Loop
@@ -26,6 +27,9 @@ final class ShardRun: @unchecked Sendable {
   let indexes: [Int]
   /// Where its tasks wait for their start.
   let startLine: StartLine
+  /// The same for all shards of a batch.
+  let group: Int
+  private(set) var policy: ShardPolicy
   private let pool: TaskPool
   private weak var shelf: ShardShelf?
   let receivedAt: Instant
@@ -44,22 +48,19 @@ final class ShardRun: @unchecked Sendable {
   private var timer: LoopTimer?
   /// Which answers its coordinator understands.
   private var version: Int
-  /// What was last told of tasks that are here and have not begun; nil where nobody knows what was heard of it.
-  private var toldHeld: [Int]? = []
-  private var heldTimer: LoopTimer?
+  private lazy var starts = StartReporter(
+    startLine, on: pool.loop, scan: { [weak self] in self?.heldTasks }, send: { [weak self] in self?.send($0) ?? true })
   /// Hands back what has not begun in time.
   private var beginTimer: LoopTimer?
   private var beginBy: Instant?
   private var hasHandedBackRest = false
-  /// Whether its coordinator waits to hear that tasks have begun.
-  private var tellsStarts = false
   private lazy var outlet = ShardOutlet(backlog: shelf?.bounds.backlog ?? 0) { [unowned self] in note($0) }
   /// Its turn among those that have ended and rest here, given by the shelf.
   var restingTurn: Int?
 
-  init(_ heading: ShardHeading, lines: [ShardedTask], pool: TaskPool, shelf: ShardShelf) {
+  init(_ heading: ShardHeading, lines: [ShardedTask], policy: ShardPolicy, pool: TaskPool, shelf: ShardShelf) {
     (id, batch, sender, version) = (heading.id, heading.batch, heading.sender, heading.version)
-    (self.pool, self.shelf) = (pool, shelf)
+    (self.pool, self.shelf, self.policy, group) = (pool, shelf, policy, heading.batch.hashValue)
     indexes = lines.map(\.index)
     startLine = StartLine(sender: heading.sender.name, trace: heading.trace)
     receivedAt = MonotonicClock.now
@@ -82,21 +83,18 @@ final class ShardRun: @unchecked Sendable {
         write(line.index, .error(failure.bounded), startedAt: nil, duration: .zero, hasBegun: false)
       }
     }
-    tellsStarts = records.values.contains { $0.tellsStart }
-    if tellsStarts {
-      // Said also where none waits.
-      toldHeld = nil
-      placesChanged()
-    }
+    starts.isUrgent = records.values.contains { $0.draft?.isRepeatable == false }
     handBack(ifDueBy: receivedAt)
     if let beginBy { beginTimer = pool.loop.schedule(at: beginBy) { [weak self] in self?.handBack(ifDueBy: beginBy) } }
     pool.fillPlaces()
+    starts.begin(acknowledges: version >= MessageVersion.leases || starts.isUrgent)
     endIfDone()
   }
 
   /// One of its tasks has ended, or goes back without having begun.
   func ended(_ index: Int, _ result: TaskEnding, startedAt: Instant?, held: Duration, hasBegun: Bool) {
     records[index] = nil
+    starts.taskEnded(index)
     guard case .running = phase else { return }
     let outcome = hasBegun ? result.outcome : .error(Self.handedBack)
     write(index, outcome, startedAt: startedAt, held: held, duration: result.duration, hasBegun: hasBegun)
@@ -147,25 +145,40 @@ final class ShardRun: @unchecked Sendable {
     line.object { $0.object("load") { load.told.writeLoad(into: &$0) } }
     line.endLine()
     outlet.mention(line.bytes)
-    tellHeld()
   }
 
-  /// A task waits for its place, or no longer does.
-  func placesChanged() {
-    guard heldTimer?.isPending != true else { return }
-    let pause = tellsStarts ? Limits.startsToldAfter : Limits.heldToldAfter
-    heldTimer = pool.loop.schedule(after: pause) { [weak self] in self?.tellHeld() }
+  /// Takes over a changed priority and changed limits.
+  func change(to new: ShardPolicy) {
+    let old = exchange(&policy, with: new)
+    // A task that had no limit has already passed the gate. If it has not begun, it is sent again.
+    pool.handBack(
+      records.values.filter { record in
+        guard let task = record.draft?.policy, record.holdReason != nil else { return false }
+        return old.limit(of: task) == TaskLimit() && new.limit(of: task) != TaskLimit()
+      })
+    pool.apply(new, to: records.values.sorted { $0.serial < $1.serial })
   }
 
-  /// Says which of its tasks have not begun: for whoever looks at the batch, they are queued still.
-  private func tellHeld() {
-    guard case .running = phase, isAttached, version >= 2 else { return }
-    let held = records.filter { !$0.value.hasBegun }.keys.sorted()
-    guard held != toldHeld else { return }
+  // MARK: Start reports
+
+  func tasksProgressed() { if !hasEnded { starts.tasksProgressed() } }
+
+  private var heldTasks: [HeldTask]? {
+    guard case .running = phase, isAttached, version >= 2 else { return nil }
+    return records.compactMap { index, record in
+      guard var reason = record.holdReason else { return nil }
+      if reason == .limit, let key = record.draft?.policy.key {
+        reason = policy.gate.read { $0.holdReason(key, at: pool.loop.now) }
+      }
+      return HeldTask(index: index, reason: reason)
+    }
+  }
+
+  private func send(_ held: [HeldTask]) -> Bool {
     flush()
     var line = JSONWriter()
-    ShardLine.write(held: held.map { HeldTask(index: $0) }, into: &line)
-    if outlet.mention(line.bytes) { toldHeld = held }
+    ShardLine.write(held: held, into: &line)
+    return outlet.mention(line.bytes)
   }
 
   // MARK: What others ask
@@ -214,10 +227,9 @@ final class ShardRun: @unchecked Sendable {
     timer?.cancel()
     flush()
     shelf?.wake(self)
-    // Who asks may have heard nothing of it.
-    (version, toldHeld) = (wish.version, nil)
+    version = wish.version
     outlet.attach(exchange, after: wish.after)
-    placesChanged()
+    starts.begin(acknowledges: true)
   }
 
   private func countUnsent() { share?.hold(writer.bytesUnderWay + outlet.unsentBytes) }
@@ -277,6 +289,7 @@ final class ShardRun: @unchecked Sendable {
     guard records.isEmpty, writer.bytesUnderWay == 0, case .running = phase else { return }
     flush()
     phase = .ended
+    starts.stop()
     outlet.close()
     if outlet.isLost { rest() }
   }
@@ -306,7 +319,7 @@ final class ShardRun: @unchecked Sendable {
     phase = .over
     (keptBack, window) = ([], nil)
     writer.close()
-    heldTimer?.cancel()
+    starts.stop()
     beginTimer?.cancel()
     share?.hold(0)
     let left = cancel(nil)
@@ -327,7 +340,8 @@ extension AttemptEnd.Outcome {
       self = .error(
         AttemptError(
           code: ErrorCode(rawValue: failure.codeName), json: json.bytes[...], isRetryable: failure.isRetryable,
-          mayHaveActed: failure.mayHaveTakenEffect, hasBegun: hasBegun, retryAfter: failure.retryAfter))
+          mayHaveActed: failure.mayHaveTakenEffect, hasBegun: hasBegun, retryAfter: failure.retryAfter,
+          isExcused: failure.isExcused))
     case .cancelled: self = .cancelled(mayHaveActed: startedAt != nil)
     }
   }

@@ -103,6 +103,7 @@ public final class Session: @unchecked Sendable {
       }
     }
     request.cookies = jar
+    (request.gate, request.lookupGroup) = (shared.pass, shared.pass?.group ?? 0)
     request.isIdempotent = shared.saysRepeatable
     return request
   }

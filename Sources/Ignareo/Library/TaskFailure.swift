@@ -48,6 +48,8 @@ public struct TaskFailure: Error, Sendable, Equatable {
   /// `rejected` by the node's own rules about targets. Told as a code of its own; `Code` cannot have one more, for
   /// programs switch over it.
   var isForbiddenTarget = false
+  /// Caused by an outage of the host under an adaptive limit, so the coordinator does not count the attempt.
+  var isExcused = false
 
   /// As results tell it.
   var codeName: String { isForbiddenTarget ? "forbidden_target" : code.rawValue }

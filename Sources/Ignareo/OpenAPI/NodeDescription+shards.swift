@@ -79,7 +79,7 @@ extension NodeDescription {
         "requestBody":{
           "required":true,
           "content":{"application/x-ndjson":{
-            "schema":{"type":"string","description":"a task a line, with its `index` in the batch"},
+            "schema":{"type":"string","description":"a task a line, with its `index`; an override may come first"},
             "x-line":{"$ref":"#/components/schemas/ShardTask"},
             "example":"{\"index\":7,\"attempt\":1,\"task\":\"echo\",\"args\":\"hello\"}\n"
           }}
@@ -239,10 +239,11 @@ extension NodeDescription {
             "error":{"$ref":"#/components/schemas/TaskError"},
             "effect":{"type":"boolean","description":"of a cancelled one: whether it had been started"},
             "begun":{"const":false,"description":"it could not run here, or the node drained before it began"},
+            "excused":{"const":true,"description":"the host is down under an adaptive limit; no attempt is counted"},
             "retry_after_ms":{"type":"number","minimum":0,"description":"how long the server asked to be left alone"},
             "started_ms":{"type":"number","minimum":0,"description":"since the shard was taken"},
             "duration_ms":{"type":"number","minimum":0},
-            "held_ms":{"type":"number","minimum":0,"description":"then its wait for a connection or a process"}
+            "held_ms":{"type":"number","minimum":0,"description":"then its wait for a limit, a connection or a process"}
           }
         },
         {
@@ -256,6 +257,10 @@ extension NodeDescription {
           "required":["load","held"],
           "properties":{
             "load":{"type":"object","additionalProperties":false},
+            "reasons":{
+              "type":"array","items":{"type":"array"},
+              "description":"`[reason, count]` for consecutive tasks of `held`; `capacity` if absent"
+            },
             "held":{"type":"array","items":{"type":"integer","minimum":0}}
           }
         },

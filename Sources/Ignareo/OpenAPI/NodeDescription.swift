@@ -13,6 +13,7 @@ enum NodeDescription {
     document.add(taskSchemas)
     document.add(socketSection)
     document.add(shardsSection)
+    document.add(leasesSection)
     document.add(statusSection)
     document.add(NodesReport.openAPISection)
     document.add(KeysView.openAPISection)

@@ -16,6 +16,12 @@ package enum TaskOutcome: Sendable {
     failure.mayHaveTakenEffect = true
     return .error(failure)
   }
+
+  var excused: TaskOutcome {
+    guard case .error(var failure) = self else { return self }
+    failure.isExcused = true
+    return .error(failure)
+  }
 }
 
 /// One run of a task on one loop: the link between the pool, which counts it, and the loop, which runs it.
@@ -23,7 +29,7 @@ package enum TaskOutcome: Sendable {
 /// Guarded by: the thread of its runner's loop, but for `record`, which the pool's loop alone looks into.
 final class Attempt: @unchecked Sendable {
   enum Phase {
-    /// Among those that its loop has yet to start.
+    /// Among those that its loop has yet to start, or waiting at the gate.
     case waiting
     /// Handed to the loop's executor; its body has not begun.
     case starting(TaskRun)
@@ -46,27 +52,26 @@ final class Attempt: @unchecked Sendable {
   let timeout: Duration
   /// As the task's submitter said; nil: nothing.
   let saysRepeatable: Bool?
-  /// Nil also for a task of the node's own: keys are an affair of coordinators.
-  let key: String?
+  /// Nil for a task that no coordinator sent.
+  let pass: TaskPass?
   /// Which of the pool's runners it was given to.
   let place: Int
   /// Those among which it waits there for its start.
   let startLine: StartLine
 
-  /// Whether it is told at once that it waits, and that it has begun.
-  var tellsStart: Bool { prepared.tellsStart && !(saysRepeatable ?? prepared.isRepeatable) }
-
+  var isPickedUp = false
   var phase = Phase.waiting
   /// Its time begins when it has all that it waits for: its loop, and what its type needs besides.
   var deadline = Instant.distantFuture
 
-  init(record: TaskRecord, draft: CheckedTask, number: Int, place: Int) {
+  init(record: TaskRecord, draft: CheckedTask, number: Int, place: Int, pass: TaskPass?) {
     self.record = record
     startLine = record.startLine
     typeName = draft.type.name
     prepared = draft.prepared
     (timeout, saysRepeatable) = (draft.timeout, draft.saysRepeatable)
-    key = startLine.sender == nil ? nil : draft.key
+    self.pass = pass
+    isToldToWait = pass?.isLimited ?? false
     self.number = number
     self.place = place
   }
@@ -75,7 +80,7 @@ final class Attempt: @unchecked Sendable {
   var share: BodyShare?
 
   /// Whether the pool was told that it waits.
-  var isToldToWait = false
+  var isToldToWait: Bool
   /// Since when its body has waited, or had waited before it began.
   var heldSince: Instant?
 
@@ -116,6 +121,8 @@ enum AttemptReport: Sendable {
   case ended(Attempt, TaskOutcome, span: AttemptSpan?, releasesPlace: Bool)
   /// It has waited for its connection or process for a while, and does still; or it has that at last.
   case waitsForPlace(Attempt, Bool)
+  /// Its shard may have a start report to send.
+  case progressed(Attempt)
   /// An attempt that had ignored its cancellation is over at last.
   case placeReleased(Attempt)
 }

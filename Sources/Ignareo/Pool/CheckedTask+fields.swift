@@ -8,7 +8,8 @@ extension CheckedTask {
     private(set) var arguments: JSONValue?
     private(set) var name: String?
     private(set) var key: String?
-    private(set) var limit: JSONValue?
+    private(set) var limit: TaskLimit?
+    private(set) var priority: Int8 = 0
     private(set) var timeout: Duration?
     private(set) var deadline: Duration?
     private(set) var delay: Duration?
@@ -44,7 +45,7 @@ extension CheckedTask {
       case .whereTags: try Self.check(tags: argument)
       case .attempts: attempts = try argument.integer(in: 1...Limits.mostAttempts)
       case .repeatable: isRepeatable = try argument.bool()
-      case .priority: _ = try argument.integer(in: -100...100)
+      case .priority: priority = Int8(try argument.integer(in: -100...100))
       }
     }
 
@@ -53,13 +54,12 @@ extension CheckedTask {
       for (_, argument) in try tags.members() { _ = try argument.string() }
     }
 
-    /// A node heeds no limit, which is the whole cluster's affair; a wrong one is refused all the same.
-    private static func checked(limit: Argument) throws(TaskFailure) -> JSONValue {
-      do { _ = try TaskLimit(json: limit.value) } catch {
+    /// Enforced only for a coordinator's tasks, but an invalid one is always refused.
+    private static func checked(limit: Argument) throws(TaskFailure) -> TaskLimit {
+      do { return try TaskLimit(json: limit.value) } catch {
         let pointer = JSONPointer(tokens: ["limit"] + (error.field.map { [$0] } ?? []))
         throw Argument(limit.value, at: pointer.description).refused(error.requirement)
       }
-      return limit.value
     }
   }
 

@@ -1,4 +1,5 @@
 package import JSON
+internal import Messages
 
 /// A task as it was submitted, checked and ready to be registered.
 ///
@@ -9,6 +10,7 @@ package final class CheckedTask: Sendable {
   /// The submitter's own name for it.
   package let name: String?
   package let key: String?
+  let policy: TaskPolicy
   package let timeout: Duration
   /// A limit on all of it, from its registration.
   package let deadline: Duration?
@@ -45,6 +47,11 @@ package final class CheckedTask: Sendable {
     prepared = try Self.prepare(type, fields.arguments)
     self.type = type
     (name, key) = (fields.name, fields.key)
+    var host = prepared.authority.map { TaskKey(authority: $0) }
+    if host == nil, fields.key == "@host" || typeName == FlowTask.type.name {
+      host = FirstURL.host(type: typeName, args: fields.arguments).map { TaskKey(writtenHost: $0) ?? TaskKey($0.utf8) }
+    }
+    policy = TaskPolicy(key: fields.key, host: host, limit: fields.limit, priority: fields.priority)
     timeout = fields.timeout ?? type.timeout
     (deadline, delay) = (fields.deadline, fields.delay ?? .zero)
     attempts = fields.attempts ?? 1

@@ -1,6 +1,7 @@
 internal import Clockwork
 internal import JSON
 package import Loop
+internal import Messages
 internal import Net
 
 /// What runs tasks on one loop: each is born there and stays there, and its end is reported to the pool's loop together
@@ -67,18 +68,38 @@ package final class LoopRunner: @unchecked Sendable {
   /// Runs attempts, those of a line in their order; `delivery` takes their reports, on this loop.
   func start(_ attempts: [Attempt], reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void) {
     loop.assertCurrent()
-    for attempt in attempts { waiting.append(AttemptRun(attempt, self, delivery), to: attempt.startLine) }
+    for attempt in attempts where isAdmitted(attempt, reportTo: delivery) {
+      waiting.append(AttemptRun(attempt, self, delivery), to: attempt.startLine)
+    }
     startNext()
+  }
+
+  /// An attempt with a limit waits at the gate before it costs a Swift task.
+  private func isAdmitted(_ attempt: Attempt, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void) -> Bool
+  {
+    guard let pass = attempt.pass, pass.isLimited else { return true }
+    if pass.admit(orResume: { [self] in launch(AttemptRun(attempt, self, delivery)) }) { return true }
+    attempt.heldSince = loop.now
+    notePickedUp(attempt, reportTo: delivery)
+    return false
+  }
+
+  private func notePickedUp(_ attempt: Attempt, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void) {
+    guard attempt.pass != nil, !attempt.isPickedUp else { return }
+    attempt.isPickedUp = true
+    if attempt.startLine.notePickedUp() { report(.progressed(attempt), to: delivery) }
   }
 
   /// Keeps a few in the executor's hands, which begins them in their order.
   private func startNext() {
-    while starting < Limits.startsAhead, let run = waiting.popFirst() {
-      guard case .waiting = run.attempt.phase else { continue }
-      run.attempt.phase = .starting(run)
-      starting += 1
-      loop.carriers.start(run)
-    }
+    while starting < Limits.startsAhead, let run = waiting.popFirst() { launch(run) }
+  }
+
+  private func launch(_ run: AttemptRun) {
+    guard case .waiting = run.attempt.phase else { return }
+    run.attempt.phase = .starting(run)
+    starting += 1
+    loop.carriers.start(run)
   }
 
   /// An attempt that runs. Guarded by: as every run.
@@ -91,7 +112,7 @@ package final class LoopRunner: @unchecked Sendable {
       super.init(
         Shared(
           runner: runner, attempt: attempt.number, saysRepeatable: attempt.saysRepeatable,
-          key: attempt.key, trace: attempt.startLine.trace))
+          pass: attempt.pass, trace: attempt.startLine.trace))
     }
 
     override var deadline: Instant { attempt.deadline }
@@ -117,15 +138,20 @@ package final class LoopRunner: @unchecked Sendable {
     starting -= 1
     if starting < Limits.startsAhead / 2 { startNext() }
     guard case .starting(let run) = attempt.phase else { return false }
+    defer { notePickedUp(attempt, reportTo: delivery) }
     guard attempt.prepared.waitsForPlace else {
+      if let pass = attempt.pass, pass.isLimited,
+        !pass.start(orRetry: { [self] in launch(AttemptRun(attempt, self, delivery)) })
+      {
+        attempt.phase = .waiting
+        return false
+      }
       begin(attempt, run, reportTo: delivery)
       return true
     }
-    (attempt.phase, attempt.heldSince) = (.held(run), MonotonicClock.now)
-    if attempt.tellsStart {
-      // Its pool has taken it for one that waits from the first.
-      attempt.isToldToWait = true
-    } else {
+    (attempt.phase, attempt.heldSince) = (.held(run), attempt.heldSince ?? MonotonicClock.now)
+    attempt.pass?.noteHold(.capacity)
+    if !attempt.isToldToWait {
       holds.append((attempt, delivery))
       lookAtHolds(after: Limits.heldToldAfter)
     }
@@ -147,6 +173,8 @@ package final class LoopRunner: @unchecked Sendable {
     let now = MonotonicClock.now
     attempt.deadline = now + attempt.timeout
     end(attempt, run, startedAt: now, at: attempt.deadline, reportTo: delivery)
+    attempt.pass?.noteBegun()
+    if attempt.startLine.noteStart() { report(.progressed(attempt), to: delivery) }
     guard attempt.isToldToWait else { return }
     attempt.isToldToWait = false
     report(.waitsForPlace(attempt, false), to: delivery)
@@ -193,6 +221,8 @@ package final class LoopRunner: @unchecked Sendable {
     switch attempt.phase {
     case .waiting, .starting:
       attempt.phase = .skipped
+      attempt.pass?.leave()
+      notePickedUp(attempt, reportTo: delivery)
       report(.ended(attempt, .cancelled, span: nil, releasesPlace: true), to: delivery)
     case .held(let run): cancel(run, of: attempt, startedAt: nil, reason, reportTo: delivery)
     case .running(let run, let timer, let startedAt):
@@ -209,11 +239,13 @@ package final class LoopRunner: @unchecked Sendable {
     let patienceEnds = loop.schedule(after: patience) { [self] in
       let span = attempt.spanUntilNow
       attempt.phase = .abandoned
+      attempt.pass?.leave()
       log.warning("task_ignores_cancellation", ["task": attempt.typeName])
       let outcome = Self.outcome(of: .failure(CancellationError()), reason, attempt)
       report(.ended(attempt, outcome, span: span, releasesPlace: false), to: delivery)
     }
     attempt.phase = .cleaningUp(run, patienceEnds, startedAt: startedAt)
+    attempt.pass?.hasTimedOut = reason == .timeout
     run.cancel(reason)
   }
 
@@ -229,6 +261,8 @@ package final class LoopRunner: @unchecked Sendable {
   private func ended(
     _ attempt: Attempt, _ outcome: TaskOutcome, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void
   ) {
+    attempt.pass?.leave()
+    let outcome = attempt.pass?.isExcused == true ? outcome.excused : outcome
     let span = attempt.spanUntilNow
     switch attempt.phase {
     case .running(_, let timer, _), .cleaningUp(_, let timer, _):

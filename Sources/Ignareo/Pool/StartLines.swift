@@ -1,5 +1,6 @@
 internal import Loop
 internal import Messages
+internal import Synchronization
 
 /// Whose tasks wait together for their start: those of one shard, or those that were registered with this node itself.
 final class StartLine: Sendable {
@@ -7,8 +8,26 @@ final class StartLine: Sendable {
   let sender: String?
   /// The story that they belong to, which their requests tell on.
   let trace: TraceParent?
+  /// Attempts that loops were given and have not picked up.
+  private let inTransit = Atomic<Int>(0)
+  private let isWatched = Atomic<Bool>(false)
 
   init(sender: String?, trace: TraceParent? = nil) { (self.sender, self.trace) = (sender, trace) }
+
+  var isPickedUp: Bool { inTransit.load(ordering: .acquiring) == 0 }
+
+  func noteHandedOut() { inTransit.add(1, ordering: .relaxed) }
+
+  /// - Returns: whether it was the last one.
+  func notePickedUp() -> Bool { inTransit.subtract(1, ordering: .acquiringAndReleasing).newValue == 0 }
+
+  /// Asks for a report when the next task begins.
+  func watchStarts() { isWatched.store(true, ordering: .sequentiallyConsistent) }
+
+  /// - Returns: whether to report it.
+  func noteStart() -> Bool {
+    isWatched.load(ordering: .sequentiallyConsistent) && isWatched.exchange(false, ordering: .relaxed)
+  }
 }
 
 /// What waits for its start, in one line for each shard.

@@ -1,6 +1,7 @@
 package import Clockwork
 internal import JSON
 package import Loop
+internal import Messages
 internal import Net
 
 /// The tasks of a node: takes them, gives them to the loops, keeps their results for a while.
@@ -106,7 +107,7 @@ package final class TaskPool: @unchecked Sendable {
 
   // MARK: Running
 
-  /// Gives queued tasks to the loops until every place is taken, each to the loop with the fewest.
+  /// Gives queued tasks to the loops until every place is taken, each to the loop that suits it.
   func fillPlaces() {
     loop.assertCurrent()
     guard table[.queued].first != nil else { return }
@@ -123,7 +124,7 @@ package final class TaskPool: @unchecked Sendable {
         }
         flowing = shard
       }
-      let place = placesTaken.indices.min { placesTaken[$0] < placesTaken[$1] }!
+      let place = chooseLoop(for: record)
       outboxes[place].append(begin(record, at: place))
       taken += 1
     }
@@ -131,6 +132,19 @@ package final class TaskPool: @unchecked Sendable {
       let runner = runners[place]
       runner.loop.execute { [self] in runner.start(outbox, reportTo: receive) }
     }
+  }
+
+  /// Connections belong to a loop, so a host's tasks stay on one unless that would leave other loops idle.
+  private func chooseLoop(for record: TaskRecord) -> Int {
+    let emptiest = placesTaken.indices.min { placesTaken[$0] < placesTaken[$1] }!
+    guard let task = record.draft?.policy, let host = task.host else { return emptiest }
+    let home = Int(host.hash >> 33) % runners.count
+    if placesTaken[home] <= placesTaken[emptiest] * 5 / 4 + Limits.loopImbalance { return home }
+    guard case .shard(let shard, _) = record.owner else { return emptiest }
+    let limit = shard.policy.limit(of: task)
+    let isLight =
+      limit.ratePerSecond ?? .infinity <= Limits.oneLoopRate || limit.concurrency ?? .max <= Limits.oneLoopConcurrency
+    return isLight ? home : emptiest
   }
 
   private func nextQueued() -> TaskRecord? {
@@ -150,8 +164,14 @@ package final class TaskPool: @unchecked Sendable {
     record.attemptsBegun += 1
     record.type.attempts += 1
     placesTaken[place] += 1
-    let attempt = Attempt(record: record, draft: draft, number: record.attemptsBegun, place: place)
-    table.move(record, to: attempt.tellsStart ? .placing(attempt) : .running(attempt))
+    var pass: TaskPass?
+    if case .shard(let shard, let index) = record.owner {
+      shard.startLine.noteHandedOut()
+      pass = TaskPass(
+        draft.policy, shard.policy, group: shard.group, index: index, order: record.serial, on: runners[place].loop)
+    }
+    let attempt = Attempt(record: record, draft: draft, number: record.attemptsBegun, place: place, pass: pass)
+    table.move(record, to: attempt.isToldToWait ? .placing(attempt) : .running(attempt))
     return attempt
   }
 
@@ -161,6 +181,17 @@ package final class TaskPool: @unchecked Sendable {
       if case .keptBack = record.state { queue(record) }
     }
     fillPlaces()
+  }
+
+  /// Applies a changed batch to the tasks that loops already have.
+  func apply(_ policy: ShardPolicy, to records: some Sequence<TaskRecord>) {
+    for record in records {
+      switch record.state {
+      case .running(let attempt), .placing(let attempt):
+        runners[attempt.place].loop.execute { attempt.pass?.change(to: policy) }
+      case .queued, .keptBack, .backingOff, .stopping, .ended: break
+      }
+    }
   }
 
   /// Cancels a task. One that runs ends when its clean-up is done; any other ends inside this call.
@@ -194,6 +225,7 @@ package final class TaskPool: @unchecked Sendable {
       case .ended(let attempt, let outcome, let span, let releasesPlace):
         if releasesPlace { placesTaken[attempt.place] -= 1 }
         conclude(attempt.record, outcome, span, at: now)
+      case .progressed(let attempt): if case .shard(let shard, _) = attempt.record.owner { shard.tasksProgressed() }
       case .placeReleased(let attempt): placesTaken[attempt.place] -= 1
       case .waitsForPlace(let attempt, let waits): note(attempt, waits: waits)
       }
@@ -208,9 +240,8 @@ package final class TaskPool: @unchecked Sendable {
     switch record.state {
     case .running(let present) where waits && present === attempt: table.move(record, to: .placing(attempt))
     case .placing(let present) where !waits && present === attempt: table.move(record, to: .running(attempt))
-    default: return
+    default: break
     }
-    if case .shard(let shard, _) = record.owner { shard.placesChanged() }
   }
 
   private func conclude(_ record: TaskRecord, _ outcome: TaskOutcome, _ span: AttemptSpan?, at now: Instant) {

@@ -1,6 +1,7 @@
 package import Clockwork
 internal import JSON
 internal import Loop
+internal import Messages
 
 /// One task in the pool, from its registration until it is forgotten.
 ///
@@ -75,18 +76,17 @@ package final class TaskRecord: @unchecked Sendable {
 
   private static let ownLine = StartLine(sender: nil)
 
-  /// `Attempt.tellsStart` of its attempts.
-  var tellsStart: Bool { draft.map { $0.prepared.tellsStart && !$0.isRepeatable } ?? false }
-
   var startLine: StartLine {
     if case .shard(let shard, _) = owner { shard.startLine } else { Self.ownLine }
   }
 
-  /// Whether an attempt of it runs, or has ended it.
-  var hasBegun: Bool {
+  /// Why a shard's task has not begun; nil once it has.
+  var holdReason: HoldReason? {
     switch state {
-    case .queued, .backingOff, .keptBack, .placing: false
-    case .running, .stopping, .ended: true
+    case .queued, .keptBack: .capacity
+    case .backingOff: .backoff
+    case .running(let attempt), .placing(let attempt), .stopping(let attempt): attempt.pass?.holdReason
+    case .ended: nil
     }
   }
 

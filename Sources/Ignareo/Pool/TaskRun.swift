@@ -59,15 +59,17 @@ class TaskRun: Carried, @unchecked Sendable {
     /// What its submitter said. Of a task that must not run twice, no request is sent twice either, whatever HTTP says
     /// of its method.
     let saysRepeatable: Bool?
-    /// A `Retry-After` that it gets holds for the other tasks with this key.
-    let key: String?
+    /// Nil for a task that no coordinator sent.
+    let pass: TaskPass?
 
     /// The story that it belongs to.
     let trace: TraceParent?
 
-    init(runner: LoopRunner, attempt: Int, saysRepeatable: Bool? = nil, key: String? = nil, trace: TraceParent? = nil) {
+    init(
+      runner: LoopRunner, attempt: Int, saysRepeatable: Bool? = nil, pass: TaskPass? = nil, trace: TraceParent? = nil
+    ) {
       (self.runner, self.attempt, self.saysRepeatable) = (runner, attempt, saysRepeatable)
-      (self.key, self.trace) = (key, trace)
+      (self.pass, self.trace) = (pass, trace)
     }
   }
 

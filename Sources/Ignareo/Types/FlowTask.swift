@@ -12,7 +12,7 @@ enum FlowTask {
     timeout: .seconds(3600), schema: FlowSchema.value
   ) { value throws(TaskFailure) in
     let plan = try plan(value)
-    return PreparedTask(isRepeatable: plan.isRepeatable, waitsForPlace: true, tellsStart: true) {
+    return PreparedTask(isRepeatable: plan.isRepeatable, waitsForPlace: true) {
       try await run(plan, $0)
     }
   }

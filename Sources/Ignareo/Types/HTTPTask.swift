@@ -11,7 +11,9 @@ enum HTTPTask {
   static let type = TaskType(name: "http", summary: "makes one HTTP request", schema: HTTPArguments.schema) {
     value throws(TaskFailure) in
     let arguments = try HTTPArguments(value)
-    return PreparedTask(isRepeatable: arguments.isRepeatable, waitsForPlace: true) { try await run(arguments, $0) }
+    return PreparedTask(isRepeatable: arguments.isRepeatable, waitsForPlace: true, authority: arguments.host) {
+      try await run(arguments, $0)
+    }
   }
 
   private static func run(_ arguments: HTTPArguments, _ context: TaskContext) async throws -> JSONValue {
@@ -63,24 +65,43 @@ enum HTTPTask {
     var request = arguments.request
     if let body { request.bodyUse = body }
     request.isIdempotent = context.run.shared.saysRepeatable
-    if let key = context.run.shared.key, !arguments.expected.contains(429), !arguments.expected.contains(503) {
-      request.pauseKey = key == "@host" ? arguments.host : key
-    }
     // What an answer sets that points on is sent where it points: consent and login pages count on that.
     request.cookies = request.cookies ?? CookieJar()
     let attempt = context.run.shared
     if let trace = attempt.trace, !request.headers.contains(TraceParent.field) {
       request.headers.add(TraceParent.field, trace.next(.random(in: 1 ... .max)))
     }
-    do {
-      response = try await context.runner.client.fetch(
-        request, whenPlaced: attempt.whenBegun == nil ? nil : { attempt.begin() },
-        whenHeld: { attempt.noteHeld($0) })
-    } catch {
-      throw failure(error, arguments, context)
-    }
+    let pass = attempt.pass
+    (request.gate, request.lookupGroup) = (pass, pass?.group ?? 0)
+    pass?.obeysRetryAfter = !arguments.expected.contains(429) && !arguments.expected.contains(503)
+    var transfer: HTTPTransfer
+    repeat {
+      while attempt.whenBegun != nil, let pause = pass?.remainingPause {
+        pass?.noteHold(.backoff)
+        try await context.sleep(pause)
+      }
+      transfer = self.transfer(for: request, attempt)
+      await context.runner.client.end(of: transfer)
+    } while pass?.isWithdrawn == true && context.cancellation == nil
+    do { response = try transfer.answer() } catch { throw failure(error, arguments, context) }
     guard arguments.expected.contains(response.status) else { throw unexpected(response, arguments) }
     return response
+  }
+
+  /// The attempt begins when its first request has a connection slot. If the task's key has been paused by then, the
+  /// transfer is withdrawn, so that the pause blocks no slot that other keys need.
+  private static func transfer(for request: HTTPClientRequest, _ attempt: TaskRun.Shared) -> HTTPTransfer {
+    let transfer = attempt.runner.client.transfer(for: request)
+    transfer.whenHeld = { attempt.noteHeld($0) }
+    guard attempt.whenBegun != nil else { return transfer }
+    attempt.pass?.isWithdrawn = false
+    attempt.pass?.noteHold(.dns)
+    transfer.whenPlaced = { [unowned transfer] in
+      guard let pass = attempt.pass, pass.remainingPause != nil else { return attempt.begin() }
+      pass.isWithdrawn = true
+      attempt.runner.loop.execute { [transfer] in transfer.cancel() }
+    }
+    return transfer
   }
 
   /// What the attempt's end cut off failed at this host, and the submitter wants to know which.

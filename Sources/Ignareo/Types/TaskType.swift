@@ -35,16 +35,16 @@ package struct PreparedTask: Sendable {
   /// Whether an attempt begins with a connection to its host, or a process of its worker: until it says that it has
   /// that (`TaskRun.Shared.begin`), it waits, and no time limit counts.
   package let waitsForPlace: Bool
-  /// Whether a task that must not run twice says at once when it has begun: its coordinator sends the next ones then.
-  package let tellsStart: Bool
+  /// The `host:port` of its first request, if preparing it has revealed that.
+  package let authority: String?
   /// One attempt, on the loop of its context. Its value is one JSON value.
   package let run: @Sendable (TaskContext) async throws -> JSONValue
 
   package init(
-    isRepeatable: Bool, waitsForPlace: Bool = false, tellsStart: Bool = false,
+    isRepeatable: Bool, waitsForPlace: Bool = false, authority: String? = nil,
     run: @escaping @Sendable (TaskContext) async throws -> JSONValue
   ) {
-    (self.isRepeatable, self.waitsForPlace, self.tellsStart) = (isRepeatable, waitsForPlace, tellsStart)
+    (self.isRepeatable, self.waitsForPlace, self.authority) = (isRepeatable, waitsForPlace, authority)
     self.run = run
   }
 }

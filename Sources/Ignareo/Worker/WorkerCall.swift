@@ -20,6 +20,8 @@ final class WorkerCall: @unchecked Sendable {
     case stopped
     /// In the pool's queue, at this place.
     case waiting(Continuation, place: Int)
+    /// Waits for its rate limit: at the gate, or at this index behind the call that does.
+    case parked(Continuation, index: Int?)
     case held(Continuation, by: WorkerProcess, isStopped: Bool)
     case over
   }
@@ -29,6 +31,8 @@ final class WorkerCall: @unchecked Sendable {
   private(set) var state = State.new
   /// How many processes ended without having read it.
   private(set) var returns = 0
+  /// Paces the hand-over to a process; nil without a rate limit.
+  var ticket: GateTicket?
   /// Called when a process first has it.
   private var whenHeld: (() -> Void)?
 
@@ -38,7 +42,7 @@ final class WorkerCall: @unchecked Sendable {
 
   private var continuation: Continuation? {
     switch state {
-    case .waiting(let continuation, _), .held(let continuation, _, _): continuation
+    case .waiting(let continuation, _), .parked(let continuation, _), .held(let continuation, _, _): continuation
     case .new, .stopped, .over: nil
     }
   }
@@ -56,6 +60,8 @@ final class WorkerCall: @unchecked Sendable {
     state = .waiting(continuation, place: place)
   }
 
+  func park(at index: Int?) { if let continuation { state = .parked(continuation, index: index) } }
+
   func hold(by process: WorkerProcess) {
     guard let continuation else { preconditionFailure("a call was given away in the state \(state)") }
     state = .held(continuation, by: process, isStopped: false)
@@ -67,7 +73,7 @@ final class WorkerCall: @unchecked Sendable {
     switch state {
     case .new: state = .stopped
     case .held(let continuation, let process, _): state = .held(continuation, by: process, isStopped: true)
-    case .stopped, .waiting, .over: break
+    case .stopped, .waiting, .parked, .over: break
     }
   }
 

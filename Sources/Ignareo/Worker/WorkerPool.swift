@@ -16,6 +16,8 @@ final class WorkerPool: @unchecked Sendable {
   private(set) var processes: [WorkerProcess] = []
   private let watch: WorkerWatch
   private var queue = WorkerQueue()
+  private var paced = PacedCalls()
+  private var readTimer: LoopTimer?
   private var lastID = 0
   /// How the last process that went down did; what a call that need not wait is told.
   private var lastDeath = ""
@@ -97,10 +99,50 @@ final class WorkerPool: @unchecked Sendable {
     switch call.state {
     case .waiting(_, let place):
       queue.remove(at: place)
-      call.finish(.stopped(mayHaveTakenEffect: false, message: WorkerWords.stillQueued(specification)))
+      drop(call)
+    case .parked: drop(call)
     case .held(_, let process, _): process.stop()
     case .new, .stopped, .over: break
     }
+  }
+
+  private func drop(_ call: WorkerCall) {
+    endPacing(of: call)
+    call.finish(.stopped(mayHaveTakenEffect: false, message: WorkerWords.stillQueued(specification)))
+    if call.ticket != nil { loop.execute { [self] in fill() } }
+  }
+
+  /// Whether the call's rate limit lets it start now. If not, it returns to the queue when it may.
+  private func mayStart(_ call: WorkerCall) -> Bool {
+    guard let ticket = call.ticket else { return true }
+    guard paced.leads(call, ticket) else { return false }
+    let isGranted = ticket.start { [weak self, weak call] in
+      guard let self, let call else { return }
+      unpark(call)
+      fill()
+    }
+    if !isGranted { call.park(at: nil) }
+    return isGranted
+  }
+
+  private func unpark(_ call: WorkerCall) {
+    if case .parked(let continuation, _) = call.state { call.wait(continuation, at: queue.prepend(call)) }
+  }
+
+  private func endPacing(of call: WorkerCall) { if let next = paced.remove(call) { unpark(next) } }
+
+  /// The process with the fewest calls among those that can take this one.
+  private func process(for call: WorkerCall) -> WorkerProcess? {
+    let free = processes.filter(\.hasRoom)
+    guard call.ticket != nil, !free.isEmpty else { return free.min { $0.heldCount < $1.heldCount } }
+    if let process = free.sorted(by: { $0.heldCount < $1.heldCount }).first(where: { $0.isReading() }) {
+      return process
+    }
+    // The kernel does not report that a pipe has become empty.
+    if readTimer?.isPending != true {
+      readTimer = loop.schedule(after: Limits.workerReadDelay) { [weak self] in self?.fill() }
+    }
+    return nil
   }
 
   /// A process has ended without having read it.
@@ -109,15 +151,15 @@ final class WorkerPool: @unchecked Sendable {
   /// Gives away what waits, each call to the process that has the fewest.
   func fill() {
     loop.assertCurrent()
-    while !queue.isEmpty {
-      guard let process = processes.filter(\.hasRoom).min(by: { $0.heldCount < $1.heldCount }) else { break }
-      guard let call = queue.popFirst() else { break }
+    while let next = queue.peek(), let process = process(for: next) {
+      guard let call = queue.popFirst(), mayStart(call) else { continue }
       guard call.claim.start() else {
         stop(call)
         continue
       }
       lastID += 1
       process.give(call, id: lastID)
+      endPacing(of: call)
     }
     failIfHopeless()
   }
@@ -135,7 +177,10 @@ final class WorkerPool: @unchecked Sendable {
   }
 
   private func failAll(_ failure: @autoclosure () -> TaskFailure) {
-    while let call = queue.popFirst() { call.finish(.failed(failure())) }
+    while let call = queue.popFirst() {
+      endPacing(of: call)
+      call.finish(.failed(failure()))
+    }
   }
 
   private func tellFailing() {

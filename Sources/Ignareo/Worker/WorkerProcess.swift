@@ -45,6 +45,8 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   var noise = 0
   var backoff: WorkerBackoff
   private var starts = 0
+  /// When it was last seen to have read all of its input.
+  private var caughtUpAt = Instant.zero
   /// Of what its present life has started.
   private(set) var mark = WorkerPools.mark
   /// That it has given, over all its lives.
@@ -73,6 +75,14 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   var hasRoom: Bool {
     guard case .up(let child) = state, whenRead == nil, !stopsWhenRead else { return false }
     return held.count < specification.tasksPerProcess && !child.isCongested
+  }
+
+  /// Whether a call would start soon. A process that is loading or blocked would later read its calls in one burst.
+  func isReading() -> Bool {
+    if pool.loop.now - caughtUpAt < Limits.workerReadDelay { return true }
+    guard child?.hasUnreadInput == false else { return false }
+    caughtUpAt = pool.loop.now
+    return true
   }
 
   /// Whether it is down, as it was several times before, without an answer in between.

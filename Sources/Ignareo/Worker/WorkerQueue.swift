@@ -24,6 +24,11 @@ struct WorkerQueue {
 
   mutating func remove(at place: Int) { calls[place] = nil }
 
+  mutating func peek() -> WorkerCall? {
+    while first < end, calls[first] == nil { first += 1 }
+    return calls[first]
+  }
+
   mutating func popFirst() -> WorkerCall? {
     while first < end {
       first += 1

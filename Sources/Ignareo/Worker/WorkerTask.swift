@@ -18,6 +18,7 @@ enum WorkerTask {
     }
     let (attempt, loop) = (context.run.shared, context.runner.loop)
     let call = WorkerCall(arguments) { loop.execute { attempt.begin() } }
+    call.ticket = attempt.pass?.delegateStart(to: pool.loop)
     attempt.startClaim = call.claim
     switch await pool.outcome(of: call) {
     case .answered(let value): return value

@@ -104,6 +104,7 @@ package final class ChildProcess: @unchecked Sendable {
   // MARK: Input
 
   package var isCongested: Bool { input?.isCongested ?? false }
+  package var hasUnreadInput: Bool { input?.hasUnreadBytes ?? false }
   /// All that was ever written for it.
   package var writtenBytes: Int { input?.writtenBytes ?? 0 }
 

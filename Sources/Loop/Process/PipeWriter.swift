@@ -43,6 +43,12 @@ final class PipeWriter: @unchecked Sendable {
   var queuedBytes: Int { queue.count - queueStart }
   var isCongested: Bool { queuedBytes > LoopLimits.congestedPipeBytes }
 
+  /// Whether the reader has yet to read something that was written.
+  var hasUnreadBytes: Bool {
+    var count: Int32 = 0
+    return queuedBytes > 0 || state != .closed && ioctl(descriptor, UInt(FIONREAD), &count) == 0 && count > 0
+  }
+
   /// Ignored once the pipe closes. What is written to a broken one stays in the queue.
   func write(_ body: (inout [UInt8]) -> Void) {
     loop.assertCurrent()

@@ -1,15 +1,15 @@
-import JSON
+package import JSON
 
 /// The host that a task turns to first: what `"key":"@host"` stands for.
-enum FirstURL {
-  static func host(type: String, args: JSONValue?) -> String? {
+package enum FirstURL {
+  package static func host(type: String, args: JSONValue?) -> String? {
     guard let args else { return nil }
     if type == "flow" { return url(ofFlow: args).flatMap(host(ofURL:)) }
     return args["url"]?.string.flatMap(host(ofURL:))
   }
 
   /// With its variables filled in, as far as they are known.
-  static func url(ofFlow args: JSONValue?) -> String? {
+  package static func url(ofFlow args: JSONValue?) -> String? {
     args.flatMap { args in args["steps"]?.elements.flatMap { firstURL(of: $0, args) } }
   }
 
@@ -49,7 +49,7 @@ enum FirstURL {
   }
 
   /// The host of an absolute URL (RFC 3986, section 3.2.2) in lower case, without port and user.
-  static func host(ofURL url: String) -> String? {
+  package static func host(ofURL url: String) -> String? {
     let bytes = Array(url.utf8)
     guard let colon = bytes.firstIndex(of: UInt8(ascii: ":")), bytes[colon...].starts(with: "://".utf8) else {
       return nil

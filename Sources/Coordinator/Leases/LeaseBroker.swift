@@ -1,0 +1,155 @@
+import Clockwork
+import Gate
+import Gossip
+import HTTP
+import Loop
+import Messages
+import Net
+
+/// The shell of the `LeaseTable`: keeps a channel to every node that enforces limits.
+///
+/// Guarded by: the loop's thread.
+final class LeaseBroker {
+  private struct Link {
+    let name: String
+    let authority: Authority
+    let channel: LeaseChannel
+    var session: LeaseTable.Session?
+    /// A node that is no longer a member may still run. Its link stays until its leases are known to be unused.
+    var isMember = true
+  }
+
+  /// How long a coordinator that has started waits for a node to report the leases that it holds.
+  private static let adoptionWait = Duration.seconds(5)
+
+  private let loop: EventLoop
+  private let client: HTTPClient
+  private let calls: MemberCalls
+  private let log: Log
+  private let sender: () -> ShardSender?
+  private let expectedNodes: () -> [String]?
+  private var table = LeaseTable()
+  private var links: [Int: Link] = [:]
+  /// The latest link of each node name.
+  private var numbers: [String: Int] = [:]
+  private var lastNumber = 0
+  /// Nodes whose leases are known, during adoption.
+  private var adopted: Set<String> = []
+  private var adoptionTimer: LoopTimer?
+  private var timer: LoopTimer?
+  private var isClosed = false
+
+  init(
+    on loop: EventLoop, client: HTTPClient, calls: MemberCalls, log: Log, sender: @escaping () -> ShardSender?,
+    expectedNodes: @escaping () -> [String]?
+  ) {
+    (self.loop, self.client, self.calls, self.log) = (loop, client, calls, log)
+    (self.sender, self.expectedNodes) = (sender, expectedNodes)
+  }
+
+  func nodeSeen(_ name: String, at authority: Authority, version: Int) {
+    guard !isClosed else { return }
+    if let number = numbers[name], links[number]?.authority == authority {
+      links[number]?.isMember = version >= MessageVersion.leases
+    } else {
+      nodeGone(name)
+      if version >= MessageVersion.leases { connect(name, at: authority) }
+    }
+    if version < MessageVersion.leases { noteAdopted(name) }
+  }
+
+  func nodeGone(_ name: String) { if let number = numbers[name] { links[number]?.isMember = false } }
+
+  func enforcesLimits(_ node: String) -> Bool { numbers[node].flatMap { links[$0]?.isMember } ?? false }
+
+  /// - Parameter node: nil for all of them.
+  func send(_ override: BatchOverride, to node: String? = nil) {
+    for link in links.values where link.name == node ?? link.name { link.channel.send(override) }
+  }
+
+  func close() {
+    isClosed = true
+    timer?.cancel()
+    adoptionTimer?.cancel()
+    for link in exchange(&links, with: [:]).values { link.channel.close() }
+  }
+
+  private func connect(_ name: String, at authority: Authority) {
+    lastNumber += 1
+    let number = lastNumber
+    let channel = LeaseChannel(
+      client: client, on: loop,
+      makeRequest: { [sender, calls] in
+        sender().map {
+          calls.request("/leases?\(Query(items: $0.items).encoded)", of: name, at: authority, method: "POST")
+        }
+      }, onEvent: { [weak self] in self?.handle($0, of: number) })
+    (links[number], numbers[name]) = (Link(name: name, authority: authority, channel: channel), number)
+    reopen(number)
+    guard adoptionTimer == nil else { return }
+    adoptionTimer = loop.schedule(after: Self.adoptionWait) { [weak self] in self?.startGranting() }
+  }
+
+  /// Replaces a session that has ended, unless the node has left the cluster.
+  private func reopen(_ number: Int) {
+    guard let link = links[number] else { return }
+    guard link.isMember else {
+      link.channel.close()
+      links[number] = nil
+      if numbers[link.name] == number { numbers[link.name] = nil }
+      return
+    }
+    update { links[number]?.session = $0.open(node: number, at: $1, into: &$2) }
+    link.channel.open()
+  }
+
+  private func handle(_ event: LeaseChannel.Event, of number: Int) {
+    guard let link = links[number], let session = link.session else { return }
+    switch event {
+    case .reports(let reports):
+      update { $0.receive(reports, from: session, at: $1, into: &$2) }
+      if !table.isGranting, reports.contains(.synced) { noteAdopted(link.name) }
+    case .reset:
+      // Another process has taken over the address of a node that left.
+      if !link.isMember { update { $0.nodeEnded(number, at: $1, into: &$2) } }
+      reopen(number)
+    case .refused:
+      update { $0.nodeEnded(number, at: $1, into: &$2) }
+      noteAdopted(link.name)
+      reopen(number)
+    case .failing(let cause):
+      guard link.isMember else { return }
+      log.warning(
+        "leases_not_renewed",
+        ["node": link.name, "cause": cause, "effect": "its tasks with a limit stop within a minute"])
+    }
+  }
+
+  private func noteAdopted(_ name: String) {
+    guard !table.isGranting else { return }
+    adopted.insert(name)
+    if expectedNodes()?.allSatisfy(adopted.contains) == true { startGranting() }
+  }
+
+  private func startGranting() {
+    adopted = []
+    update { $0.startGranting(at: $1, into: &$2) }
+  }
+
+  private func update(_ body: (inout LeaseTable, Instant, inout [LeaseTable.Effect]) -> Void) {
+    var effects: [LeaseTable.Effect] = []
+    body(&table, MonotonicClock.now, &effects)
+    var expired: [Int] = []
+    for effect in effects {
+      switch effect {
+      case .order(let session, let order):
+        if let link = links[session.node], link.session == session { link.channel.send(order) }
+      case .expired(let session): if links[session.node]?.session == session { expired.append(session.node) }
+      case .wake(let due):
+        timer?.cancel()
+        timer = loop.schedule(at: due) { [weak self] in self?.update { $0.wake(at: $1, into: &$2) } }
+      }
+    }
+    for number in expired { reopen(number) }
+  }
+}

@@ -1,0 +1,60 @@
+internal import Gate
+internal import HTTP
+internal import Loop
+internal import Messages
+internal import Net
+
+/// One request of a task at the gate. A task's first request also carries the task's own start.
+///
+/// Guarded by: the thread of the attempt's loop.
+final class HopPermit: RequestPermit {
+  private let pass: TaskPass
+  /// Nil if requests are not limited, as under a custom key.
+  private let ticket: GateTicket?
+  private var wasSent = false
+  private var isFinished = false
+
+  init(_ pass: TaskPass, _ ticket: GateTicket?) { (self.pass, self.ticket) = (pass, ticket) }
+
+  func admit(orResume resume: @escaping () -> Void) -> Bool {
+    guard let ticket else { return true }
+    let isAdmitted = ticket.admit(.request) { [pass] in
+      pass.noteHold(.connection)
+      resume()
+    }
+    if !isAdmitted { pass.noteHold(.limit) }
+    return isAdmitted
+  }
+
+  func clearToSend(orResume resume: @escaping () -> Void) -> Bool {
+    guard !isFinished, !pass.isWithdrawn else { return false }
+    let retry = { [self] in if clearToSend(orResume: resume) { resume() } }
+    return pass.start(orRetry: retry) && ticket?.start(orRetry: retry) ?? true
+  }
+
+  func didSend() { wasSent = true }
+
+  func finish(_ outcome: HopOutcome) {
+    isFinished = true
+    if case .response(let status, let headers, _) = outcome, status == 429 || status == 503,
+      let length = RetryAfter.pause(headers, now: WallClock.now), length > .zero
+    {
+      pass.pause(for: length, after: ticket)
+    }
+    pass.finish(ticket, observation(outcome), wasSent: wasSent)
+  }
+
+  private func observation(_ outcome: HopOutcome) -> HostOutcome {
+    switch outcome {
+    case .response(let status, let headers, let latency):
+      .response(
+        status: status, latency: latency,
+        quotas: ticket?.terms.limit.isAuto == true ? Quota.all(in: headers, now: WallClock.now) : [])
+    case .connectionFailed: .connectionFailed
+    case .timedOut: .timedOut
+    // The attempt's clock stops in the node's own queues, so an unsent request that timed out was connecting.
+    case .abandoned where pass.hasTimedOut: wasSent ? .timedOut : .connectionFailed
+    case .abandoned: .abandoned
+    }
+  }
+}

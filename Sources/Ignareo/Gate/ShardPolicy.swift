@@ -1,0 +1,40 @@
+internal import Messages
+
+/// The gate that a shard's tasks pass, and the changes to their batch that replace what their lines say.
+final class ShardPolicy: Sendable {
+  let gate: SharedGate
+  /// False for an older coordinator, which paces tasks itself and grants no leases.
+  private let enforcesLimits: Bool
+  private let priority: Int8?
+  private let customLimits: [TaskKey: TaskLimit]
+  private let hostLimits: [TaskKey: TaskLimit]
+
+  init(gate: SharedGate, enforcesLimits: Bool, override: BatchOverride? = nil) {
+    (self.gate, self.enforcesLimits, priority) = (gate, enforcesLimits, override?.priority)
+    var (custom, hosts) = ([TaskKey: TaskLimit](), [TaskKey: TaskLimit]())
+    for (name, limit) in override?.limits ?? [:] {
+      custom[TaskKey(name.utf8)] = limit
+      if let host = TaskKey(writtenHost: name) { hosts[host] = limit }
+    }
+    (customLimits, hostLimits) = (custom, hosts)
+  }
+
+  func priority(of task: TaskPolicy) -> Int { Int(priority ?? task.priority) }
+
+  /// Whether no request of the task can be limited or paused.
+  func ignores(_ task: TaskPolicy) -> Bool { !task.isKeyed && hostLimits.isEmpty }
+
+  /// The limit on the task's start; empty if there is none.
+  func limit(of task: TaskPolicy) -> TaskLimit {
+    guard enforcesLimits, let key = task.key else { return TaskLimit() }
+    return (task.hasCustomKey ? customLimits[key] : hostLimits[key]) ?? task.limit
+  }
+
+  /// The limit on a request. A custom key counts only tasks, but an adaptive one has to observe their requests.
+  func limit(of task: TaskPolicy, at host: TaskKey) -> TaskLimit {
+    guard enforcesLimits else { return TaskLimit() }
+    guard task.hasCustomKey else { return hostLimits[host] ?? task.limit }
+    let own = limit(of: task)
+    return own.isAuto ? TaskLimit(isAuto: true, outageTimeout: own.outageTimeout) : TaskLimit()
+  }
+}

@@ -1,0 +1,139 @@
+internal import Clockwork
+internal import Gate
+internal import Loop
+internal import Messages
+internal import Net
+internal import Synchronization
+
+/// Takes one attempt of a shard's task, and each of its requests, through the gate.
+///
+/// Guarded by: the thread of the attempt's loop. The pool's loop reads only `holdReason`.
+final class TaskPass: RequestGate, @unchecked Sendable {
+  /// Puts the requests of running tasks before those of any task that has sent nothing.
+  private static let runningBoost = 1_000
+  private static let reasons = HoldReason.allCases
+
+  private let task: TaskPolicy
+  private let loop: EventLoop
+  private let order: Int
+  /// Identifies the batch.
+  let group: Int
+  /// The same for all attempts of the task.
+  let identity: UInt64
+  private var policy: ShardPolicy
+  private var ticket: GateTicket?
+  private var hops: [ObjectIdentifier: GateTicket] = [:]
+  private var hasStarted = false
+  private var hasLeft = false
+  private var hasSent = false
+  /// An index into `reasons`; negative once the attempt has begun.
+  private let hold = Atomic<Int>(0)
+
+  /// False while the task expects 429 or 503, and for library sessions, whose own code handles statuses.
+  var obeysRetryAfter = false
+  /// The current request is being cancelled to wait for a pause without a connection slot.
+  var isWithdrawn = false
+  var hasTimedOut = false
+  /// Whether the last request failed because of an outage of its host.
+  private(set) var isExcused = false
+
+  init(_ task: TaskPolicy, _ policy: ShardPolicy, group: Int, index: Int, order: Int, on loop: EventLoop) {
+    (self.task, self.policy, self.group, self.order, self.loop) = (task, policy, group, order, loop)
+    identity = UInt64(truncatingIfNeeded: group &+ index)
+  }
+
+  // MARK: The task
+
+  /// Nil once the attempt has begun. Any thread.
+  var holdReason: HoldReason? {
+    let index = hold.load(ordering: .sequentiallyConsistent)
+    return index < 0 ? nil : Self.reasons[index]
+  }
+
+  func noteHold(_ reason: HoldReason) {
+    if holdReason != nil { hold.store(Self.reasons.firstIndex(of: reason) ?? 0, ordering: .relaxed) }
+  }
+
+  func noteBegun() { hold.store(-1, ordering: .sequentiallyConsistent) }
+
+  var isLimited: Bool { policy.limit(of: task) != TaskLimit() }
+
+  /// If this returns false, `resume` is called once the task is admitted.
+  func admit(orResume resume: @escaping () -> Void) -> Bool {
+    guard let key = task.key else { return true }
+    let ticket = GateTicket(key, terms, at: policy.gate, on: loop)
+    self.ticket = ticket
+    noteHold(.limit)
+    return ticket.admit(.task, orResume: resume)
+  }
+
+  /// Whether the task may act right now. If not, `retry` is called when it should ask again.
+  func start(orRetry retry: @escaping () -> Void) -> Bool {
+    if !hasStarted { hasStarted = ticket?.start(orRetry: retry) ?? true }
+    return hasStarted
+  }
+
+  /// Lets a worker pool pace the start. Nil if the task has no rate limit.
+  func delegateStart(to loop: EventLoop) -> GateTicket? {
+    ticket?.terms.limit.ratePerSecond == nil ? nil : ticket?.delegate(to: loop)
+  }
+
+  /// What is left of a `Retry-After` on the task's key.
+  var remainingPause: Duration? {
+    guard task.isKeyed, obeysRetryAfter, let key = task.key else { return nil }
+    let left = policy.gate.read { $0.pausedUntil(key) } - MonotonicClock.now
+    return left > .zero ? left : nil
+  }
+
+  func change(to policy: ShardPolicy) {
+    self.policy = policy
+    ticket?.change(to: terms)
+    for hop in hops.values { hop.change(to: terms(at: hop.key)) }
+    guard ticket == nil, holdReason == nil, !hasLeft, isLimited, let key = task.key else { return }
+    (ticket, hasStarted) = (GateTicket(key, terms, at: policy.gate, on: loop), true)
+    ticket?.countRunningTask()
+  }
+
+  func leave() {
+    hasLeft = true
+    ticket.take()?.leave()
+  }
+
+  private var terms: Claim.Terms {
+    Claim.Terms(limit: policy.limit(of: task), priority: policy.priority(of: task), order: order)
+  }
+
+  // MARK: Its requests
+
+  private func terms(at host: TaskKey) -> Claim.Terms {
+    Claim.Terms(
+      limit: policy.limit(of: task, at: host), priority: policy.priority(of: task) + (hasSent ? Self.runningBoost : 0),
+      order: order)
+  }
+
+  func permit(host: String, port: UInt16) -> (any RequestPermit)? {
+    noteHold(.connection)
+    if policy.ignores(task) { return nil }
+    let key = (task.hasCustomKey ? task.key : nil) ?? TaskKey(host.utf8)
+    let terms = terms(at: key)
+    guard terms.limit != TaskLimit() else { return HopPermit(self, nil) }
+    let hop = GateTicket(key, terms, at: policy.gate, on: loop)
+    hops[ObjectIdentifier(hop)] = hop
+    return HopPermit(self, hop)
+  }
+
+  /// Pauses the task's key, and also the host that responded if the limit there is adaptive.
+  func pause(for length: Duration, after hop: GateTicket?) {
+    policy.gate.update { gate, now, effects in
+      let end = now + min(length, Limits.longestKeyPause)
+      if obeysRetryAfter, task.isKeyed, let key = task.key { gate.pause(key, until: end, at: now, into: &effects) }
+      if let hop, hop.terms.limit.isAuto { gate.pause(hop.key, until: end, at: now, into: &effects) }
+    }
+  }
+
+  func finish(_ hop: GateTicket?, _ outcome: HostOutcome, wasSent: Bool) {
+    hasSent = hasSent || wasSent
+    if let hop { hops[ObjectIdentifier(hop)] = nil }
+    isExcused = hop?.leave(outcome, url: identity) ?? false
+  }
+}
