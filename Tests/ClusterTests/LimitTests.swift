@@ -1,0 +1,137 @@
+import Clockwork
+import Foundation
+import HTTP
+import JSON
+import Loop
+import Net
+import Testing
+
+/// A site that records when requests arrive. Under other loopback addresses it only redirects to itself.
+private final class CountingSite: HTTPHandler, @unchecked Sendable {
+  // Guarded by: the loop's thread.
+  private let loop: EventLoop
+  private var servers: [HTTPServer] = []
+  private var inFlight = 0
+  private(set) var arrivals: [Instant] = []
+  private(set) var mostInFlight = 0
+
+  static func run(
+    nodes: Int, flags: [String] = [], _ body: @escaping @Sendable (CountingSite, Crew) async throws -> Void
+  ) async throws {
+    let loop = try EventLoop.start(name: "site")
+    defer { loop.stop() }
+    try await loop.spawn {
+      let site = CountingSite(loop)
+      _ = try site.listen(on: "127.0.0.1")
+      defer { for server in site.servers { server.close() } }
+      try await Crew.run(on: loop, nodes: nodes, nodeFlags: flags) { try await body(site, $0) }
+    }.value
+  }
+
+  private init(_ loop: EventLoop) { self.loop = loop }
+
+  var url: String { "http://\(servers[0].localAddress)/" }
+
+  func listen(on host: String) throws -> String {
+    let server = try HTTPServer(loop: loop, address: SocketAddress(ip: host, port: 0)!, handler: self)
+    servers.append(server)
+    return "http://\(server.localAddress)/moved"
+  }
+
+  func handle(_ exchange: HTTPExchange) {
+    guard exchange.request.path == "/" else { return exchange.respond(status: 301, headers: ["Location": url]) }
+    arrivals.append(MonotonicClock.now)
+    inFlight += 1
+    mostInFlight = max(mostInFlight, inFlight)
+    loop.schedule(after: .milliseconds(30)) { [self] in
+      inFlight -= 1
+      exchange.respond(json: Array("{}".utf8))
+    }
+  }
+
+  func wait(for count: Int) async throws { try #require(try await Program.wait { arrivals.count >= count }) }
+
+  func sleep(_ duration: Duration) async throws { try await loop.sleep(for: duration) }
+
+  /// The most requests in 800 ms. The rest of a second allows for delays in this process on a busy machine.
+  var busiestWindow: Int {
+    arrivals.map { first in arrivals.count { $0 >= first && $0 < first + .milliseconds(800) } }.max() ?? 0
+  }
+}
+
+@Suite("Limits, as the server counts them", .serialized, .timeLimit(.minutes(5))) struct LimitTests {
+  private func get(_ url: String, _ limit: String) -> String {
+    #"{"task":"http","args":{"url":"\#(url)"},"key":"@host","limit":\#(limit)}"#
+  }
+
+  private func expectOK(_ count: Int, _ batch: String, _ crew: Crew) async throws {
+    #expect(try await Program.wait { await crew.json(batch)?["ok"]?.int == count })
+  }
+
+  @Test func redirectsFromSeveralNodesShareTheTargetsLimit() async throws {
+    try await CountingSite.run(nodes: 3) { site, crew in
+      let urls = try (1...30).map { try site.listen(on: "127.0.1.\($0)") }
+      let slots = try await crew.submit(urls.map { get($0, #"{"rate_per_s":15,"concurrency":1}"#) + "\n" }.joined())
+      try await expectOK(30, slots, crew)
+      #expect(site.busiestWindow <= 16)
+      #expect(site.mostInFlight == 1)
+    }
+  }
+
+  @Test func flowStepsCountAndTheirWaitIsNoTimeout() async throws {
+    try await CountingSite.run(nodes: 1) { site, crew in
+      let steps = Array(repeating: #"{"get":"\#(site.url)"}"#, count: 7).joined(separator: ",")
+      let flow = #"{"task":"flow","args":{"steps":[\#(steps)]},"timeout_s":2,"key":"@host","limit":{"rate_per_s":2}}"#
+      try await expectOK(1, try await crew.submit(flow), crew)
+      #expect(site.busiestWindow <= 3)
+    }
+  }
+
+  @Test func twoBatchesHoldThroughAStallAndACoordinatorRestart() async throws {
+    try await CountingSite.run(nodes: 1) { site, crew in
+      let first = try await crew.submit(lines(30, get(site.url, #"{"rate_per_s":15}"#)))
+      let second = try await crew.submit(lines(30, get(site.url, #"{"rate_per_s":14}"#)))
+      try await site.wait(for: 10)
+      crew.members[1].program.send(SIGSTOP)
+      try await site.sleep(.seconds(1))
+      crew.members[1].program.send(SIGCONT)
+      try await site.wait(for: 30)
+      try await crew.kill(Crew.coordinator)
+      try await crew.startAgain(Crew.coordinator)
+      try await expectOK(30, first, crew)
+      try await expectOK(30, second, crew)
+      #expect(site.busiestWindow <= 16)
+    }
+  }
+
+  @Test func liftedLimitReachesARunningFlow() async throws {
+    try await CountingSite.run(nodes: 1) { site, crew in
+      let step = #"{"get":"\#(site.url)"}"#
+      let flow = #"{"task":"flow","args":{"steps":[\#(step),\#(step)]},"key":"@host","limit":{"rate_per_s":0.001}}"#
+      let batch = try await crew.submit(lines(3, flow))
+      try await site.wait(for: 1)
+      let id = String(batch.dropFirst("/batches/".count))
+      let change = try Program(["change", id, "--limit", "127.0.0.1=none", "--coordinator", crew.coordinatorURL])
+      #expect(try await change.exitStatus() == 0)
+      try await expectOK(3, batch, crew)
+    }
+  }
+
+  @Test func workerThatLoadsSlowlyGetsNoBurst() async throws {
+    let worker = """
+      import json, sys, time, http.client
+      time.sleep(2.5)
+      for line in sys.stdin:
+          task = json.loads(line)
+          site = http.client.HTTPConnection(task["args"].split("/")[2])
+          site.request("GET", "/")
+          print(json.dumps(dict(id=task["id"], value=site.getresponse().status)), flush=True)
+      """
+    let flags = ["--worker", "w=python3 -c '\(worker)'", "--worker-processes", "w=1", "--worker-tasks", "w=50"]
+    try await CountingSite.run(nodes: 1, flags: flags) { site, crew in
+      let task = #"{"task":"w","args":"\#(site.url)","repeatable":true,"key":"api","limit":{"rate_per_s":8}}"#
+      try await expectOK(16, try await crew.submit(lines(16, task)), crew)
+      #expect(site.busiestWindow <= 9)
+    }
+  }
+}

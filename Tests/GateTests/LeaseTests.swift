@@ -1,0 +1,124 @@
+import Clockwork
+import Gate
+import Messages
+import Testing
+
+struct LeaseTests {
+  @Test(arguments: [2.0, 5, 20, 300], [0, 0.08]) func nodesShareARate(rate: Double, connectTime: Double) {
+    let world = GateWorld(nodes: 4)
+    world.connectTime = { connectTime }
+    for node in 0..<4 { world.redirect(Int(rate * 8), TaskLimit(ratePerSecond: rate), on: node) }
+    world.run(for: 15)
+    #expect(abs(world.count(4..<14) - rate * 10) <= rate * 0.5)
+    if rate <= 20 { #expect(world.most(within: 1) <= rate + 1) }
+    #expect(Set(world.arrivals.map(\.node)).count == 4)
+  }
+
+  @Test(arguments: [1, 2, 20]) func nodesShareSlots(slots: Int) {
+    let world = GateWorld(nodes: 3)
+    world.responseTime = { 0.1 }
+    for node in 0..<3 { world.redirect(slots * 60, TaskLimit(concurrency: slots), on: node) }
+    world.run(for: 5)
+    #expect(world.mostInFlight == slots)
+    #expect(world.arrivals.count >= slots * 48)
+    #expect(Set(world.arrivals.map(\.node)).count == 3)
+  }
+
+  @Test func slowRateRotatesAndSurvivesRestarts() {
+    let world = GateWorld(nodes: 3)
+    for node in 0..<3 { world.redirect(30, TaskLimit(ratePerSecond: 1.0 / 60), on: node) }
+    for _ in 0..<12 {
+      world.run(for: 97)
+      world.restartCoordinator()
+    }
+    #expect(world.most(within: 59.8) == 1)
+    #expect(world.arrivals.count == 20)
+    #expect(Set(world.arrivals.map(\.node)).count == 3)
+  }
+
+  @Test func slowBatchOnAnotherNodeDoesNotSlowAFastOne() {
+    let world = GateWorld(nodes: 2)
+    world.redirect(300, TaskLimit(ratePerSecond: 20), on: 0)
+    world.redirect(10, TaskLimit(ratePerSecond: 0.2), on: 1, tag: 1)
+    world.run(for: 12)
+    #expect(world.count(1..<11) >= 190)
+    #expect(world.count(0..<12, tag: 1) == 2)
+  }
+
+  @Test func leaseOutlivesItsChannelByAMinuteAndThenMoves() {
+    let world = GateWorld(nodes: 2)
+    world.submit(500, TaskLimit(ratePerSecond: 2), tag: 0)
+    world.run(for: 9)
+    world.nodes[0].isConnected = false
+    world.submit(500, TaskLimit(ratePerSecond: 2), on: 1, tag: 1)
+    world.run(for: 80)
+    #expect(world.count(9..<69, tag: 0) >= 119)
+    #expect(world.count(75..<85, tag: 1) >= 19)
+    #expect(world.most(within: 1) <= 3)
+  }
+
+  @Test func nodeStalledBeyondTheTermDoesNotUseItsOldLease() {
+    let world = GateWorld(nodes: 2)
+    for node in 0..<2 { world.submit(300, TaskLimit(ratePerSecond: 10), on: node) }
+    world.run(for: 0.2)
+    world.nodes[0].stalledUntil = world.now + .seconds(70)
+    world.run(for: 140)
+    #expect(world.most(within: 1) <= 11)
+    #expect(world.arrivals.count == 600)
+  }
+
+  @Test func endedNodeFreesItsLeaseButNotItsDebt() {
+    let world = GateWorld(nodes: 2)
+    world.submit(1, TaskLimit(ratePerSecond: 0.1))
+    world.run(for: 1)
+    world.nodes[0].isConnected = false
+    world.withTable { $0.nodeEnded(0, at: world.now, into: &$1) }
+    world.run(for: 1)
+    world.submit(1, TaskLimit(ratePerSecond: 0.1), on: 1)
+    world.run(for: 10)
+    #expect(world.count(10..<12) == 1)
+  }
+
+  @Test(arguments: 1...40 as ClosedRange<UInt64>) func limitsHoldAndWorkEndsUnderRandomFaults(seed: UInt64) {
+    var random = SplitMix64(seed: seed)
+    let world = GateWorld(nodes: .random(in: 1...5, using: &random), seed: seed)
+    let (rate, slots) = (Double(Int.random(in: 1...20, using: &random)), Int.random(in: 1...6, using: &random))
+    world.connectTime = { [unowned world] in .random(in: -1...0.5, using: &world.random) }
+    world.responseTime = { [unowned world] in .random(in: 0...0.3, using: &world.random) }
+    var expected = 0
+    for _ in 0..<25 {
+      let node = Int.random(in: world.nodes.indices, using: &random)
+      let limit = TaskLimit(ratePerSecond: Bool.random(using: &random) ? rate : rate / 2, concurrency: slots)
+      let choice = Int.random(in: 0..<7, using: &random)
+      switch choice {
+      case 0, 1: world.after(0, on: node) { world.submit(3, limit, on: node, steps: 2) }
+      case 2, 3: world.after(0, on: node) { world.redirect(6, limit, on: node) }
+      case 4: world.nodes[node].stalledUntil = world.now + .seconds(2)
+      case 5: world.connect(node)
+      default: if world.nodes.allSatisfy({ $0.stalledUntil < world.now }) { world.restartCoordinator() }
+      }
+      if choice < 4 { expected += 6 }
+      world.run(for: .random(in: 0.01...1, using: &random))
+    }
+    world.run(for: 300)
+    #expect(world.most(within: 1) <= rate + 1)
+    #expect(world.mostInFlight <= slots)
+    #expect(world.arrivals.count == expected)
+    #expect(world.table.keyCount == 0)
+    #expect(world.nodes.allSatisfy { $0.gate.keyCount == 0 })
+  }
+
+  @Test func streamDeliversOnceAndInOrderOverLossyMessages() {
+    var random = SplitMix64(seed: 1)
+    var (sender, receiver) = (LeaseStream<Int>(), LeaseStream<Int>())
+    var (messages, delivered) = ([(offset: Int, items: [Int])](), [Int]())
+    for item in 0..<500 {
+      sender.append(item)
+      messages.append((sender.offset, sender.nextItems()))
+      let message = messages.suffix(item == 499 ? 1 : 5).randomElement(using: &random)!
+      delivered += receiver.accept(message.items, from: message.offset, acknowledging: 0)
+      if Bool.random(using: &random) { _ = sender.accept([Int](), from: 0, acknowledging: receiver.received) }
+    }
+    #expect(delivered == Array(0..<500))
+  }
+}
