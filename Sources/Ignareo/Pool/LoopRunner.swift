@@ -115,7 +115,7 @@ package final class LoopRunner: @unchecked Sendable {
           pass: attempt.pass, trace: attempt.startLine.trace))
     }
 
-    override var deadline: Instant { attempt.deadline }
+    override var deadline: Instant { attempt.deadline + shared.heldTime(at: runner.loop.now) }
 
     override func run(_ isolation: isolated LoopIsolation) async {
       guard runner.begins(attempt, reportTo: delivery) else { return }
