@@ -22,6 +22,7 @@ package final class TLSContext: @unchecked Sendable {
     believing authorities: TLSAuthorities?, as identity: TLSIdentity? = nil, protocols: [String] = ["http/1.1"]
   ) throws(TLSFailure) -> TLSContext {
     let context = TLSContext(TLS_client_method(), protocols)
+    defer { withExtendedLifetime(authorities) {} }
     try context.show(identity)
     context.protocols.withUnsafeBufferPointer {
       _ = SSL_CTX_set_alpn_protos(context.pointer, $0.baseAddress, UInt32($0.count))
@@ -32,6 +33,9 @@ package final class TLSContext: @unchecked Sendable {
         TLSStream.of(ssl)?.lacksCertificate = true
         return 0
       }
+    } else {
+      // A server that protects only some paths asks after it has read the request (RFC 8446, section 4.6.2).
+      SSL_CTX_set_post_handshake_auth(context.pointer, 1)
     }
     if let authorities {
       SSL_CTX_set1_cert_store(context.pointer, authorities.store)
@@ -56,6 +60,7 @@ package final class TLSContext: @unchecked Sendable {
     protocols: [String] = ["http/1.1"], answerToOthers: [UInt8] = []
   ) throws(TLSFailure) -> TLSContext {
     let context = TLSContext(TLS_server_method(), protocols)
+    defer { withExtendedLifetime(clients) {} }
     context.answerToOthers = answerToOthers
     shim_refuse_renegotiation(context.pointer)
     // It shows what it was given; else OpenSSL would look for what vouches for it at each handshake.
@@ -93,6 +98,7 @@ package final class TLSContext: @unchecked Sendable {
 
   private func show(_ identity: TLSIdentity?) throws(TLSFailure) {
     guard let identity else { return }
+    defer { withExtendedLifetime(identity) {} }
     ERR_clear_error()
     let isTaken =
       SSL_CTX_use_certificate(pointer, identity.certificates[0].pointer) == 1
@@ -114,14 +120,18 @@ package final class TLSContext: @unchecked Sendable {
     }
   }
 
+  /// The result points into `offered`, which OpenSSL keeps valid until it has copied the choice.
   fileprivate func choose(among offered: UnsafeBufferPointer<UInt8>) -> (UnsafePointer<UInt8>, UInt8)? {
-    var chosen: UnsafeMutablePointer<UInt8>?  // OpenSSL's answer: valid as long as what it chose from.
-    var count: UInt8 = 0
-    let result = protocols.withUnsafeBufferPointer {
-      SSL_select_next_proto(
-        &chosen, &count, $0.baseAddress, UInt32($0.count), offered.baseAddress, UInt32(offered.count))
+    protocols.withUnsafeBufferPointer { own in
+      var chosen: UnsafeMutablePointer<UInt8>?  // Points into `own`: valid within this closure.
+      var count: UInt8 = 0
+      let result = SSL_select_next_proto(
+        &chosen, &count, own.baseAddress, UInt32(own.count), offered.baseAddress, UInt32(offered.count))
+      guard result == OPENSSL_NPN_NEGOTIATED,
+        let range = offered.firstRange(of: UnsafeBufferPointer(start: chosen, count: Int(count)))
+      else { return nil }
+      return (offered.baseAddress! + range.lowerBound, count)
     }
-    return result == OPENSSL_NPN_NEGOTIATED ? chosen.map { (UnsafePointer($0), count) } : nil
   }
 }
 

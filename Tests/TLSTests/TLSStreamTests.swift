@@ -202,6 +202,21 @@ struct TLSStreamTests {
     #expect(try isLetIn(nil) == false)
   }
 
+  @Test("a client certificate is sent when the server asks for it after the request")
+  func postHandshakeAuthentication() throws {
+    let authority = TestAuthority()
+    let trusted = try TLSAuthorities(pem: authority.certificate)
+    let client = try TLSContext.client(believing: trusted, as: TLSIdentity(pem: authority.issue(subject: "me").text))
+    let server = try TLSContext.server(as: TLSIdentity(pem: authority.issue().text), believing: trusted)
+    var pair = try Pair(to: "localhost", contexts: (client, server))
+    SSL_set_verify(pair.server.ssl, SSL_VERIFY_PEER | SSL_VERIFY_POST_HANDSHAKE, nil)
+    try pair.shakeHands()
+    #expect(try pair.send([1]) == [1] && pair.server.peerNames == nil)
+    try #require(SSL_verify_client_post_handshake(pair.server.ssl) == 1 && SSL_do_handshake(pair.server.ssl) == 1)
+    _ = try pair.deliver(to: pair.client, from: pair.server)
+    #expect(try pair.answer([2]) == [2] && pair.server.peerNames != nil)
+  }
+
   @Test("texts that are no certificates are refused with what is missing")
   func badTexts() throws {
     let (one, other) = (TestAuthority().issue(), TestAuthority().issue())
