@@ -99,6 +99,12 @@ package final class TLSStream {
       // Each call reads one record, and `clear` has room for all that can come of one `bytes`.
       if SSL_read_ex(ssl, clear.baseAddress! + filled, clear.count - filled, &count) == 1 {
         filled += count
+        // Another read would allocate a record buffer only to find no input.
+        guard input.isEmpty, SSL_has_pending(ssl) == 0, SSL_in_init(ssl) == 0 else { continue }
+        // Reading a session ticket allocates a write buffer, which an idle connection would keep. Freeing is safe only
+        // here, between records (CVE-2024-4741).
+        SSL_free_buffers(ssl)
+        return filled
       } else if isStarved {
         guard SSL_in_init(ssl) == 0 || shim_renegotiations(ssl) <= Self.mostRenegotiations else {
           throw TLSFailure(.other, "it begins its TLS anew again and again")
@@ -150,7 +156,10 @@ package final class TLSStream {
   }
 
   private func failure() -> TLSFailure {
-    if let refusal { return refusal }
+    if let refusal {
+      ERR_clear_error()
+      return refusal
+    }
     let latest = TLSFailure.latest(isOpen: isOpen)
     // TLS 1.2 has no alert of its own for it.
     let isMeant = latest.cause == .alert(40) || latest.refusesOwnCertificate
