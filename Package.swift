@@ -119,7 +119,7 @@ let package = Package(
     tests(of: "Batch", ["Batch", "Messages", "Clockwork", "JSON"]),
     tests(of: "Tables", ["Tables", "JSON"]),
     tests(of: "TLS", ["TLS", "Certificates", "COpenSSL"]),
-    tests(of: "Loop", ["Loop", "Clockwork"]),
+    tests(of: "Loop", ["Loop", "DNS", "Clockwork"]),
     tests(of: "Flags", ["Flags", "Loop", "HTTP"]),
     tests(of: "Charsets", ["Charsets", "Clockwork"]),
     tests(of: "Net", ["Net", "TLS", "Certificates", "Loop", "HTTP", "Clockwork"]),

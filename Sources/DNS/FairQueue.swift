@@ -1,3 +1,5 @@
+import Clockwork
+
 /// Waiters by group. Groups take turns, and each is first in, first out. All operations take constant time.
 struct FairQueue {
   private struct Entry {
@@ -10,7 +12,7 @@ struct FairQueue {
   private var entries: [WaiterID: Entry] = [:]
   /// Has exactly the groups in `turns`. An empty group is dropped at its turn.
   private var ends: [UInt64: (first: WaiterID?, last: WaiterID?)] = [:]
-  private var turns: ArraySlice<UInt64> = []
+  private var turns = Fifo<UInt64>()
 
   mutating func append(_ waiter: WaiterID, group: UInt64) {
     let list = ends[group]

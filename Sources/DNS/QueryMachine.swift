@@ -37,7 +37,7 @@ struct QueryMachine {
     var slotEnd = Instant.distantFuture
     var usesTCP = false
     /// Oldest first. Each has its own id, which distinguishes a lost query from a slow response.
-    var transmissions: [(id: UInt16, server: Int)] = []
+    var transmissions: [(id: UInt16, server: Int, mark: QueryWindow.Mark?)] = []
     var waited = Duration.zero
     var waitedForServer = Duration.zero
     var rejections = 0
@@ -52,11 +52,12 @@ struct QueryMachine {
   private var timers = QueryTimers()
   private var queries: [QueryID: Query] = [:]
   private var byWireID: [UInt16: QueryID] = [:]
-  private var udpQueue: ArraySlice<QueryID> = []
-  private var tcpQueue: ArraySlice<QueryID> = []
+  private var udpQueue = Fifo<QueryID>()
+  private var tcpQueue = Fifo<QueryID>()
   private var tcpConnections = 0
   private var completions: [Completion] = []
   private var loadedUntil = Instant.zero
+  private var lossyUntil = Instant.zero
   private var lastNumber = 0
 
   init(_ settings: ResolvConf, random: any RandomNumberGenerator) {
@@ -74,7 +75,7 @@ struct QueryMachine {
   /// Queries in flight start over with the new servers.
   mutating func configure(_ settings: ResolvConf, into effects: inout [ResolverEffect]) {
     guard settings != self.settings else { return }
-    (self.settings, order, udpQueue, tcpQueue) = (settings, ServerOrder(settings), [], [])
+    (self.settings, order, udpQueue, tcpQueue) = (settings, ServerOrder(settings), Fifo(), Fifo())
     for query in queries.values.sorted(by: { $0.id.number < $1.id.number }) {
       cancel(query.id, into: &effects)
       if case .abandoned = query.phase { continue }
@@ -121,7 +122,9 @@ struct QueryMachine {
     case .final(let resolution):
       let wasDropped = index > 0 && query.transmissions[index - 1].server == server
       let wasRejected = query.rejections >= settings.servers.count && !query.hasShrunkWindow
-      if wasDropped || wasRejected { window.shrink() } else { window.grow() }
+      if wasDropped { lossyUntil = now + DNSLimits.load.time }
+      if wasDropped || wasRejected { window.shrink(at: now) }
+      if let mark = query.transmissions[index].mark { window.responded(to: mark, at: now) }
       complete(query, resolution, into: &effects)
     case .truncated where !query.usesTCP:
       releaseSlot(of: &query)
@@ -197,8 +200,10 @@ struct QueryMachine {
       forget(query.transmissions.remove(at: 1).id, into: &effects)
     }
     byWireID[id] = query.id
-    query.transmissions.append((id, query.server))
+    query.transmissions.append((id, query.server, query.usesTCP ? nil : window.acquire(at: now)))
     var wait = query.usesTCP ? settings.timeout : query.waitedForServer + DNSLimits.retransmission
+    // While the server drops queries, four tries would fail healthy names. The window paces the additional ones.
+    if now < lossyUntil, !query.usesTCP { wait = DNSLimits.retransmission + random.jitter(upTo: DNSLimits.slotTime) }
     if settings.servers.count > 1 { wait = min(wait, settings.timeout - query.waitedForServer) }
     wait = max(min(wait, query.timeout - query.waited), DNSLimits.slotTime)
     (query.phase, query.phaseEnd) = (.sent(wait), now + wait)
@@ -206,7 +211,6 @@ struct QueryMachine {
       tcpConnections += 1
       query.slot = .tcp
     } else {
-      window.acquire()
       (query.slot, query.slotEnd) = (.udp, now + DNSLimits.slotTime)
     }
     let server = settings.servers[query.server]
@@ -241,14 +245,15 @@ struct QueryMachine {
       if query.hasShrunkWindow { window.restore() }
       return complete(query, Resolution(failure), into: &effects)
     }
-    if query.wasRefused, !query.hasShrunkWindow {
-      window.shrink()
-      query.hasShrunkWindow = true
-    }
+    if query.wasRefused, rounds == 1 { query.hasShrunkWindow = window.shrink(at: now) }
     let pause = min(DNSLimits.backoff.lowerBound * (1 << (rounds - 1)), DNSLimits.backoff.upperBound)
     (query.phase, query.phaseEnd) = (.backingOff, now + pause + random.jitter(upTo: pause / 2))
     // Refusals arrive at once. Freeing their slots at once would run the whole queue into the overloaded server.
-    if query.wasRefused { query.slotEnd = now + DNSLimits.backoff.lowerBound } else { releaseSlot(of: &query) }
+    if query.wasRefused, rounds == 1 {
+      query.slotEnd = now + DNSLimits.backoff.lowerBound
+    } else {
+      releaseSlot(of: &query)
+    }
     store(query)
   }
 
