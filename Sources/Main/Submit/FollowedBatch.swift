@@ -12,16 +12,20 @@ struct FollowedBatch: Sendable {
   /// - Returns: the batch as it ended, as bytes and as values.
   func end(_ choice: OutputChoice, _ output: OutputFile?) async throws(Failure) -> (JSONValue, BatchStatus) {
     let writer = output.map { ResultWriter(choice, $0) }
+    let progress = ProgressFollower(client, id)
     let reading = writer.map { writer in
       let reader = ResultReader(
         client, id, after: 0, validates: writer.parsesLines, line: writer.add, pause: writer.flush)
-      return client.loop.spawn { try await reader.read(follow: true) }
+      return client.loop.spawn {
+        defer { progress.wake() }
+        try await reader.read(follow: true)
+      }
     }
     defer {
       reading?.cancel()
       writer?.end()
     }
-    let end = try await ProgressFollower(client, id).follow()
+    let end = try await progress.follow(expectsWake: reading != nil)
     if let reading {
       let outcome = await withTaskCancellationHandler {
         await reading.result

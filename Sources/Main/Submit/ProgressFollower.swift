@@ -9,6 +9,8 @@ final class ProgressFollower: @unchecked Sendable {
   /// A small batch is over at once, a large one is asked about a few times a second.
   private static let firstPause = Duration.milliseconds(20)
   private static let longestPause = Duration.milliseconds(250)
+  /// Where nothing is drawn and `wake()` announces the end, polls only feed the log.
+  private static let quietPause = Duration.seconds(1)
   /// A node that has just been started may have the type that a batch waits for.
   private static let typesMayCome = Duration.seconds(2)
 
@@ -20,13 +22,22 @@ final class ProgressFollower: @unchecked Sendable {
   /// When it was first seen that no node has a type of the batch's tasks.
   private var missingSince: Instant?
   private var hasToldMissing = false
+  private var sleeper: Task<Void, any Error>?
+  private var isWoken = false
 
   init(_ client: ClusterClient, _ id: String, draws: Bool = Terminal.errorIsTerminal) {
     (self.client, self.id, self.draws) = (client, id, draws)
   }
 
+  /// The batch has probably ended: polls at once.
+  func wake() {
+    isWoken = true
+    sleeper?.cancel()
+  }
+
+  /// - Parameter expectsWake: the caller calls `wake()` at the batch's end.
   /// - Returns: the batch as it ended, as bytes and as values.
-  func follow() async throws(Failure) -> (JSONValue, BatchStatus) {
+  func follow(expectsWake: Bool = false) async throws(Failure) -> (JSONValue, BatchStatus) {
     defer { draw(nil) }
     var patience = Patience(client)
     var saidSo = false
@@ -51,8 +62,9 @@ final class ProgressFollower: @unchecked Sendable {
         try await patience.wait(after: error)
         continue
       }
-      try await sleep(pause)
-      pause = min(pause * 1.5, Self.longestPause)
+      if !isWoken { try await sleep(pause) }
+      isWoken = false
+      pause = min(pause * 1.5, expectsWake && !draws ? Self.quietPause : Self.longestPause)
     }
   }
 
@@ -68,11 +80,14 @@ final class ProgressFollower: @unchecked Sendable {
   }
 
   private func sleep(_ pause: Duration) async throws(Failure) {
-    do {
-      try await client.loop.sleep(for: pause)
-    } catch {
-      throw Failure("interrupted", status: .interrupted)
+    let sleeper = client.loop.spawn { [client] () async throws in try await client.loop.sleep(for: pause) }
+    self.sleeper = sleeper
+    await withTaskCancellationHandler {
+      _ = await sleeper.result
+    } onCancel: {
+      sleeper.cancel()
     }
+    if Task.isCancelled { throw Failure("interrupted", status: .interrupted) }
   }
 
   private func say(_ text: String) {
