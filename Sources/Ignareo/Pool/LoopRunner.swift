@@ -126,7 +126,8 @@ package final class LoopRunner: @unchecked Sendable {
       // Its work is done: what the node takes to look through the value is no time of the task's.
       if isLong { shared.noteHeld(true) }
       let outcome =
-        isLong ? await runner.outcomeBeside(result) : LoopRunner.outcome(of: result, cancellation, attempt)
+        isLong && !attempt.prepared.boundsDepth
+        ? await runner.outcomeBeside(result) : LoopRunner.outcome(of: result, cancellation, attempt)
       attempt.share = shared.share
       runner.ended(attempt, shared.hasActed ? outcome.withEffect : outcome, reportTo: delivery)
     }
@@ -294,7 +295,7 @@ package final class LoopRunner: @unchecked Sendable {
     of result: Result<JSONValue, any Error>, _ cancellation: TaskRun.Cancellation?, _ attempt: Attempt
   ) -> TaskOutcome {
     switch (result, cancellation) {
-    case (.success(let value), _): outcome(of: value)
+    case (.success(let value), _): outcome(of: value, isShallow: attempt.prepared.boundsDepth)
     // The task may know better than we what took so long.
     case (.failure(let failure as TaskFailure), .timeout) where failure.code == .timeout: .error(failure.bounded)
     case (.failure, .timeout): .error(attempt.timedOut)
@@ -312,9 +313,9 @@ package final class LoopRunner: @unchecked Sendable {
   }
 
   /// A value that could not be read again where it goes fails its own task, not the line it would stand in.
-  private static func outcome(of value: JSONValue) -> TaskOutcome {
+  private static func outcome(of value: JSONValue, isShallow: Bool = false) -> TaskOutcome {
     if value.bytes.count > Limits.valueBytes { return .error(.tooLarge(valueBytes: value.bytes.count)) }
-    if value.isNested(deeperThan: Limits.valueDepth) { return .error(.tooDeep("the task's value")) }
+    if !isShallow, value.isNested(deeperThan: Limits.valueDepth) { return .error(.tooDeep("the task's value")) }
     return .ok(value)
   }
 }

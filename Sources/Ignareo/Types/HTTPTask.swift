@@ -11,7 +11,9 @@ enum HTTPTask {
   static let type = TaskType(name: "http", summary: "makes one HTTP request", schema: HTTPArguments.schema) {
     value throws(TaskFailure) in
     let arguments = try HTTPArguments(value)
-    return PreparedTask(isRepeatable: arguments.isRepeatable, waitsForPlace: true, authority: arguments.host) {
+    return PreparedTask(
+      isRepeatable: arguments.isRepeatable, boundsDepth: true, waitsForPlace: true, authority: arguments.host
+    ) {
       try await run(arguments, $0)
     }
   }

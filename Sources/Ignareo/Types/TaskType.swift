@@ -37,13 +37,16 @@ package struct PreparedTask: Sendable {
   package let waitsForPlace: Bool
   /// The `host:port` of its first request, if preparing it has revealed that.
   package let authority: String?
+  /// Whether `run` keeps its value within `Limits.valueDepth`, so that the node need not scan it.
+  package let boundsDepth: Bool
   /// One attempt, on the loop of its context. Its value is one JSON value.
   package let run: @Sendable (TaskContext) async throws -> JSONValue
 
   package init(
-    isRepeatable: Bool, waitsForPlace: Bool = false, authority: String? = nil,
+    isRepeatable: Bool, boundsDepth: Bool = false, waitsForPlace: Bool = false, authority: String? = nil,
     run: @escaping @Sendable (TaskContext) async throws -> JSONValue
   ) {
+    self.boundsDepth = boundsDepth
     (self.isRepeatable, self.waitsForPlace, self.authority) = (isRepeatable, waitsForPlace, authority)
     self.run = run
   }
