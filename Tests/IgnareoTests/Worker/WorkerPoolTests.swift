@@ -55,6 +55,36 @@ struct WorkerPoolTests {
     }
   }
 
+  @Test("a hand-back that arrives after a process got the task, but before the task's loop knows, stops nothing")
+  func lateHandBack() async throws {
+    try await withWorker(echo) { bench async throws in
+      try await bench.event("worker_started")
+      let record = try bench.add("7")
+      // The notice of the start is a job of its own, so yielding job by job finds the gap before it.
+      for _ in 0..<1000 where bench.worker.processes[0].heldCount == 0 { await Task.yield() }
+      switch record.state {
+      case .running(let attempt), .placing(let attempt):
+        guard case .held(let run) = attempt.phase else { fallthrough }
+        run.runner.handBack(attempt) { _ in }
+      default: Issue.record("the task is \(record.state)")
+      }
+      #expect(try await bench.pool.end(of: record).value?.int == 7)
+      #expect(bench.worker.counts.restarts == 0)
+    }
+  }
+
+  @Test("a withdrawn call reaches no process, even before its cancellation arrives")
+  func withdrawnCall() async throws {
+    try await withWorker(echo) { bench async throws in
+      let call = WorkerCall(.null) { Issue.record("a process got the call") }
+      #expect(call.claim.withdraw())
+      guard case .stopped(mayHaveTakenEffect: false, _) = await bench.worker.outcome(of: call) else {
+        Issue.record("the call was not stopped")
+        return
+      }
+    }
+  }
+
   @Test("a process with several tasks may answer in any order")
   func anyOrder() async throws {
     let reversing = """
