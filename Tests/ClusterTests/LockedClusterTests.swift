@@ -42,6 +42,32 @@ import Testing
     try? FileManager.default.removeItem(atPath: folder)
   }
 
+  @Test("a read-only token finds a task's credential in no route, and the submitter's results stay exact")
+  func redaction() async throws {
+    try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)
+    _ = try await run(["certs", "init", cluster])
+    _ = try await run(["certs", "issue", "boss", "worker", "--secure", cluster])
+    let boss = try await start("coordinator", "boss")
+    let worker = try await start("node", "worker", join: boss)
+    func output(_ arguments: [String], as role: String, input: String = "") async throws -> String {
+      let token = try String(contentsOfFile: "\(cluster)/\(role).token", encoding: .utf8)
+      let program = try Program(
+        arguments + ["--ca", "\(cluster)/authorities.pem", "--coordinator", boss.http],
+        environment: ["IGNAREO_TOKEN": token.trimmingCharacters(in: .newlines)], input: input)
+      _ = try await program.exitStatus()
+      return program.output.trimmingCharacters(in: .newlines)
+    }
+    let step = #"{"assert":{"from":"password","equals":"x"},"message":"{{password}} is wrong"}"#
+    let task = #"{"task":"flow","args":{"vars":{"password":"s3cret"},"steps":[\#(step)]}}"#
+    let id = try await output(["submit", "-", "--detach"], as: "submit", input: task + "\n")
+    #expect(try await output(["results", id, "--follow"], as: "submit").contains("s3cret is wrong"))
+    for command in [["results", id], ["errors", id], ["why", id, "0", "--json"], ["report", id]] {
+      let shown = try await output(command, as: "read")
+      #expect(shown.contains("… is wrong") && !shown.contains("s3cret"), "\(command)")
+    }
+    try await end([boss, worker])
+  }
+
   @Test("the commands lock it; its own people work as before, and strangers get nothing from any member")
   func lock() async throws {
     try FileManager.default.createDirectory(atPath: folder, withIntermediateDirectories: true)

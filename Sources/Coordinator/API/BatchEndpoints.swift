@@ -47,7 +47,7 @@ final class BatchEndpoints {
           ? "The batch has no task yet." : "The batch has \(batch.total) tasks, from index 0 to \(batch.total - 1).",
         instance: exchange.request.path)
     }
-    TaskDocument.read(index, of: batch, dispatcher) { document in
+    TaskDocument.read(index, of: batch, dispatcher, redactsValue: exchange.needsRedaction) { document in
       if let document { exchange.respond(json: document) } else { exchange.respond(.unreadable) }
     }
   }

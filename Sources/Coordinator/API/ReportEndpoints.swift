@@ -16,7 +16,7 @@ extension ResultEndpoints {
 
   /// All that is known of the batch as a page that needs no server.
   func report(_ batch: BatchRecord, _ exchange: HTTPExchange) {
-    gatherErrors(of: batch, for: exchange) { [self] errors in
+    gatherErrors(of: batch, for: exchange, redacts: true) { [self] errors in
       let kinds = (batch.errors?.groups ?? []).sorted { $0.count > $1.count }.prefix(Self.mostExamples)
       gatherTasks(kinds.compactMap(\.examples.first), of: batch) { [self] examples in
         gatherActivity(of: batch) { [dispatcher] activity in
@@ -48,7 +48,7 @@ extension ResultEndpoints {
     _ then: @escaping ([(Int, [UInt8])]) -> Void
   ) {
     guard let index = indexes.first else { return then(found) }
-    TaskDocument.read(index, of: batch, dispatcher) { [self] document in
+    TaskDocument.read(index, of: batch, dispatcher, redactsValue: true) { [self] document in
       let found = found + (document.map { [(index, $0)] } ?? [])
       gatherTasks(Array(indexes.dropFirst()), of: batch, found: found, then)
     }

@@ -44,7 +44,9 @@ final class ResultEndpoints {
       }
       exchange.respond(json: writer.bytes)
     }
-    guard by ?? "status" == "status", batch.summary.results == batch.resultCount, batch.damage == nil else {
+    guard by ?? "status" == "status", batch.summary.results == batch.resultCount, batch.damage == nil,
+      !exchange.needsRedaction
+    else {
       return ResultWalk(batch, exchange, take: { summary.take($0) }, then: respond).go()
     }
     summary = batch.summary
@@ -53,53 +55,39 @@ final class ResultEndpoints {
 
   /// Failures, alike ones together.
   func listErrors(_ batch: BatchRecord, _ exchange: HTTPExchange) {
-    gatherErrors(of: batch, for: exchange) { exchange.respond(json: $0) }
+    gatherErrors(of: batch, for: exchange, redacts: exchange.needsRedaction) { exchange.respond(json: $0) }
   }
 
   /// Only of a batch that had ended under an earlier release are the results read.
-  func gatherErrors(of batch: BatchRecord, for exchange: HTTPExchange, _ then: @escaping ([UInt8]) -> Void) {
-    if let errors = batch.errors { return then(Self.document(of: errors, batch)) }
+  func gatherErrors(
+    of batch: BatchRecord, for exchange: HTTPExchange, redacts: Bool, _ then: @escaping ([UInt8]) -> Void
+  ) {
+    let finish = { (errors: ErrorGroups) in
+      var document = ErrorsDocument(errors, of: batch)
+      guard redacts else { return then(document.bytes) }
+      ResultRedaction(
+        document.groups.map { ($0["examples"]?.elements?.first?.int ?? 0, $0) }, of: batch, on: exchange.loop
+      ) { groups in
+        guard let groups else { return exchange.respond(.unreadable) }
+        document.groups = groups
+        then(document.bytes)
+      }.run()
+    }
+    if let errors = batch.errors { return finish(errors) }
     var errors = ErrorGroups()
     let created = batch.createdAt
     ResultWalk(batch, exchange) {
       errors.add(result: $0, of: created)
     } then: {
       batch.errors = errors
-      then(Self.document(of: errors, batch))
+      finish(errors)
     }.go()
   }
 
-  private static func write(_ batch: BatchRecord, into writer: inout JSONWriter) {
+  static func write(_ batch: BatchRecord, into writer: inout JSONWriter) {
     writer.member("id", batch.id.text)
     writer.member("state", BatchDocument.state(of: batch))
     writer.member("total", batch.total)
-  }
-
-  private static func document(of errors: ErrorGroups, _ batch: BatchRecord) -> [UInt8] {
-    var writer = JSONWriter()
-    writer.object {
-      write(batch, into: &$0)
-      $0.member("failed", errors.count)
-      $0.array("groups") { array in
-        for group in errors.groups.sorted(by: { $0.count > $1.count }) { write(group, into: &array) }
-      }
-      $0.member("others", errors.others)
-    }
-    return writer.bytes
-  }
-
-  private static func write(_ group: ErrorGroups.Group, into array: inout JSONWriter) {
-    array.object {
-      $0.member("count", group.count)
-      $0.member("code", group.code)
-      $0.member("host", ifPresent: group.host)
-      $0.member("http_status", ifPresent: group.httpStatus)
-      $0.member("message", group.message)
-      $0.member("first_at", group.firstAt.rfc3339)
-      $0.member("last_at", group.lastAt.rfc3339)
-      $0.member("nodes", group.nodes)
-      $0.array("examples") { examples in for index in group.examples { examples.int(index) } }
-    }
   }
 }
 
@@ -129,12 +117,19 @@ private final class ResultWalk: @unchecked Sendable {
       guard case .success(let lines) = read else { return exchange.respond(.unreadable) }
       // Without one, what is left cannot be read: the answer tells of the rest.
       seq = lines.last?.seq ?? last
-      let look: @Sendable () -> Void = { [self] in
-        for line in lines { take(JSONValue(trusted: line.bytes.dropLast())) }
-      }
-      SideThread.compute(lines.reduce(0) { $0 + $1.bytes.count }, on: exchange.loop, look) { [exchange] in
-        exchange.loop.execute { self.go() }
-      }
+      guard exchange.needsRedaction else { return look(at: lines) }
+      ResultRedaction(lines: lines, of: batch, on: exchange.loop) { [self] redacted in
+        if let redacted { look(at: redacted) } else { exchange.respond(.unreadable) }
+      }.run()
+    }
+  }
+
+  private func look(at lines: [ResultLine]) {
+    let look: @Sendable () -> Void = { [self] in
+      for line in lines { take(JSONValue(trusted: line.bytes.dropLast())) }
+    }
+    SideThread.compute(lines.reduce(0) { $0 + $1.bytes.count }, on: exchange.loop, look) { [exchange] in
+      exchange.loop.execute { self.go() }
     }
   }
 }

@@ -161,6 +161,15 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private func take(_ lines: [ResultLine]) {
     failedReads = 0
     let chosen = selection.statuses.map { statuses in lines.filter { statuses.contains($0.status) } } ?? lines
+    guard exchange.needsRedaction else { return send(chosen) }
+    ResultRedaction(lines: chosen, of: batch, on: exchange.loop) { [self] redacted in
+      if let redacted { return send(redacted) }
+      end()
+      exchange.abort()
+    }.run()
+  }
+
+  private func send(_ chosen: [ResultLine]) {
     let bytes = chosen.reduce(0) { $0 + $1.bytes.count }
     guard selection.format == .lines else {
       // Rows of long values take a while.

@@ -20,8 +20,11 @@ struct TaskDocument {
   let times: PlaceTally
 
   /// Gives its JSON; nil where the journal cannot be read now.
+  ///
+  /// - Parameter redactsValue: credentials are masked in the result's value too. In everything else they always are.
   static func read(
-    _ index: Int, of batch: BatchRecord, _ dispatcher: Dispatcher, _ then: @escaping ([UInt8]?) -> Void
+    _ index: Int, of batch: BatchRecord, _ dispatcher: Dispatcher, redactsValue: Bool,
+    _ then: @escaping ([UInt8]?) -> Void
   ) {
     let progress = dispatcher.task(index, of: batch)
     let place = dispatcher.machine.scheduler.placeInLine(of: index, in: batch.id)
@@ -39,25 +42,27 @@ struct TaskDocument {
             batch: batch, index: index, task: tasks[index], result: fields, progress: progress, place: place,
             times: dispatcher.keeper.places)
           let head = document.head
-          SideThread.compute(count, on: loop, { Self.whole(head, result) }, then: then)
+          let task = tasks[index].map { JSONValue(trusted: $0.bytes) }
+          SideThread.compute(.max, on: loop, { Self.whole(head, task, result, redactsValue: redactsValue) }, then: then)
         }
       }
     }
   }
 
   /// The document, with the result as its last member.
-  private static func whole(_ head: [UInt8], _ result: JSONValue?) -> [UInt8] {
-    guard let result else { return head }
-    var bytes: [UInt8] = []
-    bytes.reserveCapacity(head.count + result.bytes.count + 16)
-    bytes += head.dropLast()
-    bytes += #","result":"#.utf8
-    bytes += result.bytes
-    bytes.append(UInt8(ascii: "}"))
-    return bytes
+  private static func whole(_ head: [UInt8], _ task: JSONValue?, _ result: JSONValue?, redactsValue: Bool) -> [UInt8] {
+    let task = task.map(RedactedTask.init)
+    let redactor = task?.redactor ?? Redactor()
+    var writer = JSONWriter()
+    writer.object { object in
+      redactor.document(JSONValue(trusted: head[...])).forEachMember { object.member($0.string, $1) }
+      object.member("task", ifPresent: task?.document)
+      object.member("result", ifPresent: result.map { redactor.document($0, keepsValue: !redactsValue) })
+    }
+    return writer.bytes
   }
 
-  /// All but the result.
+  /// All but the task and the result.
   private var head: [UInt8] {
     var writer = JSONWriter()
     // Until its result is durable, it runs for all to see.
@@ -68,7 +73,6 @@ struct TaskDocument {
       $0.member("index", index)
       if let id = task?.id { $0.member("id", raw: id) }
       $0.member("state", state)
-      if let task { $0.member("task", ShownTask.document(task.bytes)) }
       if let reason = progress?.waitingFor, result == nil {
         $0.member("waiting_for", reason.name)
         if let until = reason.until { $0.member("until", batch.timestamp(of: until).rfc3339) }

@@ -2,6 +2,7 @@ import Batch
 import Clockwork
 import JSON
 import Loop
+import Messages
 
 /// `GET /batches/{id}/activity`: a batch's last quarter of an hour in columns of ten seconds, and what is odd about it.
 struct BatchActivity {
@@ -101,7 +102,7 @@ struct BatchActivity {
   ) {
     array.object {
       $0.member("index", task.index)
-      if let id = tasks[task.index]?.id { $0.member("id", raw: id) }
+      $0.member("id", ifPresent: tasks[task.index]?.id.flatMap { JSONValue(trusted: $0).string }.map(Redactor().text))
       $0.member("node", task.node)
       $0.member("host", ifPresent: specs[task.index]?.destinationName)
       $0.member("running_s", max(0, (now - task.sentAt).inSeconds * 10).rounded() / 10)

@@ -1,6 +1,8 @@
 internal import Clockwork
 internal import HTTP
 internal import JSON
+internal import Loop
+internal import Messages
 internal import Net
 
 /// `/tasks`: registering, listing, waiting, cancelling.
@@ -81,7 +83,7 @@ final class TaskEndpoints {
     do throws(Problem) {
       let (places, limit) = (try TaskQuery.state(exchange.request), try TaskQuery.limit(exchange.request))
       let records = places.map { pool.newest(limit, in: $0) } ?? pool.newest(limit)
-      exchange.respond(json: pool.listing(of: records))
+      Self.respond(to: exchange, with: [pool.listing(of: records)[...]])
     } catch {
       exchange.respond(error)
     }
@@ -91,11 +93,18 @@ final class TaskEndpoints {
     do throws(Problem) {
       let wait = try TaskQuery.wait(exchange.request)
       let record = try find(id, exchange)
-      let join = Join([record], for: wait ?? .zero, on: pool.loop) { _ in exchange.respond(json: record.json) }
+      let join = Join([record], for: wait ?? .zero, on: pool.loop) { _ in Self.respond(to: exchange, with: record.json)
+      }
       exchange.onAbort { join.abandon() }
     } catch {
       exchange.respond(error)
     }
+  }
+
+  private static func respond(to exchange: HTTPExchange, with parts: [ArraySlice<UInt8>]) {
+    guard exchange.needsRedaction else { return exchange.respond(json: parts) }
+    let redact: @Sendable () -> JSONValue = { Redactor().document(JSONValue(trusted: ArraySlice(parts.joined()))) }
+    SideThread.compute(.max, on: exchange.loop, redact) { exchange.respond(json: [$0.bytes]) }
   }
 
   func cancel(_ id: String, _ exchange: HTTPExchange) {

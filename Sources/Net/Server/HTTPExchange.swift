@@ -33,6 +33,8 @@ package final class HTTPExchange: @unchecked Sendable {
   package let isOverTLS: Bool
   /// Who asks, at a locked server; nil: anybody may do everything.
   package internal(set) var caller: Caller?
+  /// A read-only caller must not learn the credentials that results contain.
+  package var needsRedaction: Bool { caller?.role == .read }
   /// What its answer is counted by: a place among the handler's `routes`.
   package var route: Int?
   private var connection: HTTPServerConnection?

@@ -106,5 +106,5 @@ export function curl(task) {
 export function isWhole(task) {
   const hidden = ["auth", "client_cert", "ca"];
   const text = JSON.stringify(task ?? {}, (key, value) => (hidden.includes(key) ? "\u0000" : value));
-  return !text.includes("\\u0000") && !text.includes("…@");
+  return !text.includes("\\u0000") && !text.includes("…");
 }

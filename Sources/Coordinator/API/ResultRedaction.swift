@@ -1,0 +1,65 @@
+import Batch
+import JSON
+import Loop
+import Messages
+
+/// Redacts results or errors, each with the credentials of its own task, which it reads from the journal in slices.
+///
+/// Guarded by: the loop's thread.
+final class ResultRedaction: @unchecked Sendable {
+  private static let documentsPerTurn = 100
+
+  private let batch: BatchRecord
+  private let loop: EventLoop
+  private let done: ([JSONValue]?) -> Void
+  private var pending: ArraySlice<(task: Int, document: JSONValue)>
+  private var redacted: [JSONValue] = []
+
+  /// - Parameter done: gets nil if the journal cannot be read now.
+  init(
+    _ documents: [(task: Int, document: JSONValue)], of batch: BatchRecord, on loop: EventLoop,
+    done: @escaping ([JSONValue]?) -> Void
+  ) {
+    (pending, self.batch, self.loop, self.done) = (documents[...], batch, loop, done)
+  }
+
+  convenience init(
+    lines: [ResultLine], of batch: BatchRecord, on loop: EventLoop, done: @escaping ([ResultLine]?) -> Void
+  ) {
+    let documents = lines.map { (task: Self.task(of: $0), document: JSONValue(trusted: $0.bytes.dropLast())) }
+    self.init(documents, of: batch, on: loop) { redacted in
+      guard let redacted else { return done(nil) }
+      done(zip(lines, redacted).map { ResultLine(seq: $0.seq, status: $0.status, bytes: $1.bytes + [0x0a]) })
+    }
+  }
+
+  /// Stops at the index, which precedes the value.
+  private static func task(of line: ResultLine) -> Int {
+    struct Found: Error { let index: Int }
+    do throws(Found) {
+      try JSONValue(trusted: line.bytes.dropLast()).forEachMember { key, value throws(Found) in
+        if key.string == "index" { throw Found(index: value.int ?? 0) }
+      }
+      return 0
+    } catch { return error.index }
+  }
+
+  func run() {
+    guard !pending.isEmpty else { return done(redacted) }
+    let taskBytes = max(1, batch.journal.engine.end(of: batch.journal.tasks) / max(1, batch.total))
+    let slice = pending.prefix(max(1, min(Self.documentsPerTurn, CoordinatorLimits.pooledBytes / taskBytes)))
+    pending = pending.dropFirst(slice.count)
+    batch.journal.readTasks(Set(slice.map(\.task)).sorted()) { [self] read in
+      guard case .success(let tasks) = read else { return done(nil) }
+      let pairs = slice.map {
+        (task: tasks[$0.task].map { JSONValue(trusted: $0.bytes) } ?? .null, document: $0.document)
+      }
+      let redact: @Sendable () -> [JSONValue] = { pairs.map { RedactedTask($0.task).redactor.document($0.document) } }
+      // Redaction is much slower than parsing, so it always leaves the loop.
+      SideThread.compute(.max, on: loop, redact) { [self] in
+        redacted += $0
+        loop.execute { self.run() }
+      }
+    }
+  }
+}

@@ -1,0 +1,54 @@
+/// How likely a header, parameter or JSON member is to hold a credential, judging by its name.
+enum CredentialName {
+  case unrelated
+  /// A credential in a request, but often plain data in a response: `key`, `session`.
+  case ambiguous
+  case certain
+
+  /// Only the end of a longer name counts.
+  static let longest = 64
+
+  private static let fragments = [
+    "password", "passwd", "passphrase", "passcode", "secret", "token", "apikey", "accesskey", "privatekey", "appkey",
+    "authkey", "credential", "authorization", "cookie", "signature", "sessionid", "sessid", "csrf", "xsrf",
+  ].map { Array($0.utf8) }
+  private static let words = Set(
+    ["key", "auth", "pass", "pwd", "pw", "pin", "sig", "sid", "session", "jwt", "otp", "bearer", "appid", "cvv"]
+      .map { Array($0.utf8) })
+
+  init(_ name: some BidirectionalCollection<UInt8>) {
+    let words = Self.words(of: name.suffix(Self.longest))
+    // `max_tokens` and `total_tokens` are counts.
+    let joined = Array(words.filter { words.count == 1 || !$0.elementsEqual("tokens".utf8) }.joined())
+    let isCertain = joined.indices.contains { start in
+      Self.fragments.contains { $0[0] == joined[start] && joined[start...].starts(with: $0) }
+    }
+    self = isCertain ? .certain : words.contains(where: Self.words.contains) ? .ambiguous : .unrelated
+  }
+
+  /// In lower case, split at punctuation, digits and camel-case boundaries.
+  private static func words(of name: some Sequence<UInt8>) -> [[UInt8]] {
+    var spaced: [UInt8] = []
+    var followsLowerCase = false
+    for byte in name {
+      let (isLower, isUpper) = (byte &- 0x61 < 26, byte &- 0x41 < 26)
+      if isUpper, followsLowerCase { spaced.append(0x20) }
+      spaced.append(isLower || isUpper ? byte | 0x20 : 0x20)
+      followsLowerCase = isLower
+    }
+    return spaced.split(separator: 0x20).map(Array.init)
+  }
+
+  /// APIs put keys into headers of any name, so request headers are shown by an allowlist.
+  static func isPublicHeader(_ name: String) -> Bool {
+    let name = name.lowercased()
+    return publicHeaders.contains(name)
+      || ["accept", "content-", "if-", "sec-fetch-", "sec-ch-"].contains(where: name.hasPrefix)
+  }
+
+  private static let publicHeaders: Set = [
+    "cache-control", "date", "dnt", "expect", "host", "origin", "pragma", "prefer", "priority", "range", "referer",
+    "te",
+    "traceparent", "upgrade-insecure-requests", "user-agent", "x-request-id", "x-requested-with",
+  ]
+}

@@ -1,0 +1,70 @@
+/// Finds credentials in text by their syntax: `://user:password@`, `api_key=value` and `"password": "value"`.
+struct CredentialScanner {
+  let text: [UInt8]
+  /// Whether ambiguous names count everywhere, and not only in a URL's query.
+  let isRequest: Bool
+
+  /// Ascending and disjoint. Takes time linear in the text.
+  var ranges: [Range<Int>] {
+    var found: [Range<Int>] = []
+    var offset = 0
+    while offset < text.count {
+      let range: Range<Int>? =
+        switch text[offset] {
+        case UInt8(ascii: "="): parameter(at: offset)
+        case UInt8(ascii: ":"): userInfo(at: offset) ?? member(at: offset)
+        default: nil
+        }
+      if let range, !range.isEmpty { found.append(range) }
+      offset = range?.upperBound ?? offset + 1
+    }
+    return found
+  }
+
+  private func userInfo(at colon: Int) -> Range<Int>? {
+    guard text[colon...].starts(with: "://".utf8) else { return nil }
+    let start = colon + 3
+    let authority = text[start..<end(from: start, at: isRequest ? "/?" : "/? \"<\n")]
+    return authority.lastIndex(of: UInt8(ascii: "@")).map { start..<$0 }
+  }
+
+  private func parameter(at equals: Int) -> Range<Int>? {
+    let name = name(before: equals)
+    let isInQuery = name.startIndex > 0 && "?&#".utf8.contains(text[name.startIndex - 1])
+    guard isCredential(name, orAmbiguous: isRequest || isInQuery) else { return nil }
+    let start = equals + 1
+    return quoted(at: start) ?? start..<end(from: start, at: isRequest ? "&\n" : "& \"<\r\n")
+  }
+
+  private func member(at colon: Int) -> Range<Int>? {
+    guard let quote = text[..<colon].lastIndex(where: { $0 > 0x20 }), isQuote(text[quote]),
+      isCredential(name(before: quote), orAmbiguous: isRequest),
+      let start = text[(colon + 1)...].firstIndex(where: { $0 > 0x20 })
+    else { return nil }
+    return quoted(at: start)
+  }
+
+  private func quoted(at quote: Int) -> Range<Int>? {
+    guard quote < text.count, isQuote(text[quote]) else { return nil }
+    var end = quote + 1
+    while end < text.count, text[end] != text[quote] { end += text[end] == UInt8(ascii: "\\") ? 2 : 1 }
+    return quote + 1..<min(end, text.count)
+  }
+
+  private func name(before end: Int) -> ArraySlice<UInt8> {
+    let window = text[..<end].suffix(CredentialName.longest)
+    let boundary = window.lastIndex { ($0 | 0x20) &- 0x61 >= 26 && $0 &- 0x30 >= 10 && !"_-.%[]".utf8.contains($0) }
+    return boundary.map { window[($0 + 1)...] } ?? window
+  }
+
+  private func isCredential(_ name: ArraySlice<UInt8>, orAmbiguous: Bool) -> Bool {
+    let kind = CredentialName(name)
+    return kind == .certain || orAmbiguous && kind == .ambiguous
+  }
+
+  private func isQuote(_ byte: UInt8) -> Bool { byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "'") }
+
+  private func end(from start: Int, at stops: String) -> Int {
+    text[start...].firstIndex(where: stops.utf8.contains) ?? text.count
+  }
+}

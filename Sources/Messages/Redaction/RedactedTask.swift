@@ -1,0 +1,91 @@
+package import JSON
+
+/// A task without its credentials, and the redactor that masks them in its results.
+package struct RedactedTask: Sendable {
+  /// An unknown header's shorter value is masked in the task, but is too likely a setting to be masked in results.
+  private static let shortestUnnamedKey = 12
+
+  package private(set) var document = JSONValue.null
+  package private(set) var redactor = Redactor()
+  /// The values that a flow assigns to each variable.
+  private var definitions: [String: [JSONValue]] = [:]
+  /// Variables that end up in a credential, and those of them whose definitions are not yet followed.
+  private var secretVariables: Set<String> = []
+  private var unresolved: [String] = []
+
+  package init(_ task: JSONValue) {
+    // The first pass finds the credentials; the second masks them also where they occur earlier in the task.
+    _ = redact(task)
+    while let variable = unresolved.popLast() {
+      for value in definitions[variable] ?? [] { _ = mask(value) }
+    }
+    document = redact(task)
+  }
+
+  private mutating func redact(_ task: JSONValue) -> JSONValue {
+    let type = task["task"]?.string
+    return task.mapChildren { name, value in
+      switch (name, type) {
+      case ("args", "http"), ("args", "flow"): request(value)
+      // Its arguments are its result, and are sent nowhere.
+      case ("args", "echo"): value
+      case ("args", _), ("id", _): data(value)
+      default: value
+      }
+    }
+  }
+
+  private mutating func request(_ arguments: JSONValue) -> JSONValue {
+    if let string = arguments.string { return .string(text(string)) }
+    return arguments.mapChildren { name, value in
+      switch name {
+      case "ca": return .null
+      case "auth", "client_cert":
+        // The first element of `[user, password]` is not a secret.
+        _ = mask(value.mapChildren { $1.elements?.last ?? $1 })
+        return .null
+      case "headers": return value.kind == .object ? value.mapChildren { header($0, $1) } : mask(value)
+      case "proxy":
+        guard let proxy = value.string, !proxy.contains("://") else { return data(value) }
+        return .string(String(text("://" + proxy).dropFirst(3)))
+      case "vars", "set":
+        value.forEachMember { definitions[$0.string, default: []].append($1) }
+        return value.mapChildren { secretVariables.contains($0) ? mask($1) : member($0, $1) }
+      case "json", "form", "query", "return": return data(value)
+      case "regex": return value
+      default: return request(value)
+      }
+    }
+  }
+
+  private mutating func header(_ name: String, _ value: JSONValue) -> JSONValue {
+    if CredentialName(name.utf8) != .unrelated { return mask(value) }
+    if CredentialName.isPublicHeader(name) { return data(value) }
+    return Redactor.masked(value) { if $0.utf8.count >= Self.shortestUnnamedKey || $0.contains("{{") { learn($0) } }
+  }
+
+  private mutating func data(_ value: JSONValue) -> JSONValue {
+    value.string.map { .string(text($0)) } ?? value.mapChildren { member($0, $1) }
+  }
+
+  private mutating func member(_ name: String, _ value: JSONValue) -> JSONValue {
+    CredentialName(name.utf8) == .unrelated ? data(value) : mask(value)
+  }
+
+  private mutating func text(_ text: String) -> String {
+    let bytes = Array(text.utf8)
+    let ranges = CredentialScanner(text: bytes, isRequest: true).ranges
+    for range in ranges { learn(String(decoding: bytes[range], as: UTF8.self)) }
+    return Redactor.masking(ranges + redactor.knownValues(in: bytes), in: bytes)
+  }
+
+  private mutating func mask(_ value: JSONValue) -> JSONValue { Redactor.masked(value) { learn($0) } }
+
+  private mutating func learn(_ credential: String) {
+    redactor.learn(credential)
+    for placeholder in credential.split(separator: "{{", omittingEmptySubsequences: false).dropFirst() {
+      let variable = String(placeholder.drop { $0 == " " }.prefix { !"}./| ".contains($0) })
+      if secretVariables.insert(variable).inserted { unresolved.append(variable) }
+    }
+  }
+}

@@ -1,0 +1,111 @@
+import HTTP
+package import JSON
+
+/// Masks credentials in results and messages: by name, by syntax, and wherever a known value is echoed.
+package struct Redactor: Sendable {
+  package static let mask = "…"
+
+  /// Shorter values would match ordinary text.
+  private static let shortestValue = 4
+  /// A message may quote only the start of a value. This also bounds the work per byte.
+  private static let sufficientPrefix = 16
+  private static let mostValues = 512
+
+  /// By their first byte.
+  private var values: [UInt8: Set<[UInt8]>] = [:]
+  private var valueCount = 0
+
+  /// One that knows no values; `RedactedTask.redactor` knows those of a task.
+  package init() {}
+
+  /// Learns a credential, its percent-encodings, and its parts: `Bearer TOKEN`, `a=COOKIE; b=COOKIE`, `user:PASSWORD`.
+  mutating func learn(_ credential: String) {
+    guard valueCount < Self.mostValues else { return }
+    let bytes = Array(credential.utf8)
+    let parts = bytes.split(separator: UInt8(ascii: ";")).compactMap { part in
+      part.dropFirst().firstIndex(where: " =:".utf8.contains).map { Array(part[($0 + 1)...]) }
+    }
+    let encodings = [
+      Array(PercentEncoding.encoded(credential).utf8), PercentEncoding.decoded(bytes, plusIsSpace: true),
+    ]
+    for value in [bytes] + encodings + parts where value.count >= Self.shortestValue && valueCount < Self.mostValues {
+      if values[value[0], default: []].insert(value).inserted { valueCount += 1 }
+    }
+  }
+
+  package func text(_ text: String) -> String {
+    let bytes = Array(text.utf8)
+    let ranges = CredentialScanner(text: bytes, isRequest: false).ranges + knownValues(in: bytes)
+    return ranges.isEmpty ? text : Self.masking(ranges, in: bytes)
+  }
+
+  /// A result, or any document that contains ids, errors or values. Its other members stay as they are.
+  ///
+  /// - Parameter keepsValue: of a task's value, only the `url` is redacted.
+  package func document(_ document: JSONValue, keepsValue: Bool = false) -> JSONValue {
+    document.mapChildren { name, child in
+      switch name {
+      case "value" where keepsValue: child["url"] == nil ? child : child.mapChildren { $0 == "url" ? data($1) : $1 }
+      case "value", "id", "submitted_id", "message", "url": data(child)
+      default: self.document(child, keepsValue: keepsValue)
+      }
+    }
+  }
+
+  private func data(_ value: JSONValue) -> JSONValue {
+    if let string = value.string { return .string(text(string)) }
+    return value.mapChildren { name, child in
+      CredentialName(name.utf8) == .certain ? Self.masked(child) { _ in } : data(child)
+    }
+  }
+
+  func knownValues(in text: [UInt8]) -> [Range<Int>] {
+    guard valueCount > 0 else { return [] }
+    var found: [Range<Int>] = []
+    var offset = 0
+    while offset < text.count {
+      var longest = 0
+      for value in values[text[offset]] ?? [] {
+        var common = 1
+        while common < value.count, offset + common < text.count, value[common] == text[offset + common] { common += 1 }
+        if common >= min(value.count, Self.sufficientPrefix) { longest = max(longest, common) }
+      }
+      if longest > 0 { found.append(offset..<offset + longest) }
+      offset += max(1, longest)
+    }
+    return found
+  }
+
+  /// Keeps the structure, booleans and short numbers, which are settings.
+  static func masked(_ value: JSONValue, found: (String) -> Void) -> JSONValue {
+    guard value.kind == .string || value.kind == .number && value.bytes.count >= shortestValue else {
+      return value.mapChildren { masked($1, found: found) }
+    }
+    found(value.string ?? value.text)
+    return .string(mask)
+  }
+
+  /// Overlapping ranges get one mask.
+  static func masking(_ ranges: [Range<Int>], in text: [UInt8]) -> String {
+    var masked: [UInt8] = []
+    var end = 0
+    for range in ranges.sorted(by: { $0.lowerBound < $1.lowerBound }) {
+      if range.lowerBound >= end { masked += text[end..<range.lowerBound] + mask.utf8 }
+      end = max(end, range.upperBound)
+    }
+    return String(decoding: masked + text[end...], as: UTF8.self)
+  }
+}
+
+extension JSONValue {
+  /// Transforms an object's members, or an array's elements, whose name is empty.
+  func mapChildren(_ transform: (_ name: String, JSONValue) -> JSONValue) -> JSONValue {
+    var writer = JSONWriter()
+    switch kind {
+    case .object: writer.object { object in forEachMember { object.member($0.string, transform($0.string, $1)) } }
+    case .array: writer.array { array in forEachElement { array.value(transform("", $0)) } }
+    default: return self
+    }
+    return JSONValue(trusted: writer.bytes[...])
+  }
+}
