@@ -50,6 +50,40 @@ import Testing
     #expect(found.groups[0].message.utf8.count < 310)
   }
 
+  @Test("a cause at many hosts is one group, which names its most frequent host, also after a restart")
+  func manyHosts() throws {
+    let hosts = (0..<1_200).map { "\(String($0, radix: 36)).example" } + Array(repeating: "late", count: 200)
+    var found = groups(try hosts.map { try error("dns", "\($0):80: resolve \($0): no such name (GET http://\($0))") })
+    #expect(found.groups.map(\.count) == [1_400] && found.groups[0].host == nil)
+    #expect(found.groups[0].spread?.count == 1_000 && found.groups[0].spread?.top.first == "late")
+    var writer = JSONWriter()
+    writer.array { found.write(into: &$0) }
+    found.seal()
+    #expect(ErrorGroups(try JSONValue.parse(writer.bytes), others: 0) == found)
+  }
+
+  @Test("a frequent failure gets a group although rare ones came first and keep coming")
+  func lateCause() throws {
+    let found = groups(try (0..<600).map { try error($0 >= 300 && $0 % 2 == 0 ? "frequent" : "rare\($0)", "") })
+    #expect(found.largest?.code == "frequent" && found.largest?.count == 150)
+    #expect(found.groups.reduce(found.others) { $0 + $1.count } == 600)
+  }
+
+  @Test("failed attempts are reported while they are recent or tasks back off")
+  func failingAttempts() throws {
+    var failing = FailingAttempts()
+    func codes(at second: Int, isBackingOff: Bool = false) -> [String]? {
+      failing.groups(at: .zero + .seconds(second), isBackingOff: isBackingOff)?.groups.map(\.code)
+    }
+    for second in 0..<100 {
+      let error = try error(second < 20 ? "dns" : "connect", "")
+      _ = failing.add(error, of: 0, on: "n", at: Timestamp(milliseconds: 0), now: .zero + .seconds(second))
+      if second == 40 { #expect(codes(at: second) == ["dns", "connect"]) }
+    }
+    #expect(codes(at: 100) == ["connect"] && codes(at: 200) == nil)
+    #expect(codes(at: 200, isBackingOff: true) == ["connect"])
+  }
+
   @Test("the journal gives them back as they were")
   func journal() throws {
     let found = groups([

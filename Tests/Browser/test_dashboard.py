@@ -72,6 +72,19 @@ def test_failures_run_again(page, cluster):
     page.sees(".notices", "nothing was sent")
 
 
+def test_failing_attempts_are_shown_across_hosts(page, cluster):
+    def fail(n):
+        return {"task": "fail", "attempts": 8, "args": {"code": "connect", "message": f"GET http://h{n}.example/"}}
+
+    batch = cluster.submit(*map(fail, range(5)), name="outage")
+    page.open(f"/batches/{batch}")
+    page.sees(".failures", "5 hosts")
+    page.sees(".failures", "being retried")
+    page.click("button", "Cancel")
+    page.click("dialog button.grave", "Cancel")
+    page.sees("main .state", "cancelled")
+
+
 def test_the_failures_of_one_host_run_again(page, cluster):
     def fail(host):
         return {"task": "fail", "args": {"code": "assertion", "message": f"GET http://{host}/ gave no price"}}

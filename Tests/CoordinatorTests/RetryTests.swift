@@ -51,6 +51,25 @@ import Testing
       })
   }
 
+  @Test("attempts that fail are shown before their task has a result")
+  func failing() async throws {
+    try await RestartTests.run(
+      { coordinator, _ in
+        try coordinator.node("n1") { shard in
+          for task in shard.tasks {
+            shard.fail(task, #"{"code":"connect","message":"GET http://a/","retryable":true}"#)
+          }
+          shard.end()
+        }
+        let path = try await coordinator.submit(#"[{"task":"echo","attempts":1000}]"#)
+        let batch = try await coordinator.wait(for: path) { $0["failing"] != nil }
+        #expect(batch["failing"]?["host"]?.string == "a")
+        let errors = try await coordinator.get("\(path)/errors").json
+        #expect(errors["failed"]?.int == 0 && errors["failing"]?.elements?.first?["code"]?.string == "connect")
+        return path
+      }, { _, path in path })
+  }
+
   @Test("what missed its deadline runs again by its code alone, though it ended as cancelled")
   func deadline() async throws {
     try await RestartTests.run(

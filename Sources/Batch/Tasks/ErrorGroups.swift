@@ -20,68 +20,104 @@ package struct ErrorSource: Hashable, Sendable {
     host = (error["http"]?["url"]?.string ?? ErrorGroups.url(in: message)).flatMap(FirstURL.host(ofURL:))
     httpStatus = error["http"]?["status"]?.int
   }
+
+  package var withoutHost: ErrorSource { ErrorSource(code: code, httpStatus: httpStatus) }
 }
 
-/// A batch's failures, alike ones together: counted as they come, so that whoever asks what broke reads no results.
+/// A batch's failures in groups, counted as they come, so that listing them reads no results.
 ///
-/// Alike are those with one code, host, answered status and message, its numbers, identifiers and addresses left out.
+/// A group has one code, host, HTTP status and message, ignoring the numbers, names and URLs in it. Once a cause
+/// occurs at more than three hosts, its groups merge into one.
 package struct ErrorGroups: Sendable, Equatable {
   package struct Group: Sendable, Equatable {
     package let code: String
-    package let host: String?
-    /// What the server answered, where one did.
+    /// Nil if the errors name no host, or if `spread` is set.
+    package fileprivate(set) var host: String?
+    package fileprivate(set) var spread: HostSpread?
     package let httpStatus: Int?
-    /// The first one's.
+    /// That of the first example.
     package let message: String
     package fileprivate(set) var count: Int
-    package let firstAt: Timestamp
+    package fileprivate(set) var firstAt: Timestamp
     package fileprivate(set) var lastAt: Timestamp
-    /// The first few that gave it.
+    /// The first few that reported it.
     package fileprivate(set) var nodes: [String]
     /// Indexes of the first few tasks.
     package fileprivate(set) var examples: [Int]
+
+    fileprivate mutating func absorb(_ other: Group) {
+      count += other.count
+      (firstAt, lastAt) = (min(firstAt, other.firstAt), max(lastAt, other.lastAt))
+      for index in other.examples where examples.count < mostExamples && !examples.contains(index) {
+        examples.append(index)
+      }
+      for node in other.nodes where nodes.count < mostNodes && !nodes.contains(node) { nodes.append(node) }
+      if let host = other.host { spread?.add(host, times: other.count) }
+    }
+
+    /// The members that say what failed where, and how often.
+    package func writeCause(into object: inout JSONWriter) {
+      object.member("count", count)
+      object.member("code", code)
+      object.member("host", ifPresent: host)
+      spread?.write(into: &object)
+      object.member("http_status", ifPresent: httpStatus)
+    }
   }
 
   private struct Kind: Hashable {
     let source: ErrorSource
     let pattern: [UInt8]
+    var spansHosts = false
+
+    /// Each site words its error pages differently, so across hosts the status alone is the cause.
+    var acrossHosts: Kind {
+      Kind(source: source.withoutHost, pattern: source.httpStatus == nil ? pattern : [], spansHosts: true)
+    }
   }
 
   private static let mostGroups = 200
+  private static let mostSeparateHosts = 3
   private static let mostExamples = 3
   private static let mostNodes = 10
-  /// Of a message, what is kept and compared.
+  /// So much of a message is kept and compared.
   private static let messageBytes = 300
 
   package private(set) var groups: [Group] = []
-  /// Failures beyond the groups.
+  /// Failures in none of the groups.
   package private(set) var others = 0
-  private var places: [Kind: Int] = [:]
+  package private(set) var count = 0
+  /// Parallel to `groups`, until sealed. A new group replaces the lightest and inherits its weight (Space-Saving), so
+  /// that a frequent failure gets a group however late it begins.
+  private var slots: [(kind: Kind, inherited: Int)] = []
+  private var indexes: [Kind: Int] = [:]
 
   package init() {}
 
-  package private(set) var count = 0
+  package var largest: Group? { groups.max { $0.count < $1.count } }
 
-  /// - Parameter error: the error object of a result.
+  /// - Parameter error: the error object of a result or an attempt.
   @discardableResult
-  package mutating func add(
-    _ error: JSONValue, of index: Int, on node: String?, at time: Timestamp
-  ) -> ErrorSource {
+  package mutating func add(_ error: JSONValue, of index: Int, on node: String?, at time: Timestamp) -> ErrorSource {
     let message = Self.cut(error["message"]?.string ?? "")
     let source = ErrorSource(error)
-    let kind = Kind(source: source, pattern: Self.pattern(message))
-    guard let place = places[kind] else {
-      begin(kind, message, index, node, time)
-      return source
-    }
+    let kind = Kind(source: source, pattern: Self.pattern(message, host: source.host))
+    let single = Group(
+      code: source.code, host: source.host, httpStatus: source.httpStatus, message: message, count: 1, firstAt: time,
+      lastAt: time, nodes: node.map { [$0] } ?? [], examples: [index])
     count += 1
-    groups[place].count += 1
-    groups[place].lastAt = max(groups[place].lastAt, time)
-    if groups[place].examples.count < Self.mostExamples { groups[place].examples.append(index) }
-    if let node, groups[place].nodes.count < Self.mostNodes, !groups[place].nodes.contains(node) {
-      groups[place].nodes.append(node)
+    if let known = indexes[kind] ?? indexes[kind.acrossHosts] ?? mergeHosts(for: kind) {
+      groups[known].absorb(single)
+    } else {
+      insert(single, as: kind)
     }
     return source
+  }
+
+  /// No more failures come: frees what only counting needs.
+  package mutating func seal() {
+    (slots, indexes) = ([], [:])
+    for index in groups.indices { groups[index].spread?.seal() }
   }
 
   /// Adds a result's line, if it has an error.
@@ -100,15 +136,40 @@ package struct ErrorGroups: Sendable, Equatable {
     count += 1
   }
 
-  private mutating func begin(_ kind: Kind, _ message: String, _ index: Int, _ node: String?, _ time: Timestamp) {
-    guard groups.count < Self.mostGroups else { return addOther() }
-    count += 1
-    places[kind] = groups.count
-    groups.append(
-      Group(
-        code: kind.source.code, host: kind.source.host, httpStatus: kind.source.httpStatus, message: message, count: 1,
-        firstAt: time,
-        lastAt: time, nodes: node.map { [$0] } ?? [], examples: [index]))
+  private mutating func insert(_ group: Group, as kind: Kind) {
+    func weight(_ index: Int) -> Int { groups[index].count + slots[index].inherited }
+    if groups.count < Self.mostGroups, slots.count == groups.count {
+      indexes[kind] = groups.count
+      groups.append(group)
+      slots.append((kind, 0))
+    } else if let lightest = slots.indices.min(by: { weight($0) < weight($1) }) {
+      others += groups[lightest].count
+      indexes[slots[lightest].kind] = nil
+      indexes[kind] = lightest
+      slots[lightest] = (kind, weight(lightest))
+      groups[lightest] = group
+    } else {
+      others += 1
+    }
+  }
+
+  /// Merges the groups of a cause if this kind brings one host too many, and returns the merged group's index.
+  private mutating func mergeHosts(for kind: Kind) -> Int? {
+    guard let host = kind.source.host else { return nil }
+    let cause = kind.acrossHosts
+    let members = slots.indices.filter { slots[$0].kind.acrossHosts == cause }
+    guard Set(members.compactMap { groups[$0].host } + [host]).count > Self.mostSeparateHosts else { return nil }
+    let first = members[0]
+    var merged = groups[first]
+    (merged.host, merged.spread, merged.count) = (nil, HostSpread(), 0)
+    for index in members { merged.absorb(groups[index]) }
+    (groups[first], slots[first].kind) = (merged, cause)
+    for index in members.dropFirst().reversed() {
+      groups.remove(at: index)
+      slots.remove(at: index)
+    }
+    indexes = Dictionary(uniqueKeysWithValues: slots.enumerated().map { ($1.kind, $0) })
+    return first
   }
 
   private static func cut(_ message: String) -> String {
@@ -119,18 +180,22 @@ package struct ErrorGroups: Sendable, Equatable {
   fileprivate static func url(in message: String) -> String? {
     guard let start = message.firstRange(of: "://")?.lowerBound else { return nil }
     let scheme = message[..<start].reversed().prefix { $0.isLetter }
-    return String(message[message.index(start, offsetBy: -scheme.count)...])
+    return String(message[message.index(start, offsetBy: -scheme.count)...].prefix { $0 != " " && $0 != ")" })
   }
 
-  /// Words with a digit become one sign, and addresses, which go on to the next blank, another.
-  private static func pattern(_ message: String) -> [UInt8] {
+  /// A word with a digit becomes `#`, and a run of URLs, host names and addresses becomes `/`.
+  private static func pattern(_ message: String, host: String?) -> [UInt8] {
     var pattern: [UInt8] = []
     for word in message.utf8.split(separator: 0x20) {
-      if !pattern.isEmpty { pattern.append(0x20) }
-      guard !word.contains(UInt8(ascii: "/")) else {
-        pattern.append(UInt8(ascii: "/"))
+      let isHost = host.map {
+        word.starts(with: $0.utf8) && [nil, UInt8(ascii: ":")].contains(word.dropFirst($0.utf8.count).first)
+      }
+      let isDotted = host != nil && word.dropLast().contains(UInt8(ascii: "."))
+      if isHost == true || isDotted || word.contains(UInt8(ascii: "/")) {
+        if pattern.last != UInt8(ascii: "/") { pattern.append(UInt8(ascii: "/")) }
         continue
       }
+      pattern.append(0x20)
       var start = pattern.count
       var hasDigit = false
       for byte in word {
@@ -158,7 +223,8 @@ extension ErrorGroups {
       let message = group["message"]?.string ?? ""
       groups.append(
         Group(
-          code: group["code"]?.string ?? "", host: group["host"]?.string, httpStatus: group["http_status"]?.int,
+          code: group["code"]?.string ?? "", host: group["host"]?.string, spread: HostSpread(ofGroup: group),
+          httpStatus: group["http_status"]?.int,
           message: message, count: max(1, group["count"]?.int ?? 1),
           firstAt: Timestamp(milliseconds: Int64(group["first_ms"]?.int ?? 0)),
           lastAt: Timestamp(milliseconds: Int64(group["last_ms"]?.int ?? 0)),
@@ -171,11 +237,8 @@ extension ErrorGroups {
   package func write(into array: inout JSONWriter) {
     for group in groups {
       array.object {
-        $0.member("code", group.code)
-        $0.member("host", ifPresent: group.host)
-        $0.member("http_status", ifPresent: group.httpStatus)
+        group.writeCause(into: &$0)
         $0.member("message", group.message)
-        $0.member("count", group.count)
         $0.member("first_ms", group.firstAt.milliseconds)
         $0.member("last_ms", group.lastAt.milliseconds)
         $0.member("nodes", group.nodes)

@@ -43,6 +43,9 @@ enum BatchDocument {
       $0.member("results_to", ifPresent: batch.manifest.resultsTo?.name)
       if let missing = batch.feeder?.missing, !missing.isEmpty { $0.member("missing_items", missing) }
       writeWaiting(progress, batch, dispatcher, into: &$0)
+      if let cause = batch.failingAttempts(progress, at: dispatcher.loop.now)?.largest {
+        $0.object("failing") { cause.writeCause(into: &$0) }
+      }
       writeTimes(batch, counts, dispatcher.loop.now, into: &$0)
       $0.object("nodes") { nodes in
         for (name, count) in batch.figures.nodeCounts.sorted(by: { $0.key < $1.key }) { nodes.member(name, count) }

@@ -1,17 +1,22 @@
 import Batch
 import Clockwork
 import JSON
+import Loop
 
 /// `GET /batches/{id}/errors` as JSON.
 struct ErrorsDocument {
+  private static let mostFailing = 20
+
   private let batch: BatchRecord
   private let errors: ErrorGroups
-  /// The most frequent first. Redaction replaces them one for one.
+  /// Those of results, then those of failing attempts. Redaction replaces them one for one.
   var groups: [JSONValue]
 
-  init(_ errors: ErrorGroups, of batch: BatchRecord) {
+  init(_ errors: ErrorGroups, of batch: BatchRecord, _ dispatcher: Dispatcher) {
     (self.batch, self.errors) = (batch, errors)
+    let failing = batch.failingAttempts(dispatcher.progress(of: batch), at: dispatcher.loop.now)?.groups ?? []
     groups = errors.groups.sorted { $0.count > $1.count }.map(Self.json)
+    groups += failing.sorted { $0.count > $1.count }.prefix(Self.mostFailing).map(Self.json)
   }
 
   var bytes: [UInt8] {
@@ -19,18 +24,16 @@ struct ErrorsDocument {
     writer.object {
       ResultEndpoints.write(batch, into: &$0)
       $0.member("failed", errors.count)
-      $0.array("groups") { array in for group in groups { array.value(group) } }
+      $0.array("groups") { array in for group in groups.prefix(errors.groups.count) { array.value(group) } }
       $0.member("others", errors.others)
+      $0.array("failing") { array in for group in groups.dropFirst(errors.groups.count) { array.value(group) } }
     }
     return writer.bytes
   }
 
   private static func json(_ group: ErrorGroups.Group) -> JSONValue {
     .object {
-      $0.member("count", group.count)
-      $0.member("code", group.code)
-      $0.member("host", ifPresent: group.host)
-      $0.member("http_status", ifPresent: group.httpStatus)
+      group.writeCause(into: &$0)
       $0.member("message", group.message)
       $0.member("first_at", group.firstAt.rfc3339)
       $0.member("last_at", group.lastAt.rfc3339)

@@ -62,8 +62,8 @@ final class ResultEndpoints {
   func gatherErrors(
     of batch: BatchRecord, for exchange: HTTPExchange, redacts: Bool, _ then: @escaping ([UInt8]) -> Void
   ) {
-    let finish = { (errors: ErrorGroups) in
-      var document = ErrorsDocument(errors, of: batch)
+    let finish = { [dispatcher] (errors: ErrorGroups) in
+      var document = ErrorsDocument(errors, of: batch, dispatcher)
       guard redacts else { return then(document.bytes) }
       ResultRedaction(
         document.groups.map { ($0["examples"]?.elements?.first?.int ?? 0, $0) }, of: batch, on: exchange.loop

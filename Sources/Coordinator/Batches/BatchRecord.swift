@@ -30,6 +30,7 @@ final class BatchRecord {
   /// Nil while it runs.
   private(set) var outcome: Outcome?
   private(set) var attempts = AttemptNotes()
+  private var failing = FailingAttempts()
   private var pauses = KeptPauses()
   private(set) var figures = BatchFigures()
   /// Nil of a batch that had ended under a coordinator that did not keep them, until its results are read.
@@ -135,12 +136,17 @@ final class BatchRecord {
 
   /// - Returns: what failed where.
   func note(_ failed: FailedAttempt, toldBy shard: UUIDv7?) -> ErrorSource {
-    let source = ErrorSource(JSONValue(trusted: failed.error))
-    figures.note(failed, source)
     let note = AttemptNote(failed, toldBy: shard, timestamp(of:))
+    let source = failing.add(note.error, of: failed.index, on: failed.node, at: note.endedAt, now: failed.endedAt)
+    figures.note(failed, source)
     attempts.add(note, of: failed.index)
     journal.appendAttempt(of: failed.index, counted: failed.attemptsCounted, detail: note.bytes)
     return source
+  }
+
+  /// Recent failed attempts of tasks that are retried; nil if there are none.
+  func failingAttempts(_ progress: BatchProgress, at now: Instant) -> ErrorGroups? {
+    failing.groups(at: now, isBackingOff: ["backoff", "host_down"].contains { progress.waiting.byName[$0] != nil })
   }
 
   func note(_ pause: PauseNote) {
@@ -218,6 +224,8 @@ final class BatchRecord {
     feeder?.end()
     (intake, feeder, pauses) = (nil, nil, KeptPauses())
     figures.end()
+    errors?.seal()
+    failing = FailingAttempts()
     outcome = Outcome(progress: progress, finishedAt: time, workedAt: worked)
     tellFollowers()
   }

@@ -23,14 +23,13 @@ enum BatchRow {
       $0.key("eta_s")
       if let left = pace.left { $0.double(left) } else { $0.null() }
       $0.member("waiting_for", ifPresent: progress.waitingFor?.name)
-      $0.member("errors_top", ifPresent: topError(of: batch))
+      let causes = [batch.errors, batch.failingAttempts(progress, at: dispatcher.loop.now)].compactMap { $0?.largest }
+      $0.member("errors_top", ifPresent: causes.max { $0.count < $1.count }.map(text))
     }
     return (batch.id, ToldRows.Row(state: batch.outcome == nil ? 0 : 1, json: writer.bytes))
   }
 
-  private static func topError(of batch: BatchRecord) -> String? {
-    batch.errors?.groups.max { $0.count < $1.count }.map { group in
-      group.host.map { "\(group.code) at \($0.prefix(nameLetters))" } ?? group.code
-    }
+  private static func text(of group: ErrorGroups.Group) -> String {
+    group.host.map { "\(group.code) at \($0.prefix(nameLetters))" } ?? group.code
   }
 }

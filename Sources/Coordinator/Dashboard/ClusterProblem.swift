@@ -17,6 +17,11 @@ struct ClusterProblem {
     case journal
     /// Many of the last minute's results are this failure.
     case errors(ErrorSource)
+    /// Many attempts fail in this way, and their tasks are retried.
+    case retries(ErrorSource)
+    /// More of a batch's tasks wait for DNS than run.
+    case dns(UUIDv7)
+    case hostDown(UUIDv7)
     /// Tasks run, and none ends.
     case silence
 
@@ -28,6 +33,9 @@ struct ClusterProblem {
       case .node: "node"
       case .journal: "journal"
       case .errors: "errors"
+      case .retries: "retries"
+      case .dns: "dns"
+      case .hostDown: "host_down"
       case .silence: "silent"
       }
     }
@@ -36,8 +44,9 @@ struct ClusterProblem {
     var patience: Duration {
       switch self {
       case .limit: .seconds(10)
+      case .dns: .seconds(2)
       case .silence: .seconds(60)
-      case .taskType, .tags, .node, .journal, .errors: .zero
+      case .taskType, .tags, .node, .journal, .errors, .retries, .hostDown: .zero
       }
     }
   }

@@ -32,6 +32,8 @@ final class PlaceNames {
 
   /// Reads the tasks of those that are not known, and calls `then` once they are, as far as their tasks can be read.
   func learn(_ examples: [Example], _ then: @escaping () -> Void = {}) {
+    // Evicting here keeps every name that this call is asked for.
+    if names.count >= Self.most { names = [:] }
     let unknown = Dictionary(grouping: examples.filter { names[$0.place] == nil }, by: \.batch)
     var left = 1
     let done = {
@@ -51,8 +53,7 @@ final class PlaceNames {
 
   private func take(_ example: Example, _ task: JournalTask?) {
     guard let task, let spec = try? TaskSpec(JSONValue(trusted: task.bytes)) else { return }
-    if names.count >= Self.most { names = [:] }
-    let name = example.place.key == nil ? spec.destinationName : spec.key
+    let name = spec.key ?? spec.destinationName
     names[example.place] = name.map { Known(name: $0, limit: spec.limit) }
   }
 }

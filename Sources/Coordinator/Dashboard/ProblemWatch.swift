@@ -28,7 +28,8 @@ final class ProblemWatch {
   func look(at now: Instant) -> [UInt8] {
     let calendar = WallClock.now
     let totals = dispatcher.taskTotals
-    let found = wishes() + limits() + nodes() + journal(totals) + failures(at: now) + silence(totals)
+    let found = [wishes(), limits(), nodes(), journal(totals), failures(totals, at: now), outages(), silence(totals)]
+      .joined()
     since = Dictionary(found.map { ($0.kind, since[$0.kind] ?? now) }) { first, _ in first }
     let lasting = found.filter { now - (since[$0.kind] ?? now) >= $0.kind.patience }
     var writer = JSONWriter()
@@ -93,15 +94,34 @@ final class ProblemWatch {
     return [ClusterProblem(kind: .journal, tasks: totals.waiting) { $0.member("text", why) }]
   }
 
-  private func failures(at now: Instant) -> [ClusterProblem] {
-    dispatcher.keeper.tally.frequentFailures(at: now).map { source, count in
-      ClusterProblem(kind: .errors(source), tasks: count) {
+  private func failures(_ totals: TaskCounts, at now: Instant) -> [ClusterProblem] {
+    func problem(_ kind: ClusterProblem.Kind, _ source: ErrorSource, _ count: Int, tasks: Int) -> ClusterProblem {
+      ClusterProblem(kind: kind, tasks: tasks) {
         $0.member("code", source.code)
         $0.member("host", ifPresent: source.host)
         $0.member("http_status", ifPresent: source.httpStatus)
         $0.member("per_minute", count)
       }
     }
+    let (tally, unfinished) = (dispatcher.keeper.tally, totals.waiting + totals.running)
+    let retries = unfinished > 0 ? tally.frequentRetries(at: now) : []
+    return tally.frequentFailures(at: now).map { problem(.errors($0), $0, $1, tasks: $1) }
+      + retries.map { problem(.retries($0), $0, $1, tasks: min($1, unfinished)) }
+  }
+
+  /// Of the batches that the dashboard lists.
+  private func outages() -> [ClusterProblem] {
+    var found: [ClusterProblem] = []
+    for batch in dispatcher.book.shortList(of: CoordinatorLimits.shownBatches) where batch.outcome == nil {
+      let progress = dispatcher.progress(of: batch)
+      if let tasks = progress.waiting.byName["dns"], tasks > progress.counts.running {
+        found.append(ClusterProblem(kind: .dns(batch.id), tasks: tasks, batch: batch.id))
+      }
+      if let tasks = progress.waiting.byName["host_down"] {
+        found.append(ClusterProblem(kind: .hostDown(batch.id), tasks: tasks, batch: batch.id))
+      }
+    }
+    return found
   }
 
   private func silence(_ totals: TaskCounts) -> [ClusterProblem] {

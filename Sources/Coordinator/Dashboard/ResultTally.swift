@@ -4,16 +4,12 @@ import Net
 
 /// Results of all batches over the last minutes, counted as they come: whoever looks at the cluster reads no task.
 struct ResultTally {
-  /// Kinds of failures that are counted at once.
-  private static let mostFailures = 200
-  private static let sweepEvery: Duration = .seconds(5)
-
   private var meter: RateMeter
   /// For five minutes, and for the slot that is being filled.
   private var results = RecentSlots(61, of: 0)
   private var ended = RecentSlots(60, of: TaskCounts())
-  private var failures: [ErrorSource: RecentSlots<Int>] = [:]
-  private var sweptAt = Instant.zero
+  private var failures = FailureRates()
+  private var retries = FailureRates()
   /// Since this coordinator began.
   private(set) var counts = TaskCounts()
   var total: Int { counts.total }
@@ -33,18 +29,10 @@ struct ResultTally {
   /// A batch has ended with these.
   mutating func noteEnd(_ counts: TaskCounts, at now: Instant) { ended.update(at: now) { $0.add(counts) } }
 
-  mutating func note(_ source: ErrorSource, at now: Instant) {
-    if failures[source] == nil {
-      if failures.count >= Self.mostFailures, now - sweptAt >= Self.sweepEvery {
-        // Each failure of a long list of hosts may be another one's.
-        failures = failures.filter { Self.sum($0.value, at: now) > 0 }
-        sweptAt = now
-      }
-      guard failures.count < Self.mostFailures else { return }
-      failures[source] = RecentSlots(12, of: 0)
-    }
-    failures[source]?.update(at: now) { $0 += 1 }
-  }
+  mutating func note(_ source: ErrorSource, at now: Instant) { failures.note(source, at: now) }
+
+  /// An attempt has failed, and its task is retried.
+  mutating func noteRetry(_ source: ErrorSource, at now: Instant) { retries.note(source, at: now) }
 
   /// How long each of them waited for its last attempt.
   mutating func noteWaits(of ends: [TaskEnd]) {
@@ -73,9 +61,13 @@ struct ResultTally {
 
   /// Failures of the last minute whose source gave more than a hundredth of all results in it.
   func frequentFailures(at now: Instant) -> [(source: ErrorSource, count: Int)] {
-    let all = results.list(at: now).suffix(12).reduce(0, +)
-    return failures.map { ($0.key, Self.sum($0.value, at: now)) }.filter { $0.1 > 0 && $0.1 * 100 > all }
+    failures.sources(moreFrequentThan: resultsOfLastMinute(at: now) / 100, at: now)
   }
 
-  private static func sum(_ slots: RecentSlots<Int>, at now: Instant) -> Int { slots.list(at: now).reduce(0, +) }
+  /// Causes of more than one retry per ten results. Fewer retries are routine.
+  func frequentRetries(at now: Instant) -> [(source: ErrorSource, count: Int)] {
+    retries.sources(moreFrequentThan: resultsOfLastMinute(at: now) / 10, at: now)
+  }
+
+  private func resultsOfLastMinute(at now: Instant) -> Int { results.list(at: now).suffix(12).reduce(0, +) }
 }

@@ -217,7 +217,9 @@ final class ResultKeeper {
 
   /// An attempt that is not its task's last.
   func note(_ failed: FailedAttempt, toldBy shard: UUIDv7?, of batch: BatchRecord) {
-    places.note(failed, batch.note(failed, toldBy: shard))
+    let source = batch.note(failed, toldBy: shard)
+    places.note(failed, source)
+    tally.noteRetry(source, at: loop.now)
   }
 
   private func finish(_ batch: BatchRecord, _ progress: BatchProgress) {

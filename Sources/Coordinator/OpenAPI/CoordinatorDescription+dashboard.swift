@@ -141,7 +141,7 @@ extension CoordinatorDescription {
         "required":["kind","tasks","since","ends_in_s"],
         "properties":{
           "kind":{
-            "enum":["task_type","where","limit","node","journal","errors","silent"],
+            "enum":["task_type","where","limit","node","journal","errors","retries","dns","host_down","silent"],
             "description":"`errors`: over 1 % of a minute's results; `silent`: tasks run, and none ended for a minute"
           },
           "tasks":{"type":"integer","minimum":0,"description":"that it holds up"},

@@ -25,6 +25,10 @@ extension CoordinatorDescription {
                   "total":{"type":"integer","minimum":0},
                   "failed":{"type":"integer","minimum":0},
                   "groups":{"type":"array","maxItems":200,"items":{"$ref":"#/components/schemas/ErrorGroup"}},
+                  "failing":{
+                    "type":"array","maxItems":20,"items":{"$ref":"#/components/schemas/ErrorGroup"},
+                    "description":"recent failed attempts whose tasks are retried; not counted in `failed`"
+                  },
                   "others":{"type":"integer","minimum":0,"description":"failures in none of the groups"}
                 }
               }}}
@@ -96,6 +100,8 @@ extension CoordinatorDescription {
           "count":{"type":"integer","minimum":1},
           "code":{"type":"string"},
           "host":{"type":"string"},
+          "hosts":{"type":"integer","maximum":1000,"description":"replaces `host` from four hosts on; stops at 1000"},
+          "top_hosts":{"type":"array","maxItems":3,"items":{"type":"string"},"description":"the most frequent ones"},
           "http_status":{"type":"integer","description":"what the server answered"},
           "message":{"type":"string","description":"of the first one; numbers and addresses differ"},
           "first_at":{"type":"string","format":"date-time"},

@@ -165,7 +165,7 @@ extension CoordinatorDescription {
           "state":{"enum":["queued","running","ok","error","cancelled","unknown"]},
           "task":{
             "$ref":"#/components/schemas/Task",
-            "description":"as submitted, with defaults applied and credentials masked; missing where the disk has lost it"
+            "description":"with defaults applied and credentials masked; missing if the disk has lost it"
           },
           "waiting_for":{"$ref":"#/components/schemas/WaitingFor"},
           "until":{"type":"string","format":"date-time","description":"of `backoff` and `delay`: when it goes on"},

@@ -9,7 +9,9 @@ extension CoordinatorDescription {
         "enum":["ok","error","cancelled","unknown"],
         "description":"`unknown`: it may have taken effect and must not be repeated"
       },
-      "WaitingFor":{"enum":["capacity","task_type","where","limit","backoff","delay","node_suspect","paused"]},
+      "WaitingFor":{"enum":[
+        "capacity","task_type","where","limit","backoff","delay","node_suspect","paused","dns","connection","host_down"
+      ]},
       "Batch":{
         "description":"At every moment `total = ok + error + cancelled + unknown + running + queued`.",
         "type":"object",
@@ -63,6 +65,14 @@ extension CoordinatorDescription {
           "waiting":{
             "type":"object","additionalProperties":{"type":"integer","minimum":1},
             "description":"`queued` by reason, as `waiting_for` names them"
+          },
+          "failing":{
+            "description":"the most frequent cause of recent failed attempts that are retried; see `ErrorGroup`",
+            "type":"object","required":["count","code"],
+            "properties":{
+              "count":{"type":"integer","minimum":1},"code":{"type":"string"},"http_status":{"type":"integer"},
+              "host":{"type":"string"},"hosts":{"type":"integer"},"top_hosts":{"type":"array","items":{"type":"string"}}
+            }
           },
           "last_in_line":{
             "type":"integer","minimum":0,

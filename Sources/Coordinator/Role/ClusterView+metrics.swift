@@ -6,7 +6,8 @@ import Net
 
 extension ClusterView {
   private static let reasons = [
-    "capacity", "limit", "backoff", "task_type", "where", "node_suspect", "delay", "paused",
+    "capacity", "limit", "backoff", "task_type", "where", "node_suspect", "delay", "paused", "dns", "connection",
+    "host_down",
   ]
 
   /// `GET /metrics`.

@@ -19,6 +19,8 @@ struct BatchStatus {
   var createdAt: String?
   var finishedAt: String?
   var waitingFor: String?
+  /// The most frequent cause of recent attempts that failed and are retried.
+  var failing: FailureCause?
   /// What was changed since the batch began.
   var priority: Int?
   var limits: [(key: String, words: String)] = []
@@ -56,6 +58,7 @@ struct BatchStatus {
     priority = value["priority"]?.int
     limits = (value["limits"]?.members ?? []).map { ($0.key.string, LimitText.words($0.value)) }
     waitingFor = value["waiting_for"]?.string
+    failing = value["failing"].map(FailureCause.init)
     missingTypes = value["missing_task_types"]?.elements?.compactMap(\.string) ?? []
     if !missingTypes.isEmpty { waitingFor = "a node with \(missingTypes.joined(separator: ", "))" }
     if waitingFor == nil, let pools = value["missing_items"]?.elements?.compactMap(\.string), !pools.isEmpty {

@@ -46,6 +46,7 @@ enum BatchCommand {
       add("priority", batch.priority.map(String.init))
       for limit in batch.limits { add("limit", "\(limit.words) for \(limit.key)") }
       add("waiting for", batch.waitingFor)
+      add("failing attempts", batch.failing?.text)
     }
     add("duration", batch.duration.map(\.text))
     for share in batch.nodes { add("on \(share.node)", Quantity.count(share.tasks)) }

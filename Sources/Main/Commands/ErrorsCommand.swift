@@ -21,35 +21,35 @@ extension Command {
 }
 
 enum ErrorsCommand {
-  /// Where a line has no room for it, each message stands whole below its numbers.
-  private static func paragraphs(_ answer: JSONValue, width: Int) -> String {
-    (answer["groups"]?.elements ?? []).map { group in
-      let status = group["http_status"]?.int.map { " \($0)" } ?? ""
-      let examples = (group["examples"]?.elements ?? []).map(\.text).joined(separator: " ")
-      let head = "\(Quantity.count(group["count"]?.int ?? 0)) × \(group["code"]?.string ?? "")\(status)"
-      let place = group["host"]?.string.map { " at \($0)" } ?? ""
-      let message = Table.printable(group["message"]?.string ?? "")
-      return Explained.folded("\(Table.printable(head + place)), such as \(examples)\n  \(message)", to: width) + "\n"
-    }.joined()
+  /// - Parameter width: the terminal's columns.
+  static func text(_ response: JSONValue, width: Int = .max) -> String {
+    let (final, failing) = (FailureCause.all(in: response["groups"]), FailureCause.all(in: response["failing"]))
+    var sections: [String] = []
+    if !final.isEmpty {
+      let others = response["others"]?.int ?? 0
+      sections.append(list(final, width: width) + (others > 0 ? "and \(Quantity.count(others)) of other kinds\n" : ""))
+    }
+    if !failing.isEmpty {
+      sections.append("recent failed attempts, which are retried:\n" + list(failing, width: width))
+    }
+    return sections.isEmpty ? "nothing has failed\n" : sections.joined(separator: "\n")
   }
 
-  /// - Parameter width: the columns that there are.
-  static func text(_ answer: JSONValue, width: Int = .max) -> String {
+  /// A table, or paragraphs if a table would truncate messages.
+  private static func list(_ causes: [FailureCause], width: Int) -> String {
+    func examples(_ cause: FailureCause) -> String { cause.examples.map(String.init).joined(separator: " ") }
     var table = Table([
       .right("COUNT"), .left("CODE"), .left("HOST", .cut), .left("EXAMPLES"), .left("MESSAGE", .cut),
     ])
-    for group in answer["groups"]?.elements ?? [] {
-      let status = group["http_status"]?.int.map { " \($0)" } ?? ""
-      let examples = group["examples"]?.elements?.compactMap(\.int).map(String.init) ?? []
-      table.add([
-        Quantity.count(group["count"]?.int ?? 0), (group["code"]?.string ?? "") + status, group["host"]?.string ?? "-",
-        examples.joined(separator: " "), group["message"]?.string ?? "",
-      ])
+    for cause in causes {
+      table.add([Quantity.count(cause.count), cause.code, cause.hosts ?? "-", examples(cause), cause.message])
     }
-    guard !table.rows.isEmpty else { return "nothing has failed\n" }
-    let others = answer["others"]?.int ?? 0
-    let isWide = table.text().split(separator: "\n").contains { TextWidth.of(String($0)) > width }
-    return (isWide ? paragraphs(answer, width: width) : table.text())
-      + (others > 0 ? "and \(Quantity.count(others)) of other kinds\n" : "")
+    guard table.text().split(separator: "\n").contains(where: { TextWidth.of(String($0)) > width }) else {
+      return table.text()
+    }
+    return causes.map {
+      let paragraph = "\(Table.printable($0.text)), such as \(examples($0))\n  \(Table.printable($0.message))"
+      return Explained.folded(paragraph, to: width) + "\n"
+    }.joined()
   }
 }

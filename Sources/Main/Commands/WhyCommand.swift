@@ -25,6 +25,12 @@ extension Command {
           let task = try await client.ask("/batches/\(id)/tasks/\(last)")
           if let line = WhyCommand.limit(task) { text.append("Task \(last), one of the last: \(line).") }
         }
+        if index == nil, let batch = BatchStatus(answer), !batch.hasEnded, batch.failing != nil || batch.error > 0 {
+          let errors = try await client.ask("/batches/\(id)/errors")
+          // Failures are more often the cause than the queue that they produce, so they follow the counts.
+          text.insert(contentsOf: WhyCommand.failures(errors), at: 1)
+          if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { text.append(advice) }
+        }
         let lines = text.map { Explained.folded(Table.printable($0), to: Terminal.outputColumns) + "\n" }
         Terminal.write(lines.joined())
       }
@@ -75,6 +81,14 @@ enum WhyCommand {
     return lines
   }
 
+  /// The most frequent cause of retries, and of final errors.
+  static func failures(_ errors: JSONValue) -> [String] {
+    [("failing", "Attempts are failing and being retried"), ("groups", "Tasks have failed")].compactMap {
+      member, lead in
+      FailureCause.all(in: errors[member]).first.map { "\(lead): \($0.text). Example: \($0.message)" }
+    }
+  }
+
   static func task(_ answer: JSONValue) -> [String] {
     var lines = ["Task \(answer["index"]?.int ?? 0) is \(answer["state"]?.string ?? "?")."]
     if let reason = answer["waiting_for"]?.string { lines.append(limit(answer) ?? sentence(reason, answer)) }
@@ -110,6 +124,11 @@ enum WhyCommand {
     case "capacity":
       "It waits for places: all that nodes may run at once is running. More nodes help, or on each more "
         + "--connections-per-host, --worker-processes or --capacity."
+    case "dns": "It waits for DNS lookups. If that lasts, check the name servers in the nodes' /etc/resolv.conf."
+    case "connection":
+      "It waits for connections: the host is slow to accept them, or all that --connections-per-host allows are busy."
+    case "host_down":
+      "A host is down. Its tasks wait without using attempts until it responds again, for up to --outage-timeout."
     case "task_type":
       "No living node has the task type \(types.isEmpty ? "it needs" : types): `ignareo tasks` lists them."
     case "where": "No living node has the tags that `where` asks for: `ignareo nodes --json` shows theirs."

@@ -79,6 +79,10 @@ final class Submit: @unchecked Sendable {
       let text = report.text(width: Terminal.outputColumns)
       if output?.isStandardOutput == true { Terminal.say(text) } else { Terminal.write(text) }
     }
+    if summary["errors"]?["http_status"] != nil {
+      let errors = try? await client.ask("/batches/\(batch.id)/errors")
+      if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { Terminal.say(advice) }
+    }
     if let next = Self.nextStep(batch, client.sameFlags) { Terminal.say(next) }
     if let failure = output?.failure { throw failure }
     if batch.total == 0, let pools = answer["take"]?.elements?.compactMap(\.string), let first = pools.first {

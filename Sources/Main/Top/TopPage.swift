@@ -40,7 +40,10 @@ struct TopPage {
       case "limit": "\(tasks) at the limit of \(text("key")), \(limit(problem))"
       case "node": "\(tasks) on node \(text("node")), which is \(text("state"))"
       case "journal": "nothing new is sent: \(text("text"))"
-      case "errors": "\(tasks) failed within a minute: \(text("code"))\(place(problem))"
+      case "errors": "\(tasks) failed within a minute: \(FailureCause(problem).code)\(place(problem))"
+      case "retries": "\(tasks) being retried: \(FailureCause(problem).code)\(place(problem))"
+      case "dns": "\(tasks) waiting for DNS lookups"
+      case "host_down": "\(tasks) waiting for a host that is down"
       case "silent": "\(tasks) running, and none has ended for a minute"
       default: "\(tasks): \(text("kind"))"
       }

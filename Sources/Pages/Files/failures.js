@@ -26,7 +26,7 @@ export function failures(id, retry, tasks = {}) {
       h("div.what", h("p.code"), h("p.message"), example, h("p.soft.small")),
       h("div.actions"));
     const actions = made.lastChild;
-    const again = retry && button("", () => retry(conditionOf(group), made.alike), ".quiet");
+    const again = retry && !group.isRetried && button("", () => retry(conditionOf(group), made.alike), ".quiet");
     if (again) actions.append(again);
     if (index !== undefined) {
       if (retry || tasks[index]) actions.append(copyButton(t("copy_curl"), () => {
@@ -56,7 +56,11 @@ export function failures(id, retry, tasks = {}) {
     const [code, message, , seen] = what.children;
     item.alike = group.alike;
     text(amount, count(group.count));
-    text(code, [group.code, group.http_status, group.host].filter(Boolean).join(" · "));
+    const hosts = group.hosts
+      ? t("n_hosts", { n: count(group.hosts) + (group.hosts >= 1000 ? "+" : ""), top: group.top_hosts.join(", ") })
+      : group.host;
+    const state = group.isRetried && t("being_retried");
+    text(code, [group.code, group.http_status, hosts, state].filter(Boolean).join(" · "));
     text(message, group.message);
     const nodes = group.nodes?.length ?? 0;
     text(seen, t("seen", {
@@ -79,12 +83,14 @@ export function failures(id, retry, tasks = {}) {
       alike: answer.groups.filter(other => isAlike(group, other)).reduce((sum, other) => sum + other.count, 0),
       isFirst: all.findIndex(other => other.code === group.code && other.host === group.host) === place,
     }));
-    list(groups, shown, group => [group.code, group.host, group.http_status, group.message].join("\n"), make, fill);
+    const failing = (answer.failing ?? []).slice(0, shownGroups).map(group => ({ ...group, isRetried: true }));
+    const key = group => [group.isRetried, group.code, group.host, group.http_status, group.message].join("\n");
+    list(groups, [...failing, ...shown], key, make, fill);
     const rest = answer.failed - shown.reduce((sum, group) => sum + group.count, 0);
     const others = count(answer.groups.length - shown.length);
     text(more, rest > 0 ? t("more_failures", { n: count(rest), groups: others }) : "");
     show(more, rest > 0);
-    return answer.failed;
+    return answer.failed + failing.length;
   }
   return { node, update };
 }

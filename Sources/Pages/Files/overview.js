@@ -40,7 +40,7 @@ export function overview(context) {
     show(first, isEmpty);
     show(work, !isEmpty);
     tell(sign, verdict, isEmpty);
-    list(problems, live.problems, problem => problem.kind + (problem.key ?? problem.node ?? problem.type ?? ""),
+    list(problems, live.problems, identity,
       () => h("li", h("p"), h("a")), fillProblem);
     show(problems, live.problems.length > 0);
     if (!isEmpty) {
@@ -56,10 +56,13 @@ export function overview(context) {
   return h("div", problem.node, page);
 }
 
+const identity = ({ kind, key, node, type, code, batch, http_status: status }) =>
+  [kind, key ?? node ?? type ?? code ?? batch, status].join();
+
 function tell(sign, verdict, isEmpty) {
   const amount = live.problems.length;
   // Failures hold nothing up.
-  const holding = live.problems.filter(problem => problem.kind !== "errors" && problem.tasks > 0);
+  const holding = live.problems.filter(problem => !problem.code && problem.tasks > 0);
   const held = holding.reduce((sum, problem) => sum + problem.tasks, 0);
   // One that is suspected or dead may hold nothing up, and is still to be looked at.
   const ill = live.nodes.filter(node => node?.[1] === 3 || node?.[1] === 4).length;
@@ -81,6 +84,7 @@ function fillProblem(item, problem) {
   text(words, t("problem_" + problem.kind, {
     ...problem,
     tasks: tasks(problem.tasks ?? 0),
+    code: [problem.code, problem.http_status].filter(Boolean).join(" "),
     limit: limit(problem),
     state: problem.state ? t(problem.state) : "",
     tags: typeof problem.tags === "object" ? Object.entries(problem.tags).map(pair => pair.join("=")).join(", ")
@@ -99,9 +103,9 @@ function fillProblem(item, problem) {
 }
 
 /** Failures are counted over all batches: the newest one that broke most often so shows them. */
-function brokenSo({ kind, code, host }) {
+function brokenSo({ code, host }) {
   const cause = host ? `${code} at ${host}` : code;
-  return kind === "errors" ? live.batches.order.find(batch => batch.errors_top === cause) : undefined;
+  return code ? live.batches.order.find(batch => batch.errors_top === cause) : undefined;
 }
 
 export const shortID = id => "…" + id.slice(-8);

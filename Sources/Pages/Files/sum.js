@@ -5,7 +5,8 @@ import { t } from "./texts.js";
 
 export const outcomes = ["ok", "error", "cancelled", "unknown", "running", "queued"];
 export const reasons = [
-  "capacity", "limit", "backoff", "delay", "paused", "node_suspect", "where", "task_type",
+  "capacity", "connection", "limit", "backoff", "delay", "paused",
+  "dns", "host_down", "node_suspect", "where", "task_type",
 ];
 
 export function sum() {

@@ -36,6 +36,14 @@ import Testing
     #expect(tally.total == 1_000)
   }
 
+  @Test("failures at many hosts add up to one cause")
+  func manyHosts() {
+    var tally = ResultTally(since: Self.second(0))
+    for number in 0..<999 { tally.note(ErrorSource(code: "dns", host: "h\(number)"), at: Self.second(1)) }
+    let found = tally.frequentFailures(at: Self.second(2))
+    #expect(found.map(\.source) == [ErrorSource(code: "dns")] && found.map(\.count) == [999])
+  }
+
   @Test("kinds of failures are bounded, and those that are over make room")
   func bound() {
     var tally = ResultTally(since: Self.second(0))

@@ -1,0 +1,34 @@
+import JSON
+
+/// Suggests `--limit auto` when tasks without a limit get many 429 or 5xx responses.
+struct OverloadAdvice {
+  private static let fewestResponses = 5
+  private static let smallestPercentage = 2
+
+  let text: String
+  /// One of the tasks; it shows whether they have a limit.
+  private let example: Int
+
+  /// Nil if such responses are rare, or if a limit was set while the batch ran.
+  ///
+  /// - Parameter errors: the response to `GET /batches/{id}/errors`.
+  init?(_ batch: BatchStatus, errors: JSONValue) {
+    let causes = (FailureCause.all(in: errors["groups"]) + FailureCause.all(in: errors["failing"])).filter(\.isOverload)
+    let count = causes.reduce(0) { $0 + $1.count }
+    guard batch.limits.isEmpty, count >= Self.fewestResponses, count * 100 >= batch.done * Self.smallestPercentage,
+      let example = causes.first?.examples.first
+    else { return nil }
+    self.example = example
+    text =
+      "\(Quantity.count(count)) responses were 429 or 5xx, and no limit is set: the site may be overloaded. "
+      + "Submit with `--limit auto` to adapt to what it can take."
+  }
+
+  /// A request that fails only omits the advice.
+  static func text(for batch: BatchStatus, errors: JSONValue?, _ client: ClusterClient) async -> String? {
+    guard let errors, let advice = OverloadAdvice(batch, errors: errors),
+      let task = try? await client.ask("/batches/\(batch.id)/tasks/\(advice.example)")["task"]
+    else { return nil }
+    return task["limit"]?.kind == .object ? nil : advice.text
+  }
+}

@@ -1,0 +1,33 @@
+import JSON
+import Testing
+
+@testable import Main
+
+@Suite("Commands name the cause") struct FailureCauseTests {
+  @Test("errors and why show attempts that are failing now")
+  func failing() throws {
+    let errors = try JSONValue.parse(
+      #"{"groups":[],"failing":[{"count":9,"code":"connect","hosts":4,"top_hosts":["a"],"message":"refused"}]}"#)
+    for text in [ErrorsCommand.text(errors), WhyCommand.failures(errors).joined()] {
+      #expect(text.contains("4 hosts (a, …)") && text.contains("refused") && text.contains("retried"))
+    }
+  }
+
+  @Test(
+    "why does not blame capacity for the network",
+    arguments: [("dns", "DNS"), ("host_down", "is down"), ("connection", "per-host")])
+  func reasons(reason: String, words: String) throws {
+    let text = WhyCommand.batch(try JSONValue.parse(#"{"id":"a","state":"running","waiting_for":"\#(reason)"}"#))
+      .joined()
+    #expect(text.contains(words) && !text.contains("--capacity"))
+  }
+
+  @Test(
+    "only many 429 or 5xx responses suggest a limit",
+    arguments: [(429, 50, true), (502, 50, true), (404, 50, false), (503, 9, false)])
+  func advice(status: Int, count: Int, isGiven: Bool) throws {
+    let batch = try #require(BatchStatus(try JSONValue.parse(#"{"id":"a","state":"done","ok":1000}"#)))
+    let errors = try JSONValue.parse(#"{"groups":[{"count":\#(count),"http_status":\#(status),"examples":[0]}]}"#)
+    #expect((OverloadAdvice(batch, errors: errors) != nil) == isGiven)
+  }
+}
