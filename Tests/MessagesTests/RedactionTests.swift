@@ -34,6 +34,7 @@ struct RedactionTests {
       #""query":{"apiKey":["s3cret"]}"#, #""json":{"login":[{"pw":"s3cret"}]}"#, #""body":"pass=s3cret&a=b""#,
       #""body":"{\"client_secret\" : \"s3cret\"}""#, #""url":"http://a/?q=1&key=s3cret""#,
       #""url":"http://a/#access_token=s3cret""#, #""proxy":"ann:s3cret@p:1""#, #""auth":{"basic":["kept","s3cret"]}"#,
+      #""url":"https://api.telegram.org/bot1:s3cret/getMe""#,
       #""vars":{"password":"s3cret"}"#, #""url":"http://a/s3cret","auth":{"bearer":"s3cret"}"#,
       #""vars":{"a":"s3cret"},"steps":[{"set":{"b":"{{a}}"}},{"get":"http://a/?token={{b|url}}"}]"#,
       #""vars":{"a":{"b":"s3cret"}},"steps":[{"get":"http://a/","headers":{"X-Shop":"{{a/b}}"}}]"#,
@@ -43,6 +44,12 @@ struct RedactionTests {
     #expect(!task.document.text.contains("s3cret") && task.document["id"]?.string == "kept")
     let result = try JSONValue.parse(#"{"error":{"message":"s3cret is wrong"},"value":["kept s3cret"]}"#)
     #expect(task.redactor.document(result).text == #"{"error":{"message":"… is wrong"},"value":["kept …"]}"#)
+  }
+
+  @Test("an echo is masked also if it is percent-encoded or truncated")
+  func alteredEcho() throws {
+    let task = RedactedTask(try JSONValue.parse(#"{"task":"mine","args":{"password":"^weird^pass"}}"#))
+    #expect(task.redactor.text("a %5Eweird%5Epass b ^weir…") == "a … b ……")
   }
 
   @Test("a task without credentials is shown unchanged")

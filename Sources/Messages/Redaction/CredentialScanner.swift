@@ -1,5 +1,11 @@
 /// Finds credentials in text by their syntax: `://user:password@`, `api_key=value` and `"password": "value"`.
 struct CredentialScanner {
+  /// Services whose URLs have the credential in the path, and what ends it.
+  private static let secretPaths = [
+    ("hooks.slack.com/services/", "? \"<)\n"), ("discord.com/api/webhooks/", "? \"<)\n"),
+    ("api.telegram.org/bot", "/? \"<)\n"),
+  ]
+
   let text: [UInt8]
   /// Whether ambiguous names count everywhere, and not only in a URL's query.
   let isRequest: Bool
@@ -12,7 +18,7 @@ struct CredentialScanner {
       let range: Range<Int>? =
         switch text[offset] {
         case UInt8(ascii: "="): parameter(at: offset)
-        case UInt8(ascii: ":"): userInfo(at: offset) ?? member(at: offset)
+        case UInt8(ascii: ":"): url(at: offset) ?? member(at: offset)
         default: nil
         }
       if let range, !range.isEmpty { found.append(range) }
@@ -21,9 +27,12 @@ struct CredentialScanner {
     return found
   }
 
-  private func userInfo(at colon: Int) -> Range<Int>? {
+  private func url(at colon: Int) -> Range<Int>? {
     guard text[colon...].starts(with: "://".utf8) else { return nil }
     let start = colon + 3
+    for (prefix, stops) in Self.secretPaths where text[start...].starts(with: prefix.utf8) {
+      return start + prefix.utf8.count..<end(from: start + prefix.utf8.count, at: stops)
+    }
     let authority = text[start..<end(from: start, at: isRequest ? "/?" : "/? \"<\n")]
     return authority.lastIndex(of: UInt8(ascii: "@")).map { start..<$0 }
   }

@@ -68,7 +68,8 @@ package struct Redactor: Sendable {
       for value in values[text[offset]] ?? [] {
         var common = 1
         while common < value.count, offset + common < text.count, value[common] == text[offset + common] { common += 1 }
-        if common >= min(value.count, Self.sufficientPrefix) { longest = max(longest, common) }
+        let isTruncated = common >= Self.shortestValue && text[(offset + common)...].starts(with: "…".utf8)
+        if isTruncated || common >= min(value.count, Self.sufficientPrefix) { longest = max(longest, common) }
       }
       if longest > 0 { found.append(offset..<offset + longest) }
       offset += max(1, longest)
