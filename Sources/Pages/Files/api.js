@@ -28,7 +28,6 @@ export async function ask(address, { method = "GET", body, type = "application/j
   if (answer.ok) return value;
   const refusal = new Error(value?.detail ?? value?.title ?? `${answer.status} ${answer.statusText}`);
   refusal.status = answer.status;
-  refusal.code = value?.code;
   throw refusal;
 }
 

@@ -60,7 +60,7 @@ export function batch(context, id) {
       notice(t("runs_again", { tasks: tasks(made.total ?? amount) }));
       context.go(path("batches", made.id));
     } catch (error) {
-      if (error.code !== "nothing_to_retry") throw error;
+      if (error.status !== 409) throw error;
       fill(await ask(address));
       if (!now.retried_as) throw error;
       notice(t("already_rerun"));
