@@ -12,6 +12,8 @@ import Testing
       NodeRoute.Template.tasks.role(isSafe: false) == .submit && NodeRoute.Template.socket.role(isSafe: true) == .submit
     )
     for template in [NodeRoute.Template.shards, .shard] { #expect(template.role(isSafe: true) == .operate) }
-    for template in [NodeRoute.Template.drain, .nodeDrain, .keys] { #expect(template.role(isSafe: false) == .operate) }
+    for template in [NodeRoute.Template.drain, .nodeDrain, .keys, .leases] {
+      #expect(template.role(isSafe: false) == .operate)
+    }
   }
 }

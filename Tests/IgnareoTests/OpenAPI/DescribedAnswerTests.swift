@@ -55,6 +55,12 @@ struct DescribedAnswerTests {
         try await ask(method, task, is: 200)
       }
       try await ask("GET", "/tasks?state=odd", is: 400)
+      let poll = #"{"session":7,"received":0,"offset":0,"stamp":0}"#
+      try await ask("POST", "/leases?coordinator=l&epoch=2", poll, is: 200)
+      try await ask("POST", "/leases?coordinator=l&epoch=1", poll, is: 409)
+      try await ask("POST", "/leases", "{}", is: 400)
+      try await ask("POST", "/leases", String(repeating: " ", count: 8 * mebibyte + 1), is: 413)
+      try await ask("POST", "/leases", poll, type: "text/plain", is: 415)
       try await ask("POST", "/login", String(repeating: "x", count: 5_000), type: "text/plain", is: 413)
       try await ask("GET", "/socket", is: 426)
       let shard = "/shards?id=\(Self.nobody)"
@@ -74,6 +80,10 @@ struct DescribedAnswerTests {
         _ = try await node.ask(method, path)
       }
     }
+    try expectAllDescribed(areIn: seen)
+  }
+
+  private func expectAllDescribed(areIn seen: Seen) throws {
     // Told elsewhere: a shard's stream and its cancellation, an opened socket, a page's, the cluster's, its keys',
     // other members' drains and the metrics.
     let elsewhere: Set = [
