@@ -30,7 +30,8 @@ struct CircuitBreaker: Sendable {
   var hasResponded: Bool { if case .unreachable = state { false } else { true } }
   var nextProbe: Instant? { if case .open(_, let next) = state { next } else { nil } }
 
-  /// Overrides the other concurrency bounds. The timeouts of a dead host overlap, or its tasks would take hours to fail.
+  /// Overrides the other concurrency bounds. The timeouts of a dead host overlap, or its tasks would take hours to
+  /// fail.
   var concurrency: Int? {
     switch state {
     case .unreachable(let failures): Int(LatencyWindow.initialSize) << min(2 * failures, 9)

@@ -3,7 +3,8 @@ import Clockwork
 /// A concurrency limit that doubles every round trip until requests queue at the host, and then keeps latency within
 /// about twice its unloaded value.
 ///
-/// Latencies are compared as logarithms and less their standard error, so that outliers and noise do not look like a queue.
+/// Latencies are compared as logarithms and less their standard error, so that outliers and noise do not look like
+/// a queue.
 struct LatencyWindow: Sendable {
   private struct Round {
     var count = 0.0

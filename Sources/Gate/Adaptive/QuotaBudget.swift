@@ -34,7 +34,8 @@ struct QuotaBudget: Sendable {
       let affordable = account.affordableRequests(traffic)
       if affordable >= 2 { return latest }
       if affordable < 1 { return max(latest, account.resetAt) }
-      // The last request is delayed. Its response shows whether the quota refills before the reset, as a token bucket does.
+      // The last request is delayed. Its response shows whether the quota refills before the reset, as a token
+      // bucket does.
       return max(latest, account.observedAt + min((account.resetAt - account.observedAt) / 2, Self.longestRefillCheck))
     }
   }
