@@ -1,3 +1,4 @@
+import CLinux
 import Clockwork
 import Glibc
 import Synchronization
