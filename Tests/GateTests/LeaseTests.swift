@@ -36,6 +36,19 @@ struct LeaseTests {
     #expect(Set(world.arrivals.map(\.node)).count == 3)
   }
 
+  @Test func debtSurvivesARestartBetweenReleaseAndGrant() {
+    let world = GateWorld(nodes: 2)
+    world.redirect(1, TaskLimit(ratePerSecond: 0.1), on: 0)
+    world.run(for: 1)
+    world.withGate(0) { $0.drain(at: world.now, into: &$1) }
+    world.run(for: 1)
+    world.restartCoordinator()
+    world.redirect(1, TaskLimit(ratePerSecond: 0.1), on: 1)
+    world.run(for: 10)
+    #expect(world.arrivals.count == 2)
+    #expect(world.most(within: 9.8) == 1)
+  }
+
   @Test func slowBatchOnAnotherNodeDoesNotSlowAFastOne() {
     let world = GateWorld(nodes: 2)
     world.redirect(300, TaskLimit(ratePerSecond: 20), on: 0)

@@ -41,7 +41,15 @@ struct Lease: Sendable {
 
   mutating func release(by session: Session, debt: [PaceMark], at now: Instant) {
     guard holder == session else { return }
-    (holder, self.debt, releasedAt, settled) = (nil, debt, now, now)
+    holder = nil
+    // A holder that started nothing reports no debt, and the earlier one still applies.
+    if !debt.isEmpty { (self.debt, settled) = ([], now) }
+    add(debt, at: now)
+  }
+
+  /// Adds to what the next holder has to wait for.
+  mutating func add(_ debt: [PaceMark], at now: Instant) {
+    (self.debt, releasedAt) = (agedDebt(at: now) + debt, now)
     for mark in debt {
       guard let rate = mark.rate else { continue }
       settled = max(settled, now + (Duration(secondsClamped: 1 / rate) + GateLimits.settling - mark.age))
@@ -67,9 +75,8 @@ struct Lease: Sendable {
     if holder == nil, !queue.isEmpty {
       let next = queue.removeFirst()
       setUsage(SlotUsage(), of: next)
-      let aged = debt.map { PaceMark(point: $0.point, rate: $0.rate, age: $0.age + (now - releasedAt)) }
-      (holder, isRecalled, announced, debt) = (next, false, elsewhere, [])
-      effects.append(.order(next, .grant(key, elsewhere: elsewhere, debt: aged)))
+      (holder, isRecalled, announced) = (next, false, elsewhere)
+      effects.append(.order(next, .grant(key, elsewhere: elsewhere, debt: agedDebt(at: now))))
     }
     guard let holder else { return }
     if announced != elsewhere {
@@ -80,6 +87,10 @@ struct Lease: Sendable {
       isRecalled = true
       effects.append(.order(holder, .recall(key)))
     }
+  }
+
+  private func agedDebt(at now: Instant) -> [PaceMark] {
+    debt.map { PaceMark(point: $0.point, rate: $0.rate, age: $0.age + (now - releasedAt)) }
   }
 
   private var elsewhere: SlotUsage {

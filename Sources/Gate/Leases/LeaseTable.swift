@@ -75,7 +75,9 @@ package struct LeaseTable: Sendable {
       case .usage(let key, let usage):
         update(key, for: session, at: now, into: &effects) { $0.setUsage(usage, of: session) }
       case .release(let key, let usage, let debt):
-        update(key, for: session, at: now, into: &effects) {
+        update(key, for: session, at: now, into: &effects) { [isGranting] in
+          // During adoption, earlier holders report the debt that the previous coordinator has taken with it.
+          if !isGranting { $0.add(debt, at: now) }
           $0.release(by: session, debt: debt, at: now)
           $0.setUsage(usage, of: session)
         }

@@ -105,7 +105,7 @@ package struct HostGate: Sendable {
   package mutating func resync(at now: Instant, into effects: inout [Effect]) {
     for key in sortedKeys {
       let index = index(of: key)
-      gates[index].resync(isValid: now < validUntil, into: &effects)
+      gates[index].resync(isValid: now < validUntil, at: now, into: &effects)
       advance(key, index, at: now, into: &effects)
     }
     effects.append(.report(.synced))

@@ -10,6 +10,9 @@ struct KeyGate: Sendable {
   private var elsewhere = SlotUsage()
   /// What the coordinator counts for this node while it does not hold the lease.
   private var reportedUsage = SlotUsage()
+  /// Whether the node may know of debt that the coordinator does not. Known debt is not reported again: it does not
+  /// age in transit, so it would never be settled while the lease circles among nodes that cannot use it.
+  private var hasNewDebt = false
   private(set) var pausedUntil = Instant.zero
   private var idleSince: Instant?
   /// The earliest timer that is set for this key.
@@ -31,7 +34,7 @@ struct KeyGate: Sendable {
     switch order {
     case .grant(_, let usage, let debt):
       tenure.granted(at: now)
-      elsewhere = usage
+      (elsewhere, hasNewDebt) = (usage, false)
       tasks.assume(debt, at: now)
       requests.assume(debt, at: now)
     case .recall: tenure.recall()
@@ -39,10 +42,15 @@ struct KeyGate: Sendable {
     }
   }
 
-  mutating func resync(isValid: Bool, into effects: inout [HostGate.Effect]) {
+  mutating func resync(isValid: Bool, at now: Instant, into effects: inout [HostGate.Effect]) {
     tenure.resync(isValid: isValid)
-    reportedUsage = SlotUsage()
-    if tenure.isHeld { effects.append(.report(.hold(key, interval: interval))) }
+    (reportedUsage, hasNewDebt) = (SlotUsage(), true)
+    if tenure.isHeld {
+      effects.append(.report(.hold(key, interval: interval)))
+    } else if !debt(at: now).isEmpty {
+      // A coordinator that ended during a handover has not passed this debt on.
+      release(at: now, into: &effects)
+    }
   }
 
   /// Serves the claims and settles the lease.
@@ -51,7 +59,7 @@ struct KeyGate: Sendable {
   /// - Returns: when to do so again.
   mutating func advance(isValid: Bool, at now: Instant, into effects: inout [HostGate.Effect]) -> Instant {
     idleSince = tasks.isEmpty && requests.isEmpty ? idleSince ?? now : nil
-    let key = key
+    let (key, effectsBefore) = (key, effects.count)
     var conditions = Meter.Conditions(
       hasLease: isValid && tenure.isHeld, elsewhere: elsewhere.requests, pausedUntil: pausedUntil)
     let ofRequests = requests.serve(conditions, at: now) {
@@ -59,6 +67,7 @@ struct KeyGate: Sendable {
     }
     conditions.elsewhere = elsewhere.tasks
     let ofTasks = tasks.serve(conditions, at: now) { effects.append(.resume(Claim(key: key, scope: .task, id: $0))) }
+    if effects.count > effectsBefore { hasNewDebt = true }
     if !tenure.isHeld, usage != reportedUsage {
       reportedUsage = usage
       effects.append(.report(.usage(key, usage)))
@@ -109,11 +118,15 @@ struct KeyGate: Sendable {
     Duration(secondsClamped: 1 / min(tasks.slowestRate ?? .infinity, requests.slowestRate ?? .infinity))
   }
 
-  private mutating func release(at now: Instant, into effects: inout [HostGate.Effect]) {
+  private func debt(at now: Instant) -> [PaceMark] {
     var debt: [PaceMark] = []
     tasks.appendDebt(to: &debt, at: now)
     requests.appendDebt(to: &debt, at: now)
+    return debt
+  }
+
+  private mutating func release(at now: Instant, into effects: inout [HostGate.Effect]) {
     reportedUsage = usage
-    effects.append(.report(.release(key, usage, debt: debt)))
+    effects.append(.report(.release(key, usage, debt: hasNewDebt ? debt(at: now) : [])))
   }
 }
