@@ -87,7 +87,7 @@ let package = Package(
         "Clockwork", "JSON", "HTTP", "Messages", "Batch", "Gate", "Loop", "Net", "Flags", "Gossip", "Role", "Pages",
         "COpenSSL",
       ]),
-    machine("Simulation", ["Clockwork", "Swim", "Messages", "Batch"]),
+    machine("Simulation", ["Clockwork", "Swim", "Messages", "Gate", "Batch"]),
     .executableTarget(
       name: "Main",
       dependencies: [

@@ -37,8 +37,28 @@ struct BatchCheckerTests {
     try expect("retry-after", .forgetsRetryAfter, seeds: 1...200) { _ in try BatchScenario(name: "many", text: text) }
   }
 
-  @Test("limits: the scheduler hears of none")
-  func limits() throws { try expect("limits", .impolite, in: "calm") }
+  @Test("retry-after: a node begins tasks during a pause that it was asked for")
+  func retryAftersAtNodes() throws {
+    let text = "at 0.1s submit 900\nat 0.1s submit 900\nuntil 60s"
+    try expect("retry-after", .ignoresRetryAfter, nodes: 1) { _ in try BatchScenario(name: "long", text: text) }
+  }
+
+  @Test("limits: the scheduler hears of none, and the nodes are of a released version")
+  func limits() throws {
+    let text = "released 100%\nat 0.1s submit 60\nat 0.2s submit 60\nuntil 5s"
+    try expect("limits", .impolite) { _ in try BatchScenario(name: "released", text: text) }
+  }
+
+  @Test(
+    "arrivals: redirects or delayed requests bypass the gate, or a lease moves without its debt",
+    arguments: [PlantedBatchFault.ignoresRedirects, .startsUnchecked, .forgetsHandovers])
+  func arrivals(_ fault: PlantedBatchFault) throws { try expect("arrivals", fault, in: "limits") }
+
+  @Test("arrivals: a lease moves without the slots that are in use")
+  func concurrentArrivals() throws {
+    let text = "at 0.1s fetch 200 2\nuntil 5s"
+    try expect("arrivals", .forgetsHandovers) { _ in try BatchScenario(name: "two at once", text: text) }
+  }
 
   @Test("liveness: the scheduler does not hear of exchanges that break")
   func liveness() throws { try expect("liveness", .deaf, in: "network") }

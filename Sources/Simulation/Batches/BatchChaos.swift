@@ -17,6 +17,7 @@ private struct BatchChaos {
 
   private static let faults = 10
   private static let nodes = 100
+  private static let limits = ["5/s", "9/s,3", "10/s", "20/s", "20/s,2", "1", "4", "100/s", "auto,20/s,4"]
 
   init(seed: UInt64) { generator = SplitMix64(seed: seed ^ 0x6261_7463_68) }
 
@@ -39,20 +40,25 @@ private struct BatchChaos {
   /// What lasts as long as the faults do. In every other world the network is good.
   private mutating func weather() {
     if Bool.random(using: &generator) {
-      for chance in BatchScenario.Chance.allCases where chance != .poison {
+      for chance in BatchScenario.Chance.allCases where chance != .poison && chance != .released {
         add("\(chance) \(Int.random(in: 0...8, using: &generator))%", at: .zero)
       }
     }
     if Int.random(in: 0..<6, using: &generator) == 0 { add("poison 2%", at: .zero) }
     if Int.random(in: 0..<3, using: &generator) == 0 { add("renamed 60%", at: .zero) }
+    if Int.random(in: 0..<5, using: &generator) == 0 { add("released 50%", at: .zero) }
     if Bool.random(using: &generator) { add("latency 1ms 50ms", at: .zero) }
     if Bool.random(using: &generator) { add("sync 5ms 80ms", at: .zero) }
     add("drift \(Int.random(in: 0...3, using: &generator))%", at: .zero)
   }
 
   private mutating func submit() {
-    let isJoined = Int.random(in: 0..<5, using: &generator) == 0
-    add("\(isJoined ? "join" : "submit") \(Int.random(in: 1...70, using: &generator))", at: time)
+    let tasks = Int.random(in: 1...70, using: &generator)
+    switch Int.random(in: 0..<6, using: &generator) {
+    case 0: add("join \(tasks)", at: time)
+    case 1: add("fetch \(tasks) \(Self.limits.randomElement(using: &generator)!)", at: time)
+    default: add("submit \(tasks)", at: time)
+    }
     // Some are cancelled, at once or later.
     if Int.random(in: 0..<4, using: &generator) == 0 {
       add("cancel \(batches)", at: time + .milliseconds([1, 15, 200, 3_000].randomElement(using: &generator)!))
@@ -67,7 +73,7 @@ private struct BatchChaos {
 
   private mutating func trouble(_ node: Int, lasts: Duration) {
     let after = time + lasts
-    switch Int.random(in: 0..<12, using: &generator) {
+    switch Int.random(in: 0..<13, using: &generator) {
     case 0: add("crash \(node)", then: "restart \(node)", at: after)
     case 1: add("partition \(node)", then: "heal \(node)", at: after)
     case 2: add("slow \(node)", then: "fast \(node)", at: after)
@@ -77,6 +83,7 @@ private struct BatchChaos {
     case 6, 7: stop("kill", lasts)
     case 8: stop("power", lasts)
     case 9: add("full", then: "room", at: after)
+    case 10: add("stall \(node) \(Int(lasts.inMilliseconds))ms", at: time)
     default: submit()
     }
   }

@@ -13,6 +13,8 @@ package struct BatchRunFigures: Sendable, Equatable {
   package var hedged = 0
   /// Coordinators that took a journal over.
   package var recoveries = 0
+  /// The most requests with a limit that one host got within ten seconds.
+  package var peakArrivals = 0
   /// In virtual time, from the first step to the last result.
   package var seconds = 0.0
 

@@ -1,3 +1,5 @@
+import Messages
+
 extension BatchScenario {
   /// Reads the text described in `language`. Empty lines and what follows `#` do not count.
   package init(name: String, text: String) throws(ScenarioError) {
@@ -47,6 +49,12 @@ extension BatchScenario {
     case ("submit", 2):
       return Int(words[1]).flatMap { 1...BatchSimulation.tasksInBatch ~= $0 ? .submit(tasks: $0) : nil }
     case ("join", 2): return Int(words[1]).flatMap { 1...BatchSimulation.tasksInBatch ~= $0 ? .join(items: $0) : nil }
+    case ("fetch", 3):
+      guard let tasks = Int(words[1]), 1...BatchSimulation.tasksInBatch ~= tasks else { return nil }
+      return limit(words[2]).map { .fetch(tasks: tasks, $0) }
+    case ("stall", 3):
+      guard let length = Scenario.duration(words[2]) else { return nil }
+      return Scenario.reference(words[1]).map { .stall($0, length) }
     case ("cancel", 2): return Int(words[1]).flatMap { $0 >= 0 ? .cancel(batch: $0) : nil }
     case ("pause", 2): return Int(words[1]).flatMap { $0 >= 0 ? .pause(batch: $0, true) : nil }
     case ("resume", 2): return Int(words[1]).flatMap { $0 >= 0 ? .pause(batch: $0, false) : nil }
@@ -59,6 +67,23 @@ extension BatchScenario {
     case (_, 2): return Scenario.reference(words[1]).flatMap { action(words[0], on: $0) }
     default: return nil
     }
+  }
+
+  /// As `--limit` has it: `5/s`, `2`, `auto`, or several of them with commas.
+  private static func limit(_ word: String) -> TaskLimit? {
+    var limit = TaskLimit()
+    for part in word.split(separator: ",", omittingEmptySubsequences: false) {
+      if part == "auto" {
+        limit.isAuto = true
+      } else if part.hasSuffix("/s"), let rate = Double(part.dropLast(2)), 0.001...1e6 ~= rate {
+        limit.ratePerSecond = rate
+      } else if let concurrency = Int(part), concurrency > 0 {
+        limit.concurrency = concurrency
+      } else {
+        return nil
+      }
+    }
+    return limit
   }
 
   private static func coordinator(_ word: String) -> Int? {

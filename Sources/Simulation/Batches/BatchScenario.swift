@@ -1,3 +1,5 @@
+package import Messages
+
 /// What happens to a coordinator, its nodes and its disk: a text of one line a step, in `BatchScenario.language`.
 package struct BatchScenario: Sendable {
   package struct Step: Sendable {
@@ -15,6 +17,7 @@ package struct BatchScenario: Sendable {
     case sync(ClosedRange<Duration>)
     case drift(Double)
     case submit(tasks: Int)
+    case fetch(tasks: Int, TaskLimit)
     case join(items: Int)
     case cancel(batch: Int)
     case pause(batch: Int, Bool)
@@ -24,6 +27,7 @@ package struct BatchScenario: Sendable {
     case heal(NodeReference)
     case slow(NodeReference, Bool)
     case refuse(NodeReference, Bool)
+    case stall(NodeReference, Duration)
     case suspect(NodeReference)
     case drain(NodeReference)
     case kill(coordinator: Int)
@@ -35,6 +39,7 @@ package struct BatchScenario: Sendable {
   /// What goes wrong now and then.
   package enum Chance: String, CaseIterable, Sendable {
     case breaks, refuses, unreached, garbles, doubles, late, partial, straggles, unanswered, poison, lost, renamed
+    case lookups, released
   }
 
   package var name: String

@@ -30,7 +30,6 @@ extension BatchWorld {
     var effects: [DispatchMachine.Effect] = []
     coordinator?.machine.handle(input, at: time, into: &effects)
     checkers.idleness.took(input, effects, at: now)
-    if let coordinator { checkers.limits.forgetThoseEnded(coordinator.machine.scheduler) }
     for effect in effects { perform(effect) }
     if let coordinator { checkers.sums.check(coordinator, at: now) }
   }
@@ -53,7 +52,8 @@ extension BatchWorld {
       append(.paused(index: UInt32(pause.index), until: until), of: pause.batch)
       guard let key = pause.key else { return }
       coordinator?.batches[pause.batch]?.pauses.add(key, until: Timestamp(milliseconds: until))
-      checkers.retryAfters.asked(key, until: pause.until, during: seats[present].life)
+      let end = coordinator?.clock.worldTime(of: pause.until) ?? now
+      checkers.retryAfters.asked(key, until: end, during: seats[present].life)
     case .batchEnded(let id, let progress): end(id, progress)
     case .wake(let time): wake(at: time)
     case .tell(let story): tell(story)
@@ -71,7 +71,6 @@ extension BatchWorld {
       heap.plan(.handsBack(node, wireID), at: now + latency.upperBound + time)
     case .attach(let shard, let wireID, let count):
       if let batch = numbers[shard.batch], let coordinator {
-        checkers.limits.adopted(shard, batches[batch].tasks, coordinator.machine.scheduler)
         checkers.takeovers.took(shard, of: batch, during: coordinator.life)
       }
       request(.attach(after: count), for: shard, wireID)
@@ -118,15 +117,17 @@ extension BatchWorld {
       now, "shard of batch \(number) to \(shard.node): \(shard.entries.map { "\($0.index)" }.joined(separator: " "))")
     checkers.idleness.sent("a shard goes out", at: now)
     checkers.pauses.sent(number, at: now)
+    let wireID = UUIDv7(at: wallClock, using: &generator)
     if let coordinator {
-      checkers.limits.sent(shard, batches[number].tasks, at: coordinator.clock.shown(at: now))
-      checkers.retryAfters.sent(
-        shard, of: batches[number], at: coordinator.clock.shown(at: now), during: coordinator.life)
+      if coordinator.released.contains(shard.node) {
+        checkers.limits.sent(shard, batches[number].tasks, at: coordinator.clock.shown(at: now))
+      }
+      checkers.retryAfters.sent(wireID, during: coordinator.life)
       checkers.takeovers.took(shard, of: number, during: coordinator.life)
     }
     coordinator?.shards[shard.id] = shard
     let count = happens(.partial) ? Int.random(in: 0..<shard.entries.count, using: &generator) : shard.entries.count
-    feed(.read(shard.id, ShardReading(wireID: UUIDv7(at: wallClock, using: &generator), count: count)))
+    feed(.read(shard.id, ShardReading(wireID: wireID, count: count)))
   }
 
   // MARK: What is short
@@ -175,12 +176,9 @@ extension BatchWorld {
       .told(life: life, .cancelAnswered(number, isTaken: isTaken)),
       at: now + (isReachable ? delay() : Self.nodeAnswer))
     guard isTaken else { return }
-    func isMeant(_ run: VirtualWorker.Run) -> Bool {
+    func isMeant(_ run: VirtualRun) -> Bool {
       run.shard == shard && wish.indexes?.contains(run.index) ?? true
     }
-    if wish.handsBack { return handBack(on: node, where: isMeant) }
-    for (run, what) in workers[node].runs.sorted(by: { $0.key < $1.key }) where isMeant(what) {
-      cancelRun(run, on: node)
-    }
+    if wish.handsBack { handBack(on: node, where: isMeant) } else { cancelRuns(on: node, where: isMeant) }
   }
 }

@@ -5,11 +5,16 @@ extension BatchWorld {
   mutating func perform(_ action: BatchScenario.Action) {
     switch action {
     case .chance(.lost, let share): membership.network.loss = share
+    case .chance(.released, let share):
+      chances[.released] = share
+      if now == .zero { for node in workers.indices { workers[node].enforcesLimits = !happens(.released) } }
     case .chance(let chance, let share): chances[chance] = share
     case .latency(let range): (latency, membership.network.latency) = (range, range)
     case .sync(let range): sync = range
     case .drift(let most): drift(most)
-    case .submit(let tasks): submitNew(upTo: tasks)
+    case .submit(let tasks):
+      submit(Workload.batch(batches.count, upTo: tasks, poison: chance(.poison), using: &generator))
+    case .fetch(let tasks, let limit): submit(Workload.fetch(batches.count, tasks, limit, using: &generator))
     case .join(let items): submitJoined(upTo: items)
     case .cancel(let batch):
       guard batches.indices.contains(batch) else { return }
@@ -25,6 +30,7 @@ extension BatchWorld {
     case .heal(let node): heal(number(node))
     case .slow(let node, let isSlow): workers[number(node)].slowness = isSlow ? 20 : 1
     case .refuse(let node, let isRefusing): workers[number(node)].isRefusing = isRefusing
+    case .stall(let node, let length): stall(number(node), for: length)
     case .suspect(let node): suspect(number(node))
     case .drain(let node): drain(number(node))
     case .kill(let seat):
@@ -40,9 +46,9 @@ extension BatchWorld {
     }
   }
 
-  private mutating func submitNew(upTo tasks: Int) {
-    let number = batches.count
-    batches.append(Workload.batch(number, upTo: tasks, poison: chance(.poison), using: &generator))
+  private mutating func submit(_ batch: VirtualBatch) {
+    let number = batch.number
+    batches.append(batch)
     batches[number].seat = number % seats.count
     heap.plan(.submit(number), at: now)
   }
@@ -61,6 +67,7 @@ extension BatchWorld {
   /// A host that still runs says at once that nobody listens; one that is gone says nothing.
   private mutating func crash(_ node: Int, isHostGone: Bool) {
     guard workers[node].isUp else { return }
+    if !isHostGone { breakPolls(to: node) }
     die(node)
     workers[node].isHostGone = isHostGone
     breakAll(requestsTo: node, after: isHostGone ? Self.silenceAllowed : nil)
@@ -69,21 +76,20 @@ extension BatchWorld {
 
   /// The process ends: what ran in it may have acted by then.
   mutating func die(_ node: Int) {
-    for (number, run) in workers[node].runs.sorted(by: { $0.key < $1.key }) {
-      if case .running = run.state { noteEnd(of: run, hasActed: run.hasActed) }
-      _ = workers[node].remove(number)
-    }
+    for run in workers[node].sortedRuns { noteEnd(of: run) }
     workers[node].die()
   }
 
   private mutating func restart(_ node: Int) {
     guard !workers[node].isUp else { return }
     (workers[node].isUp, workers[node].isHostGone, workers[node].knowsSince) = (true, false, now)
+    workers[node].enforcesLimits = !happens(.released)
     beginMembership(of: node)
   }
 
   /// A task takes its node's process down, and whoever watches over the process starts it again.
-  mutating func poison(_ node: Int, _ run: VirtualWorker.Run) {
+  mutating func poison(_ run: VirtualRun) {
+    let node = run.node
     trace.line(now, "task \(run.index) of batch \(run.batch) takes \(workers[node].name) down")
     checkers.quarantine.tookDown(run.index, of: run.batch, during: seats[batches[run.batch].seat].life, at: now)
     crash(node, isHostGone: false)
@@ -97,6 +103,7 @@ extension BatchWorld {
     guard workers[node].isUp, !workers[node].isDraining else { return }
     workers[node].isDraining = true
     handBack(on: node)
+    for owner in workers[node].gates.keys.sorted() { withGate(of: owner, on: node) { $0.drain(at: $1) } }
     heap.plan(.leave(node, life: workers[node].life), at: now + .milliseconds(500))
   }
 
@@ -107,7 +114,8 @@ extension BatchWorld {
       return heap.plan(.leave(node, life: workers[node].life), at: now + .milliseconds(500))
     }
     trace.line(now, "\(workers[node].name) leaves")
-    for (run, _) in workers[node].runs.sorted(by: { $0.key < $1.key }) { cancelRun(run, on: node) }
+    cancelRuns(on: node)
+    breakPolls(to: node)
     // Its last words are on their way, and then the connections are closed.
     breakAll(requestsTo: node, after: .seconds(1))
     die(node)

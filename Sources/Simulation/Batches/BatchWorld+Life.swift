@@ -46,7 +46,7 @@ extension BatchWorld {
     for case .paused(let index, let until) in JournalRecord.all(in: log) {
       guard let key = batches[batch.number].tasks[Int(index)].traits.key else { continue }
       let end = coordinator.clock.shown(at: now) + .milliseconds(until - wallClock.milliseconds)
-      checkers.retryAfters.asked(key, until: end, during: coordinator.life)
+      checkers.retryAfters.asked(key, until: coordinator.clock.worldTime(of: end), during: coordinator.life)
     }
   }
 

@@ -21,9 +21,11 @@ extension BatchWorld {
     case .died:
       coordinator?.polled.remove(node)
       coordinator?.known[node] = nil
+      withBroker { broker, _ in broker.nodeGone(node) }
       feed(.nodeGone(workers[node].name))
     case .left:
       coordinator?.polled.remove(node)
+      withBroker { broker, _ in broker.nodeGone(node) }
       if let known = coordinator?.known.removeValue(forKey: node) { feed(.nodeLeft(known.report)) }
     }
   }
@@ -49,12 +51,14 @@ extension BatchWorld {
       return
     }
     let isSlow = workers[node].slowness > 1 && generator.happens(0.5)
-    heap.plan(
-      .report(node, life: life, workers[node].report(isSlow ? .slow : .open, to: present, fault)), at: now + delay())
+    let report = workers[node].report(isSlow ? .slow : .open, to: present, fault)
+    heap.plan(.report(node, life: life, report, enforcesLimits: workers[node].enforcesLimits), at: now + delay())
   }
 
-  mutating func take(_ report: NodeReport, of node: Int) {
+  mutating func take(_ report: NodeReport, of node: Int, enforcesLimits: Bool) {
     guard coordinator?.polled.contains(node) == true else { return }
+    if enforcesLimits { coordinator?.released.remove(report.name) } else { coordinator?.released.insert(report.name) }
+    withBroker { $0.nodeSeen(node, enforcesLimits: enforcesLimits, at: $1) }
     var report = report
     if coordinator?.suspects.contains(node) == true { report.availability = .suspect }
     coordinator?.known[node] = VirtualCoordinator.Known(report: report)

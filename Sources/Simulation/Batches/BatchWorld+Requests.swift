@@ -66,12 +66,15 @@ extension BatchWorld {
       return refuse(number, 503, retryAfter: .seconds(1))
     }
     guard !workers[node].denied.contains(request.wireID) else { return refuse(number, 409) }
+    let tasks = numbers[shard.batch].map { batches[$0].tasks } ?? []
     var kept = VirtualShard(
-      shard, seat: seat(ofLife: request.life), owner: identity(ofLife: request.life), life: request.life, at: now)
+      shard, seat: seat(ofLife: request.life), owner: identity(ofLife: request.life), life: request.life,
+      isRepeatable: shard.entries.allSatisfy { tasks[Int($0.index)].isRepeatable }, at: now)
     kept.setReader(request.isOpen ? number : nil)
     workers[node].shelf[request.wireID] = kept
     say(.taken(after: nil), on: number)
     take(shard, request.wireID, on: node)
+    withStartReporter(of: request.wireID, on: node) { $0.begin(at: $1) }
     if !request.isOpen { planLettingGo(of: request.wireID, on: node) }
     let moment = now + generator.jitter(upTo: .milliseconds(500))
     if happens(.breaks) { heap.plan(.fails(number, .broken(why: "reset", isRefused: false)), at: moment) }
@@ -93,6 +96,7 @@ extension BatchWorld {
     say(.taken(after: count), on: number)
     for end in kept.told[count...] { say(.results([end]), on: number) }
     if kept.open.isEmpty { say(.over(.whole), on: number) }
+    withStartReporter(of: id, on: node) { $0.begin(at: $1) }
     if !request.isOpen { planLettingGo(of: id, on: node) }
   }
 
@@ -101,10 +105,13 @@ extension BatchWorld {
     guard var kept = workers[node].shelf[shard] else { return }
     let times = happens(.doubles) ? 2 : 1
     kept.open.remove(end.index)
+    kept.starts.taskEnded(end.index)
     kept.told += Array(repeating: end, count: times)
     workers[node].shelf[shard] = kept
     guard let reader = kept.reader else { return tellLate(end, kept) }
-    if generator.happens(0.2) { say(.held(workers[node].held(of: shard).map { HeldTask(index: $0) }), on: reader) }
+    if !workers[node].enforcesLimits, generator.happens(0.2) {
+      say(.held(workers[node].held(of: shard, at: now)), on: reader)
+    }
     for _ in 0..<times { say(.results([end]), on: reader) }
     if kept.open.isEmpty { say(.over(.whole), on: reader) }
   }
@@ -115,7 +122,7 @@ extension BatchWorld {
     heap.plan(.told(life: kept.life, .heard(kept.name, .results([end]))), at: now + delay())
   }
 
-  private mutating func say(_ news: ShardNews, on number: Int) {
+  mutating func say(_ news: ShardNews, on number: Int) {
     guard let request = requests[number] else { return }
     let time = max(request.latestArrival, now + delay())
     requests[number]?.latestArrival = time
@@ -132,9 +139,7 @@ extension BatchWorld {
   mutating func letGo(_ shard: UUIDv7, on node: Int, isDone: Bool) {
     guard let kept = workers[node].shelf.removeValue(forKey: shard) else { return }
     if !isDone { workers[node].knowsSince = max(workers[node].knowsSince, kept.takenAt) }
-    for (run, what) in workers[node].runs.sorted(by: { $0.key < $1.key }) where what.shard == shard {
-      cancelRun(run, on: node)
-    }
+    cancelRuns(on: node) { $0.shard == shard }
   }
 
   // MARK: At the coordinator

@@ -41,15 +41,18 @@ extension BatchWorld {
     switch event {
     case .submit(let batch), .answered(let batch, _), .add(let batch), .cancel(let batch), .pause(let batch):
       batches[batch].seat
+    case .lease(let event): seat(ofLife: event.life)
     case .bring(let pool): pools[pool].seat
     case .cancelAnswered(_, let life), .wake(let life, _), .committed(let life), .retryDisk(let life),
       .told(let life, _), .asked(_, let life, _), .cancels(_, let life, _, _, _), .poll(_, let life),
-      .report(_, let life, _):
+      .report(_, let life, _, _):
       seat(ofLife: life)
     case .arrives(let number), .heard(let number, _), .fails(let number, _), .garbles(let number),
       .silence(let number, _):
       requests[number].map { seat(ofLife: $0.life) }
-    case .step, .forgets, .letsGo, .handsBack, .acts, .finishes, .wakesUp, .leave, .comesBack, .calm, .quiet, .over: nil
+    case .step, .forgets, .letsGo, .handsBack, .loop, .reachesHost, .leavesHost, .wakesUp, .leave, .comesBack,
+      .calm, .quiet, .over:
+      nil
     }
   }
 

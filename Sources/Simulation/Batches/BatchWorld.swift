@@ -28,16 +28,19 @@ struct BatchWorld {
     case fails(Int, ShardAnswer)
     case garbles(Int)
     case silence(Int, cutRound: Int)
+    case lease(LeaseEvent)
+    // Hosts.
+    case reachesHost(VirtualRun)
+    case leavesHost(VirtualRun)
     // Nodes.
     case asked(Int, life: Int, inquiry: Int)
     case cancels(Int, life: Int, number: Int, UUIDv7, ShardCancellation)
     case forgets(Int, life: Int, UUIDv7)
     case letsGo(Int, life: Int, UUIDv7, round: Int)
     case handsBack(Int, UUIDv7)
-    case acts(Int, life: Int, run: Int)
-    case finishes(Int, life: Int, run: Int)
+    case loop(Int, life: Int, LoopEvent)
     case poll(Int, life: Int)
-    case report(Int, life: Int, NodeReport)
+    case report(Int, life: Int, NodeReport, enforcesLimits: Bool)
     case wakesUp(Int)
     case leave(Int, life: Int)
     case comesBack(Int, life: Int)
@@ -128,6 +131,7 @@ struct BatchWorld {
       if firstFailure == nil, checkers.haveFailed { firstFailure = trace.lines.count }
     }
     figures.batches = batches.count
+    figures.peakArrivals = checkers.arrivals.peak
     figures.tasks = batches.reduce(0) { $0 + $1.tasks.count }
     return BatchReport(
       seed: seed, nodes: workers.count, scenario: scenario, failures: checkers.failures, trace: trace.lines,
@@ -156,10 +160,12 @@ struct BatchWorld {
     case .calm: calm()
     case .quiet: checkers.idleness.isWatching = true
     case .over: isOver = true
+    case .lease(let event): happen(event)
+    case .reachesHost(let run): reachHost(run)
+    case .leavesHost(let run): leaveHost(run)
     case .wake, .committed, .retryDisk, .told: happenAtCoordinator(event)
     case .arrives, .heard, .fails, .garbles, .silence: happenOnTheWay(event)
-    case .asked, .cancels, .forgets, .letsGo, .handsBack, .acts, .finishes, .poll, .report, .wakesUp, .leave,
-      .comesBack:
+    case .asked, .cancels, .forgets, .letsGo, .handsBack, .loop, .poll, .report, .wakesUp, .leave, .comesBack:
       happenAtNode(event)
     }
   }
@@ -198,10 +204,10 @@ struct BatchWorld {
       guard workers[node].life == life, workers[node].shelf[shard]?.isForsaken(since: round) == true else { return }
       letGo(shard, on: node, isDone: false)
     case .handsBack(let node, let shard): handBack(on: node) { $0.shard == shard }
-    case .acts(let node, let life, let run): if workers[node].life == life { workers[node].runs[run]?.hasActed = true }
-    case .finishes(let node, let life, let run): if workers[node].life == life { finish(run, on: node) }
+    case .loop(let node, let life, let event): if workers[node].life == life { happen(event, on: node) }
     case .poll(let node, let life): if isLife(life) { poll(node) }
-    case .report(let node, let life, let report): if isLife(life) { take(report, of: node) }
+    case .report(let node, let life, let report, let enforcesLimits):
+      if isLife(life) { take(report, of: node, enforcesLimits: enforcesLimits) }
     case .wakesUp(let node): resumeMembership(of: node)
     case .comesBack(let node, let life): restart(node, life: life)
     case .leave(let node, let life): if workers[node].life == life { leave(node) }

@@ -69,5 +69,11 @@ extension BatchScenario {
       "drain",
       submissions + "at 0.6s drain a\nat 0.7s refuse b\nat 1.4s suspect b\nat 2s accept b\nat 5s restart a\nuntil 8s"
     ),
+    (
+      "limits",
+      "lookups 10%\nat 0.1s fetch 50 10/s\nat 0.2s fetch 40 9/s,3\nat 1s stall a 2s\nat 2s slow b\nat 3s kill\n"
+        + "at 3.1s start\nat 4s crash a\nat 4.5s restart a\nat 5s partition b\nat 7s heal b\nat 8s fast b\nuntil 12s"
+    ),
+    ("upgrade", "released 60%\n" + submissions + "at 0.3s fetch 30 20/s,4\nat 1s drain a\nat 3s restart a\nuntil 6s"),
   ]
 }

@@ -14,7 +14,7 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   case deaf
   /// Something wakes the scheduler again and again.
   case restless
-  /// The scheduler hears of no limits.
+  /// The scheduler hears of no limits. Only nodes of a released version depend on that.
   case impolite
   /// Nodes prefer the first coordinator, let it send more than they run, and do not tell it of the others.
   case takesSides
@@ -36,4 +36,12 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   case losesAddition
   /// The pauses that targets have asked for are not kept with a batch's end.
   case forgetsRetryAfter
+  /// A node begins tasks during a `Retry-After` that it has received.
+  case ignoresRetryAfter
+  /// Only the first request of a task passes the gate.
+  case ignoresRedirects
+  /// A request that is admitted is sent without passing the gate again, however long it was delayed.
+  case startsUnchecked
+  /// A node that gets a lease hears nothing of what earlier holders have spent.
+  case forgetsHandovers
 }

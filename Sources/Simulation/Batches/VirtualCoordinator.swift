@@ -67,6 +67,7 @@ final class VirtualCoordinator {
   let beganAt: Instant
   var clock: VirtualClock
   var machine: DispatchMachine
+  var broker: VirtualBroker
   var journal = VirtualJournal()
   var batches: [UUIDv7: Batch] = [:]
   /// Ascending.
@@ -92,10 +93,13 @@ final class VirtualCoordinator {
   /// Nodes that gossip holds alive or suspect, and which it holds suspect.
   var polled: Set<Int> = []
   var suspects: Set<Int> = []
+  /// The names of the nodes whose latest report is from a released version.
+  var released: Set<String> = []
 
   init(life: Int, at now: Instant, clock: VirtualClock, seed: UInt64) {
     (self.life, beganAt, self.clock) = (life, now, clock)
     machine = DispatchMachine(seed: seed)
+    broker = VirtualBroker(life: life)
   }
 
   /// As the API shows it.

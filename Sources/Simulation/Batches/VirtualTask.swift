@@ -20,13 +20,14 @@ struct VirtualTask {
   }
 
   let type: String
+  /// A custom key, or the name of its first host.
   let key: String?
   let limit: TaskLimit?
   let attempts: Int
   let isRepeatable: Bool
   let priority: Int
-  /// The host that it turns to; 0 for none.
-  let host: UInt32
+  /// The host of each of its requests: the first, then redirects and further steps. Empty if it makes none.
+  let route: [UInt32]
   /// In milliseconds after its acceptance; 0 for none.
   let delay: UInt32
   let deadline: UInt32
@@ -40,10 +41,15 @@ struct VirtualTask {
   static let siteTag = "site"
   var followsType: Bool { isRepeatable && type == Self.repeatableType }
 
+  static func name(ofHost host: UInt32) -> String { "host\(host)" }
+
+  /// Whether its key is `@host`, so that its limit also bounds the requests at each host.
+  var hasHostKey: Bool { key?.hasPrefix("host") == true }
+
   var traits: TaskTraits {
     TaskTraits(
       NodeWish(type: type, tags: site.map { [NodeTag(name: Self.siteTag, value: $0)] } ?? []), priority: priority,
-      key: key.map { TaskKey($0.utf8) }, limit: limit, host: host,
+      key: key.map { TaskKey($0.utf8) }, limit: limit, host: route.first ?? 0,
       delay: delay, deadline: deadline)
   }
 }
@@ -93,16 +99,19 @@ struct Workload {
     let limit = limit(number, using: &generator)
     let calm = Int.random(in: 0..<3, using: &generator) == 0
     let hosts = [0, 1, 3].randomElement(using: &generator)! as UInt32
+    let keysByHost = Bool.random(using: &generator)
     let hasTimes = Int.random(in: 0..<6, using: &generator) == 0
     let wishes = [0, 0, 0, 0.3, 1].randomElement(using: &generator)!
     let drawn = (0..<count).map { _ -> VirtualTask in
       let hasKey = Int.random(in: 0..<3, using: &generator) < keyed
-      let key = hasKey ? "key\(Int.random(in: 0..<keys, using: &generator))" : nil
+      let route = hosts == 0 ? [] : route(among: hosts, redirects: 0.25, using: &generator)
+      let custom = "key\(Int.random(in: 0..<keys, using: &generator))"
+      let key = !hasKey ? nil : keysByHost ? route.first.map(VirtualTask.name) ?? custom : custom
       return VirtualTask(
         type: types[min(2, Int.random(in: 0..<8, using: &generator) / 3)], key: key, limit: hasKey ? limit : nil,
         attempts: Int.random(in: 1...4, using: &generator), isRepeatable: Bool.random(using: &generator),
         priority: [0, 0, 0, 10, -10].randomElement(using: &generator)!,
-        host: hosts == 0 ? 0 : UInt32.random(in: 1...hosts, using: &generator),
+        route: route,
         delay: hasTimes ? [0, 0, 30, 700].randomElement(using: &generator)! : 0,
         deadline: hasTimes ? [0, 100, 900, 5_000].randomElement(using: &generator)! : 0,
         site: generator.happens(wishes) ? site : nil,
@@ -114,11 +123,35 @@ struct Workload {
       number: number, tasks: drawn, first: isOpen ? Int.random(in: 0..<count, using: &generator) : count)
   }
 
+  /// A list of URLs with `--limit`, whose hosts respond at once.
+  static func fetch(_ number: Int, _ count: Int, _ limit: TaskLimit, using generator: inout SplitMix64) -> VirtualBatch
+  {
+    let hosts = [1, 3, 8].randomElement(using: &generator)! as UInt32
+    let redirects = [0, 0.5, 1].randomElement(using: &generator)!
+    let isRepeatable = generator.happens(0.75)
+    let tasks = (0..<count).map { _ in
+      let route = route(among: hosts, redirects: redirects, using: &generator)
+      return VirtualTask(
+        type: "echo", key: VirtualTask.name(ofHost: route[0]), limit: limit, attempts: 3, isRepeatable: isRepeatable,
+        priority: 0, route: route, delay: 0, deadline: 0, site: nil, temper: .good,
+        duration: .milliseconds(Int.random(in: 2...30, using: &generator)))
+    }
+    return VirtualBatch(number: number, tasks: tasks, first: count)
+  }
+
+  /// All redirects lead to host 1, so several nodes need its lease.
+  private static func route(among hosts: UInt32, redirects: Double, using generator: inout SplitMix64) -> [UInt32] {
+    var route = [UInt32.random(in: 1...hosts, using: &generator)]
+    if generator.happens(redirects) { route.append(1) }
+    if generator.happens(0.1) { route += Array(repeating: route[0], count: Int.random(in: 1...2, using: &generator)) }
+    return route
+  }
+
   /// One that a coordinator makes of items.
   static func joinedTask(using generator: inout SplitMix64) -> VirtualTask {
     VirtualTask(
       type: "echo", key: nil, limit: nil, attempts: Int.random(in: 1...2, using: &generator),
-      isRepeatable: Bool.random(using: &generator), priority: 0, host: 0, delay: 0, deadline: 0, site: nil,
+      isRepeatable: Bool.random(using: &generator), priority: 0, route: [], delay: 0, deadline: 0, site: nil,
       temper: [.good, .good, .good, .unconnected, .shaky, .hopeless].randomElement(using: &generator)!,
       duration: .milliseconds(Int64.random(in: 1...60, using: &generator)))
   }
@@ -126,7 +159,7 @@ struct Workload {
   private static func limit(_ number: Int, using generator: inout SplitMix64) -> TaskLimit? {
     switch Int.random(in: 0..<4, using: &generator) {
     case 0: nil
-    case 1: TaskLimit(ratePerSecond: [10, 60, 200].randomElement(using: &generator)!)
+    case 1: TaskLimit(ratePerSecond: [10, 20, 60, 200].randomElement(using: &generator)!)
     case 2: TaskLimit(concurrency: Int.random(in: 1...4, using: &generator))
     default: TaskLimit(ratePerSecond: 100, concurrency: Int.random(in: 1...6, using: &generator))
     }

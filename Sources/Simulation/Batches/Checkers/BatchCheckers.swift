@@ -13,6 +13,7 @@ struct BatchCheckers {
   var repeats = RepeatChecker()
   var attempts = AttemptChecker()
   var retryAfters = RetryAfterChecker()
+  var arrivals = ArrivalChecker()
   var sums = SumChecker()
   var liveness = LivenessChecker()
   var idleness = IdleChecker()
@@ -45,6 +46,7 @@ struct BatchCheckers {
       && idleness.failures.isEmpty && quarantine.failures.isEmpty && fairness.failures.isEmpty
       && losses.failures.isEmpty && wishes.failures.isEmpty && takeovers.failures.isEmpty && pools.failures.isEmpty
       && pauses.failures.isEmpty && attempts.failures.isEmpty && retryAfters.failures.isEmpty
+      && arrivals.failures.isEmpty
       && ofSeats.allSatisfy { $0.readers.failures.isEmpty && $0.limits.failures.isEmpty })
   }
 
@@ -52,7 +54,7 @@ struct BatchCheckers {
     results.failures + repeats.failures + ofSeats.flatMap(\.readers.failures) + sums.failures
       + ofSeats.flatMap(\.limits.failures) + liveness.failures + idleness.failures + quarantine.failures
       + fairness.failures + losses.failures + wishes.failures + takeovers.failures + pools.failures
-      + pauses.failures + attempts.failures + retryAfters.failures
+      + pauses.failures + attempts.failures + retryAfters.failures + arrivals.failures
   }
 }
 

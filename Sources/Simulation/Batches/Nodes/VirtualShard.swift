@@ -7,6 +7,8 @@ struct VirtualShard {
   let seat: Int
   /// The identity of the coordinator that sent it.
   let owner: Int
+  /// The life of that coordinator.
+  let sentBy: Int
   /// The coordinator's that asked for it last, and its own name for it.
   private(set) var life: Int
   private(set) var name: ShardID
@@ -16,13 +18,14 @@ struct VirtualShard {
   /// Attempts without an end.
   var open: Set<Int>
   var told: [AttemptEnd] = []
+  var starts: VirtualStartReporter
   /// The request on which they are told.
   private(set) var reader: Int?
   /// Raised with each change of who reads.
   private(set) var round = 0
 
-  init(_ shard: Shard, seat: Int, owner: Int, life: Int, at now: Instant) {
-    self.owner = owner
+  init(_ shard: Shard, seat: Int, owner: Int, life: Int, isRepeatable: Bool, at now: Instant) {
+    (self.owner, sentBy, starts) = (owner, life, VirtualStartReporter(isUrgent: !isRepeatable))
     (self.seat, self.life, name, batch, takenAt) = (seat, life, shard.id, shard.batch, now)
     indexes = shard.entries.map { Int($0.index) }
     open = Set(indexes)

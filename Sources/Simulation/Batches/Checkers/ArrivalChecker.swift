@@ -1,0 +1,171 @@
+import Clockwork
+import Messages
+
+/// Limits hold as the receiver counts: each batch stays within its own, and together they stay within the highest.
+///
+/// It only counts arrivals in sliding windows, and open requests. It must not import `Gate` or copy a rule from it.
+struct ArrivalChecker {
+  /// What a limit protects. Each coordinator counts for itself.
+  private struct Target: Hashable, CustomStringConvertible {
+    let seat: Int
+    let name: String
+    let countsRequests: Bool
+
+    var description: String { countsRequests ? "requests at \(name)" : "tasks of \(name)" }
+  }
+
+  /// A batch that has had tasks for a target on some node.
+  private struct Sender {
+    let rate: Double
+    let concurrency: Int
+    var tasks = 0
+    var lastLeft = Instant.zero
+  }
+
+  /// The arrivals of one batch, or of all; from one node that missed an adoption, or from all others.
+  private struct Series: Hashable {
+    let batch: Int?
+    let node: Int?
+  }
+
+  private struct Ledger {
+    var senders: [Int: Sender] = [:]
+    var times: [Series: [Instant]] = [:]
+    var open: [VirtualRun] = []
+  }
+
+  private struct Pair: Hashable {
+    let seat: Int
+    let node: Int
+  }
+
+  /// Time for a node to hear that its lease belongs to another, and to give it up.
+  private static let handover = Duration.seconds(2)
+
+  private(set) var failures: [Finding] = []
+  private var ledgers: [Target: Ledger] = [:]
+  private var counted: Set<Int> = []
+  /// Until when a coordinator knew nothing of a node's starts, and of its slots.
+  private var startsUnknownUntil: [Pair: Instant] = [:]
+  private var slotsUnknownUntil: [Pair: Instant] = [:]
+
+  /// The most limited requests that one host got within ten seconds.
+  var peak: Int {
+    var peak = 0
+    for (target, ledger) in ledgers where target.countsRequests {
+      let times = ledger.times[Series(batch: nil, node: nil)] ?? []
+      for last in times.indices where last >= peak && times[last] - times[last - peak] < .seconds(10) { peak += 1 }
+    }
+    return peak
+  }
+
+  // MARK: Nodes
+
+  /// A node that enforces limits has received a task.
+  mutating func received(_ run: VirtualRun) {
+    guard let limit = run.task.limit else { return }
+    counted.insert(run.number)
+    let sender = Sender(rate: limit.ratePerSecond ?? .infinity, concurrency: limit.concurrency ?? .max)
+    for target in targets(of: run) { ledgers[target, default: Ledger()].senders[run.batch, default: sender].tasks += 1 }
+  }
+
+  /// The attempt has ended, and its connection is closed.
+  mutating func ended(_ run: VirtualRun, at now: Instant) {
+    guard counted.contains(run.number) else { return }
+    for target in targets(of: run) {
+      ledgers[target]?.senders[run.batch]?.tasks -= 1
+      ledgers[target]?.senders[run.batch]?.lastLeft = now
+      ledgers[target]?.open.removeAll { $0 === run }
+    }
+  }
+
+  /// A documented exception: a restarted coordinator cannot know the leases of a node that it cannot reach. Until it
+  /// does, that node has to keep the limits by itself, and so do the others.
+  mutating func missedAdoption(_ node: Int, by seat: Int) {
+    startsUnknownUntil[Pair(seat: seat, node: node)] = .distantFuture
+    expired(node, at: seat)
+  }
+
+  /// The other one: what a node still runs after a minute of silence no longer counts toward the others' concurrency.
+  mutating func expired(_ node: Int, at seat: Int) { slotsUnknownUntil[Pair(seat: seat, node: node)] = .distantFuture }
+
+  mutating func adopted(_ node: Int, by seat: Int, at now: Instant) {
+    let pair = Pair(seat: seat, node: node)
+    startsUnknownUntil[pair] = startsUnknownUntil[pair].map { min($0, now + Self.handover) }
+    slotsUnknownUntil[pair] = slotsUnknownUntil[pair].map { min($0, now + Self.handover) }
+  }
+
+  // MARK: Hosts
+
+  /// - Parameter isOpen: false if the sender has hung up already.
+  mutating func taskArrived(_ run: VirtualRun, isOpen: Bool, at now: Instant) {
+    guard counted.contains(run.number), let target = targets(of: run).first else { return }
+    count(run, at: target, isOpen: isOpen, now)
+  }
+
+  mutating func requestArrived(_ run: VirtualRun, isOpen: Bool, at now: Instant) {
+    guard counted.contains(run.number), run.task.hasHostKey else { return }
+    count(run, at: target(run.host, of: run), isOpen: isOpen, now)
+  }
+
+  mutating func responded(to run: VirtualRun) {
+    if run.task.hasHostKey { ledgers[target(run.host, of: run)]?.open.removeAll { $0 === run } }
+  }
+
+  // MARK: Counting
+
+  private func targets(of run: VirtualRun) -> [Target] {
+    guard let key = run.task.key else { return [] }
+    return [Target(seat: run.seat, name: key, countsRequests: false)]
+      + (run.task.hasHostKey ? run.task.route.map { target($0, of: run) } : [])
+  }
+
+  private func target(_ host: UInt32, of run: VirtualRun) -> Target {
+    Target(seat: run.seat, name: VirtualTask.name(ofHost: host), countsRequests: true)
+  }
+
+  private func hasUnknownSlot(_ run: VirtualRun) -> Bool {
+    slotsUnknownUntil[Pair(seat: run.seat, node: run.node)] ?? .zero > run.arrivedAt
+  }
+
+  private mutating func count(_ run: VirtualRun, at target: Target, isOpen: Bool, _ now: Instant) {
+    guard var ledger = ledgers.removeValue(forKey: target), let own = ledger.senders[run.batch] else { return }
+    defer { ledgers[target] = ledger }
+    func senders(since time: Instant) -> [Sender] {
+      [own] + ledger.senders.values.filter { $0.tasks > 0 || $0.lastLeft >= time }
+    }
+    let isUnknown = startsUnknownUntil[Pair(seat: run.seat, node: run.node)] ?? .zero > now
+    for batch in [run.batch, nil] {
+      let series = Series(batch: batch, node: isUnknown ? run.node : nil)
+      ledger.times[series, default: []].append(now)
+      for seconds in [1, 10] {
+        let rate = batch == nil ? senders(since: now + .seconds(-seconds - 1)).map(\.rate).max() ?? 0 : own.rate
+        guard rate.isFinite, let times = ledger.times[series] else { continue }
+        let allowed = Self.allowed(at: rate, within: seconds)
+        guard times.count > allowed, now - times[times.count - 1 - allowed] < .seconds(seconds) else { continue }
+        complain("\(allowed + 1) \(target) within \(seconds) s, with a limit of \(rate)/s", batch, run, now)
+      }
+    }
+    guard isOpen else { return }
+    ledger.open.append(run)
+    let open = ledger.open.filter { $0.node == run.node || !hasUnknownSlot($0) && !hasUnknownSlot(run) }
+    let highest = senders(since: open.map(\.arrivedAt).min() ?? now).map(\.concurrency).max() ?? 0
+    for (batch, most) in [(Optional(run.batch), own.concurrency), (nil, highest)] {
+      let count = open.count { $0.batch == batch ?? $0.batch }
+      if count > most { complain("\(count) \(target) at once, with a limit of \(most)", batch, run, now) }
+    }
+  }
+
+  /// Within 5% over ten seconds, and one extra request in any second up to 20/s. Faster rates may not burst either.
+  private static func allowed(at rate: Double, within seconds: Int) -> Int {
+    let exact = rate * Double(seconds)
+    return max(Int(exact.rounded(.up)) + 1, Int(exact * (seconds == 10 ? 1.05 : rate > 20 ? 1.25 : 1)))
+  }
+
+  private mutating func complain(_ text: String, _ batch: Int?, _ run: VirtualRun, _ now: Instant) {
+    guard failures.count < 3 else { return }
+    let whose = batch.map { "batch \($0) has" } ?? "all batches together have"
+    failures.append(
+      Finding(checker: "arrivals", text: "\(whose) \(text); the last is from n\(run.node) at \(now.text)"))
+  }
+}

@@ -1,0 +1,143 @@
+import Clockwork
+import Gate
+import Messages
+
+/// Carries lease polls between the coordinators' brokers and the nodes' gates, over the faulty network.
+extension BatchWorld {
+  enum LeaseEvent {
+    case timer(life: Int, VirtualBroker.Timer)
+    /// `nodeLife` is that of the process which accepted the connection.
+    case arrives(LeasePoll, nodeLife: Int, sentAt: Instant)
+    case ends(LeasePoll, LeasePoll.Outcome)
+    case timesOut(LeasePoll)
+
+    var life: Int {
+      switch self {
+      case .timer(let life, _): life
+      case .arrives(let poll, _, _), .ends(let poll, _), .timesOut(let poll): poll.life
+      }
+    }
+  }
+
+  private static let retransmission = Duration.milliseconds(400)
+  /// Longer than a poll's timeout, so a node also gets polls that nobody awaits any more.
+  private static let longestTransit = Duration.seconds(25)
+
+  mutating func happen(_ event: LeaseEvent) {
+    guard !endsWatched else { return }
+    switch event {
+    case .timer(let life, let timer): if isLife(life) { withBroker { $0.fire(timer, at: $1) } }
+    case .arrives(let poll, let nodeLife, let sentAt):
+      guard workers[poll.node].isCut else { return arrive(poll, nodeLife: nodeLife) }
+      if now - sentAt < Self.longestTransit { heap.plan(.lease(event), at: now + Self.retransmission) }
+    case .ends(let poll, let outcome):
+      guard isLife(poll.life), coordinator?.broker.awaits(poll) == true else { return }
+      guard !workers[poll.node].isCut else { return heap.plan(.lease(event), at: now + Self.retransmission) }
+      withBroker { $0.end(poll, outcome, at: $1) }
+    case .timesOut(let poll): if isLife(poll.life) { withBroker { $0.end(poll, .failure(isRefused: false), at: $1) } }
+    }
+  }
+
+  // MARK: The coordinator
+
+  mutating func withBroker(_ body: (inout VirtualBroker, Instant) -> Void) {
+    guard let coordinator else { return }
+    let time = coordinator.clock.shown(at: now)
+    body(&coordinator.broker, time)
+    coordinator.broker.expect(coordinator.polled, at: time)
+    for output in coordinator.broker.takeOutputs() {
+      switch output {
+      case .send(let poll): send(poll)
+      case .set(let timer, let due):
+        heap.plan(.lease(.timer(life: coordinator.life, timer)), at: max(now, coordinator.clock.worldTime(of: due)))
+      case .synced(let node): checkers.arrivals.adopted(node, by: present, at: now)
+      case .expired(let node):
+        trace.line(now, "the leases of \(workers[node].name) expire")
+        checkers.arrivals.expired(node, at: present)
+      case .granting(let adopted):
+        let owner = identity(ofLife: coordinator.life)
+        for worker in workers where !adopted.contains(worker.number) && worker.gates[owner] != nil {
+          trace.line(now, "leases are granted without a report from \(worker.name)")
+          checkers.arrivals.missedAdoption(worker.number, by: present)
+        }
+      }
+    }
+  }
+
+  private mutating func send(_ poll: LeasePoll) {
+    heap.plan(.lease(.timesOut(poll)), at: now + GateLimits.poll * 2)
+    guard !workers[poll.node].isHostGone else { return }
+    guard workers[poll.node].isUp else { return end(poll, .failure(isRefused: true)) }
+    guard !happens(.unreached) else { return end(poll, .failure(isRefused: false)) }
+    heap.plan(.lease(.arrives(poll, nodeLife: workers[poll.node].life, sentAt: now)), at: now + delay())
+  }
+
+  private mutating func end(_ poll: LeasePoll, _ outcome: LeasePoll.Outcome) {
+    heap.plan(.lease(.ends(poll, outcome)), at: now + delay())
+  }
+
+  // MARK: The node
+
+  private mutating func arrive(_ poll: LeasePoll, nodeLife: Int) {
+    guard !workers[poll.node].isHostGone else { return }
+    guard workers[poll.node].life == nodeLife, workers[poll.node].enforcesLimits else {
+      return end(poll, .failure(isRefused: false))
+    }
+    happen(.polled(poll), on: poll.node)
+  }
+
+  mutating func take(_ poll: LeasePoll) {
+    let owner = identity(ofLife: poll.life)
+    guard poll.life >= workers[poll.node].epochs[owner] ?? 0 else { return end(poll, .failure(isRefused: false)) }
+    workers[poll.node].epochs[owner] = poll.life
+    var poll = poll
+    if fault == .forgetsHandovers { poll = poll.withoutHandovers }
+    withGate(of: owner, on: poll.node) { $0.take(poll, at: $1) }
+  }
+
+  /// - Parameter owner: the identity of a coordinator.
+  mutating func withGate<Result>(
+    of owner: Int, on node: Int, _ body: (inout VirtualGate, Instant) -> Result
+  ) -> Result {
+    let now = now
+    let result = body(&workers[node].gates[owner, default: VirtualGate()], now)
+    for output in workers[node].gates[owner]?.takeOutputs() ?? [] {
+      switch output {
+      case .granted(let run): plan(.granted(run: run, at: now), on: node, at: now + lag(of: node))
+      case .wake(let due): plan(.gateWakes(owner: owner), on: node, at: max(now, due) + lag(of: node))
+      case .holds(let poll): plan(.pollIsDue(poll), on: node, at: now + GateLimits.poll)
+      case .respond(let poll, let message):
+        end(poll, happens(.breaks) ? .failure(isRefused: false) : .response(message))
+      }
+    }
+    return result
+  }
+
+  mutating func endIfHeld(_ poll: LeasePoll) {
+    withGate(of: identity(ofLife: poll.life), on: poll.node) {
+      if $0.poll?.life == poll.life, $0.poll?.id == poll.id { $0.endPoll(at: $1) }
+    }
+  }
+
+  /// The node's process ends, and its host resets the connections.
+  mutating func breakPolls(to node: Int) {
+    for owner in workers[node].gates.keys.sorted() {
+      if let poll = workers[node].gates[owner]?.poll { end(poll, .failure(isRefused: false)) }
+    }
+  }
+}
+
+extension LeasePoll {
+  /// For a planted fault: its grants say nothing of what earlier holders have spent.
+  fileprivate var withoutHandovers: LeasePoll {
+    var message = message
+    message.orders = message.orders.map { order in
+      switch order {
+      case .grant(let key, _, _): .grant(key, elsewhere: SlotUsage(), debt: [])
+      case .elsewhere(let key, _): .elsewhere(key, SlotUsage())
+      case .recall: order
+      }
+    }
+    return LeasePoll(life: life, id: id, node: node, message: message)
+  }
+}

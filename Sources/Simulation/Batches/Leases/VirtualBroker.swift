@@ -1,0 +1,171 @@
+import Clockwork
+import Gate
+import Messages
+
+/// A virtual coordinator's production `LeaseTable`, with what `LeaseBroker` and `LeaseChannel` do around it. Times are
+/// those of the coordinator's clock.
+struct VirtualBroker {
+  enum Timer {
+    case table
+    case poll(node: Int)
+    case adoption
+  }
+
+  enum Output {
+    case send(LeasePoll)
+    case set(Timer, Instant)
+    /// The node has reported all its leases.
+    case synced(node: Int)
+    /// The node was silent for the whole term, and its slots count as free.
+    case expired(node: Int)
+    /// The coordinator begins to grant leases, and knows only those of these nodes.
+    case granting(adopted: Set<Int>)
+  }
+
+  private struct Link {
+    var session: LeaseTable.Session
+    var sessionID: Int
+    var isMember = true
+    var stream = LeaseStream<LeaseOrder>()
+    var stamp = 0
+    var polls: Set<Int> = []
+    var failures = 0
+    var refusals = 0
+    var hasTimer = false
+  }
+
+  private static let adoptionWait = Duration.seconds(5)
+  private static let refusalsOfEndedProcess = 3
+
+  private let life: Int
+  private var table = LeaseTable()
+  private var links: [Int: Link] = [:]
+  private var adopted: Set<Int> = []
+  private var hasAdoptionTimer = false
+  private var lastID = 0
+  private var outputs: [Output] = []
+
+  init(life: Int) { self.life = life }
+
+  mutating func takeOutputs() -> [Output] { exchange(&outputs, with: []) }
+
+  func awaits(_ poll: LeasePoll) -> Bool { links[poll.node]?.polls.contains(poll.id) == true }
+
+  // MARK: Members
+
+  mutating func nodeSeen(_ node: Int, enforcesLimits: Bool, at now: Instant) {
+    links[node]?.isMember = enforcesLimits
+    guard enforcesLimits else {
+      adopted.insert(node)
+      return
+    }
+    guard links[node] == nil else { return }
+    open(node, at: now)
+    if !exchange(&hasAdoptionTimer, with: true) { outputs.append(.set(.adoption, now + Self.adoptionWait)) }
+  }
+
+  mutating func nodeGone(_ node: Int) { links[node]?.isMember = false }
+
+  /// Ends the adoption once all the members have reported their leases.
+  mutating func expect(_ members: Set<Int>, at now: Instant) {
+    if !table.isGranting, !members.isEmpty, members.isSubset(of: adopted) { startGranting(at: now) }
+  }
+
+  mutating func fire(_ timer: Timer, at now: Instant) {
+    switch timer {
+    case .table: update(at: now) { $0.wake(at: now, into: &$1) }
+    case .poll(let node): poll(node)
+    case .adoption: if !table.isGranting { startGranting(at: now) }
+    }
+  }
+
+  private mutating func startGranting(at now: Instant) {
+    outputs.append(.granting(adopted: adopted))
+    update(at: now) { $0.startGranting(at: now, into: &$1) }
+  }
+
+  // MARK: Sessions
+
+  private mutating func open(_ node: Int, at now: Instant) {
+    lastID += 1
+    let session = update(at: now) { $0.open(node: node, at: now, into: &$1) }
+    var link = Link(session: session, sessionID: life << 32 | lastID)
+    if let old = links[node] { (link.failures, link.refusals) = (old.failures, old.refusals) }
+    links[node] = link
+    pollSoon(node, at: now)
+  }
+
+  private mutating func reopen(_ node: Int, at now: Instant) {
+    if links[node]?.isMember == true { open(node, at: now) } else { links[node] = nil }
+  }
+
+  private mutating func pollSoon(_ node: Int, at now: Instant) {
+    guard let link = links[node], !link.hasTimer else { return }
+    links[node]?.hasTimer = true
+    let backoff = link.failures == 0 ? 0 : min(1_000, 50 << min(link.failures - 1, 8))
+    outputs.append(.set(.poll(node: node), now + .milliseconds(backoff)))
+  }
+
+  private mutating func poll(_ node: Int) {
+    guard var link = links[node] else { return }
+    defer { links[node] = link }
+    link.hasTimer = false
+    guard link.polls.count < (link.stream.hasNews || link.failures > 0 ? 2 : 1) else { return }
+    var message = LeaseMessage(session: link.sessionID)
+    (message.received, message.offset, message.stamp) = (link.stream.received, link.stream.offset, link.stamp)
+    message.orders = link.stream.nextItems()
+    lastID += 1
+    link.polls.insert(lastID)
+    outputs.append(.send(LeasePoll(life: life, id: lastID, node: node, message: message)))
+  }
+
+  mutating func end(_ poll: LeasePoll, _ outcome: LeasePoll.Outcome, at now: Instant) {
+    let node = poll.node
+    guard var link = links[node], link.polls.remove(poll.id) != nil else { return }
+    defer { pollSoon(node, at: now) }
+    switch outcome {
+    case .response(let response) where response.session == link.sessionID:
+      (link.failures, link.refusals, link.stamp) = (0, 0, max(link.stamp, response.stamp))
+      let reports = link.stream.accept(response.reports, from: response.offset, acknowledging: response.received)
+      links[node] = link
+      update(at: now) { [link] in $0.receive(reports, from: link.session, at: now, into: &$1) }
+      guard reports.contains(.synced) else { return }
+      adopted.insert(node)
+      outputs.append(.synced(node: node))
+    case .response:
+      links[node]?.failures += 1
+      if !link.isMember { update(at: now) { $0.nodeEnded(node, at: now, into: &$1) } }
+      reopen(node, at: now)
+    case .failure(let isRefused):
+      (link.failures, link.refusals) = (link.failures + 1, isRefused ? link.refusals + 1 : 0)
+      links[node] = link
+      guard link.refusals >= Self.refusalsOfEndedProcess else { return }
+      update(at: now) { $0.nodeEnded(node, at: now, into: &$1) }
+      adopted.insert(node)
+      reopen(node, at: now)
+    }
+  }
+
+  private mutating func update<Result>(
+    at now: Instant, _ body: (inout LeaseTable, inout [LeaseTable.Effect]) -> Result
+  ) -> Result {
+    var effects: [LeaseTable.Effect] = []
+    let result = body(&table, &effects)
+    var expired: [Int] = []
+    for effect in effects {
+      switch effect {
+      case .order(let session, let order):
+        guard links[session.node]?.session == session else { continue }
+        links[session.node]?.stream.append(order)
+        pollSoon(session.node, at: now)
+      case .expired(let session): if links[session.node]?.session == session { expired.append(session.node) }
+      case .wake(let due): outputs.append(.set(.table, due))
+      }
+    }
+    for node in expired {
+      outputs.append(.expired(node: node))
+      reopen(node, at: now)
+    }
+    return result
+  }
+}

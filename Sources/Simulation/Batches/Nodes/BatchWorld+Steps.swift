@@ -1,0 +1,197 @@
+import Batch
+import Clockwork
+import Gate
+import Messages
+
+/// Takes an attempt through the gate to its hosts, as `TaskPass`, `HopPermit` and the HTTP client do on a real node.
+extension BatchWorld {
+  /// Puts the requests of running tasks before those of any task that has sent nothing.
+  private static let runningBoost = 1_000
+  private static let slowLookup = Duration.seconds(3)
+  private static let transitToHost = Duration.milliseconds(1)...Duration.milliseconds(5)
+
+  /// Takes steps until the attempt has to wait.
+  mutating func proceed(_ run: VirtualRun) {
+    guard now >= workers[run.node].stalledUntil else { return resume(run, after: .zero) }
+    while takeStep(run) {}
+  }
+
+  mutating func resume(_ run: VirtualRun, after delay: Duration) {
+    plan(.proceeds(run: run.number), on: run.node, at: now + delay)
+  }
+
+  mutating func granted(_ run: VirtualRun, at time: Instant) {
+    if run.taskTicket?.isStarting == true { run.taskTicket?.startGrantedAt = time }
+    if run.requestTicket?.isStarting == true { run.requestTicket?.startGrantedAt = time }
+    proceed(run)
+  }
+
+  /// - Returns: whether the next step follows at once.
+  private mutating func takeStep(_ run: VirtualRun) -> Bool {
+    switch run.step {
+    case .admitTask:
+      (run.step, run.hold) = (.takeProcess, .limit)
+      return run.task.traits.key.map { admit(run, $0, .task, into: \.taskTicket) } ?? true
+    case .takeProcess:
+      (run.step, run.hold) = (run.task.route.isEmpty ? .work : .admitRequest, .capacity)
+      return workers[run.node].slots.take(.process(type: run.task.type), for: run.number)
+    case .admitRequest: return admitRequest(run)
+    case .resolve:
+      (run.step, run.hold) = (.takeConnection, .dns)
+      guard happens(.lookups) else { return true }
+      resume(run, after: generator.jitter(upTo: Self.slowLookup))
+    case .takeConnection:
+      (run.step, run.hold) = (.connect, .connection)
+      return workers[run.node].slots.take(.connection(host: run.host), for: run.number)
+    case .connect: return connect(run)
+    case .start: if start(run, \.taskTicket), start(run, \.requestTicket) { send(run) }
+    case .receive:
+      receive(run)
+      return true
+    case .work: if start(run, \.taskTicket) { work(run) }
+    case .finish: finish(run)
+    }
+    return false
+  }
+
+  // MARK: The gate
+
+  private mutating func admit(
+    _ run: VirtualRun, _ key: TaskKey, _ scope: Claim.Scope,
+    into ticket: ReferenceWritableKeyPath<VirtualRun, VirtualRun.Ticket?>
+  ) -> Bool {
+    guard workers[run.node].enforcesLimits, let limit = run.task.limit else { return true }
+    if fault == .ignoresRedirects, run.responses > 0 { return true }
+    let priority = run.task.priority + (run.responses > 0 ? Self.runningBoost : 0)
+    let terms = Claim.Terms(limit: limit, priority: priority, order: run.number)
+    let (claim, isGranted) = withGate(of: run.owner, on: run.node) {
+      $0.enter(key, scope, terms, for: run.number, at: $1)
+    }
+    run[keyPath: ticket] = VirtualRun.Ticket(claim: claim)
+    return isGranted
+  }
+
+  /// Whether the run may act right now. A start that was granted too long ago is asked for again.
+  private mutating func start(_ run: VirtualRun, _ path: ReferenceWritableKeyPath<VirtualRun, VirtualRun.Ticket?>)
+    -> Bool
+  {
+    guard var ticket = run[keyPath: path], !ticket.hasStarted, let limit = run.task.limit else { return true }
+    defer { run[keyPath: path] = ticket }
+    let validity = HostGate.startValidity(limit)
+    ticket.hasStarted =
+      fault == .startsUnchecked || validity == nil && !(limit.isAuto && ticket.claim.scope == .request)
+    if let grantedAt = ticket.startGrantedAt.take() {
+      ticket.hasStarted = validity.map { now - grantedAt <= $0 * ticket.leniency } ?? true
+      ticket.leniency *= 2
+    }
+    if !ticket.hasStarted {
+      ticket.hasStarted = withGate(of: run.owner, on: run.node) { $0.start(ticket.claim, for: run.number, at: $1) }
+    }
+    ticket.isStarting = !ticket.hasStarted
+    return ticket.hasStarted
+  }
+
+  /// What is left of a `Retry-After` that holds back the run's first request.
+  private func remainingPause(_ run: VirtualRun) -> Duration? {
+    guard !run.hasBegun, let key = run.task.traits.key, fault != .ignoresRetryAfter,
+      let end = workers[run.node].gates[run.owner]?.pausedUntil(key), end > now
+    else { return nil }
+    return end - now
+  }
+
+  // MARK: Requests
+
+  private mutating func admitRequest(_ run: VirtualRun) -> Bool {
+    if let pause = remainingPause(run) {
+      run.hold = .backoff
+      resume(run, after: pause)
+      return false
+    }
+    (run.step, run.hold) = (.resolve, .limit)
+    guard run.task.hasHostKey else { return true }
+    return admit(run, TaskKey(VirtualTask.name(ofHost: run.host).utf8), .request, into: \.requestTicket)
+  }
+
+  /// The attempt begins when its first request has a connection, unless its key has been paused by then.
+  private mutating func connect(_ run: VirtualRun) -> Bool {
+    guard remainingPause(run) == nil else {
+      endRequest(of: run, .abandoned)
+      run.step = .admitRequest
+      return true
+    }
+    if !run.hasBegun { begin(run) }
+    guard run.ending?.acts == true else {
+      run.step = .finish
+      resume(run, after: run.serviceTime)
+      return false
+    }
+    run.step = .start
+    return true
+  }
+
+  private mutating func send(_ run: VirtualRun) {
+    (run.step, run.hasActed) = (.receive, true)
+    let transit = generator.duration(in: Self.transitToHost)
+    heap.plan(.reachesHost(run), at: now + transit)
+    heap.plan(.leavesHost(run), at: now + transit + run.serviceTime)
+  }
+
+  mutating func reachHost(_ run: VirtualRun) {
+    let isOpen = workers[run.node].runs[run.number] != nil
+    if run.responses == 0 { checkers.arrivals.taskArrived(run, isOpen: isOpen, at: now) }
+    checkers.arrivals.requestArrived(run, isOpen: isOpen, at: now)
+  }
+
+  mutating func leaveHost(_ run: VirtualRun) {
+    checkers.arrivals.responded(to: run)
+    if workers[run.node].runs[run.number] != nil { proceed(run) }
+  }
+
+  private mutating func receive(_ run: VirtualRun) {
+    let isLast = run.responses == run.task.route.count - 1
+    // Before the request's slot is free, or the next request would slip through.
+    if isLast, case .error(let error) = run.ending, let length = error.retryAfter, let key = run.task.traits.key,
+      workers[run.node].enforcesLimits
+    {
+      withGate(of: run.owner, on: run.node) { $0.pause(key, until: $1 + length, at: $1) }
+      checkers.retryAfters.received(by: run, life: workers[run.node].life, until: now + length)
+    }
+    endRequest(of: run, .response(status: 200, latency: run.serviceTime, quotas: []))
+    if isLast { run.step = .finish } else { (run.step, run.responses) = (.admitRequest, run.responses + 1) }
+  }
+
+  /// A task without requests acts, if ever, at some moment of its run.
+  private mutating func work(_ run: VirtualRun) {
+    begin(run)
+    run.step = .finish
+    checkers.arrivals.taskArrived(run, isOpen: true, at: now)
+    if run.ending?.acts == true {
+      plan(.acts(run: run.number), on: run.node, at: now + generator.jitter(upTo: run.serviceTime))
+    }
+    resume(run, after: run.serviceTime)
+  }
+
+  // MARK: Giving back
+
+  /// Frees everything that an attempt holds or waits for, at whatever step it ends.
+  mutating func releaseSlots(of run: VirtualRun) {
+    if !run.task.route.isEmpty { endRequest(of: run, .abandoned) }
+    release(.process(type: run.task.type), of: run)
+    if let ticket = run.taskTicket.take() { leave(ticket, of: run, .abandoned) }
+  }
+
+  private mutating func endRequest(of run: VirtualRun, _ outcome: HostOutcome) {
+    release(.connection(host: run.host), of: run)
+    if let ticket = run.requestTicket.take() { leave(ticket, of: run, outcome) }
+  }
+
+  private mutating func leave(_ ticket: VirtualRun.Ticket, of run: VirtualRun, _ outcome: HostOutcome) {
+    withGate(of: run.owner, on: run.node) { $0.leave(ticket.claim, outcome, url: run.index, at: $1) }
+  }
+
+  private mutating func release(_ slot: VirtualSlots.Kind, of run: VirtualRun) {
+    if let next = workers[run.node].slots.release(slot, of: run.number) {
+      plan(.proceeds(run: next), on: run.node, at: now)
+    }
+  }
+}

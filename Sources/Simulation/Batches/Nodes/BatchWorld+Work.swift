@@ -1,0 +1,125 @@
+import Batch
+import Clockwork
+import Messages
+
+/// What nodes do with their shards.
+extension BatchWorld {
+  private static let stragglerFactor = 30
+  private static let longestAttempt = Duration.seconds(20)
+
+  mutating func take(_ shard: Shard, _ id: UUIDv7, on node: Int) {
+    guard let batch = numbers[shard.batch] else { preconditionFailure("a shard of a batch that nobody submitted") }
+    let owner = workers[node].shelf[id]?.owner ?? 0
+    for entry in shard.entries {
+      lastRun += 1
+      let run = VirtualRun(
+        number: lastRun, node: node, shard: id, owner: owner, batch: batches[batch], index: Int(entry.index),
+        arrivedAt: now)
+      workers[node].add(run)
+      if workers[node].enforcesLimits { checkers.arrivals.received(run) } else { checkReleasedLimit(run) }
+    }
+    pickUpRuns(on: node)
+  }
+
+  private mutating func checkReleasedLimit(_ run: VirtualRun) {
+    guard run.task.limit?.concurrency != nil, let life = coordinator?.life else { return }
+    let awaited = workers.filter { !$0.enforcesLimits }.flatMap { worker in
+      worker.runs.values.filter { worker.shelf[$0.shard].map { $0.sentBy == life && $0.reader != nil } ?? false }
+    }
+    checkers.limits.received(run, among: awaited, at: now)
+  }
+
+  private mutating func pickUpRuns(on node: Int) {
+    while let run = workers[node].pickUp(fault, at: now) { proceed(run) }
+  }
+
+  /// Draws how the attempt will end and how long it takes.
+  mutating func begin(_ run: VirtualRun) {
+    let (node, task) = (run.node, run.task)
+    (run.ending, run.beganAt) = (ending(of: task), now)
+    if case .unbegun = run.ending { return }
+    figures.attempts += 1
+    checkers.fairness.began(run.seat)
+    checkers.attempts.began(run.index, of: run.batch)
+    checkers.losses.began(run.index, of: run.batch)
+    checkers.wishes.begins(run.index, of: batches[run.batch], on: workers[node], at: now)
+    checkers.retryAfters.begins(run, life: workers[node].life, at: now)
+    checkers.repeats.begins(
+      run.index, of: run.batch, isRepeatable: task.isRepeatable, on: workers[node].name, at: now)
+    withStartReporter(of: run.shard, on: node) { $0.taskBegan(at: $1) }
+    var lasts = task.duration * workers[node].slowness
+    if happens(.straggles) { lasts = lasts * Self.stragglerFactor }
+    run.serviceTime = min(lasts, Self.longestAttempt) / max(1, task.route.count)
+  }
+
+  private mutating func ending(of task: VirtualTask) -> VirtualRun.Ending {
+    func error(_ code: ErrorCode, retryable: Bool, acts: Bool, hasBegun: Bool = true) -> AttemptError {
+      AttemptError(
+        code: code, json: Array("{\"code\":\"\(code.rawValue)\"}".utf8)[...], isRetryable: retryable,
+        mayHaveActed: acts, hasBegun: hasBegun)
+    }
+    if !isCalm, generator.happens(0.005) {
+      return .unbegun(error(.internal, retryable: true, acts: false, hasBegun: false))
+    }
+    switch task.temper {
+    case .good: return .ok
+    case .shaky:
+      var refusal = error(.httpStatus, retryable: true, acts: true)
+      if !isCalm, generator.happens(0.2) { refusal.retryAfter = .seconds(Int.random(in: 1...5, using: &generator)) }
+      return generator.happens(0.6) ? .error(refusal) : .ok
+    case .unconnected: return generator.happens(0.6) ? .error(error(.connect, retryable: true, acts: false)) : .ok
+    case .hopeless: return .error(error(.badArguments, retryable: false, acts: false))
+    case .endless: return .error(error(.timeout, retryable: true, acts: true))
+    case .poison: return .nodeDown
+    }
+  }
+
+  mutating func finish(_ run: VirtualRun) {
+    let outcome: AttemptEnd.Outcome
+    switch run.ending {
+    case .ok: outcome = .ok(Array("{\"node\":\"\(workers[run.node].name)\",\"run\":\(run.number)}".utf8)[...])
+    case .error(let error), .unbegun(let error): outcome = .error(error)
+    case .nodeDown: return poison(run)
+    case nil: preconditionFailure("an attempt finishes that has not begun")
+    }
+    run.hasActed = run.ending?.acts == true
+    end(run, outcome)
+    pickUpRuns(on: run.node)
+  }
+
+  /// What became of it outside, whatever anybody is told.
+  mutating func noteEnd(of run: VirtualRun) {
+    checkers.arrivals.ended(run, at: now)
+    guard run.hasBegun else { return }
+    if case .unbegun = run.ending { return }
+    checkers.repeats.ends(run.index, of: run.batch, hasActed: run.hasActed)
+    if run.hasActed { checkers.pools.acted(BatchTask(batch: run.batch, index: run.index), at: now) }
+  }
+
+  /// What a node has not begun goes back at once: it drains, or was asked for it.
+  mutating func handBack(on node: Int, where isMeant: (VirtualRun) -> Bool = { _ in true }) {
+    let error = AttemptError(
+      code: .rejected, json: Array("{\"code\":\"rejected\"}".utf8)[...], isRetryable: true, mayHaveActed: false,
+      hasBegun: false)
+    let outcome = fault == .drainsInDoubt ? AttemptEnd.Outcome.cancelled(mayHaveActed: true) : .error(error)
+    for run in workers[node].sortedRuns where !run.hasBegun && isMeant(run) { end(run, outcome) }
+    pickUpRuns(on: node)
+  }
+
+  mutating func cancelRuns(on node: Int, where isMeant: (VirtualRun) -> Bool = { _ in true }) {
+    for run in workers[node].sortedRuns where isMeant(run) { end(run, .cancelled(mayHaveActed: run.hasActed)) }
+    pickUpRuns(on: node)
+  }
+
+  private mutating func end(_ run: VirtualRun, _ outcome: AttemptEnd.Outcome) {
+    workers[run.node].remove(run)
+    releaseSlots(of: run)
+    noteEnd(of: run)
+    let began = run.beganAt ?? run.arrivedAt
+    let end = AttemptEnd(
+      index: run.index, outcome: outcome, startedMilliseconds: (began - run.arrivedAt).inMilliseconds,
+      durationMilliseconds: run.beganAt.map { (now - $0).inMilliseconds } ?? 0,
+      heldMilliseconds: max(.zero, began - (run.pickedUpAt ?? began)).inMilliseconds)
+    tell(end, of: run.shard, on: run.node)
+  }
+}
