@@ -118,7 +118,7 @@ final class GateWorld {
     }
   }
 
-  private func enter(
+  func enter(
     _ key: TaskKey, _ scope: Claim.Scope, _ terms: Claim.Terms, on node: Int, then: @escaping (Claim) -> Void
   ) {
     withGate(node) {
@@ -127,7 +127,7 @@ final class GateWorld {
     }
   }
 
-  private func start(_ claim: Claim, on node: Int, then: @escaping () -> Void) {
+  func start(_ claim: Claim, on node: Int, then: @escaping () -> Void) {
     nodes[node].waiting[claim] = then
     withGate(node) { $0.start(claim, at: now, into: &$1) }
   }

@@ -23,7 +23,7 @@ struct CircuitBreaker: Sendable {
   private var streak: [UInt64] = []
   private var firstFailures: [UInt64: Instant] = [:]
   private var lastRememberedAt = Instant.zero
-  /// When the newest request that got a response was admitted.
+  /// When the newest request that got a response was sent.
   private var healthyAt = Instant.zero
 
   var isClosed: Bool { if case .closed = state { true } else { false } }
@@ -44,14 +44,14 @@ struct CircuitBreaker: Sendable {
   func failsAlone(_ url: UInt64) -> Bool { firstFailures[url].map { $0 <= healthyAt } ?? false }
 
   /// Returns true if this ends an outage, after which earlier measurements of the host are void.
-  mutating func recordResponse(admittedAt: Instant, at now: Instant) -> Bool {
-    healthyAt = max(healthyAt, admittedAt)
+  mutating func recordResponse(sentAt: Instant) -> Bool {
+    healthyAt = max(healthyAt, sentAt)
     if !streak.isEmpty { streak = [] }
     defer { state = .closed }
     switch state {
     case .unreachable: return true
     case .closed: return false
-    case .open(let since, _): return admittedAt - since >= Self.shortestOutage
+    case .open(let since, _): return sentAt - since >= Self.shortestOutage
     }
   }
 
@@ -59,7 +59,7 @@ struct CircuitBreaker: Sendable {
   ///
   /// - Parameter isSilent: there was no response at all.
   mutating func recordFailure(
-    of url: UInt64, isSilent: Bool, timeout: Duration, admittedAt: Instant, at now: Instant
+    of url: UInt64, isSilent: Bool, timeout: Duration, sentAt: Instant, at now: Instant
   ) -> Bool {
     switch state {
     case .unreachable(let failures):
@@ -70,13 +70,14 @@ struct CircuitBreaker: Sendable {
       return false
     case .open(let since, _):
       _ = remember(url, at: now)
-      if admittedAt >= since { open(since: since, timeout: timeout, at: now) }
+      if sentAt >= since { open(since: since, timeout: timeout, at: now) }
       return true
     case .closed:
       guard !failsAlone(url) else { return false }
       // An outage is recognized only after several failures. Excusing each URL's first one saves those tasks too.
-      let isFirst = remember(url, at: now)
-      if admittedAt >= healthyAt, streak.count(where: { $0 == url }) < 2 { streak.append(url) }
+      // An error status describes the host when the request arrived; silence may have begun at any time since.
+      let isFirst = remember(url, at: isSilent ? now : sentAt)
+      if sentAt >= healthyAt, streak.count(where: { $0 == url }) < 2 { streak.append(url) }
       let urls = Set(streak).count
       guard urls >= Self.urlsToOpen, streak.count >= Self.failuresToOpen || streak.count > urls else { return isFirst }
       open(since: now, timeout: timeout, at: now)

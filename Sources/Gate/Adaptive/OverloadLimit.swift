@@ -4,7 +4,7 @@ import Clockwork
 /// while, and then rises ever faster, like the window of CUBIC (RFC 9438).
 struct OverloadLimit: Sendable {
   enum Signal {
-    /// The host limits the request rate.
+    /// The host asks for fewer requests, usually because it limits their rate.
     case tooFast
     /// The host has too many requests in progress.
     case tooMany
@@ -32,9 +32,14 @@ struct OverloadLimit: Sendable {
   private var hasRecovered = true
   /// Whether recent errors continued down to a concurrency of one.
   private var hasCollapsed = false
+  private var refusals = RefusalClassifier()
+  /// Whether the host's 429 responses come from a rate limiter.
+  private var limitsRate = false
   /// Since errors last began. A host's rate limiter is empty at both ends, so the quotient is its rate.
   private var cycle = (successes: 0.0, seconds: 0.0)
   private var goodput = 0.0
+  /// The successes on which `goodput` is based.
+  private var evidence = 0.0
   private var lastOutcomeAt: Instant?
 
   private var rise: Double { progress * progress * progress }
@@ -42,14 +47,18 @@ struct OverloadLimit: Sendable {
   var concurrency: Int? { acceptedConcurrency.map { max(1, $0) + Int(max(1, Double($0) / 10) * rise) } }
   var ratePerSecond: Double? { backoffRate ?? acceptedRate.map { $0 * (0.9 + 0.1 * rise) } }
 
-  mutating func recordSuccess(admittedAt: Instant, at now: Instant) {
+  mutating func recordSuccess(inFlight: Int, admittedAt: Instant, at now: Instant) {
+    refusals.recordSuccess(inFlight: inFlight)
     let elapsed = advance(to: now)
     cycle.successes += 1
     detector.recordSuccess()
     guard let decreasedAt, admittedAt >= decreasedAt else { return }
     (hasRecovered, backoffRate) = (true, nil)
     if acceptedConcurrency == 0 { (acceptedConcurrency, hasCollapsed) = (nil, true) }
-    let interval = max(Self.probeInterval, 4 * Double(acceptedConcurrency ?? 0), 2 * (acceptedRate ?? 0))
+    // A rate that was measured from a few responses may be far too low, so it is probed sooner. Without a 429
+    // to end it, a probe costs too many errors for that.
+    let patience = limitsRate ? min(Self.probeInterval, 20 + 4 * evidence) : Self.probeInterval
+    let interval = max(patience, 4 * Double(acceptedConcurrency ?? 0), 2 * (acceptedRate ?? 0))
     progress += max(1 / interval, acceptedRate == nil ? 0 : elapsed / Self.probeSeconds)
     if progress > 3 { removeBounds() }
   }
@@ -60,18 +69,23 @@ struct OverloadLimit: Sendable {
     guard detector.recordError(isExplicit: signal == .tooFast, inFlight: inFlight) else { return false }
     let isCurrent = decreasedAt.map { admittedAt >= $0 } ?? true
     let isOnset = hasRecovered && isCurrent
+    if signal == .tooFast, !limitsRate,
+      refusals.revealsRateLimit(inFlight: inFlight, bound: acceptedConcurrency, isOnset: isOnset)
+    {
+      (acceptedConcurrency, limitsRate) = (nil, true)
+    }
     if isOnset {
       if detector.reclassify(decreaseHelped: decreasedAt == nil || progress > 0.6) {
         removeBounds()
         return false
       }
-      goodput = cycle.successes / max(cycle.seconds, 0.01)
+      (goodput, evidence) = (cycle.successes / max(cycle.seconds, 0.01), cycle.successes)
       (acceptedConcurrency, cycle, progress, hasRecovered) = (concurrency, (0, 0), 0, false)
       decreasedAt = now
     }
     // One collapse may be a restart or a run of broken URLs. Errors soon after it suggest a rate limiter that says 503.
-    if signal == .tooFast || hasCollapsed {
-      if isCurrent { decreaseRate(isOnset: isOnset, isExplicit: signal == .tooFast, at: now) }
+    if signal == .tooFast && limitsRate || hasCollapsed {
+      if isCurrent || ratePerSecond == nil { decreaseRate(isOnset: isOnset, isExplicit: signal == .tooFast, at: now) }
       return false
     }
     // Each refused request gives up its slot, which leaves as many as the host accepted.

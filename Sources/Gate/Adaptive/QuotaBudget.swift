@@ -7,6 +7,8 @@ struct QuotaBudget: Sendable {
     var remaining: Double
     /// The newest request that `remaining` includes.
     var sequence: Int
+    /// Requests up to this one were in flight when `remaining` was received, and may have reached the host earlier.
+    var concurrentThrough: Int
     var observedAt: Instant
     var resetAt: Instant
     /// The first request after the reset, whose response says what is available.
@@ -16,8 +18,9 @@ struct QuotaBudget: Sendable {
     var requests = 0.0
 
     func affordableRequests(_ traffic: Traffic) -> Double {
-      let cost = requests > 0 ? max(1, spent / requests) : 1
-      let unaccounted = Double(max(traffic.sent - sequence, traffic.inFlight))
+      // Reordered responses can explain a small excess.
+      let cost = requests > 0 && spent > requests + 4 ? spent / requests : 1
+      let unaccounted = Double(max(traffic.sent - sequence, traffic.inFlight) + traffic.elsewhere)
       // Costs vary, and a quota that refills continuously hides a part of them.
       return cost < 1.5 ? remaining - unaccounted : remaining / cost - 1.5 * unaccounted - 2
     }
@@ -28,6 +31,15 @@ struct QuotaBudget: Sendable {
   private static let longestRefillCheck = Duration.seconds(5)
 
   private var accounts: [Account] = []
+
+  var isEmpty: Bool { accounts.isEmpty }
+
+  /// Another node may have spent what was left, so one request has to find out before the others follow.
+  mutating func distrustBalances(_ traffic: Traffic, at now: Instant) {
+    for index in accounts.indices where accounts[index].affordableRequests(traffic) >= 1 {
+      (accounts[index].remaining, accounts[index].resetAt, accounts[index].concurrentThrough) = (0, now, traffic.sent)
+    }
+  }
 
   func notBefore(_ traffic: Traffic) -> Instant {
     accounts.reduce(.zero) { latest, account in
@@ -47,33 +59,34 @@ struct QuotaBudget: Sendable {
     }
   }
 
-  mutating func update(_ quotas: [Quota], sequence: Int, at now: Instant) {
+  mutating func update(_ quotas: [Quota], sequence: Int, _ traffic: Traffic, at now: Instant) {
     for quota in quotas {
-      let resetAt = now + (quota.reset ?? Self.probeDelay)
+      let report = Account(
+        id: quota.id, remaining: quota.remaining, sequence: sequence, concurrentThrough: traffic.sent, observedAt: now,
+        resetAt: now + (quota.reset ?? Self.probeDelay))
       if let index = accounts.firstIndex(where: { $0.id == quota.id }) {
-        Self.update(&accounts[index], remaining: quota.remaining, resetAt: resetAt, sequence: sequence, at: now)
+        Self.update(&accounts[index], with: report)
       } else if accounts.count < Quota.maximumCount {
-        accounts.append(
-          Account(id: quota.id, remaining: quota.remaining, sequence: sequence, observedAt: now, resetAt: resetAt))
+        accounts.append(report)
       }
     }
     // The host no longer announces these.
     if !accounts.isEmpty { accounts.removeAll { $0.probe.map { $0 <= sequence } ?? false } }
   }
 
-  private static func update(
-    _ account: inout Account, remaining: Double, resetAt: Instant, sequence: Int, at now: Instant
-  ) {
-    guard sequence > account.sequence else {
-      // Requests overtake each other. An older one can only lower the balance, and only within the same period.
-      if resetAt + probeDelay >= account.resetAt { account.remaining = min(account.remaining, remaining) }
-      return
+  /// Requests overtake each other, so among concurrent ones the lowest balance of a period is the latest.
+  private static func update(_ account: inout Account, with report: Account) {
+    let isConcurrent = report.sequence <= account.concurrentThrough
+    if report.sequence <= account.sequence, report.resetAt + probeDelay < account.resetAt { return }
+    let (spent, requests) = (account.remaining - report.remaining, max(0, report.sequence - account.sequence))
+    if spent > 0 || isConcurrent {
+      let decay = requests > 0 ? 0.95 : 1
+      account.spent = decay * account.spent + max(0, spent)
+      account.requests = decay * account.requests + Double(requests)
     }
-    if remaining < account.remaining {
-      account.spent = 0.95 * account.spent + account.remaining - remaining
-      account.requests = 0.95 * account.requests + Double(sequence - account.sequence)
-    }
-    (account.remaining, account.sequence, account.probe) = (remaining, sequence, nil)
-    (account.observedAt, account.resetAt) = (now, resetAt)
+    if requests > 0 { (account.sequence, account.probe) = (report.sequence, nil) }
+    guard spent > 0 || !isConcurrent else { return }
+    (account.remaining, account.concurrentThrough) = (report.remaining, report.concurrentThrough)
+    (account.observedAt, account.resetAt) = (report.observedAt, report.resetAt)
   }
 }

@@ -11,6 +11,7 @@ struct AdaptivePacer: Sendable {
   var concurrency: Int { limit.isEmpty ? .max : limit[0].concurrency }
   var ratePerSecond: Double? { limit.isEmpty ? nil : limit[0].ratePerSecond.map { max($0, 1e-6) } }
   var isDown: Bool { !limit.isEmpty && limit[0].isDown }
+  var isPacing: Bool { !limit.isEmpty && limit[0].isPacing }
   var retainUntil: Instant { limit.isEmpty ? .zero : limit[0].retainUntil }
 
   mutating func setCeiling(highestOf limits: [TaskLimit]) {
@@ -20,6 +21,10 @@ struct AdaptivePacer: Sendable {
       concurrency: slots.count == limits.count ? slots.max() : nil, isAuto: true,
       outageTimeout: limits.map { $0.outageTimeout ?? TaskLimit.defaultOutageTimeout }.max())
     if limit.isEmpty { limit = [AdaptiveLimit(ceiling: ceiling)] } else { limit[0].ceiling = ceiling }
+  }
+
+  mutating func share(hasLease: Bool, elsewhere: Int, at now: Instant) {
+    if !limit.isEmpty { limit[0].share(hasLease: hasLease, elsewhere: elsewhere, at: now) }
   }
 
   func due(isStart: Bool) -> Instant {

@@ -133,6 +133,7 @@ struct Meter: Sendable {
   /// Grants every step that the limits allow now.
   mutating func serve(_ conditions: Conditions, at now: Instant, granted: (Int) -> Void) -> Outlook {
     prune(at: now)
+    adaptive.share(hasLease: conditions.hasLease, elsewhere: conditions.elsewhere, at: now)
     while true {
       var outlook = Outlook()
       guard
@@ -161,7 +162,8 @@ struct Meter: Sendable {
       let limit = lanes[lane].limit
       let free = isStart ? .max : freeSlots(in: lane)
       guard free > 0 else { continue }
-      let needsLease = isStart ? limit.ratePerSecond != nil : lanes[lane].isLimited
+      let needsLease =
+        isStart ? limit.ratePerSecond != nil || adapts(limit) && adaptive.isPacing : lanes[lane].isLimited
       if conditions.hasLease, free <= conditions.elsewhere {
         outlook.waitsForRemoteSlot = true
         continue

@@ -1,0 +1,20 @@
+/// Decides whether a host's 429 responses limit the request rate or the concurrency.
+///
+/// Concurrency is assumed first. No rate keeps a fixed number of workers busy without overrunning them, and a rate
+/// limiter soon reveals itself: it also refuses at loads that it has accepted.
+struct RefusalClassifier: Sendable {
+  /// The most requests in flight at which one succeeded. Responses in transit make it a little too high.
+  private var highestLoad = 0
+  /// How many times in a row the errors have returned although the concurrency bound was kept.
+  private var relapses = 0
+
+  mutating func recordSuccess(inFlight: Int) { highestLoad = max(highestLoad, inFlight) }
+
+  /// - Parameters:
+  ///   - bound: the concurrency that earlier refusals have left.
+  ///   - isOnset: whether this is the first refusal since the host recovered.
+  mutating func revealsRateLimit(inFlight: Int, bound: Int?, isOnset: Bool) -> Bool {
+    if isOnset { relapses = inFlight <= bound ?? 0 ? relapses + 1 : 0 }
+    return relapses >= 2 || inFlight <= max(1, highestLoad * 7 / 10)
+  }
+}

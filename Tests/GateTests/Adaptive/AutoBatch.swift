@@ -1,0 +1,97 @@
+import Clockwork
+import Gate
+import HTTP
+import Messages
+
+/// A batch of URLs of one site with an adaptive limit. Tasks have three attempts, with a coordinator's backoff.
+/// They are spread over all nodes, as the redirects to a site are.
+final class AutoBatch {
+  private static let attempts = 3
+  private static let connections = 256
+  /// Tasks that the node has at once.
+  private static let window = 500
+
+  private let world: GateWorld
+  private let site: VirtualSite
+  private let terms: Claim.Terms
+  private let pages: Int
+  private var submitted = 0
+  private var connected = 0
+  private var waitingForConnection: ArraySlice<() -> Void> = []
+  /// When each page was fetched, in seconds.
+  private(set) var successes: [Double] = []
+  private(set) var lost = 0
+  /// Failed requests, including those that were retried.
+  private(set) var errors = 0
+  /// When the last task ended.
+  private(set) var seconds = 0.0
+
+  /// Runs the batch to its end, or for a virtual hour.
+  init(_ pages: Int, at site: VirtualSite, limit: TaskLimit = TaskLimit(isAuto: true)) {
+    (world, self.site, terms, self.pages) = (site.world, site, Claim.Terms(limit: limit), pages)
+    for _ in 0..<min(pages, Self.window) { submitNext() }
+    while successes.count + lost < pages, world.seconds < 3_600 { world.run(for: 1) }
+  }
+
+  var errorShare: Double { Double(errors) / Double(errors + successes.count) }
+
+  func successes(in range: Range<Double>) -> Int { successes.count { range.contains($0) } }
+
+  private func node(of page: Int) -> Int { page % world.nodes.count }
+
+  private func submitNext() {
+    guard submitted < pages else { return }
+    submitted += 1
+    attempt(submitted, number: 1)
+  }
+
+  private func attempt(_ page: Int, number: Int) {
+    world.enter(GateWorld.host, .request, terms, on: node(of: page)) { [self] claim in
+      connect { [self] in
+        guard !site.refusesConnections() else {
+          return world.after(0.001) { [self] in end(claim, .connectionFailed, of: page, number: number) }
+        }
+        world.start(claim, on: node(of: page)) { [self] in send(claim, of: page, number: number) }
+      }
+    }
+  }
+
+  private func connect(then: @escaping () -> Void) {
+    connected += 1
+    if connected <= Self.connections { then() } else { waitingForConnection.append(then) }
+  }
+
+  private func send(_ claim: Claim, of page: Int, number: Int) {
+    let sentAt = world.now
+    site.receive(page) { [self] response in
+      guard let response else { return end(claim, .timedOut, of: page, number: number) }
+      if let seconds = response.headers["retry-after"].flatMap(Double.init) {
+        world.withGate(node(of: page)) {
+          $0.pause(claim.key, until: world.now + .seconds(seconds), at: world.now, into: &$1)
+        }
+      }
+      let outcome = HostOutcome.response(
+        status: response.status, latency: world.now - sentAt, quotas: Quota.all(in: response.headers))
+      end(claim, outcome, of: page, number: number)
+    }
+  }
+
+  private func end(_ claim: Claim, _ outcome: HostOutcome, of page: Int, number: Int) {
+    var isExcused = false
+    world.withGate(node(of: page)) { isExcused = $0.leave(claim, outcome, url: UInt64(page), at: world.now, into: &$1) }
+    connected -= 1
+    waitingForConnection.popFirst()?()
+    if case .response(200, _, _) = outcome {
+      successes.append(world.seconds)
+    } else {
+      errors += 1
+      if isExcused || number < Self.attempts {
+        let backoff = Double.random(in: 0...0.5 * Double(number), using: &world.random)
+        return world.after(backoff) { [self] in attempt(page, number: isExcused ? number : number + 1) }
+      }
+      lost += 1
+    }
+    seconds = world.seconds
+    submitNext()
+  }
+}
