@@ -71,6 +71,8 @@ import Testing
       try await coordinator.until { begun.shard != nil }
       let log = "\(folder.path)\(path)/tasks.log"
       Self.block(log)
+      // With the id in the cache, the log would not be read.
+      coordinator.service.dispatcher.keeper.ids.forget(try #require(UUIDv7(String(path.dropFirst("/batches/".count)))))
       for task in begun.shard?.tasks ?? [] { begun.shard?.complete(task) }
       begun.shard?.end()
       try await coordinator.loop.sleep(for: .milliseconds(200))
