@@ -2,6 +2,9 @@ package import JSON
 
 /// The host that a task turns to first: what `"key":"@host"` stands for.
 package enum FirstURL {
+  /// Only the host is wanted, so a longer URL may be cut.
+  private static let longestURL = 8_192
+
   package static func host(type: String, args: JSONValue?) -> String? {
     guard let args else { return nil }
     if type == "flow" { return url(ofFlow: args).flatMap(host(ofURL:)) }
@@ -25,9 +28,14 @@ package enum FirstURL {
   /// `{{name}}` becomes the variable's text; what a later step would give is not known yet.
   private static func substituting(_ variables: JSONValue?, in url: String) -> String {
     var url = url
-    variables?.forEachMember { key, value in
-      guard let text = value.string else { return }
-      url = replacing("{{\(key.string)}}", with: text, in: url)
+    // A variable may refer to others. The bounds stop cycles, and values that double in every round.
+    for _ in 0..<8 {
+      let before = url
+      variables?.forEachMember { key, value in
+        guard url.utf8.count <= longestURL, let text = value.string else { return }
+        url = replacing("{{\(key.string)}}", with: text, in: url)
+      }
+      if url == before { break }
     }
     return url
   }
@@ -36,7 +44,7 @@ package enum FirstURL {
     var result: [UInt8] = []
     let (bytes, wanted) = (Array(url.utf8), Array(pattern.utf8))
     var place = 0
-    while place < bytes.count {
+    while place < bytes.count, result.count <= longestURL {
       if bytes[place...].starts(with: wanted) {
         result += text.utf8
         place += wanted.count
