@@ -49,6 +49,26 @@ struct LeaseTests {
     #expect(world.most(within: 9.8) == 1)
   }
 
+  @Test func debtOfManyUnusedLeasesIsKeptUntilItIsSettled() throws {
+    var (table, effects) = (LeaseTable(), [LeaseTable.Effect]())
+    let session = table.open(node: 1, at: .zero, into: &effects)
+    table.startGranting(at: .zero, into: &effects)
+    let debt = [PaceMark(point: .requestStart, rate: 0.1, age: .seconds(1))]
+    let keys = (1...21_000).map { TaskKey(hash: $0) }
+    let reports = keys.flatMap {
+      [LeaseReport.want($0, interval: .seconds(10)), .release($0, SlotUsage(), debt: debt)]
+    }
+    table.receive(reports[...], from: session, at: .zero, into: &effects)
+    #expect(table.keyCount == keys.count)
+    effects = []
+    let last = keys[keys.count - 1]
+    table.receive([.want(last, interval: .seconds(10))], from: session, at: .zero + .seconds(2), into: &effects)
+    guard case .order(_, .grant(_, _, let marks))? = effects.first else { throw CancellationError() }
+    #expect(marks.contains { $0.point == .requestStart && $0.age == .seconds(3) })
+    for _ in 0..<20 { table.wake(at: .zero + .seconds(11), into: &effects) }
+    #expect(table.keyCount == 1)
+  }
+
   @Test func slowBatchOnAnotherNodeDoesNotSlowAFastOne() {
     let world = GateWorld(nodes: 2)
     world.redirect(300, TaskLimit(ratePerSecond: 20), on: 0)

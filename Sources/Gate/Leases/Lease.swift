@@ -19,6 +19,25 @@ struct Lease: Sendable {
   private var interval = Duration.zero
   private var settled = Instant.zero
 
+  init() {}
+
+  /// Restores a lease that was compacted.
+  init(_ rest: Remainder) {
+    debt = PaceMark.Point.allCases.map { PaceMark(point: $0, rate: nil, age: .zero) }
+    (releasedAt, settled) = (rest.lastStart, rest.settled)
+  }
+
+  /// An unused lease in a thirtieth of the memory. It treats every rate as charged by the last start, which can only
+  /// make the next holder wait longer.
+  struct Remainder: Sendable {
+    let lastStart: Instant
+    let settled: Instant
+  }
+
+  var remainder: Remainder {
+    Remainder(lastStart: releasedAt + (.zero - (debt.map(\.age).min() ?? .zero)), settled: settled)
+  }
+
   /// When the lease can be forgotten; nil while a node has anything to do with it.
   var expiry: Instant? { holder == nil && queue.isEmpty && residues.isEmpty ? settled : nil }
 

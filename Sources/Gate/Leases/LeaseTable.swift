@@ -25,6 +25,7 @@ package struct LeaseTable: Sendable {
   private enum Timer: Sendable {
     case silence(Session)
     case settled(TaskKey)
+    case remainders
   }
 
   private struct Peer {
@@ -33,6 +34,10 @@ package struct LeaseTable: Sendable {
   }
 
   private var leases: [TaskKey: Lease] = [:]
+  /// Unused leases whose debt is not settled, once there are too many for a timer each.
+  private var remainders: [TaskKey: Lease.Remainder] = [:]
+  private var nextSweep = 0
+  private var remaindersSettled = Instant.zero
   private var peers: [Session: Peer] = [:]
   private var timers = Timers<Timer>()
   private var lastSerial = 0
@@ -41,7 +46,7 @@ package struct LeaseTable: Sendable {
 
   package init() {}
 
-  package var keyCount: Int { leases.count }
+  package var keyCount: Int { leases.count + remainders.count }
 
   /// The node's earlier sessions keep their leases until this one reports `.synced`.
   ///
@@ -105,6 +110,8 @@ package struct LeaseTable: Sendable {
       guard let timer = timers.next(at: now) else { break }
       switch timer {
       case .settled(let key): if let expiry = leases[key]?.expiry, expiry <= now { leases[key] = nil }
+      case .remainders:
+        if remaindersSettled > now { timers.set(remaindersSettled, timer) } else { (remainders, nextSweep) = ([:], 0) }
       case .silence(let session):
         guard let heardAt = peers[session]?.heardAt else { continue }
         if heardAt + GateLimits.expiry > now {
@@ -132,15 +139,26 @@ package struct LeaseTable: Sendable {
   private mutating func update(
     _ key: TaskKey, for session: Session, at now: Instant, into effects: inout [Effect], _ change: (inout Lease) -> Void
   ) {
-    var lease = leases.removeValue(forKey: key) ?? Lease()
+    var lease = leases.removeValue(forKey: key) ?? remainders.removeValue(forKey: key).map(Lease.init) ?? Lease()
     change(&lease)
     if isGranting { lease.advance(key, at: now, into: &effects) }
     if lease.involves(session) { peers[session]?.keys.insert(key) } else { peers[session]?.keys.remove(key) }
     if let expiry = lease.expiry {
       guard expiry > now else { return }
+      guard leases.count < GateLimits.comfortableKeys else { return compact(lease, of: key, at: now) }
       timers.set(expiry.roundedUp(toNanoseconds: 250_000_000), .settled(key))
     }
     leases[key] = lease
+  }
+
+  private mutating func compact(_ lease: Lease, of key: TaskKey, at now: Instant) {
+    remaindersSettled = max(remaindersSettled, lease.remainder.settled)
+    if nextSweep == 0 { timers.set(remaindersSettled, .remainders) }
+    if remainders.count >= nextSweep {
+      remainders = remainders.filter { $0.value.settled > now }
+      nextSweep = remainders.count * 2 + GateLimits.comfortableKeys
+    }
+    remainders[key] = lease.remainder
   }
 
   private mutating func requestWakeup(into effects: inout [Effect]) {
