@@ -13,9 +13,10 @@ import Testing
   /// Both logs of a batch of `total` tasks in two lanes; `results` have ended, in this order.
   static func logs(total: Int, results: [Int], also: [JournalRecord] = []) -> (tasks: [[UInt8]], results: [[UInt8]]) {
     var tasks: [JournalRecord] = [
-      .lane(number: 1, .init(NodeWish(type: "echo"), priority: 0, key: nil, limit: nil)),
+      .lane(number: 1, .init(NodeConstraint(type: "echo"), priority: 0, key: nil, limit: nil)),
       .lane(
-        number: 2, .init(NodeWish(type: "order"), priority: 5, key: TaskKey("k".utf8), limit: TaskLimit(concurrency: 1))
+        number: 2,
+        .init(NodeConstraint(type: "order"), priority: 5, key: TaskKey("k".utf8), limit: TaskLimit(concurrency: 1))
       ),
     ]
     for index in 0..<total {
@@ -79,7 +80,7 @@ import Testing
     let recovery = Self.recover(logs.tasks.flatMap { $0 }, logs.results.flatMap { $0 })
     #expect(recovery.manifest?.name == "a batch" && recovery.manifest?.digest?.first == .max)
     #expect(recovery.manifest?.createdAt.milliseconds == 1_700_000_000_000)
-    #expect(recovery.table.count == 6 && recovery.table.wishes.map(\.type) == ["echo", "order"])
+    #expect(recovery.table.count == 6 && recovery.table.constraints.map(\.type) == ["echo", "order"])
     #expect(recovery.seqs == [2, 0, 0, 0, 1, 0] && recovery.resultCount == 2)
     #expect(recovery.table.attempts(of: 2) == 1 && recovery.table.attempts(of: 4) == 1 && recovery.retried == 1)
     #expect(recovery.sent == [1: .init(shard: Self.shard, node: "n2"), 5: .init(shard: Self.shard, node: "n2")])
@@ -127,7 +128,9 @@ import Testing
 
   /// An open batch's log: calls of these sizes, and tasks that were never accepted.
   private static func openTasks(_ calls: [Int], unaccepted: Int, isClosed: Bool = false) -> [[UInt8]] {
-    var records: [JournalRecord] = [.lane(number: 1, .init(NodeWish(type: "echo"), priority: 0, key: nil, limit: nil))]
+    var records: [JournalRecord] = [
+      .lane(number: 1, .init(NodeConstraint(type: "echo"), priority: 0, key: nil, limit: nil))
+    ]
     var total = 0
     func add(_ count: Int) {
       for index in total..<total + count {

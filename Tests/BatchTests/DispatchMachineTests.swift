@@ -140,7 +140,7 @@ private struct Desk {
     var desk = Desk()
     _ = desk.node("a")
     var table = TaskTable()
-    table.append(TaskTraits(NodeWish(type: "echo"), deadline: 1_000), repeatable: false)
+    table.append(TaskTraits(NodeConstraint(type: "echo"), deadline: 1_000), repeatable: false)
     table.append(type: "echo", repeatable: false)
     let id = desk.id()
     _ = desk.take(.batchAdded(id, table))
@@ -241,7 +241,7 @@ private struct Desk {
     var (desk, table) = (Desk(), TaskTable())
     _ = desk.node("a", capacity: 3)
     for deadline: UInt32 in [0, 900_000, 5_000, 4_000] {
-      table.append(TaskTraits(NodeWish(type: "echo"), deadline: deadline), repeatable: true)
+      table.append(TaskTraits(NodeConstraint(type: "echo"), deadline: deadline), repeatable: true)
     }
     desk.take(.batchAdded(desk.id(), table))
     _ = desk.pass(.seconds(1))

@@ -12,8 +12,8 @@ struct Driver {
   var ends: [UUIDv7: [Int: [TaskEnd]]] = [:]
   var ended: [UUIDv7: BatchProgress] = [:]
   var failed: [FailedAttempt] = []
-  var losses: [NodeLossNote] = []
-  var pauses: [PauseNote] = []
+  var losses: [NodeLossReport] = []
+  var pauses: [KeyPause] = []
   var ignored: [Scheduler.Ignored] = []
   var cancelled: [ShardID] = []
   /// Tasks that were to be cancelled by themselves.
@@ -42,7 +42,7 @@ struct Driver {
       case .attach(let shard, let wireID): attached[wireID] = shard
       case .cancelShard(let id, _): cancelled.append(id)
       case .cancelTasks(let id, _, let indices): withdrawn[id, default: []] += indices
-      case .fetch(let id, _, let indices): fetched[id, default: []] += indices
+      case .recall(let id, _, let indices): fetched[id, default: []] += indices
       case .dropShard(let id): open.removeAll { $0.id == id }
       case .taskEnded(let end): ends[end.batch, default: [:]][end.index, default: []].append(end)
       case .attemptFailed(let attempt): failed.append(attempt)
@@ -63,6 +63,38 @@ struct Driver {
     types: [String] = ["echo"]
   ) {
     take(.node(NodeReport(name: name, availability: availability, capacity: capacity, load: load, taskTypes: types)))
+  }
+
+  /// A node that enforces limits and acknowledges shards.
+  mutating func gatedNode(
+    _ name: String, capacity: Int = 10_000, connections: Int = 256, workers: [String: Int] = [:]
+  ) {
+    var report = NodeReport(
+      name: name, capacity: capacity, taskTypes: ["echo", "http", "flow"] + workers.keys.sorted(), workerSlots: workers)
+    (report.enforcesLimits, report.connectionsPerHost) = (true, connections)
+    take(.node(report))
+  }
+
+  /// Reports all tasks of a shard as held, except the first ones.
+  mutating func hold(_ shard: Shard, _ reason: HoldReason, started: Int = 0) {
+    take(.held(shard.id, shard.entries.dropFirst(started).map { HeldTask(index: Int($0.index), reason: reason) }))
+  }
+
+  /// Tasks in open shards.
+  func sent(to node: String? = nil, of batch: UUIDv7? = nil) -> Int {
+    open.filter { $0.node == node ?? $0.node && $0.batch == batch ?? $0.batch }.reduce(0) { $0 + $1.entries.count }
+  }
+
+  /// Requests of one host, keyed by it if they have a limit.
+  mutating func fetch(
+    _ count: Int, from host: String, port: UInt16 = 80, limit: TaskLimit? = nil, attempts: Int = 1,
+    repeatable: Bool = true
+  ) -> UUIDv7 {
+    let key = TaskKey(host.utf8)
+    let traits = TaskTraits(
+      NodeConstraint(type: "http"), key: limit == nil ? nil : key, limit: limit, host: HostAddress(key: key, port: port)
+    )
+    return batch { table in for _ in 0..<count { table.append(traits, attempts: attempts, repeatable: repeatable) } }
   }
 
   mutating func batch(_ fill: (inout TaskTable) -> Void) -> UUIDv7 {
@@ -133,4 +165,12 @@ struct Driver {
   }
 
   func status(_ id: UUIDv7, _ index: Int) -> TaskState? { ends[id]?[index]?.first?.status }
+}
+
+extension HeldTask: Swift.ExpressibleByIntegerLiteral {
+  package init(integerLiteral index: Int) { self.init(index: index) }
+}
+
+extension HostAddress: Swift.ExpressibleByIntegerLiteral {
+  package init(integerLiteral number: Int) { self.init(key: TaskKey("host\(number)".utf8), port: 80) }
 }

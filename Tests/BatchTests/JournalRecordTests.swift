@@ -10,14 +10,19 @@ import Testing
   static let samples: [JournalRecord] = [
     .lane(
       number: 1,
-      .init(NodeWish(type: "http"), priority: -3, key: TaskKey("k".utf8), limit: TaskLimit(ratePerSecond: 2.5))),
-    .lane(number: 2, .init(NodeWish(type: ""), priority: 100, key: nil, limit: TaskLimit(concurrency: 7))),
+      .init(NodeConstraint(type: "http"), priority: -3, key: TaskKey("k".utf8), limit: TaskLimit(ratePerSecond: 2.5))),
+    .lane(number: 2, .init(NodeConstraint(type: ""), priority: 100, key: nil, limit: TaskLimit(concurrency: 7))),
     .lane(
       number: 3,
       .init(
-        NodeWish(type: "http", tags: [NodeTag(name: "disk", value: ""), NodeTag(name: "zone", value: "eu")]),
-        host: .max, delay: 1, deadline: .max)),
-    .paused(index: 7, until: -1),
+        NodeConstraint(type: "http", tags: [NodeTag(name: "disk", value: ""), NodeTag(name: "zone", value: "eu")]),
+        host: HostAddress(key: TaskKey(hash: .max), port: .max), delay: 1, deadline: .max)),
+    .lane(
+      number: 4, .init(NodeConstraint(type: "http"), key: TaskKey(hash: 1), limit: TaskLimit(isAuto: true), host: 1)),
+    .lane(
+      number: 5,
+      .init(NodeConstraint(type: "http"), limit: TaskLimit(concurrency: 2, isAuto: true, outageTimeout: .seconds(9)))),
+    .paused(index: 7, until: -1), .paced(index: 7, until: 5, interval: .max),
     .task(.init(index: 9, lane: 3, attempts: 1, isRepeatable: false, followsType: true, id: [], bytes: [0x7b, 0x7d])),
     .task(
       .init(index: 7, lane: 1, attempts: 3, isRepeatable: false, id: Array("\"a\"".utf8)[...], bytes: [0x7b, 0x7d])),

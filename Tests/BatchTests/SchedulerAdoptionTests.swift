@@ -59,7 +59,7 @@ import Testing
     var driver = Driver()
     driver.node("a")
     let id = driver.batch { table in
-      for _ in 0..<2 { table.append(TaskTraits(NodeWish(type: "echo"), delay: 1_000), repeatable: false) }
+      for _ in 0..<2 { table.append(TaskTraits(NodeConstraint(type: "echo"), delay: 1_000), repeatable: false) }
       table.adopted = [AdoptedShard(wireID: Self.first, node: "a", indexes: [0])]
     }
     driver.pass(.seconds(1))

@@ -16,8 +16,8 @@ import Testing
     #expect(driver.scheduler.progress(of: id)?.waitingFor == .capacity)
     let other = driver.batch(of: 3)
     driver.drain()
-    #expect(driver.ended[other]?.counts.ok == 3 && driver.now < Instant.zero + SchedulerLimits.batchRest)
-    driver.pass(SchedulerLimits.batchRest)
+    #expect(driver.ended[other]?.counts.ok == 3 && driver.now < Instant.zero + SchedulerLimits.withheldBackoff)
+    driver.pass(SchedulerLimits.withheldBackoff)
     repeat { driver.drain() } while driver.ended[id] == nil && driver.wake()
     let ended = try #require(driver.ended[id])
     #expect(ended.counts.ok == 40 && ended.retried == 0)
@@ -37,7 +37,7 @@ import Testing
     let other = driver.batch(of: 3)
     driver.drain()
     #expect(driver.ended[other]?.counts.ok == 3)
-    driver.pass(SchedulerLimits.batchRest * 2)
+    driver.pass(SchedulerLimits.withheldBackoff * 2)
     #expect(driver.open.isEmpty)
     driver.take(.pause(id, false))
     driver.drain()
@@ -57,7 +57,7 @@ import Testing
     }
     while let shard = driver.open.first { driver.end(shard, .withheld) }
     driver.take(.nodeGone(name: "a"))
-    driver.pass(SchedulerLimits.batchRest)
+    driver.pass(SchedulerLimits.withheldBackoff)
     repeat { driver.drain() } while driver.ended[id] == nil && driver.wake()
     #expect(try #require(driver.ended[id]).counts.ok == 20)
   }

@@ -42,8 +42,8 @@ import Testing
       driver.complete(driver.open[0])
     }
     #expect(most <= 3)
-    #expect(driver.scheduler.placeInLine(of: 19, in: id)?.limit.concurrency == 2)
-    #expect(driver.scheduler.lastInLine(of: id) == 19)
+    #expect(driver.scheduler.queuePosition(of: 19, in: id)?.limit.concurrency == 2)
+    #expect(driver.scheduler.lastThrottledTask(of: id) == 19)
     #expect(driver.scheduler.unknownKeys(among: ["shop", "shpo"], in: id) == ["shpo"])
     driver.take(.change(id, BatchChange(limits: ["shop": TaskLimit()])))
     #expect(driver.open.reduce(0) { $0 + $1.entries.count } == 4)

@@ -8,7 +8,7 @@ import Testing
   func brokenWorker() throws {
     var driver = Driver()
     func report(_ node: String) -> Scheduler.Input {
-      .node(NodeReport(name: node, capacity: 100, taskTypes: ["echo"], places: ["echo": 2]))
+      .node(NodeReport(name: node, capacity: 100, taskTypes: ["echo"], workerSlots: ["echo": 2]))
     }
     for node in ["a", "b"] { driver.take(report(node)) }
     let first = driver.batch(of: 1, repeatable: false)
@@ -41,7 +41,7 @@ import Testing
       driver.fail(shard, index: 0)
       driver.end(shard, .finished)
       guard attempt < 3 else { break }
-      guard case .backoff(let until)? = driver.scheduler.task(0, of: id)?.waitingFor else {
+      guard case .backoff(let until?)? = driver.scheduler.task(0, of: id)?.waitingFor else {
         Issue.record("not in backoff")
         return
       }

@@ -71,7 +71,8 @@ import Testing
     driver.take(.node(report))
     let id = driver.batch { table in
       for _ in 0..<40 {
-        table.append(TaskTraits(NodeWish(type: "http"), host: 7), attempts: 1, repeatable: true, followsType: false)
+        table.append(
+          TaskTraits(NodeConstraint(type: "http"), host: 7), attempts: 1, repeatable: true, followsType: false)
       }
     }
     let last = try #require(driver.open.last)

@@ -11,17 +11,17 @@ import Testing
     _ = driver.batch(of: 3, type: "render")
     let most = driver.batch(of: 5, type: "render")
     let tagged = driver.batch { table in
-      let wish = NodeWish(type: "echo", tags: [NodeTag(name: "zone", value: "eu")])
+      let wish = NodeConstraint(type: "echo", tags: [NodeTag(name: "zone", value: "eu")])
       table.append(TaskTraits(wish), repeatable: true)
     }
     driver.node("a")
-    let unmet = driver.scheduler.unmetWishes.sorted { $0.tasks > $1.tasks }
-    #expect(unmet.map(\.wish.type) == ["render", "echo"] && unmet.map(\.tasks) == [8, 1])
+    let unmet = driver.scheduler.unmetConstraints.sorted { $0.tasks > $1.tasks }
+    #expect(unmet.map(\.constraint.type) == ["render", "echo"] && unmet.map(\.tasks) == [8, 1])
     #expect(unmet.map(\.hasType) == [false, true] && unmet.map(\.batch) == [most, tagged])
     driver.take(.pause(most, true))
-    #expect(driver.scheduler.unmetWishes.map(\.tasks).max() == 3)
+    #expect(driver.scheduler.unmetConstraints.map(\.tasks).max() == 3)
     driver.node("a", types: ["echo", "render"])
-    #expect(driver.scheduler.unmetWishes.map(\.tasks) == [1])
+    #expect(driver.scheduler.unmetConstraints.map(\.tasks) == [1])
   }
 
   @Test("a key at its limit is told with the tasks that wait for it, however few keys a look takes in")
@@ -34,20 +34,20 @@ import Testing
         table.append(type: "echo", key: key, limit: TaskLimit(concurrency: 1 + index % 3 * 4), repeatable: true)
       }
     }
-    let all = driver.scheduler.keysInLine(from: 0, looks: 100)
+    let all = driver.scheduler.throttledKeys(from: 0, examining: 100)
     #expect(all.next == 0 && all.keys.map(\.tasks).sorted() == [1, 5, 9])
     let worst = try #require(all.keys.max { $0.tasks < $1.tasks })
     #expect(worst.key == TaskKey("k0".utf8) && worst.limit == TaskLimit(concurrency: 1))
     #expect(worst.batch == id && worst.example % 3 == 0)
-    #expect(driver.scheduler.keyInLine(worst.key)?.tasks == 9)
+    #expect(driver.scheduler.throttledKey(worst.key)?.tasks == 9)
     var (place, seen): (Int, [Int]) = (0, [])
     repeat {
-      let part = driver.scheduler.keysInLine(from: place, looks: 1)
+      let part = driver.scheduler.throttledKeys(from: place, examining: 1)
       (place, seen) = (part.next, seen + part.keys.map(\.tasks))
     } while place != 0
     #expect(seen.sorted() == [1, 5, 9])
     driver.drain()
-    #expect(driver.scheduler.keysInLine(from: 0, looks: 100).keys.isEmpty)
+    #expect(driver.scheduler.throttledKeys(from: 0, examining: 100).keys.isEmpty)
   }
 
   @Test("what runs longest is told first, without what its node has not begun")
@@ -73,18 +73,18 @@ import Testing
     driver.node("a")
     let limit = TaskLimit(concurrency: 2)
     let id = driver.batch(of: 5, key: "shop", limit: limit)
-    let use = try #require(driver.scheduler.placeInUse(byTask: 4, of: id))
-    let shop = TaskPlace(TaskKey("shop".utf8))
-    #expect(use.place == shop && use.limit == limit && use.running == 2 && use.waiting == 3)
-    #expect(driver.scheduler.placeInUse(byTask: 5, of: id) == nil)
+    let use = try #require(driver.scheduler.status(ofTask: 4, in: id))
+    let shop = TaskKey("shop".utf8)
+    #expect(use.key == shop && use.limit == limit && use.running == 2 && use.waiting == 3)
+    #expect(driver.scheduler.status(ofTask: 5, in: id) == nil)
     let other = driver.batch(of: 4, key: "shop", limit: limit)
-    #expect(driver.scheduler.placeInUse(shop)?.waiting == 7 && driver.scheduler.placesInUse.count == 1)
+    #expect(driver.scheduler.status(of: shop)?.waiting == 7 && driver.scheduler.keyActivity.count { !$0.isIdle } == 1)
     driver.take(.cancel(other))
-    #expect(driver.scheduler.placeInUse(shop)?.waiting == 3 && driver.scheduler.placeInUse(shop)?.batch == id)
+    #expect(driver.scheduler.status(of: shop)?.waiting == 3 && driver.scheduler.status(of: shop)?.batch == id)
     let free = driver.batch(of: 1)
-    #expect(driver.scheduler.placeInUse(byTask: 0, of: free)?.limit == nil)
+    #expect(driver.scheduler.status(ofTask: 0, in: free)?.limit == nil)
     driver.drain()
-    #expect(driver.scheduler.placeInUse(byTask: 0, of: id) == nil && driver.scheduler.placesInUse.isEmpty)
+    #expect(driver.scheduler.status(ofTask: 0, in: id) == nil && driver.scheduler.keyActivity.allSatisfy(\.isIdle))
   }
 
   @Test("a node in doubt is told while it has tasks")

@@ -6,7 +6,7 @@ import Testing
 
 /// `delay_s`, `deadline_s`, and what asks to be left alone for a while.
 @Suite struct SchedulerTimesTests {
-  private static let echo = NodeWish(type: "echo")
+  private static let echo = NodeConstraint(type: "echo")
 
   private static func batch(
     _ driver: inout Driver, of count: Int, _ traits: TaskTraits, attempts: Int = 1, repeatable: Bool = true
@@ -87,7 +87,7 @@ import Testing
       driver.now += .milliseconds(1)
       driver.take(.tasksAdded(id, part))
     }
-    #expect(driver.scheduler.timers.kinds.count <= 2)
+    #expect(driver.scheduler.ledger.timers.kinds.count <= 2)
     driver.pass(.seconds(91))
     #expect(driver.ends[id]?.count == 500)
   }

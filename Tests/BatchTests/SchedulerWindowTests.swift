@@ -44,6 +44,8 @@ private struct Bench {
   private var coming: [String: ArraySlice<Coming>] = [:]
   /// Of the shards that were sent, the tasks without an end.
   private var left: [ShardID: Int] = [:]
+  /// When each shard's start report arrives: once its last task has begun.
+  private var reports: [(at: Instant, shard: ShardID)] = []
   private(set) var done = 0
 
   init(_ nodes: [String: VirtualNode], capacity: Int = 10_000) {
@@ -51,7 +53,7 @@ private struct Bench {
     driver.recounts = false
     for name in nodes.keys.sorted() {
       coming[name] = []
-      driver.node(name, capacity: capacity)
+      driver.gatedNode(name, capacity: capacity)
     }
   }
 
@@ -72,15 +74,19 @@ private struct Bench {
         let (at, end) = nodes[shard.node]!.run(Int(entry.index), sentAt: driver.now)
         coming[shard.node]!.append(Coming(at: at, shard: shard, end: end))
       }
+      let node = nodes[shard.node]!
+      reports.append((coming[shard.node]!.last!.at + (.zero - node.work - node.pause), shard.id))
     }
   }
 
   /// Goes on to that moment. What comes within a millisecond is heard together.
   mutating func run(until end: Instant) {
     while driver.now < end {
-      let first = coming.values.compactMap { $0.first?.at }.min().map { $0 + .milliseconds(1) }
+      let first = (coming.values.compactMap { $0.first?.at } + reports.map(\.at)).min().map { $0 + .milliseconds(1) }
       driver.now = max(driver.now, min(first ?? end, driver.wakeAt ?? end, end))
       if let wakeAt = driver.wakeAt, wakeAt <= driver.now { driver.take(.wake) }
+      for report in reports where report.at <= driver.now { driver.take(.held(report.shard, [])) }
+      reports.removeAll { [now = driver.now] in $0.at <= now }
       for name in coming.keys.sorted() { hear(name) }
       takeOver()
     }
@@ -104,25 +110,20 @@ private struct Bench {
 }
 
 @Suite struct SchedulerWindowTests {
-  @Test("what waits for a slow host's connections makes a node's window no smaller", arguments: [true, false])
+  @Test("tasks that a node holds do not shrink its window; a late acknowledgement does", arguments: [true, false])
   func held(isHeld: Bool) throws {
     var driver = Driver()
     driver.recounts = false
-    driver.node("a", capacity: 10_000)
+    driver.gatedNode("a")
     _ = driver.batch(of: 40_000)
-    for _ in 0..<60 {
-      driver.now += .milliseconds(100)
-      guard let shard = driver.open.first else { break }
-      let ends = shard.entries.map {
-        AttemptEnd(
-          index: Int($0.index), outcome: .ok([]), startedMilliseconds: 3000, durationMilliseconds: 1,
-          heldMilliseconds: isHeld ? 3000 : 0)
-      }
-      driver.take(.attempts(shard.id, ends))
-      driver.end(shard, .finished)
+    for _ in 0..<3 {
+      let shards = driver.open
+      driver.now += .milliseconds(isHeld ? 5 : 3_000)
+      for shard in shards { driver.hold(shard, .dns) }
+      if isHeld { driver.now += .seconds(3) }
+      for shard in shards { driver.complete(shard) }
     }
-    let out = driver.open.map(\.entries.count).reduce(0, +)
-    #expect(isHeld ? out > 5000 : out < 5000, "\(out)")
+    #expect(isHeld ? driver.sent() >= 1_900 : driver.sent() < 500, "\(driver.sent())")
   }
 
   @Test("what a node cannot begin soon is not sent to it, and it never runs out of work")

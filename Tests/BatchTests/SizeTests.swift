@@ -9,25 +9,25 @@ import Testing
   func bytes() {
     #expect(MemoryLayout<TaskSlot>.stride == 12)
     #expect(MemoryLayout<Lane>.stride == 40)
-    #expect(MemoryLayout<Limiter>.stride <= 96)
+    #expect(MemoryLayout<KeyState>.stride <= 96 && MemoryLayout<RateDebt>.stride == 16)
   }
 
   @Test("a task's packed fields keep apart, at their bounds too")
   func packing() {
     for allowed in [1, 2, 1_000] as [UInt16] {
       for repeatable in [true, false] {
-        var slot = TaskSlot(lane: 7, attemptsAllowed: allowed, isRepeatable: repeatable)
+        var slot = TaskSlot(lane: LaneID(7), attemptsAllowed: allowed, isRepeatable: repeatable)
         #expect(slot.state == .queued && slot.attempts == 0)
         for state in TaskState.allCases {
           for attempts in [0, 1, 999, 1_000, 1_001] as [UInt16] {
             (slot.state, slot.attempts) = (state, attempts)
             #expect(slot.state == state && slot.attempts == attempts && slot.attemptsAllowed == allowed)
-            #expect(slot.isRepeatable == repeatable && slot.lane == 7)
+            #expect(slot.isRepeatable == repeatable && slot.lane == LaneID(7))
           }
         }
       }
     }
-    var slot = TaskSlot(lane: 0, attemptsAllowed: 1, isRepeatable: true)
+    var slot = TaskSlot(lane: LaneID(0), attemptsAllowed: 1, isRepeatable: true)
     slot.attempts = .max
     #expect(slot.attempts == 1_023 && slot.attemptsAllowed == 1)
   }
@@ -59,7 +59,7 @@ import Testing
       table.append(
         type: "a", key: TaskKey("k1".utf8), limit: TaskLimit(ratePerSecond: rate), repeatable: true)
     }
-    #expect(table.lanes.count == 5_005 && table.kinds.count == 6)
+    #expect(table.lanes.count == 5_005 && table.kinds.count == 5)
   }
 
   @Test("a batch of many pieces and keys is run to its end, each task once")
@@ -79,7 +79,7 @@ import Testing
     #expect(driver.ends[id]?.values.allSatisfy { $0.count == 1 } == true)
   }
 
-  @Test("a key's limiter comes with its first turn and goes when nothing is owed")
+  @Test("an unused key keeps only the debt of its rate, and only until that is settled")
   func limitersComeAndGo() {
     var driver = Driver()
     let limit = TaskLimit(ratePerSecond: 10, concurrency: 1)
@@ -87,10 +87,12 @@ import Testing
     let id = driver.batch { table in
       for index in 0..<50 { table.append(type: "echo", key: TaskKey("k\(index)".utf8), limit: limit, repeatable: true) }
     }
-    #expect(driver.scheduler.limits.count == 4)
     driver.drain()
     #expect(driver.ended[id]?.counts.ok == 50)
+    let keys = driver.scheduler.ledger.keys
+    #expect(keys.count == 50 && keys.activity.indices.allSatisfy { keys.id(at: $0) == nil })
     driver.pass(.seconds(1))
-    #expect(driver.scheduler.limits.count == 0)
+    driver.take(.wake)
+    #expect(driver.scheduler.ledger.keys.count == 0)
   }
 }

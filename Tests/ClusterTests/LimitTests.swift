@@ -117,6 +117,20 @@ private final class CountingSite: HTTPHandler, @unchecked Sendable {
     }
   }
 
+  @Test func batchWithoutKeysAcceptsAFirstLimit() async throws {
+    try await CountingSite.run(nodes: 1, flags: ["--connections-per-host", "2"]) { site, crew in
+      let batch = try await crew.submit(lines(2_000, #"{"task":"http","args":{"url":"\#(site.url)"}}"#))
+      try await site.wait(for: 10)
+      let id = String(batch.dropFirst("/batches/".count))
+      let change = try Program(["change", id, "--limit", "127.0.0.1=5/s", "--coordinator", crew.coordinatorURL])
+      #expect(try await change.exitStatus() == 0)
+      #expect(try await Program.wait { await crew.json(batch)?["waiting_for"]?.string == "limit" })
+      let first = site.arrivals.count + 4
+      try await site.wait(for: first + 6)
+      #expect(site.arrivals[first + 5] - site.arrivals[first] > .milliseconds(700))
+    }
+  }
+
   @Test func workerThatLoadsSlowlyGetsNoBurst() async throws {
     let worker = """
       import json, sys, time, http.client

@@ -13,7 +13,8 @@ import Testing
   /// Two tasks, accepted; the offset of the last record.
   private static func tasks(isOpen: Bool = false) -> (bytes: [UInt8], last: Int) {
     var writer = RecordWriter()
-    JournalRecord.lane(number: 1, .init(NodeWish(type: "echo"), priority: 0, key: nil, limit: nil)).write(into: &writer)
+    JournalRecord.lane(number: 1, .init(NodeConstraint(type: "echo"), priority: 0, key: nil, limit: nil)).write(
+      into: &writer)
     for index in 0..<2 { task(UInt32(index)).write(into: &writer) }
     let last = writer.bytes.count
     accepted(2, isOpen: isOpen).write(into: &writer)

@@ -30,6 +30,25 @@ import Testing
       })
   }
 
+  @Test("a slow rate outlasts a restart without its node, whether its batch runs or has ended", arguments: [1, 2])
+  func slowRate(tasks: Int) async throws {
+    let task = #"{"task":"echo","key":"shop","limit":{"rate_per_s":0.001}}"#
+    try await RestartTests.run(
+      { coordinator, _ in
+        try coordinator.node("n1")
+        let path = try await coordinator.submit("[\(Array(repeating: task, count: tasks).joined(separator: ","))]")
+        _ = try await coordinator.wait(for: path) { $0["ok"]?.int == 1 && (tasks > 1 || $0["state"]?.string == "done") }
+        return path
+      },
+      { coordinator, path in
+        let node = try coordinator.node("n2")
+        let next = try await coordinator.submit("[\(task)]")
+        _ = try await coordinator.wait(for: next) { $0["waiting_for"]?.string == "limit" }
+        #expect(node.begun.isEmpty)
+        return path
+      })
+  }
+
   @Test("while no node has been heard of nothing is given out: the first one may hold all of it still")
   func noNodeYet() async throws {
     let folder = TemporaryFolder()

@@ -107,7 +107,8 @@ import Testing
     let manifest = BatchManifest(
       id: JournalEngineTests.batch, createdAt: Timestamp(milliseconds: then.calendar - 1_000))
     var writer = RecordWriter()
-    JournalRecord.lane(number: 1, .init(NodeWish(type: "echo"), priority: 0, key: nil, limit: nil)).write(into: &writer)
+    JournalRecord.lane(number: 1, .init(NodeConstraint(type: "echo"), priority: 0, key: nil, limit: nil)).write(
+      into: &writer)
     JournalRecord.task(.init(index: 0, lane: 1, attempts: 1, isRepeatable: true, id: [], bytes: [0x7b, 0x7d]))
       .write(into: &writer)
     JournalRecord.accepted(total: 1, manifest: manifest.bytes[...]).write(into: &writer)

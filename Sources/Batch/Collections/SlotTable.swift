@@ -1,29 +1,30 @@
-/// A slot and which of its tenants is meant: a key to a tenant that has left finds nobody.
-package struct SlotKey: Hashable, Sendable {
-  package let slot: UInt32
-  package let generation: UInt32
+/// A slot of a `SlotTable` and the generation of its occupant, so that a stale id finds nothing.
+protocol SlotID: Hashable, Sendable {
+  var slot: UInt32 { get }
+  var generation: UInt32 { get }
+  init(slot: UInt32, generation: UInt32)
 }
 
-/// Values in numbered slots that are used again.
+/// Values in numbered slots that are reused.
 ///
-/// The elements are not optional: from an optional one, reading a field copies all of it, and a batch has many.
-struct SlotTable<Element: Sendable>: Sendable {
+/// The elements are not optional, because reading one field of an optional element would copy all of it.
+struct SlotTable<ID: SlotID, Element: Sendable>: Sendable {
   private var elements: [Element] = []
   /// Odd while the slot is in use.
   private var generations: [UInt32] = []
   private var free: [Int] = []
-  /// What stands in an empty slot.
+  /// The placeholder in an empty slot.
   private let vacant: Element
 
   init(vacant: Element) { self.vacant = vacant }
 
-  /// The slots in use, ascending.
-  var slots: [Int] { elements.indices.filter { contains($0) } }
+  /// Ascending by slot.
+  var ids: [ID] { elements.indices.compactMap(id(at:)) }
 
-  /// Behind the last slot that was ever in use.
+  /// One more than the highest slot that was ever in use.
   var end: Int { elements.count }
 
-  mutating func insert(_ element: Element) -> SlotKey {
+  mutating func insert(_ element: consuming Element) -> ID {
     let slot = free.popLast() ?? elements.count
     if slot == elements.count {
       elements.append(element)
@@ -32,34 +33,31 @@ struct SlotTable<Element: Sendable>: Sendable {
       elements[slot] = element
       generations[slot] &+= 1
     }
-    return key(of: slot)
+    return ID(slot: UInt32(slot), generation: generations[slot])
   }
 
-  mutating func remove(_ slot: Int) {
-    elements[slot] = vacant
-    generations[slot] &+= 1
-    free.append(slot)
+  mutating func remove(_ id: ID) {
+    self[id] = vacant
+    generations[Int(id.slot)] &+= 1
+    free.append(Int(id.slot))
   }
 
-  func key(of slot: Int) -> SlotKey { SlotKey(slot: UInt32(slot), generation: generations[slot]) }
-
-  /// The slot of a tenant that is still there.
-  func slot(of key: SlotKey) -> Int? {
-    let slot = Int(key.slot)
-    return slot < elements.count && generations[slot] == key.generation && contains(slot) ? slot : nil
+  /// Nil for an empty slot.
+  func id(at slot: Int) -> ID? {
+    generations[slot] & 1 == 1 ? ID(slot: UInt32(slot), generation: generations[slot]) : nil
   }
 
-  func contains(_ slot: Int) -> Bool { slot < elements.count && generations[slot] & 1 == 1 }
+  func contains(_ id: ID) -> Bool { Int(id.slot) < generations.count && generations[Int(id.slot)] == id.generation }
 
-  /// Traps for an empty slot.
-  subscript(slot: Int) -> Element {
+  /// Traps for a stale id.
+  subscript(id: ID) -> Element {
     @inline(__always) _read {
-      precondition(generations[slot] & 1 == 1, "slot \(slot) is empty")
-      yield elements[slot]
+      precondition(generations[Int(id.slot)] == id.generation, "stale slot id")
+      yield elements[Int(id.slot)]
     }
     @inline(__always) _modify {
-      precondition(generations[slot] & 1 == 1, "slot \(slot) is empty")
-      yield &elements[slot]
+      precondition(generations[Int(id.slot)] == id.generation, "stale slot id")
+      yield &elements[Int(id.slot)]
     }
   }
 }

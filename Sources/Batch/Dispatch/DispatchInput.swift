@@ -19,6 +19,8 @@ extension DispatchMachine {
     case restored(RestoredBatch)
     /// A key's target has asked an earlier coordinator to be left alone, and so much of that is left.
     case keyPaused(TaskKey, left: Duration)
+    /// What is left of the interval of a slow rate that an earlier coordinator charged.
+    case keyPaced(TaskKey, left: Duration, interval: Duration)
     /// The cluster is joined: nodes can be asked.
     case joined
     /// Whoever has not said by now what it holds of earlier batches is not waited for.
@@ -55,9 +57,9 @@ extension DispatchMachine {
     /// An attempt that was not its task's last, and the shard whose answer told of it.
     case attemptFailed(FailedAttempt, toldBy: UUIDv7?)
     /// A task's target wants to be left alone, also by a coordinator that is started again.
-    case paused(PauseNote)
+    case paused(KeyPause)
     /// A node went down under tasks: a coordinator that is started again is to count that, too.
-    case nodeLost(NodeLossNote)
+    case nodeLost(NodeLossReport)
     /// Every task of the batch has its result.
     case batchEnded(UUIDv7, BatchProgress)
 

@@ -89,7 +89,7 @@ extension DispatchMachine {
       tell(.attempts(id, ends))
     case .held(let tasks):
       ways[id]?.outage.isOver()
-      tell(.held(id, tasks.map(\.index)))
+      tell(.held(id, tasks))
     case .alive: ways[id]?.outage.isOver()
     case .taken(let number): noteTaken(id, after: number, into: &effects)
     case .unreadable(let index, let why, let isCut):
@@ -219,22 +219,4 @@ extension DispatchMachine {
 extension Shard {
   /// The indexes of tasks that must not run twice.
   var unrepeatable: [UInt32] { entries.filter { !$0.isRepeatable }.map(\.index) }
-}
-
-extension Scheduler {
-  /// The one task of a shard that has no end yet; nil where there are more.
-  func onlyTask(of id: ShardID) -> Int? {
-    guard let slot = shards.slot(of: id), shards[slot].remaining == 1 else { return nil }
-    return shards[slot].entries.first { isRunning(Int($0.index), of: shards[slot].batch, in: slot) }
-      .map { Int($0.index) }
-  }
-
-  /// Whether the shard's task is out, and has no end.
-  package func isOut(_ index: Int, in shard: ShardID) -> Bool {
-    guard let slot = shards.slot(of: shard), shards[slot].remaining > 0 else { return false }
-    return isRunning(index, of: shards[slot].batch, in: slot)
-  }
-
-  /// How many tasks a batch has that has not ended.
-  func taskCount(of id: UUIDv7) -> Int? { batchSlots[id].map { batches[$0].tasks.count } }
 }

@@ -61,6 +61,7 @@ package struct DispatchMachine: Sendable {
     case .change(let id, let change): if !takeover.change(id, change) { tell(.change(id, change)) }
     case .restored(let batch): takeover.add(batch)
     case .keyPaused(let key, let left): tell(.keyPaused(key, left: left))
+    case .keyPaced(let key, let left, let interval): tell(.keyPaced(key, left: left, interval: interval))
     case .joined: beginTakeover(at: now, into: &effects)
     case .giveOut: giveOut(into: &effects)
     case .node(let report): see(report, at: now, into: &effects)
@@ -146,7 +147,7 @@ package struct DispatchMachine: Sendable {
     case .attach(let shard, let wireID): adopt(shard, wireID, into: &effects)
     case .cancelShard(let id, _): cancelShard(id, into: &effects)
     case .cancelTasks(let id, _, let indexes): begin(Cancellation(shard: id, indexes: indexes), into: &effects)
-    case .fetch(let id, _, let indexes):
+    case .recall(let id, _, let indexes):
       begin(Cancellation(shard: id, indexes: indexes, handsBack: true), into: &effects)
     case .dropShard(let id): if ways.removeValue(forKey: id) != nil { effects.append(.breakOff(id)) }
     case .attemptFailed(let attempt): effects.append(.attemptFailed(attempt, toldBy: ways[attempt.shard]?.wireID))

@@ -6,9 +6,9 @@ package struct RestoredBatch: Sendable {
   package let id: UUIDv7
   package let recovery: BatchRecovery
   package let acceptedAt: Instant
-  package let losses: [NodeLossNote]
+  package let losses: [NodeLossReport]
 
-  package init(id: UUIDv7, recovery: consuming BatchRecovery, acceptedAt: Instant, losses: [NodeLossNote]) {
+  package init(id: UUIDv7, recovery: consuming BatchRecovery, acceptedAt: Instant, losses: [NodeLossReport]) {
     (self.id, self.recovery, self.acceptedAt, self.losses) = (id, recovery, acceptedAt, losses)
   }
 }

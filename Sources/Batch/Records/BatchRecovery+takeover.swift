@@ -13,6 +13,9 @@ extension BatchRecovery {
     var table = table
     markThoseThatMayHaveActed(in: &table)
     table.pause(pauses.mapValues { manifest?.age(at: $0) ?? 0 })
+    table.paces = paces.sorted { $0.key.hash < $1.key.hash }.map {
+      ($0.key, manifest?.age(at: $0.value.until) ?? 0, .milliseconds($0.value.interval))
+    }
     var ends = endsOfLostTasks(batch, &table) + endsOfRefusedTasks(batch, &table)
     // A task may be in several: in the latest one is what became of it. The log knows which one that is of tasks that
     // may not run twice; an earlier one would tell that they did not act, while they do.

@@ -53,6 +53,8 @@ package struct BatchRecovery: Sendable {
   private(set) var heard: [UInt32: HeardShards] = [:]
   /// By index, tasks whose target wants to be left alone, and until when: milliseconds since 1970.
   package private(set) var pauses: [UInt32: Int64] = [:]
+  /// The latest start under each slow rate: the end of its interval, and its length in milliseconds.
+  private(set) var paces: [TaskKey: (until: Int64, interval: UInt32)] = [:]
   package private(set) var keyPauses = KeptPauses()
   /// Lives of nodes that ended under tasks, the latest last.
   package private(set) var losses: [JournalRecord.LossRecord] = []
@@ -198,7 +200,11 @@ package struct BatchRecovery: Sendable {
     case .paused(let index, let until)?:
       guard index < table.count else { return }
       pauses[index] = until
-      if let key = table.key(of: Int(index)) { keyPauses.add(key, until: Timestamp(milliseconds: until)) }
+      if let key = table.target(of: Int(index)).key { keyPauses.add(key, until: Timestamp(milliseconds: until)) }
+    case .paced(let index, let until, let interval)?:
+      guard index < table.count, let key = table.target(of: Int(index)).subject else { return }
+      paces[key] = (until, interval)
+      keyPauses.add(key, until: Timestamp(milliseconds: until), interval: .milliseconds(interval))
     default: strays += 1
     }
   }

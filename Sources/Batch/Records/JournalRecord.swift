@@ -39,6 +39,9 @@ package enum JournalRecord {
   case lost(LossRecord)
   /// The task's target wants to be left alone until then: milliseconds since 1970.
   case paused(index: UInt32, until: Int64)
+  /// The task's slow rate allows the next start then. It is written as `paused` with the interval in milliseconds
+  /// appended, so older releases read it as a pause.
+  case paced(index: UInt32, until: Int64, interval: UInt32)
   /// The batch has ended: its figures, as JSON.
   case ended(ArraySlice<UInt8>)
   /// What became of the call to its callback URL, as JSON.
@@ -164,7 +167,11 @@ package enum JournalRecord {
       let trialSize = reader.uint32()
       self = .lost(
         LossRecord(node: node, life: life, at: at, trialSize: trialSize, indexes: Self.indexes(&reader)))
-    case .paused: self = .paused(index: reader.uint32(), until: Int64(bitPattern: reader.uint64()))
+    case .paused:
+      let (index, until) = (reader.uint32(), Int64(bitPattern: reader.uint64()))
+      self =
+        reader.rest.isEmpty
+        ? .paused(index: index, until: until) : .paced(index: index, until: until, interval: reader.uint32())
     case .ended: self = .ended(reader.rest)
     case .called: self = .called(reader.rest)
     case .gone: self = .gone
@@ -238,11 +245,8 @@ package enum JournalRecord {
     case .changed(let change): writer.record(.changed) { $0.raw(change) }
     case .suspended(let isPaused): writer.record(.suspended) { $0.uint8(isPaused ? 1 : 0) }
     case .lost(let loss): loss.write(into: &writer)
-    case .paused(let index, let until):
-      writer.record(.paused) {
-        $0.uint32(index)
-        $0.uint64(UInt64(bitPattern: until))
-      }
+    case .paused(let index, let until): writer.pause(of: index, until: until, interval: nil)
+    case .paced(let index, let until, let interval): writer.pause(of: index, until: until, interval: interval)
     case .ended(let detail): writer.record(.ended) { $0.raw(detail) }
     case .called(let detail): writer.record(.called) { $0.raw(detail) }
     case .gone: writer.record(.gone) { _ in }
@@ -252,6 +256,14 @@ package enum JournalRecord {
 }
 
 extension RecordWriter {
+  fileprivate mutating func pause(of index: UInt32, until: Int64, interval: UInt32?) {
+    record(.paused) {
+      $0.uint32(index)
+      $0.uint64(UInt64(bitPattern: until))
+      if let interval { $0.uint32(interval) }
+    }
+  }
+
   fileprivate mutating func indexes(_ indexes: [UInt32]) {
     uint32(UInt32(indexes.count))
     for index in indexes { uint32(index) }

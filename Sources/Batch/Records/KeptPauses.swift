@@ -2,42 +2,85 @@ package import Clockwork
 import JSON
 package import Messages
 
-/// Keys of a batch whose targets asked to be left alone, and until when. They outlast the batch in the record of its
-/// end, for the next batch may have the same keys.
+/// The `Retry-After` pauses and slow rates of a batch's keys. They are stored with the batch's end, because the next
+/// batch may have the same keys.
 package struct KeptPauses: Sendable, Equatable {
-  private var ends: [TaskKey: Int64] = [:]
+  private struct End: Sendable, Equatable {
+    let milliseconds: Int64
+    /// Of a slow rate; zero for a pause.
+    let interval: Int64
+  }
 
-  /// At least so many are kept, those that last longest.
+  private var pauses: [TaskKey: End] = [:]
+  private var paces: [TaskKey: End] = [:]
+
+  /// At least so many of each kind are kept: those that end last.
   private static let keys = 1_000
+  /// Older releases skip a member whose name is not a hexadecimal key.
+  private static let pacesName = "paces"
 
   package init() {}
 
-  package mutating func add(_ key: TaskKey, until: Timestamp) {
-    ends[key] = max(until.milliseconds, ends[key] ?? .min)
-    guard ends.count > 2 * Self.keys else { return }
-    for (key, _) in inOrder.dropLast(Self.keys) { ends[key] = nil }
+  package var isEmpty: Bool { pauses.isEmpty && paces.isEmpty }
+
+  /// - Parameter interval: of a slow rate; nil for a `Retry-After`.
+  package mutating func add(_ key: TaskKey, until: Timestamp, interval: Duration? = nil) {
+    let end = End(milliseconds: until.milliseconds, interval: Int64(interval?.inMilliseconds ?? 0))
+    if interval == nil { Self.add(end, of: key, to: &pauses) } else { Self.add(end, of: key, to: &paces) }
   }
 
-  /// How long each of those that are not over lasts still.
+  /// What is left of each `Retry-After`.
   package func left(at now: Timestamp) -> [(key: TaskKey, left: Duration)] {
-    inOrder.filter { $0.value > now.milliseconds }.map { ($0.key, .milliseconds($0.value - now.milliseconds)) }
+    Self.left(of: pauses, at: now).map { ($0.key, $0.left) }
   }
 
-  package var isEmpty: Bool { ends.isEmpty }
+  /// What is left of each slow rate's interval.
+  package func pacesLeft(at now: Timestamp) -> [(key: TaskKey, left: Duration, interval: Duration)] {
+    Self.left(of: paces, at: now)
+  }
 
-  private var inOrder: [(key: TaskKey, value: Int64)] {
-    ends.sorted { ($0.value, $0.key.hash) < ($1.value, $1.key.hash) }
+  private static func add(_ end: End, of key: TaskKey, to ends: inout [TaskKey: End]) {
+    if end.milliseconds > ends[key]?.milliseconds ?? .min { ends[key] = end }
+    guard ends.count > 2 * keys else { return }
+    for (key, _) in sorted(ends).dropLast(keys) { ends[key] = nil }
+  }
+
+  private static func left(of ends: [TaskKey: End], at now: Timestamp) -> [(
+    key: TaskKey, left: Duration, interval: Duration
+  )] {
+    sorted(ends).filter { $0.value.milliseconds > now.milliseconds }.map {
+      ($0.key, .milliseconds($0.value.milliseconds - now.milliseconds), .milliseconds($0.value.interval))
+    }
+  }
+
+  private static func sorted(_ ends: [TaskKey: End]) -> [(key: TaskKey, value: End)] {
+    ends.sorted { ($0.value.milliseconds, $0.key.hash) < ($1.value.milliseconds, $1.key.hash) }
   }
 
   // MARK: In the journal
 
   init(_ json: JSONValue?) {
     json?.forEachMember { key, value in
-      if let hash = UInt64(key.string, radix: 16), let end = value.int { ends[TaskKey(hash: hash)] = Int64(end) }
+      guard let hash = UInt64(key.string, radix: 16), let end = value.int else { return }
+      pauses[TaskKey(hash: hash)] = End(milliseconds: Int64(end), interval: 0)
+    }
+    json?[Self.pacesName]?.forEachMember { key, value in
+      guard let hash = UInt64(key.string, radix: 16), let pair = value.elements?.compactMap(\.int), pair.count == 2
+      else { return }
+      paces[TaskKey(hash: hash)] = End(milliseconds: Int64(pair[0]), interval: Int64(UInt32(clamping: pair[1])))
     }
   }
 
   func write(into writer: inout JSONWriter) {
-    for (key, end) in inOrder { writer.member(String(key.hash, radix: 16), end) }
+    for (key, end) in Self.sorted(pauses) { writer.member(String(key.hash, radix: 16), end.milliseconds) }
+    guard !paces.isEmpty else { return }
+    writer.object(Self.pacesName) { object in
+      for (key, end) in Self.sorted(paces) {
+        object.array(String(key.hash, radix: 16)) {
+          $0.int(Int(end.milliseconds))
+          $0.int(Int(end.interval))
+        }
+      }
+    }
   }
 }

@@ -1,3 +1,4 @@
+import Clockwork
 import Messages
 
 /// What tasks have in common, as a batch's log keeps it. Format 1 had the type, priority, key and limit; what came
@@ -9,9 +10,12 @@ extension TaskTraits {
     static let key = Flags(rawValue: 1)
     static let rate = Flags(rawValue: 2)
     static let concurrency = Flags(rawValue: 4)
-    static let host = Flags(rawValue: 8)
+    /// A 32-bit hash of host and port, which is only read.
+    static let hostNumber = Flags(rawValue: 8)
     static let times = Flags(rawValue: 16)
     static let tags = Flags(rawValue: 32)
+    static let host = Flags(rawValue: 64)
+    static let auto = Flags(rawValue: 128)
   }
 
   init(_ reader: inout RecordReader) {
@@ -20,33 +24,40 @@ extension TaskTraits {
     let key = flags.contains(.key) ? TaskKey(hash: reader.uint64()) : nil
     let rate = flags.contains(.rate) ? Double(bitPattern: reader.uint64()) : nil
     let concurrency = flags.contains(.concurrency) ? Int(reader.uint32()) : nil
-    let host = flags.contains(.host) ? reader.uint32() : 0
+    var host =
+      flags.contains(.hostNumber) ? HostAddress(key: TaskKey(hash: TaskKey.mix(UInt64(reader.uint32()))), port: 0) : nil
     let (delay, deadline) = flags.contains(.times) ? (reader.uint32(), reader.uint32()) : (0, 0)
     let tags = flags.contains(.tags) ? (0..<reader.uint8()).map { _ in NodeTag(&reader) } : []
+    if flags.contains(.host) { host = HostAddress(key: TaskKey(hash: reader.uint64()), port: reader.uint16()) }
+    var limit = TaskLimit(ratePerSecond: rate, concurrency: concurrency, isAuto: flags.contains(.auto))
+    if limit.isAuto, case let outage = reader.uint32(), outage > 0 { limit.outageTimeout = .milliseconds(outage) }
     self.init(
-      NodeWish(type: type, tags: tags), priority: Int(priority), key: key,
-      limit: rate == nil && concurrency == nil ? nil : TaskLimit(ratePerSecond: rate, concurrency: concurrency),
+      NodeConstraint(type: type, tags: tags), priority: Int(priority), key: key,
+      limit: limit == TaskLimit() ? nil : limit,
       host: host, delay: delay, deadline: deadline)
   }
 
   func write(into writer: inout RecordWriter) {
-    writer.text(wish.type)
+    writer.text(constraint.type)
     writer.uint8(UInt8(bitPattern: priority))
     writer.uint8(flags.rawValue)
     if let key { writer.uint64(key.hash) }
     if let rate = limit?.ratePerSecond { writer.uint64(rate.bitPattern) }
     if let concurrency = limit?.concurrency { writer.uint32(UInt32(clamping: concurrency)) }
-    if host != 0 { writer.uint32(host) }
     if flags.contains(.times) {
       writer.uint32(delay)
       writer.uint32(deadline)
     }
-    guard !wish.tags.isEmpty else { return }
-    writer.uint8(UInt8(wish.tags.count))
-    for tag in wish.tags {
+    if flags.contains(.tags) { writer.uint8(UInt8(constraint.tags.count)) }
+    for tag in constraint.tags {
       writer.text(tag.name)
       writer.text(tag.value)
     }
+    if let host {
+      writer.uint64(host.key.hash)
+      writer.uint16(host.port)
+    }
+    if flags.contains(.auto) { writer.uint32(UInt32(limit?.outageTimeout?.inMilliseconds.rounded() ?? 0)) }
   }
 
   private var flags: Flags {
@@ -54,9 +65,10 @@ extension TaskTraits {
     if key != nil { flags.insert(.key) }
     if limit?.ratePerSecond != nil { flags.insert(.rate) }
     if limit?.concurrency != nil { flags.insert(.concurrency) }
-    if host != 0 { flags.insert(.host) }
+    if host != nil { flags.insert(.host) }
+    if limit?.isAuto == true { flags.insert(.auto) }
     if delay > 0 || deadline > 0 { flags.insert(.times) }
-    if !wish.tags.isEmpty { flags.insert(.tags) }
+    if !constraint.tags.isEmpty { flags.insert(.tags) }
     return flags
   }
 }

@@ -3,224 +3,219 @@ import Messages
 
 /// Decides which task of which batch runs on which node and when, and gives every task exactly one result.
 ///
-/// A machine: inputs in, effects out; time is an argument, chance a seeded generator. Its rules:
-/// - **Credit.** A node gets no more than its capacity, and no more than it begins soon (`StartWindow`). The next shard
-///   goes to the node with most room and is about 100 ms of that node's measured work (`Scheduler+Dispatch`).
-/// - **Turns.** Batches take turns weighted by priority, so that a batch of ten never waits behind a batch of a
-///   million; inside a batch a higher priority is sent first (`Turn`, `LaneStream`).
-/// - **Keys.** Tasks of one key go to one node by rendezvous hashing with bounded load, within their limit
-///   (`Scheduler+Placement`, `Limiter`).
-/// - **Ends.** A failed attempt is made again after backoff with full jitter; one that was lost is made again at once
-///   if the task is repeatable or surely did not act, and else the task ends `unknown` (`Scheduler+Attempts`).
-/// - **Stragglers.** At a batch's end, what takes far too long is started a second time elsewhere
-///   (`Scheduler+Hedging`).
-/// - **Open batches.** More tasks come while they run; they end when they are closed and empty (`Scheduler+Open`).
-/// - **Quarantine.** What takes three nodes down with it is rejected (`Scheduler+Quarantine`).
+/// A machine: inputs in, effects out. It composes parts that share only the `Ledger`:
+/// - `ShardPlanner` sends shards by node credit and by fair turns between batches. Its `Router` gives each host and key
+///   a home, and parks lanes that their `Admission` holds back.
+/// - `StartTracker` applies the nodes' start reports, and `Recaller` asks for held tasks back.
+/// - `Settlement` turns the ends of attempts and shards into results and retries.
+/// - `Hedger` duplicates stragglers, and `Quarantine` finds tasks that take nodes down.
 ///
-/// Every input costs O(log n) for each task that it names: tasks are 12 bytes each, linked into lanes.
+/// Limits are enforced by the nodes' gates. The scheduler only bounds how many tasks wait there, and paces tasks itself
+/// for nodes of older releases.
 package struct Scheduler: Sendable {
-  struct ShardState: Sendable {
-    let batchKey: SlotKey
-    let node: Int
-    /// When it went on its way to its node; of one that an earlier coordinator sent, when this one took it up.
-    var sentAt: Instant
-    /// When an earlier coordinator sent it: from then on its node counts.
-    var sentBefore: Instant?
-    var entries: [Shard.Entry] = []
-    /// Entries without an end.
-    var remaining = 0
-    /// Whether these may wait for their start.
-    var isYoung = true
-    /// Whether its node may have it.
-    var isTransmitted = false
-    /// Flows that may not have their first connection yet: they have a place for that alone.
-    var starting: Set<UInt32> = []
-    /// Whether tasks of it wait on its node, as far as is known, and another may come to have a place for them.
-    var isWatched = false
-    /// What its node was asked to hand back, until it has or says that it has begun it.
-    var fetched: Set<UInt32> = []
+  private(set) var ledger: Ledger
+  private var planner = ShardPlanner()
+  private var starts = StartTracker()
+  private var recaller = Recaller()
+  private var settlement: Settlement
+  private var hedger = Hedger()
+  private var quarantine = Quarantine()
+  /// Results have no free space, so nothing new is sent.
+  private var isFull = false
+  private var isReviewDue = false
 
-    /// The batch's slot; somebody else's when nothing remains, for the batch may have ended.
-    var batch: Int { Int(batchKey.slot) }
-  }
-
-  /// A task type that a batch or a node names, with the tags that a batch wants.
-  struct TypeState: Sendable {
-    let wish: NodeWish
-    var references = 0
-    /// Batches that have it.
-    var batches = 0
-    /// Whether a task needs its connection to begin, and then only now and then.
-    var isFlow: Bool { wish.type == "flow" }
-    /// The processes that it needs where it is a worker's.
-    let worker: NarrowPlaces.Name
-    /// Whether tasks may run twice whose submitters have not said so; nil until somebody asks.
-    var isRepeatable: Bool?
-    /// Turns of lanes without a key, which any node of the type may serve.
-    let queue: Int
-  }
-
-  enum TimerKind: Sendable {
-    case retry(batch: SlotKey, index: UInt32)
-    case limiter(SlotKey)
-    case node(SlotKey)
-    case cancelling(SlotKey)
-    case batch(SlotKey)
-    case stragglers(SlotKey)
-    case delays(SlotKey)
-    case deadlines(SlotKey)
-    case pause(TaskKey)
-    case waiting
-  }
-
-  var random: SplitMix64
-  var batches = SlotTable(vacant: BatchState.vacant)
-  var batchSlots: [UUIDv7: Int] = [:]
-  var batchesSeen: UInt64 = 0
-  var nodes = SlotTable(vacant: NodeState.vacant)
-  var nodeSlots: [String: Int] = [:]
-  /// The slots of all nodes, in the order of their appearance.
-  var nodeList: [Int] = []
-  var types = SlotTable(vacant: TypeState(wish: NodeWish(type: ""), worker: .worker(""), queue: 0))
-  var typeSlots: [NodeWish: Int] = [:]
-  var shards = SlotTable(vacant: ShardState(batchKey: SlotKey(slot: 0, generation: 0), node: 0, sentAt: .zero))
-  var limits = KeyLimits()
-  var places = PlaceUses()
-  var pauses = KeyPauses()
-  var turns = Turns()
-  var homes = Homes()
-  var hedges = Hedges()
-  var waitingElsewhere = WaitingElsewhere()
-  var recalls = Recalls()
-  var quarantine: Quarantine
-  var timers = Timers<TimerKind>()
-  /// The number of the present round of dispatch.
-  var round: UInt64 = 0
-  /// Something may be sent by any node now.
-  var mustDispatchAll = false
-  /// There is no room for results: nothing new is sent.
-  var isFull = false
-  /// Nodes that have more room than before.
-  var touchedNodes: [Int] = []
-
-  package init(seed: UInt64) { (random, quarantine) = (SplitMix64(seed: seed), Quarantine(seed: seed)) }
+  package init(seed: UInt64) { (ledger, settlement) = (Ledger(seed: seed), Settlement(seed: seed)) }
 
   /// Copies of stragglers that were ever sent.
-  package var hedgedTotal: Int { hedges.total }
+  package var hedgedTotal: Int { hedger.total }
 
-  /// Takes one input. Effects are appended in the order in which they are to be done.
+  /// Effects are appended in the order in which they must be performed.
   package mutating func handle(_ input: consuming Input, at now: Instant, into effects: inout [Effect]) {
-    fireTimers(at: now, into: &effects)
+    swap(&effects, &ledger.effects)
+    defer { swap(&effects, &ledger.effects) }
+    ledger.now = now
+    fireTimers()
+    apply(input)
+    for (shard, indexes) in ledger.agenda.drainCancellations() where ledger.shards.contains(shard) {
+      ledger.effects.append(.cancelTasks(shard, node: ledger.nodes[ledger.shards[shard].node].name, indexes))
+    }
+    handleEvents()
+    planner.route(&ledger)
+    if !isFull {
+      quarantine.sendTrials(&ledger)
+      for batch in planner.dispatch(&ledger) { hedger.watch(batch, &ledger) }
+    } else {
+      _ = ledger.agenda.drainTouched()
+    }
+    hedger.sendCopies(isFull: isFull, &ledger)
+    if exchange(&isReviewDue, with: false) { recaller.review(mayMove: !isFull, &ledger) }
+    handleEvents()
+    starts.arm(&ledger)
+    if let due = ledger.timers.wake() { ledger.effects.append(.wake(at: due)) }
+    assert(Audit.smallBatchesHold(ledger), "the scheduler's counts do not match its tasks")
+  }
+
+  private mutating func apply(_ input: consuming Input) {
     switch consume input {
-    case .batchAdded(let id, let table): addBatch(id, table, at: now, into: &effects)
-    case .tasksAdded(let id, let part): addTasks(part, to: id, at: now, into: &effects)
-    case .batchClosed(let id): closeBatch(id, at: now, into: &effects)
-    case .node(let report): take(report, at: now)
-    case .nodeGone(let name): removeNode(name, at: now, into: &effects)
-    case .transmitted(let shard): noteTransmitted(shard, at: now)
-    case .held(let shard, let indexes): noteHeld(indexes, of: shard, at: now)
-    case .attempts(let shard, let ends): take(ends, of: shard, at: now, into: &effects)
-    case .shardEnded(let shard, let end): endShard(shard, end, at: now, into: &effects)
-    case .cancel(let id): cancelBatch(id, at: now, into: &effects)
-    case .pause(let id, let isPaused): pauseBatch(id, isPaused, at: now, into: &effects)
-    case .change(let id, let change): changeBatch(id, change, at: now, into: &effects)
-    case .keyPaused(let key, let left): pause(key, until: now + left, at: now)
-    case .full(let isFull): noteRoom(isFull: isFull, at: now)
+    case .batchAdded(let id, let table): add(id, table)
+    case .tasksAdded(let id, let part):
+      guard let batch = find(id) else { return }
+      guard ledger.batches[batch].isOpen else { return ledger.effects.append(.ignored(.closedBatch(id))) }
+      BatchControl.addTasks(part, to: batch, &ledger)
+    case .batchClosed(let id):
+      guard let batch = find(id) else { return }
+      ledger.batches[batch].close()
+      ledger.endIfDone(batch)
+    case .cancel(let id): if let batch = findActive(id) { BatchControl.cancel(batch, &ledger) }
+    case .pause(let id, let isPaused): if let batch = findActive(id) { setPaused(isPaused, batch) }
+    case .change(let id, let change): if let batch = findActive(id) { BatchControl.change(batch, change, &ledger) }
+    case .node(let report): update(report)
+    case .nodeGone(let name): removeNode(name)
+    case .transmitted(let shard): if ledger.shards.contains(shard) { ledger.shards[shard].transmitted(at: ledger.now) }
+    case .held(let shard, let tasks): applyStartReport(tasks, of: shard)
+    case .attempts(let shard, let ends): settle(ends, of: shard)
+    case .shardEnded(let shard, let end): close(shard, end)
+    case .keyPaused(let key, let left): ledger.pause(key, until: ledger.now + left)
+    case .keyPaced(let key, let left, let interval): ledger.restorePace(of: key, until: ledger.now + left, interval)
+    case .full(let isFull):
+      guard exchange(&self.isFull, with: isFull), !isFull else { return }
+      ledger.agenda.touchAllNodes()
+      hedger.unblock(&ledger)
     case .wake: break
     }
-    for recall in recalls.takeAll() { cancel(recall.indexes, of: recall.shard, into: &effects) }
-    dispatch(at: now, into: &effects)
-    hedgeStragglers(at: now, into: &effects)
-    fetchWaiting(at: now, into: &effects)
-    if let due = timers.wake() { effects.append(.wake(at: due)) }
-    assert(invariantsHold(), "the scheduler's sums do not hold")
   }
 
-  private mutating func addBatch(
-    _ id: UUIDv7, _ table: consuming TaskTable, at now: Instant, into effects: inout [Effect]
-  ) {
-    guard batchSlots[id] == nil else {
-      effects.append(.ignored(.knownBatch(id)))
-      return
-    }
-    precondition(table.count <= SchedulerLimits.tasksInBatch, "a batch of \(table.count) tasks")
-    let (adopted, losses, pauses) = (table.adopted, table.losses, table.pauses)
-    let types = table.wishes.map { type(for: $0) }
-    for type in types { use(type) }
-    batchesSeen += 1
-    let batch = BatchState(id: id, order: batchesSeen, addedAt: table.acceptedAt ?? now, table: table, types: types)
-    let slot = Int(batches.insert(batch).slot)
-    batchSlots[id] = slot
-    takeLosses(losses, of: slot)
-    for (key, due) in pauses { pause(key, until: batches[slot].addedAt + .milliseconds(due), at: now) }
-    for shard in adopted { adopt(shard, of: slot, at: now, into: &effects) }
-    batches[slot].linkAll()
-    setTimers(of: slot)
-    setSuspectsAside(of: slot)
-    for lane in batches[slot].lanes.indices {
-      countWaiting(Int(batches[slot].lanes[lane].count), in: lane, of: slot)
-      place(lane, of: slot)
-    }
-    endIfDone(slot, at: now, into: &effects)
-  }
-
-  mutating func endIfDone(_ slot: Int, at now: Instant, into effects: inout [Effect]) {
-    guard batches[slot].hasEnded else { return }
-    let id = batches[slot].id
-    effects.append(.batchEnded(id, progress(inSlot: slot)))
-    for lane in batches[slot].lanes.indices { releaseLimiter(of: lane, in: slot, at: now) }
-    for use in batches[slot].types { endUse(of: use.type) }
-    batchSlots[id] = nil
-    batches.remove(slot)
-  }
-
-  private mutating func noteRoom(isFull: Bool, at now: Instant) {
-    let opens = self.isFull && !isFull
-    self.isFull = isFull
-    guard opens else { return }
-    mustDispatchAll = true
-    wakeHedgeSeekers(at: now)
-  }
-
-  /// The slot of a type, made on first use; the caller counts its reference.
-  mutating func type(for wish: NodeWish) -> Int {
-    if let slot = typeSlots[wish] { return slot }
-    let queue = turns.makeQueue()
-    let slot = Int(types.insert(TypeState(wish: wish, worker: .worker(wish.type), queue: queue)).slot)
-    typeSlots[wish] = slot
-    // Of a type without tags the nodes have told already.
-    for node in nodeList where !wish.tags.isEmpty && wish.isMet(by: nodes[node].report) {
-      nodes[node].types.append(slot)
-      types[slot].references += 1
-    }
-    return slot
-  }
-
-  /// A batch has tasks of the type.
-  mutating func use(_ type: Int) {
-    types[type].references += 1
-    types[type].batches += 1
-  }
-
-  mutating func endUse(of type: Int) {
-    types[type].batches -= 1
-    if types[type].batches == 0, !types[type].wish.tags.isEmpty {
-      // Only batches name tags.
-      for node in nodeList where nodes[node].types.contains(type) {
-        nodes[node].types.removeAll { $0 == type }
-        closeOwnQueue(ofNode: node, type: type)
-        releaseType(type)
+  private mutating func fireTimers() {
+    while let timer = ledger.timers.next(at: ledger.now) {
+      switch timer {
+      case .scheduled(let batch, let kind): Deadlines.fire(kind, of: batch, &ledger)
+      case .cancelling(let batch): if ledger.batches.contains(batch) { BatchControl.cancelSlice(of: batch, &ledger) }
+      case .withheld(let batch):
+        guard ledger.batches.contains(batch) else { continue }
+        ledger.batches[batch].setWithheld(false)
+        resume(batch)
+      case .stragglers(let batch): hedger.timerFired(for: batch)
+      case .key(let key): if ledger.keys.contains(key) { ledger.keys.markChanged(key) }
+      case .node(let node): if ledger.nodes.contains(node) { ledger.recheck(node) }
+      case .review: isReviewDue = true
+      case .silence: break
       }
     }
-    releaseType(type)
+    for batch in starts.expireSilence(&ledger) { hedger.watch(batch, &ledger) }
+    ledger.keys.expireDebts(at: ledger.now)
   }
 
-  mutating func releaseType(_ slot: Int) {
-    types[slot].references -= 1
-    guard types[slot].references == 0 else { return }
-    turns.removeQueue(types[slot].queue)
-    homes.takeHomeless(of: slot)
-    typeSlots[types[slot].wish] = nil
-    types.remove(slot)
+  private mutating func handleEvents() {
+    let events = ledger.agenda.drainEvents()
+    // First, so that no other event meets the queues of a batch that is gone.
+    for case .retired(let batch) in events {
+      planner.handle(.retired(batch), &ledger)
+      settlement.forget(batch)
+      hedger.forget(batch)
+    }
+    for event in events {
+      switch event {
+      case .retired: break
+      case .hasSuspects(let batch): quarantine.add(batch)
+      case .awaitsSilence(let shard): starts.awaitSilence(of: shard, ledger)
+      case .keyPaused(let key, let node): recaller.keyPaused(key, by: node, &ledger)
+      case .nodesChanged, .resumed, .reprioritized, .limitsChanged: planner.handle(event, &ledger)
+      }
+    }
+  }
+
+  // MARK: Batches
+
+  private mutating func find(_ id: UUIDv7) -> BatchID? {
+    if let batch = ledger.batches.id(of: id) { return batch }
+    ledger.effects.append(.ignored(.unknownBatch(id)))
+    return nil
+  }
+
+  private mutating func findActive(_ id: UUIDv7) -> BatchID? {
+    guard let batch = find(id), !ledger.batches[batch].isCancelled else { return nil }
+    return batch
+  }
+
+  private mutating func add(_ id: UUIDv7, _ table: consuming TaskTable) {
+    guard ledger.batches.id(of: id) == nil else { return ledger.effects.append(.ignored(.knownBatch(id))) }
+    let batch = BatchControl.add(id, table, &ledger)
+    planner.register(batch)
+    ledger.endIfDone(batch)
+  }
+
+  /// Tasks that have started continue.
+  private mutating func setPaused(_ isPaused: Bool, _ batch: BatchID) {
+    guard ledger.batches[batch].isPaused != isPaused else { return }
+    ledger.batches[batch].setPaused(isPaused)
+    if isPaused { recaller.batchPaused(batch, &ledger) } else { resume(batch) }
+  }
+
+  private mutating func resume(_ batch: BatchID) {
+    guard !ledger.batches[batch].isSuspended else { return }
+    ledger.agenda.add(.resumed(batch))
+    ledger.agenda.touchAllNodes()
+    hedger.watch(batch, &ledger)
+  }
+
+  // MARK: Nodes
+
+  private mutating func update(_ report: NodeReport) {
+    hedger.unblock(&ledger)
+    if let node = ledger.nodes.id(of: report.name), !ledger.nodes.update(node, report) { return ledger.recheck(node) }
+    if ledger.nodes.id(of: report.name) == nil { _ = ledger.nodes.add(report) }
+    ledger.agenda.add(.nodesChanged(opened: report.availability == .open))
+    recaller.scheduleReview(&ledger)
+  }
+
+  private mutating func removeNode(_ name: String) {
+    guard let node = ledger.nodes.id(of: name) else { return ledger.effects.append(.ignored(.unknownNode(name))) }
+    ledger.nodes[node].crashes.exchangeBroke()
+    for shard in ledger.shards.ids where ledger.shards[shard].node == node {
+      ledger.effects.append(.dropShard(shard))
+      settlement.close(shard, .broken, &ledger)
+    }
+    ledger.nodes.remove(node)
+    ledger.agenda.add(.nodesChanged(opened: false))
+  }
+
+  // MARK: Shards
+
+  private mutating func applyStartReport(_ held: [HeldTask], of shard: ShardID) {
+    guard ledger.shards.contains(shard) else { return }
+    starts.apply(held, to: shard, &ledger)
+    recaller.inspect(held, of: shard, &ledger)
+    hedger.watch(ledger.shards[shard].batch, &ledger)
+  }
+
+  private mutating func settle(_ ends: [AttemptEnd], of shard: ShardID) {
+    guard ledger.shards.contains(shard) else { return ledger.effects.append(.ignored(.unknownShard)) }
+    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    settlement.settle(ends, of: shard, &ledger)
+    // A node does not acknowledge a shard that ends first.
+    if ledger.shards[shard].remaining == 0, ends.last?.isComplete == true { starts.apply([], to: shard, &ledger) }
+    if ledger.nodes[node].hasWorkers { recaller.scheduleReview(&ledger) }
+    hedger.watch(batch, &ledger)
+    ledger.endIfDone(batch)
+  }
+
+  private mutating func close(_ shard: ShardID, _ end: ShardEnd) {
+    guard ledger.shards.contains(shard) else { return ledger.effects.append(.ignored(.unknownShard)) }
+    let (batch, node, hasTasks) = (
+      ledger.shards[shard].batch, ledger.shards[shard].node, ledger.shards[shard].remaining > 0
+    )
+    ledger.nodes.record(end, of: node, sentAt: ledger.shards[shard].sentAt, at: ledger.now)
+    switch end {
+    case .finished where !hasTasks: break
+    case .left, .recalled: break
+    case .withheld:
+      guard hasTasks, ledger.batches.isActive(batch), !ledger.batches[batch].isSuspended else { break }
+      ledger.batches[batch].setWithheld(true)
+      ledger.timers.set(ledger.now + SchedulerLimits.withheldBackoff, .withheld(batch))
+    case .refused(let retryAfter): ledger.backOff(node, atLeast: retryAfter)
+    case .finished, .broken, .died, .garbled, .notSent: ledger.backOff(node)
+    }
+    settlement.close(shard, end, &ledger)
+    ledger.recheck(node)
   }
 }

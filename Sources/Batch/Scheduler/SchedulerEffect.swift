@@ -12,18 +12,18 @@ extension Scheduler {
     /// Tasks of a shard have their result from elsewhere: these are to be cancelled on its node, the others go on.
     /// Whatever still comes of them is ignored.
     case cancelTasks(ShardID, node: String, [Int])
-    /// Tasks that wait on their node could begin elsewhere: it is to hand back what of them has not begun.
-    case fetch(ShardID, node: String, [Int])
+    /// The node is to hand back those of these tasks that have not started.
+    case recall(ShardID, node: String, [Int])
     /// The exchange is of no more use: its node is gone and everything in it is settled.
     case dropShard(ShardID)
     /// A task has its one result.
     case taskEnded(TaskEnd)
     /// An attempt that is not the last one: the task was queued again.
     case attemptFailed(FailedAttempt)
-    /// A task's target wants to be left alone: a coordinator that is started again is to heed that, too.
-    case paused(PauseNote)
-    /// A node went down under tasks: a coordinator that is started again is to count that, too.
-    case nodeLost(NodeLossNote)
+    /// A `Retry-After` or a slow rate that a restarted coordinator must still obey.
+    case paused(KeyPause)
+    /// A node went down under tasks: a restarted coordinator must still count that.
+    case nodeLost(NodeLossReport)
     /// Every task has its result; the scheduler has forgotten the batch.
     case batchEnded(UUIDv7, BatchProgress)
     /// `Input.wake` is due then; a later one is asked for when that has come.
@@ -97,29 +97,28 @@ package struct TaskEnd: Sendable {
   /// From the batch's acceptance to the last attempt's start.
   package let queuedMilliseconds: Double
   package let durationMilliseconds: Double
-  /// What it turned to, as a number (`BatchState.destination`); zero for nothing that is known.
-  package let destination: UInt32
-  /// The same by its key first.
-  package let place: TaskPlace
+  package let target: TaskTarget
 
   package init(
     batch: UUIDv7, index: Int, status: TaskState, detail: Detail, node: String? = nil, attempts: Int = 0,
     mayHaveActed: Bool = true, queuedMilliseconds: Double = 0, durationMilliseconds: Double = 0,
-    destination: UInt32 = 0, place: TaskPlace = .nowhere
+    target: TaskTarget = .none
   ) {
-    (self.destination, self.place) = (destination, place)
+    self.target = target
     (self.batch, self.index, self.status, self.detail) = (batch, index, status, detail)
     (self.node, self.attempts, self.mayHaveActed) = (node, attempts, mayHaveActed)
     (self.queuedMilliseconds, self.durationMilliseconds) = (queuedMilliseconds, durationMilliseconds)
   }
 }
 
-/// Until when the target of a task wants to be left alone.
-package struct PauseNote: Sendable {
+/// Until when a task, and the others with its key, must wait.
+package struct KeyPause: Sendable {
   package let batch: UUIDv7
   package let index: Int
   package let key: TaskKey?
   package let until: Instant
+  /// For a slow rate, the interval that ends then; nil for a `Retry-After`.
+  package var interval: Duration?
 }
 
 package struct FailedAttempt: Sendable {
@@ -132,9 +131,7 @@ package struct FailedAttempt: Sendable {
   package let node: String
   package let startedAt: Instant
   package let endedAt: Instant
-  /// As a result's.
-  package let destination: UInt32
-  package let place: TaskPlace
+  package let target: TaskTarget
   /// The error object's JSON bytes.
   package let error: ArraySlice<UInt8>
 }

@@ -13,30 +13,38 @@ extension Scheduler {
     case node(NodeReport)
     /// Dead, left, or no longer a node: what it held is lost.
     case nodeGone(name: String)
-    /// A shard has gone on its way to its node: what is told of its attempts' times counts from here. It is not always
-    /// told: then they count from the effect that sent it.
+    /// The shard is on its way to its node. Without this input, its times count from the effect that sent it.
     case transmitted(ShardID)
-    /// What the shard's node has of it and has not begun; all others have begun.
-    case held(ShardID, [Int])
-    /// Attempts that ended, as lines of a shard's exchange told it.
+    /// A start report: the tasks that the node has not started, and why. It also acknowledges the shard.
+    case held(ShardID, [HeldTask])
     case attempts(ShardID, [AttemptEnd])
     case shardEnded(ShardID, ShardEnd)
     case cancel(UUIDv7)
     /// Whether the batch is paused: nothing new of it is sent then.
     case pause(UUIDv7, Bool)
-    /// A key's target has asked an earlier coordinator to be left alone, and so much of that is left.
+    /// What is left of a `Retry-After` that an earlier coordinator got.
     case keyPaused(TaskKey, left: Duration)
-    /// New terms for a batch's tasks.
+    /// What is left of the interval of a slow rate that an earlier coordinator charged.
+    case keyPaced(TaskKey, left: Duration, interval: Duration)
+    /// A new priority or new limits.
     case change(UUIDv7, BatchChange)
-    /// Whether there is no room for results: then nothing new is sent.
+    /// Whether results have no free space: nothing new is sent then.
     case full(Bool)
     /// A moment asked for by `Effect.wake` has come.
     case wake
   }
 }
 
-/// A shard's name inside the scheduler.
-package typealias ShardID = SlotKey
+/// Tasks of a batch that a node may still have, under the id that the shard has there.
+package struct AdoptedShard: Sendable, Equatable {
+  package var wireID: UUIDv7
+  package var node: String
+  package var indexes: [UInt32]
+
+  package init(wireID: UUIDv7, node: String, indexes: [UInt32]) {
+    (self.wireID, self.node, self.indexes) = (wireID, node, indexes)
+  }
+}
 
 /// A node as gossip and its own status describe it.
 package struct NodeReport: Sendable, Equatable {
@@ -55,19 +63,21 @@ package struct NodeReport: Sendable, Equatable {
   /// How many coordinators have tasks there, this one among them or not.
   package var coordinators: Int
   package var taskTypes: [String]
-  /// Of types that have fewer places than the node: how many it runs at once.
-  package var places: [String: Int]
+  /// By worker type, how many tasks its processes run at once.
+  package var workerSlots: [String: Int]
   /// Connections that it has to one host at most; nil where it does not say.
   package var connectionsPerHost: Int?
   /// Of its types those whose tasks may run twice.
   package var repeatableTypes: [String] = []
   package var tags: [String: String] = [:]
+  /// Whether it has a gate and acknowledges shards. Nodes of older releases do neither.
+  package var enforcesLimits = false
 
   package init(
     name: String, availability: Availability = .open, capacity: Int, load: Int = 0,
-    coordinators: Int = 0, taskTypes: [String], places: [String: Int] = [:]
+    coordinators: Int = 0, taskTypes: [String], workerSlots: [String: Int] = [:]
   ) {
-    self.places = places
+    self.workerSlots = workerSlots
     self.name = name
     self.availability = availability
     self.capacity = capacity

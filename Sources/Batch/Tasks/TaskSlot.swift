@@ -2,15 +2,15 @@
 struct TaskSlot: Sendable {
   static let none = UInt32.max
 
-  let lane: UInt32
-  /// While queued the next task of its lane; while running its shard's slot; in backoff the end of it.
+  let lane: LaneID
+  /// While queued the next task of its lane; while running its stage and its shard's slot; in backoff the end of it.
   var link = TaskSlot.none
   /// From the lowest bit: attempts (10), attempts allowed (10), state (3), repeatable (1), hedged (1), with losses
-  /// (1), may have acted (1), copied (1), as repeatable as its type (1), held by its node (1), past its deadline (1),
+  /// (1), may have acted (1), copied (1), as repeatable as its type (1), backed off (1), past its deadline (1),
   /// with an attempt that used up its time (1).
   private var packed: UInt32
 
-  init(lane: UInt32, attemptsAllowed: UInt16, isRepeatable: Bool, followsType: Bool = false) {
+  init(lane: LaneID, attemptsAllowed: UInt16, isRepeatable: Bool, followsType: Bool = false) {
     self.lane = lane
     packed = UInt32(min(attemptsAllowed, UInt16(Self.attemptsMask))) << 10
     if isRepeatable { packed |= Self.repeatableBit }
@@ -24,7 +24,7 @@ struct TaskSlot: Sendable {
   private static let actedBit: UInt32 = 1 << 26
   private static let copiedBit: UInt32 = 1 << 27
   private static let typeBit: UInt32 = 1 << 28
-  private static let heldBit: UInt32 = 1 << 29
+  private static let failedBit: UInt32 = 1 << 29
   private static let overdueBit: UInt32 = 1 << 30
   private static let timedOutBit: UInt32 = 1 << 31
 
@@ -32,6 +32,33 @@ struct TaskSlot: Sendable {
   var waitsUntil: Int64 {
     get { Int64(link) }
     set { link = UInt32(min(max(0, newValue), Int64(Self.none) - 1)) }
+  }
+
+  func waits(until due: Int64) -> Bool { state == .backoff && waitsUntil == min(max(0, due), Int64(Self.none) - 1) }
+
+  private static let stageShift: UInt32 = 29
+
+  /// While running.
+  var shardSlot: UInt32 { link & (1 << Self.stageShift - 1) }
+
+  /// While running.
+  var stage: Stage {
+    get { Stage(code: link >> Self.stageShift) }
+    set { link = newValue.code << Self.stageShift | shardSlot }
+  }
+
+  /// Whether its node has reported that it has not started.
+  var isHeld: Bool { state == .running && stage.holdReason != nil }
+
+  mutating func assign(to shard: ShardID, _ stage: Stage) { link = stage.code << Self.stageShift | shard.slot }
+
+  /// The same task in an open batch that was accepted so much earlier.
+  func moved(to lane: LaneID, later milliseconds: Int64) -> TaskSlot {
+    var slot = TaskSlot(
+      lane: lane, attemptsAllowed: attemptsAllowed, isRepeatable: isRepeatable, followsType: followsType)
+    slot.state = state
+    if state == .backoff { slot.waitsUntil = waitsUntil + milliseconds }
+    return slot
   }
 
   private subscript(flag: UInt32) -> Bool {
@@ -58,15 +85,13 @@ struct TaskSlot: Sendable {
   /// Whether its type says if it is repeatable.
   var followsType: Bool { self[Self.typeBit] }
 
-  /// What its type says now.
-  mutating func follow(isRepeatable: Bool) {
-    self[Self.repeatableBit] = isRepeatable
-  }
+  /// Has no effect on a task whose submitter said whether it is repeatable.
+  mutating func follow(typeIsRepeatable: Bool) { if followsType { self[Self.repeatableBit] = typeIsRepeatable } }
 
-  /// Whether its node has it and has not begun it.
-  var isHeld: Bool {
-    get { self[Self.heldBit] }
-    set { self[Self.heldBit] = newValue }
+  /// Whether it has backed off after a failure, which need not have counted as an attempt.
+  var hasFailed: Bool {
+    get { self[Self.failedBit] }
+    set { self[Self.failedBit] = newValue }
   }
 
   /// Whether a second copy of it runs.

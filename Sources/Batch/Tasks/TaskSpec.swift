@@ -59,8 +59,8 @@ package struct TaskSpec: Sendable {
       self.key = key
     }
     traits = TaskTraits(
-      NodeWish(type: type, tags: fields.tags ?? defaults?.tags ?? []), priority: priority,
-      key: self.key.map { TaskKey($0.utf8) }, limit: limit, host: Self.host(type, args, isRepeatable: isRepeatable),
+      NodeConstraint(type: type, tags: fields.tags ?? defaults?.tags ?? []), priority: priority,
+      key: self.key.map { TaskKey($0.utf8) }, limit: limit, host: HostAddress(type: type, args: args),
       delay: fields.delay ?? defaults?.delay ?? 0, deadline: fields.deadline ?? defaults?.deadline ?? 0)
     guard traits.deadline == 0 || traits.deadline > traits.delay else {
       throw TaskSpecError(
@@ -75,16 +75,6 @@ package struct TaskSpec: Sendable {
   /// What people call that which it turns to: its host, or else its key.
   package var destinationName: String? {
     FirstURL.host(type: type, args: JSONValue(trusted: bytes)["args"]) ?? key
-  }
-
-  /// Where its first connection goes, if it is worth counting. A flow that may run twice is not: what its node has not
-  /// begun costs nothing when that is lost, and ever so many may wait there between two polls.
-  private static func host(_ type: String, _ args: JSONValue?, isRepeatable: Bool) -> UInt32 {
-    switch type {
-    case "http": HostNumber.of(args)
-    case "flow" where !isRepeatable: HostNumber.ofFirst(flow: args)
-    default: 0
-    }
   }
 
   /// The task as nodes get it: what only its coordinator heeds, those of the first release would refuse.

@@ -8,14 +8,16 @@ package struct TaskTable: Sendable {
   private(set) var lanes: [Lane] = []
   private(set) var kinds: [LaneKind] = []
   /// Where tasks may run, by the table's own number.
-  private(set) var wishes: [NodeWish] = []
+  private(set) var constraints: [NodeConstraint] = []
   /// Tasks that wait in backoff for a first moment, or for one that their target has named, and those with a deadline.
   private(set) var delays = DueRanges()
   private(set) var deadlines = DueRanges()
-  /// Keys whose targets want to be left alone until then.
+  /// When the `Retry-After` of each key ends.
   private(set) var pauses: [TaskKey: Int64] = [:]
+  /// When the intervals of slow rates end that an earlier coordinator charged.
+  var paces: [(key: TaskKey, due: Int64, interval: Duration)] = []
 
-  private var wishNumbers: [NodeWish: UInt32] = [:]
+  private var constraintNumbers: [NodeConstraint: UInt32] = [:]
   private(set) var kindNumbers: [LaneKind: UInt32] = [:]
   private(set) var laneIndex = NumberIndex()
   private var latestKind: UInt32?
@@ -31,7 +33,7 @@ package struct TaskTable: Sendable {
   package var adopted: [AdoptedShard] = []
 
   /// Nodes that went down under tasks of the batch while coordinators before this one ran it.
-  package var losses: [NodeLossNote] = []
+  package var losses: [NodeLossReport] = []
 
   package init() {}
 
@@ -56,11 +58,11 @@ package struct TaskTable: Sendable {
   ) {
     let kind = number(
       of: LaneKind(
-        type: number(of: traits.wish), priority: traits.priority, hasKey: traits.key != nil, limit: traits.limit))
+        type: number(of: traits.constraint), priority: traits.priority, limit: traits.limit))
     let index = slots.count
     slots.append(
       TaskSlot(
-        lane: lane(Lane.Identity(keyHash: traits.key?.hash ?? 0, host: traits.host, kind: kind)),
+        lane: LaneID(lane(Lane.Identity(target: traits.target, port: traits.host?.port ?? 0, kind: kind))),
         attemptsAllowed: UInt16(min(SchedulerLimits.attempts, max(1, attempts))), isRepeatable: repeatable,
         followsType: followsType))
     if traits.delay > 0 { delay(index, until: Int64(traits.delay)) }
@@ -71,7 +73,7 @@ package struct TaskTable: Sendable {
     type: String, key: TaskKey? = nil, limit: TaskLimit? = nil, attempts: Int = 1, repeatable: Bool, priority: Int = 0
   ) {
     append(
-      TaskTraits(NodeWish(type: type), priority: priority, key: key, limit: limit), attempts: attempts,
+      TaskTraits(NodeConstraint(type: type), priority: priority, key: key, limit: limit), attempts: attempts,
       repeatable: repeatable)
   }
 
@@ -95,15 +97,12 @@ package struct TaskTable: Sendable {
   /// wait for that, and so do others with their keys.
   package mutating func pause(_ dues: [UInt32: Int64]) {
     for (index, due) in dues.sorted(by: { $0.key < $1.key }) where Int(index) < slots.count {
-      if let key = key(of: Int(index)) { pauses[key] = max(due, pauses[key] ?? 0) }
+      if let key = target(of: Int(index)).key { pauses[key] = max(due, pauses[key] ?? 0) }
       if slots[Int(index)].state == .queued { delay(Int(index), until: due) }
     }
   }
 
-  func key(of index: Int) -> TaskKey? {
-    let lane = lanes[Int(slots[index].lane)]
-    return kinds[Int(lane.kind)].hasKey ? TaskKey(hash: lane.keyHash) : nil
-  }
+  func target(of index: Int) -> TaskTarget { lanes[slots[index].lane.offset].target }
 
   /// Takes a task's state over as it was kept: queued, or one of the four ends.
   package mutating func restore(_ index: Int, as state: TaskState, attempts: UInt16) {
@@ -128,12 +127,14 @@ package struct TaskTable: Sendable {
     deadlines.shorten(to: count)
   }
 
-  private mutating func number(of wish: NodeWish) -> UInt32 {
-    if let latestKind, case let number = kinds[Int(latestKind)].type, wishes[Int(number)] == wish { return number }
-    if let number = wishNumbers[wish] { return number }
-    let number = UInt32(wishes.count)
-    wishes.append(wish)
-    wishNumbers[wish] = number
+  private mutating func number(of constraint: NodeConstraint) -> UInt32 {
+    if let latestKind, case let number = kinds[Int(latestKind)].type, constraints[Int(number)] == constraint {
+      return number
+    }
+    if let number = constraintNumbers[constraint] { return number }
+    let number = UInt32(constraints.count)
+    constraints.append(constraint)
+    constraintNumbers[constraint] = number
     return number
   }
 

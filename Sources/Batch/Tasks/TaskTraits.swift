@@ -4,29 +4,31 @@ package import Messages
 /// the scheduler.
 package struct TaskTraits: Hashable, Sendable {
   /// Where it may run.
-  package var wish: NodeWish
+  package var constraint: NodeConstraint
   package var priority: Int8
   package var key: TaskKey?
   package var limit: TaskLimit?
-  /// The host and port that an `http` task turns to, as a number; 0 for what has none.
-  package var host: UInt32
+  package var host: HostAddress?
   /// Not begun before so many milliseconds after its acceptance.
   package var delay: UInt32
   /// It ends so many milliseconds after its acceptance; 0 for no such end.
   package var deadline: UInt32
 
   package init(
-    _ wish: NodeWish, priority: Int = 0, key: TaskKey? = nil, limit: TaskLimit? = nil, host: UInt32 = 0,
+    _ constraint: NodeConstraint, priority: Int = 0, key: TaskKey? = nil, limit: TaskLimit? = nil,
+    host: HostAddress? = nil,
     delay: UInt32 = 0, deadline: UInt32 = 0
   ) {
-    self.wish = wish
+    self.constraint = constraint
     self.priority = Int8(min(100, max(-100, priority)))
     (self.key, self.limit, self.host, self.delay, self.deadline) = (key, limit, host, delay, deadline)
   }
+
+  package var target: TaskTarget { TaskTarget(key: key, host: host?.key) }
 }
 
 /// Which nodes may run a task: those that have its type, and all of these tags.
-package struct NodeWish: Hashable, Sendable {
+package struct NodeConstraint: Hashable, Sendable {
   package var type: String
   /// Ascending by name.
   package var tags: [NodeTag]

@@ -108,13 +108,16 @@ enum BatchDocument {
     writer.object("waiting") { object in
       for (name, count) in progress.waiting.byName.sorted(by: { $0.key < $1.key }) { object.member(name, count) }
     }
-    if progress.waiting.byName["limit"] != nil, let last = dispatcher.machine.scheduler.lastInLine(of: batch.id) {
+    if progress.waiting.byName["limit"] != nil, let last = dispatcher.machine.scheduler.lastThrottledTask(of: batch.id)
+    {
       writer.member("last_in_line", last)
     }
     if let held = dispatcher.fullBecause {
       writer.member("detail", held)
     } else if let refusal = batch.refusal {
       writer.member("detail", refusal)
+    } else if progress.needsNewerNode {
+      writer.member("detail", "no available node supports an adaptive limit; upgrade one, or set a fixed limit")
     }
     if !progress.missingTaskTypes.isEmpty { writer.member("missing_task_types", progress.missingTaskTypes) }
   }

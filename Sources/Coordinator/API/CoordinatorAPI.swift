@@ -46,7 +46,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     additions = AdditionEndpoint(dispatcher: dispatcher, journal: journal, room: room)
     results = ResultEndpoints(dispatcher: dispatcher)
     pools = PoolEndpoints(book, journal: journal, room: room)
-    let names = PlaceNames(dispatcher.book)
+    let names = KeyNames(dispatcher.book)
     hosts = HostListing(dispatcher, names)
     feed = DashboardFeed(dispatcher, names)
   }

@@ -15,9 +15,9 @@ struct TaskDocument {
   /// Nil once its batch has ended.
   let progress: TaskProgress?
   /// Where it stands while it waits at its key's limit.
-  var place: PlaceInLine?
+  var position: QueuePosition?
   /// How long tasks take of late, by their keys.
-  let times: PlaceTally
+  let times: KeyTally
 
   /// Gives its JSON; nil where the journal cannot be read now.
   ///
@@ -27,7 +27,7 @@ struct TaskDocument {
     _ then: @escaping ([UInt8]?) -> Void
   ) {
     let progress = dispatcher.task(index, of: batch)
-    let place = dispatcher.machine.scheduler.placeInLine(of: index, in: batch.id)
+    let position = dispatcher.machine.scheduler.queuePosition(of: index, in: batch.id)
     batch.journal.readTasks([index]) { tasks in
       batch.journal.readResult(of: index) { line in
         guard case .success(let tasks) = tasks, case .success(let line) = line else { return then(nil) }
@@ -39,8 +39,8 @@ struct TaskDocument {
         let (count, loop) = (result?.bytes.count ?? 0, dispatcher.loop)
         SideThread.compute(count, on: loop, { result?.fields }) { fields in
           let document = TaskDocument(
-            batch: batch, index: index, task: tasks[index], result: fields, progress: progress, place: place,
-            times: dispatcher.keeper.places)
+            batch: batch, index: index, task: tasks[index], result: fields, progress: progress, position: position,
+            times: dispatcher.keeper.keys)
           let head = document.head
           let task = tasks[index].map { JSONValue(trusted: $0.bytes) }
           SideThread.compute(.max, on: loop, { Self.whole(head, task, result, redactsValue: redactsValue) }, then: then)
@@ -76,25 +76,25 @@ struct TaskDocument {
       if let reason = progress?.waitingFor, result == nil {
         $0.member("waiting_for", reason.name)
         if let until = reason.until { $0.member("until", batch.timestamp(of: until).rfc3339) }
-        if let place, reason == .limit { $0.object("limit") { write(place, into: &$0) } }
+        if let position, reason == .limit { $0.object("limit") { write(position, into: &$0) } }
       }
       $0.array("attempts") { writeAttempts(into: &$0) }
     }
     return writer.bytes
   }
 
-  private func write(_ place: PlaceInLine, into writer: inout JSONWriter) {
+  private func write(_ position: QueuePosition, into writer: inout JSONWriter) {
     let spec = task.flatMap { try? TaskSpec(JSONValue(trusted: $0.bytes)) }
     writer.member("key", ifPresent: spec?.key)
-    place.limit.write(into: &writer)
-    writer.member("running", place.running)
-    writer.member("ahead", place.ahead)
+    position.limit.write(into: &writer)
+    writer.member("running", position.running)
+    writer.member("ahead", position.ahead)
     // By its rate, and by how long tasks take where only so many run at once.
-    let byRate = place.limit.ratePerSecond.map { Double(place.ahead) / $0 }
+    let byRate = position.limit.ratePerSecond.map { Double(position.ahead) / $0 }
     let usual = spec?.key.flatMap { times.usualTime(of: TaskKey($0.utf8), at: MonotonicClock.now) }
-    let byPlaces = place.limit.concurrency.map { places in usual.map { Double(place.ahead) * $0 / Double(places) } }
+    let bySlots = position.limit.concurrency.map { slots in usual.map { Double(position.ahead) * $0 / Double(slots) } }
     // Before any task has ended nobody knows how long they take.
-    guard byPlaces != .some(nil), let longest = [byRate, byPlaces ?? nil].compactMap(\.self).max() else { return }
+    guard bySlots != .some(nil), let longest = [byRate, bySlots ?? nil].compactMap(\.self).max() else { return }
     writer.member("eta_s", (longest * 10).rounded() / 10)
   }
 

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Messages
 
 /// What has become of a batch's tasks, counted as their results come: of all of them, and of late by host and by node.
 struct BatchFigures {
@@ -40,7 +41,7 @@ struct BatchFigures {
       guard end.attempts > 0 else { continue }
       let time = end.durationMicroseconds
       let bucket = RoughTimes.bucket(ofFine: durations.record(time))
-      hosts.record(inBucket: bucket, at: end.destination, by: end.index)
+      hosts.record(inBucket: bucket, at: end.target.chartRow, by: end.index)
       run!.work.count += 1
       run!.work.microseconds += time
       if end.status != .ok { run!.work.failures += 1 }
@@ -56,15 +57,15 @@ struct BatchFigures {
   }
 
   /// A failure among what was noted.
-  mutating func noteFailure(of end: TaskEnd) { hosts.noteFailure(at: end.destination) }
+  mutating func noteFailure(of end: TaskEnd) { hosts.noteFailure(at: end.target.chartRow) }
 
   /// An attempt that is made again. One that was lost says nothing of its host.
   mutating func note(_ failed: FailedAttempt, _ source: ErrorSource) {
     guard source.code != "lost" else { return }
     hosts.turn(to: HostTimes.column(at: failed.endedAt))
     let bucket = RoughTimes.bucket(of: failed.endedAt - failed.startedAt)
-    hosts.record(inBucket: bucket, at: failed.destination, by: failed.index)
-    hosts.noteFailure(at: failed.destination)
+    hosts.record(inBucket: bucket, at: failed.target.chartRow, by: failed.index)
+    hosts.noteFailure(at: failed.target.chartRow)
   }
 
   /// No more comes.
@@ -77,4 +78,9 @@ struct BatchFigures {
     hosts.forget()
     outcomes = RecentSlots(1, of: TaskCounts(), each: HostTimes.columnLength)
   }
+}
+
+extension TaskTarget {
+  /// The host, or else the custom key; zero for neither.
+  fileprivate var chartRow: UInt64 { (host ?? key)?.hash ?? 0 }
 }

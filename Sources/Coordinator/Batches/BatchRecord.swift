@@ -149,14 +149,14 @@ final class BatchRecord {
     failing.groups(at: now, isBackingOff: ["backoff", "host_down"].contains { progress.waiting.byName[$0] != nil })
   }
 
-  func note(_ pause: PauseNote) {
+  func note(_ pause: KeyPause) {
     let until = timestamp(of: pause.until)
-    if let key = pause.key { pauses.add(key, until: until) }
-    journal.appendPaused(pause.index, until: until)
+    if let key = pause.key { pauses.add(key, until: until, interval: pause.interval) }
+    journal.appendPaused(pause.index, until: until, interval: pause.interval)
   }
 
   /// Durable at once: a task that takes its nodes down may bring the coordinator trouble next.
-  func note(_ loss: NodeLossNote) {
+  func note(_ loss: NodeLossReport) {
     journal.appendLost(
       JournalRecord.LossRecord(
         node: loss.node, life: loss.life, at: timestamp(of: loss.at).milliseconds,
@@ -165,9 +165,9 @@ final class BatchRecord {
   }
 
   /// The same of a coordinator before this one.
-  func noted(_ loss: JournalRecord.LossRecord) -> NodeLossNote {
+  func noted(_ loss: JournalRecord.LossRecord) -> NodeLossReport {
     let sinceBirth = Duration.milliseconds(max(0, min(loss.at &- createdAt.milliseconds, 1 << 50)))
-    return NodeLossNote(
+    return NodeLossReport(
       batch: id, node: loss.node, life: loss.life, at: createdInstant + sinceBirth, trialSize: Int(loss.trialSize),
       indexes: loss.indexes)
   }

@@ -28,7 +28,8 @@ struct HostTimes {
   }
 
   struct Row {
-    let host: UInt32
+    /// The hash of the host's key.
+    let host: UInt64
     /// A task that turned to it: it says what the host is called.
     let example: Int
     fileprivate(set) var count = 0
@@ -41,7 +42,7 @@ struct HostTimes {
 
   private(set) var rows: [Row] = []
   /// Apart from the rows, so that it is searched quickly.
-  private var hosts: [UInt32] = []
+  private var hosts: [UInt64] = []
   /// By eight bits of a host, the row of the first one that has them: where there is none, no such host has a row.
   private var guesses = Self.noGuesses
   /// Of the column that is being filled, each row's buckets one behind the other.
@@ -64,10 +65,10 @@ struct HostTimes {
 
   private static let noGuesses = [UInt8](repeating: .max, count: 256)
 
-  private static func bits(of host: UInt32) -> Int { Int(host >> 8 & 255) }
+  private static func bits(of host: UInt64) -> Int { Int(host >> 8 & 255) }
 
   /// This is done for every result of the cluster.
-  private func row(of host: UInt32) -> Int? {
+  private func row(of host: UInt64) -> Int? {
     let guess = Int(guesses[Self.bits(of: host)])
     guard guess < hosts.count else { return nil }
     return hosts[guess] == host ? guess : hosts.firstIndex(of: host)
@@ -76,7 +77,7 @@ struct HostTimes {
   /// - Parameters:
   ///   - bucket: of `RoughTimes`.
   ///   - index: the task's.
-  mutating func record(inBucket bucket: Int, at host: UInt32, by index: Int) {
+  mutating func record(inBucket bucket: Int, at host: UInt64, by index: Int) {
     guard let row = row(of: host) ?? begin(host, index) else {
       othersNow += 1
       others += 1
@@ -85,11 +86,11 @@ struct HostTimes {
     filling[row * RoughTimes.bucketCount + bucket] += 1
   }
 
-  mutating func noteFailure(at host: UInt32) {
+  mutating func noteFailure(at host: UInt64) {
     if let row = row(of: host) { rows[row].failures += 1 }
   }
 
-  private mutating func begin(_ host: UInt32, _ index: Int) -> Int? {
+  private mutating func begin(_ host: UInt64, _ index: Int) -> Int? {
     guard rows.count < Self.most else { return nil }
     noteGuess(host, rows.count)
     rows.append(Row(host: host, example: index))
@@ -117,7 +118,7 @@ struct HostTimes {
     rows = []
   }
 
-  private mutating func noteGuess(_ host: UInt32, _ row: Int) {
+  private mutating func noteGuess(_ host: UInt64, _ row: Int) {
     if guesses[Self.bits(of: host)] == .max { guesses[Self.bits(of: host)] = UInt8(row) }
   }
 

@@ -10,7 +10,7 @@ struct ClusterProblem {
     /// No node has the type.
     case taskType(String)
     /// No node that has the type has the tags.
-    case tags(NodeWish)
+    case tags(NodeConstraint)
     case limit(TaskKey)
     /// One that is slow or suspect, and has tasks.
     case node(String)

@@ -28,7 +28,7 @@ final class DashboardFeed: @unchecked Sendable {
   private var number = 0
   private var timer: LoopTimer?
 
-  init(_ dispatcher: Dispatcher, _ names: PlaceNames) {
+  init(_ dispatcher: Dispatcher, _ names: KeyNames) {
     (self.dispatcher, watch) = (dispatcher, ProblemWatch(dispatcher, names))
   }
 

@@ -11,9 +11,9 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class HostListing {
-  /// What lists one place, all numbers of which are counted elsewhere.
+  /// What lists one key, all numbers of which are counted elsewhere.
   private struct Row: Sendable {
-    let place: TaskPlace
+    let key: TaskKey
     let running: Int
     let waiting: Int
   }
@@ -23,11 +23,11 @@ final class HostListing {
   private static let orderedInSecond = 20_000
 
   private let dispatcher: Dispatcher
-  private let names: PlaceNames
-  private var order: [TaskPlace] = []
+  private let names: KeyNames
+  private var order: [TaskKey] = []
   private var orderedAt: Instant?
 
-  init(_ dispatcher: Dispatcher, _ names: PlaceNames) { (self.dispatcher, self.names) = (dispatcher, names) }
+  init(_ dispatcher: Dispatcher, _ names: KeyNames) { (self.dispatcher, self.names) = (dispatcher, names) }
 
   func list(_ exchange: HTTPExchange) throws(Problem) {
     let query = RequestQuery(exchange)
@@ -48,7 +48,7 @@ final class HostListing {
       writer.object { object in
         object.member("count", count)
         if !isLast { object.member("next", next) }
-        object.array("hosts") { array in for host in hosts { host.write(names[host.example.place], into: &array) } }
+        object.array("hosts") { array in for host in hosts { host.write(names[host.example.key], into: &array) } }
       }
       exchange.respond(json: writer.bytes)
     }
@@ -58,19 +58,17 @@ final class HostListing {
     let pause = max(Self.orderKept, .milliseconds(order.count * 1_000 / Self.orderedInSecond))
     if let orderedAt, now - orderedAt < pause { return then() }
     orderedAt = now
-    let used = dispatcher.machine.scheduler.placesInUse.map {
-      Row(place: $0.place, running: $0.running, waiting: $0.waiting)
-    }
-    let known = Array(dispatcher.keeper.places.places(at: now))
-    let sort: @Sendable () -> [TaskPlace] = {
-      var rows = used
-      let inUse = Set(rows.map(\.place))
-      for place in known where !inUse.contains(place) { rows.append(Row(place: place, running: 0, waiting: 0)) }
-      rows.sort { ($1.waiting, $1.running, $0.place) < ($0.waiting, $0.running, $1.place) }
-      return rows.map(\.place)
+    let activity = dispatcher.machine.scheduler.keyActivity
+    let known = Array(dispatcher.keeper.keys.keys(at: now))
+    let sort: @Sendable () -> [TaskKey] = {
+      var rows = activity.filter { !$0.isIdle }.map { Row(key: $0.key, running: $0.running, waiting: $0.waiting) }
+      let inUse = Set(rows.map(\.key))
+      for key in known where !inUse.contains(key) { rows.append(Row(key: key, running: 0, waiting: 0)) }
+      rows.sort { ($1.waiting, $1.running, $0.key.hash) < ($0.waiting, $0.running, $1.key.hash) }
+      return rows.map(\.key)
     }
     // Tens of thousands of hosts take tens of milliseconds: others are not to wait for that.
-    let bytes = (used.count + known.count) * MemoryLayout<Row>.stride
+    let bytes = (activity.count + known.count) * MemoryLayout<Row>.stride
     SideThread.compute(bytes, on: dispatcher.loop, sort) { [self] in
       order = $0
       then()
@@ -80,23 +78,23 @@ final class HostListing {
 
 /// What is told of one key or host.
 private struct HostRow {
-  let example: PlaceNames.Example
-  private let use: PlaceInUse?
+  let example: KeyNames.Example
+  private let use: KeyStatus?
   private let lately: HostLately
 
-  /// Nil for a place that nobody has turned to meanwhile.
-  init?(_ place: TaskPlace, _ dispatcher: Dispatcher, at now: Instant) {
-    let (scheduler, row) = (dispatcher.machine.scheduler, dispatcher.keeper.places[place])
-    let last = row.map { PlaceNames.Example(place: place, batch: $0.batch, index: $0.example) }
-    use = scheduler.placeInUse(place) ?? last.flatMap { scheduler.placeInUse(byTask: $0.index, of: $0.batch) }
-    guard let example = use.map({ PlaceNames.Example(place: place, batch: $0.batch, index: $0.example) }) ?? last else {
+  /// Nil for a key that nobody has turned to meanwhile.
+  init?(_ key: TaskKey, _ dispatcher: Dispatcher, at now: Instant) {
+    let (scheduler, row) = (dispatcher.machine.scheduler, dispatcher.keeper.keys[key])
+    let last = row.map { KeyNames.Example(key: key, batch: $0.batch, index: $0.example) }
+    use = scheduler.status(of: key) ?? last.flatMap { scheduler.status(ofTask: $0.index, in: $0.batch) }
+    guard let example = use.map({ KeyNames.Example(key: key, batch: $0.batch, index: $0.example) }) ?? last else {
       return nil
     }
     self.example = example
     lately = row?.lately(at: now) ?? HostLately()
   }
 
-  func write(_ name: PlaceNames.Known?, into array: inout JSONWriter) {
+  func write(_ name: KeyNames.Known?, into array: inout JSONWriter) {
     array.object {
       $0.member("key", name?.name ?? "?")
       $0.key("allowed")

@@ -13,14 +13,14 @@ final class ProblemWatch {
   private static let mostTold = 3
 
   private let dispatcher: Dispatcher
-  private let names: PlaceNames
+  private let names: KeyNames
   private var since: [ClusterProblem.Kind: Instant] = [:]
   private var nextKey = 0
   private var worstKeys: [TaskKey] = []
   /// Results that there were at the last look.
   private var results = 0
 
-  init(_ dispatcher: Dispatcher, _ names: PlaceNames) { (self.dispatcher, self.names) = (dispatcher, names) }
+  init(_ dispatcher: Dispatcher, _ names: KeyNames) { (self.dispatcher, self.names) = (dispatcher, names) }
 
   /// To be called every few seconds, whether anybody wants to see it or not: what lasts is known by that alone.
   ///
@@ -28,8 +28,10 @@ final class ProblemWatch {
   func look(at now: Instant) -> [UInt8] {
     let calendar = WallClock.now
     let totals = dispatcher.taskTotals
-    let found = [wishes(), limits(), nodes(), journal(totals), failures(totals, at: now), outages(), silence(totals)]
-      .joined()
+    let found = [
+      constraints(), limits(), nodes(), journal(totals), failures(totals, at: now), outages(), silence(totals),
+    ]
+    .joined()
     since = Dictionary(found.map { ($0.kind, since[$0.kind] ?? now) }) { first, _ in first }
     let lasting = found.filter { now - (since[$0.kind] ?? now) >= $0.kind.patience }
     var writer = JSONWriter()
@@ -43,27 +45,27 @@ final class ProblemWatch {
     return writer.bytes
   }
 
-  private func wishes() -> [ClusterProblem] {
-    dispatcher.machine.scheduler.unmetWishes.map { unmet in
-      let wish = unmet.wish
-      let kind = unmet.hasType ? ClusterProblem.Kind.tags(wish) : .taskType(wish.type)
+  private func constraints() -> [ClusterProblem] {
+    dispatcher.machine.scheduler.unmetConstraints.map { unmet in
+      let constraint = unmet.constraint
+      let kind = unmet.hasType ? ClusterProblem.Kind.tags(constraint) : .taskType(constraint.type)
       return ClusterProblem(kind: kind, tasks: unmet.tasks, batch: unmet.batch) {
-        $0.member("type", wish.type)
+        $0.member("type", constraint.type)
         guard unmet.hasType else { return }
-        $0.object("tags") { object in for tag in wish.tags { object.member(tag.name, tag.value) } }
+        $0.object("tags") { object in for tag in constraint.tags { object.member(tag.name, tag.value) } }
       }
     }
   }
 
   private func limits() -> [ClusterProblem] {
     let scheduler = dispatcher.machine.scheduler
-    let (keys, next) = scheduler.keysInLine(from: nextKey, looks: Self.keysLookedAt)
-    let again = worstKeys.filter { key in !keys.contains { $0.key == key } }.compactMap { scheduler.keyInLine($0) }
+    let (keys, next) = scheduler.throttledKeys(from: nextKey, examining: Self.keysLookedAt)
+    let again = worstKeys.filter { key in !keys.contains { $0.key == key } }.compactMap { scheduler.throttledKey($0) }
     let worst = (keys + again).sorted { $0.tasks > $1.tasks }.prefix(Self.mostTold)
     (nextKey, worstKeys) = (next, worst.map(\.key))
-    names.learn(worst.map { PlaceNames.Example(place: TaskPlace($0.key), batch: $0.batch, index: $0.example) })
+    names.learn(worst.map { KeyNames.Example(key: $0.key, batch: $0.batch, index: $0.example) })
     return worst.map { line in
-      let name = names[TaskPlace(line.key)]?.name
+      let name = names[line.key]?.name
       return ClusterProblem(kind: .limit(line.key), tasks: line.tasks, batch: line.batch, endsIn: end(of: line)) {
         $0.member("key", ifPresent: name)
         line.limit.write(into: &$0)
@@ -72,11 +74,11 @@ final class ProblemWatch {
   }
 
   /// By its rate, and by how long tasks take where only so many run at once.
-  private func end(of line: KeyInLine) -> Double? {
+  private func end(of line: ThrottledKey) -> Double? {
     let byRate = line.limit.ratePerSecond.map { Double(line.tasks) / $0 }
     guard let places = line.limit.concurrency else { return byRate }
     // Of the key: the batch may have others, which take a thousandth of its time.
-    let usual = dispatcher.keeper.places.usualTime(of: line.key, at: dispatcher.loop.now)
+    let usual = dispatcher.keeper.keys.usualTime(of: line.key, at: dispatcher.loop.now)
     return usual.map { max(Double(line.tasks) * $0 / Double(places), byRate ?? 0) }
   }
 

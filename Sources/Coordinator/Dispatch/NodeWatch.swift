@@ -34,7 +34,8 @@ final class NodeWatch: @unchecked Sendable {
     var report = NodeReport(
       name: member.name, availability: Self.availability(of: member, load), capacity: load.capacity,
       load: load.running + load.queued, coordinators: load.coordinators, taskTypes: load.taskTypes,
-      places: load.places)
+      workerSlots: load.places)
+    report.enforcesLimits = dispatcher.leases.enforcesLimits(member.name)
     report.connectionsPerHost = load.connectionsPerHost
     (report.repeatableTypes, report.tags) = (load.repeatableTypes, member.meta.tags)
     known[member.name] = Known(report: report, authority: authority)

@@ -26,8 +26,8 @@ final class ResultKeeper {
   var onEnded: (BatchRecord) -> Void = { _ in }
   private let worked: () -> Int64
   private(set) var tally: ResultTally
-  /// By what tasks turn to.
-  private(set) var places = PlaceTally()
+  /// By host or custom key.
+  private(set) var keys = KeyTally()
   /// Batches whose end is on its way to the disk.
   private(set) var ending = 0
   /// What waits for a postponed commit, for a read of task ids, or for results that are being written off the loop.
@@ -208,17 +208,17 @@ final class ResultKeeper {
   private func count(_ ends: [TaskEnd], _ counts: TaskCounts, of batch: BatchRecord) {
     let now = loop.now
     tally.noteWaits(of: ends)
-    places.note(ends, at: now)
+    keys.note(ends, at: now)
     batch.note(ends, counts, at: now) { end, source in
       tally.note(source, at: now)
-      if end.attempts > 0 { places.noteFailure(at: end.place, status: source.httpStatus, now) }
+      if end.attempts > 0, let key = end.target.subject { keys.noteFailure(at: key, status: source.httpStatus, now) }
     }
   }
 
   /// An attempt that is not its task's last.
   func note(_ failed: FailedAttempt, toldBy shard: UUIDv7?, of batch: BatchRecord) {
     let source = batch.note(failed, toldBy: shard)
-    places.note(failed, source)
+    keys.note(failed, source)
     tally.noteRetry(source, at: loop.now)
   }
 

@@ -228,8 +228,10 @@ final class BatchJournal {
   /// Appends that a node went down with tasks.
   func appendLost(_ loss: JournalRecord.LossRecord) { JournalRecord.lost(loss).write(into: &resultWriter) }
 
-  func appendPaused(_ index: Int, until: Timestamp) {
-    JournalRecord.paused(index: UInt32(index), until: until.milliseconds).write(into: &resultWriter)
+  func appendPaused(_ index: Int, until: Timestamp, interval: Duration?) {
+    let (index, until) = (UInt32(index), until.milliseconds)
+    let paced = interval.map { JournalRecord.paced(index: index, until: until, interval: UInt32($0.inMilliseconds)) }
+    (paced ?? .paused(index: index, until: until)).write(into: &resultWriter)
   }
 
   func append(isPaused: Bool) { JournalRecord.suspended(isPaused).write(into: &resultWriter) }

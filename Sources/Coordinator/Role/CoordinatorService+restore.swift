@@ -31,6 +31,7 @@ extension CoordinatorService {
         ["by_s": "\(change / 1_000)", "effect": "none for batches that are younger than the machine's start"])
     }
     for (key, left) in contents.pauses { dispatcher.feed(.keyPaused(key, left: left)) }
+    for (key, left, interval) in contents.paces { dispatcher.feed(.keyPaced(key, left: left, interval: interval)) }
     restorePools(contents)
     for batch in contents.batches { restore(batch, contents) }
     pools.endRestoring()

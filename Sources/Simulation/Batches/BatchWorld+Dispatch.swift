@@ -49,9 +49,15 @@ extension BatchWorld {
     case .paused(let pause):
       let left = coordinator.map { pause.until - $0.clock.shown(at: now) } ?? .zero
       let until = wallClock.milliseconds + Int64(left.inMilliseconds)
-      append(.paused(index: UInt32(pause.index), until: until), of: pause.batch)
+      let index = UInt32(pause.index)
+      let paced = pause.interval.map {
+        JournalRecord.paced(index: index, until: until, interval: UInt32($0.inMilliseconds))
+      }
+      append(paced ?? .paused(index: index, until: until), of: pause.batch)
       guard let key = pause.key else { return }
-      coordinator?.batches[pause.batch]?.pauses.add(key, until: Timestamp(milliseconds: until))
+      coordinator?.batches[pause.batch]?.pauses.add(
+        key, until: Timestamp(milliseconds: until), interval: pause.interval)
+      guard paced == nil else { return }
       let end = coordinator?.clock.worldTime(of: pause.until) ?? now
       checkers.retryAfters.asked(key, until: end, during: seats[present].life)
     case .batchEnded(let id, let progress): end(id, progress)

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Messages
 
 extension BatchWorld {
   mutating func perform(_ action: BatchScenario.Action) {
@@ -155,6 +156,9 @@ extension BatchWorld {
     chances = [:]
     membership.network.loss = 0
     for seat in seats.indices { seats[seat].disk.isFull = false }
+    // Adaptive limits wait for a node of this release, so one is upgraded.
+    let needsGate = batches.contains { $0.tasks.contains { $0.limit?.isAuto == true } }
+    if needsGate, !workers.contains(where: \.enforcesLimits) { crash(0, isHostGone: false) }
     for node in workers.indices {
       heal(node)
       restart(node)

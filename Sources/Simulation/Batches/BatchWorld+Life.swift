@@ -42,6 +42,9 @@ extension BatchWorld {
   /// The machine hears what the batch has kept, the checker all that its log holds.
   private mutating func restorePauses(of batch: VirtualCoordinator.Batch, _ coordinator: VirtualCoordinator) {
     for (key, left) in batch.pauses.left(at: wallClock) { feed(.keyPaused(key, left: left)) }
+    for (key, left, interval) in batch.pauses.pacesLeft(at: wallClock) {
+      feed(.keyPaced(key, left: left, interval: interval))
+    }
     let log = disk.bytes(of: VirtualDisk.Log(batch: batch.manifest.id, kind: .results)) ?? []
     for case .paused(let index, let until) in JournalRecord.all(in: log) {
       guard let key = batches[batch.number].tasks[Int(index)].traits.key else { continue }
@@ -107,7 +110,7 @@ extension BatchWorld {
     let time = coordinator?.clock.shown(at: now) ?? now
     let age = Duration.milliseconds(max(0, wallClock.milliseconds - manifest.createdAt.milliseconds))
     let losses = recovery.losses.map {
-      NodeLossNote(
+      NodeLossReport(
         batch: id, node: $0.node, life: $0.life, at: time, trialSize: Int($0.trialSize), indexes: $0.indexes)
     }
     return RestoredBatch(

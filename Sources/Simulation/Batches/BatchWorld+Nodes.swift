@@ -60,6 +60,7 @@ extension BatchWorld {
     if enforcesLimits { coordinator?.released.remove(report.name) } else { coordinator?.released.insert(report.name) }
     withBroker { $0.nodeSeen(node, enforcesLimits: enforcesLimits, at: $1) }
     var report = report
+    report.enforcesLimits = enforcesLimits
     if coordinator?.suspects.contains(node) == true { report.availability = .suspect }
     coordinator?.known[node] = VirtualCoordinator.Known(report: report)
     feed(.node(report))

@@ -72,7 +72,7 @@ extension BatchWorld {
       if fault == .losesTask, index == batches[number].tasks.count - 1 { continue }
       var traits = lane
       if fault == .impolite { traits.limit = nil }
-      if fault == .ignoresWishes { traits.wish.tags = [] }
+      if fault == .ignoresWishes { traits.constraint.tags = [] }
       table.append(
         traits, attempts: task.attempts, repeatable: task.isRepeatable && !task.followsType,
         followsType: task.followsType)

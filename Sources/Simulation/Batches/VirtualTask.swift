@@ -48,8 +48,9 @@ struct VirtualTask {
 
   var traits: TaskTraits {
     TaskTraits(
-      NodeWish(type: type, tags: site.map { [NodeTag(name: Self.siteTag, value: $0)] } ?? []), priority: priority,
-      key: key.map { TaskKey($0.utf8) }, limit: limit, host: route.first ?? 0,
+      NodeConstraint(type: type, tags: site.map { [NodeTag(name: Self.siteTag, value: $0)] } ?? []), priority: priority,
+      key: key.map { TaskKey($0.utf8) }, limit: limit,
+      host: route.first.map { HostAddress(key: TaskKey(Self.name(ofHost: $0).utf8), port: 80) },
       delay: delay, deadline: deadline)
   }
 }

@@ -137,12 +137,12 @@ final class Lab: @unchecked Sendable {
   // MARK: Batches
 
   /// Requests to the ledger, each with its number: the even ones may be made again (RFC 9110, section 9.2.2: PUT), the
-  /// odd ones not (POST).
+  /// odd ones not (POST). Each has its own key, because the tasks of one host would otherwise stay on one node.
   func requests(_ numbers: Range<Int>) -> String {
     numbers.map { number in
       let method = number % 2 == 0 ? "PUT" : "POST"
-      return #"{"task":"http","args":{"url":"\#(ledger.url)/\#(number)","method":"\#(method)","want":["status"]}}"#
-        + "\n"
+      return #"{"task":"http","args":{"url":"\#(ledger.url)/\#(number)","method":"\#(method)","want":["status"]},"#
+        + #""key":"request-\#(number)"}"# + "\n"
     }.joined()
   }
 

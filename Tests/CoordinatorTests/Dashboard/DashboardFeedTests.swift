@@ -60,7 +60,7 @@ import Testing
       let path = try await coordinator.submit("[\(task),\(task),\(task)]")
       _ = try await coordinator.wait(for: path) { $0["running"]?.int == 1 }
       let dispatcher = coordinator.service.dispatcher
-      let watch = ProblemWatch(dispatcher, PlaceNames(dispatcher.book))
+      let watch = ProblemWatch(dispatcher, KeyNames(dispatcher.book))
       let start = coordinator.loop.now
       func problems(after seconds: Int) throws -> [JSONValue] {
         try JSONValue.parse(watch.look(at: start + .seconds(seconds))).elements ?? []

@@ -46,7 +46,7 @@ import Testing
   func many() {
     var hosts = HostTimes()
     hosts.turn(to: 1)
-    for host in 1...50 { hosts.record(inBucket: Self.bucket(1_000), at: UInt32(host), by: host) }
+    for host in 1...50 { hosts.record(inBucket: Self.bucket(1_000), at: UInt64(host), by: host) }
     hosts.turn(to: 2)
     for index in 0..<100 { hosts.record(inBucket: Self.bucket(1_000), at: 50, by: index) }
     let shown = hosts.busiest.prefix(1)

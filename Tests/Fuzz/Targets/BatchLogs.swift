@@ -144,7 +144,7 @@ private func takeOver(_ recovery: BatchRecovery) {
   var (table, ends) = recovery.takeOver(manifest.id, kept: Array(held)) { $0.utf8.count % 2 == 0 }
   table.isOpen = recovery.isOpen
   table.losses = recovery.losses.map {
-    NodeLossNote(
+    NodeLossReport(
       batch: manifest.id, node: $0.node, life: $0.life, at: .zero, trialSize: Int($0.trialSize), indexes: $0.indexes)
   }
   let total = table.count

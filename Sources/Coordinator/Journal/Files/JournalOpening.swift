@@ -51,6 +51,8 @@ struct JournalOpening: Sendable {
     var removed: [String] = []
     /// Of batches that run and that have ended, the keys that are to be left alone still.
     var pauses: [(key: TaskKey, left: Duration)] = []
+    /// Of batches that have ended, the slow rates that do not allow a start yet.
+    var paces: [(key: TaskKey, left: Duration, interval: Duration)] = []
     var workedTime: Int64 = 0
     var clock = ClockHistory()
     /// The clocks once all was read; nil where nobody can know whether one was set.
@@ -59,7 +61,10 @@ struct JournalOpening: Sendable {
     var clockChange: Int64?
 
     mutating func note(_ kept: KeptPauses, of manifest: BatchManifest) {
-      if !kept.isEmpty { pauses += kept.left(at: time(sinceBirth: manifest.createdAt)) }
+      guard !kept.isEmpty else { return }
+      let now = time(sinceBirth: manifest.createdAt)
+      pauses += kept.left(at: now)
+      paces += kept.pacesLeft(at: now)
     }
 
     /// The time now as it would be had nobody set the clock since a batch was born.

@@ -116,7 +116,8 @@ struct VirtualWorker {
     var report = NodeReport(
       name: name, availability: isDraining ? .draining : availability, capacity: prefers ? capacity * 2 : capacity,
       load: prefers ? runs.values.count { $0.seat == 0 } : load,
-      coordinators: fault == .takesSides ? 0 : Set(runs.values.map(\.seat)).count, taskTypes: types, places: places)
+      coordinators: fault == .takesSides ? 0 : Set(runs.values.map(\.seat)).count, taskTypes: types, workerSlots: places
+    )
     report.connectionsPerHost = toHost
     if let site { report.tags = [VirtualTask.siteTag: site] }
     report.repeatableTypes = [VirtualTask.repeatableType]

@@ -1,0 +1,107 @@
+import Clockwork
+import Messages
+
+/// Acts on the moments in a `BatchSchedule`: the end of a delay or backoff, and `deadline_s`.
+enum Deadlines {
+  static func fire(_ kind: BatchSchedule.Kind, of batch: BatchID, _ ledger: inout Ledger) {
+    guard ledger.batches.isActive(batch), case let age = ledger.batches[batch].age(at: ledger.now),
+      let parts = ledger.batches[batch].schedule[kind].fire(age: age, at: ledger.now)
+    else { return }
+    if kind == .deadline { expire(parts, of: batch, &ledger) } else { requeue(parts, of: batch, &ledger) }
+    ledger.arm(kind, of: batch, notBefore: ledger.now + .nanoseconds(1))
+    ledger.endIfDone(batch)
+  }
+
+  /// When the first deadline of a shard's tasks passes.
+  static func first(of shard: Shard, _ ledger: borrowing Ledger) -> Instant? {
+    guard let batch = ledger.batches.id(of: shard.batch),
+      case let ranges = ledger.batches[batch].schedule.deadlinesByIndex,
+      !ranges.isEmpty, let first = shard.entries.compactMap({ ranges.due(of: $0.index) }).min()
+    else { return nil }
+    return ledger.batches[batch].moment(first)
+  }
+
+  /// Ends a task that came back from its node after its deadline.
+  ///
+  /// - Returns: false for any other task.
+  static func finishIfOverdue(
+    _ index: Int, of shard: ShardID, mayHaveActed: Bool, _ end: AttemptEnd?, _ ledger: inout Ledger
+  ) -> Bool {
+    let batch = ledger.shards[shard].batch
+    guard ledger.batches[batch].tasks[index].isOverdue, !ledger.batches[batch].isCancelled else { return false }
+    if mayHaveActed { ledger.batches[batch].countAttempt(of: index) }
+    let (status, when): (TaskState, String) =
+      switch (ledger.batches[batch].tasks[index].isRepeatable, mayHaveActed) {
+      case (true, _): (.cancelled, "while a node had it")
+      case (false, true): (.unknown, "while it ran: it may have acted, and it is not repeatable")
+      case (false, false): (.cancelled, "before it began")
+      }
+    ledger.finish(index, of: shard, status, .failure(.deadline, message: "its deadline_s was over \(when)"), end)
+    return true
+  }
+
+  private static func requeue(_ parts: [DueRanges.Part], of batch: BatchID, _ ledger: inout Ledger) {
+    for part in parts {
+      for index in Int(part.first)..<Int(part.end) {
+        // A task that an earlier coordinator had sent may be waiting for another moment by now.
+        if ledger.batches[batch].tasks[index].waits(until: part.due) {
+          ledger.requeue(index, in: batch, atFront: false)
+        }
+      }
+    }
+  }
+
+  private static func expire(_ parts: [DueRanges.Part], of batch: BatchID, _ ledger: inout Ledger) {
+    var causes: [LaneID: String] = [:]
+    var suspects: Set<UInt32> = []
+    for index in parts.lazy.flatMap({ Int($0.first)..<Int($0.end) }) {
+      let task = ledger.batches[batch].tasks[index]
+      switch task.state {
+      case .queued:
+        let cause = causes[task.lane] ?? WaitingReason(of: task, in: batch, ledger)?.name ?? "capacity"
+        causes[task.lane] = cause
+        let isSuspect = ledger.batches[batch].isSuspect(index)
+        ledger.cancelWaiting(index, in: batch, expiry(while: cause))
+        if isSuspect {
+          suspects.insert(UInt32(index))
+        } else {
+          ledger.batches[batch].unlink(index)
+          ledger.countQueued(-1, in: LaneRef(batch: batch, lane: task.lane))
+        }
+      case .backoff: ledger.cancelWaiting(index, in: batch, expiry(while: "backoff"))
+      case .running: interrupt(index, of: batch, &ledger)
+      case .ok, .error, .cancelled, .unknown: break
+      }
+    }
+    if !suspects.isEmpty { ledger.batches[batch].losses.dequeue(suspects) }
+  }
+
+  private static func expiry(while cause: String) -> TaskEnd.Detail {
+    .failure(.deadline, message: "its deadline_s was over while it waited (\(cause))")
+  }
+
+  /// The task's end waits for the node's response if it is not repeatable, or was only just adopted: it may have
+  /// succeeded long ago, when no coordinator was listening.
+  private static func interrupt(_ index: Int, of batch: BatchID, _ ledger: inout Ledger) {
+    let task = ledger.batches[batch].tasks[index]
+    let shard = ledger.shard(of: task)
+    let isUnheard =
+      ledger.shards[shard].adoptedFrom != nil
+      && ledger.now - ledger.shards[shard].sentAt < SchedulerLimits.adoptionGrace
+    guard task.isRepeatable, !isUnheard || task.isHedged else {
+      ledger.batches[batch].markOverdue(index)
+      return ledger.agenda.cancel(index, in: shard)
+    }
+    if let copy = ledger.batches[batch].stragglers.copies[index] {
+      ledger.abandon(index, in: copy)
+      ledger.batches[batch].dropCopy(of: index, in: copy)
+    }
+    ledger.abandon(index, in: shard)
+    if let reason = task.stage.holdReason {
+      return ledger.finish(index, of: shard, .cancelled, expiry(while: reason.rawValue), nil)
+    }
+    if ledger.shards[shard].isTransmitted { ledger.batches[batch].countAttempt(of: index) }
+    let message = "its deadline_s was over while a node had it"
+    ledger.finish(index, of: shard, .cancelled, .failure(.deadline, message: message), nil)
+  }
+}

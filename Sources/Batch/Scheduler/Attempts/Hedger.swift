@@ -1,0 +1,132 @@
+import Clockwork
+import Messages
+
+/// Hedged requests (Dean, Barroso, "The tail at scale", 2013). When a batch has nothing left to send, a repeatable task
+/// that is outstanding for three times the batch's 99th percentile is started on a second node.
+///
+/// The two copies are one attempt. A value or a final error of either is the result, and the other is cancelled; any
+/// other end of one leaves the attempt to the other. A copy counts against its key's limit.
+struct Hedger: Sendable {
+  /// A node that gets copies in the current scan.
+  private struct Destination {
+    let node: NodeID
+    var credit: Int
+    var shard: ShardID?
+    var entries: [Shard.Entry] = []
+  }
+
+  /// Batches to scan after dispatch.
+  private var due: [BatchID] = []
+  /// Batches that found no node for a copy.
+  private var blocked: Set<BatchID> = []
+  /// Copies that were ever sent.
+  private(set) var total = 0
+
+  /// Sets the timer for the batch's oldest attempt.
+  mutating func watch(_ batch: BatchID, _ ledger: inout Ledger) {
+    guard ledger.batches.contains(batch), !ledger.batches[batch].stragglers.isArmed, ledger.batches[batch].mayHedge,
+      let patience = ledger.batches[batch].stragglers.patience
+    else { return }
+    guard ledger.nodes.ids.count > 1 else {
+      blocked.insert(batch)
+      return
+    }
+    guard let oldest = ledger.shards.running(of: batch).first else { return }
+    arm(batch, ledger.shards[oldest].sentAt + patience, &ledger)
+  }
+
+  mutating func timerFired(for batch: BatchID) { due.append(batch) }
+
+  mutating func forget(_ batch: BatchID) { if !blocked.isEmpty { blocked.remove(batch) } }
+
+  /// A node may have credit again.
+  mutating func unblock(_ ledger: inout Ledger) {
+    guard !blocked.isEmpty else { return }
+    for batch in exchange(&blocked, with: []).sorted(by: { $0.slot < $1.slot }) where ledger.batches.contains(batch) {
+      arm(batch, ledger.now, &ledger)
+    }
+  }
+
+  /// Runs after dispatch, so no first attempt needs the credit.
+  mutating func sendCopies(isFull: Bool, _ ledger: inout Ledger) {
+    for batch in exchange(&due, with: []) where ledger.batches.contains(batch) {
+      ledger.batches[batch].stragglers.timerFired()
+      guard ledger.batches[batch].mayHedge, !ledger.batches[batch].isSuspended else { continue }
+      scan(batch, isFull ? [] : destinations(ledger), &ledger)
+    }
+  }
+
+  private func arm(_ batch: BatchID, _ due: Instant, _ ledger: inout Ledger) {
+    if let due = ledger.batches[batch].stragglers.arm(for: due, at: ledger.now) {
+      ledger.timers.set(due, .stragglers(batch))
+    }
+  }
+
+  private mutating func scan(_ batch: BatchID, _ destinations: consuming [Destination], _ ledger: inout Ledger) {
+    guard let patience = ledger.batches[batch].stragglers.patience else { return }
+    ledger.batches[batch].stragglers.scanned(at: ledger.now)
+    var destinations = destinations
+    var isBlocked = destinations.isEmpty
+    let limit = max(SchedulerLimits.hedgesAtLeast, ledger.batches[batch].tasks.count / SchedulerLimits.hedgeShare)
+    for shard in ledger.shards.running(of: batch) where !destinations.isEmpty {
+      let (node, due) = (ledger.shards[shard].node, ledger.shards[shard].sentAt + patience)
+      guard due <= ledger.now else {
+        arm(batch, due, &ledger)
+        break
+      }
+      for entry in ledger.shards[shard].entries where isHedgeable(Int(entry.index), in: shard, ledger) {
+        guard ledger.batches[batch].stragglers.copies.count < limit else { break }
+        guard let chosen = choose(among: destinations, for: Int(entry.index), of: shard, ledger) else {
+          isBlocked = true
+          if destinations.contains(where: { $0.credit > 0 && $0.node != node }) { continue } else { break }
+        }
+        let copies = destinations[chosen].shard ?? ledger.openShard(of: batch, on: destinations[chosen].node)
+        ledger.assign(copyOf: entry, to: copies)
+        destinations[chosen].entries.append(entry)
+        destinations[chosen].shard = copies
+        destinations[chosen].credit -= 1
+      }
+    }
+    for destination in destinations {
+      guard let shard = destination.shard, let sent = ledger.commit(shard, destination.entries) else { continue }
+      total += sent.entries.count
+      ledger.effects.append(.send(sent))
+    }
+    if isBlocked { blocked.insert(batch) }
+  }
+
+  /// A task that took a node down, or has timed out before, would only do so twice.
+  private func isHedgeable(_ index: Int, in shard: ShardID, _ ledger: borrowing Ledger) -> Bool {
+    let batch = ledger.shards[shard].batch
+    let task = ledger.batches[batch].tasks[index]
+    return task.state == .running && task.shardSlot == shard.slot && task.stage == .started && task.isRepeatable
+      && !task.isHedged && !task.wasCopied && !task.hasTimedOut && !task.hasLosses && !task.isOverdue
+      && (!task.followsType || ledger.nodes[ledger.batches[batch].type(of: task.lane)].isRepeatable)
+  }
+
+  /// The nodes with most credit beyond their reserve.
+  private func destinations(_ ledger: borrowing Ledger) -> [Destination] {
+    var found: [Destination] = []
+    for node in ledger.nodes.ids where ledger.nodes[node].acceptsShards(at: ledger.now) {
+      let credit = ledger.nodes[node].credit - ledger.nodes[node].reserve
+      if credit > 0 { found.append(Destination(node: node, credit: min(credit, SchedulerLimits.shardTasks))) }
+    }
+    found.sort { ($0.credit, $1.node.slot) > ($1.credit, $0.node.slot) }
+    return Array(found.prefix(SchedulerLimits.hedgeDestinations))
+  }
+
+  private func choose(among destinations: [Destination], for index: Int, of shard: ShardID, _ ledger: borrowing Ledger)
+    -> Int?
+  {
+    let admission = Admission(index, in: ledger.shards[shard].batch, waiting: 1, ledger)
+    var best: Int?
+    for (offset, destination) in destinations.enumerated()
+    where destination.credit > best.map({ destinations[$0].credit }) ?? 0 {
+      guard destination.node != ledger.shards[shard].node,
+        admission.admitsOne(on: destination.node, sendsAhead: false, ledger)
+      else { continue }
+      best = offset
+    }
+    return best
+  }
+}

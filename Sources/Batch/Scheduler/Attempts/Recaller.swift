@@ -1,0 +1,150 @@
+import Clockwork
+import Messages
+
+/// Asks nodes to hand back tasks that they hold:
+/// - at once, if their batch is paused, or their key is paused and the node's gate does not know it;
+/// - if far more wait for a worker or a connection than will start soon, because tasks turned out slower than before;
+/// - if they wait for a worker that is idle on another node, unless they have a key.
+///
+/// Tasks that wait for DNS or for their limit stay, because they would wait just as long elsewhere.
+struct Recaller: Sendable {
+  /// Shards with tasks that wait for a worker or a connection.
+  private var queued: Set<ShardID> = []
+  private var isReviewPending = false
+
+  // MARK: Pauses
+
+  /// After a start report.
+  mutating func inspect(_ held: [HeldTask], of shard: ShardID, _ ledger: inout Ledger) {
+    guard !held.isEmpty, ledger.shards[shard].remaining > 0 else { return }
+    let batch = ledger.shards[shard].batch
+    var tasks: [Int] = []
+    for task in held where ledger.isOutstanding(task.index, in: shard) {
+      let isPaused = task.reason != .backoff && ledger.isPaused(ledger.target(of: task.index, in: batch))
+      if isPaused || ledger.batches[batch].isPaused { tasks.append(task.index) }
+    }
+    recall(tasks, from: shard, &ledger)
+    guard held.contains(where: { $0.reason == .capacity || $0.reason == .connection }) else { return }
+    queued.insert(shard)
+    scheduleReview(&ledger)
+  }
+
+  func batchPaused(_ batch: BatchID, _ ledger: inout Ledger) {
+    guard ledger.batches[batch].held.total > 0 else { return }
+    for shard in ledger.shards.running(of: batch) { recall(ledger.outstanding(in: shard), from: shard, &ledger) }
+  }
+
+  /// - Parameter source: the node that got the `Retry-After`, whose gate holds HTTP tasks by itself.
+  func keyPaused(_ key: TaskKey, by source: NodeID, _ ledger: inout Ledger) {
+    guard let id = ledger.keys.id(of: key), ledger.keys.activity(of: id).occupancy.held > 0 else { return }
+    let isLocal = ledger.keys[id].isConfined(
+      to: source, outstanding: ledger.keys.activity(of: id).occupancy.outstanding)
+    if isLocal, ledger.nodes.contains(source), ledger.nodes[source].report.enforcesLimits { return }
+    for shard in ledger.shards.ids where ledger.shards[shard].unstarted > 0 {
+      let hasPause = ledger.shards[shard].node == source && ledger.shards[shard].hasGate
+      let tasks = ledger.outstanding(in: shard).filter {
+        let target = ledger.target(of: $0, in: ledger.shards[shard].batch)
+        return target.key == key && !(hasPause && target.host != nil)
+      }
+      recall(tasks, from: shard, &ledger)
+    }
+  }
+
+  // MARK: Queues on nodes
+
+  /// Call it when slots may have become free. One review covers all such events within its delay.
+  mutating func scheduleReview(_ ledger: inout Ledger) {
+    guard !isReviewPending, !queued.isEmpty else { return }
+    isReviewPending = true
+    ledger.timers.set(ledger.now + SchedulerLimits.heldTooLong, .review)
+  }
+
+  /// Runs after dispatch, so no queued task needs the free slots.
+  mutating func review(mayMove: Bool, _ ledger: inout Ledger) {
+    isReviewPending = false
+    var (surplus, free) = ([Resource: Int](), [TypeID: Int]())
+    let shards = queued.filter { ledger.shards.contains($0) && ledger.shards[$0].unstarted > 0 }
+    queued = shards
+    // The newest first, because its tasks are the last to start.
+    for shard in shards.sorted(by: { (ledger.shards[$0].sentAt, $0.slot) > (ledger.shards[$1].sentAt, $1.slot) }) {
+      let batch = ledger.shards[shard].batch
+      let waiting = ledger.outstanding(in: shard).filter {
+        let stage = ledger.batches[batch].tasks[$0].stage
+        return (stage == .held(.capacity) || stage == .held(.connection)) && !ledger.shards[shard].isRecalled($0)
+      }
+      if ledger.now - ledger.shards[shard].sentAt >= SchedulerLimits.heldTooLong {
+        recall(shed(waiting, of: shard, &surplus, &ledger), from: shard, &ledger)
+      } else if !waiting.isEmpty {
+        scheduleReview(&ledger)
+      }
+      guard mayMove, !ledger.batches[batch].isSuspended else { continue }
+      let left = waiting.filter { !ledger.shards[shard].isRecalled($0) }
+      recall(movable(left, of: shard, &free, &ledger), from: shard, &ledger)
+    }
+  }
+
+  private struct Resource: Hashable {
+    let node: NodeID
+    let name: TaskKey
+    let port: UInt16
+  }
+
+  private func shed(_ waiting: [Int], of shard: ShardID, _ surplus: inout [Resource: Int], _ ledger: inout Ledger)
+    -> [Int]
+  {
+    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    let wait = ledger.now - ledger.shards[shard].sentAt
+    return waiting.reversed().filter { index in
+      let profile = ledger.profile(of: ledger.lane(of: index, in: batch))
+      guard !ledger.nodes[profile.type].isFlow else { return false }
+      let resource = Resource(
+        node: node, name: profile.target.host ?? ledger.nodes[profile.type].name, port: profile.port)
+      let left =
+        surplus[resource] ?? shedSurplus(of: resource, isHost: profile.target.host != nil, after: wait, &ledger)
+      surplus[resource] = left - 1
+      return left > 0
+    }.reversed()
+  }
+
+  private func shedSurplus(of resource: Resource, isHost: Bool, after wait: Duration, _ ledger: inout Ledger) -> Int {
+    guard isHost else { return ledger.nodes[resource.node].shedSurplus(ofWorker: resource.name, after: wait) }
+    guard let slots = ledger.nodes[resource.node].report.connectionsPerHost, let key = ledger.keys.id(of: resource.name)
+    else { return 0 }
+    return ledger.keys[key].withBacklog(on: resource.node, port: resource.port) {
+      $0.shedSurplus(slots: slots, initialQueue: 0, after: wait)
+    }
+  }
+
+  /// Worker tasks that another node would start at once.
+  private func movable(_ waiting: [Int], of shard: ShardID, _ free: inout [TypeID: Int], _ ledger: inout Ledger)
+    -> [Int]
+  {
+    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    guard ledger.nodes[node].hasWorkers else { return [] }
+    return waiting.filter { index in
+      let profile = ledger.profile(of: ledger.lane(of: index, in: batch))
+      let name = ledger.nodes[profile.type].name
+      guard profile.target.key == nil, ledger.nodes[node].freeWorkerSlots(for: name) < 0 else { return false }
+      let left =
+        free[profile.type]
+        ?? ledger.nodes[profile.type].nodes.filter { ledger.nodes[$0].acceptsShards(at: ledger.now) }
+        .reduce(0) { $0 + max(0, min(ledger.nodes[$1].credit, ledger.nodes[$1].freeWorkerSlots(for: name))) }
+      free[profile.type] = left - 1
+      if left > 0 { ledger.nodes[node].refuseQueue(ofWorker: name) }
+      return left > 0
+    }
+  }
+
+  /// Only tasks that are reported as held, and that were not asked for yet.
+  private func recall(_ candidates: [Int], from shard: ShardID, _ ledger: inout Ledger) {
+    let batch = ledger.shards[shard].batch
+    guard !candidates.isEmpty, !ledger.batches[batch].isCancelled else { return }
+    let tasks = candidates.filter {
+      ledger.batches[batch].tasks[$0].stage.holdReason != nil && !ledger.shards[shard].isRecalled($0)
+    }
+    guard !tasks.isEmpty else { return }
+    ledger.shards[shard].recall(tasks)
+    // The last one first, because each goes to the front of its lane.
+    ledger.effects.append(.recall(shard, node: ledger.nodes[ledger.shards[shard].node].name, tasks.reversed()))
+  }
+}

@@ -1,0 +1,310 @@
+import Clockwork
+import Messages
+
+/// Decides what follows from the end of an attempt or of a shard: a result, a retry after backoff, or another node.
+///
+/// A lost attempt is repeated at once if the task is repeatable or certainly did not act. Otherwise it ends `unknown`.
+struct Settlement: Sendable {
+  private enum Loss {
+    case connection, cancelledByNode, nodeLeft
+
+    func text(node: String) -> String {
+      switch self {
+      case .connection: "the connection to node \(node) was lost"
+      case .nodeLeft: "node \(node) left the cluster"
+      case .cancelledByNode: "node \(node) cancelled it by itself, as one that goes down does,"
+      }
+    }
+  }
+
+  private var random: SplitMix64
+  /// By batch and index, the nodes whose worker did not start.
+  private var detours: [BatchID: [Int: Set<String>]] = [:]
+
+  init(seed: UInt64) { random = SplitMix64(seed: seed) }
+
+  mutating func forget(_ batch: BatchID) { if !detours.isEmpty { detours[batch] = nil } }
+
+  // MARK: Attempts
+
+  mutating func settle(_ ends: [AttemptEnd], of shard: ShardID, _ ledger: inout Ledger) {
+    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    var (attempts, lastMilliseconds) = (0, Double?.none)
+    for end in ends {
+      guard ledger.isOutstanding(end.index, in: shard) else {
+        let isOwn = ledger.shards[shard].entries.contains { Int($0.index) == end.index }
+        ledger.effects.append(.ignored(isOwn ? .lateResult(index: end.index) : .foreignIndex(end.index)))
+        continue
+      }
+      let isComplete = end.isComplete
+      ledger.release(end.index, from: shard, milliseconds: isComplete ? end.durationMilliseconds : nil)
+      if isComplete {
+        ledger.batches[batch].stragglers.record(end)
+        lastMilliseconds = end.startedMilliseconds + end.durationMilliseconds
+      }
+      if isComplete || end.isCancelled { attempts += 1 }
+      if end.mayHaveActed { ledger.batches[batch].markActed(end.index) }
+      if ledger.batches[batch].tasks[end.index].isHedged, !settleCopy(end, of: shard, &ledger) { continue }
+      settle(end, of: shard, &ledger)
+    }
+    if attempts > 0 {
+      let age = ledger.shards[shard].adoptedFrom == nil ? ledger.now - ledger.shards[shard].sentAt : nil
+      let roundTrip = age.flatMap { age in lastMilliseconds.map { age - Duration(secondsClamped: $0 / 1e3) } }
+      ledger.nodes[node].attemptsEnded(attempts, roundTrip: roundTrip, at: ledger.now)
+    }
+    ledger.agenda.touch(node)
+  }
+
+  private mutating func settle(_ end: AttemptEnd, of shard: ShardID, _ ledger: inout Ledger) {
+    let batch = ledger.shards[shard].batch
+    switch end.outcome {
+    case .ok(let value):
+      ledger.batches[batch].countAttempt(of: end.index)
+      ledger.finish(end.index, of: shard, .ok, .value(value), end)
+    case .error(let error) where !error.hasBegun: refuse(end, error, of: shard, &ledger)
+    case .error(let error) where error.isOfWorkerAlone && detour(end, error, of: shard, &ledger): break
+    case .error(let error): fail(end, error, of: shard, &ledger)
+    case .notBegun: giveBack(end.index, of: shard, nil, &ledger)
+    case .lostTask(let error): ledger.finish(end.index, of: shard, .error, .error(error), end)
+    case .cancelled(let mayHaveActed):
+      if ledger.batches[batch].isCancelled {
+        ledger.batches[batch].countAttempt(of: end.index)
+        ledger.finish(end.index, of: shard, .cancelled, .none, end)
+      } else if !Deadlines.finishIfOverdue(end.index, of: shard, mayHaveActed: mayHaveActed, end, &ledger) {
+        // The coordinator did not ask for it, so the node is going down.
+        lose(end.index, of: shard, .cancelledByNode, mayHaveActed: mayHaveActed, &ledger)
+      }
+    }
+  }
+
+  private mutating func fail(_ end: AttemptEnd, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) {
+    let (batch, index) = (ledger.shards[shard].batch, end.index)
+    obey(error.retryAfter, of: index, in: shard, &ledger)
+    let task = ledger.batches[batch].tasks[index]
+    let mayRepeat =
+      (error.isRetryable || error.isExcused) && (task.isRepeatable || !error.mayHaveActed && !task.isOverdue)
+      && !ledger.batches[batch].isCancelled
+    // While its host is down under an adaptive limit, a task uses no attempts.
+    let isExcused = error.isExcused && mayRepeat
+    if !isExcused { ledger.batches[batch].countAttempt(of: index) }
+    guard isExcused || mayRepeat && task.attempts + 1 < task.attemptsAllowed else {
+      let status = error.leavesUnknown && !task.isRepeatable ? TaskState.unknown : .error
+      return ledger.finish(index, of: shard, status, .error(error.json), end)
+    }
+    if Deadlines.finishIfOverdue(index, of: shard, mayHaveActed: false, end, &ledger) { return }
+    reportRetry(index, of: shard, attempt: Int(task.attempts) + 1, end, error.json, &ledger)
+    ledger.batches[batch].allowCopy(of: index)
+    if error.code == .timeout { ledger.batches[batch].markTimedOut(index) }
+    backOff(index, in: batch, after: error.retryAfter ?? .zero, &ledger)
+  }
+
+  /// Full jitter (Brooker, "Exponential backoff and jitter", 2015), which also spreads the tasks that one
+  /// `Retry-After` holds.
+  private mutating func backOff(_ index: Int, in batch: BatchID, after pause: Duration = .zero, _ ledger: inout Ledger)
+  {
+    let doublings = min(max(0, Int(ledger.batches[batch].tasks[index].attempts) - 1), 16)
+    let limit = min(SchedulerLimits.backoffCap, SchedulerLimits.backoffBase * (1 << doublings))
+    let due = ledger.now + min(max(.zero, pause), SchedulerLimits.pauseCap) + random.jitter(upTo: limit)
+    ledger.batches[batch].backOff(index, until: due)
+    ledger.arm(.retry, of: batch)
+  }
+
+  /// A `Retry-After` pauses all tasks with the same declared key.
+  private func obey(_ retryAfter: Duration?, of index: Int, in shard: ShardID, _ ledger: inout Ledger) {
+    guard let retryAfter, retryAfter > .zero else { return }
+    let (batch, until) = (ledger.shards[shard].batch, ledger.now + min(retryAfter, SchedulerLimits.pauseCap))
+    let key = ledger.target(of: index, in: batch).key
+    if let key, ledger.pause(key, until: until) { ledger.agenda.add(.keyPaused(key, by: ledger.shards[shard].node)) }
+    guard retryAfter >= SchedulerLimits.journaledPause else { return }
+    ledger.effects.append(.paused(KeyPause(batch: ledger.batches[batch].id, index: index, key: key, until: until)))
+  }
+
+  // MARK: Tasks that did not start
+
+  private func refuse(_ end: AttemptEnd, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) {
+    let batch = ledger.shards[shard].batch
+    guard !ledger.batches[batch].isCancelled else { return giveBack(end.index, of: shard, nil, &ledger) }
+    // A node also hands tasks back by itself at their deadline, and when they get their first limit.
+    let isExpected =
+      ledger.shards[shard].endRecall(of: end.index) || !ledger.batches[batch].schedule.deadlinesByIndex.isEmpty
+      || ledger.batches[batch].hasChangedLimits && ledger.shards[shard].hasGate
+    if !(isExpected && end.wasHandedBack) { blameNode(for: error, end.index, of: shard, &ledger) }
+    if !end.wasHandedBack, !ledger.batches[batch].tasks[end.index].isOverdue {
+      let attempt = Int(ledger.batches[batch].tasks[end.index].attempts) + 1
+      reportRetry(end.index, of: shard, attempt: attempt, end, error.json, &ledger)
+    }
+    giveBack(end.index, of: shard, end, &ledger)
+  }
+
+  /// The node does not know the type, or has to back off.
+  private func blameNode(for error: AttemptError, _ index: Int, of shard: ShardID, _ ledger: inout Ledger) {
+    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    if error.code == .unknownTask {
+      withdraw(ledger.profile(of: ledger.lane(of: index, in: batch)).type, from: node, &ledger)
+    } else if ledger.nodes[node].backoffUntil <= ledger.now {
+      ledger.backOff(node)
+    }
+  }
+
+  private func withdraw(_ type: TypeID, from node: NodeID, _ ledger: inout Ledger) {
+    guard ledger.nodes.node(node, runs: type) else { return }
+    ledger.nodes.withdraw(type, from: node)
+    ledger.agenda.add(.nodesChanged(opened: false))
+  }
+
+  /// The node's worker does not start, which has nothing to do with the task: another node may have one that does.
+  ///
+  /// - Returns: false once every node with the type has been tried.
+  private mutating func detour(_ end: AttemptEnd, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger)
+    -> Bool
+  {
+    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    let task = ledger.batches[batch].tasks[end.index]
+    let type = ledger.batches[batch].type(of: task.lane)
+    let name = ledger.nodes[type].constraint.type
+    guard ledger.nodes[node].report.workerSlots[name] != nil, !ledger.batches[batch].isCancelled, !task.isOverdue else {
+      return false
+    }
+    let tried = (detours[batch]?[end.index] ?? []).union([ledger.nodes[node].name])
+    let hasOther = ledger.nodes.ids.contains {
+      !tried.contains(ledger.nodes[$0].name)
+        && (ledger.nodes[$0].report.taskTypes.contains(name) || ledger.nodes[$0].withdrawnTypes.contains(name))
+    }
+    // An open batch may live for months, so tasks that have ended elsewhere must not pile up.
+    if let count = detours[batch]?.count, count >= 1_024, count.nonzeroBitCount == 1 {
+      detours[batch] = detours[batch]?.filter { !ledger.batches[batch].tasks[$0.key].state.hasEnded }
+    }
+    detours[batch, default: [:]][end.index] = hasOther ? tried : nil
+    guard hasOther else { return false }
+    withdraw(type, from: node, &ledger)
+    reportRetry(end.index, of: shard, attempt: Int(task.attempts) + 1, end, error.json, &ledger)
+    ledger.requeue(end.index, in: batch, atFront: true)
+    return true
+  }
+
+  private func giveBack(_ index: Int, of shard: ShardID, _ end: AttemptEnd?, _ ledger: inout Ledger) {
+    let batch = ledger.shards[shard].batch
+    ledger.refund(index, of: shard)
+    if ledger.batches[batch].isCancelled {
+      ledger.finish(index, of: shard, .cancelled, .none, nil)
+    } else if !Deadlines.finishIfOverdue(index, of: shard, mayHaveActed: false, end, &ledger) {
+      ledger.requeue(index, in: batch, atFront: true)
+    }
+  }
+
+  // MARK: Copies of stragglers
+
+  /// - Returns: whether this copy's end is the end of the task's attempt.
+  private func settleCopy(_ end: AttemptEnd, of shard: ShardID, _ ledger: inout Ledger) -> Bool {
+    let batch = ledger.shards[shard].batch
+    ledger.batches[batch].dropCopy(of: end.index, in: shard)
+    switch end.outcome {
+    case .error(let error) where !error.hasBegun || error.isRetryable:
+      if !error.hasBegun { blameNode(for: error, end.index, of: shard, &ledger) }
+      if error.code == .timeout { ledger.batches[batch].markTimedOut(end.index) }
+      obey(error.retryAfter, of: end.index, in: shard, &ledger)
+      let attempt = Int(ledger.batches[batch].tasks[end.index].attempts) + 1
+      if !end.wasHandedBack { report(end.index, of: shard, attempt: attempt, end, error.json, &ledger) }
+      return false
+    case .ok, .error:
+      ledger.abandon(end.index, in: ledger.shard(of: ledger.batches[batch].tasks[end.index]))
+      return true
+    case .cancelled, .notBegun, .lostTask: return false
+    }
+  }
+
+  private func loseCopy(_ index: Int, of shard: ShardID, _ end: ShardEnd, _ ledger: inout Ledger) {
+    let batch = ledger.shards[shard].batch
+    ledger.batches[batch].dropCopy(of: index, in: shard)
+    guard !end.tookNothing else { return }
+    ledger.batches[batch].markActed(index)
+    let error = TaskResult.error(.lost, Loss.connection.text(node: ledger.nodes[ledger.shards[shard].node].name))
+    report(index, of: shard, attempt: Int(ledger.batches[batch].tasks[index].attempts) + 1, nil, error, &ledger)
+  }
+
+  // MARK: Shards
+
+  /// Forgets a shard. Its tasks without an end are lost, or never started.
+  mutating func close(_ shard: ShardID, _ end: ShardEnd, _ ledger: inout Ledger) {
+    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    var crash = end == .broken || end == .died ? Crash(of: shard, ledger) : nil
+    // Backwards, so that the tasks keep their order at the front of their lanes.
+    for index in ledger.shards[shard].remaining > 0 ? ledger.outstanding(in: shard).reversed() : [] {
+      ledger.release(index, from: shard)
+      let isHedged = ledger.batches[batch].tasks[index].isHedged
+      if isHedged { loseCopy(index, of: shard, end, &ledger) }
+      if crash?.convicts(index, &ledger) == true || isHedged { continue }
+      switch end {
+      case .finished, .broken, .died: lose(index, of: shard, .connection, mayHaveActed: true, &ledger)
+      case .left: lose(index, of: shard, .nodeLeft, mayHaveActed: true, &ledger)
+      case .garbled: loseGarbled(index, of: shard, &ledger)
+      case .notSent, .refused, .withheld, .recalled: giveBack(index, of: shard, nil, &ledger)
+      }
+    }
+    crash?.report(&ledger)
+    ledger.nodes[node].shardClosed()
+    ledger.shards.remove(shard)
+    ledger.endIfDone(batch)
+  }
+
+  /// An attempt without an end, or with one that does not count.
+  private func lose(_ index: Int, of shard: ShardID, _ loss: Loss, mayHaveActed: Bool, _ ledger: inout Ledger) {
+    let batch = ledger.shards[shard].batch
+    let task = ledger.batches[batch].tasks[index]
+    if mayHaveActed { ledger.batches[batch].markActed(index) }
+    let cause = loss.text(node: ledger.nodes[ledger.shards[shard].node].name)
+    if mayHaveActed && !task.isRepeatable {
+      ledger.batches[batch].countAttempt(of: index)
+      let message =
+        "\(cause) while the task may have acted, and it is not repeatable; submit it again if that does no harm"
+      ledger.finish(index, of: shard, .unknown, .failure(.lost, message: message), nil)
+    } else if ledger.batches[batch].isCancelled {
+      ledger.finish(index, of: shard, .cancelled, .none, nil)
+    } else if !Deadlines.finishIfOverdue(index, of: shard, mayHaveActed: false, nil, &ledger) {
+      reportRetry(index, of: shard, attempt: Int(task.attempts) + 1, nil, TaskResult.error(.lost, cause), &ledger)
+      ledger.requeue(index, in: batch, atFront: true)
+    }
+  }
+
+  /// The attempt counts, so that a task which garbles every response eventually ends.
+  private mutating func loseGarbled(_ index: Int, of shard: ShardID, _ ledger: inout Ledger) {
+    let batch = ledger.shards[shard].batch
+    let task = ledger.batches[batch].tasks[index]
+    guard task.isRepeatable, !task.isOverdue, !ledger.batches[batch].isCancelled else {
+      return lose(index, of: shard, .connection, mayHaveActed: true, &ledger)
+    }
+    ledger.batches[batch].markActed(index)
+    ledger.batches[batch].countAttempt(of: index)
+    let node = ledger.nodes[ledger.shards[shard].node].name
+    let error = AttemptError.internal("the answer of node \(node) could not be understood; is it of another version?")
+    guard task.attempts + 1 < max(task.attemptsAllowed, SchedulerLimits.garbledAttempts) else {
+      return ledger.finish(index, of: shard, .error, .error(error.json), nil)
+    }
+    reportRetry(index, of: shard, attempt: Int(task.attempts) + 1, nil, error.json, &ledger)
+    backOff(index, in: batch, &ledger)
+  }
+
+  // MARK: Reports
+
+  private func reportRetry(
+    _ index: Int, of shard: ShardID, attempt: Int, _ end: AttemptEnd?, _ error: ArraySlice<UInt8>,
+    _ ledger: inout Ledger
+  ) {
+    ledger.batches[ledger.shards[shard].batch].countRetry()
+    report(index, of: shard, attempt: attempt, end, error, &ledger)
+  }
+
+  private func report(
+    _ index: Int, of shard: ShardID, attempt: Int, _ end: AttemptEnd?, _ error: ArraySlice<UInt8>,
+    _ ledger: inout Ledger
+  ) {
+    let batch = ledger.shards[shard].batch
+    let started = ledger.shards[shard].origin + Duration(secondsClamped: (end?.startedMilliseconds ?? 0) / 1e3)
+    let failed = FailedAttempt(
+      shard: shard, batch: ledger.batches[batch].id, index: index, attempt: attempt,
+      attemptsCounted: Int(ledger.batches[batch].tasks[index].attempts),
+      node: ledger.nodes[ledger.shards[shard].node].name, startedAt: min(started, ledger.now), endedAt: ledger.now,
+      target: ledger.target(of: index, in: batch), error: error)
+    ledger.effects.append(.attemptFailed(failed))
+  }
+}

@@ -1,0 +1,113 @@
+import Clockwork
+import Messages
+
+/// Carries out what a submitter does to a batch: add it, add tasks, change it, cancel it.
+enum BatchControl {
+  static func add(_ uuid: UUIDv7, _ table: consuming TaskTable, _ ledger: inout Ledger) -> BatchID {
+    precondition(table.count <= SchedulerLimits.tasksInBatch, "a batch of \(table.count) tasks")
+    let (adopted, losses, pauses, paces) = (table.adopted, table.losses, table.pauses, table.paces)
+    let (types, addedAt) = (table.constraints.map { ledger.nodes.retain($0) }, table.acceptedAt ?? ledger.now)
+    let batch = ledger.batches.insert(BatchState(id: uuid, addedAt: addedAt, table: table, types: types))
+    Quarantine.restore(losses, in: &ledger.batches[batch])
+    for (key, due) in pauses.sorted(by: { $0.key.hash < $1.key.hash }) {
+      ledger.pause(key, until: addedAt + .milliseconds(due))
+    }
+    for pace in paces { ledger.restorePace(of: pace.key, until: addedAt + .milliseconds(pace.due), pace.interval) }
+    for shard in adopted { adopt(shard, of: batch, &ledger) }
+    ledger.batches[batch].activate()
+    if !ledger.batches[batch].losses.waiting.isEmpty { ledger.agenda.add(.hasSuspects(batch)) }
+    for lane in ledger.batches[batch].lanes.indices {
+      let ref = LaneRef(batch: batch, lane: LaneID(lane))
+      ledger.countQueued(Int(ledger.batches[batch].lanes[lane].count), in: ref)
+      ledger.reroute(ref)
+    }
+    for kind in BatchSchedule.Kind.allCases { ledger.arm(kind, of: batch) }
+    return batch
+  }
+
+  /// Resumes a shard that an earlier coordinator sent. A node that has not been seen yet gets a placeholder.
+  private static func adopt(_ adopted: AdoptedShard, of batch: BatchID, _ ledger: inout Ledger) {
+    let unseen = NodeReport(name: adopted.node, availability: .suspect, capacity: 0, taskTypes: [])
+    let shard = ledger.openShard(of: batch, on: ledger.nodes.id(of: adopted.node) ?? ledger.nodes.add(unseen))
+    // Both ids contain the time at which they were made.
+    let age = Duration.milliseconds(adopted.wireID.time.milliseconds - ledger.batches[batch].id.time.milliseconds)
+    ledger.shards[shard].adopt(sentAt: min(ledger.now, ledger.batches[batch].addedAt + max(.zero, age)))
+    let entries = adopted.indexes.compactMap { ledger.assign(adopted: Int($0), to: shard) }
+    if let shard = ledger.commit(shard, entries) { ledger.effects.append(.attach(shard, wireID: adopted.wireID)) }
+  }
+
+  static func addTasks(_ part: consuming TaskTable, to batch: BatchID, _ ledger: inout Ledger) {
+    let first = ledger.batches[batch].tasks.count
+    precondition(first + part.count <= SchedulerLimits.tasksInBatch, "\(part.count) more tasks are too many")
+    let types = part.constraints.map { constraint in
+      if let known = ledger.nodes.id(of: constraint), ledger.batches[batch].uses(known) { return known }
+      return ledger.nodes.retain(constraint)
+    }
+    ledger.batches[batch].append(part, types: types, at: ledger.now)
+    for kind in BatchSchedule.Kind.allCases { ledger.arm(kind, of: batch) }
+    for index in first..<ledger.batches[batch].tasks.count where ledger.batches[batch].tasks[index].state == .queued {
+      ledger.enqueue(index, in: batch)
+    }
+  }
+
+  // MARK: Changes
+
+  /// Nothing here visits every lane, because there may be millions.
+  static func change(_ batch: BatchID, _ change: BatchChange, _ ledger: inout Ledger) {
+    if let priority = change.priority {
+      ledger.batches[batch].setPriority(priority)
+      ledger.agenda.add(.reprioritized(batch))
+    }
+    ledger.agenda.touchAllNodes()
+    guard !change.limits.isEmpty else { return }
+    let limits = Dictionary(change.limits.map { (TaskKey($0.key.utf8), $0.value) }) { first, _ in first }
+    // Outstanding tasks count against the limit that their lane has now.
+    recount(limits, of: batch, by: -1, &ledger)
+    ledger.batches[batch].setLimits(limits)
+    recount(limits, of: batch, by: 1, &ledger)
+    for key in limits.keys.sorted(by: { $0.hash < $1.hash }) {
+      if let id = ledger.keys.id(of: key) { ledger.keys.markChanged(id) }
+    }
+    ledger.agenda.add(.limitsChanged(batch))
+  }
+
+  private static func recount(_ changed: [TaskKey: TaskLimit], of batch: BatchID, by step: Int, _ ledger: inout Ledger)
+  {
+    for shard in ledger.shards.running(of: batch) {
+      for index in ledger.outstanding(in: shard) {
+        let profile = ledger.profile(of: ledger.lane(of: index, in: batch))
+        guard let subject = profile.target.subject, changed[subject] != nil, let limit = profile.limit else { continue }
+        let transition = Transition(tasks: step, from: nil, to: ledger.batches[batch].tasks[index].stage)
+        let key = ledger.keys.open(subject)
+        ledger.keys[key].limiter.apply(transition, limit, at: ledger.now)
+      }
+    }
+  }
+
+  // MARK: Cancelling
+
+  static func cancel(_ batch: BatchID, _ ledger: inout Ledger) {
+    for lane in ledger.batches[batch].lanes.indices.prefix(SchedulerLimits.lanesCounted) {
+      ledger.countQueued(-Int(ledger.batches[batch].lanes[lane].count), in: LaneRef(batch: batch, lane: LaneID(lane)))
+    }
+    ledger.batches[batch].cancel()
+    ledger.agenda.add(.retired(batch))
+    for shard in ledger.shards.ids where ledger.shards[shard].batch == batch && ledger.shards[shard].remaining > 0 {
+      ledger.effects.append(.cancelShard(shard, node: ledger.nodes[ledger.shards[shard].node].name))
+    }
+    cancelSlice(of: batch, &ledger)
+  }
+
+  /// Ends the next waiting tasks of a cancelled batch, so that a large one does not block the loop.
+  static func cancelSlice(of batch: BatchID, _ ledger: inout Ledger) {
+    let slice = ledger.batches[batch].nextCancelSlice()
+    for index in slice {
+      let state = ledger.batches[batch].tasks[index].state
+      if state == .queued || state == .backoff { ledger.cancelWaiting(index, in: batch, .none) }
+    }
+    if slice.upperBound < ledger.batches[batch].tasks.count {
+      ledger.timers.set(ledger.now + .nanoseconds(1), .cancelling(batch))
+    }
+    ledger.endIfDone(batch)
+  }
+}

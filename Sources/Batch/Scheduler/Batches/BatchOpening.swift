@@ -1,0 +1,36 @@
+/// The indexes that an open batch keeps, so that added tasks join the lanes of earlier ones.
+struct BatchOpening: Sendable {
+  private var laneIndex: NumberIndex
+  private var kindNumbers: [LaneKind: UInt32]
+  private var typeNumbers: [TypeID: UInt32]
+
+  init(_ table: borrowing TaskTable, types: [TypeID]) {
+    (laneIndex, kindNumbers) = (table.laneIndex, table.kindNumbers)
+    typeNumbers = Dictionary(uniqueKeysWithValues: zip(types, 0..<UInt32(types.count)))
+  }
+
+  func uses(_ type: TypeID) -> Bool { typeNumbers[type] != nil }
+
+  mutating func number(of type: TypeID, in types: inout [BatchState.TypeUse]) -> UInt32 {
+    if let number = typeNumbers[type] { return number }
+    typeNumbers[type] = UInt32(types.count)
+    types.append(BatchState.TypeUse(type: type))
+    return UInt32(types.count - 1)
+  }
+
+  mutating func number(of kind: LaneKind, in kinds: inout [LaneKind]) -> UInt32 {
+    if let number = kindNumbers[kind] { return number }
+    kindNumbers[kind] = UInt32(kinds.count)
+    kinds.append(kind)
+    return UInt32(kinds.count - 1)
+  }
+
+  mutating func lane(_ identity: Lane.Identity, in lanes: inout [Lane]) -> LaneID {
+    if let known = laneIndex.number(hash: identity.hash, where: { lanes[Int($0)].identity == identity }) {
+      return LaneID(known)
+    }
+    lanes.append(Lane(identity))
+    laneIndex.insert(UInt32(lanes.count - 1), hash: identity.hash) { lanes[Int($0)].identity.hash }
+    return LaneID(lanes.count - 1)
+  }
+}

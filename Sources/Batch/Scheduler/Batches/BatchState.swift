@@ -1,0 +1,301 @@
+import Clockwork
+import Messages
+
+/// One running batch: its tasks, their lanes, and counts that always match both.
+struct BatchState: Sendable {
+  struct TypeUse: Sendable {
+    let type: TypeID
+    /// Queued or in backoff.
+    fileprivate(set) var waiting = 0
+
+    init(type: TypeID) { self.type = type }
+  }
+
+  let id: UUIDv7
+  let addedAt: Instant
+  private(set) var tasks: Pieces<TaskSlot>
+  private(set) var lanes: [Lane]
+  private(set) var kinds: [LaneKind]
+  private(set) var types: [TypeUse]
+  /// Nil once no more tasks can be added.
+  private var opening: BatchOpening?
+  private(set) var counts = TaskCounts()
+  private(set) var queued = LaneTally()
+  /// The running tasks that their nodes have reported as not started.
+  private(set) var held = ReasonCounts()
+  private(set) var retried = 0
+  private var hasRepeatable = false
+
+  private(set) var isPaused = false
+  /// Its tasks could not be read from the journal a moment ago.
+  private var isWithheld = false
+  /// The next index to cancel; nil unless the batch is cancelled.
+  private var cancelCursor: Int?
+  private var changedPriority: Int8?
+  private var changedLimits: [TaskKey: TaskLimit] = [:]
+
+  var schedule = BatchSchedule()
+  var stragglers = StragglerWatch()
+  var losses = LossHistory()
+
+  /// Call `activate` next, after the table is gone: while it lives, any change would copy its tasks.
+  init(id: UUIDv7, addedAt: Instant, table: consuming TaskTable, types: [TypeID]) {
+    (self.id, self.addedAt, self.types) = (id, addedAt, types.map(TypeUse.init))
+    opening = table.isOpen ? BatchOpening(table, types: types) : nil
+    (tasks, lanes, kinds) = (table.slots, table.lanes, table.kinds)
+    schedule.add(table, from: 0, later: 0)
+  }
+
+  static let vacant: BatchState = {
+    var generator = SplitMix64(seed: 0)
+    let id = UUIDv7(at: Timestamp(milliseconds: 0), using: &generator)
+    return BatchState(id: id, addedAt: .zero, table: TaskTable(), types: [])
+  }()
+
+  // MARK: Reading
+
+  var isOpen: Bool { opening != nil }
+  var isCancelled: Bool { cancelCursor != nil }
+  /// Whether nothing new may be sent for now.
+  var isSuspended: Bool { isPaused || isWithheld }
+  var hasEnded: Bool { opening == nil && counts.ended == tasks.count }
+  var hasChangedLimits: Bool { !changedLimits.isEmpty }
+
+  /// Whether second copies would delay no first attempt.
+  var mayHedge: Bool {
+    queued.ready == 0 && queued.parked[.connection] == 0 && !isCancelled && counts.running > 0 && hasRepeatable
+  }
+
+  func uses(_ type: TypeID) -> Bool { opening?.uses(type) ?? false }
+
+  func type(of lane: LaneID) -> TypeID { types[Int(kinds[Int(lanes[lane.offset].kind)].type)].type }
+
+  func priority(of lane: LaneID) -> Int8 { changedPriority ?? kinds[Int(lanes[lane.offset].kind)].priority }
+
+  func profile(of id: LaneID) -> LaneProfile {
+    let lane = lanes[id.offset]
+    let kind = kinds[Int(lane.kind)]
+    var limit = kind.limit
+    if !changedLimits.isEmpty, let changed = lane.target.subject.flatMap({ changedLimits[$0] }) { limit = changed }
+    return LaneProfile(
+      type: types[Int(kind.type)].type, target: lane.target, port: lane.port, limit: limit == TaskLimit() ? nil : limit,
+      needsGate: limit?.isAuto == true || kind.limit?.isAuto == true)
+  }
+
+  /// The task that a lane sends next; nil if it is empty.
+  func firstTask(in lane: LaneID) -> Int? {
+    guard lanes[lane.offset].count > 0 else { return nil }
+    var index = Int(lanes[lane.offset].head)
+    while tasks[index].state != .queued { index = Int(tasks[index].link) }
+    return index
+  }
+
+  func isSuspect(_ index: Int) -> Bool { tasks[index].hasLosses && losses.isSuspect(index) }
+
+  func moment(_ milliseconds: Int64) -> Instant { addedAt + .milliseconds(milliseconds) }
+
+  /// In milliseconds.
+  func age(at now: Instant) -> Int64 { max(0, (now - addedAt).inNanoseconds) / 1_000_000 }
+
+  // MARK: Adding tasks
+
+  /// Before `activate`: marks a task as running in a shard that an earlier coordinator sent.
+  ///
+  /// - Returns: false for a task that does not exist, has a result, or runs in another shard.
+  mutating func adopt(_ index: Int, in shard: ShardID, typeIsRepeatable: Bool) -> Bool {
+    guard tasks[index].state == .queued || tasks[index].state == .backoff else {
+      // Two shards have it, so it was already hedged.
+      if tasks[index].state == .running { tasks[index].wasCopied = true }
+      return false
+    }
+    tasks[index].follow(typeIsRepeatable: typeIsRepeatable)
+    tasks[index].state = .running
+    tasks[index].assign(to: shard, .sent)
+    return true
+  }
+
+  /// Counts the tasks, and links the queued ones into their lanes, except suspects.
+  mutating func activate() {
+    for index in tasks.indices {
+      let task = tasks[index]
+      count(task)
+      guard task.state == .queued else { continue }
+      if isSuspect(index) { losses.enqueue(index) } else { link(index, atFront: false) }
+    }
+  }
+
+  /// Adds tasks to an open batch. The queued ones are not linked yet.
+  ///
+  /// - Parameter partTypes: the part's constraints, in its own order.
+  mutating func append(_ part: borrowing TaskTable, types partTypes: [TypeID], at now: Instant) {
+    guard var opening = opening.take() else { preconditionFailure("batch \(id.text) is closed") }
+    let typeNumbers = partTypes.map { opening.number(of: $0, in: &types) }
+    let kindNumbers = part.kinds.map {
+      opening.number(of: LaneKind(type: typeNumbers[Int($0.type)], priority: $0.priority, limit: $0.limit), in: &kinds)
+    }
+    let laneIDs = part.lanes.map {
+      opening.lane(Lane.Identity(target: $0.target, port: $0.port, kind: kindNumbers[Int($0.kind)]), in: &lanes)
+    }
+    self.opening = opening
+    let age = age(at: part.acceptedAt ?? now)
+    schedule.add(part, from: tasks.count, later: age)
+    for task in part.slots {
+      let task = task.moved(to: laneIDs[task.lane.offset], later: age)
+      tasks.append(task)
+      count(task)
+    }
+  }
+
+  private mutating func count(_ task: TaskSlot) {
+    counts.add(task.state)
+    hasRepeatable = hasRepeatable || task.isRepeatable
+    if task.state == .queued || task.state == .backoff { countWaiting(1, in: task.lane) }
+  }
+
+  private mutating func countWaiting(_ number: Int, in lane: LaneID) {
+    types[Int(kinds[Int(lanes[lane.offset].kind)].type)].waiting += number
+  }
+
+  // MARK: Task states
+
+  /// The only function that changes the state of a counted task.
+  mutating func move(_ index: Int, to state: TaskState) {
+    let task = tasks[index]
+    let (waited, waits) = (task.state == .queued || task.state == .backoff, state == .queued || state == .backoff)
+    if task.state == .running, let reason = task.stage.holdReason { held[reason] -= 1 }
+    tasks[index].state = state
+    counts.add(task.state, -1)
+    counts.add(state)
+    if waited != waits { countWaiting(waits ? 1 : -1, in: task.lane) }
+    guard task.hasLosses, state.hasEnded else { return }
+    tasks[index].hasLosses = false
+    losses.forget(index)
+  }
+
+  /// Marks a task that is in no lane as running.
+  mutating func start(_ index: Int, in shard: ShardID, _ stage: Stage, typeIsRepeatable: Bool) -> Shard.Entry {
+    move(index, to: .running)
+    var task = tasks[index]
+    // The nodes that have the type may have changed since the last attempt.
+    task.follow(typeIsRepeatable: typeIsRepeatable)
+    task.assign(to: shard, stage)
+    tasks[index] = task
+    hasRepeatable = hasRepeatable || task.isRepeatable
+    return Shard.Entry(index: UInt32(index), attempt: task.attempts + 1, isRepeatable: task.isRepeatable)
+  }
+
+  mutating func setStage(_ stage: Stage, of index: Int) {
+    if let reason = tasks[index].stage.holdReason { held[reason] -= 1 }
+    if let reason = stage.holdReason { held[reason] += 1 }
+    tasks[index].stage = stage
+  }
+
+  mutating func backOff(_ index: Int, until due: Instant) {
+    move(index, to: .backoff)
+    let milliseconds = ((due - addedAt).inNanoseconds + 999_999) / 1_000_000
+    (tasks[index].waitsUntil, tasks[index].hasFailed) = (milliseconds, true)
+    schedule[.retry].insert(DueRanges.Part(due: milliseconds, first: UInt32(index), end: UInt32(index + 1)))
+  }
+
+  mutating func countAttempt(of index: Int) { tasks[index].attempts &+= 1 }
+  mutating func countRetry() { retried += 1 }
+  mutating func markActed(_ index: Int) { tasks[index].mayHaveActed = true }
+  mutating func markTimedOut(_ index: Int) { tasks[index].hasTimedOut = true }
+  mutating func markOverdue(_ index: Int) { tasks[index].isOverdue = true }
+  mutating func allowCopy(of index: Int) { tasks[index].wasCopied = false }
+
+  mutating func recordLoss(of index: Int, _ loss: NodeLoss, trialSize: Int?) {
+    tasks[index].hasLosses = true
+    losses.record(index, loss, trialSize: trialSize)
+  }
+
+  mutating func addCopy(of index: Int, in shard: ShardID) {
+    (tasks[index].isHedged, tasks[index].wasCopied) = (true, true)
+    stragglers.addCopy(of: index, in: shard)
+  }
+
+  /// Forgets the copy in that shard, which leaves the other one as the task's only attempt.
+  mutating func dropCopy(of index: Int, in shard: ShardID) {
+    guard let second = stragglers.removeCopy(of: index) else { preconditionFailure("task \(index) has no copy") }
+    tasks[index].isHedged = false
+    if tasks[index].shardSlot == shard.slot { tasks[index].assign(to: second, .started) }
+  }
+
+  // MARK: Lanes
+
+  /// - Parameter atFront: for a task that was sent before, and so is older than the others.
+  mutating func link(_ index: Int, atFront: Bool) {
+    let lane = tasks[index].lane.offset
+    if lanes[lane].count == 0 {
+      tasks[index].link = TaskSlot.none
+      (lanes[lane].head, lanes[lane].tail) = (UInt32(index), UInt32(index))
+    } else if atFront {
+      tasks[index].link = lanes[lane].head
+      lanes[lane].head = UInt32(index)
+    } else {
+      tasks[index].link = TaskSlot.none
+      tasks[Int(lanes[lane].tail)].link = UInt32(index)
+      lanes[lane].tail = UInt32(index)
+    }
+    lanes[lane].count += 1
+    queued.add(1, in: lanes[lane].state)
+  }
+
+  /// Call it after the task has ended.
+  mutating func unlink(_ index: Int) {
+    let lane = tasks[index].lane.offset
+    lanes[lane].count -= 1
+    queued.add(-1, in: lanes[lane].state)
+    if let first = firstTask(in: LaneID(lane)) { lanes[lane].head = UInt32(first) }
+  }
+
+  /// Marks the first tasks of a lane as running.
+  mutating func start(
+    _ number: Int, from lane: LaneID, in shard: ShardID, _ stage: Stage, typeIsRepeatable: Bool,
+    into entries: inout [Shard.Entry]
+  ) {
+    var (next, left) = (lanes[lane.offset].head, number)
+    while left > 0 {
+      let (index, task) = (Int(next), tasks[Int(next)])
+      next = task.link
+      guard task.state == .queued else { continue }
+      entries.append(start(index, in: shard, stage, typeIsRepeatable: typeIsRepeatable))
+      left -= 1
+    }
+    lanes[lane.offset].head = next
+    lanes[lane.offset].count -= UInt32(number)
+    queued.add(-number, in: lanes[lane.offset].state)
+  }
+
+  /// - Parameter pauseEnd: for a lane that is parked by a `Retry-After`.
+  mutating func setState(_ state: Lane.State, of id: LaneID, pauseEnd: Instant? = nil) {
+    let lane = lanes[id.offset]
+    if lane.state == .parked(.backoff) { schedule.laneResumed() }
+    if state == .parked(.backoff), let pauseEnd { schedule.lanePaused(until: pauseEnd) }
+    queued.add(-Int(lane.count), in: lane.state)
+    queued.add(Int(lane.count), in: state)
+    lanes[id.offset].state = state
+  }
+
+  // MARK: Controls
+
+  mutating func close() { opening = nil }
+  mutating func setPaused(_ isPaused: Bool) { self.isPaused = isPaused }
+  mutating func setWithheld(_ isWithheld: Bool) { self.isWithheld = isWithheld }
+  mutating func setPriority(_ priority: Int8) { changedPriority = priority }
+  mutating func setLimits(_ limits: [TaskKey: TaskLimit]) { changedLimits.merge(limits) { $1 } }
+
+  /// Empties all lanes. The waiting tasks end later, in slices.
+  mutating func cancel() {
+    (cancelCursor, opening, queued) = (0, nil, LaneTally())
+    for lane in lanes.indices { (lanes[lane].count, lanes[lane].state) = (0, .idle) }
+    losses.clearQueue()
+  }
+
+  mutating func nextCancelSlice() -> Range<Int> {
+    let first = cancelCursor ?? tasks.count
+    let end = min(first + SchedulerLimits.cancelSlice, tasks.count)
+    cancelCursor = end
+    return first..<end
+  }
+}

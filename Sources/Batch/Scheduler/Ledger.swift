@@ -1,0 +1,318 @@
+import Clockwork
+import Messages
+
+/// The scheduler's tables, and the moves of a task that have to update several of them together. It makes no decisions.
+struct Ledger: Sendable {
+  var batches = BatchTable()
+  var nodes: NodeTable
+  var keys = KeyTable()
+  var shards = ShardTable(vacant: ShardState(batch: .none, node: .none, hasGate: false, at: .zero))
+  var agenda = Agenda()
+  var timers = Timers<SchedulerTimer>()
+  /// The time and the effects of the current input.
+  var now = Instant.zero
+  var effects: [Scheduler.Effect] = []
+
+  init(seed: UInt64) { nodes = NodeTable(seed: seed) }
+
+  // MARK: Reading
+
+  /// Whether the task is outstanding in this shard, as its only attempt or as one of two copies.
+  func isOutstanding(_ index: Int, in shard: ShardID) -> Bool {
+    let batch = shards[shard].batch
+    guard shards[shard].remaining > 0, index >= 0, index < batches[batch].tasks.count else { return false }
+    let task = batches[batch].tasks[index]
+    guard task.state == .running else { return false }
+    return task.shardSlot == shard.slot || task.isHedged && batches[batch].stragglers.copies[index] == shard
+  }
+
+  func outstanding(in shard: ShardID) -> [Int] {
+    shards[shard].entries.lazy.map { Int($0.index) }.filter { isOutstanding($0, in: shard) }
+  }
+
+  func lane(of index: Int, in batch: BatchID) -> LaneRef {
+    LaneRef(batch: batch, lane: batches[batch].tasks[index].lane)
+  }
+
+  func profile(of ref: LaneRef) -> LaneProfile { batches[ref.batch].profile(of: ref.lane) }
+
+  func target(of index: Int, in batch: BatchID) -> TaskTarget {
+    batches[batch].lanes[batches[batch].tasks[index].lane.offset].target
+  }
+
+  /// The shard of a running task's first copy.
+  func shard(of task: TaskSlot) -> ShardID { shards.id(at: Int(task.shardSlot))! }
+
+  // MARK: Queueing
+
+  /// Queues a task that was running or in backoff.
+  mutating func requeue(_ index: Int, in batch: BatchID, atFront: Bool) {
+    batches[batch].move(index, to: .queued)
+    guard batches[batch].isSuspect(index) else { return enqueue(index, in: batch, atFront: atFront) }
+    batches[batch].losses.enqueue(index)
+    agenda.add(.hasSuspects(batch))
+  }
+
+  /// Links a queued task into its lane.
+  mutating func enqueue(_ index: Int, in batch: BatchID, atFront: Bool = false) {
+    batches[batch].link(index, atFront: atFront)
+    let ref = lane(of: index, in: batch)
+    countQueued(1, in: ref)
+    switch batches[batch].lanes[ref.lane.offset].state {
+    case .idle: reroute(ref)
+    case .ready: agenda.touchAllNodes()
+    case .pending, .unroutable, .parked: break
+    }
+  }
+
+  /// For a lane that is in no queue.
+  mutating func reroute(_ ref: LaneRef) {
+    let isEmpty = batches[ref.batch].lanes[ref.lane.offset].count == 0
+    batches[ref.batch].setState(isEmpty ? .idle : .pending, of: ref.lane)
+    if !isEmpty { agenda.route(ref) }
+  }
+
+  /// Only a batch's first lanes are counted by key; with a million hosts the counts would outweigh the batch.
+  mutating func countQueued(_ tasks: Int, in ref: LaneRef) {
+    let lane = batches[ref.batch].lanes[ref.lane.offset]
+    guard tasks != 0, ref.lane.offset < SchedulerLimits.lanesCounted, let subject = lane.target.subject else { return }
+    let key = keys.open(subject)
+    keys.countQueued(tasks, of: key)
+    if tasks > 0 { keys.setExample(Int(lane.head), in: ref.batch, of: key) } else { keys.markChanged(key) }
+  }
+
+  // MARK: Sending
+
+  /// Follow it with `assign` calls and `commit`.
+  mutating func openShard(of batch: BatchID, on node: NodeID) -> ShardID {
+    shards.insert(ShardState(batch: batch, node: node, hasGate: nodes[node].report.enforcesLimits, at: now))
+  }
+
+  /// Moves the first tasks of a lane into a shard.
+  mutating func assign(_ number: Int, from ref: LaneRef, to shard: ShardID, into entries: inout [Shard.Entry]) {
+    let (profile, node, first) = (profile(of: ref), shards[shard].node, entries.count)
+    let stage = initialStage(profile, on: node)
+    batches[ref.batch].start(
+      number, from: ref.lane, in: shard, stage, typeIsRepeatable: nodes[profile.type].isRepeatable, into: &entries)
+    if !batches[ref.batch].losses.isEmpty {
+      nodes[node].crashes.mark(entries[first...].count { batches[ref.batch].tasks[Int($0.index)].hasLosses })
+    }
+    let key = enter(Transition(tasks: number, from: nil, to: stage), profile, shard, last: entries[entries.count - 1])
+    if let key, ref.lane.offset < SchedulerLimits.lanesCounted { keys.countQueued(-number, of: key) }
+  }
+
+  /// Moves a suspect, which is in no lane, into a shard.
+  mutating func assign(suspect index: Int, to shard: ShardID) -> Shard.Entry {
+    let (batch, node) = (shards[shard].batch, shards[shard].node)
+    let profile = profile(of: lane(of: index, in: batch))
+    let stage = initialStage(profile, on: node)
+    let entry = batches[batch].start(index, in: shard, stage, typeIsRepeatable: nodes[profile.type].isRepeatable)
+    nodes[node].crashes.mark(1)
+    enter(Transition(from: nil, to: stage), profile, shard, last: entry)
+    return entry
+  }
+
+  mutating func assign(copyOf entry: Shard.Entry, to shard: ShardID) {
+    let batch = shards[shard].batch
+    batches[batch].addCopy(of: Int(entry.index), in: shard)
+    enter(Transition(from: nil, to: .started), profile(of: lane(of: Int(entry.index), in: batch)), shard, last: entry)
+  }
+
+  /// Nil for a task that has a result, or that another shard has.
+  mutating func assign(adopted index: Int, to shard: ShardID) -> Shard.Entry? {
+    let batch = shards[shard].batch
+    guard batches[batch].tasks.indices.contains(index) else { return nil }
+    let profile = profile(of: lane(of: index, in: batch))
+    guard batches[batch].adopt(index, in: shard, typeIsRepeatable: nodes[profile.type].isRepeatable) else { return nil }
+    let task = batches[batch].tasks[index]
+    if task.hasLosses { nodes[shards[shard].node].crashes.mark(1) }
+    if let key = apply(Transition(from: nil, to: .sent), profile, shard) {
+      keys.setExample(index, in: batch, of: key)
+      if let limit = profile.limit { keys[key].limiter.assumeStart(limit, at: now) }
+    }
+    return Shard.Entry(index: UInt32(index), attempt: task.attempts + 1, isRepeatable: task.isRepeatable)
+  }
+
+  /// - Returns: nil for an empty shard, which is discarded.
+  mutating func commit(_ shard: ShardID, _ entries: [Shard.Entry]) -> Shard? {
+    guard !entries.isEmpty else {
+      shards.remove(shard)
+      return nil
+    }
+    let node = shards[shard].node
+    nodes[node].shardOpened(tasks: entries.count, at: now)
+    shards[shard].fill(entries, windowUse: nodes[node].window.unacknowledged)
+    if !shards[shard].hasGate { agenda.add(.awaitsSilence(shard)) }
+    return Shard(id: shard, node: nodes[node].name, batch: batches[shards[shard].batch].id, entries: entries)
+  }
+
+  /// A task that needs only a slot of its node is not followed to its start.
+  private func initialStage(_ profile: LaneProfile, on node: NodeID) -> Stage {
+    profile.target != .none || nodes[profile.type].isFlow || nodes[node].isWorker(nodes[profile.type].name)
+      ? .sent : .started
+  }
+
+  @discardableResult
+  private mutating func enter(
+    _ transition: Transition, _ profile: LaneProfile, _ shard: ShardID, last: Shard.Entry
+  ) -> KeyID? {
+    guard let key = apply(transition, profile, shard) else { return nil }
+    let batch = shards[shard].batch
+    keys.setExample(Int(last.index), in: batch, of: key)
+    guard let limit = profile.limit else { return key }
+    keys[key].limiter.charge(transition.tasks, limit, at: now)
+    if let rate = limit.ratePerSecond, case let interval = Duration(secondsClamped: 1 / rate),
+      interval >= SchedulerLimits.journaledInterval, let start = keys[key].limiter.lastStart
+    {
+      let pause = KeyPause(
+        batch: batches[batch].id, index: Int(last.index), key: profile.target.subject, until: start + interval,
+        interval: interval)
+      effects.append(.paused(pause))
+    }
+    return key
+  }
+
+  // MARK: On the node
+
+  mutating func setStage(_ stage: Stage, of index: Int, in shard: ShardID) {
+    let batch = shards[shard].batch
+    let task = batches[batch].tasks[index]
+    guard task.stage != stage, !task.isHedged else { return }
+    batches[batch].setStage(stage, of: index)
+    apply(Transition(from: task.stage, to: stage), batches[batch].profile(of: task.lane), shard)
+    if stage == .started { shards[shard].endRecall(of: index) }
+  }
+
+  /// Takes an outstanding task off its node. The caller then ends it, queues it, or drops this copy.
+  ///
+  /// - Parameter milliseconds: the duration of its attempt, if it ran to its end.
+  mutating func release(_ index: Int, from shard: ShardID, milliseconds: Double? = nil) {
+    let (batch, node) = (shards[shard].batch, shards[shard].node)
+    let task = batches[batch].tasks[index]
+    let transition = Transition(from: task.stage, to: nil, milliseconds: milliseconds)
+    nodes[node].taskLeft(wasAcknowledged: shards[shard].isAcknowledged)
+    if task.hasLosses { nodes[node].crashes.mark(-1) }
+    if batches[batch].lanes[task.lane.offset].target == .none, !nodes[node].hasWorkers {
+      shards[shard].apply(transition)
+    } else {
+      apply(transition, batches[batch].profile(of: task.lane), shard)
+    }
+  }
+
+  /// Releases a task whose result is no longer wanted from this shard, and has the node cancel it.
+  mutating func abandon(_ index: Int, in shard: ShardID) {
+    release(index, from: shard)
+    if shards[shard].isTransmitted { batches[shards[shard].batch].markActed(index) }
+    agenda.touch(shards[shard].node)
+    agenda.cancel(index, in: shard)
+  }
+
+  /// Returns the rate that a task was charged, if its node's gate never let it start.
+  mutating func refund(_ index: Int, of shard: ShardID) {
+    let profile = profile(of: lane(of: index, in: shards[shard].batch))
+    guard shards[shard].hasGate, let limit = profile.limit, let key = profile.target.subject.flatMap(keys.id(of:))
+    else {
+      return
+    }
+    keys[key].limiter.refund(limit, at: now)
+  }
+
+  @discardableResult
+  private mutating func apply(_ transition: Transition, _ profile: LaneProfile, _ shard: ShardID) -> KeyID? {
+    let node = shards[shard].node
+    shards[shard].apply(transition)
+    if nodes[node].hasWorkers, case let type = nodes[profile.type].name {
+      nodes[node].apply(transition, toWorker: type)
+    }
+    return keys.apply(transition, profile, on: node, hasGate: shards[shard].hasGate, at: now)
+  }
+
+  // MARK: Ending
+
+  /// Ends a task that was released from the shard.
+  mutating func finish(
+    _ index: Int, of shard: ShardID, _ status: TaskState, _ detail: TaskEnd.Detail, _ end: AttemptEnd?
+  ) {
+    // Field by field, because a copy of the shard would retain its entries.
+    let (batch, node, origin) = (shards[shard].batch, shards[shard].node, shards[shard].origin)
+    batches[batch].move(index, to: status)
+    let task = batches[batch].tasks[index]
+    effects.append(
+      .taskEnded(
+        TaskEnd(
+          batch: batches[batch].id, index: index, status: status, detail: detail,
+          node: end?.isLostTask == true ? nil : nodes[node].name, attempts: Int(task.attempts),
+          mayHaveActed: task.mayHaveActed,
+          queuedMilliseconds: (origin - batches[batch].addedAt).inMilliseconds + (end?.startedMilliseconds ?? 0),
+          durationMilliseconds: end?.durationMilliseconds ?? (now - origin).inMilliseconds,
+          target: batches[batch].lanes[task.lane.offset].target)))
+  }
+
+  /// Cancels a task that no node has.
+  mutating func cancelWaiting(_ index: Int, in batch: BatchID, _ detail: TaskEnd.Detail) {
+    let task = batches[batch].tasks[index]
+    batches[batch].move(index, to: .cancelled)
+    effects.append(
+      .taskEnded(
+        TaskEnd(
+          batch: batches[batch].id, index: index, status: .cancelled, detail: detail, attempts: Int(task.attempts),
+          mayHaveActed: task.mayHaveActed, queuedMilliseconds: (now - batches[batch].addedAt).inMilliseconds)))
+  }
+
+  mutating func endIfDone(_ batch: BatchID) {
+    guard batches.contains(batch), batches[batch].hasEnded else { return }
+    effects.append(.batchEnded(batches[batch].id, BatchProgress(batch, in: self)))
+    for use in batches[batch].types { nodes.release(use.type) }
+    batches.remove(batch)
+    agenda.add(.retired(batch))
+  }
+
+  // MARK: Wakeups
+
+  /// Something other than the node's credit has changed.
+  mutating func recheck(_ node: NodeID) {
+    nodes[node].linger.recheck()
+    agenda.touch(node)
+  }
+
+  mutating func backOff(_ node: NodeID, atLeast least: Duration = .zero) {
+    nodes[node].backOff(atLeast: least, at: now)
+    timers.set(nodes[node].backoffUntil, .node(node))
+    // Other nodes may now relieve it.
+    agenda.touchAllNodes()
+  }
+
+  mutating func wake(_ key: KeyID, at due: Instant) {
+    if keys[key].setAlarm(due, at: now) { timers.set(due, .key(key)) }
+  }
+
+  /// - Parameter earliest: lets the loop run between two slices of tasks that are due.
+  mutating func arm(_ kind: BatchSchedule.Kind, of batch: BatchID, notBefore earliest: Instant = .zero) {
+    let origin = batches[batch].addedAt
+    guard let due = batches[batch].schedule[kind].arm(origin: origin, notBefore: earliest) else { return }
+    timers.set(due, .scheduled(batch, kind))
+  }
+
+  /// - Returns: whether the key was not paused before.
+  @discardableResult
+  mutating func pause(_ key: TaskKey, until end: Instant) -> Bool {
+    let end = min(end, now + SchedulerLimits.pauseCap)
+    guard end > now else { return false }
+    let id = keys.open(key)
+    let wasPaused = keys[id].pausedUntil > now
+    if keys[id].pause(until: end) { keys.markChanged(id) }
+    return !wasPaused
+  }
+
+  /// A slow rate that an earlier coordinator charged.
+  mutating func restorePace(of key: TaskKey, until end: Instant, _ interval: Duration) {
+    guard end > now else { return }
+    let id = keys.open(key)
+    keys[id].limiter.inherit(RateDebt(lastStart: end + (.zero - interval), settled: end))
+    keys.markChanged(id)
+  }
+
+  func isPaused(_ target: TaskTarget) -> Bool {
+    target.key.flatMap(keys.id(of:)).map { keys[$0].pausedUntil > now } ?? false
+  }
+}

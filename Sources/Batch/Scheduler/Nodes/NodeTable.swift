@@ -1,0 +1,156 @@
+import Clockwork
+import Messages
+
+/// A task type that a batch uses, and the nodes that satisfy its constraint.
+struct TypeState: Sendable {
+  let constraint: NodeConstraint
+  /// The type's name, as nodes look up their workers.
+  let name: TaskKey
+  /// A flow needs a connection to start, and afterwards only now and then.
+  let isFlow: Bool
+  /// In the order of their appearance.
+  fileprivate(set) var nodes: [NodeID] = []
+  /// Whether all of these nodes declare it repeatable. Nodes of the first release never do.
+  fileprivate(set) var isRepeatable = false
+  fileprivate var batches = 0
+
+  fileprivate init(_ constraint: NodeConstraint) {
+    (self.constraint, name, isFlow) = (constraint, TaskKey(constraint.type.utf8), constraint.type == "flow")
+  }
+}
+
+/// The nodes, and which of the task types in use each of them can run.
+struct NodeTable: Sendable {
+  private var states = SlotTable<NodeID, NodeState>(vacant: .vacant)
+  private var byName: [String: NodeID] = [:]
+  /// In the order of their appearance.
+  private(set) var ids: [NodeID] = []
+  private var types = SlotTable<TypeID, TypeState>(vacant: TypeState(NodeConstraint(type: "")))
+  private var byConstraint: [NodeConstraint: TypeID] = [:]
+  /// By node slot.
+  private var typesOfNode: [[TypeID]] = []
+  private var lastLife: UInt64
+
+  /// Lives start at a random number, so that those in the journal are not mistaken for new ones.
+  init(seed: UInt64) {
+    var lives = SplitMix64(seed: ~seed)
+    lastLife = lives.next() >> 1
+  }
+
+  var typeIDs: [TypeID] { types.ids }
+
+  func id(of name: String) -> NodeID? { byName[name] }
+
+  func contains(_ id: NodeID) -> Bool { states.contains(id) }
+
+  subscript(id: NodeID) -> NodeState {
+    @inline(__always) _read { yield states[id] }
+    @inline(__always) _modify { yield &states[id] }
+  }
+
+  subscript(id: TypeID) -> TypeState {
+    @inline(__always) _read { yield types[id] }
+  }
+
+  func node(_ node: NodeID, runs type: TypeID) -> Bool { typesOfNode[Int(node.slot)].contains(type) }
+
+  func hasOpenNode(for type: TypeID) -> Bool { types[type].nodes.contains { states[$0].report.availability == .open } }
+
+  /// Whether any node has the type, with or without the required tags.
+  func hasNodeIgnoringTags(for type: TypeID) -> Bool {
+    ids.contains { states[$0].report.taskTypes.contains(types[type].constraint.type) }
+  }
+
+  // MARK: Nodes
+
+  mutating func add(_ report: NodeReport) -> NodeID {
+    lastLife += 1
+    let node = states.insert(NodeState(report, life: lastLife))
+    if Int(node.slot) == typesOfNode.count { typesOfNode.append([]) }
+    byName[report.name] = node
+    ids.append(node)
+    match(node)
+    return node
+  }
+
+  /// - Returns: whether anything changed that routing depends on. Most reports change only the load.
+  mutating func update(_ node: NodeID, _ report: NodeReport) -> Bool {
+    let old = states[node].report
+    states[node].update(report)
+    let hasOtherTypes = old.taskTypes != report.taskTypes || old.tags != report.tags
+    if hasOtherTypes || old.repeatableTypes != report.repeatableTypes { match(node) }
+    return hasOtherTypes || old.availability != report.availability || old.enforcesLimits != report.enforcesLimits
+      || old.connectionsPerHost != report.connectionsPerHost
+  }
+
+  /// The node does not get this type again until its next report.
+  mutating func withdraw(_ type: TypeID, from node: NodeID) {
+    states[node].withdraw(types[type].constraint.type)
+    match(node)
+  }
+
+  mutating func remove(_ node: NodeID) {
+    for type in exchange(&typesOfNode[Int(node.slot)], with: []) {
+      types[type].nodes.removeAll { $0 == node }
+      updateRepeatable(type)
+    }
+    byName[states[node].name] = nil
+    ids.removeAll { $0 == node }
+    states.remove(node)
+  }
+
+  /// The end of an exchange may show that another process now has the node's name.
+  mutating func record(_ end: ShardEnd, of node: NodeID, sentAt: Instant, at now: Instant) {
+    states[node].crashes.record(end, sentAt: sentAt, at: now, lastLife: &lastLife)
+  }
+
+  // MARK: Types
+
+  func id(of constraint: NodeConstraint) -> TypeID? { byConstraint[constraint] }
+
+  /// For one more batch that uses the type.
+  mutating func retain(_ constraint: NodeConstraint) -> TypeID {
+    let type = byConstraint[constraint] ?? addType(constraint)
+    types[type].batches += 1
+    return type
+  }
+
+  mutating func release(_ type: TypeID) {
+    types[type].batches -= 1
+    guard types[type].batches == 0 else { return }
+    for node in types[type].nodes { typesOfNode[Int(node.slot)].removeAll { $0 == type } }
+    byConstraint[types[type].constraint] = nil
+    types.remove(type)
+  }
+
+  private mutating func addType(_ constraint: NodeConstraint) -> TypeID {
+    let type = types.insert(TypeState(constraint))
+    byConstraint[constraint] = type
+    for node in ids where constraint.isMet(by: states[node].report) { link(node, type) }
+    updateRepeatable(type)
+    return type
+  }
+
+  private mutating func match(_ node: NodeID) {
+    for type in types.ids {
+      let isMet = types[type].constraint.isMet(by: states[node].report)
+      if isMet, !self.node(node, runs: type) { link(node, type) }
+      if !isMet, self.node(node, runs: type) {
+        types[type].nodes.removeAll { $0 == node }
+        typesOfNode[Int(node.slot)].removeAll { $0 == type }
+      }
+      updateRepeatable(type)
+    }
+  }
+
+  private mutating func link(_ node: NodeID, _ type: TypeID) {
+    types[type].nodes.append(node)
+    typesOfNode[Int(node.slot)].append(type)
+  }
+
+  private mutating func updateRepeatable(_ type: TypeID) {
+    let (name, nodes) = (types[type].constraint.type, types[type].nodes)
+    let isRepeatable = !nodes.isEmpty && nodes.allSatisfy { states[$0].report.repeatableTypes.contains(name) }
+    types[type].isRepeatable = isRepeatable
+  }
+}

@@ -1,0 +1,161 @@
+import Clockwork
+import Messages
+
+/// Decides where a lane waits: in a run queue, in the wait queue of its key, or for a node that can run it.
+///
+/// A lane with a host or key goes to its home, the node that ranks highest for it in rendezvous hashing, so that DNS
+/// results, connections and the lease are reused. It spills to the next node when the home's connections are in use.
+struct Router: Sendable {
+  private enum Route {
+    case queue(QueueID, credit: Int)
+    case park(Admission.Obstacle)
+    case unroutable
+  }
+
+  var queues = RunQueues()
+  private var unroutable: [BatchID: [LaneID]] = [:]
+
+  mutating func handle(_ event: Agenda.Event, _ ledger: inout Ledger) {
+    switch event {
+    case .nodesChanged(let opened): rehome(opened: opened, &ledger)
+    case .retired(let batch):
+      queues.remove(batch)
+      unroutable[batch] = nil
+    case .resumed(let batch): queues.resume(batch)
+    case .reprioritized(let batch):
+      guard ledger.batches.isActive(batch), !ledger.batches[batch].lanes.isEmpty else { return }
+      queues.setPriority(ledger.batches[batch].priority(of: LaneID(0)), of: batch)
+    case .limitsChanged(let batch): retry(batch, &ledger)
+    case .hasSuspects, .awaitsSilence, .keyPaused: break
+    }
+  }
+
+  /// Routes the pending lanes, and the parked ones whose key has changed.
+  mutating func run(_ ledger: inout Ledger) {
+    for ref in ledger.agenda.drainLanes() where ledger.batches.isActive(ref.batch) {
+      follow(route(ref, ledger), ref, &ledger)
+    }
+    for key in ledger.keys.drainChanged() {
+      if !ledger.keys[key].waiters.isEmpty { wakeWaiters(of: key, &ledger) }
+      if ledger.keys[key].pausedUntil > ledger.now { ledger.wake(key, at: ledger.keys[key].pausedUntil) }
+      ledger.keys.forgetIfUnused(key, at: ledger.now)
+    }
+  }
+
+  // MARK: Choosing
+
+  /// Nil for an empty lane.
+  private func route(_ ref: LaneRef, _ ledger: borrowing Ledger) -> Route? {
+    guard let admission = Admission(ref, ledger) else { return nil }
+    let type = admission.profile.type
+    guard !admission.runsAnywhere, let subject = admission.profile.target.subject else {
+      return .queue(QueueID(type: type, home: .none), credit: .max)
+    }
+    func isEligible(_ node: NodeID) -> Bool {
+      ledger.nodes[node].report.availability == .open && admission.permits(node, ledger)
+    }
+    func best(where isWanted: (NodeID) -> Bool) -> NodeID? {
+      var best: (node: NodeID, rank: UInt64)?
+      for node in ledger.nodes[type].nodes {
+        let rank = subject.rank(ofNodeWithSeed: ledger.nodes[node].seed)
+        if best.map({ rank > $0.rank }) ?? true, isEligible(node), isWanted(node) { best = (node, rank) }
+      }
+      return best?.node
+    }
+    let holder = admission.leaseHolder(ledger).flatMap {
+      isEligible($0) && ledger.nodes.node($0, runs: type) ? $0 : nil
+    }
+    guard let home = holder ?? best(where: { _ in true }) else { return .unroutable }
+    switch admission.verdict(on: home, ledger) {
+    case .send(let credit): return .queue(QueueID(type: type, home: home), credit: credit)
+    case .wait(let obstacle):
+      let other = obstacle.isLocal ? best { admission.verdict(on: $0, ledger).credit > 0 } : nil
+      guard let other else { return .park(obstacle) }
+      return .queue(QueueID(type: type, home: other), credit: admission.verdict(on: other, ledger).credit)
+    }
+  }
+
+  private mutating func follow(_ route: Route?, _ ref: LaneRef, _ ledger: inout Ledger) {
+    let lane = ledger.batches[ref.batch].lanes[ref.lane.offset]
+    switch route {
+    case nil: ledger.batches[ref.batch].setState(.idle, of: ref.lane)
+    case .queue(let queue, _):
+      ledger.batches[ref.batch].setState(.ready, of: ref.lane)
+      queues.append(
+        ref, to: queue, priority: ledger.batches[ref.batch].priority(of: ref.lane), hasKey: lane.target.key != nil)
+      ledger.agenda.touchAllNodes()
+    case .park(let obstacle):
+      let key = ledger.keys.open(obstacle.key)
+      ledger.keys[key].waiters.append(ref, kind: lane.kind, port: lane.port)
+      keepParked(ref, at: key, obstacle, &ledger)
+    case .unroutable:
+      ledger.batches[ref.batch].setState(.unroutable, of: ref.lane)
+      unroutable[ref.batch, default: []].append(ref.lane)
+    }
+  }
+
+  // MARK: Waiting for a key
+
+  private func keepParked(_ ref: LaneRef, at key: KeyID, _ obstacle: Admission.Obstacle, _ ledger: inout Ledger) {
+    ledger.batches[ref.batch].setState(.parked(obstacle.reason), of: ref.lane, pauseEnd: obstacle.until)
+    guard let until = obstacle.until else { return }
+    if let limit = ledger.profile(of: ref).limit { ledger.keys[key].limiter.track(limit, at: ledger.now) }
+    ledger.wake(key, at: until)
+  }
+
+  /// Every group gets lanes into the run queues, which then decide fairly who uses the credit.
+  private mutating func wakeWaiters(of key: KeyID, _ ledger: inout Ledger) {
+    let groups = ledger.keys[key].waiters.removeFirst(SchedulerLimits.groupsPerWake)
+    var isIncomplete = !ledger.keys[key].waiters.isEmpty
+    for var group in groups where ledger.batches.isActive(group.batch) {
+      if wake(&group, at: key, &ledger) { isIncomplete = true }
+      ledger.keys[key].waiters.append(group)
+    }
+    // The woken lanes may be unable to go, and then nothing else would wake the others.
+    if isIncomplete { ledger.wake(key, at: ledger.now + SchedulerLimits.linger) }
+  }
+
+  /// - Returns: whether lanes are left that were not examined.
+  private mutating func wake(_ group: inout WaitQueue.Group, at key: KeyID, _ ledger: inout Ledger) -> Bool {
+    var woken = 0
+    while let lane = group.lanes.first {
+      let ref = LaneRef(batch: group.batch, lane: lane)
+      let route = route(ref, ledger)
+      if case .park(let obstacle) = route, ledger.keys.id(of: obstacle.key) == key {
+        keepParked(ref, at: key, obstacle, &ledger)
+        return false
+      }
+      if case .queue(_, let credit) = route {
+        guard woken < credit else { return true }
+        woken += Int(ledger.batches[ref.batch].lanes[lane.offset].count)
+      }
+      _ = group.lanes.popFirst()
+      follow(route, ref, &ledger)
+    }
+    return false
+  }
+
+  // MARK: Changes
+
+  /// Lanes with only a host stay where they are unless they must move: a batch may have millions, and a node that has
+  /// nothing to do relieves the others anyway.
+  private mutating func rehome(opened: Bool, _ ledger: inout Ledger) {
+    for queue in queues.homeQueues {
+      let isOrphaned = !ledger.nodes.contains(queue.home) || !ledger.nodes.node(queue.home, runs: queue.type)
+      let hasAlternative = ledger.nodes[queue.type].nodes.contains {
+        $0 != queue.home && ledger.nodes[$0].report.availability == .open
+      }
+      let mustMove = isOrphaned || hasAlternative && ledger.nodes[queue.home].report.availability != .open
+      guard mustMove || hasAlternative && opened else { continue }
+      for ref in queues.drain(queue, keysOnly: !mustMove) { ledger.reroute(ref) }
+    }
+    if opened { for batch in unroutable.keys.sorted(by: { $0.slot < $1.slot }) { retry(batch, &ledger) } }
+    ledger.keys.markAllWithWaiters()
+    ledger.agenda.touchAllNodes()
+  }
+
+  private mutating func retry(_ batch: BatchID, _ ledger: inout Ledger) {
+    guard let lanes = unroutable.removeValue(forKey: batch), ledger.batches.isActive(batch) else { return }
+    for lane in lanes { ledger.reroute(LaneRef(batch: batch, lane: lane)) }
+  }
+}

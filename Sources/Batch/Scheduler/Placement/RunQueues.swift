@@ -1,0 +1,152 @@
+import Clockwork
+
+/// A run queue: the lanes of one type that any node may serve, or those whose home is one node.
+struct QueueID: Hashable, Sendable {
+  let type: TypeID
+  /// `.none` for the shared queue.
+  let home: NodeID
+}
+
+/// Lanes that wait for a node's credit, and the fair share of each batch.
+struct RunQueues: Sendable {
+  private struct Queue: Sendable {
+    /// An entry is stale if its pass is below its batch's, or its stream is gone.
+    var turns = MinHeap<Turn>()
+    var streams: [BatchID: LaneStream] = [:]
+    /// Batches with an entry in `turns`. A suspended batch loses its entry and keeps its stream.
+    var inTurn: Set<BatchID> = []
+  }
+
+  private struct Account: Sendable {
+    let order: UInt64
+    /// Tasks sent over their weight.
+    var pass = 0.0
+    /// Where it has a stream.
+    var queues: Set<QueueID> = []
+  }
+
+  /// None is without a stream.
+  private var queues: [QueueID: Queue] = [:]
+  private var byHome: [NodeID: [QueueID]] = [:]
+  private var accounts: [BatchID: Account] = [:]
+  private var lastOrder: UInt64 = 0
+  /// The highest pass that was served. A batch that becomes ready starts from here.
+  private var latestPass = 0.0
+
+  var isEmpty: Bool { queues.isEmpty }
+  var hasHomeQueues: Bool { byHome.count > (byHome[.none] == nil ? 0 : 1) }
+
+  /// In a reproducible order.
+  var homeQueues: [QueueID] { byHome.filter { $0.key != .none }.sorted { $0.key.slot < $1.key.slot }.flatMap(\.value) }
+
+  func queues(at home: NodeID) -> [QueueID] { byHome[home] ?? [] }
+
+  func first(of batch: BatchID, in queue: QueueID) -> (lane: LaneID, priority: Int8)? {
+    queues[queue]?.streams[batch]?.first
+  }
+
+  // MARK: Lanes
+
+  mutating func register(_ batch: BatchID) {
+    lastOrder += 1
+    accounts[batch] = Account(order: lastOrder)
+  }
+
+  mutating func append(_ ref: LaneRef, to queue: QueueID, priority: Int8, hasKey: Bool) {
+    if queues[queue] == nil { byHome[queue.home, default: []].append(queue) }
+    let isNew = queues[queue]?.streams[ref.batch] == nil
+    queues[queue, default: Queue()].streams[ref.batch, default: LaneStream()]
+      .append(ref.lane, priority: priority, hasKey: hasKey)
+    guard isNew else { return }
+    if accounts[ref.batch]?.queues.isEmpty == true { catchUp(ref.batch, to: latestPass) }
+    accounts[ref.batch]?.queues.insert(queue)
+    addTurn(of: ref.batch, to: queue)
+  }
+
+  mutating func removeFirst(of batch: BatchID, in queue: QueueID) {
+    queues[queue]?.streams[batch]?.removeFirst()
+    if first(of: batch, in: queue) == nil { removeStream(of: batch, from: queue) }
+  }
+
+  /// Removes lanes that are to be routed again.
+  ///
+  /// - Parameter keysOnly: leaves streams without a declared key.
+  mutating func drain(_ queue: QueueID, keysOnly: Bool) -> [LaneRef] {
+    let streams = (queues[queue]?.streams ?? [:]).filter { !keysOnly || $0.value.hasKeys }
+    return streams.sorted { $0.key.slot < $1.key.slot }.flatMap { batch, stream in
+      removeStream(of: batch, from: queue)
+      return stream.all.map { LaneRef(batch: batch, lane: $0) }
+    }
+  }
+
+  private mutating func removeStream(of batch: BatchID, from queue: QueueID) {
+    queues[queue]?.streams[batch] = nil
+    accounts[batch]?.queues.remove(queue)
+    guard queues[queue]?.streams.isEmpty == true else { return }
+    queues[queue] = nil
+    byHome[queue.home]?.removeAll { $0 == queue }
+    if byHome[queue.home]?.isEmpty == true { byHome[queue.home] = nil }
+  }
+
+  // MARK: Turns
+
+  /// Repairs stale entries on the way.
+  mutating func next(in queue: QueueID, _ batches: borrowing BatchTable) -> Turn? {
+    while let first = queues[queue]?.turns.first {
+      guard let current = turn(of: first.batch, in: queue), !batches[first.batch].isSuspended else {
+        _ = queues[queue]?.turns.removeFirst()
+        queues[queue]?.inTurn.remove(first.batch)
+        continue
+      }
+      guard first.pass < current.pass else { return first }
+      queues[queue]?.turns.replaceFirst(with: current)
+    }
+    return nil
+  }
+
+  /// The current turns of all batches in a queue, suspended ones included, in no order.
+  func turns(in queue: QueueID) -> [Turn] { queues[queue]?.streams.keys.compactMap { turn(of: $0, in: queue) } ?? [] }
+
+  mutating func beginServing(_ turn: Turn) {
+    latestPass = max(latestPass, turn.pass)
+    catchUp(turn.batch, to: latestPass - SchedulerLimits.turnsBehind)
+  }
+
+  mutating func charge(_ batch: BatchID, tasks: Int, priority: Int8) {
+    accounts[batch]?.pass += Double(tasks) / Turn.weight(ofPriority: priority)
+  }
+
+  private mutating func catchUp(_ batch: BatchID, to pass: Double) {
+    if let own = accounts[batch]?.pass, own < pass { accounts[batch]?.pass = pass }
+  }
+
+  private func turn(of batch: BatchID, in queue: QueueID) -> Turn? {
+    guard let priority = first(of: batch, in: queue)?.priority, let account = accounts[batch] else { return nil }
+    return Turn(pass: account.pass, priority: priority, order: account.order, batch: batch, queue: queue)
+  }
+
+  private mutating func addTurn(of batch: BatchID, to queue: QueueID) {
+    guard let turn = turn(of: batch, in: queue), queues[queue]?.inTurn.insert(batch).inserted == true else { return }
+    queues[queue]?.turns.insert(turn)
+  }
+
+  // MARK: Batches
+
+  mutating func remove(_ batch: BatchID) {
+    for queue in accounts.removeValue(forKey: batch)?.queues ?? [] { removeStream(of: batch, from: queue) }
+  }
+
+  mutating func resume(_ batch: BatchID) {
+    catchUp(batch, to: latestPass)
+    for queue in accounts[batch]?.queues ?? [] { addTurn(of: batch, to: queue) }
+  }
+
+  mutating func setPriority(_ priority: Int8, of batch: BatchID) {
+    for queue in accounts[batch]?.queues ?? [] {
+      queues[queue]?.streams[batch]?.merge(into: priority)
+      var turns = MinHeap<Turn>()
+      for old in queues[queue]?.turns.elements ?? [] { turns.insert(turn(of: old.batch, in: queue) ?? old) }
+      queues[queue]?.turns = turns
+    }
+  }
+}

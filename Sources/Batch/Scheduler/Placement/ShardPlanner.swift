@@ -1,0 +1,216 @@
+import Clockwork
+import Messages
+
+/// Decides which node gets the next shard, of which batch, and how large it is.
+struct ShardPlanner: Sendable {
+  /// The node with most credit goes first; among equals the oldest.
+  private struct Candidate: Comparable {
+    let credit: Int
+    let age: Int
+    let node: NodeID
+
+    static func < (left: Candidate, right: Candidate) -> Bool { (right.credit, left.age) < (left.credit, right.age) }
+  }
+
+  private var router = Router()
+  /// Of the current round.
+  private var shares: [BatchID: BatchShares] = [:]
+  /// Batches that were sent a shard in the current round.
+  private var served: [BatchID] = []
+
+  mutating func register(_ batch: BatchID) { router.queues.register(batch) }
+
+  mutating func handle(_ event: Agenda.Event, _ ledger: inout Ledger) { router.handle(event, &ledger) }
+
+  mutating func route(_ ledger: inout Ledger) { router.run(&ledger) }
+
+  /// Sends all that can be sent.
+  ///
+  /// - Returns: the batches that were sent a shard.
+  mutating func dispatch(_ ledger: inout Ledger) -> [BatchID] {
+    if !shares.isEmpty { shares = [:] }
+    while case let touched = ledger.agenda.drainTouched(), touched.all || !touched.nodes.isEmpty {
+      guard !router.queues.isEmpty else { break }
+      var isAnyStuck = touched.all
+      if touched.all {
+        serveAll(&ledger)
+      } else {
+        for node in touched.nodes where ledger.nodes.contains(node) {
+          if ledger.nodes[node].credit >= ledger.nodes[node].linger.awaitedCredit { while serve(node, &ledger) {} }
+          isAnyStuck = isAnyStuck || !router.queues.queues(at: node).isEmpty
+        }
+      }
+      if router.queues.hasHomeQueues { relieve(by: isAnyStuck ? ledger.nodes.ids : touched.nodes, &ledger) }
+    }
+    return exchange(&served, with: [])
+  }
+
+  // MARK: Serving
+
+  private mutating func serveAll(_ ledger: inout Ledger) {
+    var candidates = MinHeap<Candidate>()
+    for (age, node) in ledger.nodes.ids.enumerated() {
+      ledger.nodes[node].linger.recheck()
+      guard ledger.nodes[node].acceptsShards(at: ledger.now) else { continue }
+      candidates.insert(Candidate(credit: ledger.nodes[node].credit, age: age, node: node))
+    }
+    while let next = candidates.removeFirst(), !router.queues.isEmpty {
+      guard serve(next.node, &ledger) else { continue }
+      candidates.insert(Candidate(credit: ledger.nodes[next.node].credit, age: next.age, node: next.node))
+    }
+  }
+
+  /// Sends the node one shard.
+  ///
+  /// - Returns: whether a shard was sent or a lane was moved.
+  private mutating func serve(_ node: NodeID, _ ledger: inout Ledger) -> Bool {
+    guard ledger.nodes[node].acceptsShards(at: ledger.now) else { return false }
+    let queues = (router.queues.queues(at: .none) + router.queues.queues(at: node)).filter { canRun($0, node, ledger) }
+    guard var turn = queues.compactMap({ router.queues.next(in: $0, ledger.batches) }).min() else { return false }
+    let (total, smallest) = (ledger.nodes[node].credit, ledger.nodes[node].smallestShard)
+    if !mayServe(turn, node, ledger) {
+      let others = queues.flatMap { router.queues.turns(in: $0) }.filter { mayServe($0, node, ledger) }
+      guard let other = others.min() else {
+        let credit = credit(of: node, for: turn.batch, ledger)
+        linger(node, for: credit > 0 ? total + 1 : total - credit + smallest, &ledger)
+        return false
+      }
+      turn = other
+    }
+    let (credit, share) = (credit(of: node, for: turn.batch, ledger), share(of: turn, for: node, ledger))
+    guard credit >= min(smallest, share) || hasLingered(node, ledger) else {
+      linger(node, for: min(smallest, share) + total - credit, &ledger)
+      return false
+    }
+    router.queues.beginServing(turn)
+    // Equal pieces, so that the last one is not tiny.
+    let pieces = (share + ledger.nodes[node].shardSize - 1) / ledger.nodes[node].shardSize
+    return fill(node, from: queues, of: turn.batch, size: min(credit, (share + pieces - 1) / pieces), &ledger)
+  }
+
+  private func canRun(_ queue: QueueID, _ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
+    ledger.nodes.node(node, runs: queue.type) && ledger.nodes[node].workerCredit(for: ledger.nodes[queue.type].name) > 0
+  }
+
+  private func mayServe(_ turn: Turn, _ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
+    !ledger.batches[turn.batch].isSuspended && credit(of: node, for: turn.batch, ledger) > 0
+      && !(turn.queue.home == .none && shares[turn.batch]?.isSpent(by: node) == true)
+  }
+
+  /// A batch with more tasks than fit leaves the node's reserve to batches that have few outstanding.
+  private func credit(of node: NodeID, for batch: BatchID, _ ledger: borrowing Ledger) -> Int {
+    let (credit, reserve) = (ledger.nodes[node].credit, ledger.nodes[node].reserve)
+    let isLarge = ledger.batches[batch].queued.ready > credit && ledger.batches[batch].counts.running >= reserve
+    return isLarge ? credit - reserve : credit
+  }
+
+  /// At least 1.
+  private mutating func share(of turn: Turn, for node: NodeID, _ ledger: borrowing Ledger) -> Int {
+    let ready = max(1, ledger.batches[turn.batch].queued.ready)
+    // If an equal part is far more than the node's window, nothing needs counting.
+    guard turn.queue.home == .none, ready / ledger.nodes.ids.count < 2 * ledger.nodes[node].windowSize else {
+      return ready
+    }
+    if shares[turn.batch] == nil {
+      let open = ledger.nodes[turn.queue.type].nodes.filter { ledger.nodes[$0].isOpen(at: ledger.now) }
+      shares[turn.batch] = BatchShares(ready: ready, capacities: open.map { max(1, ledger.nodes[$0].report.capacity) })
+    }
+    return max(
+      1, min(ready, shares[turn.batch]?.share(of: node, capacity: ledger.nodes[node].report.capacity) ?? ready))
+  }
+
+  private func hasLingered(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
+    guard let since = ledger.nodes[node].linger.since else { return false }
+    return ledger.now - since >= SchedulerLimits.linger
+      && ledger.nodes[node].exchanges < SchedulerLimits.exchangesBeforeWaiting
+  }
+
+  private func linger(_ node: NodeID, for credit: Int, _ ledger: inout Ledger) {
+    guard ledger.nodes[node].linger.wait(for: credit, at: ledger.now) else { return }
+    ledger.timers.set(ledger.now + SchedulerLimits.linger, .node(node))
+  }
+
+  // MARK: Relief
+
+  /// Lets nodes with nothing of their own to do serve the queues of homes that are a bottleneck.
+  private mutating func relieve(by helpers: [NodeID], _ ledger: inout Ledger) {
+    let stuck = router.queues.homeQueues.filter { isBottleneck($0.home, ledger) }
+    guard !stuck.isEmpty else { return }
+    for helper in helpers where ledger.nodes.contains(helper) {
+      for queue in stuck where queue.home != helper {
+        while !isBottleneck(helper, ledger), ledger.nodes[helper].acceptsShards(at: ledger.now),
+          canRun(queue, helper, ledger), let turn = router.queues.next(in: queue, ledger.batches)
+        {
+          let size = min(credit(of: helper, for: turn.batch, ledger), ledger.nodes[helper].shardSize)
+          guard fill(helper, from: [queue], of: turn.batch, size: size, &ledger) else { break }
+        }
+      }
+    }
+  }
+
+  private func isBottleneck(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
+    !ledger.nodes[node].isOpen(at: ledger.now) || ledger.nodes[node].isSaturated
+  }
+
+  /// A key without a host exists to keep its tasks on one node, and a lease should not rotate without need.
+  private func mayLeave(_ home: NodeID, _ admission: Admission, _ ledger: borrowing Ledger) -> Bool {
+    guard ledger.nodes[home].isOpen(at: ledger.now) else { return true }
+    if admission.leaseHolder(ledger) == home, ledger.nodes[home].freeCapacity > ledger.nodes[home].reserve {
+      return false
+    }
+    guard let key = admission.profile.target.key, key != admission.profile.target.host else { return true }
+    var (load, limit) = (0, 0)
+    for node in ledger.nodes.ids where ledger.nodes[node].report.availability == .open {
+      load += ledger.nodes[node].load
+      limit += ledger.nodes[node].load + max(0, ledger.nodes[node].credit)
+    }
+    return Double(limit) > SchedulerLimits.loadBound * Double(load)
+  }
+
+  // MARK: Filling a shard
+
+  /// - Returns: whether a shard was sent or a lane was moved.
+  private mutating func fill(
+    _ node: NodeID, from queues: [QueueID], of batch: BatchID, size: Int, _ ledger: inout Ledger
+  ) -> Bool {
+    let shard = ledger.openShard(of: batch, on: node)
+    var (entries, queues, hasMoved) = ([Shard.Entry](), queues, false)
+    while entries.count < size, let (queue, lane, priority) = firstLane(of: batch, in: queues) {
+      let ref = LaneRef(batch: batch, lane: lane)
+      let admission = Admission(ref, ledger)
+      let allowed = admission.map { $0.permits(node, ledger) ? $0.verdict(on: node, ledger).credit : 0 } ?? 0
+      let byWorker = ledger.nodes[node].workerCredit(for: ledger.nodes[queue.type].name)
+      let isRelief = queue.home != .none && queue.home != node
+      if byWorker <= 0 || isRelief && admission.map({ allowed == 0 || !mayLeave(queue.home, $0, ledger) }) == true {
+        queues.removeAll { $0 == queue }
+        continue
+      }
+      let waiting = Int(ledger.batches[batch].lanes[lane.offset].count)
+      let number = min(size - entries.count, waiting, allowed, byWorker)
+      if number > 0 { ledger.assign(number, from: ref, to: shard, into: &entries) }
+      router.queues.charge(batch, tasks: number, priority: priority)
+      hasMoved = true
+      guard number == waiting || number == allowed else { continue }
+      router.queues.removeFirst(of: batch, in: queue)
+      ledger.reroute(ref)
+    }
+    if hasMoved { ledger.nodes[node].linger.end() }
+    if let sent = ledger.commit(shard, entries) {
+      shares[batch]?.spend(entries.count, by: node)
+      ledger.effects.append(.send(sent))
+      if served.last != batch { served.append(batch) }
+    }
+    router.run(&ledger)
+    return hasMoved
+  }
+
+  private func firstLane(of batch: BatchID, in queues: [QueueID]) -> (QueueID, LaneID, priority: Int8)? {
+    var best: (QueueID, LaneID, priority: Int8)?
+    for queue in queues {
+      guard let first = router.queues.first(of: batch, in: queue), best.map({ first.priority > $0.priority }) ?? true
+      else { continue }
+      best = (queue, first.lane, first.priority)
+    }
+    return best
+  }
+}

@@ -1,0 +1,73 @@
+import Clockwork
+import Messages
+
+/// Recounts the ledger from its tasks. Debug builds do that for small batches after every input.
+enum Audit {
+  static func smallBatchesHold(_ ledger: Ledger) -> Bool {
+    ledger.batches.ids.allSatisfy { ledger.batches[$0].tasks.count > 256 || holds(ledger.batches[$0]) }
+      && ledger.nodes.ids.allSatisfy { ledger.nodes[$0].outstanding >= 0 && ledger.nodes[$0].exchanges >= 0 }
+  }
+
+  static func everythingHolds(_ ledger: Ledger) -> Bool {
+    ledger.batches.ids.allSatisfy { holds(ledger.batches[$0]) } && nodesHold(ledger) && keysHold(ledger)
+  }
+
+  private static func holds(_ batch: BatchState) -> Bool {
+    var (counts, held, hedged) = (TaskCounts(), ReasonCounts(), 0)
+    for task in batch.tasks {
+      counts.add(task.state)
+      if task.state == .running, let reason = task.stage.holdReason { held[reason] += 1 }
+      if task.isHedged { hedged += 1 }
+    }
+    let copies = batch.stragglers.copies
+    guard hedged == copies.count,
+      copies.keys.allSatisfy({ batch.tasks[$0].isHedged && batch.tasks[$0].state == .running }),
+      counts == batch.counts, held == batch.held, !batch.hasEnded
+    else { return false }
+    var (tally, inLanes) = (LaneTally(), 0)
+    for lane in batch.lanes {
+      guard lane.state != .pending, lane.state != .idle || lane.count == 0 else { return false }
+      tally.add(Int(lane.count), in: lane.state)
+      inLanes += Int(lane.count)
+    }
+    return tally == batch.queued && (batch.isCancelled || inLanes + batch.losses.waiting.count == counts.queued)
+  }
+
+  private static func nodesHold(_ ledger: Ledger) -> Bool {
+    var counts: [NodeID: SIMD3<Int>] = [:]
+    for id in ledger.shards.ids {
+      let shard = ledger.shards[id]
+      let tasks = ledger.outstanding(in: id).map { ledger.batches[shard.batch].tasks[$0] }
+      guard tasks.count == shard.remaining, tasks.count(where: { $0.stage != .started }) == shard.unstarted else {
+        return false
+      }
+      counts[shard.node, default: .zero] &+= [
+        tasks.count, shard.isAcknowledged ? 0 : tasks.count, tasks.count { $0.hasLosses },
+      ]
+    }
+    return ledger.nodes.ids.allSatisfy { id in
+      let node = ledger.nodes[id]
+      return counts[id] ?? .zero == [node.outstanding, node.window.unacknowledged, node.crashes.marked]
+    }
+  }
+
+  private static func keysHold(_ ledger: Ledger) -> Bool {
+    var counts: [TaskKey: (occupancy: Occupancy, queued: Int32)] = [:]
+    for batch in ledger.batches.ids {
+      for lane in ledger.batches[batch].lanes.prefix(SchedulerLimits.lanesCounted) where lane.count > 0 {
+        if let key = lane.target.subject { counts[key, default: (Occupancy(), 0)].queued += Int32(lane.count) }
+      }
+    }
+    for shard in ledger.shards.ids {
+      for index in ledger.outstanding(in: shard) {
+        let batch = ledger.shards[shard].batch
+        guard let key = ledger.target(of: index, in: batch).subject else { continue }
+        let transition = Transition(from: nil, to: ledger.batches[batch].tasks[index].stage)
+        counts[key, default: (Occupancy(), 0)].occupancy.apply(transition)
+      }
+    }
+    let active = ledger.keys.activity.filter { !$0.isIdle }
+    return active.count == counts.count
+      && active.allSatisfy { counts[$0.key]?.occupancy == $0.occupancy && counts[$0.key]?.queued == $0.queued }
+  }
+}

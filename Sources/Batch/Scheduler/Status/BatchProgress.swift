@@ -1,0 +1,97 @@
+package import Clockwork
+import Messages
+
+/// A batch as its submitter sees it. Tasks that a node holds count as queued.
+package struct BatchProgress: Sendable, Equatable {
+  package var counts = TaskCounts()
+  /// Attempts made after a task's first one, losses included.
+  package var retried = 0
+  /// Tasks that were started a second time while the first attempt still ran.
+  package var hedged = 0
+  package var isCancelled = false
+  package var isPaused = false
+  /// The main reason why tasks wait; nil when none does.
+  package var waitingFor: WaitingReason?
+  package var waiting = WaitingCounts()
+  /// Types of waiting tasks that no node has.
+  package var missingTaskTypes: [String] = []
+  /// Whether tasks with an adaptive limit wait because all open nodes are of older releases.
+  package var needsNewerNode = false
+
+  package init() {}
+
+  package func adding(retried: Int) -> BatchProgress {
+    var sum = self
+    sum.retried += retried
+    return sum
+  }
+
+  /// It reads only counters, so its cost does not depend on the number of tasks or keys.
+  init(_ id: BatchID, in ledger: Ledger) {
+    let batch = ledger.batches[id]
+    (counts, retried, hedged) = (batch.counts, batch.retried, batch.stragglers.hedged)
+    (isCancelled, isPaused) = (batch.isCancelled, batch.isPaused)
+    counts.showAsQueued(batch.held.total)
+    guard counts.waiting > 0, !isCancelled else { return }
+    let unserved = batch.types.filter { $0.waiting > 0 }.compactMap { use in
+      WaitingReason(ofType: use.type, ledger.nodes).map { (use: use, reason: $0) }
+    }
+    missingTaskTypes = unserved.filter { $0.reason == .taskType }.map { ledger.nodes[$0.use.type].constraint.type }
+    needsNewerNode = batch.queued.unroutable > 0 && unserved.isEmpty
+
+    waiting = WaitingCounts(of: counts.waiting)
+    for reason in HoldReason.allCases { waiting.add(batch.held[reason], reason.rawValue) }
+    if isPaused { waiting.addRest("paused") }
+    for (use, reason) in unserved { waiting.add(use.waiting, reason.name) }
+    let delayed = min(batch.schedule[.delay].count, batch.counts.backoff)
+    waiting.add(delayed, "delay")
+    waiting.add(batch.counts.backoff - delayed, "backoff")
+    for reason in HoldReason.allCases { waiting.add(batch.queued.parked[reason], reason.rawValue) }
+    waiting.add(batch.queued.unroutable, "limit")
+    waiting.addRest("capacity")
+    waitingFor = mainReason(of: batch, unserved: unserved.map(\.reason))
+  }
+
+  private func mainReason(of batch: BatchState, unserved: [WaitingReason]) -> WaitingReason? {
+    if isPaused, batch.counts.waiting > 0 { return .paused }
+    if let missing = unserved.first(where: { $0 == .taskType }) ?? unserved.first(where: { $0 == .tags }) {
+      return missing
+    }
+    if batch.counts.queued > 0, unserved.count == batch.types.count(where: { $0.waiting > 0 }) { return .nodeSuspect }
+    var tasks = batch.held
+    for reason in HoldReason.allCases { tasks[reason] += batch.queued.parked[reason] }
+    tasks[.capacity] += batch.queued.ready + batch.losses.waiting.count
+    if needsNewerNode { tasks[.limit] += batch.queued.unroutable }
+    if let most = HoldReason.allCases.max(by: { tasks[$0] < tasks[$1] }), tasks[most] > 0 {
+      return WaitingReason(
+        most, pauseEnd: batch.schedule.firstPauseEnd ?? batch.schedule[.retry].first.map(batch.moment))
+    }
+    if batch.counts.queued > 0 { return .nodeSuspect }
+    return batch.schedule[.retry].first.map { .backoff(until: batch.moment($0)) }
+      ?? batch.schedule[.delay].first.map { .delay(until: batch.moment($0)) }
+  }
+}
+
+/// A task that has no result yet.
+package struct TaskProgress: Sendable, Equatable {
+  package let state: TaskState
+  /// Attempts that have ended and count.
+  package let attempts: Int
+  /// Where it runs, and when it was sent there.
+  package let node: String?
+  package let sentAt: Instant?
+  /// The same for the second copy of a straggler.
+  package let secondNode: String?
+  package let secondSentAt: Instant?
+  package let waitingFor: WaitingReason?
+
+  init(_ index: Int, in batch: BatchID, _ ledger: Ledger) {
+    let task = ledger.batches[batch].tasks[index]
+    let first = task.state == .running ? ledger.shards[ledger.shard(of: task)] : nil
+    let second = ledger.batches[batch].stragglers.copies[index].map { ledger.shards[$0] }
+    (state, attempts) = (task.isHeld ? .queued : task.state, Int(task.attempts))
+    (node, sentAt) = (first.map { ledger.nodes[$0.node].name }, first?.sentAt)
+    (secondNode, secondSentAt) = (second.map { ledger.nodes[$0.node].name }, second?.sentAt)
+    waitingFor = WaitingReason(of: task, in: batch, ledger)
+  }
+}

@@ -1,0 +1,130 @@
+package import Clockwork
+import Messages
+
+/// An attempt that has started.
+package struct RunningTask: Sendable {
+  package let index: Int
+  package let node: String
+  package let sentAt: Instant
+}
+
+/// Tasks that wait for a type that no node has, or for tags that no node with that type has.
+package struct UnmetConstraint: Sendable {
+  package let constraint: NodeConstraint
+  /// Whether only the tags are missing.
+  package let hasType: Bool
+  package fileprivate(set) var tasks = 0
+  /// The batch with most of them.
+  package fileprivate(set) var batch: UUIDv7?
+  fileprivate var tasksOfBatch = 0
+}
+
+/// A node that has tasks and gets no new ones.
+package struct NodeInDoubt: Sendable {
+  package let name: String
+  package let availability: NodeReport.Availability
+  package let tasks: Int
+}
+
+/// Read-only queries about batches, shards and nodes. Those about a batch give nil once it has ended.
+extension Scheduler {
+  package var batchCount: Int { ledger.batches.count }
+
+  package func progress(of id: UUIDv7) -> BatchProgress? {
+    ledger.batches.id(of: id).map { BatchProgress($0, in: ledger) }
+  }
+
+  package func task(_ index: Int, of id: UUIDv7) -> TaskProgress? {
+    batch(id, with: index).map { TaskProgress(index, in: $0, ledger) }
+  }
+
+  func batch(_ id: UUIDv7, with index: Int) -> BatchID? {
+    ledger.batches.id(of: id).flatMap { ledger.batches[$0].tasks.indices.contains(index) ? $0 : nil }
+  }
+
+  func taskCount(of id: UUIDv7) -> Int? { ledger.batches.id(of: id).map { ledger.batches[$0].tasks.count } }
+
+  /// Over all batches that have not ended.
+  package var totals: TaskCounts {
+    ledger.batches.ids.reduce(into: TaskCounts()) { totals, batch in
+      totals.add(ledger.batches[batch].counts)
+      totals.showAsQueued(ledger.batches[batch].held.total)
+    }
+  }
+
+  /// The tasks that nodes can still be sent. Those in backoff keep no node busy but must not grow without bound, so
+  /// one in sixteen counts.
+  package func waitingTasks(of id: UUIDv7) -> Int? {
+    ledger.batches.id(of: id).map { max(ledger.batches[$0].counts.queued, ledger.batches[$0].counts.waiting / 16) }
+  }
+
+  /// Batches in which nothing can happen now: open ones without unfinished tasks, and those that wait only for a delay
+  /// or for nodes that do not exist.
+  ///
+  /// - Parameter knowsAll: whether every node of the cluster has reported its types.
+  package func idleBatches(knowsAll: Bool = true) -> Int {
+    ledger.batches.ids.count { id in
+      let batch = ledger.batches[id]
+      let counts = batch.counts
+      guard counts.running == 0, !batch.isCancelled else { return false }
+      if counts.queued == 0, batch.schedule[.delay].count >= counts.backoff { return true }
+      return knowsAll && batch.schedule[.deadline].first == nil
+        && (batch.isPaused || !batch.types.contains { $0.waiting > 0 && !ledger.nodes[$0.type].nodes.isEmpty })
+    }
+  }
+
+  /// The oldest first.
+  package func oldestRunning(of id: UUIDv7, upTo most: Int) -> [RunningTask] {
+    guard let batch = ledger.batches.id(of: id) else { return [] }
+    var found: [RunningTask] = []
+    for shard in ledger.shards.running(of: batch).prefix(SchedulerLimits.lanesSampled) where found.count < most {
+      let (node, sentAt) = (ledger.nodes[ledger.shards[shard].node].name, ledger.shards[shard].sentAt)
+      let started = ledger.outstanding(in: shard).filter { !ledger.batches[batch].tasks[$0].isHeld }
+      found += started.prefix(most - found.count).map { RunningTask(index: $0, node: node, sentAt: sentAt) }
+    }
+    return found
+  }
+
+  package var unmetConstraints: [UnmetConstraint] {
+    let missing = Set(ledger.nodes.typeIDs.filter { ledger.nodes[$0].nodes.isEmpty })
+    guard !missing.isEmpty else { return [] }
+    var unmet: [TypeID: UnmetConstraint] = [:]
+    for batch in ledger.batches.ids where !ledger.batches[batch].isCancelled && !ledger.batches[batch].isPaused {
+      for use in ledger.batches[batch].types where use.waiting > 0 && missing.contains(use.type) {
+        var entry =
+          unmet[use.type]
+          ?? UnmetConstraint(
+            constraint: ledger.nodes[use.type].constraint, hasType: ledger.nodes.hasNodeIgnoringTags(for: use.type))
+        entry.tasks += use.waiting
+        if use.waiting > entry.tasksOfBatch {
+          (entry.batch, entry.tasksOfBatch) = (ledger.batches[batch].id, use.waiting)
+        }
+        unmet[use.type] = entry
+      }
+    }
+    return Array(unmet.values)
+  }
+
+  package var nodesInDoubt: [NodeInDoubt] {
+    ledger.nodes.ids.compactMap { node in
+      let (availability, tasks) = (ledger.nodes[node].report.availability, ledger.nodes[node].outstanding)
+      guard tasks > 0, availability == .suspect || availability == .slow else { return nil }
+      return NodeInDoubt(name: ledger.nodes[node].name, availability: availability, tasks: tasks)
+    }
+  }
+
+  /// Whether the task is in this shard and has not ended.
+  package func isOut(_ index: Int, in shard: ShardID) -> Bool {
+    ledger.shards.contains(shard) && ledger.isOutstanding(index, in: shard)
+  }
+
+  /// Nil unless exactly one task of the shard has not ended.
+  func onlyTask(of shard: ShardID) -> Int? {
+    ledger.shards.contains(shard) && ledger.shards[shard].remaining == 1 ? ledger.outstanding(in: shard).first : nil
+  }
+
+  func firstDeadline(of shard: Shard) -> Instant? { Deadlines.first(of: shard, ledger) }
+
+  /// Recounts everything from the tasks; for tests.
+  package func recountHolds() -> Bool { Audit.everythingHolds(ledger) }
+}

@@ -1,0 +1,157 @@
+package import Clockwork
+package import Messages
+
+/// What is ahead of a task that waits for its key's limit.
+package struct QueuePosition: Sendable, Equatable {
+  package let limit: TaskLimit
+  /// Tasks of the key that have started.
+  package let running: Int
+  /// Tasks of the key that come first, over all batches; counted up to a million.
+  package let ahead: Int
+}
+
+/// A key whose limit holds tasks back, in the coordinator or at a gate.
+package struct ThrottledKey: Sendable {
+  package let key: TaskKey
+  package let limit: TaskLimit
+  package let tasks: Int
+  /// The batch with most of them, and one of its tasks: the scheduler does not know the names of keys.
+  package let batch: UUIDv7
+  package let example: Int
+}
+
+/// A host or custom key that is in use, over all batches.
+package struct KeyStatus: Sendable {
+  package let key: TaskKey?
+  package let running: Int
+  package let waiting: Int
+  /// A batch with the key, one of its tasks, and the limit of that task.
+  package let batch: UUIDv7
+  package let example: Int
+  package let limit: TaskLimit?
+}
+
+/// Read-only queries about hosts and keys. None of them visits all keys.
+extension Scheduler {
+  /// A snapshot that is shared instead of copied, for sorting off the event loop. Skip its idle entries.
+  package var keyActivity: [KeyActivity] { ledger.keys.activity }
+
+  /// Nil if no task of the key runs or waits.
+  package func status(of key: TaskKey) -> KeyStatus? {
+    guard let id = ledger.keys.id(of: key), !ledger.keys.activity(of: id).isIdle, let (batch, index) = example(of: id)
+    else { return nil }
+    return status(ofTask: index, in: ledger.batches[batch].id)
+  }
+
+  package func status(ofTask index: Int, in id: UUIDv7) -> KeyStatus? {
+    guard let batch = batch(id, with: index) else { return nil }
+    let profile = ledger.profile(of: ledger.lane(of: index, in: batch))
+    let activity = profile.target.subject.flatMap(ledger.keys.id(of:)).map(ledger.keys.activity(of:))
+    return KeyStatus(
+      key: profile.target.subject, running: activity?.running ?? 0, waiting: activity?.waiting ?? 0, batch: id,
+      example: index, limit: profile.limit)
+  }
+
+  /// Each call examines the next slots.
+  ///
+  /// - Returns: the throttled keys among them, and where the next call should begin.
+  package func throttledKeys(from slot: Int, examining count: Int) -> (keys: [ThrottledKey], next: Int) {
+    let end = min(slot + count, ledger.keys.activity.count)
+    let keys = (min(slot, end)..<end).compactMap(ledger.keys.id(at:)).compactMap(throttled)
+    return (keys, end == ledger.keys.activity.count ? 0 : end)
+  }
+
+  package func throttledKey(_ key: TaskKey) -> ThrottledKey? { ledger.keys.id(of: key).flatMap(throttled) }
+
+  /// Nil for a task that does not wait for a limit.
+  package func queuePosition(of index: Int, in id: UUIDv7) -> QueuePosition? {
+    guard let batch = batch(id, with: index), case let task = ledger.batches[batch].tasks[index],
+      WaitingReason(of: task, in: batch, ledger) == .limit, case let ref = LaneRef(batch: batch, lane: task.lane),
+      let limit = ledger.profile(of: ref).limit,
+      let key = ledger.profile(of: ref).target.subject.flatMap(ledger.keys.id(of:))
+    else { return nil }
+    let activity = ledger.keys.activity(of: key)
+    guard task.state == .queued else {
+      let ahead = heldAtLimit(in: batch).prefix { $0 != index }.count {
+        ledger.batches[batch].tasks[$0].lane == task.lane
+      }
+      return QueuePosition(limit: limit, running: activity.running, ahead: ahead)
+    }
+    // Lanes take turns, so no more tasks of another lane go first than of its own.
+    let own = position(of: index, in: ref)
+    let others = throttledLanes(of: key).filter { $0 != ref }.reduce(0) { $0 + min(own + 1, count(of: $1)) }
+    return QueuePosition(limit: limit, running: activity.running, ahead: activity.occupancy.held + own + others)
+  }
+
+  /// The last task of the longest lane that waits for a limit, among a sample of the batch's lanes.
+  package func lastThrottledTask(of id: UUIDv7) -> Int? {
+    guard let batch = ledger.batches.id(of: id) else { return nil }
+    let lanes = ledger.batches[batch].lanes
+    let sample = stride(from: 0, to: lanes.count, by: max(1, lanes.count / SchedulerLimits.lanesSampled))
+    guard
+      let lane = sample.filter({ lanes[$0].state == .parked(.limit) }).max(by: { lanes[$0].count < lanes[$1].count }),
+      let first = ledger.batches[batch].firstTask(in: LaneID(lane))
+    else { return heldAtLimit(in: batch).last }
+    return ledger.batches[batch].tasks[Int(lanes[lane].tail)].state == .queued ? Int(lanes[lane].tail) : first
+  }
+
+  /// The names that are neither the key nor, for a task without one, the host of any task in the batch.
+  package func unknownKeys(among names: [String], in id: UUIDv7) -> [String] {
+    guard let batch = ledger.batches.id(of: id), ledger.batches[batch].lanes.count <= SchedulerLimits.lanesSearched
+    else {
+      return []
+    }
+    var left = Dictionary(names.map { (TaskKey($0.utf8), $0) }) { first, _ in first }
+    for lane in ledger.batches[batch].lanes where !left.isEmpty {
+      if let subject = lane.target.subject { left[subject] = nil }
+    }
+    return left.values.sorted()
+  }
+
+  private func example(of key: KeyID) -> (BatchID, Int)? {
+    let activity = ledger.keys.activity(of: key)
+    if ledger.batches.contains(activity.exampleBatch) { return (activity.exampleBatch, Int(activity.exampleIndex)) }
+    return throttledLanes(of: key).first.flatMap { ref in
+      ledger.batches[ref.batch].firstTask(in: ref.lane).map { (ref.batch, $0) }
+    }
+  }
+
+  private func throttled(_ key: KeyID) -> ThrottledKey? {
+    let (activity, lanes) = (ledger.keys.activity(of: key), throttledLanes(of: key))
+    let isGated = ledger.keys[key].health == nil && ledger.keys[key].pausedUntil <= ledger.now
+    let tasks = lanes.reduce(isGated ? activity.occupancy.gated : 0) { $0 + count(of: $1) }
+    let longest = lanes.max { count(of: $0) < count(of: $1) }.flatMap { ref in
+      ledger.batches[ref.batch].firstTask(in: ref.lane).map { (ref.batch, $0) }
+    }
+    guard tasks > 0, let (batch, index) = longest ?? example(of: key),
+      let limit = ledger.profile(of: ledger.lane(of: index, in: batch)).limit
+    else { return nil }
+    return ThrottledKey(key: activity.key, limit: limit, tasks: tasks, batch: ledger.batches[batch].id, example: index)
+  }
+
+  private func throttledLanes(of key: KeyID) -> [LaneRef] {
+    ledger.keys[key].waiters.lanes(upTo: SchedulerLimits.lanesSampled).filter {
+      ledger.batches.isActive($0.batch) && ledger.batches[$0.batch].lanes[$0.lane.offset].state == .parked(.limit)
+    }
+  }
+
+  /// In the order in which they were sent.
+  private func heldAtLimit(in batch: BatchID) -> [Int] {
+    guard ledger.batches[batch].held[.limit] > 0 else { return [] }
+    return ledger.shards.running(of: batch).flatMap { ledger.outstanding(in: $0) }
+      .filter { ledger.batches[batch].tasks[$0].stage == .held(.limit) }
+  }
+
+  private func count(of ref: LaneRef) -> Int { Int(ledger.batches[ref.batch].lanes[ref.lane.offset].count) }
+
+  private func position(of index: Int, in ref: LaneRef) -> Int {
+    let (lane, tasks) = (ledger.batches[ref.batch].lanes[ref.lane.offset], ledger.batches[ref.batch].tasks)
+    guard lane.tail != UInt32(index), lane.count > 0 else { return max(0, Int(lane.count) - 1) }
+    var (next, before, steps) = (lane.head, 0, 0)
+    while next != TaskSlot.none, Int(next) != index, steps < SchedulerLimits.tasksSampled {
+      if tasks[Int(next)].state == .queued { before += 1 }
+      (next, steps) = (tasks[Int(next)].link, steps + 1)
+    }
+    return before
+  }
+}

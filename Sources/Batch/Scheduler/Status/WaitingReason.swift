@@ -1,0 +1,87 @@
+package import Clockwork
+import Messages
+
+/// Why a task waits: the API's `waiting_for`.
+package enum WaitingReason: Sendable, Equatable {
+  case capacity, taskType, limit, nodeSuspect, paused, dns, connection, hostDown
+  /// No node has the tags that it requires.
+  case tags
+  /// Nil while only the task's node knows the end.
+  case backoff(until: Instant?)
+  /// Before its first attempt.
+  case delay(until: Instant)
+
+  package var name: String {
+    switch self {
+    case .capacity: "capacity"
+    case .taskType: "task_type"
+    case .limit: "limit"
+    case .nodeSuspect: "node_suspect"
+    case .backoff: "backoff"
+    case .delay: "delay"
+    case .tags: "where"
+    case .paused: "paused"
+    case .dns: "dns"
+    case .connection: "connection"
+    case .hostDown: "host_down"
+    }
+  }
+
+  package var until: Instant? {
+    switch self {
+    case .backoff(let until): until
+    case .delay(let until): until
+    case .capacity, .taskType, .limit, .nodeSuspect, .tags, .paused, .dns, .connection, .hostDown: nil
+    }
+  }
+
+  init(_ reason: HoldReason, pauseEnd: @autoclosure () -> Instant?) {
+    self =
+      switch reason {
+      case .capacity: .capacity
+      case .limit: .limit
+      case .backoff: .backoff(until: pauseEnd())
+      case .dns: .dns
+      case .connection: .connection
+      case .hostDown: .hostDown
+      }
+  }
+
+  /// Nil if an open node can run the type.
+  init?(ofType type: TypeID, _ nodes: borrowing NodeTable) {
+    if nodes[type].nodes.isEmpty {
+      self = nodes.hasNodeIgnoringTags(for: type) ? .tags : .taskType
+    } else if !nodes.hasOpenNode(for: type) {
+      self = .nodeSuspect
+    } else {
+      return nil
+    }
+  }
+
+  /// Nil for a task that does not wait.
+  init?(of task: TaskSlot, in batch: BatchID, _ ledger: Ledger) {
+    let (lane, isCancelled) = (ledger.batches[batch].lanes[task.lane.offset], ledger.batches[batch].isCancelled)
+    let pauseEnd = lane.target.key.flatMap(ledger.keys.id(of:)).map { ledger.keys[$0].pausedUntil }
+      .flatMap { $0 > ledger.now ? $0 : nil }
+    switch task.state {
+    case .queued where ledger.batches[batch].isPaused && !isCancelled,
+      .backoff where ledger.batches[batch].isPaused && !isCancelled:
+      self = .paused
+    case .backoff:
+      let due = ledger.batches[batch].moment(task.waitsUntil)
+      self = task.attempts == 0 && !task.hasFailed ? .delay(until: due) : .backoff(until: due)
+    case .queued where !isCancelled:
+      if let reason = WaitingReason(ofType: ledger.batches[batch].type(of: task.lane), ledger.nodes) {
+        self = reason
+      } else if case .parked(let reason) = lane.state {
+        self.init(reason, pauseEnd: pauseEnd)
+      } else {
+        self = lane.state == .unroutable ? .limit : .capacity
+      }
+    case .running:
+      guard let reason = task.stage.holdReason else { return nil }
+      self.init(reason, pauseEnd: pauseEnd)
+    default: return nil
+    }
+  }
+}

@@ -1,0 +1,283 @@
+import Batch
+import Clockwork
+import Messages
+import Testing
+
+/// Tasks that need a worker process or a connection, of which a node has fewer than its capacity.
+@Suite struct SchedulerBacklogTests {
+  private func report(_ name: String, _ processes: Int) -> Scheduler.Input {
+    .node(NodeReport(name: name, capacity: 1000, taskTypes: ["w", "echo"], workerSlots: ["w": processes]))
+  }
+
+  /// Ends the first task that is out, after 300 ms.
+  private func endOne(_ driver: inout Driver) throws {
+    driver.now += .milliseconds(300)
+    let shard = try #require(driver.open.first)
+    let index = Int(shard.entries[0].index)
+    if shard.entries.count == 1 {
+      driver.take(.attempts(shard.id, [AttemptEnd(index: index, outcome: .ok([]), durationMilliseconds: 300)]))
+      driver.end(shard, .finished)
+    } else {
+      driver.take(.attempts(shard.id, [AttemptEnd(index: index, outcome: .ok([]), durationMilliseconds: 300)]))
+      driver.open[0] = Shard(id: shard.id, node: shard.node, batch: shard.batch, entries: Array(shard.entries[1...]))
+    }
+  }
+
+  private func out(_ driver: Driver, on node: String) -> Int {
+    driver.open.filter { $0.node == node }.map(\.entries.count).reduce(0, +)
+  }
+
+  @Test("a node is given what its processes begin soon; the rest can be overtaken, or go to another node")
+  func soon() throws {
+    var driver = Driver()
+    driver.take(report("small", 1))
+    let long = driver.batch(of: 60, type: "w")
+    #expect(out(driver, on: "small") == 2)
+    for _ in 0..<10 { try endOne(&driver) }
+    #expect(out(driver, on: "small") == 2)
+    let urgent = driver.batch(of: 1, type: "w", priority: 100)
+    for _ in 0..<4 { try endOne(&driver) }
+    #expect(driver.ended[urgent] != nil && driver.ended[long] == nil)
+    driver.take(report("large", 8))
+    #expect(out(driver, on: "large") > 8 && out(driver, on: "small") == 2)
+  }
+
+  @Test("short tasks keep processes busy, and other types have the whole node")
+  func short() throws {
+    var driver = Driver()
+    driver.take(report("a", 2))
+    _ = driver.batch(of: 2000, type: "w")
+    for _ in 0..<20 {
+      guard let shard = driver.open.first else { break }
+      driver.now += .milliseconds(5)
+      driver.complete(shard)
+    }
+    #expect(out(driver, on: "a") > 100)
+    let other = driver.batch(of: 500)
+    #expect(driver.open.filter { $0.batch == other }.map(\.entries.count).reduce(0, +) > 400)
+  }
+
+  /// Hands back what the scheduler asks for.
+  private func handBack(_ driver: inout Driver) -> Int {
+    var number = 0
+    while let (id, indexes) = driver.fetched.popFirst() {
+      number += indexes.count
+      for index in indexes {
+        let error = AttemptError(
+          code: .rejected, json: Array("{}".utf8)[...], isRetryable: true, mayHaveActed: false, hasBegun: false)
+        driver.take(.attempts(id, [AttemptEnd(index: index, outcome: .error(error))]))
+      }
+    }
+    return number
+  }
+
+  @Test("what waits for a process goes to a node that has a free one by now, and only there")
+  func elsewhere() throws {
+    var driver = Driver()
+    driver.take(report("small", 4))
+    _ = driver.batch(of: 8, type: "w")
+    let shard = try #require(driver.open.first)
+    #expect(shard.entries.count == 8)
+    driver.take(.held(shard.id, [4, 5, 6, 7]))
+    driver.pass(.seconds(2))
+    #expect(driver.fetched.isEmpty)
+    driver.take(report("large", 3))
+    driver.pass(.seconds(1))
+    #expect(driver.fetched[shard.id] == [6, 5, 4])
+    #expect(handBack(&driver) == 3)
+    #expect(out(driver, on: "large") == 3)
+    // The node was not unwell, and the one that still waits there does so.
+    driver.pass(.seconds(5))
+    #expect(driver.fetched.isEmpty && driver.failed.isEmpty)
+    driver.take(.attempts(shard.id, [0, 1].map { AttemptEnd(index: $0, outcome: .ok([]), durationMilliseconds: 1) }))
+    _ = driver.batch(of: 8, type: "w")
+    #expect(out(driver, on: "small") > 8)
+  }
+
+  @Test("what has a key waits where all of that key is done")
+  func keyedWait() throws {
+    var driver = Driver()
+    driver.take(report("small", 1))
+    _ = driver.batch(of: 2, type: "w", key: "account")
+    let shard = try #require(driver.open.first)
+    driver.take(.held(shard.id, [1]))
+    driver.take(report("large", 3))
+    driver.pass(.seconds(2))
+    #expect(driver.fetched.isEmpty)
+  }
+
+  @Test("slow tasks that follow quick ones come back though no other node wants them, and can be overtaken")
+  func slowAfterQuick() throws {
+    var driver = Driver()
+    driver.take(report("a", 2))
+    _ = driver.batch(of: 300, type: "w")
+    driver.drain()
+    let slow = driver.batch(of: 150, type: "w", key: "account")
+    #expect(out(driver, on: "a") == 150)
+    for shard in driver.open {
+      driver.take(.held(shard.id, shard.entries.filter { $0.index > 1 }.map { HeldTask(index: Int($0.index)) }))
+    }
+    driver.pass(.milliseconds(600))
+    #expect(handBack(&driver) >= 146)
+    let urgent = driver.batch(of: 1, type: "w", priority: 100)
+    let first = try #require(driver.open.first)
+    driver.take(.attempts(first.id, [0, 1].map { AttemptEnd(index: $0, outcome: .ok([]), durationMilliseconds: 600) }))
+    #expect(driver.open.contains { $0.batch == urgent } && driver.ended[slow] == nil && driver.failed.isEmpty)
+  }
+
+  @Test("what waits on a node comes back when its key's target asks for a pause, and stays until that is over")
+  func pausedWhileHeld() throws {
+    var driver = Driver()
+    driver.take(report("a", 2))
+    _ = driver.batch(of: 4, type: "w", key: "shop")
+    let shard = try #require(driver.open.first)
+    driver.take(.held(shard.id, [2, 3]))
+    let error = AttemptError(
+      code: .httpStatus, json: Array("{}".utf8)[...], isRetryable: true, mayHaveActed: false, retryAfter: .seconds(30))
+    driver.take(.attempts(shard.id, [AttemptEnd(index: 0, outcome: .error(error))]))
+    driver.pass(.milliseconds(300))
+    #expect(handBack(&driver) == 2)
+    driver.pass(.seconds(29))
+    #expect(driver.open.count == 1)
+    driver.pass(.seconds(1))
+    #expect(driver.open.dropFirst().flatMap(\.entries).map(\.index) == [2, 3])
+  }
+
+  /// A node that has ten connections to a host, and a hundred flows that must not run twice.
+  private func flows(_ driver: inout Driver) -> UUIDv7 {
+    var report = NodeReport(name: "a", capacity: 1000, taskTypes: ["flow"])
+    report.connectionsPerHost = 10
+    driver.take(.node(report))
+    return driver.batch { table in
+      for _ in 0..<100 { table.append(TaskTraits(NodeConstraint(type: "flow"), host: 7), repeatable: false) }
+    }
+  }
+
+  @Test("of flows a node has fewer than it has connections, until it says that they have begun")
+  func flowsBegin() throws {
+    var driver = Driver()
+    let id = flows(&driver)
+    var sent = out(driver, on: "a")
+    #expect((3...10).contains(sent))
+    let first = try #require(driver.open.first)
+    // All but two have begun.
+    driver.take(.held(first.id, first.entries.suffix(2).map { HeldTask(index: Int($0.index)) }))
+    #expect(out(driver, on: "a") > sent && out(driver, on: "a") <= sent + 10)
+    sent = out(driver, on: "a")
+    driver.take(.held(first.id, []))
+    #expect(out(driver, on: "a") > sent)
+    for _ in 0..<200 {
+      for shard in driver.open { driver.take(.held(shard.id, [])) }
+    }
+    #expect(out(driver, on: "a") == 100)
+    driver.drain()
+    #expect(driver.ended[id]?.counts.ok == 100)
+  }
+
+  @Test("a node that never says so is taken to have begun its flows after a while")
+  func silentFlows() {
+    var driver = Driver()
+    let id = flows(&driver)
+    driver.pass(.seconds(20))
+    #expect(out(driver, on: "a") == 100)
+    driver.drain()
+    #expect(driver.ended[id]?.counts.ok == 100)
+  }
+
+  @Test("what a node has and has not begun is queued for those who look at its batch")
+  func held() {
+    var driver = Driver()
+    driver.node("a")
+    let id = driver.batch(of: 5)
+    let shard = driver.open[0]
+    driver.take(.held(shard.id, [1, 3]))
+    var progress = driver.scheduler.progress(of: id)
+    #expect(progress?.counts.running == 3 && progress?.counts.waiting == 2 && progress?.waitingFor == .capacity)
+    #expect(driver.scheduler.task(3, of: id)?.state == .queued && driver.scheduler.task(2, of: id)?.state == .running)
+    #expect(driver.scheduler.totals.running == 3)
+    driver.take(.held(shard.id, [3]))
+    driver.take(.attempts(shard.id, [AttemptEnd(index: 3, outcome: .ok([]))]))
+    progress = driver.scheduler.progress(of: id)
+    #expect(progress?.counts.running == 4 && progress?.counts.waiting == 0 && progress?.waitingFor == nil)
+    driver.take(.held(shard.id, [99]))
+    driver.complete(shard)
+    #expect(driver.ended[id]?.counts.ok == 5)
+  }
+
+  // MARK: Connections to a host
+
+  private func http(_ driver: inout Driver, host: HostAddress, of count: Int, priority: Int = 0) -> UUIDv7 {
+    driver.batch { table in
+      for _ in 0..<count {
+        table.append(TaskTraits(NodeConstraint(type: "http"), priority: priority, host: host), repeatable: true)
+      }
+    }
+  }
+
+  private func report(connections: Int, _ name: String) -> Scheduler.Input {
+    var report = NodeReport(name: name, capacity: 10_000, taskTypes: ["http"])
+    report.connectionsPerHost = connections
+    return .node(report)
+  }
+
+  @Test("a node is given as many tasks of one slow host as it has connections, and a few; other hosts' go ahead")
+  func slowHost() throws {
+    var driver = Driver()
+    driver.take(report(connections: 100, "a"))
+    let slow = http(&driver, host: 7, of: 5_000)
+    #expect((100...110).contains(out(driver, on: "a")))
+    let quick = http(&driver, host: 9, of: 50)
+    #expect(driver.open.filter { $0.batch == quick }.flatMap(\.entries).count == 50)
+    for shard in driver.open where shard.batch == quick { driver.complete(shard) }
+    #expect(driver.ended[quick] != nil)
+    // A node that comes later gets its part, and what is urgent goes before the rest.
+    driver.take(report(connections: 100, "b"))
+    #expect((100...110).contains(out(driver, on: "b")))
+    let urgent = http(&driver, host: 7, of: 10, priority: 100)
+    for _ in 0..<40 { try endOne(&driver) }
+    #expect(driver.open.contains { $0.batch == urgent } || driver.ended[urgent] != nil)
+    #expect(driver.ended[slow] == nil && out(driver, on: "a") <= 140)
+  }
+
+  @Test("a quick host's tasks keep all connections busy")
+  func quickHost() {
+    var driver = Driver()
+    driver.take(report(connections: 10, "a"))
+    _ = http(&driver, host: 7, of: 9_000)
+    for _ in 0..<5 {
+      guard let shard = driver.open.first else { break }
+      driver.now += .milliseconds(5)
+      driver.complete(shard)
+    }
+    #expect(out(driver, on: "a") > 500)
+  }
+
+  @Test("hosts that are full hide none behind them, however many they are")
+  func fullHosts() {
+    var driver = Driver()
+    driver.take(report(connections: 1, "a"))
+    _ = driver.batch { table in
+      for index in 0..<1_501 {
+        table.append(
+          TaskTraits(NodeConstraint(type: "http"), host: HostAddress(integerLiteral: 1 + index / 5)), repeatable: true)
+      }
+    }
+    #expect(driver.open.flatMap(\.entries).contains { $0.index == 1_500 })
+  }
+
+  @Test("one batch over many hosts: those that are crowded hold up none of the others")
+  func manyHosts() {
+    var driver = Driver()
+    driver.take(report(connections: 10, "a"))
+    let id = driver.batch { table in
+      for index in 0..<3_000 {
+        table.append(
+          TaskTraits(NodeConstraint(type: "http"), host: HostAddress(integerLiteral: index < 1_000 ? 1 : index)),
+          repeatable: true)
+      }
+    }
+    #expect(driver.open.flatMap(\.entries).count { $0.index >= 1_000 } > 1_900)
+    driver.drain()
+    #expect(driver.ended[id]?.counts.ok == 3_000)
+  }
+}

@@ -1,0 +1,63 @@
+import Clockwork
+import Messages
+import Testing
+
+@testable import Batch
+@testable import Coordinator
+
+@Suite("How hosts and keys have answered of late") struct KeyTallyTests {
+  private static func second(_ number: Int) -> Instant { Instant(nanoseconds: Int64(number) * 1_000_000_000) }
+
+  private static let batch: UUIDv7 = {
+    var generator = SplitMix64(seed: 1)
+    return UUIDv7(at: Timestamp(milliseconds: 1), using: &generator)
+  }()
+
+  private static func end(_ index: Int, at key: TaskKey, took milliseconds: Double = 1) -> TaskEnd {
+    TaskEnd(
+      batch: batch, index: index, status: .ok, detail: .none, node: "n", attempts: 1,
+      durationMilliseconds: milliseconds, target: TaskTarget(key: key, host: nil))
+  }
+
+  @Test("attempts of two half minutes and failures of one minute count, and what is older does not")
+  func window() throws {
+    let shop = TaskKey("shop".utf8)
+    var tally = KeyTally()
+    tally.note((0..<99).map { Self.end($0, at: shop) } + [Self.end(99, at: shop, took: 500)], at: Self.second(300))
+    tally.noteFailure(at: shop, status: 429, Self.second(300))
+    tally.note([Self.end(100, at: shop)], at: Self.second(335))
+    tally.noteFailure(at: shop, status: 503, Self.second(335))
+    let row = try #require(tally[shop])
+    let lately = row.lately(at: Self.second(340))
+    #expect(row.example == 100 && lately.times.count == 101 && lately.span == .seconds(40))
+    #expect(lately.times.quantile(0.5) ?? 0 < 2 && lately.times.quantile(1) ?? 0 > 400)
+    #expect([lately.failures, lately.tooMany, lately.unavailable] == [2, 1, 1])
+    let later = row.lately(at: Self.second(365))
+    #expect(later.times.count == 1 && [later.failures, later.tooMany, later.unavailable] == [1, 0, 1])
+    #expect(Array(tally.keys(at: Self.second(389))) == [shop])
+    #expect(Array(tally.keys(at: Self.second(390))).isEmpty)
+  }
+
+  @Test("what a key's tasks take is its own: others of the batch are no measure for those that wait")
+  func usualTime() throws {
+    let (slow, quick) = (TaskKey("slow".utf8), TaskKey("quick".utf8))
+    var tally = KeyTally()
+    tally.note((0..<50).map { Self.end($0, at: quick) }, at: Self.second(300))
+    tally.note([Self.end(50, at: slow, took: 8_000)], at: Self.second(300))
+    #expect(try 7...9 ~= #require(tally.usualTime(of: slow, at: Self.second(310))))
+    #expect(try #require(tally.usualTime(of: quick, at: Self.second(310))) < 0.01)
+    #expect(tally.usualTime(of: TaskKey("new".utf8), at: Self.second(310)) == nil)
+  }
+
+  @Test("of very many keys the busy ones have figures, and there is always room for new ones soon")
+  func many() {
+    func key(_ number: Int) -> TaskKey { TaskKey("k\(number)".utf8) }
+    var tally = KeyTally()
+    tally.note((0..<10).map { Self.end($0, at: key(7)) }, at: Self.second(10))
+    tally.note((0..<10_000).map { Self.end($0, at: key($0)) }, at: Self.second(10))
+    #expect(tally[key(9_999)] == nil)
+    tally.note([Self.end(1, at: key(9_999))], at: Self.second(16))
+    #expect(tally[key(9_999)] != nil && tally[key(7)]?.lately(at: Self.second(16)).times.count == 11)
+    #expect(Array(tally.keys(at: Self.second(16))).count < 4_096)
+  }
+}
