@@ -72,6 +72,8 @@ struct BatchState: Sendable {
 
   func priority(of lane: LaneID) -> Int8 { changedPriority ?? kinds[Int(lanes[lane.offset].kind)].priority }
 
+  /// Inlined, like `firstTask`, because a call on an element of a table would copy the whole batch.
+  @inline(__always)
   func profile(of id: LaneID) -> LaneProfile {
     let lane = lanes[id.offset]
     let kind = kinds[Int(lane.kind)]
@@ -83,6 +85,7 @@ struct BatchState: Sendable {
   }
 
   /// The task that a lane sends next; nil if it is empty.
+  @inline(__always)
   func firstTask(in lane: LaneID) -> Int? {
     guard lanes[lane.offset].count > 0 else { return nil }
     var index = Int(lanes[lane.offset].head)

@@ -147,7 +147,8 @@ struct NodeState: Sendable {
 
   func isWorker(_ type: TaskKey) -> Bool { worker(type) != nil }
 
-  /// Unbounded for a type that is not a worker's.
+  /// Unbounded for a type that is not a worker's. Inlined, because a call would copy the node for every lane.
+  @inline(__always)
   func workerCredit(for type: TaskKey) -> Int {
     worker(type).map { workers[$0].backlog.credit(slots: workers[$0].slots, initialQueue: workers[$0].slots) } ?? .max
   }
@@ -172,6 +173,7 @@ struct NodeState: Sendable {
     if let index = worker(type) { workers[index].backlog.refuseQueue() }
   }
 
+  @inline(__always)
   private func worker(_ type: TaskKey) -> Int? { workers.firstIndex { $0.type == type } }
 
   private mutating func updateWorkers() {
