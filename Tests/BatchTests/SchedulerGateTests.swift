@@ -236,6 +236,18 @@ import Testing
     #expect(driver.sent() == 1)
   }
 
+  @Test("a task that is cancelled at a gate has made no attempt")
+  func cancelled() throws {
+    var driver = Driver()
+    driver.gatedNode("a")
+    let id = driver.fetch(2, from: "shop", limit: TaskLimit(ratePerSecond: 1))
+    let shard = try #require(driver.open.first)
+    driver.hold(shard, .limit, started: 1)
+    driver.take(.cancel(id))
+    driver.take(.attempts(shard.id, [0, 1].map { AttemptEnd(index: $0, outcome: .cancelled(mayHaveActed: $0 == 0)) }))
+    #expect([0, 1].map { driver.ends[id]?[$0]?.first?.attempts } == [1, 0])
+  }
+
   @Test("pausing a batch recalls what its nodes hold at once, also if they report it later")
   func paused() throws {
     var driver = Driver()

@@ -68,7 +68,11 @@ struct Settlement: Sendable {
     case .lostTask(let error): ledger.finish(end.index, of: shard, .error, .error(error), end)
     case .cancelled(let mayHaveActed):
       if ledger.batches[batch].isCancelled {
-        ledger.batches[batch].countAttempt(of: end.index)
+        if mayHaveActed || !ledger.batches[batch].tasks[end.index].isHeld {
+          ledger.batches[batch].countAttempt(of: end.index)
+        } else {
+          ledger.refund(end.index, of: shard)
+        }
         ledger.finish(end.index, of: shard, .cancelled, .none, end)
       } else if !Deadlines.finishIfOverdue(end.index, of: shard, mayHaveActed: mayHaveActed, end, &ledger) {
         // The coordinator did not ask for it, so the node is going down.
