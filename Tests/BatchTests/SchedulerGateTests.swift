@@ -121,6 +121,25 @@ import Testing
     #expect(driver.sent(to: "a") > 1_500 && driver.sent(to: "b") > 1_500)
   }
 
+  @Test("very many hosts are routed in slices, and a small batch does not wait for that")
+  func manyHosts() {
+    var driver = Driver()
+    driver.recounts = false
+    driver.gatedNode("a")
+    let large = driver.batch { table in
+      for host in 1...30_000 {
+        table.append(
+          TaskTraits(NodeConstraint(type: "http"), host: HostAddress(integerLiteral: host)), repeatable: true)
+      }
+    }
+    let ledger = driver.scheduler.ledger
+    #expect(ledger.batches[ledger.batches.ids[0]].lanes.count { $0.state == .pending } == 20_000)
+    let small = driver.fetch(1, from: "shop")
+    #expect(driver.sent(of: small) == 1)
+    repeat { driver.drain() } while driver.ended[large] == nil && driver.wake()
+    #expect(driver.ended[large]?.counts.ok == 30_000)
+  }
+
   @Test("an older node gets no adaptive limit, whether submitted or changed")
   func olderNode() {
     var driver = Driver()

@@ -73,7 +73,7 @@ import Testing
         table.append(type: "echo", key: index % 2 == 0 ? TaskKey("k\(index / 7)".utf8) : nil, repeatable: true)
       }
     }
-    driver.drain()
+    repeat { driver.drain() } while driver.ended[id] == nil && driver.wake()
     #expect(driver.ended[id]?.counts.ok == 140_000)
     #expect(driver.ends[id]?.count == 140_000)
     #expect(driver.ends[id]?.values.allSatisfy { $0.count == 1 } == true)

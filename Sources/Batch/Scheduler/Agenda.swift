@@ -51,6 +51,7 @@ enum SchedulerTimer: Sendable {
   case stragglers(BatchID)
   case key(KeyID)
   case node(NodeID)
+  case routing
   case silence
   case review
 }

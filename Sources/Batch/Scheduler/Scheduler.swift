@@ -98,6 +98,7 @@ package struct Scheduler: Sendable {
       case .key(let key): if ledger.keys.contains(key) { ledger.keys.markChanged(key) }
       case .node(let node): if ledger.nodes.contains(node) { ledger.recheck(node) }
       case .review: isReviewDue = true
+      case .routing: planner.resumeRouting(&ledger)
       case .silence: break
       }
     }

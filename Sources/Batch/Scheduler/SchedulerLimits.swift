@@ -118,4 +118,6 @@ enum SchedulerLimits {
 
   static let cancelSlice = 10_000
   static let timedSlice = 10_000
+  static let routingSlice = 10_000
+  static let routingGap: Duration = .milliseconds(5)
 }

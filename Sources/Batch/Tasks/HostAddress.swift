@@ -76,6 +76,7 @@ package struct TaskTarget: Equatable, Sendable {
 
   package var key: TaskKey? { keyHash == 0 ? nil : TaskKey(hash: keyHash) }
   package var host: TaskKey? { hostHash == 0 ? nil : TaskKey(hash: hostHash) }
+  var hasCustomKey: Bool { keyHash != 0 && keyHash != hostHash }
   /// What the task is limited, routed and listed by.
   package var subject: TaskKey? { key ?? host }
 }

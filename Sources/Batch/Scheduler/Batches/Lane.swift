@@ -25,7 +25,7 @@ struct Lane: Sendable {
 
   enum State: Equatable, Sendable {
     case idle
-    /// To be routed before the current input ends.
+    /// To be routed, usually before the current input ends.
     case pending
     /// In a run queue, waiting for a node's credit.
     case ready

@@ -9,7 +9,7 @@ struct LaneStream: Sendable {
 
   /// Descending by priority; none is empty.
   private var levels: [Level] = []
-  /// Whether any of its lanes has a declared key.
+  /// Whether any of its lanes has a custom key.
   private(set) var hasKeys = false
 
   var first: (lane: LaneID, priority: Int8)? {

@@ -13,6 +13,8 @@ struct Router: Sendable {
   }
 
   var queues = RunQueues()
+  /// Pending lanes beyond what one input routes.
+  private var deferred = Fifo<LaneRef>()
   private var unroutable: [BatchID: [LaneID]] = [:]
 
   mutating func handle(_ event: Agenda.Event, _ ledger: inout Ledger) {
@@ -32,13 +34,28 @@ struct Router: Sendable {
 
   /// Routes the pending lanes, and the parked ones whose key has changed.
   mutating func run(_ ledger: inout Ledger) {
-    for ref in ledger.agenda.drainLanes() where ledger.batches.isActive(ref.batch) {
+    let lanes = ledger.agenda.drainLanes()
+    for ref in lanes.prefix(SchedulerLimits.routingSlice) where ledger.batches.isActive(ref.batch) {
       follow(route(ref, ledger), ref, &ledger)
+    }
+    if lanes.count > SchedulerLimits.routingSlice {
+      if deferred.isEmpty { ledger.timers.set(ledger.now + SchedulerLimits.routingGap, .routing) }
+      for ref in lanes.dropFirst(SchedulerLimits.routingSlice) { deferred.append(ref) }
     }
     for key in ledger.keys.drainChanged() {
       if !ledger.keys[key].waiters.isEmpty { wakeWaiters(of: key, &ledger) }
       if ledger.keys[key].pausedUntil > ledger.now { ledger.wake(key, at: ledger.keys[key].pausedUntil) }
       ledger.keys.forgetIfUnused(key, at: ledger.now)
+    }
+  }
+
+  /// Moves the next slice of a large batch's lanes to the agenda, so that a million hosts do not block the loop.
+  mutating func resumeDeferred(_ ledger: inout Ledger) {
+    for _ in 0..<SchedulerLimits.routingSlice / 2 { if let ref = deferred.popFirst() { ledger.agenda.route(ref) } }
+    if deferred.isEmpty {
+      deferred = Fifo()
+    } else {
+      ledger.timers.set(ledger.now + SchedulerLimits.routingGap, .routing)
     }
   }
 
@@ -82,7 +99,7 @@ struct Router: Sendable {
     case .queue(let queue, _):
       ledger.batches[ref.batch].setState(.ready, of: ref.lane)
       queues.append(
-        ref, to: queue, priority: ledger.batches[ref.batch].priority(of: ref.lane), hasKey: lane.target.key != nil)
+        ref, to: queue, priority: ledger.batches[ref.batch].priority(of: ref.lane), hasKey: lane.target.hasCustomKey)
       ledger.agenda.touchAllNodes()
     case .park(let obstacle):
       let key = ledger.keys.open(obstacle.key)
@@ -137,8 +154,8 @@ struct Router: Sendable {
 
   // MARK: Changes
 
-  /// Lanes with only a host stay where they are unless they must move: a batch may have millions, and a node that has
-  /// nothing to do relieves the others anyway.
+  /// Lanes without a custom key stay unless they must move: a batch may have millions, and a node that has nothing to
+  /// do relieves the others anyway.
   private mutating func rehome(opened: Bool, _ ledger: inout Ledger) {
     for queue in queues.homeQueues {
       let isOrphaned = !ledger.nodes.contains(queue.home) || !ledger.nodes.node(queue.home, runs: queue.type)

@@ -70,7 +70,7 @@ struct RunQueues: Sendable {
 
   /// Removes lanes that are to be routed again.
   ///
-  /// - Parameter keysOnly: leaves streams without a declared key.
+  /// - Parameter keysOnly: leaves streams without a custom key.
   mutating func drain(_ queue: QueueID, keysOnly: Bool) -> [LaneRef] {
     let streams = (queues[queue]?.streams ?? [:]).filter { !keysOnly || $0.value.hasKeys }
     return streams.sorted { $0.key.slot < $1.key.slot }.flatMap { batch, stream in

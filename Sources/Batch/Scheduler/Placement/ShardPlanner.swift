@@ -24,6 +24,8 @@ struct ShardPlanner: Sendable {
 
   mutating func route(_ ledger: inout Ledger) { router.run(&ledger) }
 
+  mutating func resumeRouting(_ ledger: inout Ledger) { router.resumeDeferred(&ledger) }
+
   /// Sends all that can be sent.
   ///
   /// - Returns: the batches that were sent a shard.
@@ -152,13 +154,13 @@ struct ShardPlanner: Sendable {
     !ledger.nodes[node].isOpen(at: ledger.now) || ledger.nodes[node].isSaturated
   }
 
-  /// A key without a host exists to keep its tasks on one node, and a lease should not rotate without need.
+  /// A custom key exists to keep its tasks on one node, and a lease should not rotate without need.
   private func mayLeave(_ home: NodeID, _ admission: Admission, _ ledger: borrowing Ledger) -> Bool {
     guard ledger.nodes[home].isOpen(at: ledger.now) else { return true }
     if admission.leaseHolder(ledger) == home, ledger.nodes[home].freeCapacity > ledger.nodes[home].reserve {
       return false
     }
-    guard let key = admission.profile.target.key, key != admission.profile.target.host else { return true }
+    guard admission.profile.target.hasCustomKey else { return true }
     var (load, limit) = (0, 0)
     for node in ledger.nodes.ids where ledger.nodes[node].report.availability == .open {
       load += ledger.nodes[node].load

@@ -26,7 +26,7 @@ enum Audit {
     else { return false }
     var (tally, inLanes) = (LaneTally(), 0)
     for lane in batch.lanes {
-      guard lane.state != .pending, lane.state != .idle || lane.count == 0 else { return false }
+      guard lane.state != .idle || lane.count == 0 else { return false }
       tally.add(Int(lane.count), in: lane.state)
       inLanes += Int(lane.count)
     }
