@@ -28,6 +28,10 @@ final class TCPConnector: @unchecked Sendable {
       let reason = errno
       guard result == 0 || reason == EINPROGRESS else {
         Glibc.close(descriptor)
+        // The kernel reports used-up local ports and a missing source address, as without IPv6, alike.
+        if reason == EADDRNOTAVAIL, Socket.hasSourceAddress(for: address) {
+          throw LoopError(.exhausted, "connect to \(address)", errno: reason)
+        }
         throw LoopError(errno: reason, "connect to \(address)")
       }
       do throws(LoopError) {

@@ -67,21 +67,37 @@ import Testing
     let bodies = BodyBudget(limit: 256 << 10)
     configuration.bodies = bodies
     try await withClient(engines, configuration) { loop, client in
+      let server = try ScriptedServer(loop) { connection, _ in
+        connection.send(body: String(repeating: "h", count: 400 << 10))
+      }
+      defer { server.close() }
+      var hog: BodyShare? = BodyShare(of: bodies)
+      #expect(hog?.holdIfRoom(1 << 20) == true)
+      loop.schedule(after: .milliseconds(1_500)) { hog = nil }
+      var request = HTTPClientRequest(server.url())
+      request.timeout = .seconds(1)
+      #expect(try await client.fetch(request).body.count == 400 << 10)
+      #expect(hog == nil)
+    }
+  }
+
+  @Test("a stalled body does not hold up the ones that the budget has paused", arguments: Engines.allCases)
+  func stalled(engines: Engines) async throws {
+    var configuration = HTTPClientConfiguration()
+    let bodies = BodyBudget(limit: 336 << 10)
+    configuration.bodies = bodies
+    try await withClient(engines, configuration) { loop, client in
       let half = String(repeating: "h", count: 200 << 10)
       let server = try ScriptedServer(loop) { connection, request in
         guard request.target == "/slow" else { return connection.send(body: half + half) }
-        connection.send("HTTP/1.1 200 OK\r\nContent-Length: \(half.utf8.count * 2)\r\n\r\n\(half)")
-        loop.schedule(after: .milliseconds(1_500)) { connection.send(half) }
+        connection.send("HTTP/1.1 200 OK\r\nContent-Length: \(half.utf8.count * 3)\r\n\r\n\(half)\(half)")
       }
       defer { server.close() }
       let slow = loop.spawn { try await client.fetch(HTTPClientRequest(server.url("/slow"))).body.count }
-      try await eventually(loop, "half of the slow one is there") {
-        bodies.heldBytes >= 130 << 10
-      }
-      var request = HTTPClientRequest(server.url("/quick"))
-      request.timeout = .seconds(1)
-      #expect(try await client.fetch(request).body.count == 2 * half.utf8.count)
-      #expect(try await slow.value == 2 * half.utf8.count)
+      try await eventually(loop, "the slow one has filled the budget") { bodies.isFull }
+      #expect(try await client.fetch(HTTPClientRequest(server.url("/quick"))).body.count == 2 * half.utf8.count)
+      server.connections[0].send(half)
+      #expect(try await slow.value == 3 * half.utf8.count)
     }
   }
 }

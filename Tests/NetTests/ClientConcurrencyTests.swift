@@ -124,9 +124,9 @@ struct ClientConcurrencyTests {
       let server = try ScriptedServer(loop)
       defer { server.close() }
       client.start(HTTPClientRequest(server.url()), onBody: { _ in }, onEnd: { _ in })
-      let origin = try client.origins.destination(of: server.url(), at: loop.now).origin
+      let origin = try client.origins.origin(of: server.url())
       for _ in 0..<500 { client.start(HTTPClientRequest(server.url()), onBody: { _ in }, onEnd: { _ in }).cancel() }
-      #expect(client.transferCount == 1 && origin.waiting.count < 50)
+      #expect(client.transferCount == 1 && origin.slots.waitingCount == 0)
     }
   }
 }

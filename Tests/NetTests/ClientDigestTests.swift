@@ -28,7 +28,7 @@ struct ClientDigestTests {
         #expect(heads == [200])
       }
       #expect(server.requests.map(\.body.count) == [10, 10, 0, 0])
-      #expect(client.startedMulti == nil)
+      #expect(!client.curl.isStarted)
     }
   }
 

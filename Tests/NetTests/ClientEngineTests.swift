@@ -71,7 +71,7 @@ struct ClientEngineTests {
         #expect(try await client.fetch(request).status == 200)
       }
       #expect(server.requests.map { $0.header("cookie") } == [nil, nil, "id=1", nil])
-      #expect(server.connections.count == 1 && client.startedMulti == nil)
+      #expect(server.connections.count == 1 && !client.curl.isStarted)
     }
   }
 

@@ -135,7 +135,7 @@ struct ClientFramingTests {
       }
       defer { server.close() }
       for _ in 0..<2 { #expect(try await client.fetch(HTTPClientRequest(server.url())).body == Array("abc".utf8)) }
-      #expect(server.connections.count == 2 && client.startedMulti == nil)
+      #expect(server.connections.count == 2 && !client.curl.isStarted)
     }
   }
 

@@ -25,7 +25,7 @@ struct ClientHandshakeTests {
       let response = try await client.fetch(request)
       #expect(response.timing.tls > response.timing.connect && response.timing.connect > .zero)
       #expect(server.streams.map(\.isResumed) == [false, true])
-      #expect(client.startedMulti == nil)
+      #expect(!client.curl.isStarted)
     }
   }
 
@@ -85,7 +85,9 @@ struct ClientHandshakeTests {
       var request = HTTPClientRequest("https://127.0.0.1:\(silent.localAddress.port)/")
       request.connectTimeout = .milliseconds(50)
       let error = try await failure(of: request, on: client)
-      #expect(error.code == .connect && error.surelyNoEffect && error.message.contains("not agreed on TLS"), "\(error)")
+      #expect(
+        error.code == .connect && error.surelyNoEffect && error.message.contains("TLS handshake did not finish"),
+        "\(error)")
       let closing = try TCPListener(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!) { $0.close() }
       defer { closing.close() }
       let cut = try await failure(of: HTTPClientRequest("https://127.0.0.1:\(closing.localAddress.port)/"), on: client)
@@ -170,7 +172,7 @@ struct ClientHandshakeTests {
       #expect(try await client.fetch(request).body == Array("hello".utf8))
       request.url = server.url("/cut")
       let error = try await failure(of: request, on: client)
-      #expect(error.code == .closed && error.message.contains("its end has not come"), "\(error)")
+      #expect(error.code == .closed && error.message.contains("no TLS close_notify"), "\(error)")
     }
   }
 }

@@ -37,4 +37,111 @@ struct ClientProxyTests {
       #expect(proxy.requests.map { $0.header("Proxy-Authorization") } == ["Basic eDp5", "Basic eDp5", nil])
     }
   }
+
+  @Test("a tunnel needs no libcurl, speaks HTTP/1.1, and is reused only with the same credentials")
+  func tunnels() async throws {
+    try await withClient { loop, client in
+      let proxy = try Self.proxy(loop)
+      defer { proxy.close() }
+      for user in ["ann", "ann", "bob"] {
+        var request = HTTPClientRequest("https://a.invalid/")
+        (request.proxy, request.verifiesTLS) = ("http://\(user):tea@127.0.0.1:\(proxy.port)", false)
+        #expect(try await client.fetch(request).httpVersion == "1.1")
+      }
+      let credentials = proxy.requests.map { $0.header("Proxy-Authorization") }
+      #expect(credentials == ["Basic YW5uOnRlYQ==", nil, nil, "Basic Ym9iOnRlYQ==", nil])
+      #expect(proxy.connections.count == 2 && !client.curl.isStarted)
+    }
+  }
+
+  @Test("the default version is HTTP/1.1 in libcurl's tunnels too")
+  func versionInLibcurl() async throws {
+    try await withClient(.libcurl) { loop, client in
+      let proxy = try Self.proxy(loop)
+      defer { proxy.close() }
+      var request = HTTPClientRequest("https://a.invalid/")
+      (request.proxy, request.verifiesTLS) = (proxy.url(), false)
+      #expect(try await client.fetch(request).httpVersion == "1.1")
+    }
+  }
+
+  @Test("the certificate in a tunnel must be the site's, not the proxy's")
+  func certificate() async throws {
+    try await withClient { loop, client in
+      let authority = TestAuthority()
+      let proxy = try Self.proxy(loop, authority)
+      defer { proxy.close() }
+      var request = HTTPClientRequest("https://a.invalid/")
+      (request.proxy, request.authorities) = (proxy.url(), authority.certificate)
+      let error = try await failure(of: request, on: client)
+      #expect(error.code == .tls && error.certificate == .servers && error.surelyNoEffect)
+    }
+  }
+
+  @Test("the limit per host applies to each site, not to the proxy", arguments: Engines.allCases)
+  func hostLimit(engines: Engines) async throws {
+    var configuration = HTTPClientConfiguration()
+    configuration.maxConnectionsPerHost = 2
+    try await withClient(engines, configuration) { loop, client in
+      let proxy = try Self.proxy(loop) { site, request in
+        if !request.target.contains("hangs") { site.send(body: "x") }
+      }
+      defer { proxy.close() }
+      var request = HTTPClientRequest("http://hangs.invalid/")
+      request.proxy = proxy.url()
+      for _ in 0..<10 { client.start(request, onBody: { _ in }, onEnd: { _ in }) }
+      try await eventually(loop, "the hanging site has its share") { proxy.requests.count == 2 }
+      request.url = "http://healthy.invalid/"
+      #expect(try await client.fetch(request).status == 200)
+      #expect(proxy.requests.count == 3)
+    }
+  }
+
+  @Test("cookie bytes that are not UTF-8 pass unchanged", arguments: Engines.allCases)
+  func cookieBytes(engines: Engines) async throws {
+    try await withClient(engines) { loop, client in
+      let cookie = Array("town=K".utf8) + [0xF6] + "ln".utf8
+      let proxy = try Self.proxy(loop) { site, _ in
+        site.tcp.write("HTTP/1.1 204 OK\r\nSet-Cookie: ".utf8 + cookie + "\r\n\r\n".utf8)
+      }
+      defer { proxy.close() }
+      var request = HTTPClientRequest("http://a.invalid/")
+      (request.proxy, request.cookies) = (proxy.url(), CookieJar())
+      for _ in 0..<2 { _ = try await client.fetch(request) }
+      #expect(proxy.connections.contains { $0.received.contains(cookie) })
+    }
+  }
+
+  @Test("an encoding that was not requested is decoded")
+  func brotli() async throws {
+    try await withClient { loop, client in
+      let proxy = try Self.proxy(loop) { site, _ in
+        site.send("HTTP/1.1 200 OK\r\nContent-Encoding: br\r\nContent-Length: 9\r\n\r\n")
+        site.tcp.write([0x0B, 0x02, 0x80] + "hello".utf8 + [0x03])
+      }
+      defer { proxy.close() }
+      var request = HTTPClientRequest("http://a.invalid/")
+      (request.proxy, request.acceptsCompression) = (proxy.url(), true)
+      #expect(try await client.fetch(request).body == Array("hello".utf8))
+      #expect(proxy.requests.count == 1)
+    }
+  }
+
+  @Test(
+    "the response to CONNECT is judged by its head alone, however it is split",
+    arguments: [
+      ("HTTP/1.1 200 OK\r\n\r\n", TunnelHandshake.Progress.established),
+      ("HTTP/1.0 200 Connection established\r\nContent-Length: 7\r\n\r\n", .established),
+      ("HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 204 OK\r\n\r\n", .established),
+      ("HTTP/1.1 502 No\r\n\r\n", .failed("the proxy responded to CONNECT with status 502")),
+    ])
+  func handshake(response: String, expected: TunnelHandshake.Progress) {
+    for split in 0..<response.utf8.count {
+      var handshake = TunnelHandshake()
+      let (first, second) = (Array(response.utf8.prefix(split)), Array(response.utf8.dropFirst(split)))
+      let early = handshake.receive(first.span)
+      let late = handshake.receive(second.span)
+      #expect(early == .needsMore && late == expected)
+    }
+  }
 }

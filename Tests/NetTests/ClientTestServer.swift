@@ -28,16 +28,19 @@ final class ScriptedServer: @unchecked Sendable {
   private(set) var connections: [ScriptedConnection] = []
   private(set) var requests: [Request] = []
   private var listener: TCPListener!
+  var onAccept: ((ScriptedConnection) -> Void)?
   /// Called with each whole request; without one the server only reads.
   fileprivate let answer: (ScriptedConnection, Request) -> Void
 
   init(
-    _ loop: EventLoop, ip: String = "127.0.0.1",
+    _ loop: EventLoop, ip: String = "127.0.0.1", port: UInt16 = 0,
     answer: @escaping (ScriptedConnection, Request) -> Void = { _, _ in }
   ) throws {
     (self.loop, self.answer) = (loop, answer)
-    listener = try TCPListener(loop: loop, address: SocketAddress(ip: ip, port: 0)!) { [unowned self] in
-      connections.append(ScriptedConnection(self, $0))
+    listener = try TCPListener(loop: loop, address: SocketAddress(ip: ip, port: port)!) { [unowned self] in
+      let connection = ScriptedConnection(self, $0)
+      connections.append(connection)
+      onAccept?(connection)
     }
   }
 
@@ -66,6 +69,8 @@ final class ScriptedConnection: TCPConnectionDelegate, @unchecked Sendable {
   private(set) var awaited: ScriptedServer.Request?
   private(set) var peerHasClosed = false
   private(set) var requestCount = 0
+  /// The first bytes that arrived, unparsed.
+  private(set) var received: [UInt8] = []
 
   fileprivate init(_ server: ScriptedServer, _ tcp: TCPConnection) {
     (self.server, self.tcp) = (server, tcp)
@@ -80,7 +85,10 @@ final class ScriptedConnection: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
-    bytes.withUnsafeBufferPointer { self.bytes.append(contentsOf: $0) }
+    bytes.withUnsafeBufferPointer {
+      self.bytes.append(contentsOf: $0)
+      received += $0.prefix(4096 - received.count)
+    }
     while let request = takeRequest() {
       requestCount += 1
       server.received(request, on: self)
@@ -185,7 +193,16 @@ extension String {
 extension HTTPClient {
   /// As if connections to that server had been seen to live on between two requests, so that a POST takes one, too.
   func trustConnections(to url: String) {
-    let destination = try? origins.destination(of: url, at: loop.now)
-    destination?.origin.rests.survived(.seconds(1))
+    (try? origins.origin(of: url))?.rests.survived(.seconds(1))
+  }
+
+  var own: HTTPClientFigures.Connections { figures.own }
+}
+
+extension OriginTable {
+  func origin(of url: String, proxy: String? = nil) throws -> Origin {
+    var request = HTTPClientRequest(url)
+    request.proxy = proxy
+    return try route(for: &request).dialled
   }
 }

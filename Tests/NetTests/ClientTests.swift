@@ -235,10 +235,10 @@ struct ClientTests {
           if case .success = $0 { done += 1 }
         }
       }
-      let origin = try client.origins.destination(of: "http://\(name):\(server.port)", at: loop.now).origin
-      #expect(origin.isResolving && origin.waiting.count == 10)
+      let origin = try client.origins.origin(of: "http://\(name):\(server.port)")
+      #expect(origin.addresses.all.isEmpty && client.figures.waiting == 10)
       try await eventually(loop, "all are answered") { done == 10 }
-      guard case .known = origin.addresses else { return #expect(Bool(false), "its addresses are known") }
+      #expect(origin.addresses.generation == 1)
       #expect(server.requests.allSatisfy { $0.header("host") == "\(name):\(server.port)" })
     }
   }

@@ -19,7 +19,8 @@ struct ClientTimeoutTests {
       let error = try await failure(of: request, on: client)
       #expect(error.code == .timeout && !error.surelyNoEffect)
       #expect(
-        error.message == "127.0.0.1:\(server.port): not done within 0.06 s: the request is sent, no answer has come")
+        error.message
+          == "127.0.0.1:\(server.port): not done within 0.06 s: the request was sent, but no response arrived")
       #expect(MonotonicClock.now - start >= .milliseconds(60))
       try await eventually(loop, "the server sees the close") { server.connections[0].peerHasClosed }
     }
@@ -44,7 +45,7 @@ struct ClientTimeoutTests {
       request.url = server.url("/silent")
       let error = try await failure(of: request, on: client)
       #expect(error.code == .timeout)
-      #expect(error.message.contains("nothing came for 1.0 s: status 200 and 0 bytes of the body have come"))
+      #expect(error.message.contains("nothing came for 1.0 s: received status 200 and 0 bytes of the body"))
     }
   }
 
@@ -76,13 +77,15 @@ struct ClientTimeoutTests {
       var request = HTTPClientRequest(server.url())
       request.idleTimeout = .milliseconds(20)
       var ends = 0
+      weak var released: HTTPTransfer?
       do {
         let transfer = client.start(request, onBody: { _ in }, onEnd: { _ in ends += 1 })
         transfer.pause()
         transfer.cancel()
         transfer.resume()
-        #expect(transfer.idleTimer == nil)
+        released = transfer
       }
+      #expect(released == nil)
       // Another request runs out of the same time behind it.
       #expect(try await failure(of: request, on: client).code == .timeout)
       #expect(ends == 1)

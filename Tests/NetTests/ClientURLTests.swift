@@ -78,7 +78,7 @@ struct ClientURLTests {
       request.proxy = "127.0.0.1:\(proxy.port)"
       _ = try await client.fetch(request)
       #expect(proxy.requests[0].target == "http://page.example/a%20b?q=%C3%BC")
-      let origin = try client.origins.destination(of: "http://127.0.0.1", schemes: .proxy, at: loop.now).origin
+      let origin = try client.origins.origin(of: "http://page.example/", proxy: "http://127.0.0.1")
       #expect(origin.name == "127.0.0.1:1080")
     }
   }

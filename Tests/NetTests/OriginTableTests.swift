@@ -1,47 +1,53 @@
 import Clockwork
+import Loop
 import Testing
 
 @testable import Net
 
 @Suite("The table of origins")
 struct OriginTableTests {
-  private func look(_ table: inout OriginTable, _ number: Int) throws -> Origin {
-    try table.destination(of: "http://h\(number).example/", at: .zero + .seconds(number)).origin
+  private func origin(_ number: Int, in table: OriginTable) throws -> Origin {
+    try table.origin(of: "http://h\(number).example/")
   }
 
-  @Test("origins that have work are kept, however many there are; those without are forgotten by halves")
+  private func resolve(_ origin: Origin, to ip: String) {
+    origin.addresses.store([SocketAddress(ip: ip, port: 80)!], ttl: .seconds(1), at: .zero)
+  }
+
+  @Test("origins in use are kept, however many there are; the table shrinks once they are unused")
   func busy() throws {
-    var table = OriginTable()
+    let table = OriginTable()
     let busy = try (0..<10_000).map { number in
-      let origin = try look(&table, number)
-      origin.running = 1
+      let origin = try origin(number, in: table)
+      origin.retain()
       return origin
     }
-    for number in 0..<10_000 { #expect(try look(&table, number) === busy[number]) }
-    for origin in busy { origin.running = 0 }
-    for number in 10_000..<20_000 { _ = try look(&table, number) }
-    let kept = try (0..<10_000).count { try look(&table, $0) === busy[$0] }
-    #expect(kept < 10_000)
+    for number in 0..<10_000 { #expect(try origin(number, in: table) === busy[number]) }
+    for origin in busy { origin.release() }
+    for number in 10_000..<20_000 { _ = try origin(number, in: table) }
+    #expect(table.count <= ClientLimits.origins)
   }
 
-  @Test("libcurl is told to forget the names that it knows, and no others")
+  @Test("libcurl forgets the evicted names that it knows, and no others")
   func forgotten() throws {
-    var table = OriginTable()
-    let known = try look(&table, 0)
-    known.newEntries = ["h0.example:80:192.0.2.1"]
-    #expect(table.takeEntries(for: known) == ["h0.example:80:192.0.2.1"])
-    for number in 1..<20_000 { _ = try look(&table, number) }
-    #expect(table.takeEntries(for: try look(&table, 19_999)) == ["-h0.example:80"])
+    var names = CurlNameCache()
+    let table = OriginTable { names.forget($0) }
+    let known = try origin(0, in: table)
+    resolve(known, to: "192.0.2.1")
+    #expect(names.takeEntries(for: known) == ["h0.example:80:192.0.2.1"])
+    for number in 1..<20_000 { _ = try origin(number, in: table) }
+    let last = try origin(19_999, in: table)
+    #expect(names.takeEntries(for: last) == ["-h0.example:80"])
   }
 
-  @Test("what a transfer carried that libcurl never saw goes with the next one, before what is newer")
-  func givenBack() throws {
-    var table = OriginTable()
-    let origin = try look(&table, 0)
-    origin.newEntries = ["old"]
-    table.giveBack(table.takeEntries(for: origin))
-    origin.newEntries = ["new"]
-    #expect(table.takeEntries(for: origin) == ["old", "new"])
-    #expect(table.takeEntries(for: origin).isEmpty)
+  @Test("entries that libcurl never saw go with the next transfer, before newer ones")
+  func restored() throws {
+    var names = CurlNameCache()
+    let origin = try origin(0, in: OriginTable())
+    resolve(origin, to: "192.0.2.1")
+    names.restore(names.takeEntries(for: origin))
+    resolve(origin, to: "192.0.2.2")
+    #expect(names.takeEntries(for: origin) == ["h0.example:80:192.0.2.1", "h0.example:80:192.0.2.2"])
+    #expect(names.takeEntries(for: origin).isEmpty)
   }
 }

@@ -17,17 +17,11 @@ final class HopPermit: RequestPermit {
   init(_ pass: TaskPass, _ ticket: GateTicket?) { (self.pass, self.ticket) = (pass, ticket) }
 
   func admit(orResume resume: @escaping () -> Void) -> Bool {
-    guard let ticket else { return true }
-    let isAdmitted = ticket.admit(.request) { [pass] in
-      pass.noteHold(.connection)
-      resume()
-    }
-    if !isAdmitted { pass.noteHold(.limit) }
-    return isAdmitted
+    ticket?.admit(.request, orResume: resume) ?? true
   }
 
   func clearToSend(orResume resume: @escaping () -> Void) -> Bool {
-    guard !isFinished, !pass.isWithdrawn else { return false }
+    guard !isFinished else { return false }
     let retry = { [self] in if clearToSend(orResume: resume) { resume() } }
     return pass.start(orRetry: retry) && ticket?.start(orRetry: retry) ?? true
   }

@@ -112,7 +112,6 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   }
 
   func permit(host: String, port: UInt16) -> (any RequestPermit)? {
-    noteHold(.connection)
     if policy.ignores(task) { return nil }
     let key = (task.hasCustomKey ? task.key : nil) ?? TaskKey(host.utf8)
     let terms = terms(at: key)

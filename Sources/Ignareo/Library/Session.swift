@@ -59,7 +59,7 @@ public final class Session: @unchecked Sendable {
     body: Body = .none, timeout: Duration? = nil, followsRedirects: Bool? = nil
   ) async throws -> Response {
     let transfer = try transfer(method, url, query, headers, Content(body), timeout, followsRedirects)
-    await runner.client.end(of: transfer)
+    await runner.client.run(transfer)
     return try response(transfer, method)
   }
 
@@ -69,7 +69,7 @@ public final class Session: @unchecked Sendable {
     json: some Encodable & Sendable, timeout: Duration? = nil, followsRedirects: Bool? = nil
   ) async throws -> Response {
     let transfer = try transfer(method, url, query, headers, Content(json: json), timeout, followsRedirects)
-    await runner.client.end(of: transfer)
+    await runner.client.run(transfer)
     return try response(transfer, method)
   }
 
@@ -80,9 +80,7 @@ public final class Session: @unchecked Sendable {
     _ content: Content?, _ timeout: Duration?, _ followsRedirects: Bool?
   ) throws(TaskFailure) -> HTTPTransfer {
     let request = try request(method, url, query, headers, content, timeout, followsRedirects)
-    let transfer = runner.client.transfer(for: request)
-    transfer.whenHeld = { [shared] in shared.noteHeld($0) }
-    return transfer
+    return runner.client.transfer(for: request, observer: shared)
   }
 
   private func request(
@@ -111,7 +109,7 @@ public final class Session: @unchecked Sendable {
   @inline(never)
   private func response(_ transfer: HTTPTransfer, _ method: String) throws -> Response {
     do throws(HTTPClientError) {
-      var answer = try transfer.answer()
+      var answer = try transfer.takeResponse()
       // For how long a program keeps its answers is its own affair.
       answer.share = nil
       let response = Response(answer)

@@ -60,6 +60,7 @@ extension TaskFailure {
       }
     guard let code else { return nil }
     self.init(code, error.message, mayHaveTakenEffect: !error.surelyNoEffect)
+    answer = error.response.map { Answer(url: $0.url, status: $0.status) }
     guard error.code == .forbidden else { return }
     (isForbiddenTarget, isRetryable) = (true, false)
   }

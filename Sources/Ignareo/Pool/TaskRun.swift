@@ -36,7 +36,8 @@ class TaskRun: Carried, @unchecked Sendable {
     /// The attempt has all that it waits for.
     func begin() {
       guard let whenBegun else { return }
-      self.whenBegun = nil
+      // Waits before the start must not extend the timeout.
+      (self.whenBegun, heldBefore, heldSince) = (nil, .zero, MonotonicClock.now)
       whenBegun()
     }
 
@@ -188,5 +189,29 @@ class TaskRun: Carried, @unchecked Sendable {
   private func endChildren() async {
     cancelChildren(.requested)
     await withUnsafeContinuation { suspension = .children($0) }
+  }
+}
+
+extension TaskRun.Shared: TransferObserver {
+  func transferWaitDidChange(from old: RequestWait?, to new: RequestWait?) {
+    if (old == nil) != (new == nil) { noteHeld(new != nil) }
+    switch new {
+    case .dns: pass?.noteHold(.dns)
+    case .gate: pass?.noteHold(.limit)
+    case .connection: pass?.noteHold(.connection)
+    case .memory, nil: break
+    }
+  }
+
+  /// The attempt begins when its first request leaves the client's queues. If the task's key has been paused by then,
+  /// the request is withdrawn, so that the pause blocks no slot that other keys need.
+  func transferMayStart() -> Bool {
+    guard whenBegun != nil else { return true }
+    if let pass, pass.remainingPause != nil {
+      pass.isWithdrawn = true
+      return false
+    }
+    begin()
+    return true
   }
 }

@@ -54,6 +54,7 @@ package final class NodeService: @unchecked Sendable {
     http.targets = targets
     http.bodies = BodyBudget(limit: min(Limits.unfinishedBodies, memory / 4))
     let window = ResultWindow(limit: Limits.resultWindowBytes * max(2, loops.count))
+    http.isCongested = { window.isFull }
     var shards = shards
     shards.window = window
     let workers = WorkerPools(types.workers, on: loops, log: log)

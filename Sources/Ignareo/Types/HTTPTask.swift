@@ -82,28 +82,13 @@ enum HTTPTask {
         pass?.noteHold(.backoff)
         try await context.sleep(pause)
       }
-      transfer = self.transfer(for: request, attempt)
-      await context.runner.client.end(of: transfer)
+      pass?.isWithdrawn = false
+      transfer = context.runner.client.transfer(for: request, observer: attempt)
+      await context.runner.client.run(transfer)
     } while pass?.isWithdrawn == true && context.cancellation == nil
-    do { response = try transfer.answer() } catch { throw failure(error, arguments, context) }
+    do { response = try transfer.takeResponse() } catch { throw failure(error, arguments, context) }
     guard arguments.expected.contains(response.status) else { throw unexpected(response, arguments) }
     return response
-  }
-
-  /// The attempt begins when its first request has a connection slot. If the task's key has been paused by then, the
-  /// transfer is withdrawn, so that the pause blocks no slot that other keys need.
-  private static func transfer(for request: HTTPClientRequest, _ attempt: TaskRun.Shared) -> HTTPTransfer {
-    let transfer = attempt.runner.client.transfer(for: request)
-    transfer.whenHeld = { attempt.noteHeld($0) }
-    guard attempt.whenBegun != nil else { return transfer }
-    attempt.pass?.isWithdrawn = false
-    attempt.pass?.noteHold(.dns)
-    transfer.whenPlaced = { [unowned transfer] in
-      guard let pass = attempt.pass, pass.remainingPause != nil else { return attempt.begin() }
-      pass.isWithdrawn = true
-      attempt.runner.loop.execute { [transfer] in transfer.cancel() }
-    }
-    return transfer
   }
 
   /// What the attempt's end cut off failed at this host, and the submitter wants to know which.

@@ -1,59 +1,93 @@
 import HTTP
 
-/// Every bound of the client in one place.
+/// Every bound of the client.
 package enum ClientLimits {
-  /// The largest body that `fetch` collects when its request sets no limit.
-  package static let collectedBytes = 64 << 20
-  /// A body counts against the budget of all in pieces of so many bytes, and who waits there looks so often for room.
-  static let countedPiece = 64 << 10
-  static let roomLook: Duration = .milliseconds(20)
-  /// A longer `Retry-After` is the coordinator's to keep: a node works no longer than this without one.
-  static let longestPause: Duration = .seconds(60)
-  static let pausedKeys = 10_000
-  /// Where no descriptor is to be had, a dial is tried again so often until its time is over.
-  static let descriptorWait: Duration = .milliseconds(50)
-  /// Reserved for a body at its announcement; more only as it comes.
-  static let reservedBytes = 256 << 10
-  /// A status line and its headers, interim answers included.
+  // MARK: Messages
+
+  /// A status line and its headers, interim responses included.
   static let headBytes = 256 << 10
-  /// Bodies up to here are handed to libcurl, which sends them in one piece with the head; larger ones are asked for.
-  static let copiedBodyBytes = 64 << 10
-  /// Queued bytes above which an upload calls itself congested, and below which it asks for more.
-  static let uploadCongestedBytes = 256 << 10
-  static let uploadDrainedBytes = 64 << 10
-  /// Of a body that nobody wants, as much is read for the sake of its connection.
-  static let passedBytes = 64 << 10
-  /// What is sent of an upload at a time.
-  static let uploadPiece = 64 << 10
-  /// Easy handles kept for the next requests; each holds a few kilobytes.
-  static let pooledHandles = 1024
-  /// How long a name's addresses are taken for granted, and how long they still serve while new ones are looked up.
-  static let addressesFresh: Duration = .seconds(60)
-  static let addressesUsable: Duration = .seconds(600)
-  static let resolveTimeout: Duration = .seconds(10)
-  /// How long the loop's own engine keeps a connection that nobody uses.
-  static let idleConnection: Duration = .seconds(90)
-  /// How many of them it closes in one turn.
-  static let closedAtOnce = 256
-  /// How often a server may call the question too old to which it got an answer.
-  static let passwordsTold = 3
-  /// How long a host that packed an answer as only libcurl unpacks it is asked through libcurl.
-  static let packsOtherwise: Duration = .seconds(60)
-  /// For the loop's own engine, whose parser is stricter than libcurl: what exceeds it is handed to libcurl.
+  /// For the HTTP/1.1 engine, which relays a response that exceeds them to libcurl.
   static let message: HTTPLimits = {
     var limits = HTTPLimits()
     limits.headerBlockBytes = headBytes
     limits.headerFields = 1024
     return limits
   }()
-  /// How long a file of certificate authorities is taken for unchanged.
-  static let authoritiesFresh: Duration = .seconds(60)
-  /// Kept for later requests that want the same of TLS: each has its own authorities and certificate.
-  static let tlsContexts = 64
-  /// Tickets of one server's, to go on with its sessions.
-  static let tickets = 16
-  /// Between two looks at the transfers' deadlines at least: so late may a timeout be.
-  static let deadlineGrain: Duration = .milliseconds(2)
-  /// Origins known before those without work are forgotten.
+  /// Digest challenges that are replied to when the server calls the nonce stale.
+  static let digestChallenges = 3
+  /// How long libcurl carries the requests to a host that sent an encoding which only libcurl decodes.
+  static let foreignEncodingTTL: Duration = .seconds(60)
+
+  // MARK: Response bodies
+
+  /// The largest body that `fetch` collects when its request sets no limit.
+  package static let collectedBytes = 64 << 20
+  /// The most that is allocated for a body before it arrives, and the usual ratio for a compressed page.
+  static let reservedBytes = 256 << 10
+  static let compressionRatio = 6
+  /// So much of an unwanted body is read to keep its connection.
+  static let drainedBytes = 64 << 10
+  /// A body is charged to the memory budget in steps of this size.
+  static let chargedBytes = 64 << 10
+  static let budgetPoll: Duration = .milliseconds(20)
+  static let resumedPerTurn = 32
+  /// A body that has not grown by a step for this long no longer holds up the paused ones.
+  static let bodyStall: Duration = .milliseconds(100)
+
+  // MARK: Request bodies
+
+  /// libcurl gets a copy of a body up to this size and sends it with the head; it reads larger ones in pieces.
+  static let copiedBodyBytes = 64 << 10
+  /// The high and low watermarks of an upload's queue.
+  static let uploadCongestedBytes = 256 << 10
+  static let uploadDrainedBytes = 64 << 10
+  static let uploadPiece = 64 << 10
+
+  // MARK: Hosts
+
+  /// Beyond this number, unused origins are evicted. Each request examines so many.
   static let origins = 4096
+  static let originsSwept = 6
+  /// How long addresses stay in use after their TTL while they cannot be refreshed (RFC 8767).
+  static let staleAddresses: Duration = .seconds(600)
+  static let refreshRetry: Duration = .seconds(2)
+  /// How long a lookup waits for a free descriptor.
+  static let lookupDescriptorWait: Duration = .seconds(60)
+
+  // MARK: Connections
+
+  /// Concurrent dials to a host that has accepted no connection yet. Each dial that completes allows one more.
+  static let initialDials = (plain: 8, tls: 2)
+  /// Concurrent TLS handshakes for requests that have no connection to wait for.
+  static let handshakes = 256
+  /// Concurrent TLS handshakes that add to a host's reusable connections. Under CPU load handshakes slow down, so this
+  /// bound makes pools grow slowly exactly when more connections would not help.
+  static let extraHandshakes = 16
+  /// A dial that takes longer stops counting toward these bounds, so that dead hosts block no others.
+  static let slowDial: Duration = .milliseconds(500)
+  /// The pause before the next try when the process is out of descriptors or ports.
+  static let socketRetry: Duration = .milliseconds(50)
+  static let idleTimeout: Duration = .seconds(90)
+  /// Idle connections that are closed in one turn: each sends a TLS alert.
+  static let closedPerTurn = 256
+  /// A younger connection is reused even if DNS no longer lists its address, because many hosts rotate their records.
+  static let addressGrace: Duration = .seconds(5)
+  static let congestionPoll: Duration = .milliseconds(5)
+  /// Requests that start per poll once congestion ends, so that their responses do not all arrive at once.
+  static let startsAfterCongestion = 64
+
+  // MARK: TLS and libcurl
+
+  /// How long a CA file is assumed to be unchanged.
+  static let authoritiesFresh: Duration = .seconds(60)
+  /// Cached TLS contexts; each combination of CAs and client certificate needs its own.
+  static let tlsContexts = 64
+  /// Session tickets per pool.
+  static let tickets = 16
+  /// Easy handles that are kept for later requests; each holds a few kilobytes.
+  static let pooledHandles = 1024
+  /// libcurl cannot be told to close an idle connection, so it may keep only this fraction of the client's limit.
+  static let curlIdleDivisor = 8
+  /// libcurl reuses no older connection, so that it follows a changed address.
+  static let curlConnectionSeconds = 120
 }

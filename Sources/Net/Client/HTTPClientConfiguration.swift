@@ -8,6 +8,8 @@ package struct HTTPClientConfiguration: Sendable {
   package var maxConnections = 10_000
   /// What collected bodies may take while they come, shared with other clients; nil: no bound but each one's own.
   package var bodies: BodyBudget?
+  /// Backpressure from the consumer of the responses: while it returns true, requests wait for a connection.
+  package var isCongested: (@Sendable () -> Bool)?
   /// Sent where the request has no `User-Agent` of its own; nil: none.
   package var userAgent: String? = "ignareo"
   package enum Engines: Sendable, CaseIterable {

@@ -39,14 +39,22 @@ package struct HTTPClientError: Error, Hashable, Sendable, CustomStringConvertib
   package let surelyNoEffect: Bool
   /// Whose certificate is at fault, where one is.
   package let certificate: Certificate?
+  /// Set if the failure came after the head of the final response.
+  package let response: Response?
+
+  package struct Response: Hashable, Sendable {
+    package let status: Int
+    package let url: String
+  }
 
   package enum Certificate: Hashable, Sendable { case servers, own }
 
   package init(
-    _ code: Code, host: String, _ message: String, surelyNoEffect: Bool, certificate: Certificate? = nil
+    _ code: Code, host: String, _ message: String, surelyNoEffect: Bool, certificate: Certificate? = nil,
+    response: Response? = nil
   ) {
     (self.code, self.host, self.message, self.surelyNoEffect) = (code, host, message, surelyNoEffect)
-    self.certificate = certificate
+    (self.certificate, self.response) = (certificate, response)
   }
 
   package var description: String { message }

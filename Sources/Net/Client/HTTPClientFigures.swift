@@ -1,5 +1,3 @@
-import Loop
-
 /// What a client does and has done, or several clients together.
 package struct HTTPClientFigures: Sendable, Equatable {
   /// Of one engine.
@@ -34,19 +32,5 @@ package struct HTTPClientFigures: Sendable, Equatable {
     sum.libcurl.open += part.libcurl.open
     sum.libcurl.opened += part.libcurl.opened
     sum.errors.merge(part.errors, uniquingKeysWith: +)
-  }
-}
-
-extension HTTPClient {
-  package var figures: HTTPClientFigures {
-    loop.assertCurrent()
-    var figures = HTTPClientFigures()
-    (figures.running, figures.waiting) = (running, transferCount - running)
-    (figures.begun, figures.errors) = (begun, errors)
-    (figures.own.open, figures.own.opened) = (own.open, own.opened)
-    if let libcurl = startedMulti?.sockets {
-      (figures.libcurl.open, figures.libcurl.opened) = (libcurl.connections, libcurl.opened)
-    }
-    return figures
   }
 }

@@ -40,7 +40,8 @@ package struct HTTPClientRequest: Sendable {
   package var headers: HTTPHeaders
   package var body: Body
 
-  /// From `start` to the last byte, with every wait and redirect; nil: as long as it takes.
+  /// From `start` to the last byte, with every redirect; nil: unlimited. Waits in the client's queues count only for a
+  /// request without a gate or an observer.
   package var timeout: Duration? = .seconds(60)
   /// From dialling to the end of the TLS handshake, for each redirect anew. Ends with the code `connect`.
   package var connectTimeout: Duration = .seconds(10)
@@ -72,8 +73,6 @@ package struct HTTPClientRequest: Sendable {
   /// Whether the request may be sent a second time when a kept-alive connection turns out to be dead after it was
   /// sent; nil: as RFC 9110, section 9.2.2, says of its method.
   package var isIdempotent: Bool?
-  /// Requests with the same one obey each other's `Retry-After`, those that tell when they are placed.
-  package var pauseKey: String?
   /// Decides when each hop may go to its host.
   package var gate: (any RequestGate)?
   /// The resolver serves groups in turn, so that one batch's slow names do not delay another's.
@@ -88,5 +87,19 @@ package struct HTTPClientRequest: Sendable {
   var mayBeSentTwice: Bool {
     if case .upload = body { return false }
     return isIdempotent ?? HTTPMethod.isIdempotent(method)
+  }
+
+  /// What makes it impossible to send. (Headers are validated when they are added.)
+  var flaw: String? {
+    if method == "GET" || method == "POST" { return nil }
+    guard HTTPHeaders.isName(method) else { return "the method \"\(method)\" is no HTTP token" }
+    if method == "HEAD", case .none = body { return nil }
+    return method == "HEAD" ? "HEAD has no body" : nil
+  }
+
+  /// Its method and URL, without the credentials and the query.
+  var redactedSummary: String {
+    let text = url.prefix { $0 != "?" && $0 != "#" }.prefix(200)
+    return "\(method) \(text.lastIndex(of: "@").map { "…" + text[$0...] } ?? text)"
   }
 }

@@ -33,8 +33,3 @@ package enum HopOutcome: Sendable {
   /// Cancelled, or failed for a reason that says nothing about the host.
   case abandoned
 }
-
-/// Why a request has not been sent yet.
-package enum RequestWait: Sendable {
-  case dns, gate, connection
-}

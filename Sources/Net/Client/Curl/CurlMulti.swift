@@ -45,7 +45,6 @@ final class CurlMulti: @unchecked Sendable {
   /// Owned by this object; nil once `close()` has freed it.
   private var owned: UnsafeMutableRawPointer?
   let sockets: CurlSockets
-  private let ended: (EasyHandle, CURLcode) -> Void
   private var timer: LoopTimer?
   private var timerDeadline = Instant.distantFuture
   private var deadline = Instant.distantFuture
@@ -55,16 +54,12 @@ final class CurlMulti: @unchecked Sendable {
   /// Of HTTP/2: libcurl tells one of the transfers there of the end, and the others when more comes, perhaps never.
   private var broken: [CurlConnection] = []
 
-  /// - Parameter ended: a transfer is over; its handle is still added.
-  init(
-    loop: EventLoop, nesting: Nesting, idleConnections: Int, ended: @escaping (EasyHandle, CURLcode) -> Void
-  ) {
+  init(loop: EventLoop, nesting: Nesting) {
     Curl.start()
     guard let multi = curl_multi_init() else { fatalError("libcurl has no memory for a multi handle") }
-    (self.loop, self.nesting, owned, self.ended) = (loop, nesting, multi, ended)
+    (self.loop, self.nesting, owned) = (loop, nesting, multi)
     sockets = CurlSockets(loop: loop)
     sockets.ready = { [unowned self] descriptor, readiness in act(on: descriptor, readiness) }
-    shim_multi_set_long(multi, CURLMOPT_MAXCONNECTS, idleConnections)
     // Both contexts live as long as the multi handle: `close()` ends it before they go.
     shim_multi_on_socket(multi, socketCallback, Unmanaged.passUnretained(sockets).toOpaque())
     shim_multi_on_timer(multi, timerCallback, Unmanaged.passUnretained(self).toOpaque())
@@ -78,6 +73,9 @@ final class CurlMulti: @unchecked Sendable {
   }
 
   private var isClosed: Bool { owned == nil }
+
+  /// Beyond this number, libcurl closes its oldest idle connection whenever a transfer ends.
+  func limitConnections(to count: Int) { shim_multi_set_long(multi, CURLMOPT_MAXCONNECTS, count) }
 
   /// Begins a transfer within this turn or the next. Does not enter libcurl.
   func add(_ handle: EasyHandle) {
@@ -93,7 +91,7 @@ final class CurlMulti: @unchecked Sendable {
     for handle in due where handle.isQueued {
       handle.isQueued = false
       let result = nesting.inside { curl_multi_add_handle(multi, handle.easy) }
-      if result != CURLM_OK { ended(handle, CURLE_FAILED_INIT) }
+      if result != CURLM_OK { handle.exchange?.didEnd(CURLE_FAILED_INIT) }
     }
     guard !isClosed else { return }
     act(on: CURL_SOCKET_TIMEOUT, 0)
@@ -108,8 +106,8 @@ final class CurlMulti: @unchecked Sendable {
     _ = nesting.inside { curl_multi_remove_handle(multi, handle.easy) }
   }
 
-  /// Lets a transfer go on whose callbacks had asked for a pause. `ended` is not called for what this call meets:
-  /// it is the result.
+  /// Lets a transfer go on whose callbacks had asked for a pause. Its exchange is not notified of a failure in this
+  /// call: it is the result.
   func unpause(_ handle: EasyHandle, keeping paused: Int32) -> CURLcode {
     let result = nesting.inside { curl_easy_pause(handle.easy, paused) }
     // The whole body has come.
@@ -147,6 +145,8 @@ final class CurlMulti: @unchecked Sendable {
       guard message.pointee.msg == CURLMSG_DONE, let easy = message.pointee.easy_handle else { continue }
       // The message goes with its handle.
       let handle = EasyHandle.of(easy)
+      // Each call below may end the exchange, after which the handle may serve another one.
+      guard let exchange = handle.exchange else { continue }
       let result = handle.hasWholeAnswer(message.pointee.data.result) ? CURLE_OK : message.pointee.data.result
       handle.hasFailed = result != CURLE_OK
       if handle.hasFailed, handle.stream > 0, let connection = handle.connection { broken.append(connection) }
@@ -155,18 +155,9 @@ final class CurlMulti: @unchecked Sendable {
         handle.restart()
         add(handle)
       } else {
-        end(handle, result)
+        exchange.didEnd(result)
       }
     }
-  }
-
-  private func end(_ handle: EasyHandle, _ result: CURLcode) {
-    if handle.heldHead != nil, let transfer = handle.transfer {
-      _ = nesting.inside { handle.passHeldHead() }
-      // Its owner may have ended it then, and the handle may serve another.
-      guard handle.transfer === transfer else { return }
-    }
-    ended(handle, result)
   }
 
   // MARK: The timer

@@ -1,5 +1,3 @@
-import CCurl
-import Clockwork
 import HTTP
 import Loop
 
@@ -12,7 +10,7 @@ import Loop
 final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
   enum Reason {
     /// `br` or `zstd`.
-    case packing
+    case encoding
     case malformed
     /// 101, which nobody has asked for.
     case switching
@@ -22,17 +20,9 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
       if head.status == 101 {
         self = .switching
       } else if transfer.request.acceptsCompression, AnswerCoding(head.headers) == .foreign {
-        self = .packing
+        self = .encoding
       } else {
         return nil
-      }
-    }
-
-    /// The next request of its kind goes to libcurl from its beginning.
-    func note(at origin: Origin, _ now: Instant) {
-      switch self {
-      case .packing: origin.notePacking(at: now)
-      case .malformed, .switching: break
       }
     }
   }
@@ -44,26 +34,22 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
     case over
   }
 
-  let handle: EasyHandle
   /// Where the bytes come from, until the answer has come whole.
   private var source: HTTP1Connection?
   /// What the server's connection knew when it handed over.
   let timing: HTTPClientTiming
   private var state = State.over
 
-  init(
-    _ handle: EasyHandle, from source: HTTP1Connection, of transfer: HTTPTransfer, on loop: EventLoop
-  ) throws(LoopError) {
-    (self.handle, self.source) = (handle, source)
-    timing = source.timing(of: transfer)
+  init(from source: HTTP1Connection, timing: HTTPClientTiming, on loop: EventLoop) throws(LoopError) {
+    (self.source, self.timing) = (source, timing)
     let listener = try OwnListener(on: loop) { [unowned self] in dialled($0) }
     state = .waiting(listener, bytes: [], endsThen: false)
   }
 
-  /// Behind the handle's loading, which sets it up from nothing.
-  fileprivate func take(_ handle: EasyHandle, from origin: Origin) {
+  /// The local socket address that libcurl has to dial.
+  var address: [UInt8] {
     guard case .waiting(let listener, _, _) = state else { preconditionFailure("a relay is dialled twice") }
-    handle.relay(through: listener.address, from: origin)
+    return listener.address
   }
 
   func write(_ bytes: Span<UInt8>) {
@@ -96,9 +82,9 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   /// No more comes from the server.
-  func answerIsWhole(endsWithConnection: Bool) {
+  func responseDidEnd(withConnection: Bool) {
     source = nil
-    guard endsWithConnection else { return }
+    guard withConnection else { return }
     switch state {
     case .waiting(let listener, let held, _): state = .waiting(listener, bytes: held, endsThen: true)
     case .open(let connection): connection.closeAfterFlush()
@@ -126,22 +112,4 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
 
   /// libcurl has closed its end; it says itself what became of the transfer.
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) { connection.close() }
-}
-
-extension HTTPClient {
-  func relay(_ transfer: HTTPTransfer, from source: HTTP1Connection) throws(LoopError) -> CurlRelay {
-    guard case .running(_, let origin) = transfer.state else {
-      preconditionFailure("a transfer that does not run is handed over")
-    }
-    let handle = pool.popLast() ?? EasyHandle(sockets: multi.sockets)
-    let relay = try CurlRelay(handle, from: source, of: transfer, on: loop)
-    // Only libcurl's own readiness to send counts from here; what the server was sent stays sent.
-    transfer.sentBefore += source.sentBytes
-    transfer.timesReadyToSend = 0
-    transfer.state = .running(.relayed(relay), origin)
-    handle.load(transfer, configuration, names: origins.takeEntries(for: origin))
-    relay.take(handle, from: origin)
-    multi.add(handle)
-    return relay
-  }
 }

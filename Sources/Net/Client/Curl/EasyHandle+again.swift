@@ -20,19 +20,21 @@ extension EasyHandle {
 
   /// libcurl is done with the transfer. Returns whether that is to be made again.
   func isToRestart(after result: CURLcode) -> Bool {
-    guard let transfer, transfer.failure == nil, case .none = relayAddress else { return false }
+    guard let exchange, exchange.transfer.isActive, case .none = relayAddress else { return false }
+    let transfer = exchange.transfer
     // Behind the whole body, libcurl leaves it at that.
     if heldHead?.status == 417 {
       forgetSent()
-      return transfer.stopExpecting()
+      return exchange.stopExpecting()
     }
     guard headReader.isUntouched else { return false }
     if wantsFreshConnection, result == CURLE_ABORTED_BY_CALLBACK {
       return restarts < Self.mostRestarts
-        || transfer.breakOff(.closed, "no connection to it lasts until a request can be sent")
+        || transfer.fail(.closed, "no connection to it lasts until a request can be sent")
     }
-    guard Self.isLoss(result) else { return false }
-    return wasRefused ? mayRestart(refused: transfer) : mayRestart(lost: transfer)
+    if exchange.switchesToHTTP2(after: result) { return true }
+    guard result == CURLE_OK || CurlFailure.isLoss(result) else { return false }
+    return wasRefused ? mayRestart(refused: exchange) : mayRestart(lost: exchange)
   }
 
   /// The server has handled nothing of it: it said so, or libcurl has given up what it refused again and again.
@@ -40,42 +42,35 @@ extension EasyHandle {
     connection?.hasRefused(stream) == true || Self.repeatsOnlyRefused && failureText.hasPrefix("Connection died")
   }
 
-  private func mayRestart(refused transfer: HTTPTransfer) -> Bool {
+  private func mayRestart(refused exchange: CurlExchange) -> Bool {
     forgetSent()
-    guard restarts < Self.mostRestarts, transfer.rewindBody(to: 0) else {
-      return transfer.breakOff(.closed, "it refused the request \(restarts + 1) times, and handled it never")
+    guard restarts < Self.mostRestarts, exchange.rewindBody(to: 0) else {
+      return exchange.transfer.fail(.closed, "it refused the request \(restarts + 1) times, and handled it never")
     }
     // Many at once may be more than the next connection takes, too: the first one there is sure of its place.
     wantsFreshConnection = restarts > 0
     return true
   }
 
-  private func mayRestart(lost transfer: HTTPTransfer) -> Bool {
+  private func mayRestart(lost exchange: CurlExchange) -> Bool {
     // One that had served nobody yet: its end says something of the server, or of the request.
     guard let connection, connection.answers > 0 else { return false }
-    guard sentBytes == 0 || transfer.mayBeSentTwice else {
-      return transfer.breakOff(.closed, transfer.notSentTwice)
+    guard sentBytes == 0 || exchange.transfer.request.mayBeSentTwice else {
+      return exchange.transfer.fail(.closed, TransferFailure.notResent(exchange.transfer.request.method))
     }
     // Others that rest may be dead, too. With HTTP/2, all that was under way would open one each.
     wantsFreshConnection = connection.speaksHTTP1
-    return restarts < Self.mostRestarts && transfer.rewindBody(to: 0)
-  }
-
-  private static func isLoss(_ result: CURLcode) -> Bool {
-    switch result {
-    case CURLE_OK, CURLE_GOT_NOTHING, CURLE_PARTIAL_FILE, CURLE_RECV_ERROR, CURLE_SEND_ERROR, CURLE_HTTP2: true
-    default: false
-    }
+    return restarts < Self.mostRestarts && exchange.rewindBody(to: 0)
   }
 
   /// Before the transfer is added again; it must have been removed.
   func restart() {
-    guard let transfer else { preconditionFailure("a handle without a transfer begins anew") }
+    guard let exchange else { preconditionFailure("a handle without a transfer begins anew") }
     let (count, isFresh) = (restarts + 1, wantsFreshConnection)
-    transfer.beginAgain(behind: sentBytes)
+    exchange.willRestart()
     letGo()
     (restarts, wantsFreshConnection) = (count, isFresh)
-    load(transfer, transfer.client.configuration, names: [])
+    load(exchange, names: [])
   }
 
   // MARK: libcurl's log
@@ -93,7 +88,7 @@ extension EasyHandle {
       // What is sent next is sent for the first time.
       forgetSent()
       leaveConnection()
-      transfer?.timesReadyToSend = 0
+      exchange?.requestWasRefused()
     }
   }
 

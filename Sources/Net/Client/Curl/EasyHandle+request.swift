@@ -5,26 +5,26 @@ extension EasyHandle {
   /// Makes the handle ready to be added: what differs from request to request, and the shape where it does.
   ///
   /// - Parameter names: entries for libcurl's cache of names (`host:port:address,…`; `-host:port` forgets).
-  func load(_ transfer: HTTPTransfer, _ configuration: HTTPClientConfiguration, names: [String]) {
-    load(transfer, configuration)
+  func load(_ exchange: CurlExchange, names: [String]) {
+    loadRequest(of: exchange)
     forgetConnections()
     listen(isOn: false)
     takeFreshConnection(
       wantsFreshConnection || shape?.wantsFreshConnections == true
-        || !transfer.mayBeSentTwice && transfer.origin.map(sockets.isOnTrial) == true)
-    self.transfer = transfer
+        || !exchange.transfer.request.mayBeSentTwice && sockets.isOnTrial(exchange.route.dialled))
+    self.exchange = exchange
     self.names = names
     if !names.isEmpty {
-      addressList = Self.list(names)
+      addressList = Self.list(names.map { Array($0.utf8) })
       shim_set_list(easy, CURLOPT_RESOLVE, addressList)
     }
   }
 
-  private func load(_ transfer: HTTPTransfer, _ configuration: HTTPClientConfiguration) {
-    let request = transfer.request
-    let wanted = EasyShape(request, unpacks: transfer.leavesUnpacking)
+  private func loadRequest(of exchange: CurlExchange) {
+    let request = exchange.transfer.request
+    let wanted = exchange.shape
     if shape != wanted {
-      wanted.apply(to: self, configuration)
+      wanted.apply(to: self, exchange.transfer.client.configuration)
       (headerLines, url) = ([], "")
       curl_slist_free_all(headerList)
       headerList = nil
@@ -35,7 +35,7 @@ extension EasyHandle {
       url = request.url
       shim_set_string(easy, CURLOPT_URL, url)
     }
-    let lines = wireHeaders(of: transfer, wanted)
+    let lines = wireHeaders(of: request, cookies: exchange.cookies, wanted)
     if lines != headerLines {
       shim_set_list(easy, CURLOPT_HTTPHEADER, nil)
       curl_slist_free_all(headerList)
@@ -43,8 +43,8 @@ extension EasyHandle {
       headerLines = lines
       shim_set_list(easy, CURLOPT_HTTPHEADER, headerList)
     }
-    if request.proxy != nil, let credentials = request.headers["Proxy-Authorization"] {
-      proxyHeaderList = Self.list(["Proxy-Authorization: \(credentials)"])
+    if wanted.proxy != nil, let credentials = request.headers.firstValue("Proxy-Authorization") {
+      proxyHeaderList = Self.list([Array("Proxy-Authorization: ".utf8) + credentials])
       shim_set_list(easy, CURLOPT_PROXYHEADER, proxyHeaderList)
     }
     if wanted.hasBody { loadBody(request.body) }
@@ -69,7 +69,7 @@ extension EasyHandle {
     if stream > 0, hasFailed { renew() }
     forgetConnections()
     (restarts, wantsFreshConnection, hasFailed) = (0, false, false)
-    transfer = nil
+    exchange = nil
   }
 
   private func loadBody(_ body: HTTPClientRequest.Body) {
@@ -94,31 +94,31 @@ extension EasyHandle {
     }
   }
 
-  private func wireHeaders(of transfer: HTTPTransfer, _ shape: EasyShape) -> [String] {
-    let (request, hasBody) = (transfer.request, shape.hasBody)
-    let unpacksHere = request.acceptsCompression && !shape.unpacks
-    var lines = unpacksHere ? ["Accept-Encoding: \(AcceptedCodings.asked(by: request.headers))"] : []
-    if let cookies = transfer.cookies { lines.append("Cookie: \(String(decoding: cookies, as: UTF8.self))") }
-    if request.headers.isEmpty, !hasBody { return lines }
-    for (name, value) in request.headers.all where !Self.areTheClients.contains(name.lowercased()) {
-      if unpacksHere, name.lowercased() == "accept-encoding" { continue }
+  /// As bytes, because header values need not be UTF-8.
+  private func wireHeaders(of request: HTTPClientRequest, cookies: [UInt8]?, _ shape: EasyShape) -> [[UInt8]] {
+    let clientDecodes = request.acceptsCompression && !shape.unpacks
+    var lines = clientDecodes ? [Array("Accept-Encoding: \(AcceptedCodings.asked(by: request.headers))".utf8)] : []
+    if let cookies { lines.append("Cookie: ".utf8 + cookies) }
+    request.headers.forEach { name, value in
+      switch String(decoding: name, as: UTF8.self).lowercased() {
+      case "content-length", "transfer-encoding", "cookie": break
+      case "accept-encoding" where clientDecodes: break
       // These lines pass through a CONNECT or SOCKS tunnel to the site.
-      if request.proxy != nil, name.lowercased() == "proxy-authorization" { continue }
-      // A header without a value is spelled with a semicolon: with a colon libcurl would leave it out.
-      lines.append(value.isEmpty ? "\(name);" : "\(name): \(value)")
+      case "proxy-authorization" where request.proxy != nil: break
+      // libcurl omits a header without a value, unless it ends with a semicolon.
+      default: lines.append(Array(name) + (value.isEmpty ? ";" : ": ").utf8 + value)
+      }
     }
-    guard hasBody else { return lines }
-    // What libcurl would add by itself: a form's type to any body, and a wait of a second before a large one.
-    if !request.headers.contains("Content-Type") { lines.append("Content-Type:") }
-    if !request.headers.contains("Expect") { lines.append("Expect:") }
+    guard shape.hasBody else { return lines }
+    // libcurl would add a form's media type to any body, and wait a second before a large one.
+    if !request.headers.contains("Content-Type") { lines.append(Array("Content-Type:".utf8)) }
+    if !request.headers.contains("Expect") { lines.append(Array("Expect:".utf8)) }
     return lines
   }
 
-  private static let areTheClients: Set = ["content-length", "transfer-encoding", "cookie"]
-
-  private static func list(_ lines: [String]) -> UnsafeMutablePointer<curl_slist>? {
+  private static func list(_ lines: [[UInt8]]) -> UnsafeMutablePointer<curl_slist>? {
     var list: UnsafeMutablePointer<curl_slist>?  // Handed to the caller, who frees it.
-    for line in lines { list = curl_slist_append(list, line) }
+    for line in lines { list = curl_slist_append(list, line.map { CChar(truncatingIfNeeded: $0) } + [0]) }
     return list
   }
 }

@@ -33,6 +33,9 @@ extension EasyHandle {
     return failure.text
   }
 
+  /// Whether the server rejected every protocol that was offered by ALPN.
+  var lacksCommonProtocol: Bool { Self.failure(in: failureText)?.isWithoutCommonProtocol == true }
+
   /// `… error:0A00010B:SSL routines::…`, with OpenSSL's number.
   private static func failure(in text: String) -> TLSFailure? {
     let parts = text.split(separator: ":")

@@ -19,7 +19,7 @@ final class EasyHandle: @unchecked Sendable {
   private(set) var easy: UnsafeMutableRawPointer
   let sockets: CurlSockets
   /// Whom the callbacks serve; nil in the pool.
-  var transfer: HTTPTransfer?
+  var exchange: CurlExchange?
   /// Waits to be added to libcurl's multi handle.
   var isQueued = false
   /// What libcurl was last told to fetch.
@@ -34,7 +34,7 @@ final class EasyHandle: @unchecked Sendable {
   var addressList: UnsafeMutablePointer<curl_slist>?
   /// The same addresses, for whom they are given back to when libcurl never saw them.
   var names: [String] = []
-  var headerLines: [String] = []
+  var headerLines: [[UInt8]] = []
   var headReader = ResponseHeadReader()
   /// A head that may not be the answer: libcurl may go on to another one.
   var heldHead: HTTPClientResponse.Head?
@@ -135,20 +135,20 @@ final class EasyHandle: @unchecked Sendable {
   func passHeldHead() -> Bool {
     guard let head = heldHead else { return true }
     heldHead = nil
-    return transfer?.received(final: head) ?? false
+    return exchange?.receive(head) ?? false
   }
 
   // MARK: Connections
 
   /// libcurl has chosen one. Returns whether the transfer goes on with it.
   fileprivate func choose(_ ends: CurlConnection.Ends) -> Bool {
-    guard let transfer, let origin = transfer.origin else { return false }
-    let connection = sockets.connection(ends, among: opened, to: origin)
-    guard transfer.maySendNow(on: connection) else { return false }
+    guard let exchange else { return false }
+    let connection = sockets.connection(ends, among: opened, to: exchange.route.dialled)
+    guard exchange.maySendNow(on: connection) else { return false }
     listen(isOn: shape?.version == .http2 || shape?.mayShareConnection == true && connection?.speaksHTTP1 != true)
     // Only now: behind a question, it may be the same.
     leaveConnection()
-    connection?.begin(transfer.request)
+    connection?.begin(exchange.transfer.request)
     if isListening, shape?.hasBody == true, let connection { sockets.hold(connection.descriptor) }
     (self.connection, opened) = (connection, [])
     return true
@@ -192,11 +192,11 @@ final class EasyHandle: @unchecked Sendable {
   // MARK: Relays
 
   /// The transfer dials a local address once, whatever its URL says; its connection is neither an old one nor kept.
-  func relay(through address: [UInt8], from origin: Origin) {
+  func relay(through address: [UInt8]) {
     relayAddress = .toDial(address)
-    // What comes over TLS has been opened already. With its port, by which libcurl knows the name.
+    // The relayed bytes are already decrypted, and a literal address needs no lookup.
     url = ""
-    shim_set_string(easy, CURLOPT_URL, "http://\(origin.name)/")
+    shim_set_string(easy, CURLOPT_URL, "http://127.0.0.1/")
     takeFreshConnection(true)
     forbidReuse(true)
   }
@@ -212,7 +212,7 @@ final class EasyHandle: @unchecked Sendable {
   fileprivate func open(_ address: UnsafeMutablePointer<curl_sockaddr>) -> Int32 {
     switch relayAddress {
     case .none:
-      guard transfer?.mayDial(address) != false else {
+      guard exchange?.mayDial(address) != false else {
         errno = EACCES
         return -1
       }
@@ -245,10 +245,10 @@ private let headerCallback: shim_bytes_callback = { bytes, size, count, context 
   let handle = handle(context)
   guard ResponseHeadReader.isBlank(line) else {
     if handle.headReader.take(line) { return size * count }
-    handle.transfer?.headIsTooLarge()
+    handle.exchange?.transfer.fail(.headTooLarge, TransferFailure.headTooLarge)
     return 0
   }
-  let goesOn = handle.transfer?.received(handle.headReader.blankLine()) == true && handle.bodyLeft != 0
+  let goesOn = handle.exchange?.receive(handle.headReader.blankLine()) == true && handle.bodyLeft != 0
   return goesOn ? size * count : 0
 }
 
@@ -257,7 +257,7 @@ private let bodyCallback: shim_bytes_callback = { bytes, size, count, context in
   guard handle.passHeldHead() else { return 0 }
   // The bytes live as long as the call.
   let body = UnsafeRawBufferPointer(start: bytes, count: min(size * count, handle.bodyLeft ?? .max))
-  switch handle.transfer?.received(body: body) {
+  switch handle.exchange?.receive(body: body) {
   case .taken:
     handle.bodyLeft? -= body.count
     return handle.bodyLeft == 0 ? 0 : size * count
@@ -269,11 +269,11 @@ private let bodyCallback: shim_bytes_callback = { bytes, size, count, context in
 private let readCallback: shim_bytes_callback = { bytes, size, count, context in
   // The space lives as long as the call.
   let space = UnsafeMutableRawBufferPointer(start: bytes, count: size * count)
-  return handle(context).transfer?.nextBodyBytes(space) ?? Int(CURL_READFUNC_ABORT)
+  return handle(context).exchange?.nextBodyBytes(space) ?? Int(CURL_READFUNC_ABORT)
 }
 
 private let seekCallback: shim_seek_callback = { context, offset, origin in
-  guard origin == SEEK_SET, handle(context).transfer?.rewindBody(to: Int(offset)) == true else {
+  guard origin == SEEK_SET, handle(context).exchange?.rewindBody(to: Int(offset)) == true else {
     return CURL_SEEKFUNC_FAIL
   }
   return CURL_SEEKFUNC_OK
@@ -294,7 +294,7 @@ private let logCallback: shim_log_callback = { _, kind, text, size, context in
 private let openCallback: shim_open_callback = { context, _, address in
   let handle = handle(context)
   let descriptor = handle.open(address!)
-  if descriptor < 0 { handle.transfer?.couldNotOpenSocket(errno) }
+  if descriptor < 0 { handle.exchange?.couldNotOpenSocket(errno) }
   return descriptor
 }
 

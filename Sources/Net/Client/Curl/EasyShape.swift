@@ -24,7 +24,8 @@ struct EasyShape: Equatable {
   /// libcurl 7.88 puts HTTP/2 over HTTP/2 where it uses such a connection again that it has not negotiated.
   let wantsFreshConnections: Bool
 
-  init(_ request: HTTPClientRequest, unpacks: Bool) {
+  /// - Parameter policy: overrides that of the request.
+  init(_ request: HTTPClientRequest, proxy: String?, policy: HTTPClientRequest.VersionPolicy, unpacks: Bool) {
     let hasBody = if case .none = request.body { false } else { true }
     let isOverTLS = request.url.hasPrefix("https:")
     method =
@@ -36,13 +37,13 @@ struct EasyShape: Equatable {
       case "PUT", "PATCH": .other(request.method, hasBody: true)
       default: .other(request.method, hasBody: hasBody)
       }
-    proxy = request.proxy.map { (try? ProxyURL($0).text) ?? $0 }
+    self.proxy = proxy
     connectMilliseconds = max(1, Int(clamping: request.connectTimeout.inNanoseconds / 1_000_000))
     verifiesTLS = request.verifiesTLS
     self.unpacks = unpacks
     (authorities, clientCertificate) = (request.authorities, request.clientCertificate)
     // Over TLS the server is asked first; without it, it has to be known.
-    version = request.version == .http2 && isOverTLS ? .automatic : request.version
+    version = policy == .http2 && isOverTLS ? .automatic : policy
     mayShareConnection = version == .automatic && isOverTLS
     wantsFreshConnections = version == .http2 && Curl.confusesPlainHTTP2
   }
@@ -69,6 +70,7 @@ struct EasyShape: Equatable {
     shim_set_long(easy, CURLOPT_DNS_CACHE_TIMEOUT, -1)
     // A peer whose machine has vanished is noticed on an answer that lasts.
     shim_set_long(easy, CURLOPT_TCP_KEEPALIVE, 1)
+    shim_set_long(easy, CURLOPT_MAXLIFETIME_CONN, ClientLimits.curlConnectionSeconds)
     shim_set_long(easy, CURLOPT_CONNECTTIMEOUT_MS, connectMilliseconds)
     // Both keep libcurl from looking for proxies, or for exceptions from them, in the environment.
     shim_set_string(easy, CURLOPT_NOPROXY, proxy == nil ? "*" : "")

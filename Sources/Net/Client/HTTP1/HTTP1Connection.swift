@@ -3,323 +3,294 @@ import HTTP
 import Loop
 import TLS
 
-/// One kept-alive connection of the loop's own engine: a request out, its answer in, then the next.
+/// One keep-alive HTTP/1.1 connection, which carries one request at a time.
 ///
 /// Guarded by: the loop of its client.
-final class HTTP1Connection: TCPConnectionDelegate, @unchecked Sendable {
+final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Sendable {
   private enum State {
     case idle
-    /// The answer is awaited, or coming in.
+    /// It belongs to a transfer that the gate has not cleared yet.
+    case reserved(HTTPTransfer)
     case busy(HTTPTransfer)
-    /// libcurl reads the answer; what comes is passed on.
-    case relaying(CurlRelay, Framing)
+    /// libcurl reads the response. If the parser understood the head, it follows along to find the end.
+    case relaying(CurlRelay, isFramed: Bool)
     case closed
   }
 
-  private enum Framing {
-    /// The parser follows along, and tells where the answer ends.
-    case followed
-    /// The parser did not understand the head: all that comes is the answer's, to the end of the connection.
-    case unknown
-  }
+  private enum Response { case awaited, inHead, inBody, complete }
 
-  /// How far reading went with the bytes that are there.
+  /// How far the available bytes got the response.
   private enum Progress {
-    case needsMore
-    /// The owner wants no more yet.
-    case paused
-    case ended
+    case needsMore, paused, ended, failed
     /// The rest of the body is not wanted.
-    case enough
-    /// The owner, or a limit, broke the transfer off.
-    case brokenOff
+    case satisfied
     case relayed(CurlRelay.Reason, head: [UInt8])
   }
 
-  private let tcp: TCPConnection
-  /// Who shares it may use this connection; nil: it is plain.
-  let context: TLSContext?
-  /// Whom the server has proven to be, where a member of the cluster was asked for.
-  let member: String?
-  private let origin: Origin
-  private let engine: HTTP1Engine
-  private var state = State.idle
-  // Unchecked: the parser calls nobody.
-  @exclusivity(unchecked) private var parser: HTTPResponseParser
-  /// What has come and is not wanted yet.
-  private var pending: [UInt8] = []
-  private var isHeld = false
-  /// The present answer has come whole, though its owner may not have all of it.
-  private var answerHasEnded = false
-  /// Of the answers that come before the answer.
-  private var interimBytes = 0
-  private var hasAnswered = false
-  private var headIsRead = false
-  private var keepsAlive = false
-  /// Of the present request, where its body is still being made.
-  private var sender: UploadSender?
-  private var sentAtStart = 0
-  /// Nil where it was there before the request.
-  private var connectedAt: Instant?
-  private var securedAt: Instant?
-  private var firstByteAt = Instant.zero
+  /// For the engine's list of idle connections.
+  @exclusivity(unchecked) var link = ListLink<HTTP1Connection>()
   private(set) var idleSince = Instant.zero
-  /// In the engine's list.
-  var place = 0
 
-  init(_ dialled: HTTP1Dial.Dialled, to origin: Origin, engine: HTTP1Engine) {
-    (tcp, context, member) = (dialled.tcp, dialled.context, dialled.member)
-    (self.origin, self.engine) = (origin, engine)
-    parser = HTTPResponseParser(limits: ClientLimits.message)
-    connectedAt = dialled.connectedAt
-    securedAt = context == nil ? nil : MonotonicClock.now
+  private let tcp: TCPConnection
+  private let context: TLSContext?
+  private let dialled: Origin
+  private let pool: HostPool
+  private let openedAt: Instant
+  private var state = State.idle
+  // Unchecked: the parser calls nothing back.
+  @exclusivity(unchecked) private var parser = HTTPResponseParser(limits: ClientLimits.message)
+  private var response = Response.awaited
+  /// Bytes that arrived while the body was paused; nil while it is not.
+  private var backlog: [UInt8]?
+  private var interimBytes = 0
+  private var keepsAlive = false
+  private var upload: UploadSender?
+  /// Nil until the current request is written.
+  private var sentAtStart: Int?
+  /// When TCP and TLS were established; nil once the connection has been idle.
+  private var establishment: (tcp: Instant, tls: Instant?)?
+  private var firstByteAt = Instant.zero
+
+  /// - Parameter dialled: the server, or its proxy.
+  init(_ tcp: TCPConnection, context: TLSContext?, to dialled: Origin, connectedAt: Instant, in pool: HostPool) {
+    (self.tcp, self.context, self.dialled, self.pool, openedAt) = (tcp, context, dialled, pool, connectedAt)
+    establishment = (connectedAt, context == nil ? nil : MonotonicClock.now)
     tcp.delegate = self
     tcp.startReading()
   }
 
-  private var client: HTTPClient { engine.client }
+  /// Whether the kernel has taken any of the current request.
+  var hasSent: Bool { sentAtStart.map { tcp.sentBytes > $0 } ?? false }
 
-  var isIdle: Bool { if case .idle = state { true } else { false } }
-
-  /// Bytes of the present request that the kernel has taken.
-  var sentBytes: Int { tcp.sentBytes - sentAtStart }
-
-  // MARK: A request
-
-  func begin(_ transfer: HTTPTransfer) {
-    state = .busy(transfer)
-    transfer.state = .running(.direct(self), origin)
-    (sentAtStart, hasAnswered, headIsRead) = (tcp.sentBytes, false, false)
-    guard transfer.permit != nil else { return send(transfer) }
-    guard !transfer.isAtGate else { return }
-    transfer.whenClearToSend {
-      if case .running(.direct(let connection), _) = transfer.state { connection.send(transfer) }
-    }
+  /// Whether the host has moved to another address, or the trusted CAs have changed.
+  func isObsolete(at now: Instant) -> Bool {
+    if context !== pool.tickets.context { return true }
+    return dialled.addresses.generation > 1 && now - openedAt >= ClientLimits.addressGrace
+      && !dialled.addresses.all.contains(tcp.peer)
   }
 
-  private func send(_ transfer: HTTPTransfer) {
-    transfer.timesReadyToSend = 1
+  // MARK: The request
+
+  func assign(to transfer: HTTPTransfer) {
+    (state, sentAtStart, response) = (.reserved(transfer), nil, .awaited)
+    transfer.didReceive(self)
+  }
+
+  func send(_ transfer: HTTPTransfer, _ hop: Hop) {
+    (state, sentAtStart, interimBytes) = (.busy(transfer), tcp.sentBytes, 0)
     parser.requestMethod = transfer.request.method
-    (hasAnswered, headIsRead, answerHasEnded, isHeld, interimBytes) = (false, false, false, false, 0)
-    sentAtStart = tcp.sentBytes
-    tcp.write { engine.write(transfer, into: &$0) }
-    if case .upload(let upload) = transfer.request.body {
-      sender = UploadSender(upload)
-      // Not from within the beginning: an upload that is too short would end what has not begun.
-      client.loop.execute { [self] in sendUpload(of: transfer) }
+    tcp.write { bytes in
+      HTTP1RequestHead.append(transfer, hop, userAgent: pool.engine.userAgent, into: &bytes)
+      if case .bytes(let body) = transfer.request.body { bytes += body }
     }
+    guard case .upload(let source) = transfer.request.body else { return }
+    upload = UploadSender(source)
+    // In a later job, because an upload that is too short fails a transfer whose creator may be on the stack.
+    tcp.loop.execute { [self] in sendUpload(of: transfer) }
   }
 
-  /// Goes on with an upload that has more, or whose connection has room again.
+  /// Continues an upload that has more data, or whose connection has drained.
   func sendUpload(of transfer: HTTPTransfer) {
-    guard carries(transfer), let progress = sender?.send(on: tcp) else { return }
-    transfer.lastActivity = client.loop.now
-    if case .upload(let upload) = transfer.request.body, upload.drainIsDue { upload.onDrain?() }
+    guard carries(transfer), let progress = upload?.send(on: tcp) else { return }
+    transfer.recordActivity()
+    if case .upload(let source) = transfer.request.body, source.drainIsDue { source.onDrain?() }
     if case .tooShort(let sent, let whole) = progress, carries(transfer) {
-      client.fail(transfer, .badRequest, "the upload ended after \(sent) of \(whole) bytes")
+      transfer.fail(.badRequest, "the upload ended after \(sent) of \(whole) bytes")
     }
   }
 
-  /// The transfer is over. An answer that is still coming in ends with its connection.
+  /// The transfer has left. An unfinished response ends with the connection.
   func release(_ transfer: HTTPTransfer) {
-    if carries(transfer) { close() }
+    switch state {
+    case .reserved(let current), .busy(let current): if current === transfer { close() }
+    case .idle, .relaying, .closed: break
+    }
   }
 
   private func carries(_ transfer: HTTPTransfer) -> Bool {
     if case .busy(let current) = state { current === transfer } else { false }
   }
 
-  /// Goes on with what was kept back.
-  func resume(_ transfer: HTTPTransfer) {
-    guard carries(transfer) else { return }
-    let bytes = pending
-    (pending, isHeld) = ([], false)
-    read(bytes.span, transfer)
-    if carries(transfer), !isHeld { tcp.startReading() }
+  func becomeIdle() {
+    (state, upload, establishment, idleSince) = (.idle, nil, nil, tcp.loop.now)
+    storeTickets()
+    // A relay may have stopped reading, and the server's close must be noticed.
+    tcp.startReading()
+    pool.connectionDidBecomeIdle(self)
   }
 
-  func timing(of transfer: HTTPTransfer) -> HTTPClientTiming {
-    let resolved = transfer.hopStartedAt - transfer.startedAt
-    return HTTPClientTiming(
-      dns: resolved, connect: max(resolved, (connectedAt ?? transfer.hopStartedAt) - transfer.startedAt),
-      tls: securedAt.map { $0 - transfer.startedAt } ?? .zero, firstByte: firstByteAt - transfer.startedAt,
-      total: MonotonicClock.now - transfer.startedAt)
+  func close(resetting: Bool = false) {
+    let old = exchange(&state, with: .closed)
+    if case .closed = old { return }
+    storeTickets()
+    backlog = nil
+    if resetting { tcp.reset() } else { tcp.close() }
+    if case .idle = old { return pool.connectionDidClose(self, wasIdle: true) }
+    pool.connectionDidClose(self, wasIdle: false)
   }
 
-  func close() {
-    if case .closed = state { return }
-    if isIdle { origin.idle.removeAll { $0 === self } }
-    state = .closed
-    keepTickets()
-    pending = []
-    tcp.close()
-    engine.forget(self)
+  private func storeTickets() {
+    guard let context, let stream = tcp.tls, !stream.tickets.isEmpty else { return }
+    pool.tickets.store(exchange(&stream.tickets, with: []), for: context)
   }
 
-  // MARK: The answer
+  // MARK: The response
 
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
     switch state {
-    case .idle: close()  // Nobody has asked for it.
+    case .idle: close()
+    // Unsolicited bytes, such as a 408, must not be taken for the response to a request that is not sent yet.
+    case .reserved(let transfer): lose(transfer, nil)
     case .busy(let transfer):
-      if !hasAnswered {
-        hasAnswered = true
-        // The turn's own moment may lie before the request that it began with.
-        firstByteAt = max(client.loop.now, transfer.hopStartedAt)
-      }
-      read(bytes, transfer)
-    case .relaying(let relay, let framing): pass(bytes, from: 0, on: relay, framing)
+      if response == .awaited { (response, firstByteAt) = (.inHead, tcp.loop.now) }
+      if backlog == nil { read(bytes, transfer) } else { keep(bytes, from: 0) }
+    case .relaying(let relay, let isFramed): pass(bytes, from: 0, to: relay, isFramed: isFramed)
     case .closed: break
     }
   }
 
+  /// Continues a paused body.
+  func resume(_ transfer: HTTPTransfer) {
+    guard carries(transfer), let bytes = backlog.take() else { return }
+    read(bytes.span, transfer)
+    if carries(transfer), backlog == nil { tcp.startReading() }
+  }
+
   private func read(_ bytes: Span<UInt8>, _ transfer: HTTPTransfer) {
-    var place = 0
-    // What is left of before comes first.
-    let progress = isHeld ? .paused : client.nesting.inside { advance(bytes, &place, transfer) }
+    var offset = 0
+    let progress = transfer.client.nesting.inside { advance(bytes, &offset, transfer) }
     guard carries(transfer) else { return }
     switch progress {
-    case .needsMore: break
+    case .needsMore, .failed: break
     case .paused:
-      let isNew = !isHeld
-      isHeld = true
-      keep(bytes, from: place)
+      backlog = []
+      keep(bytes, from: offset)
       tcp.stopReading()
-      // A little that unpacks to much lets others have a turn in between.
-      if isNew, !transfer.isPaused { client.loop.execute { [self] in resume(transfer) } }
-    case .ended: end(transfer, hasRest: place < bytes.count)
-    case .enough: end(transfer, hasRest: true)
-    case .brokenOff: client.hopEnded(transfer)
-    case .relayed(let reason, let head): relay(transfer, reason, head, bytes, from: place)
+      // Not paused by its owner: a highly compressed body yields to the loop's other work.
+      if !transfer.isPaused { tcp.loop.execute { [self] in resume(transfer) } }
+    case .ended: finish(transfer, isReusable: offset == bytes.count)
+    case .satisfied: finish(transfer, isReusable: false)
+    case .relayed(let reason, let head): relay(transfer, reason, head, bytes, from: offset)
     }
   }
 
-  private func advance(_ bytes: Span<UInt8>, _ place: inout Int, _ transfer: HTTPTransfer) -> Progress {
+  private func keep(_ bytes: Span<UInt8>, from offset: Int) {
+    // Guarded by: copied within the call.
+    bytes.extracting(offset..<bytes.count).withUnsafeBufferPointer { backlog?.append(contentsOf: $0) }
+  }
+
+  private func advance(_ bytes: Span<UInt8>, _ offset: inout Int, _ transfer: HTTPTransfer) -> Progress {
     do throws(HTTPError) {
-      while !transfer.isPaused || !headIsRead {
-        guard transfer.unpackRest() else { return .paused }
-        if transfer.failure != nil { return .brokenOff }
-        if answerHasEnded { return transfer.endUnpacking() ? .ended : .paused }
-        guard let event = try parser.next(in: bytes, at: &place) else { return .needsMore }
-        switch event {
+      while transfer.isActive {
+        let body = transfer.body
+        if let body {
+          guard !body.isSatisfied else { return .satisfied }
+          guard !transfer.isPaused, body.drain() else { return .paused }
+          if response == .complete { return body.finish() ? .ended : .paused }
+        }
+        switch try parser.next(in: bytes, at: &offset) {
+        case nil: return .needsMore
         case .informational(let head):
           interimBytes += head.headers.byteCount
-          if interimBytes > ClientLimits.headBytes { return tooLarge(transfer) }
+          if interimBytes > ClientLimits.headBytes { transfer.fail(.headTooLarge, TransferFailure.headTooLarge) }
         case .head(let head):
           if let reason = CurlRelay.Reason(head, for: transfer) { return .relayed(reason, head: head.bytes) }
-          (headIsRead, keepsAlive) = (true, head.keepsAlive)
-          guard pass(head, to: transfer) else { return transfer.hasEnough ? .enough : .brokenOff }
-        case .body(let range):
-          // Guarded by: the loop's receive buffer, until this call returns.
-          let reception = bytes.extracting(range).withUnsafeBytes { transfer.received(body: $0) }
-          if reception == .refused { return transfer.hasEnough ? .enough : .brokenOff }
-        case .end: answerHasEnded = true
+          deliver(head, to: transfer)
+        // Guarded by: the loop's receive buffer, until this call returns.
+        case .body(let range): _ = bytes.extracting(range).withUnsafeBytes { body?.append($0) }
+        case .end: response = .complete
         }
       }
-      return .paused
-    } catch {
-      // Of a head that is whole, but whose framing two readers could take for two, libcurl would say the same.
-      if !headIsRead, Self.isHTTP2(parser.unfinishedHead) {
-        transfer.breakOff(
-          .protocolError, "it speaks nothing but HTTP/2, without TLS (http_version \"2\" asks for that)")
-        return .brokenOff
-      }
-      guard headIsRead || parser.unfinishedHead.isEmpty else {
-        return .relayed(.malformed, head: parser.unfinishedHead)
-      }
-      transfer.breakOff(.protocolError, error.reason)
-      return .brokenOff
-    }
+      return .failed
+    } catch { return recover(from: error, transfer) }
   }
 
-  /// Such a server begins with its settings (RFC 9113, section 3.4).
-  private static func isHTTP2(_ start: [UInt8]) -> Bool { start.count >= 4 && start[0] == 0 && start[3] == 4 }
-
-  /// Returns whether to go on.
-  private func pass(_ head: HTTPResponseHead, to transfer: HTTPTransfer) -> Bool {
+  private func deliver(_ head: HTTPResponseHead, to transfer: HTTPTransfer) {
+    (response, keepsAlive) = (.inBody, head.keepsAlive)
     let length: Int? = if case .length(let length) = head.framing { length } else { nil }
-    return transfer.received(
+    let version = head.version == .http11 ? "1.1" : "1.0"
+    _ = transfer.receive(
       HTTPClientResponse.Head(
-        status: head.status, url: transfer.request.url, httpVersion: head.version == .http11 ? "1.1" : "1.0",
-        headers: head.headers), announcing: length)
+        status: head.status, url: transfer.request.url, httpVersion: version, headers: head.headers), length: length)
   }
 
-  private func tooLarge(_ transfer: HTTPTransfer) -> Progress {
-    transfer.headIsTooLarge()
-    return .brokenOff
-  }
-
-  private func keep(_ bytes: Span<UInt8>, from place: Int) {
-    // Guarded by: copied within the call.
-    bytes.extracting(place..<bytes.count).withUnsafeBufferPointer { pending.append(contentsOf: $0) }
-  }
-
-  /// The connection is free again before the owner hears of its answer, so that the next request finds it.
-  private func end(_ transfer: HTTPTransfer, hasRest: Bool) {
-    let timing = timing(of: transfer)
-    if keepsAlive, !hasRest { rest() } else { close() }
-    client.hopEnded(transfer, timing)
-  }
-
-  private func rest() {
-    // An answer that came before its request was sent whole: the rest would be taken for the next one's.
-    guard tcp.queuedBytes == 0, tcp.isOpen, tcp.tls?.peerHasEnded != true, sender?.isOver ?? true else {
-      return close()
+  /// libcurl is more lenient with heads. It would also reject a complete head with ambiguous framing.
+  private func recover(from error: HTTPError, _ transfer: HTTPTransfer) -> Progress {
+    let head = response == .inHead ? parser.unfinishedHead : []
+    // An HTTP/2 server starts with its SETTINGS frame (RFC 9113, section 3.4).
+    if head.count >= 4, head[0] == 0, head[3] == 4 {
+      transfer.fail(.protocolError, "it speaks nothing but HTTP/2, without TLS (http_version \"2\" asks for that)")
+    } else if head.isEmpty {
+      transfer.fail(.protocolError, error.reason)
+    } else {
+      return .relayed(.malformed, head: head)
     }
-    sender = nil
-    state = .idle
-    keepTickets()
-    (connectedAt, securedAt) = (nil, nil)
-    idleSince = client.loop.now
-    // Its end is to be noticed; a relay may have stopped it.
-    tcp.startReading()
-    origin.idle.append(self)
+    return .failed
   }
 
-  private func keepTickets() {
-    guard let context, let stream = tcp.tls, !stream.tickets.isEmpty else { return }
-    origin.keep(stream.tickets, for: context, member)
-    stream.tickets = []
+  /// The connection is idle before the transfer ends, so that the next request to get its slot finds it.
+  private func finish(_ transfer: HTTPTransfer, isReusable: Bool) {
+    let timing = timing(of: transfer)
+    if !keepsAlive { pool.serverDidRefuseKeepAlive() }
+    if keepsAlive, isReusable { recycle() } else { close() }
+    transfer.responseDidEnd(timing)
+    pool.serve()
   }
 
-  // MARK: Handing over
+  private func recycle() {
+    // After an early response, the unsent rest of the request would be taken for the next one.
+    let isClean = tcp.queuedBytes == 0 && upload?.isOver ?? true
+    if isClean, tcp.isOpen, tcp.tls?.peerHasEnded != true { becomeIdle() } else { close() }
+  }
+
+  private func timing(of transfer: HTTPTransfer) -> HTTPClientTiming {
+    let start = transfer.startedAt
+    let resolved = (transfer.hop?.startedAt ?? start) - start
+    return HTTPClientTiming(
+      dns: resolved, connect: max(resolved, establishment.map { $0.tcp - start } ?? .zero),
+      tls: establishment?.tls.map { max(resolved, $0 - start) } ?? .zero,
+      firstByte: max(resolved, firstByteAt - start), total: MonotonicClock.now - start)
+  }
+
+  // MARK: Relaying to libcurl
 
   private func relay(
-    _ transfer: HTTPTransfer, _ reason: CurlRelay.Reason, _ head: [UInt8], _ bytes: Span<UInt8>, from place: Int
+    _ transfer: HTTPTransfer, _ reason: CurlRelay.Reason, _ head: [UInt8], _ bytes: Span<UInt8>, from offset: Int
   ) {
-    reason.note(at: origin, client.loop.now)
+    guard let hop = transfer.hop else { preconditionFailure("a response without a hop") }
+    if reason == .encoding { hop.route.target.recordForeignEncoding(at: tcp.loop.now) }
     let relay: CurlRelay
-    do throws(LoopError) { relay = try client.relay(transfer, from: self) } catch {
-      return client.fail(transfer, .closed, "its answer cannot be handed on: \(LoopError.text(of: error.errno))")
+    do throws(LoopError) { relay = try CurlRelay(from: self, timing: timing(of: transfer), on: tcp.loop) } catch {
+      transfer.fail(.closed, "its response cannot be passed to libcurl: \(LoopError.text(of: error.errno))")
+      return
     }
-    let framing: Framing = reason == .malformed ? .unknown : .followed
-    state = .relaying(relay, framing)
+    state = .relaying(relay, isFramed: reason != .malformed)
+    transfer.recordTransmission()
+    let exchange = CurlExchange(transfer, hop, relay: relay)
+    hop.holder = .curl(exchange)
+    exchange.send()
     relay.write(head.span)
-    pass(bytes, from: place, on: relay, framing)
+    pass(bytes, from: offset, to: relay, isFramed: reason != .malformed)
   }
 
-  private func pass(_ bytes: Span<UInt8>, from start: Int, on relay: CurlRelay, _ framing: Framing) {
-    var place = bytes.count
-    var hasEnded = false
-    if framing == .followed {
-      place = start
-      do throws(HTTPError) {
-        while !hasEnded, let event = try parser.next(in: bytes, at: &place) {
-          if case .end = event { hasEnded = true }
-        }
-      } catch {
-        // libcurl finds the same fault, or does not mind; where the answer ends is not known any more.
-        state = .relaying(relay, .unknown)
-        place = bytes.count
+  private func pass(_ bytes: Span<UInt8>, from start: Int, to relay: CurlRelay, isFramed: Bool) {
+    var (offset, hasEnded) = (isFramed ? start : bytes.count, false)
+    do throws(HTTPError) {
+      while isFramed, !hasEnded, let event = try parser.next(in: bytes, at: &offset) {
+        if case .end = event { hasEnded = true }
       }
+    } catch {
+      // libcurl may tolerate the error, but the end of the response is no longer known.
+      (state, offset) = (.relaying(relay, isFramed: false), bytes.count)
     }
-    relay.write(bytes.extracting(start..<place))
+    relay.write(bytes.extracting(start..<offset))
     guard hasEnded else { return }
-    relay.answerIsWhole(endsWithConnection: false)
-    if parser.isIdle, !parser.isClosed, place == bytes.count { rest() } else { close() }
+    relay.responseDidEnd(withConnection: false)
+    if parser.isIdle, !parser.isClosed, offset == bytes.count { recycle() } else { close() }
+    pool.serve()
   }
 
-  /// The relay's transfer is over.
+  /// The relay's transfer has left.
   func release(_ relay: CurlRelay) {
     if case .relaying(let current, _) = state, current === relay { close() }
   }
@@ -330,56 +301,46 @@ final class HTTP1Connection: TCPConnectionDelegate, @unchecked Sendable {
   // MARK: The connection's end
 
   func connectionDrained(_ connection: TCPConnection) {
-    if sender != nil, case .busy(let transfer) = state { sendUpload(of: transfer) }
+    if upload != nil, case .busy(let transfer) = state { sendUpload(of: transfer) }
   }
 
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
     switch state {
     case .idle:
-      origin.rests.ended(after: client.loop.now - idleSince)
+      pool.origin.rests.ended(after: tcp.loop.now - idleSince)
       close()
-    case .busy(let transfer): ended(transfer, error)
+    case .reserved(let transfer): lose(transfer, error)
+    case .busy(let transfer): if response == .awaited { lose(transfer, error) } else { cutOff(transfer, error) }
     case .relaying(let relay, _):
-      relay.answerIsWhole(endsWithConnection: true)
+      relay.responseDidEnd(withConnection: true)
       close()
     case .closed: break
     }
   }
 
-  private func ended(_ transfer: HTTPTransfer, _ error: LoopError?) {
-    let (wasReused, sent) = (connectedAt == nil, sentBytes)
-    // Without a word from the peer's TLS, anybody may have cut an answer short whose length nobody has said.
-    let isProven = error == nil && tcp.endIsPeers
-    if isProven, headIsRead, case .end? = try? parser.endOfInput() {
-      let timing = timing(of: transfer)
-      close()
-      client.nesting.inside { transfer.endUnpackingNow(isCutOff: true) }
-      return client.hopEnded(transfer, timing)
-    }
-    // Taken out first: what follows may begin the request anew.
+  private func lose(_ transfer: HTTPTransfer, _ error: LoopError?) {
     close()
-    guard !hasAnswered else { return client.fail(transfer, .closed, brokenText(transfer, error)) }
-    if let refusal = error?.tls, refusal.refusesOwnCertificate {
-      (transfer.timesReadyToSend, transfer.badCertificate) = (0, .own)
-      return client.fail(transfer, .tls, refusal.text)
-    }
-    guard wasReused else {
-      let cause = error.map { "the connection broke before an answer: \(Self.words(of: $0))" }
-      return client.fail(transfer, .closed, cause ?? "it closed the connection without an answer")
-    }
-    guard sent == 0 || transfer.mayBeSentTwice else {
-      return client.fail(transfer, .closed, transfer.notSentTwice)
-    }
-    transfer.sentBefore += sent
-    transfer.timesReadyToSend = 0
-    engine.dial(transfer, at: origin, context.map { .known($0) } ?? .none)
+    if let refusal = error?.tls, refusal.refusesOwnCertificate { return transfer.certificateWasRejected(refusal.text) }
+    transfer.connectionWasLost(wasReused: establishment == nil, reason: error.map(Self.reason))
   }
 
-  private func brokenText(_ transfer: HTTPTransfer, _ error: LoopError?) -> String {
-    guard headIsRead else { return "it closed the connection within its answer's head" }
-    let cause = error.map { Self.words(of: $0) } ?? "its end has not come"
-    return "the connection broke after \(transfer.bodyBytes) bytes of the body: \(cause)"
+  private func cutOff(_ transfer: HTTPTransfer, _ error: LoopError?) {
+    pool.serverDidRefuseKeepAlive()
+    close()
+    guard let body = transfer.body else {
+      transfer.fail(.closed, TransferFailure.closedInHead)
+      return
+    }
+    let endsWithConnection = if case .end? = try? parser.endOfInput() { true } else { false }
+    // Without close_notify, an attacker may have truncated a body that has no length (RFC 9112, section 9.8).
+    guard body.isDropped || endsWithConnection && error == nil && tcp.endIsPeers else {
+      let reason = error.map(Self.reason) ?? (endsWithConnection ? "no TLS close_notify" : "its end has not come")
+      transfer.fail(.closed, TransferFailure.closedInBody(after: body.byteCount, reason))
+      return
+    }
+    transfer.client.nesting.inside { body.finishNow(atConnectionEnd: true) }
+    transfer.responseDidEnd(timing(of: transfer))
   }
 
-  private static func words(of error: LoopError) -> String { error.tls?.text ?? LoopError.text(of: error.errno) }
+  private static func reason(_ error: LoopError) -> String { error.tls?.text ?? LoopError.text(of: error.errno) }
 }

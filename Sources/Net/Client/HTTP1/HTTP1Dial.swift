@@ -2,133 +2,201 @@ import Clockwork
 import Loop
 import TLS
 
-/// The way to a new connection: what TLS needs to know, an address that answers, and both sides' agreement on TLS, all
-/// within one time limit.
+/// Establishes one connection for a pool within one timeout: TCP, then a proxy's tunnel, then TLS.
 ///
 /// Guarded by: the loop of its client.
-final class HTTP1Dial: TCPConnectionDelegate, @unchecked Sendable {
-  enum Failure: Error {
-    case notConnected(LoopError)
-    case notSecured(TLSFailure)
-    /// It broke off, or said nothing in time, while both sides were still to agree on TLS.
-    case endedWithinHandshake(LoopError?)
+final class HTTP1Dial: TCPConnectionDelegate, ListElement {
+  enum Failure {
+    case forbidden
+    case connect(LoopError)
+    case tunnel(String)
+    case tls(TLSFailure)
+    case closedInHandshake(LoopError?)
+    case handshakeTimeout
   }
 
-  enum Security {
-    case none
-    case known(TLSContext)
-    case demanded(TLSDemand)
-  }
-
-  struct Dialled {
-    let tcp: TCPConnection
-    let context: TLSContext?
-    let member: String?
-    let connectedAt: Instant
+  /// What the dial holds of its pool's credit and of the engine's bound on handshakes.
+  struct Permit {
+    let handshakes: HandshakeQueue?
   }
 
   private enum State {
-    case preparing
+    case loadingContext
     case connecting(TCPDial)
+    /// The process is out of descriptors or ports.
+    case awaitingSocket
+    case tunnelling(TCPConnection, TunnelHandshake)
     case securing(TCPConnection)
-    case over
+    case finished
   }
 
-  private let origin: Origin
+  let pool: HostPool
+  /// Nil once that transfer has got another connection.
+  private(set) var transfer: HTTPTransfer?
+  var link = ListLink<HTTP1Dial>()
+
+  private let dialled: Origin
   private let addresses: [SocketAddress]
-  private let member: String?
-  private let loop: EventLoop
   private let timeout: Duration
-  private let startedAt = MonotonicClock.now
-  private var state = State.preparing
-  private var timer: LoopTimer?
+  private let deadline: Instant
+  private var state = State.loadingContext
+  private var permit: Permit?
+  private var context: TLSContext?
   private var connectedAt = Instant.zero
-  private let completion: (Result<Dialled, Failure>) -> Void
+  /// Bounds the steps that `TCPDial` does not.
+  private var timer: LoopTimer?
+  private var slowTimer: LoopTimer?
 
-  /// - Parameters:
-  ///   - addresses: those of the origin's that may be dialled, one at least.
-  ///   - member: the member of the cluster that must answer; nil: whoever has the host's name.
-  ///   - completion: called once, unless `cancel()` comes first.
-  init(
-    _ origin: Origin, at addresses: [SocketAddress], member: String?, on loop: EventLoop, timeout: Duration,
-    completion: @escaping (Result<Dialled, Failure>) -> Void
-  ) {
-    (self.origin, self.addresses, self.member) = (origin, addresses, member)
-    (self.loop, self.timeout, self.completion) = (loop, timeout, completion)
+  init(for transfer: HTTPTransfer, in pool: HostPool, handshakes: HandshakeQueue?) {
+    (self.transfer, self.pool, permit) = (transfer, pool, Permit(handshakes: handshakes))
+    dialled = transfer.hop?.route.dialled ?? pool.origin
+    addresses = pool.engine.addresses(of: dialled, for: transfer)
+    timeout = transfer.request.connectTimeout
+    deadline = MonotonicClock.now + timeout
   }
 
-  func start(_ security: Security, from contexts: ClientContexts) {
-    switch security {
-    case .none: connect(nil)
-    case .known(let context): connect(context)
-    case .demanded(let demand):
-      contexts.get(demand) { [self] result in
-        guard case .preparing = state else { return }
-        switch result {
-        case .success(let context): connect(context)
-        case .failure(let failure): finish(.failure(.notSecured(failure)))
-        }
+  private var loop: EventLoop { pool.engine.loop }
+
+  /// Reports to the pool only after it has returned.
+  func start() {
+    // DNS may have changed since the target rules were checked.
+    guard !addresses.isEmpty else { return timer = loop.schedule(after: .zero) { self.fail(.forbidden) } }
+    slowTimer = loop.schedule(after: ClientLimits.slowDial) { self.pool.dialIsSlow(self) }
+    guard case .tls(let demand, _, _) = pool.key else { return connect() }
+    pool.engine.contexts.get(demand) { [self] result in
+      guard case .loadingContext = state else { return }
+      switch result {
+      case .success(let context):
+        self.context = context
+        connect()
+      case .failure(let failure): fail(.tls(failure))
       }
     }
   }
 
-  private func connect(_ context: TLSContext?) {
-    let left = max(.milliseconds(1), timeout - (MonotonicClock.now - startedAt))
+  func disown() { transfer = nil }
+  func takePermit() -> Permit? { permit.take() }
+
+  /// Reports nothing more, and leaves no descriptor open.
+  func cancel() {
+    switch finish() {
+    case .connecting(let dial): dial.cancel()
+    case .tunnelling(let tcp, _), .securing(let tcp): tcp.close()
+    case .loadingContext, .awaitingSocket, .finished: break
+    }
+  }
+
+  // MARK: Steps
+
+  private func connect() {
+    let remaining = max(.milliseconds(1), deadline - MonotonicClock.now)
     state = .connecting(
-      TCPDial(addresses, on: loop, timeout: left) { [self] result in
-        connectedAt = MonotonicClock.now
+      TCPDial(addresses, on: loop, timeout: remaining) { [self] result in
         switch result {
-        case .failure(let error): finish(.failure(.notConnected(error)))
-        case .success(let tcp):
-          guard let context else {
-            return finish(.success(Dialled(tcp: tcp, context: nil, member: nil, connectedAt: connectedAt)))
-          }
-          secure(tcp, context)
+        case .success(let tcp): connected(tcp)
+        case .failure(let error) where error.code == .exhausted && loop.now < deadline: waitForSocket()
+        case .failure(let error): fail(.connect(error))
         }
       })
   }
 
-  private func secure(_ tcp: TCPConnection, _ context: TLSContext) {
-    state = .securing(tcp)
+  private func waitForSocket() {
+    guard !pool.engine.reclaimSockets() else { return connect() }
+    state = .awaitingSocket
+    transfer?.block()
+    timer = loop.schedule(after: ClientLimits.socketRetry) { [self] in
+      transfer?.didStart(self)
+      connect()
+    }
+  }
+
+  private func connected(_ tcp: TCPConnection) {
+    connectedAt = MonotonicClock.now
+    guard case .tls(_, _, let tunnel) = pool.key else { return succeed(tcp) }
     tcp.delegate = self
-    let ticket = origin.takeTicket(for: context, member)
-    tcp.secure(by: TLSStream(to: origin.host, context, member: member, resuming: ticket)) { [self] in
-      finish(.success(Dialled(tcp: tcp, context: context, member: member, connectedAt: connectedAt)))
-    }
     tcp.startReading()
-    let left = max(.milliseconds(1), timeout - (MonotonicClock.now - startedAt))
-    timer = loop.schedule(after: left) { [self] in
-      tcp.close()
-      finish(.failure(.endedWithinHandshake(LoopError(.timeout, "agree on TLS within \(timeout)"))))
+    timer = loop.schedule(at: deadline) { [self] in
+      guard case .tunnelling = state else { return fail(.handshakeTimeout) }
+      fail(.tunnel("the proxy did not respond to CONNECT within \(timeout.inSeconds) s"))
+    }
+    guard let tunnel else { return secure(tcp) }
+    state = .tunnelling(tcp, TunnelHandshake())
+    tcp.write(
+      TunnelHandshake.request(
+        to: pool.origin.name, authorization: tunnel.authorization, userAgent: pool.engine.userAgent))
+  }
+
+  private func secure(_ tcp: TCPConnection) {
+    guard let context, case .tls(_, let member, _) = pool.key else { preconditionFailure("TLS without a context") }
+    state = .securing(tcp)
+    let stream = TLSStream(to: pool.origin.host, context, member: member, resuming: pool.tickets.take(for: context))
+    tcp.secure(by: stream) { self.succeed(tcp) }
+  }
+
+  private func succeed(_ tcp: TCPConnection) {
+    _ = finish()
+    let connection = HTTP1Connection(tcp, context: context, to: dialled, connectedAt: connectedAt, in: pool)
+    pool.dial(self, didConnect: connection)
+  }
+
+  private func fail(_ failure: Failure) {
+    cancel()
+    pool.dial(self, didFail: failure)
+  }
+
+  private func finish() -> State {
+    timer.take()?.cancel()
+    slowTimer.take()?.cancel()
+    return exchange(&state, with: .finished)
+  }
+
+  // MARK: TCPConnectionDelegate
+
+  func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
+    guard case .tunnelling(let tcp, var handshake) = state else { return }
+    switch handshake.receive(bytes) {
+    case .needsMore: state = .tunnelling(tcp, handshake)
+    case .established: secure(tcp)
+    case .failed(let reason): fail(.tunnel(reason))
     }
   }
 
-  /// The completion is not called any more, and no descriptor stays open.
-  func cancel() {
-    let state = self.state
-    self.state = .over
-    timer?.cancel()
-    switch state {
-    case .connecting(let dial): dial.cancel()
-    case .securing(let tcp): tcp.close()
-    case .preparing, .over: break
-    }
-  }
-
-  private func finish(_ result: Result<Dialled, Failure>) {
-    if case .over = state { return }
-    state = .over
-    timer?.cancel()
-    completion(result)
-  }
-
-  // MARK: Until both sides agree on TLS
-
-  func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {}
   func connectionDrained(_ connection: TCPConnection) {}
 
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
-    connection.close()
-    finish(.failure(error?.tls.map { .notSecured($0) } ?? .endedWithinHandshake(error)))
+    if case .tunnelling = state { return fail(.tunnel("the proxy closed the connection in response to CONNECT")) }
+    fail(error?.tls.map { .tls($0) } ?? .closedInHandshake(error))
+  }
+
+  // MARK: Failures
+
+  /// Passes a failure on to the transfer, if there still is one.
+  func report(_ failure: Failure) {
+    guard let transfer else { return }
+    transfer.hop?.holder = .none
+    switch failure {
+    case .forbidden: transfer.fail(.forbidden, "its name now resolves only to addresses that may not be dialled")
+    case .connect(let error): transfer.fail(.connect, cause(of: error))
+    case .tunnel(let reason): transfer.fail(.connect, reason)
+    // libcurl cannot verify a member's name.
+    case .tls(let failure) where failure.isWithoutCommonProtocol && transfer.request.member == nil:
+      transfer.protocolWasRefused()
+    case .tls(let failure):
+      let code: HTTPClientError.Code = failure.cause == .ownCertificate ? .badRequest : .tls
+      transfer.fail(code, failure.sentence, certificate: failure.certificate)
+    case .handshakeTimeout:
+      transfer.fail(.connect, "connected, but the TLS handshake did not finish within \(timeout.inSeconds) s")
+    case .closedInHandshake(let error):
+      let reason = error.map { ": \(LoopError.text(of: $0.errno))" } ?? ""
+      transfer.fail(.tls, "it closed the connection within the TLS handshake\(reason)")
+    }
+  }
+
+  private func cause(of error: LoopError) -> String {
+    switch error.code {
+    case .exhausted: "no socket can be opened: \(LoopError.text(of: error.errno))"
+    case .timeout where error.errno == 0: "not connected within \(timeout.inSeconds) s"
+    default: "connect: \(LoopError.text(of: error.errno))"
+    }
   }
 }

@@ -1,37 +1,42 @@
 import Glibc
 import HTTP
 
-/// A request as the bytes that libcurl would send for it: the same lines in the same order.
+/// Serializes the head of a request, with the same lines in the same order as libcurl.
 enum HTTP1RequestHead {
-  /// Everything in front of the body.
-  static func append(_ transfer: HTTPTransfer, userAgent: [UInt8]?, into bytes: inout [UInt8]) {
-    guard let host = transfer.plainHost else { preconditionFailure("a request that is not plain came here") }
+  static func append(_ transfer: HTTPTransfer, _ hop: Hop, userAgent: [UInt8]?, into bytes: inout [UInt8]) {
+    let endpoint = hop.route.endpoint
+    let isForwarded = hop.route.proxy != nil && !endpoint.isTLS
     bytes += transfer.request.method.utf8
     bytes.append(0x20)
-    appendTarget(transfer.request.url, from: host.urlBytes, to: &bytes)
-    if transfer.request.headers.isEmpty, transfer.cookies == nil, case .none = Framing(transfer) {
-      bytes += plainTail(of: transfer, host, userAgent)
+    // A forwarding proxy needs the absolute form (RFC 9112, section 3.2.2).
+    if isForwarded { bytes += endpoint.prefix.utf8 }
+    appendTarget(transfer.request.url, from: endpoint.prefix.utf8.count, to: &bytes)
+    let hasCredentials = isForwarded && hop.route.proxy?.url.authorization != nil
+    if transfer.request.headers.isEmpty, hop.cookies == nil, !hasCredentials, case .none = Framing(transfer) {
+      bytes += plainTail(of: transfer, hop, userAgent)
     } else {
-      appendFields(of: transfer, host, userAgent, to: &bytes)
+      appendFields(of: transfer, hop, userAgent, to: &bytes)
     }
   }
 
   /// The same for most requests to a host.
-  private static func plainTail(of transfer: HTTPTransfer, _ host: PlainHost, _ userAgent: [UInt8]?) -> [UInt8] {
-    let known = transfer.request.acceptsCompression ? host.plainTails.compressed : host.plainTails.identity
+  private static func plainTail(of transfer: HTTPTransfer, _ hop: Hop, _ userAgent: [UInt8]?) -> [UInt8] {
+    let endpoint = hop.route.endpoint
+    let known = transfer.request.acceptsCompression ? endpoint.plainTails.compressed : endpoint.plainTails.identity
     if let known { return known }
     var tail: [UInt8] = []
-    appendFields(of: transfer, host, userAgent, to: &tail)
+    tail.reserveCapacity(128)
+    appendFields(of: transfer, hop, userAgent, to: &tail)
     if transfer.request.acceptsCompression {
-      host.plainTails.compressed = tail
+      endpoint.plainTails.compressed = tail
     } else {
-      host.plainTails.identity = tail
+      endpoint.plainTails.identity = tail
     }
     return tail
   }
 
   private static func appendFields(
-    of transfer: HTTPTransfer, _ host: PlainHost, _ userAgent: [UInt8]?, to bytes: inout [UInt8]
+    of transfer: HTTPTransfer, _ hop: Hop, _ userAgent: [UInt8]?, to bytes: inout [UInt8]
   ) {
     append(" HTTP/1.1\r\n", to: &bytes)
     let headers = transfer.request.headers
@@ -40,7 +45,12 @@ enum HTTP1RequestHead {
       bytes += name
       append("\r\n", to: &bytes)
     } else {
-      bytes += host.field
+      bytes += hop.route.endpoint.hostLine
+    }
+    if !hop.route.isTunnelled, let credentials = hop.route.proxy?.authorization(for: headers) {
+      append("Proxy-Authorization: ", to: &bytes)
+      bytes += credentials
+      append("\r\n", to: &bytes)
     }
     if let userAgent, !headers.contains("user-agent") { bytes += userAgent }
     if !headers.contains("accept") { append("Accept: */*\r\n", to: &bytes) }
@@ -49,12 +59,12 @@ enum HTTP1RequestHead {
       bytes += AcceptedCodings.asked(by: headers).utf8
       append("\r\n", to: &bytes)
     }
-    if let cookies = transfer.cookies {
+    if let cookies = hop.cookies {
       append("Cookie: ", to: &bytes)
       bytes += cookies
       append("\r\n", to: &bytes)
     }
-    append(headers, decodes: transfer.request.acceptsCompression, to: &bytes)
+    append(headers, decodes: transfer.request.acceptsCompression, isProxied: hop.route.proxy != nil, to: &bytes)
     switch Framing(transfer) {
     case .none: break
     case .chunked: append("Transfer-Encoding: chunked\r\n", to: &bytes)
@@ -105,7 +115,7 @@ enum HTTP1RequestHead {
     return start.distance(to: UnsafeRawPointer(hash))
   }
 
-  private static func append(_ headers: HTTPHeaders, decodes: Bool, to bytes: inout [UInt8]) {
+  private static func append(_ headers: HTTPHeaders, decodes: Bool, isProxied: Bool, to bytes: inout [UInt8]) {
     headers.forEach { name, value in
       switch name.count {
       case 4 where name.elementsEqual("host".utf8, by: same): return
@@ -118,6 +128,8 @@ enum HTTP1RequestHead {
       case 14 where name.elementsEqual("content-length".utf8, by: same): return
       case 15 where decodes && name.elementsEqual("accept-encoding".utf8, by: same): return
       case 17 where name.elementsEqual("transfer-encoding".utf8, by: same): return
+      // The proxy has it already, and the server at the end of a tunnel must not get it.
+      case 19 where isProxied && name.elementsEqual("proxy-authorization".utf8, by: same): return
       default: break
       }
       bytes += name

@@ -15,11 +15,18 @@ package final class TargetGuard: Sendable {
     return rules.denial(of: host, at: address, isMembers: isMembers)
   }
 
+  /// Nil if the route has at least one address that may be dialled.
+  func denial(of route: Route) -> String? {
+    if route.proxy != nil, let denial = denial(behindProxy: route.target) { return denial }
+    let denials = route.dialled.addresses.all.map { denial(of: route.dialled.host, at: $0) }
+    return denials.allSatisfy { $0 != nil } ? denials.first ?? nil : nil
+  }
+
   /// Of a host behind a proxy, which is an address or a name that the proxy looks up.
-  func denial(behindProxy parts: URLParts) -> String? {
+  private func denial(behindProxy target: Origin) -> String? {
     // The zone of an address says only by which way.
-    let host = String(parts.host.prefix { $0 != "%" })
-    if let address = SocketAddress(ip: host, port: parts.port) { return denial(of: parts.host, at: address) }
-    return rules.denial(ofUnresolved: parts.host)
+    let host = String(target.host.prefix { $0 != "%" })
+    if let address = SocketAddress(ip: host, port: target.port) { return denial(of: target.host, at: address) }
+    return rules.denial(ofUnresolved: target.host)
   }
 }

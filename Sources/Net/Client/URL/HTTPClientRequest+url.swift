@@ -1,5 +1,4 @@
 import HTTP
-import Loop
 
 extension HTTPClientRequest {
   /// Asks for that URL. Its user name and password go into a field, and the URL that answers and messages show has
@@ -11,19 +10,5 @@ extension HTTPClientRequest {
     guard let authorization = url.authorization, digest == nil else { return }
     guard isSentOn || !headers.contains("authorization") else { return }
     headers["Authorization"] = authorization
-  }
-}
-
-extension HTTPTransfer {
-  /// Puts the request's URL into its normal form, where that is not how its owner wrote it.
-  func settleURL() {
-    guard let url = try? WebURL(request.url) else { return }
-    if url.address != request.url {
-      var settled = request
-      settled.ask(for: url)
-      goOn(with: settled)
-    }
-    guard request.proxy == nil else { return }
-    plainHost = try? client.origins.destination(of: request.url, at: client.loop.now).plainHost
   }
 }

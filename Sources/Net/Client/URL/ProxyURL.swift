@@ -6,6 +6,8 @@ package struct ProxyURL: Sendable, Equatable {
   /// With its port, so that everybody who reads it dials the same one; without a path.
   package let text: String
   let parts: URLParts
+  /// The URL's credentials as a `Proxy-Authorization` value.
+  let authorization: String?
 
   package init(_ text: String) throws(WebURL.Flaw) {
     let whole = text.contains("://") ? text : "http://\(text)"
@@ -13,6 +15,7 @@ package struct ProxyURL: Sendable, Equatable {
       try WrittenURL(Array(whole.utf8), schemes: URLParts.Schemes.proxy.names)
     }
     parts = try URLParts(written, schemes: .proxy)
+    authorization = written.userInfo.map { BasicCredentials.field(userInfo: $0) }
     let userInfo = written.userInfo.map { "\(String(decoding: $0, as: UTF8.self))@" } ?? ""
     self.text = "\(parts.scheme)://\(userInfo)\(parts.name)"
   }

@@ -28,8 +28,6 @@ struct URLParts: Sendable, Equatable {
     }
   }
 
-  static let proxySchemes = Schemes.proxy
-
   let scheme: String
   /// In lower case; an international name in its ASCII form; IPv6 without brackets.
   let host: String

@@ -64,25 +64,3 @@ package final class SharedPlaces: @unchecked Sendable {
     return hosts.count
   }
 }
-
-extension HTTPClient {
-  /// Asks for a place beyond the client's own; one question at a time for each host.
-  func borrowPlace(at origin: Origin) {
-    guard let shared = configuration.sharedPlaces, !origin.isBorrowing, !isClosed else { return }
-    origin.isBorrowing = true
-    shared.ask(for: origin.name, by: loop) { [self] in
-      origin.isBorrowing = false
-      origin.borrowed += 1
-      serve(origin)
-      returnPlaces(of: origin)
-    }
-  }
-
-  /// Gives back what no request takes up. Who waits here asks anew, behind those who have waited longer elsewhere.
-  func returnPlaces(of origin: Origin) {
-    while origin.borrowed > 0, origin.running < configuration.maxConnectionsPerHost + origin.borrowed {
-      origin.borrowed -= 1
-      configuration.sharedPlaces?.giveBack(origin.name)
-    }
-  }
-}

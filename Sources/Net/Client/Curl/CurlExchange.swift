@@ -1,0 +1,281 @@
+import CCurl
+import Clockwork
+import HTTP
+import Loop
+
+/// One hop that libcurl carries: translates between an easy handle's callbacks and the transfer.
+///
+/// Guarded by: the loop of its client.
+final class CurlExchange {
+  enum Reception { case taken, paused, refused }
+
+  let transfer: HTTPTransfer
+  let route: Route
+  /// Nil before `send()` and after `close()`.
+  private var handle: EasyHandle?
+  /// Set if the HTTP/1.1 engine made the request, and libcurl only reads the response.
+  private let relay: CurlRelay?
+  private var startedAt: Instant
+  /// Whether libcurl has chosen a connection for the request. Bytes before that belong to a proxy's handshake.
+  private var isWritten = false
+  private var bodyOffset = 0
+  private var isReceivingPaused = false
+  private var isSendingPaused = false
+  private var dialProblem: CurlFailure.DialProblem?
+
+  init(_ transfer: HTTPTransfer, _ hop: Hop, relay: CurlRelay? = nil) {
+    (self.transfer, route, self.relay, startedAt) = (transfer, hop.route, relay, hop.startedAt)
+  }
+
+  private var engine: CurlEngine { transfer.client.curl }
+
+  var hasSent: Bool { isWritten && handle?.sentBytes ?? 0 > 0 }
+  var cookies: [UInt8]? { transfer.hop?.cookies }
+
+  var shape: EasyShape {
+    let request = transfer.request
+    // libcurl would prefer HTTP/2, but a proxy must not change the version that a request gets.
+    let keepsHTTP1 = request.version == .automatic && route.proxy != nil && !route.target.speaksOnlyHTTP2
+    return EasyShape(
+      request, proxy: relay == nil ? route.proxy?.url.text : nil, policy: keepsHTTP1 ? .http1 : request.version,
+      unpacks: CurlEngine.mustDecode(transfer, on: route))
+  }
+
+  // MARK: For the transfer
+
+  func send() {
+    let handle = engine.takeHandle()
+    self.handle = handle
+    handle.load(self, names: relay == nil ? engine.names.takeEntries(for: route.dialled) : [])
+    if let relay { handle.relay(through: relay.address) }
+    engine.multi.add(handle)
+  }
+
+  func close() {
+    if let handle = handle.take() { engine.release(handle) }
+    relay?.end()
+  }
+
+  func resumeReceiving() { if exchange(&isReceivingPaused, with: false) { updatePause() } }
+  func resumeSending() { if exchange(&isSendingPaused, with: false) { updatePause() } }
+
+  private func updatePause() {
+    guard let handle else { return }
+    let paused = (isReceivingPaused ? CURLPAUSE_RECV : 0) | (isSendingPaused ? CURLPAUSE_SEND : 0)
+    // libcurl delivers what it has buffered within this call, which may end the transfer.
+    let result = engine.multi.unpause(handle, keeping: paused)
+    if result != CURLE_OK { didEnd(result) }
+  }
+
+  // MARK: Connecting
+
+  /// libcurl is about to open a socket. After a denial it tries the next address.
+  func mayDial(_ address: UnsafePointer<curl_sockaddr>) -> Bool {
+    guard let targets = transfer.client.configuration.targets, !transfer.request.isOfCluster else { return true }
+    // Guarded by: libcurl, until its callback returns; an IPv6 address is longer than the type says.
+    let start = UnsafeRawPointer(address) + MemoryLayout<curl_sockaddr>.offset(of: \.addr)!
+    let bytes = UnsafeRawBufferPointer(start: start, count: Int(address.pointee.addrlen))
+    guard let dialled = SocketAddress(kernelForm: bytes),
+      let denial = targets.denial(of: route.dialled.host, at: dialled)
+    else { return true }
+    dialProblem = .denied(denial)
+    return false
+  }
+
+  func couldNotOpenSocket(_ errno: Int32) { dialProblem = dialProblem ?? .noSocket(errno, isRelay: relay != nil) }
+
+  /// Whether to restart because the server refused the HTTP/1.1 that was offered in place of libcurl's default.
+  func switchesToHTTP2(after result: CURLcode) -> Bool {
+    guard result == CURLE_SSL_CONNECT_ERROR, transfer.request.version == .automatic, handle?.shape?.version == .http1,
+      handle?.lacksCommonProtocol == true
+    else { return false }
+    route.target.speaksOnlyHTTP2 = true
+    return true
+  }
+
+  // MARK: Sending
+
+  /// libcurl has chosen a connection, possibly for a second transmission. Returns whether it may send.
+  func maySendNow(on connection: CurlConnection?) -> Bool {
+    guard transfer.isActive, let handle else { return false }
+    transfer.recordActivity()
+    if handle.heldHead != nil {
+      handle.forgetSent()
+      (handle.heldHead, handle.bodyLeft, handle.headReader, isWritten) = (nil, nil, ResponseHeadReader(), false)
+      handle.wantsFreshConnection = stopExpecting()
+      return false
+    }
+    if mustNotResend { return transfer.fail(.closed, TransferFailure.notResent(transfer.request.method)) }
+    guard connection?.mayCarry(transfer.request) ?? true else {
+      handle.wantsFreshConnection = true
+      return false
+    }
+    isWritten = true
+    return true
+  }
+
+  /// When a kept-alive connection dies, libcurl dials again before it asks whether the request may go out.
+  private var mustNotResend: Bool { hasSent && !transfer.request.mayBeSentTwice }
+
+  /// The server has stated that it did not process the request, so the next transmission is the first.
+  func requestWasRefused() { isWritten = false }
+
+  /// The server rejects `Expect` (RFC 9110, section 15.5.18), which libcurl would repeat forever. Returns whether the
+  /// request can be sent without it.
+  func stopExpecting() -> Bool {
+    guard rewindBody(to: 0) else {
+      return transfer.fail(.protocolError, "it refuses `Expect`, and the uploaded body cannot be sent again")
+    }
+    transfer.removeHeader("Expect")
+    return true
+  }
+
+  func willRestart() {
+    if hasSent { transfer.recordTransmission() }
+    (startedAt, isWritten, isReceivingPaused, isSendingPaused) = (MonotonicClock.now, false, false, false)
+  }
+
+  /// Fills `space` with the next bytes of the request body; returns 0 at its end.
+  func nextBodyBytes(_ space: UnsafeMutableRawBufferPointer) -> Int {
+    guard transfer.isActive else { return Int(CURL_READFUNC_ABORT) }
+    transfer.recordActivity()
+    switch transfer.request.body {
+    case .none: return 0
+    case .bytes(let bytes):
+      let count = min(space.count, bytes.count - bodyOffset)
+      bytes.withUnsafeBytes {
+        space.copyMemory(from: UnsafeRawBufferPointer(rebasing: $0[bodyOffset..<bodyOffset + count]))
+      }
+      bodyOffset += count
+      return count
+    case .upload(let upload): return nextBytes(of: upload, into: space)
+    }
+  }
+
+  private func nextBytes(of upload: HTTPUpload, into space: UnsafeMutableRawBufferPointer) -> Int {
+    switch upload.take(into: space) {
+    case .bytes(let count):
+      bodyOffset += count
+      if upload.drainIsDue { transfer.client.nesting.afterwards { upload.onDrain?() } }
+      return count
+    case .end:
+      guard let byteCount = upload.byteCount, bodyOffset < byteCount else { return 0 }
+      transfer.fail(.badRequest, "the upload ended after \(bodyOffset) of \(byteCount) bytes")
+      return Int(CURL_READFUNC_ABORT)
+    case .later:
+      isSendingPaused = true
+      return Int(CURL_READFUNC_PAUSE)
+    }
+  }
+
+  /// Fails for an upload, whose sent bytes are gone.
+  func rewindBody(to offset: Int) -> Bool {
+    guard offset != bodyOffset else { return true }
+    guard case .bytes(let bytes) = transfer.request.body, offset >= 0, offset <= bytes.count else { return false }
+    bodyOffset = offset
+    return true
+  }
+
+  // MARK: Receiving
+
+  /// A header block has ended. Returns whether libcurl should continue.
+  func receive(_ event: ResponseHeadReader.Event) -> Bool {
+    guard let handle else { return false }
+    switch event {
+    case .nothing: return transfer.isActive
+    case .malformed: return transfer.fail(.protocolError, "its status line cannot be read")
+    case .head(let status, let version, let headers):
+      handle.connection?.answered(isShared: version == "2")
+      if let reason = framingFlaw(headers, status, version) { return transfer.fail(.protocolError, reason) }
+      if status >= 300 {
+        // libcurl sends no more of the request body now, but still waits for a paused one.
+        transfer.uploadHasMore()
+        // With HTTP/2 it also waits until the server takes the end of the request body, which may be never.
+        if version == "2", handle.shape?.hasBody == true { handle.bodyLeft = deliveredLength(headers) }
+      }
+      let head = HTTPClientResponse.Head(
+        status: status, url: transfer.request.url, httpVersion: version, headers: headers)
+      // libcurl may react to a 417 by resending the request, in which case this head is not the response.
+      guard status == 417, transfer.request.headers.contains("Expect") else { return receive(head) }
+      handle.heldHead = head
+      return true
+    }
+  }
+
+  func receive(_ head: HTTPClientResponse.Head) -> Bool {
+    transfer.receive(head, length: deliveredLength(head.headers), isDecoded: handle?.shape?.unpacks == true)
+  }
+
+  func receive(body bytes: UnsafeRawBufferPointer) -> Reception {
+    guard transfer.isActive, let body = transfer.body else { return .refused }
+    guard !transfer.isPaused else {
+      isReceivingPaused = true
+      return .paused
+    }
+    return body.append(bytes) ? .taken : .refused
+  }
+
+  /// libcurl accepts the last of several lengths, and reuses a connection after ambiguous framing, which would allow
+  /// response smuggling.
+  private func framingFlaw(_ headers: HTTPHeaders, _ status: Int, _ version: String) -> String? {
+    guard version.hasPrefix("1") else { return nil }
+    do throws(HTTPError) {
+      let isUnambiguous = try HTTPResponseHead.check(
+        framing: headers, status: status, version: version == "1.0" ? .http10 : .http11,
+        requestMethod: transfer.request.method)
+      guard !isUnambiguous else { return nil }
+      handle?.closeConnectionBehind()
+      // With another transfer coding, libcurl ignores the length and waits for the connection to close.
+      if !headers.contains("Transfer-Encoding", token: "chunked") { handle?.bodyLeft = deliveredLength(headers) }
+      return nil
+    } catch { return error.reason }
+  }
+
+  /// The length of the body as libcurl delivers it; nil if `Content-Length` is missing, invalid or does not apply.
+  private func deliveredLength(_ headers: HTTPHeaders) -> Int? {
+    if handle?.shape?.unpacks == true, headers.contains("content-encoding") { return nil }
+    guard transfer.request.method != "HEAD", let digits = headers.firstValue("Content-Length"),
+      (1...18).contains(digits.count), digits.allSatisfy({ $0 &- UInt8(ascii: "0") < 10 })
+    else { return nil }
+    return digits.reduce(0) { $0 * 10 + Int($1 - UInt8(ascii: "0")) }
+  }
+
+  // MARK: Ending
+
+  /// libcurl is done with the handle. Does nothing if the transfer has left.
+  func didEnd(_ result: CURLcode) {
+    let nesting = transfer.client.nesting
+    if let handle, handle.heldHead != nil { _ = nesting.inside { handle.passHeldHead() } }
+    guard let handle, transfer.isActive else { return }
+    guard let body = transfer.body,
+      result == CURLE_OK || body.isSatisfied || body.isDropped && CurlFailure.isLoss(result)
+    else { return fail(result, handle) }
+    let timing = timing(handle)
+    nesting.inside { body.finishNow() }
+    transfer.responseDidEnd(timing)
+  }
+
+  private func fail(_ result: CURLcode, _ handle: EasyHandle) {
+    if let refusal = handle.certificateRefusal(handle.failureText) { return transfer.certificateWasRejected(refusal) }
+    let failure = CurlFailure(
+      result, handle, transfer.request, bodyBytes: transfer.body?.byteCount, isWritten: isWritten,
+      mustNotResend: mustNotResend, dialProblem: dialProblem)
+    transfer.fail(failure.code, failure.cause, certificate: failure.certificate)
+  }
+
+  private func timing(_ handle: EasyHandle) -> HTTPClientTiming {
+    let total = MonotonicClock.now - transfer.startedAt
+    if var timing = relay?.timing {
+      timing.total = total
+      return timing
+    }
+    let before = startedAt - transfer.startedAt
+    func stage(_ info: CURLINFO) -> Duration {
+      let microseconds = shim_get_offset(handle.easy, info)
+      return microseconds > 0 ? before + .microseconds(microseconds) : .zero
+    }
+    return HTTPClientTiming(
+      dns: max(before, stage(CURLINFO_NAMELOOKUP_TIME_T)), connect: stage(CURLINFO_CONNECT_TIME_T),
+      tls: stage(CURLINFO_APPCONNECT_TIME_T), firstByte: stage(CURLINFO_STARTTRANSFER_TIME_T), total: total)
+  }
+}

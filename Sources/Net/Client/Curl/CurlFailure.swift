@@ -1,0 +1,85 @@
+import CCurl
+import Clockwork
+import Loop
+
+/// A libcurl result in the client's codes and wording.
+struct CurlFailure {
+  /// Why the client kept libcurl from dialling.
+  enum DialProblem {
+    case denied(String)
+    case noSocket(Int32, isRelay: Bool)
+  }
+
+  let code: HTTPClientError.Code
+  let cause: String
+  private(set) var certificate: HTTPClientError.Certificate?
+
+  /// Whether the result means that the connection or stream ended early.
+  static func isLoss(_ result: CURLcode) -> Bool {
+    switch result {
+    case CURLE_GOT_NOTHING, CURLE_PARTIAL_FILE, CURLE_RECV_ERROR, CURLE_SEND_ERROR, CURLE_HTTP2: true
+    default: false
+    }
+  }
+
+  private init(_ code: HTTPClientError.Code, _ cause: String) { (self.code, self.cause) = (code, cause) }
+
+  /// - Parameter bodyBytes: nil if no response head has arrived.
+  init(
+    _ result: CURLcode, _ handle: EasyHandle, _ request: HTTPClientRequest, bodyBytes: Int?, isWritten: Bool,
+    mustNotResend: Bool, dialProblem: DialProblem?
+  ) {
+    let detail = handle.failureText
+    let text = detail.isEmpty ? String(cString: curl_easy_strerror(result)) : detail
+    let errno = Int32(shim_get_long(handle.easy, CURLINFO_OS_ERRNO))
+    let isTunnelling = !isWritten && request.proxy != nil && request.url.hasPrefix("https:")
+    let reason = errno == 0 ? text : LoopError.text(of: errno)
+    let closed =
+      bodyBytes.map { TransferFailure.closedInBody(after: $0, reason) } ?? TransferFailure.closedBeforeResponse(reason)
+    switch result {
+    // libcurl takes a truncated head for a response.
+    case CURLE_OK: self.init(.closed, TransferFailure.closedInHead)
+    // That is its result for a header which exceeds its buffer.
+    case CURLE_OUT_OF_MEMORY where bodyBytes == nil: self.init(.headTooLarge, TransferFailure.headTooLarge)
+    case CURLE_URL_MALFORMAT: self.init(.badURL, text)
+    case CURLE_COULDNT_RESOLVE_HOST, CURLE_COULDNT_RESOLVE_PROXY: self.init(.dns, text)
+    case CURLE_COULDNT_CONNECT, CURLE_PROXY, CURLE_INTERFACE_FAILED, CURLE_OPERATION_TIMEDOUT:
+      if mustNotResend {
+        self.init(.closed, TransferFailure.notResent(request.method))
+      } else if result == CURLE_OPERATION_TIMEDOUT {
+        // libcurl times only the connect phase.
+        self.init(.connect, "not connected within \(request.connectTimeout.inSeconds) s")
+      } else {
+        self = dialProblem.map(Self.init) ?? Self(.connect, errno == 0 ? text : "connect: \(reason)")
+      }
+    case CURLE_SSL_CONNECT_ERROR, CURLE_PEER_FAILED_VERIFICATION, CURLE_SSL_CERTPROBLEM, CURLE_SSL_CIPHER,
+      CURLE_SSL_ISSUER_ERROR, CURLE_SSL_CACERT_BADFILE, CURLE_SSL_ENGINE_INITFAILED, CURLE_SSL_INVALIDCERTSTATUS,
+      CURLE_SSL_CLIENTCERT:
+      if let flaw = EasyHandle.flaw(ofTextsIn: request) {
+        self.init(.badRequest, flaw)
+      } else {
+        self.init(isWritten ? .protocolError : .tls, handle.tlsFailure(result, text))
+        if handle.refusesCertificate(result) { certificate = .servers }
+      }
+    case CURLE_GOT_NOTHING where isTunnelling, CURLE_RECV_ERROR where isTunnelling, CURLE_SEND_ERROR where isTunnelling:
+      self.init(.connect, text)
+    case CURLE_GOT_NOTHING: self.init(.closed, TransferFailure.closedBeforeResponse(nil))
+    case CURLE_PARTIAL_FILE, CURLE_SEND_ERROR, CURLE_SEND_FAIL_REWIND, CURLE_HTTP2: self.init(.closed, closed)
+    // libcurl 7.88 loses a response that arrives together with the reset of a stream on which it is still sending.
+    case CURLE_HTTP2_STREAM where detail.isEmpty:
+      self.init(.closed, "it reset the stream during the upload, and its response is lost (HTTP/1.1 would report it)")
+    // An invalid chunk has the same result as a broken connection, but no errno. HTTP/2 has no chunks.
+    case CURLE_RECV_ERROR where errno != 0 || handle.stream > 0: self.init(.closed, closed)
+    default: self.init(.protocolError, text)
+    }
+  }
+
+  private init(_ problem: DialProblem) {
+    switch problem {
+    case .denied(let denial): self.init(.forbidden, denial)
+    case .noSocket(let errno, let isRelay):
+      let cause = "no socket can be opened: \(LoopError.text(of: errno))"
+      self.init(isRelay ? .closed : .connect, isRelay ? "its response cannot be passed to libcurl: \(cause)" : cause)
+    }
+  }
+}

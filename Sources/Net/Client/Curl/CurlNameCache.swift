@@ -1,0 +1,23 @@
+import Loop
+
+/// Mirrors the client's addresses into libcurl's DNS cache, because libcurl would start a thread for each lookup.
+/// Changes travel with the next transfer, as `CURLOPT_RESOLVE` entries.
+struct CurlNameCache {
+  private var pending: [String] = []
+
+  mutating func takeEntries(for origin: Origin) -> [String] {
+    if origin.curlGeneration != origin.addresses.generation {
+      origin.curlGeneration = origin.addresses.generation
+      let list = origin.addresses.all.map { $0.isIPv6 ? "[\($0.ip)]" : $0.ip }.joined(separator: ",")
+      pending.append("\(origin.host):\(origin.port):\(list)")
+    }
+    return exchange(&pending, with: [])
+  }
+
+  /// For entries whose transfer ended before libcurl saw it.
+  mutating func restore(_ entries: [String]) { pending.insert(contentsOf: entries, at: 0) }
+
+  mutating func forget(_ origin: Origin) {
+    if origin.curlGeneration > 0 { pending.append("-\(origin.host):\(origin.port)") }
+  }
+}

@@ -1,0 +1,36 @@
+import Loop
+
+/// Keeps pools from starting requests while the consumer of the responses is congested, and restarts them gradually.
+///
+/// Guarded by: the loop of its client.
+final class Backpressure {
+  private let loop: EventLoop
+  private let isCongested: @Sendable () -> Bool
+  private let pools = PoolQueue()
+  /// The consumer is on another thread, so it is polled while pools wait.
+  private var timer: LoopTimer?
+
+  init(on loop: EventLoop, isCongested: @escaping @Sendable () -> Bool) {
+    (self.loop, self.isCongested) = (loop, isCongested)
+  }
+
+  /// Whether the pool may start one request. If not, it is served again when its turn comes.
+  func admits(_ pool: HostPool) -> Bool {
+    if pools.admits(pool, isAvailable: !isCongested()) { return true }
+    if timer == nil { poll() }
+    return false
+  }
+
+  func close() {
+    timer.take()?.cancel()
+    pools.removeAll()
+  }
+
+  private func poll() {
+    timer = loop.schedule(after: ClientLimits.congestionPoll) { [self] in
+      for _ in 0..<ClientLimits.startsAfterCongestion where !isCongested() { pools.serveNext() }
+      timer = nil
+      if !pools.isEmpty { poll() }
+    }
+  }
+}

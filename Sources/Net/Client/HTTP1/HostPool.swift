@@ -1,0 +1,205 @@
+import Clockwork
+import Loop
+import TLS
+
+/// What requests must have in common to share connections to an origin.
+enum PoolKey: Hashable {
+  struct Tunnel: Hashable {
+    let proxy: String
+    let authorization: [UInt8]?
+  }
+
+  case plain
+  /// - Parameter member: the cluster member that the server must prove to be.
+  case tls(TLSDemand, member: String?, Tunnel?)
+}
+
+/// The interchangeable HTTP/1.1 connections to one origin, and the transfers that wait for one.
+///
+/// A transfer takes an idle connection if there is one. Otherwise it queues, and gets whichever comes first: a
+/// connection that another request frees, or permission to dial.
+/// Guarded by: the loop of its client.
+final class HostPool {
+  let key: PoolKey
+  let origin: Origin
+  let engine: HTTP1Engine
+  var tickets = SessionTickets()
+
+  /// The most recently used one is last.
+  @exclusivity(unchecked) private var idle: [HTTP1Connection] = []
+  @exclusivity(unchecked) private var queue = LinkedList<HTTPTransfer>()
+  private var claimedDials = LinkedList<HTTP1Dial>()
+  /// Dials whose transfer got a freed connection first. They serve the next transfer.
+  private var spareDials = LinkedList<HTTP1Dial>()
+  /// How many more dials may start. As in TCP's slow start, each one that completes makes room for two.
+  private var dialCredit: Int
+  private var openCount = 0
+  /// Whether the latest response left its connection open, so that waiting for a busy one makes sense.
+  private var serverKeepsAlive = true
+
+  init(_ key: PoolKey, at origin: Origin, in engine: HTTP1Engine) {
+    (self.key, self.origin, self.engine) = (key, origin, engine)
+    dialCredit = key == .plain ? ClientLimits.initialDials.plain : ClientLimits.initialDials.tls
+  }
+
+  var isEmpty: Bool { openCount == 0 && queue.isEmpty && claimedDials.isEmpty && spareDials.isEmpty }
+
+  // MARK: Transfers
+
+  func acquire(for transfer: HTTPTransfer) {
+    if queue.isEmpty, hasIdleConnection(for: transfer), engine.backpressure?.admits(self) ?? true {
+      if transfer.mayStart() { takeIdle().assign(to: transfer) }
+      return
+    }
+    queue.append(transfer)
+    serve()
+  }
+
+  func cancel(_ transfer: HTTPTransfer) {
+    queue.remove(transfer)
+    retireIfEmpty()
+  }
+
+  /// Gives connections to the waiting transfers, and dials for them as far as the bounds allow.
+  func serve() {
+    while let transfer = queue.first {
+      let canReuse = hasIdleConnection(for: transfer)
+      guard canReuse || dialCredit > 0 && queue.count > spareDials.count else { return }
+      guard engine.backpressure?.admits(self) ?? true else { return }
+      let handshakes = canReuse ? nil : handshakeQueue(for: transfer)
+      guard handshakes?.acquire(for: self) ?? true else { return }
+      queue.remove(transfer)
+      if !transfer.mayStart() {
+        handshakes?.release()
+      } else if canReuse {
+        takeIdle().assign(to: transfer)
+      } else {
+        dial(for: transfer, handshakes)
+      }
+    }
+    while let dial = claimedDials.first, let transfer = dial.transfer, transfer.isActive,
+      hasIdleConnection(for: transfer)
+    {
+      makeSpare(dial)
+      takeIdle().assign(to: transfer)
+    }
+  }
+
+  func close() {
+    while let dial = spareDials.first { cancel(dial) }
+    while let connection = idle.last { connection.close() }
+  }
+
+  private func retireIfEmpty() { if isEmpty { origin.poolDidEmpty(self) } }
+
+  // MARK: Connections
+
+  /// The caller calls `serve()` once the gate knows the outcome of the previous request.
+  func connectionDidBecomeIdle(_ connection: HTTP1Connection) {
+    serverKeepsAlive = true
+    idle.append(connection)
+    engine.connectionDidBecomeIdle(connection)
+  }
+
+  func serverDidRefuseKeepAlive() { serverKeepsAlive = false }
+
+  func connectionDidClose(_ connection: HTTP1Connection, wasIdle: Bool) {
+    if wasIdle, let index = idle.last === connection ? idle.count - 1 : idle.firstIndex(where: { $0 === connection }) {
+      idle.remove(at: index)
+    }
+    openCount -= 1
+    engine.connectionDidClose(connection)
+    retireIfEmpty()
+  }
+
+  /// Closes obsolete connections on the way.
+  private func hasIdleConnection(for transfer: HTTPTransfer) -> Bool {
+    let now = engine.loop.now
+    while let newest = idle.last, newest.isObsolete(at: now) { newest.close() }
+    guard let newest = idle.last, transfer.mayReuseConnection else { return false }
+    guard !transfer.request.mayBeSentTwice else { return true }
+    origin.rests.survived(now - idle[0].idleSince)
+    return origin.rests.isSafe(after: now - newest.idleSince)
+  }
+
+  private func takeIdle() -> HTTP1Connection {
+    let connection = idle.removeLast()
+    engine.connectionDidBecomeBusy(connection)
+    return connection
+  }
+
+  // MARK: Dials
+
+  /// Nil without TLS, where a dial costs little CPU time.
+  private func handshakeQueue(for transfer: HTTPTransfer) -> HandshakeQueue? {
+    guard key != .plain else { return nil }
+    let couldReuse =
+      transfer.mayReuseConnection && (transfer.request.mayBeSentTwice || origin.rests.isSafe(after: .zero))
+    return openCount > 0 && serverKeepsAlive && couldReuse ? engine.extraHandshakes : engine.handshakes
+  }
+
+  private func dial(for transfer: HTTPTransfer, _ handshakes: HandshakeQueue?) {
+    engine.closeSurplusIdleConnections()
+    dialCredit -= 1
+    let dial = HTTP1Dial(for: transfer, in: self, handshakes: handshakes)
+    claimedDials.append(dial)
+    transfer.didStart(dial)
+    dial.start()
+  }
+
+  private func makeSpare(_ dial: HTTP1Dial) {
+    claimedDials.remove(dial)
+    dial.disown()
+    spareDials.append(dial)
+  }
+
+  private func unlink(_ dial: HTTP1Dial) {
+    if dial.transfer == nil { spareDials.remove(dial) } else { claimedDials.remove(dial) }
+  }
+
+  /// Its transfer has ended, so the dial is abandoned.
+  func cancel(_ dial: HTTP1Dial) {
+    unlink(dial)
+    dial.cancel()
+    returnCredit(of: dial, growing: false)
+    retireIfEmpty()
+  }
+
+  /// The window grows here too, so that all requests to a dead host fail soon instead of a few per connect timeout.
+  func dialIsSlow(_ dial: HTTP1Dial) { returnCredit(of: dial, growing: true) }
+
+  func dial(_ dial: HTTP1Dial, didConnect connection: HTTP1Connection) {
+    unlink(dial)
+    openCount += 1
+    engine.connectionDidOpen()
+    if let transfer = dial.transfer ?? nextTransferForSpare() {
+      connection.assign(to: transfer)
+    } else {
+      connection.becomeIdle()
+    }
+    returnCredit(of: dial, growing: true)
+  }
+
+  func dial(_ dial: HTTP1Dial, didFail failure: HTTP1Dial.Failure) {
+    unlink(dial)
+    dial.report(failure)
+    returnCredit(of: dial, growing: false)
+    retireIfEmpty()
+  }
+
+  /// A new connection suits every transfer, also one that must not be resent.
+  private func nextTransferForSpare() -> HTTPTransfer? {
+    while let transfer = queue.popFirst() {
+      if transfer.mayStart() { return transfer }
+    }
+    return nil
+  }
+
+  private func returnCredit(of dial: HTTP1Dial, growing: Bool) {
+    if let permit = dial.takePermit() {
+      dialCredit += growing ? 2 : 1
+      permit.handshakes?.release()
+    }
+    serve()
+  }
+}

@@ -1,0 +1,40 @@
+import HTTP
+
+/// Asks an HTTP proxy for a tunnel and reads its response (RFC 9110, section 9.3.6).
+struct TunnelHandshake {
+  enum Progress: Equatable {
+    case needsMore, established
+    case failed(String)
+  }
+
+  private var parser = HTTPResponseParser(limits: ClientLimits.message)
+  private var receivedBytes = 0
+
+  /// Only the head of the response matters, whatever framing it announces.
+  init() { parser.requestMethod = "HEAD" }
+
+  /// - Parameter userAgent: a whole header line.
+  static func request(to authority: String, authorization: [UInt8]?, userAgent: [UInt8]?) -> [UInt8] {
+    var bytes = Array("CONNECT \(authority) HTTP/1.1\r\nHost: \(authority)\r\n".utf8)
+    if let authorization { bytes += Array("Proxy-Authorization: ".utf8) + authorization + "\r\n".utf8 }
+    return bytes + (userAgent ?? []) + "\r\n".utf8
+  }
+
+  mutating func receive(_ bytes: Span<UInt8>) -> Progress {
+    receivedBytes += bytes.count
+    guard receivedBytes <= ClientLimits.headBytes else { return .failed("the response to CONNECT is too large") }
+    var offset = 0
+    do throws(HTTPError) {
+      while let event = try parser.next(in: bytes, at: &offset) {
+        guard case .head(let head) = event else { continue }
+        guard head.status / 100 == 2 else {
+          let hint = head.status == 407 ? "; check the proxy's user name and password" : ""
+          return .failed("the proxy responded to CONNECT with status \(head.status)\(hint)")
+        }
+        // In TLS the client speaks first, so these bytes cannot be the server's.
+        return offset == bytes.count ? .established : .failed("the proxy sent data before the TLS handshake")
+      }
+      return .needsMore
+    } catch { return .failed("the response to CONNECT is invalid: \(error.reason)") }
+  }
+}

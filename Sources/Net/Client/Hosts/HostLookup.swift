@@ -1,0 +1,53 @@
+import Clockwork
+import Loop
+
+/// One wait for an origin's addresses. The loop's resolver merges concurrent lookups of a name.
+///
+/// Guarded by: the loop of its client.
+final class HostLookup {
+  private let origin: Origin
+  private let group: UInt64
+  private let client: HTTPClient
+  private let deadline: Instant
+  private let completion: (_ failure: String?) -> Void
+  private var lookup: Resolver.Lookup?
+  private var retry: LoopTimer?
+
+  /// Whether the origin's addresses can be used right away. Refreshes them in the background if they are stale.
+  static func isUnnecessary(for origin: Origin, group: Int, in client: HTTPClient) -> Bool {
+    let status = origin.addresses.status(at: client.loop.now)
+    if status == .needsRefresh {
+      _ = HostLookup(origin, group: group, in: client) { [loop = client.loop] failure in
+        if failure != nil { origin.addresses.refreshDidFail(at: loop.now) }
+      }
+    }
+    return status != .missing
+  }
+
+  /// - Parameter completion: called once, after this returns, unless the lookup is cancelled.
+  init(_ origin: Origin, group: Int, in client: HTTPClient, completion: @escaping (_ failure: String?) -> Void) {
+    (self.origin, self.client, self.completion) = (origin, client, completion)
+    self.group = UInt64(truncatingIfNeeded: group)
+    deadline = client.loop.now + ClientLimits.lookupDescriptorWait
+    start()
+  }
+
+  func cancel() {
+    lookup.take()?.cancel()
+    retry.take()?.cancel()
+  }
+
+  private func start() {
+    lookup = client.loop.resolver.lookUp(origin.host, group: group) { [self] result in
+      switch result {
+      case .success(let answer):
+        origin.addresses.store(answer.addresses(port: origin.port), ttl: answer.ttl, at: client.loop.now)
+        completion(nil)
+      case .failure(let error) where error.code == .exhausted && client.loop.now < deadline:
+        client.http1.reclaimSockets()
+        retry = client.loop.schedule(after: ClientLimits.socketRetry) { self.start() }
+      case .failure(let error): completion(error.context)
+      }
+    }
+  }
+}

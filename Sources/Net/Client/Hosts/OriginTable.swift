@@ -1,0 +1,117 @@
+import Glibc
+import HTTP
+import Loop
+
+/// Finds the route of a request, and evicts origins that are no longer used.
+///
+/// Guarded by: the loop of its client.
+final class OriginTable {
+  private var origins: [String: Origin] = [:]
+  /// Oldest first. Eviction gives a recently used origin a second chance (the CLOCK algorithm).
+  private var ring = FIFO<Origin>()
+  /// By normalized URL prefix: a lookup is cheaper than parsing the URL.
+  private var endpoints: [String: Endpoint] = [:]
+  /// Most requests go where the previous one went.
+  private var latest: (prefix: [UInt8], endpoint: Endpoint)?
+  private var latestProxy: (text: String, proxy: Proxy)?
+  private let onEviction: (Origin) -> Void
+
+  init(onEviction: @escaping (Origin) -> Void = { _ in }) { self.onEviction = onEviction }
+
+  var count: Int { origins.count }
+
+  /// Normalizes the request's URL, which moves credentials from the URL into a header.
+  func route(for request: inout HTTPClientRequest) throws(BadURL) -> Route {
+    // First, so that neither origin of this route is evicted before the hop retains it.
+    if origins.count >= ClientLimits.origins { evict() }
+    let endpoint = if let known = knownEndpoint(of: request.url) { known } else { try parse(&request) }
+    guard let text = request.proxy else { return Route(endpoint: endpoint, proxy: nil) }
+    return Route(endpoint: endpoint, proxy: try proxy(text))
+  }
+
+  func close() {
+    while let origin = ring.popFirst() { origin.close() }
+    (origins, endpoints, latest, latestProxy) = ([:], [:], nil, nil)
+  }
+
+  private func knownEndpoint(of url: String) -> Endpoint? {
+    if let latest, Self.isNormalized(url, after: latest.prefix) { return latest.endpoint }
+    guard let prefix = Self.prefix(of: url), let endpoint = endpoints[prefix] else { return nil }
+    latest = (Array(prefix.utf8), endpoint)
+    return endpoint
+  }
+
+  private func parse(_ request: inout HTTPClientRequest) throws(BadURL) -> Endpoint {
+    let url = try WebURL(request.url)
+    if url.address != request.url { request.ask(for: url) }
+    let prefix = url.parts.urlStart
+    if let endpoint = endpoints[prefix] { return endpoint }
+    let endpoint = Endpoint(url.parts, prefix: prefix, at: origin(url.parts))
+    endpoints[prefix] = endpoint
+    endpoint.origin.prefixes.append(prefix)
+    return endpoint
+  }
+
+  private func proxy(_ text: String) throws(BadURL) -> Proxy {
+    if let latestProxy, latestProxy.text == text { return latestProxy.proxy }
+    let url: ProxyURL
+    do throws(BadURL) { url = try ProxyURL(text) } catch {
+      throw BadURL(text: "its proxy cannot be used: \(error.text)")
+    }
+    let proxy = Proxy(url, at: origin(url.parts))
+    latestProxy = (text, proxy)
+    return proxy
+  }
+
+  private func origin(_ parts: URLParts) -> Origin {
+    let name = parts.name
+    if let origin = origins[name] { return origin }
+    let origin = Origin(parts, name: name)
+    origins[name] = origin
+    ring.append(origin)
+    return origin
+  }
+
+  /// Examines more origins than one route can add, so the table shrinks again after a burst.
+  private func evict() {
+    for _ in 0..<ClientLimits.originsSwept {
+      guard origins.count >= ClientLimits.origins, let origin = ring.popFirst() else { return }
+      guard origin.sweep() else {
+        ring.append(origin)
+        continue
+      }
+      origins[origin.name] = nil
+      for prefix in origin.prefixes { endpoints[prefix] = nil }
+      if latest?.endpoint.origin === origin { latest = nil }
+      if latestProxy?.proxy.origin === origin { latestProxy = nil }
+      origin.close()
+      onEviction(origin)
+    }
+  }
+
+  // MARK: URLs that need no parsing
+
+  /// Whether the URL is `start` followed by only a normalized path and query.
+  private static func isNormalized(_ url: String, after start: [UInt8]) -> Bool {
+    var url = url
+    return url.withUTF8 { url in
+      // Guarded by: both texts, which outlive the call.
+      guard url.count >= start.count, memcmp(url.baseAddress!, start, start.count) == 0 else { return false }
+      guard url.count > start.count else { return true }
+      let next = url[start.count]
+      guard next == UInt8(ascii: "/") || next == UInt8(ascii: "?") else { return false }
+      return URLRest.isSettled(url, from: start.count)
+    }
+  }
+
+  /// The part before the path, if the rest is normalized.
+  private static func prefix(of url: String) -> String? {
+    var url = url
+    return url.withUTF8 { url in
+      guard let colon = url.firstIndex(of: UInt8(ascii: ":")), url.count > colon + 3 else { return nil }
+      let end = url[(colon + 3)...].firstIndex { $0 == UInt8(ascii: "/") || $0 == UInt8(ascii: "?") } ?? url.count
+      guard end == url.count || URLRest.isSettled(url, from: end) else { return nil }
+      return String(decoding: url[..<end], as: UTF8.self)
+    }
+  }
+}

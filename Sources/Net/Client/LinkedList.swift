@@ -1,0 +1,45 @@
+/// An intrusive queue: an element leaves from any position in constant time, and queueing allocates nothing.
+struct LinkedList<Element: ListElement> {
+  private(set) var first: Element?
+  /// Guarded by: the chain from `first`, which keeps it alive.
+  private unowned(unsafe) var last: Element?
+  private(set) var count = 0
+
+  var isEmpty: Bool { count == 0 }
+
+  mutating func append(_ element: Element) {
+    precondition(!element.link.isLinked, "an element is in two lists")
+    element.link.isLinked = true
+    element.link.previous = last
+    if let last { last.link.next = element } else { first = element }
+    last = element
+    count += 1
+  }
+
+  /// Does nothing if the element is in no list. It must not be in another one.
+  mutating func remove(_ element: Element) {
+    guard element.link.isLinked else { return }
+    let (previous, next) = (element.link.previous, element.link.next)
+    element.link = ListLink()
+    if let next { next.link.previous = previous } else { last = previous }
+    if let previous { previous.link.next = next } else { first = next }
+    count -= 1
+  }
+
+  mutating func popFirst() -> Element? {
+    guard let first else { return nil }
+    remove(first)
+    return first
+  }
+}
+
+protocol ListElement: AnyObject {
+  var link: ListLink<Self> { get set }
+}
+
+struct ListLink<Element: AnyObject> {
+  fileprivate var next: Element?
+  /// Guarded by: the list, which keeps it alive.
+  fileprivate unowned(unsafe) var previous: Element?
+  fileprivate(set) var isLinked = false
+}

@@ -1,0 +1,107 @@
+import COpenSSL
+import HTTP
+
+/// Decides whether a response calls for another request, a redirect or the reply to a digest challenge, and builds it.
+struct FollowUps {
+  struct Failure: Error {
+    let code: HTTPClientError.Code
+    let cause: String
+  }
+
+  private indirect enum Pending {
+    case redirect(Redirect.Answer)
+    case challenge(DigestChallenge)
+  }
+
+  private var pending: Pending?
+  private(set) var redirects = 0
+  /// Challenges replied to since the last redirect.
+  private var challenges = 0
+
+  /// Whether the current response leads to another request, and is hidden from the caller.
+  var isPending: Bool { pending != nil }
+  var isRedirect: Bool { if case .redirect = pending { true } else { false } }
+
+  mutating func inspect(_ head: HTTPClientResponse.Head, of request: HTTPClientRequest) {
+    if request.followsRedirects, let redirect = Redirect.Answer(head) {
+      pending = .redirect(redirect)
+    } else if head.status == 401, request.digest != nil, let challenge = DigestChallenge(head.headers) {
+      // A second challenge rejects the password, unless it says that only the nonce was stale.
+      let isFirst = challenges == 0 || challenge.isStale && challenges < ClientLimits.digestChallenges
+      pending = isFirst ? .challenge(challenge) : nil
+    }
+  }
+
+  /// Nil if the current response is final.
+  mutating func next(after request: HTTPClientRequest) throws(Failure) -> HTTPClientRequest? {
+    switch pending.take() {
+    case nil: nil
+    case .redirect(let redirect): try follow(redirect, request)
+    case .challenge(let challenge): try reply(to: challenge, request)
+    }
+  }
+
+  private mutating func follow(
+    _ redirect: Redirect.Answer, _ request: HTTPClientRequest
+  ) throws(Failure) -> HTTPClientRequest {
+    guard redirects < request.maxRedirects else {
+      throw Failure(
+        code: .tooManyRedirects, cause: "more than \(request.maxRedirects) redirects, the last to \"\(redirect.place)\""
+      )
+    }
+    let (url, isSameServer): (WebURL, Bool)
+    do throws(BadURL) {
+      url = try WebURL(redirect.location, from: request.url)
+      isSameServer = Redirect.isSameServer(url.parts, as: try URLParts(request.url))
+    } catch {
+      throw Failure(
+        code: .badURL, cause: "it redirects to \"\(redirect.place)\", which is not a valid URL: \(error.text)")
+    }
+    switch Redirect.follow(request, status: redirect.status, to: url, isSameServer: isSameServer) {
+    case .bodyIsGone:
+      throw Failure(
+        code: .protocolError,
+        cause: "it redirects with status \(redirect.status), and the uploaded body cannot be sent again")
+    case .request(var next):
+      if next.cookies != nil { CookieField.yield(&next.headers, to: redirect.headers) }
+      (redirects, challenges) = (redirects + 1, 0)
+      return next
+    }
+  }
+
+  private mutating func reply(
+    to challenge: DigestChallenge, _ request: HTTPClientRequest
+  ) throws(Failure) -> HTTPClientRequest {
+    guard let credentials = request.digest else { preconditionFailure("a digest challenge without credentials") }
+    if case .upload = request.body {
+      throw Failure(code: .protocolError, cause: "it asks for a password, and the uploaded body cannot be sent again")
+    }
+    var next = request
+    next.headers["Authorization"] = challenge.answer(
+      user: credentials.user, password: credentials.password, method: next.method, target: Self.target(of: next.url),
+      own: String(UInt64.random(in: .min ... .max), radix: 36), digest: Self.digest)
+    challenges += 1
+    return next
+  }
+
+  /// The path and query of a normalized URL.
+  private static func target(of url: String) -> String {
+    let rest = url.firstRange(of: "://").map { url[$0.upperBound...] } ?? url[...]
+    let target = rest.drop { $0 != "/" && $0 != "?" && $0 != "#" }.prefix { $0 != "#" }
+    return target.first == "/" ? String(target) : "/\(target)"
+  }
+
+  private static func digest(_ hash: DigestChallenge.Hash, of bytes: [UInt8]) -> [UInt8] {
+    let kind =
+      switch hash {
+      case .md5: EVP_md5()
+      case .sha256: EVP_sha256()
+      case .sha512Part: EVP_sha512_256()
+      }
+    var digest = [UInt8](repeating: 0, count: Int(EVP_MAX_MD_SIZE))
+    var count: UInt32 = 0
+    // Where OpenSSL's policy forbids MD5, the reply has an empty digest and the server rejects it.
+    guard EVP_Digest(bytes, bytes.count, &digest, &count, kind, nil) == 1 else { return [] }
+    return Array(digest[..<Int(count)])
+  }
+}

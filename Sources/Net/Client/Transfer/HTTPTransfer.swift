@@ -1,0 +1,350 @@
+import Clockwork
+import HTTP
+import Loop
+
+/// One request in progress, with its redirects: the shell of `TransferStateMachine`.
+///
+/// Guarded by: the loop's thread; each entry from another module asserts it.
+package final class HTTPTransfer: ListElement, @unchecked Sendable {
+  let client: HTTPClient
+  /// That of the current hop. Read it member by member: a copy retains each of its parts.
+  private(set) var request: HTTPClientRequest
+  let startedAt = MonotonicClock.now
+  private(set) var hop: Hop?
+  /// That of the current response, once its head has arrived.
+  private(set) var body: ResponseBody?
+  /// For the one queue that it waits in.
+  @exclusivity(unchecked) var link = ListLink<HTTPTransfer>()
+  /// Its position among the client's active transfers.
+  var index = -1
+
+  // Unchecked: the machine calls nothing back.
+  @exclusivity(unchecked) private var machine: TransferStateMachine
+  private var followUps = FollowUps()
+  private var owner = TransferOwner.none
+  private var observer: (any TransferObserver)?
+  /// That of the final response.
+  private var head: HTTPClientResponse.Head?
+  private var failure: HTTPClientError?
+  private var timer: (deadline: Instant, handle: LoopTimer)?
+  private var isPausedByOwner = false
+
+  init(_ client: HTTPClient, _ request: consuming HTTPClientRequest, observer: (any TransferObserver)? = nil) {
+    let clock = TransferClock(timeout: request.timeout, idleTimeout: request.idleTimeout, at: startedAt)
+    machine = TransferStateMachine(clock: clock)
+    if observer != nil || request.gate != nil { machine.excludeWaits() }
+    (self.client, self.request, self.observer) = (client, request, observer)
+  }
+
+  // MARK: For the owner
+
+  /// Closes its connection, or resets its HTTP/2 stream. `onEnd` is called with the code `cancelled` before this
+  /// returns; from within `onHead` and `onBody`, right after they return.
+  package func cancel() {
+    client.loop.assertCurrent()
+    fail(.cancelled, "cancelled")
+  }
+
+  /// Stops delivering the body, so that TCP slows the server down. The head may still arrive, and so may the end of an
+  /// empty body.
+  package func pause() {
+    client.loop.assertCurrent()
+    isPausedByOwner = true
+    machine.clock.pauseIdleTimeout()
+  }
+
+  package func resume() {
+    client.loop.assertCurrent()
+    guard machine.isActive, exchange(&isPausedByOwner, with: false) else { return }
+    machine.clock.resumeIdleTimeout(at: client.loop.now)
+    armTimer()
+    resumeBody()
+  }
+
+  /// The outcome of an awaited transfer. Moves the body out, so call it once.
+  package func takeResponse() throws(HTTPClientError) -> HTTPClientResponse {
+    guard case .notified(let outcome) = owner else { preconditionFailure("the transfer has not ended") }
+    let timing = try outcome.get()
+    guard let head, let body = body.take() else { preconditionFailure("the transfer has no response to take") }
+    return body.response(head, timing)
+  }
+
+  // MARK: For the client and its queues
+
+  var isActive: Bool { machine.isActive }
+  var isPaused: Bool { isPausedByOwner || machine.wait == .memory }
+  /// Whether it may go out on a connection that has carried another request.
+  var mayReuseConnection: Bool { !machine.needsNewConnection }
+
+  /// Calls the owner back only after it has returned.
+  func start(for owner: TransferOwner) {
+    self.owner = owner
+    guard failure == nil else { return failSoon(.cancelled, "cancelled") }
+    if let flaw = request.flaw { return failSoon(.badRequest, flaw) }
+    armTimer()
+    handle(.start)
+  }
+
+  func slotWasGranted() {
+    currentHop.holder = .none
+    currentHop.hasSlot = true
+    handle(.slotGranted)
+  }
+
+  /// Asked before it is given a connection or a dial. If this returns false, it is ending.
+  func mayStart() -> Bool {
+    if machine.isActive, observer?.transferMayStart() == false { failSoon(.cancelled, "cancelled") }
+    return machine.isActive
+  }
+
+  func didStart(_ dial: HTTP1Dial) {
+    hop?.holder = .dial(dial)
+    handle(.dialStarted)
+  }
+
+  func didReceive(_ connection: HTTP1Connection) {
+    hop?.holder = .connection(connection)
+    handle(.connectionAssigned)
+  }
+
+  /// It waits for a descriptor, a port or memory.
+  func block() { handle(.blocked) }
+
+  func unblockBody() {
+    handle(.unblocked)
+    resumeBody()
+  }
+
+  func uploadHasMore() {
+    client.loop.assertCurrent()
+    client.nesting.afterwards { [self] in
+      if case .connection(let connection) = hop?.holder { connection.sendUpload(of: self) }
+      if case .curl(let exchange) = hop?.holder { exchange.resumeSending() }
+    }
+  }
+
+  // MARK: For the engines
+
+  func recordActivity() { machine.clock.recordActivity(at: client.loop.now) }
+  func recordTransmission() { machine.recordTransmission() }
+  func removeHeader(_ name: String) { request.headers.remove(name) }
+
+  /// - Parameter length: of the body on the wire, if announced.
+  /// - Returns: whether the engine should continue.
+  func receive(_ head: HTTPClientResponse.Head, length: Int?, isDecoded: Bool = false) -> Bool {
+    guard machine.isActive, let hop else { return false }
+    recordActivity()
+    hop.didReceive(head)
+    // Redirects set cookies too: login pages do little else.
+    request.cookies?.take(head.headers, from: hop.route.cookiePlace(request.url))
+    if head.status >= 300 { followUps.inspect(head, of: request) }
+    let callbacks: TransferOwner.Callbacks? = if case .streaming(let callbacks) = owner { callbacks } else { nil }
+    let body = ResponseBody(of: self, use: followUps.isPending ? .dropped : request.bodyUse, stream: callbacks?.onBody)
+    self.body = body
+    if !followUps.isPending { self.head = head }
+    body.begin(head, length: length, isDecoded: isDecoded)
+    if machine.isActive, !followUps.isPending { callbacks?.onHead(head) }
+    return body.wantsMore
+  }
+
+  /// The response is complete, or the rest of it is not wanted.
+  func responseDidEnd(_ timing: HTTPClientTiming) {
+    guard machine.isActive, let hop else { return }
+    guard followUps.isPending else { return end(.success(timing)) }
+    let isRedirect = followUps.isRedirect
+    do throws(FollowUps.Failure) {
+      request = try followUps.next(after: request) ?? request
+    } catch {
+      machine.recordTransmission()
+      fail(error.code, error.cause)
+      return
+    }
+    hop.detach(self)
+    (self.hop, body) = (nil, nil)
+    hop.release(in: client)
+    handle(.nextHop(mayHaveActed: isRedirect))
+  }
+
+  /// The connection closed before any of the response arrived.
+  ///
+  /// - Parameter reason: the error, if it did not close cleanly.
+  func connectionWasLost(wasReused: Bool, reason: String?) {
+    let wasSent = hop?.isSent == true
+    hop?.holder = .none
+    let input = TransferStateMachine.Input.connectionLost(
+      wasReused: wasReused, wasSent: wasSent, isIdempotent: request.mayBeSentTwice)
+    handle(input, lossReason: reason)
+  }
+
+  /// The server rejected this side's certificate, so it has executed nothing.
+  func certificateWasRejected(_ cause: String) {
+    hop?.detach(self)
+    fail(.tls, cause, certificate: .own)
+  }
+
+  /// The server speaks only HTTP/2, which libcurl carries from now on.
+  func protocolWasRefused() {
+    hop?.holder = .none
+    hop?.route.target.speaksOnlyHTTP2 = true
+    handle(.protocolRefused)
+  }
+
+  // MARK: Steps
+
+  private func handle(_ input: TransferStateMachine.Input, lossReason: String? = nil) {
+    let oldWait = machine.wait
+    let action = machine.handle(input, at: client.loop.now)
+    if machine.wait != oldWait { waitDidChange(from: oldWait) }
+    switch action {
+    case .none: break
+    case .resolve: resolve()
+    case .requestAdmission: requestAdmission(currentHop)
+    case .requestSlot: requestSlot(currentHop)
+    case .requestConnection: requestConnection(currentHop)
+    case .requestStart:
+      let hop = currentHop
+      handle(!hop.isGated || hop.clearToSend { self.handle(.startGranted) } ? .startGranted : .blocked)
+    case .send: send(currentHop)
+    case .fail(.notIdempotent): fail(.closed, TransferFailure.notResent(request.method))
+    case .fail(.newConnectionClosed): fail(.closed, TransferFailure.closedBeforeResponse(lossReason))
+    }
+  }
+
+  private var currentHop: Hop {
+    guard let hop else { preconditionFailure("a transfer in the phase \(machine.phase) has no hop") }
+    return hop
+  }
+
+  private func waitDidChange(from old: RequestWait?) {
+    if old != nil, machine.isActive {
+      if body == nil, machine.phase != .exchanging { hop?.startedAt = MonotonicClock.now }
+      armTimer()
+    }
+    observer?.transferWaitDidChange(from: old, to: machine.wait)
+  }
+
+  private func resolve() {
+    let route: Route
+    do throws(BadURL) { route = try client.origins.route(for: &request) } catch {
+      return failSoon(.badURL, error.text)
+    }
+    let hop = Hop(route, at: followUps.redirects == 0 ? startedAt : MonotonicClock.now)
+    self.hop = hop
+    if HostLookup.isUnnecessary(for: route.dialled, group: request.lookupGroup, in: client) { return handle(.resolved) }
+    let lookup = HostLookup(route.dialled, group: request.lookupGroup, in: client) { [self] failure in
+      hop.holder = .none
+      if let failure { fail(.dns, failure) } else { handle(.resolved) }
+    }
+    hop.holder = .lookup(lookup)
+    handle(.blocked)
+  }
+
+  private func requestAdmission(_ hop: Hop) {
+    if let denial = client.denial(of: request, on: hop.route) { return failSoon(.forbidden, denial) }
+    hop.enter(request.gate)
+    handle(!hop.isGated || hop.admit { self.handle(.admitted) } ? .admitted : .blocked)
+  }
+
+  private func requestSlot(_ hop: Hop) {
+    guard !client.slots.acquire(hop.route.target.slots, for: self) else { return slotWasGranted() }
+    hop.holder = .slotQueue
+    handle(.blocked)
+  }
+
+  private func requestConnection(_ hop: Hop) {
+    if case .upload(let upload) = request.body { upload.transfer = self }
+    guard client.configuration.engines == .both, HTTP1Engine.canCarry(self, on: hop.route) else {
+      guard mayStart() else { return }
+      client.http1.closeSurplusIdleConnections()
+      hop.holder = .curl(CurlExchange(self, hop))
+      return handle(.connectionAssigned)
+    }
+    let pool = client.http1.pool(for: self, on: hop.route)
+    hop.holder = .poolQueue(pool)
+    pool.acquire(for: self)
+    if machine.phase == .awaitingConnection { handle(.blocked) }
+  }
+
+  private func send(_ hop: Hop) {
+    hop.loadCookies(for: request)
+    hop.didSend()
+    switch hop.holder {
+    case .connection(let connection): connection.send(self, hop)
+    case .curl(let exchange): exchange.send()
+    case .none, .lookup, .slotQueue, .poolQueue, .dial: preconditionFailure("a hop is sent without a connection")
+    }
+  }
+
+  private func resumeBody() {
+    client.nesting.afterwards { [self] in
+      guard !isPaused else { return }
+      if case .connection(let connection) = hop?.holder { connection.resume(self) }
+      if case .curl(let exchange) = hop?.holder { exchange.resumeReceiving() }
+    }
+  }
+
+  // MARK: Timeouts
+
+  /// A timer that is too early checks again when it fires, so a received byte costs no timer.
+  private func armTimer() {
+    guard let deadline = machine.clock.deadline, deadline < timer?.deadline ?? .distantFuture else { return }
+    timer?.handle.cancel()
+    timer = (deadline, client.loop.schedule(at: deadline) { self.timerDidFire() })
+  }
+
+  private func timerDidFire() {
+    timer = nil
+    guard let expiry = machine.clock.expiry(at: client.loop.now) else { return armTimer() }
+    let progress = TransferFailure.Progress(
+      phase: machine.phase, isSent: hop?.isSent == true, status: head?.status, bodyBytes: body?.byteCount ?? 0,
+      redirect: followUps.isPending ? followUps.redirects + 1 : nil)
+    fail(.timeout, TransferFailure.timedOut(expiry, progress))
+  }
+
+  // MARK: Ending
+
+  /// Ends it as soon as no engine is on the stack. The first failure is the one reported.
+  ///
+  /// - Returns: false, for engine callbacks that return whether to continue.
+  @discardableResult
+  func fail(_ code: HTTPClientError.Code, _ cause: String, certificate: HTTPClientError.Certificate? = nil) -> Bool {
+    if let error = abort(code, cause, certificate) { client.nesting.afterwards { self.end(.failure(error)) } }
+    return false
+  }
+
+  /// Stops it now, and ends it in a later job: the caller may be its creator, or a queue that is serving waiters.
+  func failSoon(_ code: HTTPClientError.Code, _ cause: String) {
+    guard let error = abort(code, cause, nil) else { return }
+    client.loop.execute { self.end(.failure(error)) }
+  }
+
+  /// Nil if it has ended, or has not started; then `start` ends it.
+  private func abort(
+    _ code: HTTPClientError.Code, _ cause: String, _ certificate: HTTPClientError.Certificate?
+  ) -> HTTPClientError? {
+    if machine.isActive {
+      let host = hop?.route.description ?? ""
+      failure = HTTPClientError(
+        code, host: host, "\(host.isEmpty ? request.redactedSummary : host): \(cause)",
+        surelyNoEffect: !machine.mayHaveActed && hop?.isSent != true, certificate: certificate,
+        response: head.map { HTTPClientError.Response(status: $0.status, url: $0.url) })
+      handle(.abort)
+    }
+    if case .none = owner { return nil }
+    return machine.phase == .ended ? nil : failure
+  }
+
+  private func end(_ outcome: TransferOwner.Outcome) {
+    guard machine.phase != .ended else { return }
+    handle(.end)
+    observer = nil
+    timer.take()?.handle.cancel()
+    let hop = hop.take()
+    hop?.detach(self)
+    body?.close()
+    if failure != nil { body = nil }
+    client.remove(self, failure: failure?.code)
+    hop?.release(in: client, failure: failure?.code)
+    exchange(&owner, with: .notified(outcome)).notify(outcome)
+  }
+}

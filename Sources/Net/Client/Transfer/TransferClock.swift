@@ -1,0 +1,47 @@
+import Clockwork
+
+/// A transfer's total timeout and idle timeout, on a clock that can be stopped.
+struct TransferClock {
+  enum Expiry: Equatable {
+    case total(Duration)
+    case idle(Duration)
+  }
+
+  private let timeout: Duration?
+  private let idleTimeout: Duration?
+  /// Moves forward by the time that the clock was stopped.
+  private var origin: Instant
+  /// Nil while the owner has paused the body, because that silence is not the server's.
+  private var lastActivity: Instant?
+  private var stoppedAt: Instant?
+
+  init(timeout: Duration?, idleTimeout: Duration?, at now: Instant) {
+    (self.timeout, self.idleTimeout, origin, lastActivity) = (timeout, idleTimeout, now, now)
+  }
+
+  /// The earliest time at which a timeout can expire; nil if none is running.
+  var deadline: Instant? {
+    guard stoppedAt == nil else { return nil }
+    let total = timeout.map { origin + $0 }
+    guard let idleTimeout, let lastActivity else { return total }
+    return min(total ?? .distantFuture, lastActivity + idleTimeout)
+  }
+
+  func expiry(at now: Instant) -> Expiry? {
+    guard let deadline, deadline <= now else { return nil }
+    if let timeout, origin + timeout <= now { return .total(timeout) }
+    return idleTimeout.map { .idle($0) }
+  }
+
+  mutating func stop(at now: Instant) { stoppedAt = stoppedAt ?? now }
+
+  mutating func resume(at now: Instant) {
+    guard let stoppedAt = stoppedAt.take() else { return }
+    origin += now - stoppedAt
+    recordActivity(at: now)
+  }
+
+  mutating func recordActivity(at now: Instant) { if lastActivity != nil { lastActivity = now } }
+  mutating func pauseIdleTimeout() { lastActivity = nil }
+  mutating func resumeIdleTimeout(at now: Instant) { lastActivity = now }
+}

@@ -1,0 +1,44 @@
+import Clockwork
+
+/// The wording of failures that both engines report.
+enum TransferFailure {
+  /// How far a transfer got.
+  struct Progress: CustomStringConvertible {
+    let phase: TransferStateMachine.Phase
+    let isSent: Bool
+    let status: Int?
+    let bodyBytes: Int
+    /// The number of the redirect that is being read.
+    let redirect: Int?
+
+    var description: String {
+      if phase == .resolving { return "its name is still being resolved" }
+      if phase == .awaitingSlot { return "all connections are in use" }
+      if let status { return "received status \(status) and \(bodyBytes) bytes of the body" }
+      if let redirect { return "redirect \(redirect) is in progress" }
+      return isSent ? "the request was sent, but no response arrived" : "the connection is not established"
+    }
+  }
+
+  static func timedOut(_ expiry: TransferClock.Expiry, _ progress: Progress) -> String {
+    switch expiry {
+    case .total(let timeout): "not done within \(timeout.inSeconds) s: \(progress)"
+    case .idle(let timeout): "nothing came for \(timeout.inSeconds) s: \(progress)"
+    }
+  }
+
+  static func notResent(_ method: String) -> String {
+    "it closed the kept-alive connection without a response, and \(method) is not sent twice"
+  }
+
+  static func closedBeforeResponse(_ reason: String?) -> String {
+    reason.map { "the connection broke before a response: \($0)" } ?? "it closed the connection without a response"
+  }
+
+  static func closedInBody(after bytes: Int, _ reason: String) -> String {
+    "the connection broke after \(bytes) bytes of the body: \(reason)"
+  }
+
+  static let closedInHead = "it closed the connection within the response head"
+  static let headTooLarge = "its head is larger than \(ClientLimits.headBytes) bytes"
+}

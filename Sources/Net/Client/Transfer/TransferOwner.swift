@@ -1,0 +1,28 @@
+import HTTP
+
+/// The caller that a transfer delivers its response to.
+enum TransferOwner {
+  typealias Outcome = Result<HTTPClientTiming, HTTPClientError>
+
+  struct Callbacks {
+    let onHead: (HTTPClientResponse.Head) -> Void
+    let onBody: ([UInt8]) -> Void
+    let onEnd: (Outcome) -> Void
+  }
+
+  case none
+  /// Receives the response as it arrives.
+  case streaming(Callbacks)
+  /// Is resumed once the whole response has been collected.
+  case awaiting(UnsafeContinuation<Void, Never>)
+  /// Has been notified, and is no longer retained.
+  case notified(Outcome)
+
+  func notify(_ outcome: Outcome) {
+    switch self {
+    case .none, .notified: break
+    case .streaming(let callbacks): callbacks.onEnd(outcome)
+    case .awaiting(let continuation): continuation.resume()
+    }
+  }
+}

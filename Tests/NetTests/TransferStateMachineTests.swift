@@ -1,0 +1,102 @@
+import Clockwork
+import Testing
+
+@testable import Net
+
+@Suite("The transfer state machine")
+struct TransferStateMachineTests {
+  private typealias Input = TransferStateMachine.Input
+
+  private struct Run {
+    var machine: TransferStateMachine
+    var now = Instant.zero
+
+    init(excludesWaits: Bool = true, idleTimeout: Duration? = nil) {
+      machine = TransferStateMachine(clock: TransferClock(timeout: .seconds(10), idleTimeout: idleTimeout, at: .zero))
+      if excludesWaits { machine.excludeWaits() }
+    }
+
+    @discardableResult
+    mutating func send(_ inputs: [Input]) -> [TransferStateMachine.Action] {
+      inputs.map { machine.handle($0, at: now) }
+    }
+
+    var hasExpired: Bool { machine.clock.expiry(at: now) != nil }
+  }
+
+  private static let path: [Input] = [.start, .resolved, .admitted, .slotGranted, .connectionAssigned, .startGranted]
+
+  @Test("a hop is sent only after DNS, the gate, a slot, a connection and the gate again")
+  func order() {
+    var run = Run()
+    #expect(
+      run.send(Self.path) == [.resolve, .requestAdmission, .requestSlot, .requestConnection, .requestStart, .send])
+    #expect(run.send([.nextHop(mayHaveActed: true)] + Self.path.dropFirst()).contains(.requestStart))
+  }
+
+  @Test("an hour in any queue costs none of the timeout", arguments: 1...5)
+  func queues(step: Int) {
+    var run = Run()
+    run.send(Self.path.prefix(step) + [.blocked])
+    run.now += .seconds(3600)
+    #expect(run.machine.wait != nil && !run.hasExpired)
+    run.send(Array(Self.path.dropFirst(step)))
+    run.now += .seconds(9)
+    #expect(run.machine.wait == nil && !run.hasExpired)
+    run.now += .seconds(1)
+    #expect(run.machine.clock.expiry(at: run.now) == .total(.seconds(10)))
+  }
+
+  @Test("dialling counts toward the timeout, and so do queues unless they are excluded")
+  func counted() {
+    var dialling = Run()
+    dialling.send(Self.path.prefix(4) + [.blocked, .dialStarted])
+    var queued = Run(excludesWaits: false)
+    queued.send(Self.path.prefix(3) + [.blocked])
+    (dialling.now, queued.now) = (.zero + .seconds(10), .zero + .seconds(10))
+    #expect(dialling.hasExpired && queued.hasExpired)
+  }
+
+  @Test("a body that the memory budget pauses is neither late nor idle")
+  func memory() {
+    var run = Run(excludesWaits: false, idleTimeout: .seconds(1))
+    run.send(Self.path + [.blocked])
+    run.now += .seconds(60)
+    run.send([.unblocked])
+    #expect(!run.hasExpired)
+    run.now += .seconds(1)
+    #expect(run.machine.clock.expiry(at: run.now) == .idle(.seconds(1)))
+  }
+
+  @Test(
+    "after a lost connection, a request is resent only if that is safe, and on a new connection",
+    arguments: [true, false], [true, false])
+  func resending(wasSent: Bool, isIdempotent: Bool) {
+    var run = Run()
+    run.send(Self.path)
+    let actions = run.send([.connectionLost(wasReused: true, wasSent: wasSent, isIdempotent: isIdempotent)])
+    #expect(run.machine.mayHaveActed == wasSent)
+    guard isIdempotent || !wasSent else { return #expect(actions == [.fail(.notIdempotent)]) }
+    #expect(actions == [.requestConnection] && run.machine.needsNewConnection)
+    #expect(run.send([.dialStarted, .connectionAssigned]) == [.none, .send])
+    let loss = Input.connectionLost(wasReused: false, wasSent: true, isIdempotent: true)
+    #expect(run.send([loss]) == [.fail(.newConnectionClosed)])
+  }
+
+  @Test("a new connection does not let a request overtake the gate")
+  func lostAtTheGate() {
+    var run = Run()
+    run.send(Self.path.prefix(5) + [.blocked, .connectionLost(wasReused: true, wasSent: false, isIdempotent: false)])
+    #expect(run.send([.dialStarted, .connectionAssigned]) == [.none, .none])
+    #expect(run.machine.wait == .gate)
+    #expect(run.send([.startGranted]) == [.send])
+  }
+
+  @Test("after a failure nothing is started, and no wait stays open", arguments: 0...5)
+  func aborted(step: Int) {
+    var run = Run()
+    run.send(Self.path.prefix(step) + (step > 0 ? [.blocked, .abort] : [.abort]))
+    #expect(run.send(Self.path + [.blocked, .end, .start]).allSatisfy { $0 == .none })
+    #expect(run.machine.wait == nil && run.machine.phase == .ended)
+  }
+}
