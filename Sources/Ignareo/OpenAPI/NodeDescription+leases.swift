@@ -26,7 +26,7 @@ extension NodeDescription {
         "415":{"$ref":"#/components/responses/UnsupportedMediaType"}
       }
     }}},
-    "components":{"schemas":{"LeaseMessage":{
+    "schemas":{"LeaseMessage":{
       "type":"object",
       "required":["session","received","offset","stamp"],
       "properties":{
@@ -48,6 +48,6 @@ extension NodeDescription {
     object is the first line of each later shard of the batch."
         }
       }
-    }}}}
+    }}}
     """#
 }
