@@ -67,7 +67,7 @@ final class NodeBench: @unchecked Sendable {
       described.faults(of: answer)
       + described.faults(inRequest: Array((body ?? "").utf8), as: type, of: answer)
     #expect(faults == [], "\(method) \(path)", sourceLocation: sourceLocation)
-    let json = method == "HEAD" ? JSONValue.null : try JSONValue.parse(response.body)
+    let json = method == "HEAD" || response.status == 204 ? JSONValue.null : try JSONValue.parse(response.body)
     return Answer(status: response.status, headers: response.headers, json: json)
   }
 

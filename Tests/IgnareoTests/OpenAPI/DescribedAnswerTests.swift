@@ -58,6 +58,8 @@ struct DescribedAnswerTests {
       let poll = #"{"session":7,"received":0,"offset":0,"stamp":0}"#
       try await ask("POST", "/leases?coordinator=l&epoch=2", poll, is: 200)
       try await ask("POST", "/leases?coordinator=l&epoch=1", poll, is: 409)
+      try await ask("PATCH", "/shards?coordinator=l&epoch=2", is: 204)
+      try await ask("PATCH", "/shards?coordinator=l&epoch=1", is: 409)
       try await ask("POST", "/leases", "{}", is: 400)
       try await ask("POST", "/leases", String(repeating: " ", count: 8 * mebibyte + 1), is: 413)
       try await ask("POST", "/leases", poll, type: "text/plain", is: 415)

@@ -60,14 +60,17 @@ struct WorkerPoolTests {
     try await withWorker(echo) { bench async throws in
       try await bench.event("worker_started")
       let record = try bench.add("7")
-      // The notice of the start is a job of its own, so yielding job by job finds the gap before it.
-      for _ in 0..<1000 where bench.worker.processes[0].heldCount == 0 { await Task.yield() }
-      switch record.state {
-      case .running(let attempt), .placing(let attempt):
-        guard case .held(let run) = attempt.phase else { fallthrough }
-        run.runner.handBack(attempt) { _ in }
-      default: Issue.record("the task is \(record.state)")
+      // The notice of the start is a job of its own. This check is always queued already, so it runs just before it.
+      @Sendable func handBackInGap() {
+        guard bench.worker.processes[0].heldCount > 0 else { return bench.pool.loop.execute(handBackInGap) }
+        switch record.state {
+        case .running(let attempt), .placing(let attempt):
+          guard case .held(let run) = attempt.phase else { fallthrough }
+          run.runner.handBack(attempt) { _ in }
+        default: Issue.record("the task is \(record.state)")
+        }
       }
+      handBackInGap()
       #expect(try await bench.pool.end(of: record).value?.int == 7)
       #expect(bench.worker.counts.restarts == 0)
     }
