@@ -3,6 +3,7 @@
 // No feature macro here: the headers that this module shares with Glibc must come out the same in both.
 #pragma once
 #include <fcntl.h>
+#include <malloc.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <spawn.h>

@@ -44,6 +44,8 @@ package enum HTTPWire {
   /// Appends one chunk of a chunked body; nothing for no bytes, as an empty chunk would end the body.
   package static func appendChunk(_ chunk: some Collection<UInt8>, to bytes: inout [UInt8]) {
     guard !chunk.isEmpty else { return }
+    // Otherwise the final line break may not fit, and the whole chunk would be copied again.
+    if bytes.isEmpty { bytes.reserveCapacity(chunk.count + 32) }
     bytes.append(contentsOf: String(chunk.count, radix: 16).utf8)
     append("\r\n", to: &bytes)
     bytes.append(contentsOf: chunk)

@@ -1,3 +1,4 @@
+import CLinux
 import Glibc
 
 /// What the system allows this process, and what every server process of ours asks of it before it starts.
@@ -27,6 +28,13 @@ package enum ProcessSetup {
 
   /// A write to a connection that the peer has closed must be an error of that write, not the end of the process.
   package static func ignoreBrokenPipes() { signal(SIGPIPE, SIG_IGN) }
+
+  /// By default glibc returns memory to the kernel as soon as 128 KiB are free, so that every buffer for a web page
+  /// would be faulted in and zeroed again.
+  package static func retainFreedPages() {
+    mallopt(M_MMAP_THRESHOLD, 1 << 20)
+    mallopt(M_TRIM_THRESHOLD, 4 << 20)
+  }
 
   private static let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
 

@@ -88,6 +88,7 @@ package final class RoleLifecycle: @unchecked Sendable {
     let closed = ProcessSetup.closedStandardStreams
     ProcessSetup.raiseOpenFileLimit()
     ProcessSetup.ignoreBrokenPipes()
+    ProcessSetup.retainFreedPages()
     // Before the first thread is started, so that all of them inherit the mask.
     Signals.block(signals)
     let log = Log(level: options.logLevel.level, format: options.logFormat.format, process: options.membership.name)
