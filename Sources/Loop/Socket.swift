@@ -61,11 +61,6 @@ enum Socket {
     set(descriptor, Int32(IPPROTO_TCP), TCP_KEEPCNT, 4)
   }
 
-  static func resetOnClose(_ descriptor: Int32) {
-    var value = linger(l_onoff: 1, l_linger: 0)
-    setsockopt(descriptor, SOL_SOCKET, SO_LINGER, &value, socklen_t(MemoryLayout<linger>.size))
-  }
-
   /// Whether this machine has a source address for the destination. Connecting a UDP socket sends nothing.
   static func hasSourceAddress(for destination: SocketAddress) -> Bool {
     guard let descriptor = try? open(destination, stream: false) else { return true }

@@ -367,12 +367,6 @@ package final class TCPConnection: @unchecked Sendable {
     tellFlushed()
   }
 
-  /// Closes with a TCP reset, which leaves no port in TIME_WAIT.
-  package func reset() {
-    if state != .closed { Socket.resetOnClose(descriptor) }
-    close()
-  }
-
   package var isOpen: Bool { state == .open }
 
   /// - Parameter isTold: the peer has got an answer, which a reset would take from it.

@@ -58,11 +58,14 @@ package enum ClientLimits {
 
   /// Concurrent dials to a host that has accepted no connection yet. Each dial that completes allows one more.
   static let initialDials = (plain: 8, tls: 2)
-  /// Concurrent TLS handshakes for requests that have no connection to wait for.
+  /// Concurrent TLS handshakes.
   static let handshakes = 256
-  /// Concurrent TLS handshakes that add to a host's reusable connections. Under CPU load handshakes slow down, so this
-  /// bound makes pools grow slowly exactly when more connections would not help.
-  static let extraHandshakes = 16
+  /// How long a request may wait for a busy TLS connection instead of a new one: so long for each request that the loop
+  /// has, and at most so long.
+  static let reuseWaitPerRequest: Duration = .milliseconds(2)
+  static let longestReuseWait: Duration = .seconds(4)
+  /// A TLS pool may grow regardless once its connections have served so many responses each.
+  static let responsesPerDial = 16
   /// A dial that takes longer stops counting toward these bounds, so that dead hosts block no others.
   static let slowDial: Duration = .milliseconds(500)
   /// The pause before the next try when the process is out of descriptors or ports.

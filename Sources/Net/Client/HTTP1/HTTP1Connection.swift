@@ -49,6 +49,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   private var sentAtStart: Int?
   /// When TCP and TLS were established; nil once the connection has been idle.
   private var establishment: (tcp: Instant, tls: Instant?)?
+  private var requestedAt = Instant.zero
   private var firstByteAt = Instant.zero
 
   /// - Parameter dialled: the server, or its proxy.
@@ -77,7 +78,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   }
 
   func send(_ transfer: HTTPTransfer, _ hop: Hop) {
-    (state, sentAtStart, interimBytes) = (.busy(transfer), tcp.sentBytes, 0)
+    (state, sentAtStart, interimBytes, requestedAt) = (.busy(transfer), tcp.sentBytes, 0, tcp.loop.now)
+    pool.requestDidStart()
     parser.requestMethod = transfer.request.method
     tcp.write { bytes in
       HTTP1RequestHead.append(transfer, hop, userAgent: pool.engine.userAgent, into: &bytes)
@@ -231,7 +233,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   /// The connection is idle before the transfer ends, so that the next request to get its slot finds it.
   private func finish(_ transfer: HTTPTransfer, isReusable: Bool) {
     let timing = timing(of: transfer)
-    if !keepsAlive { pool.serverDidRefuseKeepAlive() }
+    pool.responseDidEnd(latency: tcp.loop.now - requestedAt, keepsAlive: keepsAlive && isReusable)
     if keepsAlive, isReusable { recycle() } else { close() }
     transfer.responseDidEnd(timing)
     pool.serve()
@@ -325,7 +327,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   }
 
   private func cutOff(_ transfer: HTTPTransfer, _ error: LoopError?) {
-    pool.serverDidRefuseKeepAlive()
+    pool.responseDidEnd(latency: tcp.loop.now - requestedAt, keepsAlive: false)
     close()
     guard let body = transfer.body else {
       transfer.fail(.closed, TransferFailure.closedInHead)

@@ -11,7 +11,6 @@ final class HTTP1Engine {
   /// The `User-Agent` line.
   let userAgent: [UInt8]?
   let handshakes = HandshakeQueue(limit: ClientLimits.handshakes)
-  let extraHandshakes = HandshakeQueue(limit: ClientLimits.extraHandshakes)
   let backpressure: Backpressure?
   private(set) var connections = HTTPClientFigures.Connections()
 
@@ -27,6 +26,9 @@ final class HTTP1Engine {
     userAgent = configuration.userAgent.map { Array("User-Agent: \($0)\r\n".utf8) }
     backpressure = configuration.isCongested.map { Backpressure(on: loop, isCongested: $0) }
   }
+
+  /// Requests that have a slot.
+  var load: Int { slots.inUse }
 
   /// libcurl is needed for HTTP/2, SOCKS and HTTPS proxies, encodings other than `gzip` and `deflate`, and IPv6 zones.
   static func canCarry(_ transfer: HTTPTransfer, on route: Route) -> Bool {

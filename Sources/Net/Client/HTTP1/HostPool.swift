@@ -34,6 +34,8 @@ final class HostPool {
   /// How many more dials may start. As in TCP's slow start, each one that completes makes room for two.
   private var dialCredit: Int
   private var openCount = 0
+  private var growth = PoolGrowth()
+  private var growthTimer: (due: Instant, handle: LoopTimer)?
   /// Whether the latest response left its connection open, so that waiting for a busy one makes sense.
   private var serverKeepsAlive = true
 
@@ -64,9 +66,9 @@ final class HostPool {
   func serve() {
     while let transfer = queue.first {
       let canReuse = hasIdleConnection(for: transfer)
-      guard canReuse || dialCredit > 0 && queue.count > spareDials.count else { return }
+      guard canReuse || mayDial(for: transfer) else { return }
       guard engine.backpressure?.admits(self) ?? true else { return }
-      let handshakes = canReuse ? nil : handshakeQueue(for: transfer)
+      let handshakes = canReuse || key == .plain ? nil : engine.handshakes
       guard handshakes?.acquire(for: self) ?? true else { return }
       queue.remove(transfer)
       if !transfer.mayStart() {
@@ -86,6 +88,7 @@ final class HostPool {
   }
 
   func close() {
+    growthTimer.take()?.handle.cancel()
     while let dial = spareDials.first { cancel(dial) }
     while let connection = idle.last { connection.close() }
   }
@@ -96,12 +99,16 @@ final class HostPool {
 
   /// The caller calls `serve()` once the gate knows the outcome of the previous request.
   func connectionDidBecomeIdle(_ connection: HTTP1Connection) {
-    serverKeepsAlive = true
     idle.append(connection)
     engine.connectionDidBecomeIdle(connection)
   }
 
-  func serverDidRefuseKeepAlive() { serverKeepsAlive = false }
+  func requestDidStart() { growth.requestDidStart(isOnlyOne: openCount - idle.count == 1, at: engine.loop.now) }
+
+  func responseDidEnd(latency: Duration, keepsAlive: Bool) {
+    serverKeepsAlive = keepsAlive
+    growth.responseDidEnd(latency: latency, at: engine.loop.now)
+  }
 
   func connectionDidClose(_ connection: HTTP1Connection, wasIdle: Bool) {
     if wasIdle, let index = idle.last === connection ? idle.count - 1 : idle.firstIndex(where: { $0 === connection }) {
@@ -109,6 +116,8 @@ final class HostPool {
     }
     openCount -= 1
     engine.connectionDidClose(connection)
+    // In a later job, because the gate has yet to learn why the connection closed.
+    if !queue.isEmpty { engine.loop.schedule(after: .zero) { self.serve() } }
     retireIfEmpty()
   }
 
@@ -130,12 +139,26 @@ final class HostPool {
 
   // MARK: Dials
 
-  /// Nil without TLS, where a dial costs little CPU time.
-  private func handshakeQueue(for transfer: HTTPTransfer) -> HandshakeQueue? {
-    guard key != .plain else { return nil }
-    let couldReuse =
-      transfer.mayReuseConnection && (transfer.request.mayBeSentTwice || origin.rests.isSafe(after: .zero))
-    return openCount > 0 && serverKeepsAlive && couldReuse ? engine.extraHandshakes : engine.handshakes
+  private func mayDial(for transfer: HTTPTransfer) -> Bool {
+    guard dialCredit > 0, queue.count > spareDials.count else { return false }
+    let connections = openCount + claimedDials.count + spareDials.count
+    // Without TLS a dial is cheap.
+    guard key != .plain, openCount > 0, serverKeepsAlive, transfer.mayReuseConnection,
+      transfer.request.mayBeSentTwice || origin.rests.isSafe(after: .zero)
+    else { return true }
+    let due = growth.nextDial(queued: queue.count, connections: connections, load: engine.load)
+    guard due > engine.loop.now else { return true }
+    // The load changes without notice, so the decision is revisited sooner.
+    let review = min(due, engine.loop.now + ClientLimits.slowDial)
+    if review < growthTimer?.due ?? .distantFuture {
+      growthTimer?.handle.cancel()
+      let handle = engine.loop.schedule(at: review) { [self] in
+        growthTimer = nil
+        serve()
+      }
+      growthTimer = (review, handle)
+    }
+    return false
   }
 
   private func dial(for transfer: HTTPTransfer, _ handshakes: HandshakeQueue?) {
