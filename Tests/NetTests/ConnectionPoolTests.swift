@@ -57,9 +57,11 @@ struct ConnectionPoolTests {
     }
   }
 
-  @Test("slow responses still get a connection each")
-  func growth() async throws {
-    try await withClient { loop, client in
+  @Test("slow responses still get a connection each", arguments: [false, true])
+  func growth(prefersReuse: Bool) async throws {
+    var configuration = HTTPClientConfiguration()
+    configuration.prefersReuse = prefersReuse
+    try await withClient(.both, configuration) { loop, client in
       let server = try Self.secureServer(loop) { _ in }
       defer { server.close() }
       for _ in 0..<100 { client.start(Self.request(to: server), onBody: { _ in }, onEnd: { _ in }) }

@@ -51,7 +51,7 @@ package final class NodeService: @unchecked Sendable {
     // What has no descriptor yet waits as for any other place, and does not fail.
     http.maxConnections = min(
       http.maxConnections, max(1, Limits.connections(within: ProcessSetup.openFileLimit) / loops.count))
-    http.targets = targets
+    (http.targets, http.prefersReuse) = (targets, true)
     http.bodies = BodyBudget(limit: min(Limits.unfinishedBodies, memory / 4))
     let window = ResultWindow(limit: Limits.resultWindowBytes * max(2, loops.count))
     http.isCongested = { window.isFull }

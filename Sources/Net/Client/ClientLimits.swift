@@ -60,11 +60,11 @@ package enum ClientLimits {
   static let initialDials = (plain: 8, tls: 2)
   /// Concurrent TLS handshakes.
   static let handshakes = 256
-  /// How long a request may wait for a busy TLS connection instead of a new one: so long for each request that the loop
+  /// How long a request may wait for a busy connection instead of a new one: so long for each request that the loop
   /// has, and at most so long.
-  static let reuseWaitPerRequest: Duration = .milliseconds(2)
-  static let longestReuseWait: Duration = .seconds(4)
-  /// A TLS pool may grow regardless once its connections have served so many responses each.
+  static let reuseWaitPerRequest = (plain: Duration.microseconds(300), tls: Duration.milliseconds(3))
+  static let longestReuseWait: Duration = .seconds(5)
+  /// A pool may grow regardless once its connections have served so many responses each.
   static let responsesPerDial = 16
   /// A dial that takes longer stops counting toward these bounds, so that dead hosts block no others.
   static let slowDial: Duration = .milliseconds(500)
@@ -76,8 +76,9 @@ package enum ClientLimits {
   /// A younger connection is reused even if DNS no longer lists its address, because many hosts rotate their records.
   static let addressGrace: Duration = .seconds(5)
   static let congestionPoll: Duration = .milliseconds(5)
-  /// Requests that start per poll once congestion ends, so that their responses do not all arrive at once.
-  static let startsAfterCongestion = 64
+  /// Once congestion ends, each poll starts one request more than the previous one, up to this number. Otherwise the
+  /// responses of all connections would arrive at once.
+  static let startsPerPoll = 256
 
   // MARK: TLS and libcurl
 

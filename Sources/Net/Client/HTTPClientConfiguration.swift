@@ -8,6 +8,8 @@ package struct HTTPClientConfiguration: Sendable {
   package var maxConnections = 10_000
   /// What collected bodies may take while they come, shared with other clients; nil: no bound but each one's own.
   package var bodies: BodyBudget?
+  /// Whether requests may wait for busy connections to save dials: good for throughput, bad for latency.
+  package var prefersReuse = false
   /// Backpressure from the consumer of the responses: while it returns true, requests wait for a connection.
   package var isCongested: (@Sendable () -> Bool)?
   /// Sent where the request has no `User-Agent` of its own; nil: none.

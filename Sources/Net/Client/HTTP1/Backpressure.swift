@@ -9,10 +9,13 @@ final class Backpressure {
   private let pools = PoolQueue()
   /// The consumer is on another thread, so it is polled while pools wait.
   private var timer: LoopTimer?
+  private var burst = 0
 
   init(on loop: EventLoop, isCongested: @escaping @Sendable () -> Bool) {
     (self.loop, self.isCongested) = (loop, isCongested)
   }
+
+  var isHoldingBack: Bool { timer != nil }
 
   /// Whether the pool may start one request. If not, it is served again when its turn comes.
   func admits(_ pool: HostPool) -> Bool {
@@ -28,9 +31,10 @@ final class Backpressure {
 
   private func poll() {
     timer = loop.schedule(after: ClientLimits.congestionPoll) { [self] in
-      for _ in 0..<ClientLimits.startsAfterCongestion where !isCongested() { pools.serveNext() }
+      burst = isCongested() ? 0 : min(burst + 1, ClientLimits.startsPerPoll)
+      for _ in 0..<burst where !isCongested() { pools.serveNext() }
       timer = nil
-      if !pools.isEmpty { poll() }
+      if pools.isEmpty { burst = 0 } else { poll() }
     }
   }
 }

@@ -27,9 +27,6 @@ final class HTTP1Engine {
     backpressure = configuration.isCongested.map { Backpressure(on: loop, isCongested: $0) }
   }
 
-  /// Requests that have a slot.
-  var load: Int { slots.inUse }
-
   /// libcurl is needed for HTTP/2, SOCKS and HTTPS proxies, encodings other than `gzip` and `deflate`, and IPv6 zones.
   static func canCarry(_ transfer: HTTPTransfer, on route: Route) -> Bool {
     guard route.proxy?.isPlainHTTP ?? true, !route.dialled.addresses.all.isEmpty else { return false }
@@ -47,6 +44,17 @@ final class HTTP1Engine {
     }
     let key = PoolKey.tls(TLSDemand(transfer.request, configuration), member: transfer.request.member, tunnel)
     return route.target.pool(for: key, in: self)
+  }
+
+  /// How long a transfer may wait for a busy connection instead of dialling; nil if it should not.
+  ///
+  /// The more work the loop has, the less a wait delays the job as a whole.
+  func patience(of transfer: HTTPTransfer, isTLS: Bool) -> Duration? {
+    // The gate has already spaced a limited request, and a further delay would lower its rate.
+    guard configuration.prefersReuse, transfer.hop?.isGated != true else { return nil }
+    if backpressure?.isHoldingBack == true { return ClientLimits.longestReuseWait }
+    let perRequest = isTLS ? ClientLimits.reuseWaitPerRequest.tls : ClientLimits.reuseWaitPerRequest.plain
+    return min(perRequest * slots.inUse, ClientLimits.longestReuseWait)
   }
 
   /// The origin's addresses that the target rules allow this transfer to dial.

@@ -142,11 +142,11 @@ final class HostPool {
   private func mayDial(for transfer: HTTPTransfer) -> Bool {
     guard dialCredit > 0, queue.count > spareDials.count else { return false }
     let connections = openCount + claimedDials.count + spareDials.count
-    // Without TLS a dial is cheap.
-    guard key != .plain, openCount > 0, serverKeepsAlive, transfer.mayReuseConnection,
-      transfer.request.mayBeSentTwice || origin.rests.isSafe(after: .zero)
+    guard openCount > 0, serverKeepsAlive, transfer.mayReuseConnection,
+      transfer.request.mayBeSentTwice || origin.rests.isSafe(after: .zero),
+      let patience = engine.patience(of: transfer, isTLS: key != .plain)
     else { return true }
-    let due = growth.nextDial(queued: queue.count, connections: connections, load: engine.load)
+    let due = growth.nextDial(queued: queue.count, connections: connections, patience: patience)
     guard due > engine.loop.now else { return true }
     // The load changes without notice, so the decision is revisited sooner.
     let review = min(due, engine.loop.now + ClientLimits.slowDial)

@@ -1,9 +1,9 @@
 import Clockwork
 
-/// Decides whether a TLS pool with busy connections dials another one, or lets its queue wait for them.
+/// Decides whether a pool with busy connections dials another one, or lets its queue wait for them.
 ///
-/// A handshake costs as much CPU time as dozens of requests. It is worth that if the pool's connections are reused
-/// often, or if the queue would otherwise wait longer than the loop needs for all its other work.
+/// A new connection costs the CPU time of several requests, and with TLS that of dozens. It is worth that if the pool's
+/// connections are reused often, or if the queue would otherwise wait too long.
 struct PoolGrowth {
   private var responses = 0
   /// The lowest, because a busy loop inflates the others, and more handshakes would make it busier.
@@ -20,10 +20,9 @@ struct PoolGrowth {
   ///
   /// - Parameters:
   ///   - connections: the pool's, dials included; at least one.
-  ///   - load: the requests that have a slot, in all pools of the loop.
-  func nextDial(queued: Int, connections: Int, load: Int) -> Instant {
+  ///   - patience: how long a transfer may wait.
+  func nextDial(queued: Int, connections: Int, patience: Duration) -> Instant {
     guard responses < connections * ClientLimits.responsesPerDial else { return .zero }
-    let patience = min(ClientLimits.reuseWaitPerRequest * load, ClientLimits.longestReuseWait)
     // The latency at which the last transfer in the queue would wait that long.
     let tolerable = queued > connections ? patience * connections / queued : patience
     return lowestLatency ?? .zero > tolerable ? .zero : lastProgress + tolerable
