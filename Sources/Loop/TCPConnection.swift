@@ -361,8 +361,8 @@ package final class TCPConnection: @unchecked Sendable {
     Glibc.close(descriptor)
     output = []
     outputStart = 0
-    closingTimer?.cancel()
-    closingTimer = nil
+    closingTimer.take()?.cancel()
+    seal?.forgetCallback()
     delegate = nil
     tellFlushed()
   }

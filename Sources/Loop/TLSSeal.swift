@@ -31,6 +31,9 @@ final class TLSSeal {
     start = 0
   }
 
+  /// The callback usually captures the connection, which holds this seal.
+  func forgetCallback() { agreed = nil }
+
   func tellAgreed() {
     guard stream.isOpen, let agreed else { return }
     self.agreed = nil

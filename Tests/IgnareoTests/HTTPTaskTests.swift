@@ -171,7 +171,7 @@ struct HTTPTaskTests {
       #expect(error?["http"]?.text == #"{"url":"\#(site.url("/a?b=c"))","status":401}"#)
       let message = try #require(error?["message"]?.string)
       #expect(message.contains(": 'No certificate & no entry'; expected <400"), "\(message)")
-      #expect(message.hasSuffix("auth tells by basic"), "\(message)")
+      #expect(message.hasSuffix("requires authentication; set auth.basic"), "\(message)")
     }
   }
 

@@ -193,7 +193,7 @@ extension String {
 extension HTTPClient {
   /// As if connections to that server had been seen to live on between two requests, so that a POST takes one, too.
   func trustConnections(to url: String) {
-    (try? origins.origin(of: url))?.rests.survived(.seconds(1))
+    (try? origins.origin(of: url))?.keepAlive.survived(.seconds(1))
   }
 
   var own: HTTPClientFigures.Connections { figures.own }

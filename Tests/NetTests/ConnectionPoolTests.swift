@@ -88,6 +88,20 @@ struct ConnectionPoolTests {
     }
   }
 
+  @Test("a failed handshake retains nothing")
+  func failedHandshake() async throws {
+    try await withClient { loop, client in
+      let server = try Self.secureServer(loop) { _ in }
+      defer { server.close() }
+      var request = Self.request(to: server)
+      (request.verifiesTLS, request.authorities) = (true, TestAuthority("other").certificate)
+      weak var transfer: HTTPTransfer?
+      transfer = client.start(request, onBody: { _ in }, onEnd: { _ in })
+      try await eventually(loop, "the transfer is released") { transfer == nil }
+      #expect(client.figures.errors == [.tls: 1])
+    }
+  }
+
   @Test("a wait for a slot after a redirect is reported, and is not part of the timeout", arguments: Engines.allCases)
   func waitAfterRedirect(engines: Engines) async throws {
     var configuration = HTTPClientConfiguration()

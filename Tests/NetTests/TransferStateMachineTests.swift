@@ -78,18 +78,20 @@ struct TransferStateMachineTests {
     #expect(run.machine.mayHaveActed == wasSent)
     guard isIdempotent || !wasSent else { return #expect(actions == [.fail(.notIdempotent)]) }
     #expect(actions == [.requestConnection] && run.machine.needsNewConnection)
-    #expect(run.send([.dialStarted, .connectionAssigned]) == [.none, .send])
+    // The server may have counted the first transmission, so the second one passes the gate too.
+    #expect(run.send([.dialStarted, .connectionAssigned]) == [.none, wasSent ? .requestStart : .send])
+    if wasSent { run.send([.startGranted]) }
     let loss = Input.connectionLost(wasReused: false, wasSent: true, isIdempotent: true)
     #expect(run.send([loss]) == [.fail(.newConnectionClosed)])
   }
 
-  @Test("a new connection does not let a request overtake the gate")
+  @Test("a connection that closes while its request waits at the gate is replaced when the gate opens")
   func lostAtTheGate() {
     var run = Run()
-    run.send(Self.path.prefix(5) + [.blocked, .connectionLost(wasReused: true, wasSent: false, isIdempotent: false)])
-    #expect(run.send([.dialStarted, .connectionAssigned]) == [.none, .none])
-    #expect(run.machine.wait == .gate)
-    #expect(run.send([.startGranted]) == [.send])
+    run.send(Self.path.prefix(5) + [.blocked])
+    #expect(run.send([.connectionLost(wasReused: false, wasSent: false, isIdempotent: false)]) == [.none])
+    #expect(run.machine.wait == .gate && !run.machine.mayHaveActed)
+    #expect(run.send([.startGranted, .dialStarted, .connectionAssigned]) == [.requestConnection, .none, .send])
   }
 
   @Test("after a failure nothing is started, and no wait stays open", arguments: 0...5)

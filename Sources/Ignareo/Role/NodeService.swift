@@ -46,7 +46,7 @@ package final class NodeService: @unchecked Sendable {
   ) {
     self.connectionsPerHost = connectionsPerHost
     var http = HTTPClientConfiguration()
-    (http.maxConnectionsPerHost, http.sharedPlaces) = SharedPlaces.divide(
+    (http.maxConnectionsPerHost, http.sharedSlots) = SharedSlots.divide(
       connectionsPerHost, among: loops.count, on: loops[0])
     // What has no descriptor yet waits as for any other place, and does not fail.
     http.maxConnections = min(

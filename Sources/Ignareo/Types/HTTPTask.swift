@@ -115,8 +115,8 @@ enum HTTPTask {
 
   private static func wayOut(of error: HTTPClientError) -> String? {
     switch error.code {
-    case .tls where error.certificate == .servers: "which certificates are believed is what ca and verify_tls say"
-    case .tls where error.certificate == .own: "client_cert holds the one to show"
+    case .tls where error.certificate == .servers: "to trust it, pass its CA as ca, or set verify_tls to false"
+    case .tls where error.certificate == .own: "set client_cert"
     case .tooLarge: "max_body_bytes may allow more"
     case .tooManyRedirects: "max_redirects may allow more"
     case .badURL where !error.surelyNoEffect: "with follow_redirects false, that answer is the result"
@@ -153,7 +153,8 @@ enum HTTPTask {
     let request = arguments.request
     guard response.status == 401, request.digest == nil, !request.headers.contains("authorization") else { return "" }
     let schemes = AskedScheme.all(in: response.headers).map(\.name).filter { Authorization.schemes.contains($0) }
-    return schemes.isEmpty ? "" : "; it asks who you are, which auth tells by \(schemes.joined(separator: " or "))"
+    return schemes.isEmpty
+      ? "" : "; the server requires authentication; set auth.\(schemes.joined(separator: " or auth."))"
   }
 
   /// What `want` names.

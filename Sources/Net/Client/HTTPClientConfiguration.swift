@@ -3,7 +3,7 @@ package struct HTTPClientConfiguration: Sendable {
   /// Requests under way to one host and port; more wait their turn.
   package var maxConnectionsPerHost = 256
   /// Where several clients have divided a limit on each host: what was left over.
-  package var sharedPlaces: SharedPlaces?
+  package var sharedSlots: SharedSlots?
   /// Requests under way in all, and kept-alive connections; more wait their turn, hosts by turns.
   package var maxConnections = 10_000
   /// What collected bodies may take while they come, shared with other clients; nil: no bound but each one's own.

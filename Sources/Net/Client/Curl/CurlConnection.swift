@@ -47,7 +47,7 @@ final class CurlConnection {
   func mayCarry(_ request: HTTPClientRequest) -> Bool {
     guard isResting else { return !isSilent }
     guard survives() else { return false }
-    return request.mayBeSentTwice || origin.rests.isSafe(after: loop.now - restingSince)
+    return request.mayBeSentTwice || origin.keepAlive.isSafe(after: loop.now - restingSince)
   }
 
   func begin(_ request: HTTPClientRequest) {
@@ -74,7 +74,7 @@ final class CurlConnection {
     users -= 1
     restingSince = loop.now
     // Where nothing is sent but what must not be sent twice, nothing else would show that connections live on.
-    guard isResting, !origin.rests.isSafe(after: .zero), sockets.beginTrial(at: origin) else { return }
+    guard isResting, !origin.keepAlive.isSafe(after: .zero), sockets.beginTrial(at: origin) else { return }
     trial = loop.schedule(after: Self.trial) { [unowned self] in
       endTrial()
       _ = survives()
@@ -106,14 +106,14 @@ final class CurlConnection {
     var byte: UInt8 = 0
     let count = recv(descriptor, &byte, 1, Int32(MSG_PEEK) | Int32(MSG_DONTWAIT))
     guard count < 0, errno == EAGAIN else { return false }
-    origin.rests.survived(loop.now - restingSince)
+    origin.keepAlive.survived(loop.now - restingSince)
     return true
   }
 
   /// Something has come: its server is told that nobody reads it, and libcurl finds it closed.
   func endRest() {
     endTrial()
-    origin.rests.ended(after: loop.now - restingSince)
+    origin.keepAlive.ended(after: loop.now - restingSince)
     shutdown(descriptor, Int32(SHUT_RDWR))
   }
 

@@ -90,7 +90,7 @@ final class CurlSockets: @unchecked Sendable {
   func endTrial(at origin: Origin) { onTrial.remove(ObjectIdentifier(origin)) }
   /// Whether connections that rest there are to be left alone by what must not be sent twice.
   func isOnTrial(_ origin: Origin) -> Bool {
-    onTrial.contains(ObjectIdentifier(origin)) && !origin.rests.isSafe(after: .zero)
+    onTrial.contains(ObjectIdentifier(origin)) && !origin.keepAlive.isSafe(after: .zero)
   }
 
   /// Keeps back what a connection is given until `release`, so that a request's head goes out with its body.

@@ -10,6 +10,8 @@ final class Backpressure {
   /// The consumer is on another thread, so it is polled while pools wait.
   private var timer: LoopTimer?
   private var burst = 0
+  /// The starts that are left until the next poll.
+  private var allowance = Int.max
 
   init(on loop: EventLoop, isCongested: @escaping @Sendable () -> Bool) {
     (self.loop, self.isCongested) = (loop, isCongested)
@@ -19,7 +21,10 @@ final class Backpressure {
 
   /// Whether the pool may start one request. If not, it is served again when its turn comes.
   func admits(_ pool: HostPool) -> Bool {
-    if pools.admits(pool, isAvailable: !isCongested()) { return true }
+    if pools.admits(pool, isAvailable: allowance > 0 && !isCongested()) {
+      allowance -= 1
+      return true
+    }
     if timer == nil { poll() }
     return false
   }
@@ -32,9 +37,10 @@ final class Backpressure {
   private func poll() {
     timer = loop.schedule(after: ClientLimits.congestionPoll) { [self] in
       burst = isCongested() ? 0 : min(burst + 1, ClientLimits.startsPerPoll)
-      for _ in 0..<burst where !isCongested() { pools.serveNext() }
+      allowance = burst
+      for _ in 0..<burst where allowance > 0 { pools.serveNext() }
       timer = nil
-      if pools.isEmpty { burst = 0 } else { poll() }
+      if pools.isEmpty { (burst, allowance) = (0, .max) } else { poll() }
     }
   }
 }

@@ -259,18 +259,14 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   private func relay(
     _ transfer: HTTPTransfer, _ reason: CurlRelay.Reason, _ head: [UInt8], _ bytes: Span<UInt8>, from offset: Int
   ) {
-    guard let hop = transfer.hop else { preconditionFailure("a response without a hop") }
-    if reason == .encoding { hop.route.target.recordForeignEncoding(at: tcp.loop.now) }
+    if reason == .encoding { transfer.hop?.route.target.recordForeignEncoding(at: tcp.loop.now) }
     let relay: CurlRelay
     do throws(LoopError) { relay = try CurlRelay(from: self, timing: timing(of: transfer), on: tcp.loop) } catch {
       transfer.fail(.closed, "its response cannot be passed to libcurl: \(LoopError.text(of: error.errno))")
       return
     }
     state = .relaying(relay, isFramed: reason != .malformed)
-    transfer.recordTransmission()
-    let exchange = CurlExchange(transfer, hop, relay: relay)
-    hop.holder = .curl(exchange)
-    exchange.send()
+    transfer.relayResponse(through: relay)
     relay.write(head.span)
     pass(bytes, from: offset, to: relay, isFramed: reason != .malformed)
   }
@@ -309,7 +305,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
     switch state {
     case .idle:
-      pool.origin.rests.ended(after: tcp.loop.now - idleSince)
+      pool.origin.keepAlive.ended(after: tcp.loop.now - idleSince)
       close()
     case .reserved(let transfer): lose(transfer, error)
     case .busy(let transfer): if response == .awaited { lose(transfer, error) } else { cutOff(transfer, error) }

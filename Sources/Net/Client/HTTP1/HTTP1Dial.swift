@@ -173,7 +173,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
   /// Passes a failure on to the transfer, if there still is one.
   func report(_ failure: Failure) {
     guard let transfer else { return }
-    transfer.hop?.holder = .none
+    transfer.dialDidFail()
     switch failure {
     case .forbidden: transfer.fail(.forbidden, "its name now resolves only to addresses that may not be dialled")
     case .connect(let error): transfer.fail(.connect, cause(of: error))

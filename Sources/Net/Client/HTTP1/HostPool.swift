@@ -127,8 +127,8 @@ final class HostPool {
     while let newest = idle.last, newest.isObsolete(at: now) { newest.close() }
     guard let newest = idle.last, transfer.mayReuseConnection else { return false }
     guard !transfer.request.mayBeSentTwice else { return true }
-    origin.rests.survived(now - idle[0].idleSince)
-    return origin.rests.isSafe(after: now - newest.idleSince)
+    origin.keepAlive.survived(now - idle[0].idleSince)
+    return origin.keepAlive.isSafe(after: now - newest.idleSince)
   }
 
   private func takeIdle() -> HTTP1Connection {
@@ -143,7 +143,7 @@ final class HostPool {
     guard dialCredit > 0, queue.count > spareDials.count else { return false }
     let connections = openCount + claimedDials.count + spareDials.count
     guard openCount > 0, serverKeepsAlive, transfer.mayReuseConnection,
-      transfer.request.mayBeSentTwice || origin.rests.isSafe(after: .zero),
+      transfer.request.mayBeSentTwice || origin.keepAlive.isSafe(after: .zero),
       let patience = engine.patience(of: transfer, isTLS: key != .plain)
     else { return true }
     let due = growth.nextDial(queued: queue.count, connections: connections, patience: patience)

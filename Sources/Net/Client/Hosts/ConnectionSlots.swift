@@ -23,14 +23,14 @@ final class ConnectionSlots: @unchecked Sendable {
   private let loop: EventLoop
   private let perHost: Int
   private let total: Int
-  private let shared: SharedPlaces?
+  private let shared: SharedSlots?
   /// Hosts that are below their own limit, and wait for the total to fall.
   private var starved = FIFO<Host>()
   @exclusivity(unchecked) private(set) var inUse = 0
 
   init(_ configuration: HTTPClientConfiguration, on loop: EventLoop) {
     (perHost, total) = (configuration.maxConnectionsPerHost, configuration.maxConnections)
-    (shared, self.loop) = (configuration.sharedPlaces, loop)
+    (shared, self.loop) = (configuration.sharedSlots, loop)
   }
 
   /// If this returns false, the transfer is queued and gets `slotWasGranted()` later.
@@ -89,7 +89,8 @@ final class ConnectionSlots: @unchecked Sendable {
       host.borrowed += 1
       serve(host)
       returnBorrowed(host)
-      wait(host)
+      // A starved host could not use another loan either.
+      if !host.isStarved { wait(host) }
     }
   }
 

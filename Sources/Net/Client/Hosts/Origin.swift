@@ -11,7 +11,7 @@ final class Origin {
   let name: String
   let slots: ConnectionSlots.Host
   var addresses: AddressCache
-  var rests = ConnectionRests()
+  var keepAlive = KeepAliveHistory()
   var speaksOnlyHTTP2 = false
   /// The keys of its endpoints in the `OriginTable`.
   var prefixes: [String] = []
@@ -46,7 +46,13 @@ final class Origin {
   }
 
   /// The main pool stays, for the sake of its session tickets.
-  func poolDidEmpty(_ pool: HostPool) { if pool !== mainPool { otherPools[pool.key] = nil } }
+  func poolDidEmpty(_ pool: HostPool) {
+    guard pool !== mainPool else { return }
+    // In a later job, because the pool may be about to dial.
+    pool.engine.loop.schedule(after: .zero) { [self] in
+      if pool.isEmpty, otherPools[pool.key] === pool { otherPools[pool.key] = nil }
+    }
+  }
 
   /// Closes its idle connections and unclaimed dials. No hop may be using it.
   func close() {

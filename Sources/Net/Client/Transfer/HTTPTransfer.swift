@@ -182,9 +182,18 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     fail(.tls, cause, certificate: .own)
   }
 
+  func dialDidFail() { hop?.holder = .none }
+
+  /// The HTTP/1.1 engine has made the request, and libcurl reads the response.
+  func relayResponse(through relay: CurlRelay) {
+    machine.recordTransmission()
+    let exchange = CurlExchange(self, currentHop, relay: relay)
+    currentHop.holder = .curl(exchange)
+    exchange.send()
+  }
+
   /// The server speaks only HTTP/2, which libcurl carries from now on.
   func protocolWasRefused() {
-    hop?.holder = .none
     hop?.route.target.speaksOnlyHTTP2 = true
     handle(.protocolRefused)
   }
@@ -314,6 +323,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   /// Stops it now, and ends it in a later job: the caller may be its creator, or a queue that is serving waiters.
   func failSoon(_ code: HTTPClientError.Code, _ cause: String) {
+    // The loop may flush a written request before that job runs.
+    if machine.phase == .exchanging { machine.recordTransmission() }
     guard let error = abort(code, cause, nil) else { return }
     client.loop.execute { self.end(.failure(error)) }
   }

@@ -22,6 +22,7 @@ final class Hop {
   private(set) var cookies: [UInt8]?
   /// When it left the last queue before its connection.
   var startedAt: Instant
+  /// Only its transfer sets this.
   var holder = Holder.none
   var hasSlot = false
   private var permit: (any RequestPermit)?

@@ -11,6 +11,8 @@ import Clockwork
 struct TransferStateMachine {
   enum Phase {
     case created, resolving, awaitingAdmission, awaitingSlot, awaitingConnection, connecting, awaitingStart, exchanging
+    /// Its connection closed while it was waiting at the gate.
+    case awaitingStartUnconnected
     /// It has failed, but an engine or its creator is still on the stack.
     case aborting
     case ended
@@ -38,9 +40,6 @@ struct TransferStateMachine {
 
   enum Loss { case newConnectionClosed, notIdempotent }
 
-  /// The gate grants one start per hop, even if the hop needs a second connection.
-  private enum Start { case notRequested, requested, granted }
-
   private(set) var phase = Phase.created
   /// The queue that it is waiting in.
   private(set) var wait: RequestWait?
@@ -48,7 +47,8 @@ struct TransferStateMachine {
   private(set) var mayHaveActed = false
   /// Set after a reused connection died, so that a request which crashes its server is resent only once.
   private(set) var needsNewConnection = false
-  private var start = Start.notRequested
+  /// Whether the gate has granted a start that no transmission has used up.
+  private var hasStart = false
   private var excludesWaits = false
   var clock: TransferClock
 
@@ -75,37 +75,29 @@ struct TransferStateMachine {
     case (.awaitingSlot, .slotGranted), (.connecting, .protocolRefused):
       return enter(.awaitingConnection, .requestConnection, at: now)
     case (.awaitingConnection, .dialStarted), (.connecting, .dialStarted): return enter(.connecting, .none, at: now)
-    case (.awaitingConnection, .connectionAssigned), (.connecting, .connectionAssigned): return connected(at: now)
+    case (.awaitingConnection, .connectionAssigned), (.connecting, .connectionAssigned):
+      return hasStart ? enter(.exchanging, .send, at: now) : enter(.awaitingStart, .requestStart, at: now)
     case (.awaitingStart, .startGranted):
-      start = .granted
+      hasStart = true
       return enter(.exchanging, .send, at: now)
-    case (.awaitingConnection, .startGranted), (.connecting, .startGranted):
-      start = .granted
+    // Servers close a connection that stays silent, which is not their fault. Dialling again now could go on forever.
+    case (.awaitingStart, .connectionLost):
+      phase = .awaitingStartUnconnected
       return .none
+    case (.awaitingStartUnconnected, .startGranted):
+      hasStart = true
+      return enter(.awaitingConnection, .requestConnection, at: now)
     case (.exchanging, .unblocked): return enter(.exchanging, .none, at: now)
-    case (.awaitingStart, .connectionLost(let wasReused, let wasSent, let isIdempotent)),
-      (.exchanging, .connectionLost(let wasReused, let wasSent, let isIdempotent)):
+    case (.exchanging, .connectionLost(let wasReused, let wasSent, let isIdempotent)):
       mayHaveActed = mayHaveActed || wasSent
       guard wasReused else { return .fail(.newConnectionClosed) }
       guard isIdempotent || !wasSent else { return .fail(.notIdempotent) }
-      needsNewConnection = true
+      (needsNewConnection, hasStart) = (true, !wasSent)
       return enter(.awaitingConnection, .requestConnection, at: now)
     case (.exchanging, .nextHop(let hopMayHaveActed)):
-      (mayHaveActed, needsNewConnection, start) = (mayHaveActed || hopMayHaveActed, false, .notRequested)
+      (mayHaveActed, needsNewConnection, hasStart) = (mayHaveActed || hopMayHaveActed, false, false)
       return enter(.resolving, .resolve, at: now)
     default: preconditionFailure("a transfer in the phase \(phase) got the input \(input)")
-    }
-  }
-
-  private mutating func connected(at now: Instant) -> Action {
-    switch start {
-    case .notRequested:
-      start = .requested
-      return enter(.awaitingStart, .requestStart, at: now)
-    case .requested:
-      phase = .awaitingStart
-      return block(at: now)
-    case .granted: return enter(.exchanging, .send, at: now)
     }
   }
 
@@ -118,7 +110,7 @@ struct TransferStateMachine {
   private mutating func block(at now: Instant) -> Action {
     switch phase {
     case .resolving: wait = .dns
-    case .awaitingAdmission, .awaitingStart: wait = .gate
+    case .awaitingAdmission, .awaitingStart, .awaitingStartUnconnected: wait = .gate
     case .awaitingSlot, .awaitingConnection, .connecting: wait = .connection
     case .exchanging: wait = .memory
     case .created, .aborting, .ended: preconditionFailure("a transfer in the phase \(phase) is blocked")

@@ -2,7 +2,7 @@ import Clockwork
 
 /// What a server was seen to do with connections that rest between two requests. Some close each behind its answer, or
 /// soon after, without saying so: what is on its way then is lost, and nobody knows whether it took effect.
-struct ConnectionRests {
+struct KeepAliveHistory {
   /// Shorter rests prove nothing: the server's end may be on its way.
   private static let proof: Duration = .milliseconds(50)
   /// Common servers close after five seconds and more.

@@ -5,7 +5,7 @@ package import Loop
 /// for each and one that they share; a limit of one is shared altogether.
 ///
 /// Guarded by: its loop, on which it lives; everybody else sends messages there.
-package final class SharedPlaces: @unchecked Sendable {
+package final class SharedSlots: @unchecked Sendable {
   private struct Host {
     var lent = 0
     var waiting = FIFO<Borrower>()
@@ -24,10 +24,9 @@ package final class SharedPlaces: @unchecked Sendable {
   /// Divides `limit` among `clients`: what each has for itself, and the rest, if there is one.
   ///
   /// - Parameter loop: where the rest is kept.
-  package static func divide(_ limit: Int, among clients: Int, on loop: EventLoop) -> (own: Int, shared: SharedPlaces?)
-  {
+  package static func divide(_ limit: Int, among clients: Int, on loop: EventLoop) -> (own: Int, shared: SharedSlots?) {
     let rest = limit % clients
-    return (limit / clients, rest == 0 ? nil : SharedPlaces(rest, on: loop))
+    return (limit / clients, rest == 0 ? nil : SharedSlots(rest, on: loop))
   }
 
   init(_ perHost: Int, on loop: EventLoop) { (self.perHost, self.loop) = (perHost, loop) }

@@ -6,13 +6,13 @@ import Testing
 @testable import Net
 
 @Suite("Places shared by several clients")
-struct SharedPlacesTests {
+struct SharedSlotsTests {
   /// A server on a loop of its own that keeps each request for a moment, and clients on loops of theirs.
   private final class Bench: @unchecked Sendable {
     let home: EventLoop
     let loops: [EventLoop]
     private(set) var clients: [HTTPClient] = []
-    private(set) var shared: SharedPlaces?
+    private(set) var shared: SharedSlots?
     private(set) var server: ScriptedServer!
     // Guarded by: the home loop's thread.
     private(set) var running = 0
@@ -28,8 +28,8 @@ struct SharedPlacesTests {
 
     func open(limit: Int, holding: Duration) async throws {
       var configuration = HTTPClientConfiguration()
-      (configuration.maxConnectionsPerHost, shared) = SharedPlaces.divide(limit, among: loops.count, on: home)
-      configuration.sharedPlaces = shared
+      (configuration.maxConnectionsPerHost, shared) = SharedSlots.divide(limit, among: loops.count, on: home)
+      configuration.sharedSlots = shared
       for loop in loops {
         clients.append(
           await loop.spawn { [configuration] in HTTPClient(loop: loop, configuration: configuration) }.value)
@@ -135,9 +135,9 @@ struct SharedPlacesTests {
   func even() throws {
     let loop = try EventLoop.start(name: "places-even")
     defer { loop.stop() }
-    #expect(SharedPlaces.divide(256, among: 2, on: loop).own == 128)
-    #expect(SharedPlaces.divide(256, among: 2, on: loop).shared == nil)
-    #expect(SharedPlaces.divide(7, among: 1, on: loop).shared == nil)
-    #expect(SharedPlaces.divide(7, among: 2, on: loop).own == 3)
+    #expect(SharedSlots.divide(256, among: 2, on: loop).own == 128)
+    #expect(SharedSlots.divide(256, among: 2, on: loop).shared == nil)
+    #expect(SharedSlots.divide(7, among: 1, on: loop).shared == nil)
+    #expect(SharedSlots.divide(7, among: 2, on: loop).own == 3)
   }
 }
