@@ -56,7 +56,7 @@ package enum FirstURL {
     return String(decoding: result, as: UTF8.self)
   }
 
-  /// The host of an absolute URL (RFC 3986, section 3.2.2) in lower case, without port and user.
+  /// The host of an absolute URL (RFC 3986, section 3.2.2) in lower case, without port, user and trailing dot.
   package static func host(ofURL url: String) -> String? {
     let bytes = Array(url.utf8)
     guard let colon = bytes.firstIndex(of: UInt8(ascii: ":")), bytes[colon...].starts(with: "://".utf8) else {
@@ -70,6 +70,7 @@ package enum FirstURL {
       authority = authority[...close]
     } else {
       authority = authority.prefix { $0 != UInt8(ascii: ":") }
+      if authority.last == UInt8(ascii: ".") { authority = authority.dropLast() }
     }
     let host = String(decoding: authority, as: UTF8.self).lowercased()
     return host.isEmpty || host.contains("{{") ? nil : host

@@ -101,6 +101,14 @@ struct HostGateTests {
     #expect(world.count(30..<30.1) == 3)
   }
 
+  @Test func pauseHoldsRedirectsUnderAFixedLimit() {
+    let world = GateWorld()
+    world.withGate(0) { $0.pause(GateWorld.host, until: world.now + .seconds(30), at: world.now, into: &$1) }
+    world.redirect(10, TaskLimit(ratePerSecond: 5), on: 0)
+    world.run(for: 40)
+    #expect(world.count(0..<30) == 0 && world.count(30..<40) == 10)
+  }
+
   @Test func idleKeysAreForgottenOnBothSides() {
     let world = GateWorld()
     for key in 0..<500 { world.submit(1, TaskLimit(ratePerSecond: 2), key: TaskKey(hash: UInt64(key)), steps: 0) }

@@ -192,8 +192,8 @@ struct Meter: Sendable {
 
   private func due(_ limit: TaskLimit, isStart: Bool, pausedUntil: Instant) -> (Instant, rate: Double?) {
     var due = limit.ratePerSecond.map { isStart ? startPacer.due(at: $0) : admissionPacer.due(at: $0) } ?? .zero
-    // A task that was admitted continues through a pause, unless its limit is adaptive.
-    if scope == .task ? !isStart : limit.isAuto { due = max(due, pausedUntil) }
+    // What was admitted has a connection, so it continues through a pause unless its limit is adaptive.
+    if !isStart || adapts(limit) { due = max(due, pausedUntil) }
     guard adapts(limit) else { return (due, limit.ratePerSecond) }
     return (max(due, adaptive.due(isStart: isStart)), adaptive.ratePerSecond ?? limit.ratePerSecond)
   }

@@ -113,7 +113,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
 
   func permit(host: String, port: UInt16) -> (any RequestPermit)? {
     if policy.ignores(task) { return nil }
-    let key = (task.hasCustomKey ? task.key : nil) ?? TaskKey(host.utf8)
+    let key = (task.hasCustomKey ? task.key : nil) ?? TaskKey(host: host.utf8[...])
     let terms = terms(at: key)
     guard terms.limit != TaskLimit() else { return HopPermit(self, nil) }
     let hop = GateTicket(key, terms, at: policy.gate, on: loop)
@@ -121,12 +121,12 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     return HopPermit(self, hop)
   }
 
-  /// Pauses the task's key, and also the host that responded if the limit there is adaptive.
+  /// Pauses the task's key, and also the host that responded, which differs after a redirect.
   func pause(for length: Duration, after hop: GateTicket?) {
     policy.gate.update { gate, now, effects in
       let end = now + min(length, Limits.longestKeyPause)
       if obeysRetryAfter, task.isKeyed, let key = task.key { gate.pause(key, until: end, at: now, into: &effects) }
-      if let hop, hop.terms.limit.isAuto { gate.pause(hop.key, until: end, at: now, into: &effects) }
+      if let hop, obeysRetryAfter || hop.terms.limit.isAuto { gate.pause(hop.key, until: end, at: now, into: &effects) }
     }
   }
 

@@ -25,8 +25,11 @@ extension TaskKey {
   init(authority: String) {
     let bytes = authority.utf8
     let host = bytes[..<(bytes.lastIndex(of: UInt8(ascii: ":")) ?? bytes.endIndex)]
-    self.init(host.first == UInt8(ascii: "[") ? host.dropFirst().dropLast() : host)
+    self.init(host: host.first == UInt8(ascii: "[") ? host.dropFirst().dropLast() : host)
   }
+
+  /// A name with a trailing dot is the same host.
+  init(host: Substring.UTF8View) { self.init(host.last == UInt8(ascii: ".") ? host.dropLast() : host) }
 
   /// The key of a host as a user wrote it, for example in Unicode or in brackets.
   init?(writtenHost host: String) {
