@@ -19,6 +19,10 @@ struct RedactionTests {
       (
         #"{"task":"http","args":{"url":"http://ann:s3cret@a/b@c","proxy":"me:s3cret@p:1","body":"x@y"}}"#,
         #"{"task":"http","args":{"url":"http://…@a/b@c","proxy":"…@p:1","body":"x@y"}}"#
+      ),
+      (
+        #"{"task":"http","args":{"proxy":"http://ann:s3/#@cret@p:1"}}"#,
+        #"{"task":"http","args":{"proxy":"http://…@p:1"}}"#
       ), (#"{"task":"echo","args":{"auth":"mine"}}"#, #"{"task":"echo","args":{"auth":"mine"}}"#),
     ])
   func secrets(task: String, shown: String) {
@@ -34,6 +38,7 @@ struct RedactionTests {
       #""query":{"apiKey":["s3cret"]}"#, #""json":{"login":[{"pw":"s3cret"}]}"#, #""body":"pass=s3cret&a=b""#,
       #""body":"{\"client_secret\" : \"s3cret\"}""#, #""url":"http://a/?q=1&key=s3cret""#,
       #""url":"http://a/#access_token=s3cret""#, #""proxy":"ann:s3cret@p:1""#, #""auth":{"basic":["kept","s3cret"]}"#,
+      #""proxy":"p:1:ann:s3cret""#, #""header":{"X-Shop":"Custom s3cret"}"#,
       #""url":"https://api.telegram.org/bot1:s3cret/getMe""#,
       #""vars":{"password":"s3cret"}"#, #""url":"http://a/s3cret","auth":{"bearer":"s3cret"}"#,
       #""vars":{"a":"s3cret"},"steps":[{"set":{"b":"{{a}}"}},{"get":"http://a/?token={{b|url}}"}]"#,

@@ -59,5 +59,6 @@ struct WebURLTests {
   func proxies(text: String, dialled: String) throws {
     #expect(try ProxyURL(text).text == dialled)
     #expect(throws: WebURL.Flaw.self) { try ProxyURL("socks5://127.0.0.1") }
+    #expect(throws: WebURL.Flaw.self) { try ProxyURL("http://ann:p@ss:/#1@127.0.0.1:3128") }
   }
 }

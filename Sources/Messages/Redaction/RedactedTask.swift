@@ -44,10 +44,9 @@ package struct RedactedTask: Sendable {
         // The first element of `[user, password]` is not a secret.
         _ = mask(value.mapChildren { $1.elements?.last ?? $1 })
         return .null
-      case "headers": return value.kind == .object ? value.mapChildren { header($0, $1) } : mask(value)
-      case "proxy":
-        guard let proxy = value.string, !proxy.contains("://") else { return data(value) }
-        return .string(String(text("://" + proxy).dropFirst(3)))
+      // A task with a misspelt argument fails, but is stored and shown like any other.
+      case "headers", "header": return value.kind == .object ? value.mapChildren { header($0, $1) } : mask(value)
+      case "proxy": return value.string.map { .string(proxy($0)) } ?? data(value)
       case "vars", "set":
         value.forEachMember { definitions[$0.string, default: []].append($1) }
         return value.mapChildren { secretVariables.contains($0) ? mask($1) : member($0, $1) }
@@ -56,6 +55,20 @@ package struct RedactedTask: Sendable {
       default: return request(value)
       }
     }
+  }
+
+  /// Proxy lists write `user:password@host:port` without escaping, or `host:port:user:password`.
+  private mutating func proxy(_ written: String) -> String {
+    let bytes = Array(written.utf8)
+    let start = bytes.firstRange(of: Array("://".utf8))?.upperBound ?? 0
+    let afterAddress = bytes[start...].lastIndex(of: UInt8(ascii: "]")) ?? start
+    let colons = bytes[afterAddress...].indices.filter { bytes[$0] == UInt8(ascii: ":") }
+    let credentials =
+      bytes[start...].lastIndex(of: UInt8(ascii: "@")).map { start..<$0 }
+      ?? (colons.count > 1 ? colons[1] + 1..<bytes.count : nil)
+    guard let credentials, !credentials.isEmpty else { return text(written) }
+    learn(String(decoding: bytes[credentials], as: UTF8.self))
+    return Redactor.masking([credentials], in: bytes)
   }
 
   private mutating func header(_ name: String, _ value: JSONValue) -> JSONValue {

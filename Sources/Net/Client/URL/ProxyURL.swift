@@ -14,6 +14,10 @@ package struct ProxyURL: Sendable, Equatable {
     let written = try BadURL.telling { () throws(URLFlaw) in
       try WrittenURL(Array(whole.utf8), schemes: URLParts.Schemes.proxy.names)
     }
+    // Otherwise a part of the password would be looked up as the host.
+    guard !written.rest.contains(UInt8(ascii: "@")) else {
+      throw BadURL(text: "its password has /, ? or #; percent-encode them as %2F, %3F and %23")
+    }
     parts = try URLParts(written, schemes: .proxy)
     authorization = written.userInfo.map { BasicCredentials.field(userInfo: $0) }
     let userInfo = written.userInfo.map { "\(String(decoding: $0, as: UTF8.self))@" } ?? ""
