@@ -19,6 +19,18 @@ import Testing
     return groups
   }
 
+  @Test(
+    "the host of a failure is the one that failed, not the one that the task began with",
+    arguments: [
+      ("b.example:80: connect: connection refused", "b.example"), ("[::1]:80: connect: no", "[::1]"),
+      ("b.example:443 through the proxy p.example:3128: connect: connection refused", "p.example"),
+      ("b.example:443 through the proxy p.example:3128: the proxy responded to CONNECT with status 502", "b.example"),
+      ("no connection after 7 ms", "a.example"),
+    ])
+  func blame(message: String, host: String) throws {
+    #expect(ErrorSource(try error("connect", "\(message) (GET http://a.example/)")).host == host)
+  }
+
   @Test("numbers, identifiers and addresses in a message part nobody; hosts, codes and statuses do")
   func kinds() throws {
     let found = groups([

@@ -17,8 +17,20 @@ package struct ErrorSource: Hashable, Sendable {
   package init(_ error: JSONValue) {
     let message = error["message"]?.string ?? ""
     code = error["code"]?.string ?? ""
-    host = (error["http"]?["url"]?.string ?? ErrorGroups.url(in: message)).flatMap(FirstURL.host(ofURL:))
+    let url = error["http"]?["url"]?.string ?? Self.peer(in: message) ?? ErrorGroups.url(in: message)
+    host = url.flatMap(FirstURL.host(ofURL:))
     httpStatus = error["http"]?["status"]?.int
+  }
+
+  /// The HTTP client begins its messages with the `host:port` that failed, which after a redirect is not in the task's
+  /// URL. A proxy that cannot be reached is at fault itself.
+  private static func peer(in message: String) -> String? {
+    let words = message.split(separator: " ", maxSplits: 6)
+    let isProxy =
+      words.count > 5 && words[1...3] == ["through", "the", "proxy"] && ["connect:", "resolve"].contains(words[5])
+    guard let word = isProxy ? words[4] : words.first else { return nil }
+    let parts = word.split(separator: ":")
+    return parts.count >= 2 && UInt16(parts[parts.count - 1]) != nil && !word.contains("/") ? "http://\(word)" : nil
   }
 
   package var withoutHost: ErrorSource { ErrorSource(code: code, httpStatus: httpStatus) }

@@ -97,10 +97,11 @@ enum HTTPTask {
   ) -> any Error {
     if let failure = TaskFailure(error) { return told(failure, arguments, wayOut(of: error)) }
     guard context.cancellation == .timeout else { return CancellationError() }
+    let host = error.host.isEmpty ? arguments.host : error.host
     let what =
       error.surelyNoEffect
-      ? "no request had gone to \(arguments.host) when the attempt's timeout_s was over: no connection was made"
-      : "\(arguments.host) had not answered in full when the attempt's timeout_s was over"
+      ? "no request had gone to \(host) when the attempt's timeout_s was over: no connection was made"
+      : "\(host) had not answered in full when the attempt's timeout_s was over"
     return told(TaskFailure(.timeout, what, mayHaveTakenEffect: !error.surelyNoEffect), arguments)
   }
 
@@ -131,9 +132,11 @@ enum HTTPTask {
   private static func unexpected(_ response: HTTPClientResponse, _ arguments: HTTPArguments) -> TaskFailure {
     let (asked, answered) = (URLTarget.forPeople(arguments.request.url), URLTarget.forPeople(response.url))
     let place = asked == answered ? "" : ", which led to \(answered)"
+    let isProxy = response.status == 407 && arguments.request.proxy != nil
+    let host = isProxy ? "the proxy" : (try? WebURL(response.url))?.authority ?? arguments.host
     var failure = TaskFailure(
       .httpStatus,
-      "\(arguments.host) answered \(response.status) to \(request(arguments))\(place)\(words(of: response)); expected "
+      "\(host) answered \(response.status) to \(request(arguments))\(place)\(words(of: response)); expected "
         + "\(arguments.expected.text)\(missingPassword(response, arguments))",
       isRetryable: HTTPRetry.isWorthwhile(response.status))
     failure.answer = TaskFailure.Answer(url: response.url, status: response.status)

@@ -41,7 +41,9 @@ struct TopPage {
       case "node": "\(tasks) on node \(text("node")), which is \(text("state"))"
       case "journal": "nothing new is sent: \(text("text"))"
       case "errors": "\(tasks) failed within a minute: \(FailureCause(problem).code)\(place(problem))"
-      case "retries": "\(tasks) being retried: \(FailureCause(problem).code)\(place(problem))"
+      case "retries":
+        "\(Quantity.counted(problem["tasks"]?.int ?? 0, "attempt")) failed and being retried: "
+          + "\(FailureCause(problem).code)\(place(problem))"
       case "dns": "\(tasks) waiting for DNS lookups"
       case "host_down": "\(tasks) waiting for a host that is down"
       case "silent": "\(tasks) running, and none has ended for a minute"
