@@ -99,7 +99,8 @@ struct KeyLimiter: Sendable {
       if limit.isAuto {
         max(2, SchedulerLimits.adaptiveQueuePerSecond * seconds)
       } else if let slots = limit.concurrency {
-        seconds >= 1 ? Double(slots) : 0
+        // With a low rate, a queue of one task per slot would be refilled task by task.
+        seconds >= 1 ? max(Double(slots), min((limit.ratePerSecond ?? 0) * seconds + 2, 8)) : 0
       } else {
         (limit.ratePerSecond ?? 0) * seconds + 2
       }
