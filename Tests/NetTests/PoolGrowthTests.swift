@@ -26,6 +26,15 @@ struct PoolGrowthTests {
     #expect(size(requests: 100, latency: .milliseconds(1), patience: .seconds(4), silence: .seconds(4)) == 100)
   }
 
+  @Test("while handshakes inflate the latency, only a stall makes a pool grow")
+  func busy() {
+    var growth = PoolGrowth()
+    growth.responseDidEnd(latency: .seconds(3), at: now)
+    #expect(growth.nextDial(queued: 50, connections: 2, patience: .seconds(4)) <= now)
+    #expect(
+      growth.nextDial(queued: 50, connections: 2, patience: .seconds(4), trustsLatency: false) == now + .seconds(4))
+  }
+
   @Test("a host in steady use gets all the connections that it can use")
   func steady() {
     var growth = PoolGrowth()

@@ -60,6 +60,8 @@ package enum ClientLimits {
   static let initialDials = (plain: 8, tls: 2)
   /// Concurrent TLS handshakes.
   static let handshakes = 256
+  /// So many may saturate a CPU, which makes every host look slow.
+  static let busyHandshakes = 8
   /// How long a request may wait for a busy connection instead of a new one: so long for each request that the loop
   /// has, and at most so long.
   static let reuseWaitPerRequest = (plain: Duration.microseconds(300), tls: Duration.milliseconds(3))

@@ -19,6 +19,7 @@ final class HTTP1Engine {
   /// Of all pools, the longest idle first.
   @exclusivity(unchecked) private var idle = LinkedList<HTTP1Connection>()
   private var idleTimer: LoopTimer?
+  private var peakLoad = (requests: 0, at: Instant.zero)
 
   init(_ configuration: HTTPClientConfiguration, slots: ConnectionSlots, on loop: EventLoop) {
     (self.configuration, self.slots, self.loop) = (configuration, slots, loop)
@@ -53,8 +54,12 @@ final class HTTP1Engine {
     // The gate has already spaced a limited request, and a further delay would lower its rate.
     guard configuration.prefersReuse, transfer.hop?.isGated != true else { return nil }
     if backpressure?.isHoldingBack == true { return ClientLimits.longestReuseWait }
+    // The peak, because connections that are dialled near the end of a burst serve one request each.
+    if slots.inUse >= peakLoad.requests || loop.now - peakLoad.at > ClientLimits.longestReuseWait {
+      peakLoad = (slots.inUse, loop.now)
+    }
     let perRequest = isTLS ? ClientLimits.reuseWaitPerRequest.tls : ClientLimits.reuseWaitPerRequest.plain
-    return min(perRequest * slots.inUse, ClientLimits.longestReuseWait)
+    return min(perRequest * peakLoad.requests, ClientLimits.longestReuseWait)
   }
 
   /// The origin's addresses that the target rules allow this transfer to dial.

@@ -9,6 +9,8 @@ final class HandshakeQueue {
 
   init(limit: Int) { self.limit = limit }
 
+  var isBusy: Bool { active >= ClientLimits.busyHandshakes }
+
   /// If this returns false, the pool is served again when its turn comes.
   func acquire(for pool: HostPool) -> Bool {
     guard pools.admits(pool, isAvailable: active < limit) else { return false }

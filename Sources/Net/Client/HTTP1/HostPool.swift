@@ -146,7 +146,8 @@ final class HostPool {
       transfer.request.mayBeSentTwice || origin.keepAlive.isSafe(after: .zero),
       let patience = engine.patience(of: transfer, isTLS: key != .plain)
     else { return true }
-    let due = growth.nextDial(queued: queue.count, connections: connections, patience: patience)
+    let due = growth.nextDial(
+      queued: queue.count, connections: connections, patience: patience, trustsLatency: !engine.handshakes.isBusy)
     guard due > engine.loop.now else { return true }
     // The load changes without notice, so the decision is revisited sooner.
     let review = min(due, engine.loop.now + ClientLimits.slowDial)

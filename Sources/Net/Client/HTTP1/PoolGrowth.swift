@@ -21,8 +21,10 @@ struct PoolGrowth {
   /// - Parameters:
   ///   - connections: the pool's, dials included; at least one.
   ///   - patience: how long a transfer may wait.
-  func nextDial(queued: Int, connections: Int, patience: Duration) -> Instant {
+  ///   - trustsLatency: if false, only a pool whose connections have stalled grows early.
+  func nextDial(queued: Int, connections: Int, patience: Duration, trustsLatency: Bool = true) -> Instant {
     guard responses < connections * ClientLimits.responsesPerDial else { return .zero }
+    guard trustsLatency else { return lastProgress + patience }
     // The latency at which the last transfer in the queue would wait that long.
     let tolerable = queued > connections ? patience * connections / queued : patience
     return lowestLatency ?? .zero > tolerable ? .zero : lastProgress + tolerable
