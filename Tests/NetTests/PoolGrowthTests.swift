@@ -35,6 +35,14 @@ struct PoolGrowthTests {
       growth.nextDial(queued: 50, connections: 2, patience: .seconds(4), trustsLatency: false) == now + .seconds(4))
   }
 
+  @Test("one fast host does not keep a proxy's pool small")
+  func forwarded() {
+    var growth = PoolGrowth()
+    growth.responseDidEnd(latency: .milliseconds(1), isForwarded: true, at: now)
+    for _ in 0..<50 { growth.responseDidEnd(latency: .seconds(1), isForwarded: true, at: now) }
+    #expect(growth.nextDial(queued: 1000, connections: 100, patience: .seconds(1)) <= now)
+  }
+
   @Test("a host in steady use gets all the connections that it can use")
   func steady() {
     var growth = PoolGrowth()

@@ -233,7 +233,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   /// The connection is idle before the transfer ends, so that the next request to get its slot finds it.
   private func finish(_ transfer: HTTPTransfer, isReusable: Bool) {
     let timing = timing(of: transfer)
-    pool.responseDidEnd(latency: tcp.loop.now - requestedAt, keepsAlive: keepsAlive && isReusable)
+    pool.responseDidEnd(of: transfer, latency: tcp.loop.now - requestedAt, keepsAlive: keepsAlive && isReusable)
     if keepsAlive, isReusable { recycle() } else { close() }
     transfer.responseDidEnd(timing)
     pool.serve()
@@ -323,7 +323,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   }
 
   private func cutOff(_ transfer: HTTPTransfer, _ error: LoopError?) {
-    pool.responseDidEnd(latency: tcp.loop.now - requestedAt, keepsAlive: false)
+    pool.responseDidEnd(of: transfer, latency: tcp.loop.now - requestedAt, keepsAlive: false)
     close()
     guard let body = transfer.body else {
       transfer.fail(.closed, TransferFailure.closedInHead)

@@ -105,9 +105,10 @@ final class HostPool {
 
   func requestDidStart() { growth.requestDidStart(isOnlyOne: openCount - idle.count == 1, at: engine.loop.now) }
 
-  func responseDidEnd(latency: Duration, keepsAlive: Bool) {
+  func responseDidEnd(of transfer: HTTPTransfer, latency: Duration, keepsAlive: Bool) {
     serverKeepsAlive = keepsAlive
-    growth.responseDidEnd(latency: latency, at: engine.loop.now)
+    let isForwarded = key == .plain && transfer.hop?.route.proxy != nil
+    growth.responseDidEnd(latency: latency, isForwarded: isForwarded, at: engine.loop.now)
   }
 
   func connectionDidClose(_ connection: HTTP1Connection, wasIdle: Bool) {

@@ -6,14 +6,17 @@ import Clockwork
 /// connections are reused often, or if the queue would otherwise wait too long.
 struct PoolGrowth {
   private var responses = 0
-  /// The lowest, because a busy loop inflates the others, and more handshakes would make it busier.
-  private var lowestLatency: Duration?
+  /// The lowest seen, because a busy loop inflates the others, and more handshakes would make it busier. A proxy's
+  /// responses come from fast and slow hosts, so for those it is a moving average.
+  private var latency: Duration?
   private var lastProgress = Instant.zero
 
   mutating func requestDidStart(isOnlyOne: Bool, at now: Instant) { if isOnlyOne { lastProgress = now } }
 
-  mutating func responseDidEnd(latency: Duration, at now: Instant) {
-    (responses, lowestLatency, lastProgress) = (responses + 1, min(lowestLatency ?? latency, latency), now)
+  mutating func responseDidEnd(latency sample: Duration, isForwarded: Bool = false, at now: Instant) {
+    let previous = latency ?? sample
+    latency = isForwarded ? previous + (sample - previous) / 16 : min(previous, sample)
+    (responses, lastProgress) = (responses + 1, now)
   }
 
   /// The time at which to dial, unless a response arrives first.
@@ -27,6 +30,6 @@ struct PoolGrowth {
     guard trustsLatency else { return lastProgress + patience }
     // The latency at which the last transfer in the queue would wait that long.
     let tolerable = queued > connections ? patience * connections / queued : patience
-    return lowestLatency ?? .zero > tolerable ? .zero : lastProgress + tolerable
+    return latency ?? .zero > tolerable ? .zero : lastProgress + tolerable
   }
 }
