@@ -117,6 +117,18 @@ private final class CountingSite: HTTPHandler, @unchecked Sendable {
     }
   }
 
+  @Test func limitOfARedirectsTargetCanBeChanged() async throws {
+    try await CountingSite.run(nodes: 1) { site, crew in
+      let urls = try (1...5).map { try site.listen(on: "127.0.1.\($0)") }
+      let batch = try await crew.submit(urls.map { get($0, #"{"rate_per_s":0.001}"#) + "\n" }.joined())
+      try await site.wait(for: 1)
+      let id = String(batch.dropFirst("/batches/".count))
+      let change = try Program(["change", id, "--limit", "127.0.0.1=50/s", "--coordinator", crew.coordinatorURL])
+      #expect(try await change.exitStatus() == 0)
+      try await expectOK(5, batch, crew)
+    }
+  }
+
   @Test func batchWithoutKeysAcceptsAFirstLimit() async throws {
     try await CountingSite.run(nodes: 1, flags: ["--connections-per-host", "2"]) { site, crew in
       let batch = try await crew.submit(lines(2_000, #"{"task":"http","args":{"url":"\#(site.url)"}}"#))

@@ -60,7 +60,8 @@ extension BatchEndpoints {
         instance: exchange.request.path)
     }
     if let trouble = dispatcher.book.journal.engine.trouble { throw .noSpace(trouble) }
-    let keys = batch.isOpen ? [] : document.change.limits.keys.sorted()
+    // The target of redirects is in no task, but has a lease.
+    let keys = batch.isOpen ? [] : document.change.limits.keys.filter { !dispatcher.leases.isLeased(key: $0) }.sorted()
     if let key = dispatcher.machine.scheduler.unknownKeys(among: keys, in: batch.id).first {
       throw .badRequest(
         "No task of the batch has the key '\(key)'. A task's `key` says it; where that is \"@host\", and with --limit, "

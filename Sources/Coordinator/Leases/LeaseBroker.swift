@@ -60,6 +60,8 @@ final class LeaseBroker {
 
   func nodeGone(_ name: String) { if let number = numbers[name] { links[number]?.isMember = false } }
 
+  func isLeased(key name: String) -> Bool { table.contains(TaskKey(name.utf8)) }
+
   func enforcesLimits(_ node: String) -> Bool { numbers[node].flatMap { links[$0]?.isMember } ?? false }
 
   /// - Parameter node: nil for all of them.

@@ -48,6 +48,9 @@ package struct LeaseTable: Sendable {
 
   package var keyCount: Int { leases.count + remainders.count }
 
+  /// Whether a node has recently held or wanted the key.
+  package func contains(_ key: TaskKey) -> Bool { leases[key] != nil || remainders[key] != nil }
+
   /// The node's earlier sessions keep their leases until this one reports `.synced`.
   ///
   /// - Parameter node: any number that identifies the node.
