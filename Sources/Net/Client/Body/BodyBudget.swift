@@ -1,13 +1,13 @@
 import Synchronization
 
-/// What bodies may take, and what is made of them until it has left, over all clients that share it: a thousand slow
-/// pages of a megabyte are a gigabyte before the first of them is whole.
+/// The memory budget for response bodies and the values made of them, shared by several clients. Without it, a thousand
+/// slow pages of a megabyte would take a gigabyte before the first one is complete.
 package final class BodyBudget: Sendable {
   private let limit: Int
   private let held = Atomic<Int>(0)
   private let overdraft = Atomic<Int>(0)
-  /// Whether a share that found no room goes on all the same: one at a time, so that one always ends.
-  fileprivate let oneGoesOn = Atomic<Bool>(false)
+  /// Whether a share has exceeded the limit. One at a time may, so that some task always completes.
+  fileprivate let hasExcess = Atomic<Bool>(false)
 
   package init(limit: Int) { self.limit = limit }
 
@@ -18,8 +18,8 @@ package final class BodyBudget: Sendable {
   var isOverdrawn: Bool { overdraft.load(ordering: .relaxed) >= limit / 2 }
   func changeOverdraft(by bytes: Int) { overdraft.wrappingAdd(bytes, ordering: .relaxed) }
 
-  /// Whether somebody is beyond the limit already.
-  var isExceeded: Bool { oneGoesOn.load(ordering: .relaxed) }
+  /// Whether a share has exceeded the limit already.
+  var isExceeded: Bool { hasExcess.load(ordering: .relaxed) }
 
   fileprivate func hasRoom(for bytes: Int) -> Bool { heldBytes + bytes <= limit }
 
@@ -27,33 +27,33 @@ package final class BodyBudget: Sendable {
   func giveBack(_ bytes: Int) { held.wrappingSubtract(bytes, ordering: .relaxed) }
 }
 
-/// What somebody holds of the budget, given back when nobody holds on to this any more.
+/// A part of the budget, which is returned when this object is released.
 package final class BodyShare: Sendable {
   private let budget: BodyBudget
   private let held = Atomic<Int>(0)
-  private let isOne = Atomic<Bool>(false)
+  private let isExcess = Atomic<Bool>(false)
 
   package init(of budget: BodyBudget) { self.budget = budget }
 
   deinit {
     hold(0)
-    if isOne.load(ordering: .relaxed) { budget.oneGoesOn.store(false, ordering: .relaxed) }
+    if isExcess.load(ordering: .relaxed) { budget.hasExcess.store(false, ordering: .relaxed) }
   }
 
-  /// Says what is held in all.
+  /// Sets the total that it holds.
   package func hold(_ bytes: Int) {
     let before = held.exchange(bytes, ordering: .relaxed)
     if bytes != before { budget.take(bytes - before) }
   }
 
-  /// The same where there is room for it.
+  /// The same, if the budget allows it.
   ///
-  /// - Returns: false where it has to wait.
+  /// - Returns: false if the caller has to wait.
   package func holdIfRoom(_ bytes: Int) -> Bool {
     let more = bytes - held.load(ordering: .relaxed)
     if !budget.hasRoom(for: more) {
-      guard !budget.oneGoesOn.exchange(true, ordering: .relaxed) else { return false }
-      isOne.store(true, ordering: .relaxed)
+      guard !budget.hasExcess.exchange(true, ordering: .relaxed) else { return false }
+      isExcess.store(true, ordering: .relaxed)
     }
     hold(bytes)
     return true

@@ -1,10 +1,9 @@
 package import Loop
 
-/// What is left over of a limit on each host's requests when several clients, each on a loop of its own, have divided
-/// it evenly: lent for one request at a time, first come, first served. A limit of three for two clients is one place
-/// for each and one that they share; a limit of one is shared altogether.
+/// The remainder of a per-host limit that several loops have divided evenly, lent for one request at a time in FIFO
+/// order. A limit of three for two loops is one slot for each and one that they share.
 ///
-/// Guarded by: its loop, on which it lives; everybody else sends messages there.
+/// Guarded by: its loop; other loops send messages there.
 package final class SharedSlots: @unchecked Sendable {
   private struct Host {
     var lent = 0
@@ -18,12 +17,12 @@ package final class SharedSlots: @unchecked Sendable {
 
   private let loop: EventLoop
   private let perHost: Int
-  /// Those with a place that is lent.
+  /// Only hosts with a slot on loan.
   private var hosts: [String: Host] = [:]
 
-  /// Divides `limit` among `clients`: what each has for itself, and the rest, if there is one.
+  /// Divides `limit` among `clients`: the slots that each owns, and the remainder if there is one.
   ///
-  /// - Parameter loop: where the rest is kept.
+  /// - Parameter loop: manages the remainder.
   package static func divide(_ limit: Int, among clients: Int, on loop: EventLoop) -> (own: Int, shared: SharedSlots?) {
     let rest = limit % clients
     return (limit / clients, rest == 0 ? nil : SharedSlots(rest, on: loop))
@@ -31,7 +30,7 @@ package final class SharedSlots: @unchecked Sendable {
 
   init(_ perHost: Int, on loop: EventLoop) { (self.perHost, self.loop) = (perHost, loop) }
 
-  /// Calls `granted` on `borrower`'s loop once, however long that takes; whoever was granted a place gives it back.
+  /// Calls `granted` on `borrower`'s loop once, however long that takes; the borrower must give the slot back.
   func ask(for host: String, by borrower: EventLoop, granted: @escaping @Sendable () -> Void) {
     loop.execute { [self] in
       if hosts[host, default: Host()].lent < perHost {
@@ -51,13 +50,13 @@ package final class SharedSlots: @unchecked Sendable {
     }
   }
 
-  /// Questions without an answer; on its loop.
+  /// Pending requests for a slot. Call it on its loop.
   var waitingCount: Int {
     loop.assertCurrent()
     return hosts.values.map(\.waiting.count).reduce(0, +)
   }
 
-  /// Hosts of which something is lent; on its loop.
+  /// Hosts with a slot on loan. Call it on its loop.
   var hostCount: Int {
     loop.assertCurrent()
     return hosts.count
