@@ -81,6 +81,24 @@ import Testing
     }
   }
 
+  @Test("when every body stalls, passing over them stops within the total")
+  func allStalled() async throws {
+    let (total, size, count) = (9 << 20, 1 << 20, 16)
+    let bodies = BodyBudget(total: total)
+    var configuration = HTTPClientConfiguration()
+    configuration.bodies = bodies
+    try await withClient(.both, configuration) { loop, client in
+      let server = try ScriptedServer(loop) { connection, _ in
+        connection.send("HTTP/1.1 200 OK\r\nContent-Length: \(size + 1)\r\n\r\n" + String(repeating: "x", count: size))
+      }
+      defer { server.close() }
+      for _ in 0..<count { loop.spawn { _ = try? await client.fetch(HTTPClientRequest(server.url())) } }
+      try await eventually(loop, "the overdraft is used up") { bodies.isOverdrawn }
+      // Each may have read one piece more, and the last exempt one its whole body.
+      #expect(bodies.heldBytes <= total + 2 * size + count * (128 << 10))
+    }
+  }
+
   @Test("a stalled body does not hold up the ones that the budget has paused", arguments: Engines.allCases)
   func stalled(engines: Engines) async throws {
     var configuration = HTTPClientConfiguration()

@@ -52,7 +52,7 @@ package final class NodeService: @unchecked Sendable {
     http.maxConnections = min(
       http.maxConnections, max(1, Limits.connections(within: ProcessSetup.openFileLimit) / loops.count))
     (http.targets, http.prefersReuse) = (targets, true)
-    http.bodies = BodyBudget(limit: min(Limits.unfinishedBodies, memory / 4))
+    http.bodies = BodyBudget(total: min(Limits.unfinishedBodies, memory / 4))
     let window = ResultWindow(limit: Limits.resultWindowBytes * max(2, loops.count))
     http.isCongested = { window.isFull }
     var shards = shards

@@ -3,6 +3,9 @@ import Synchronization
 /// The memory budget for response bodies and the values made of them, shared by several clients. Without it, a thousand
 /// slow pages of a megabyte would take a gigabyte before the first one is complete.
 package final class BodyBudget: Sendable {
+  /// Stalled bodies may exceed the limit by this fraction of it.
+  private static let overdraftDivisor = 8
+
   private let limit: Int
   private let held = Atomic<Int>(0)
   private let overdraft = Atomic<Int>(0)
@@ -11,11 +14,14 @@ package final class BodyBudget: Sendable {
 
   package init(limit: Int) { self.limit = limit }
 
+  /// One whose limit and overdraft together stay within `total`.
+  package convenience init(total: Int) { self.init(limit: total / (Self.overdraftDivisor + 1) * Self.overdraftDivisor) }
+
   var heldBytes: Int { held.load(ordering: .relaxed) }
   var isFull: Bool { heldBytes >= limit }
 
   /// Whether bodies that stalled beyond the limit hold so much that no further one may go beyond it.
-  var isOverdrawn: Bool { overdraft.load(ordering: .relaxed) >= limit / 2 }
+  var isOverdrawn: Bool { overdraft.load(ordering: .relaxed) >= limit / Self.overdraftDivisor }
   func changeOverdraft(by bytes: Int) { overdraft.wrappingAdd(bytes, ordering: .relaxed) }
 
   /// Whether a share has exceeded the limit already.
