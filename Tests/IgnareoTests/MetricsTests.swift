@@ -172,7 +172,12 @@ struct MetricsTests {
   @Test("what other loops' tasks fetch is counted within a second, and the engines' connections with it")
   func client() async throws {
     try await withNode(loops: 3) { node async throws in
-      let site = try Website(node.loop) { _, exchange in exchange.respond(status: 200) }
+      // Prompt responses would let the tasks share any number of connections.
+      nonisolated(unsafe) var held: [HTTPExchange] = []  // Guarded by: the node's loop.
+      let site = try Website(node.loop) { _, exchange in
+        held.append(exchange)
+        if held.count == 30 { for exchange in held { exchange.respond(status: 200) } }
+      }
       defer { site.close() }
       let tasks = (0..<30).map { _ in #"{"task":"http","args":{"url":"\#(site.url())"}}"# }
       _ = try await node.ask("POST", "/tasks?wait=60", "[\(tasks.joined(separator: ","))]")
@@ -187,7 +192,7 @@ struct MetricsTests {
         metrics[#"ignareo_http_client_connections{engine="own"}"#] ?? 0,
         metrics[#"ignareo_http_client_connections_opened_total{engine="own"}"#] ?? 0
       )
-      #expect(open >= 3 && opened >= open)
+      #expect(open >= 30 && opened >= open)
       #expect(metrics["ignareo_http_client_requests_running"] == 0)
     }
   }
