@@ -67,7 +67,7 @@ let package = Package(
     machine("Gate", ["Clockwork", "HTTP", "Messages"]),
     target("Checksum"),
     machine("Batch", ["Clockwork", "JSON", "Substitution", "Messages", "Checksum"]),
-    machine("Tables", ["Clockwork", "JSON", "Substitution", "Batch"]),
+    machine("Tables", ["Clockwork", "JSON", "Substitution", "HTTP", "Checksum", "Batch"]),
 
     // C, which can take files into the program as they are: the dashboard's.
     target("Pages", [], exclude: ["Files"]),

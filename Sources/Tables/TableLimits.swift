@@ -14,4 +14,14 @@ package enum TableLimits {
   static let pieceBytes = 64 << 10
   /// A JSON list of rows is read as a whole.
   package static let documentBytes = 64 << 20
+  /// A zip archive is held in memory, because its directory is at its end.
+  package static let archiveBytes = 256 << 20
+  static let archiveEntries = 65_535
+  /// Of a file in a zip archive, a sheet or a sitemap. These are streamed, so the limit bounds time and not memory.
+  package static let decompressedBytes = 2 << 30
+  /// Of a workbook's string table, which is held in memory.
+  static let sharedStringBytes = 256 << 20
+  /// Of a workbook's styles, relationships and list of sheets.
+  static let workbookPartBytes = 32 << 20
+  static let xmlDepth = 64
 }

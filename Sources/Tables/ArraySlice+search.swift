@@ -1,0 +1,18 @@
+extension ArraySlice<UInt8> {
+  func equals(_ text: StaticString) -> Bool { count == text.utf8CodeUnitCount && has(text, at: startIndex) }
+
+  /// The index after the first occurrence of a text that is not empty.
+  func offset(after text: StaticString) -> Int? {
+    var rest = self
+    while let start = rest.firstIndex(of: text.utf8Start.pointee) {
+      if has(text, at: start) { return start + text.utf8CodeUnitCount }
+      rest = rest[(start + 1)...]
+    }
+    return nil
+  }
+
+  func has(_ text: StaticString, at index: Int) -> Bool {
+    // Guarded by: a literal lives as long as the program.
+    self[index...].starts(with: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
+  }
+}

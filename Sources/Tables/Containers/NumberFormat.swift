@@ -1,0 +1,145 @@
+import Clockwork
+
+/// What a cell's number format says about the meaning of its value.
+///
+/// Dates, leading zeros and percentages are kept. Rounding, currencies and thousands separators are not applied: they
+/// would lose digits or depend on the locale.
+enum NumberFormat: Equatable {
+  /// With at least so many digits before and after the point.
+  case decimal(integerDigits: Int, fractionDigits: Int, isPercent: Bool)
+  case date(showsTime: Bool)
+  case time
+  /// Hours that go beyond 24.
+  case duration
+
+  static let general = decimal(integerDigits: 1, fractionDigits: 0, isPercent: false)
+
+  /// ECMA-376, part 1, section 18.8.30.
+  init(builtIn id: Int) {
+    switch id {
+    case 2, 4, 7, 8, 39, 40, 43, 44: self.init(code: "0.00")
+    case 9: self.init(code: "0%")
+    case 10: self.init(code: "0.00%")
+    case 14...17, 27...31, 34...36, 50...58: self = .date(showsTime: false)
+    case 22: self = .date(showsTime: true)
+    case 18...21, 32, 33, 45, 47: self = .time
+    case 46: self = .duration
+    default: self = .general
+    }
+  }
+
+  init(code: String) {
+    let symbols = Self.symbols(of: code.lowercased().replacing("general", with: ""))
+    let showsTime = symbols.contains("h") || symbols.contains("s")
+    if symbols.contains("[") {
+      self = .duration
+    } else if symbols.contains("y") || symbols.contains("d") || symbols.contains("m") && !showsTime {
+      self = .date(showsTime: showsTime)
+    } else if showsTime {
+      self = .time
+    } else if symbols.contains("e") || symbols.contains("/") {
+      self = .general
+    } else {
+      let integer = symbols.prefix { $0 != "." }
+      self = .decimal(
+        integerDigits: min(30, max(1, integer.count { $0 == "0" })),
+        fractionDigits: min(30, symbols[integer.endIndex...].count { $0 == "0" }), isPercent: symbols.contains("%"))
+    }
+  }
+
+  /// The first section of a format code without literals, colors and locales. `[` stands for elapsed time.
+  private static func symbols(of code: String) -> String {
+    var (symbols, rest) = ("", code[...])
+    while let symbol = rest.popFirst(), symbol != ";" {
+      switch symbol {
+      case "\\", "_", "*": rest = rest.dropFirst()
+      case "\"": rest = rest.drop { $0 != "\"" }.dropFirst()
+      case "[":
+        let inside = rest.prefix { $0 != "]" }
+        if !inside.isEmpty, inside.allSatisfy("hms".contains) { symbols.append("[") }
+        rest = rest[inside.endIndex...].dropFirst()
+      default: symbols.append(symbol)
+      }
+    }
+    return symbols
+  }
+
+  /// - Parameter stored: the number as the file has it. It is returned unchanged if the format cannot show it.
+  func text(of stored: String, uses1904: Bool) -> String {
+    if case .decimal(let integerDigits, let fractionDigits, let isPercent) = self {
+      guard var number = DecimalDigits(stored) else { return stored }
+      if isPercent { number.point += 2 }
+      return number.text(integerDigits, fractionDigits) + (isPercent ? "%" : "")
+    }
+    // The last day that Excel shows is 9999-12-31.
+    guard let days = Double(stored), days >= 0, days < 2_958_466 else { return stored }
+    let milliseconds = Int((days * 86_400_000).rounded())
+    let (day, time) = milliseconds.quotientAndRemainder(dividingBy: 86_400_000)
+    if self == .duration { return Self.clock(milliseconds) }
+    if day == 0, self == .time || !uses1904 { return Self.clock(time) }
+    // Excel's calendar has a 29 February 1900, which did not exist.
+    let date = !uses1904 && day == 60 ? "1900-02-29" : Self.date(day - (uses1904 ? 24_107 : day < 60 ? 25_568 : 25_569))
+    return time == 0 && self == .date(showsTime: false) ? date : "\(date)T\(Self.clock(time))"
+  }
+
+  private static func clock(_ milliseconds: Int) -> String {
+    let (seconds, fraction) = milliseconds.quotientAndRemainder(dividingBy: 1_000)
+    return "\(padded(seconds / 3_600, 2)):\(padded(seconds / 60 % 60, 2)):\(padded(seconds % 60, 2))"
+      + (fraction == 0 ? "" : ".\(padded(fraction, 3))")
+  }
+
+  private static func date(_ unixDay: Int) -> String {
+    let date = CalendarDay(daysSince1970: Int64(unixDay))
+    return "\(date.year)-\(padded(Int(date.month), 2))-\(padded(Int(date.day), 2))"
+  }
+
+  private static func padded(_ number: Int, _ width: Int) -> String {
+    let digits = String(number)
+    return String(repeating: "0", count: max(0, width - digits.count)) + digits
+  }
+}
+
+/// A number as decimal digits, so that formatting it involves no binary rounding.
+private struct DecimalDigits {
+  /// Spreadsheets store 17 digits and show 15: 0.1 + 0.2 is stored as 0.30000000000000004.
+  private static let precision = 15
+
+  private let isNegative: Bool
+  /// Without leading and trailing zeros.
+  private var digits: [UInt8]
+  /// How many of the digits precede the point.
+  var point: Int
+
+  init?(_ text: String) {
+    isNegative = text.hasPrefix("-")
+    let parts = text.utf8.dropFirst(isNegative ? 1 : 0).split(omittingEmptySubsequences: false) { $0 | 0x20 == 0x65 }
+    let halves = parts[0].split(separator: UInt8(ascii: "."), omittingEmptySubsequences: false)
+    let all = halves.joined().map { $0 &- 0x30 }
+    guard parts.count <= 2, halves.count <= 2, !all.isEmpty, all.allSatisfy({ $0 < 10 }),
+      let exponent = parts.count == 2 ? Int(Substring(parts[1])) : 0, (-40...40).contains(exponent)
+    else { return nil }
+    digits = Array(all.drop { $0 == 0 })
+    point = halves[0].count + exponent - (all.count - digits.count)
+    // The digits of a long integer, such as an ID, are all kept.
+    if digits.count > max(point, Self.precision) { round(to: max(point, Self.precision)) }
+    while digits.last == 0 { digits.removeLast() }
+  }
+
+  private mutating func round(to count: Int) {
+    let carries = digits[count] >= 5
+    digits.removeSubrange(count...)
+    guard carries else { return }
+    while digits.last == 9 { digits.removeLast() }
+    if digits.isEmpty { (digits, point) = ([1], point + 1) } else { digits[digits.count - 1] += 1 }
+  }
+
+  func text(_ integerDigits: Int, _ fractionDigits: Int) -> String {
+    let point = digits.isEmpty ? 0 : point
+    var text = isNegative && !digits.isEmpty ? "-" : ""
+    for index in min(0, point - integerDigits)..<max(digits.count, point + fractionDigits) {
+      if index == point { text += "." }
+      text += String(digits.indices.contains(index) ? digits[index] : 0)
+    }
+    return text
+  }
+}

@@ -1,0 +1,134 @@
+/// Converts a worksheet to CSV while it is decompressed: see `TextOrigin`. Record N is the sheet's row N.
+final class SheetReader {
+  private struct Cell {
+    var column: Int
+    var type: String
+    var style: Int
+    /// The content of `<v>`; nil without one.
+    var value: [UInt8]?
+    var isInValue = false
+    var inline = RichText()
+    var hasFormula = false
+  }
+
+  /// Excel's own limit.
+  private static let mostRows = 1 << 20
+
+  private let workbook: Workbook
+  private let source: ZipEntryReader
+  private var scanner = XMLScanner()
+  private var text: [UInt8] = []
+  private var byteCount = 0
+  private var isInData = false
+  /// Rows and columns count from 1.
+  private var row = 1
+  private var lastRow = 0
+  private var lastColumn = 0
+  /// The column that the CSV record has reached.
+  private var writtenColumn = 1
+  private var cell: Cell?
+
+  init(_ workbook: Workbook) throws(TableError) {
+    (self.workbook, source) = (workbook, try workbook.archive.reader(of: workbook.sheet))
+  }
+
+  /// The next piece, never empty; nil at the end.
+  func next() throws(TableError) -> [UInt8]? {
+    while text.count < TableLimits.pieceBytes {
+      if let event = try scanner.next() {
+        try read(event)
+      } else if let piece = try source.next() {
+        scanner.append(piece)
+      } else {
+        try scanner.end()
+        break
+      }
+    }
+    // A small sheet can repeat a long shared string any number of times.
+    byteCount += text.count
+    guard byteCount <= TableLimits.decompressedBytes else {
+      throw TableError(.content, "the sheet's text exceeds the limit of \(TableLimits.decompressedBytes >> 20) MiB")
+    }
+    defer { text = [] }
+    return text.isEmpty ? nil : text
+  }
+
+  private func read(_ event: XMLScanner.Event) throws(TableError) {
+    if cell != nil { return try readInCell(event) }
+    switch event {
+    case .start(let tag) where tag.isNamed("sheetData"), .end(let tag) where tag.isNamed("sheetData"): isInData.toggle()
+    case .start(let tag) where isInData && tag.isNamed("row"):
+      let number = try tag.attribute("r").flatMap { Int($0) } ?? lastRow + 1
+      guard number > lastRow, number <= Self.mostRows else {
+        throw TableError(.content, "the sheet is corrupt: row \(number) follows row \(lastRow)")
+      }
+      text += repeatElement(0x0a, count: number - row)
+      (row, lastRow, lastColumn, writtenColumn) = (number, number, 0, 1)
+    case .start(let tag) where isInData && tag.isNamed("c"):
+      let letters = try tag.attribute("r")?.utf8.prefix(4).prefix { $0 >= UInt8(ascii: "A") } ?? "".utf8.prefix(0)
+      let column = letters.isEmpty ? lastColumn + 1 : letters.reduce(0) { $0 * 26 + Int($1 & 0x1f) }
+      guard column > lastColumn else { throw problem(column, "is out of order: the sheet is corrupt") }
+      lastColumn = column
+      cell = Cell(column: column, type: try tag.attribute("t") ?? "n", style: Int(try tag.attribute("s") ?? "") ?? 0)
+    default: break
+    }
+  }
+
+  private func readInCell(_ event: XMLScanner.Event) throws(TableError) {
+    guard var cell = cell.take() else { return }
+    switch event {
+    case .end(let tag) where tag.isNamed("c"): return try write(cell)
+    case .start(let tag) where tag.isNamed("v"): (cell.value, cell.isInValue) = ([], true)
+    case .end(let tag) where tag.isNamed("v"): cell.isInValue = false
+    case .start(let tag) where tag.isNamed("f"): cell.hasFormula = true
+    case .text(let part) where cell.isInValue: cell.value?.append(contentsOf: part)
+    default: cell.inline.read(event)
+    }
+    guard (cell.value?.count ?? 0) + cell.inline.count <= TableLimits.rowBytes else {
+      throw problem(cell.column, "exceeds the limit of \(TableLimits.rowBytes >> 20) MiB")
+    }
+    self.cell = cell
+  }
+
+  private func write(_ cell: Cell) throws(TableError) {
+    let value = try value(of: cell)
+    guard !value.isEmpty else { return }
+    guard cell.column <= TableLimits.columns else {
+      throw problem(cell.column, "is beyond the limit of \(TableLimits.columns) columns")
+    }
+    text += repeatElement(UInt8(ascii: ","), count: cell.column - writtenColumn)
+    writtenColumn = cell.column
+    TextOrigin.append(cell: value, to: &text)
+  }
+
+  private func value(of cell: Cell) throws(TableError) -> [UInt8] {
+    guard let value = cell.value, !value.isEmpty || cell.type == "str" else {
+      // Libraries write formulas without calculating them, and an empty cell would hide that.
+      guard !cell.hasFormula || cell.inline.count > 0 else {
+        throw problem(cell.column, "has a formula without a result: open the workbook in a spreadsheet and save it")
+      }
+      return cell.inline.text
+    }
+    switch cell.type {
+    case "s":
+      guard let string = Int(String(decoding: value, as: UTF8.self)).flatMap({ workbook.strings[$0] }) else {
+        throw problem(cell.column, "refers to a missing string: the workbook is corrupt")
+      }
+      return Array(string)
+    case "b": return Array((value[...].equals("1") || value[...].equals("true") ? "TRUE" : "FALSE").utf8)
+    case "n":
+      let format = workbook.formats.indices.contains(cell.style) ? workbook.formats[cell.style] : .general
+      return Array(format.text(of: String(decoding: value, as: UTF8.self), uses1904: workbook.uses1904).utf8)
+    default: return RichText.unescaped(value)
+    }
+  }
+
+  private func problem(_ column: Int, _ cause: String) -> TableError {
+    var (letters, rest) = ([UInt8](), column)
+    while rest > 0 {
+      letters.insert(UInt8(ascii: "A") + UInt8((rest - 1) % 26), at: 0)
+      rest = (rest - 1) / 26
+    }
+    return TableError(.content, "cell \(String(decoding: letters, as: UTF8.self))\(row) \(cause)")
+  }
+}

@@ -1,0 +1,113 @@
+/// The parts of an .xlsx workbook (ECMA-376) that are needed to read its first visible sheet.
+struct Workbook {
+  let archive: ZipArchive
+  let sheet: ZipArchive.Entry
+  /// Which sheet is read; nil if there is only one.
+  let note: String?
+  let strings: SharedStrings
+  /// By a cell's style index.
+  let formats: [NumberFormat]
+  /// Dates count from 1904 instead of 1900.
+  let uses1904: Bool
+
+  private struct Relationship {
+    let id: String
+    let type: String
+    let path: String
+  }
+
+  /// - Returns: nil for an archive that is not a workbook.
+  init?(_ archive: ZipArchive) throws(TableError) {
+    let main = try Self.relationships(of: "", in: archive).first { $0.type.hasSuffix("/officeDocument") }
+    guard let entry = archive.entry(named: main?.path ?? "xl/workbook.xml"), entry.name.hasSuffix(".xml") else {
+      return nil
+    }
+    let parts = try Self.relationships(of: entry.name, in: archive)
+    let worksheets = Dictionary(parts.filter { $0.type.hasSuffix("/worksheet") }.map { ($0.id, $0.path) }) { $1 }
+    var sheets: [(name: String, path: String, isVisible: Bool)] = []
+    var uses1904 = false
+    try Self.scan(entry, in: archive) { event throws(TableError) in
+      guard case .start(let tag) = event else { return }
+      if tag.isNamed("workbookPr"), let flag = try tag.attribute("date1904") {
+        uses1904 = ["1", "true"].contains(flag)
+      }
+      guard tag.isNamed("sheet"), let path = worksheets[try tag.attribute("id") ?? ""] else { return }
+      sheets.append((try tag.attribute("name") ?? "", path, try tag.attribute("state") ?? "visible" == "visible"))
+    }
+    guard let first = sheets.first(where: \.isVisible) ?? sheets.first else { return nil }
+    func part(_ path: String) throws(TableError) -> ZipArchive.Entry {
+      guard let entry = archive.entry(named: path) else {
+        throw ZipArchive.corrupt("the workbook's part \(TableError.quoted(path.utf8)) is missing")
+      }
+      return entry
+    }
+    (self.archive, self.uses1904, sheet) = (archive, uses1904, try part(first.path))
+    note = sheets.count > 1 ? "sheet \(TableError.quoted(first.name.utf8)), the first of \(sheets.count)" : nil
+    var strings = SharedStrings()
+    if let path = parts.first(where: { $0.type.hasSuffix("/sharedStrings") })?.path {
+      try Self.scan(try part(path), in: archive, limit: TableLimits.sharedStringBytes) { event throws(TableError) in
+        strings.read(event)
+      }
+    }
+    self.strings = strings
+    let styles = parts.first { $0.type.hasSuffix("/styles") }
+    formats = try styles.map { styles throws(TableError) in try Self.formats(try part(styles.path), in: archive) } ?? []
+  }
+
+  private static func scan(
+    _ entry: ZipArchive.Entry, in archive: ZipArchive, limit: Int = TableLimits.workbookPartBytes,
+    _ body: (XMLScanner.Event) throws(TableError) -> Void
+  ) throws(TableError) {
+    let reader = try archive.reader(of: entry, limit: limit)
+    var scanner = XMLScanner()
+    while let piece = try reader.next() {
+      scanner.append(piece)
+      while let event = try scanner.next() { try body(event) }
+    }
+    try scanner.end()
+  }
+
+  /// - Parameter part: a path in the archive; empty for the package itself.
+  private static func relationships(of part: String, in archive: ZipArchive) throws(TableError) -> [Relationship] {
+    var directory = part.split(separator: "/")
+    let name = directory.popLast() ?? ""
+    guard let entry = archive.entry(named: (directory + ["_rels", "\(name).rels"]).joined(separator: "/")) else {
+      return []
+    }
+    var found: [Relationship] = []
+    try scan(entry, in: archive) { event throws(TableError) in
+      guard case .start(let tag) = event, tag.isNamed("Relationship"), let target = try tag.attribute("Target") else {
+        return
+      }
+      var path = target.hasPrefix("/") ? [] : directory
+      for segment in target.split(separator: "/") where segment != "." {
+        if segment == ".." { _ = path.popLast() } else { path.append(segment) }
+      }
+      found.append(
+        Relationship(
+          id: try tag.attribute("Id") ?? "", type: try tag.attribute("Type") ?? "", path: path.joined(separator: "/")))
+    }
+    return found
+  }
+
+  private static func formats(_ styles: ZipArchive.Entry, in archive: ZipArchive) throws(TableError) -> [NumberFormat] {
+    var custom: [Int: NumberFormat] = [:]
+    var formats: [NumberFormat] = []
+    // Named styles and conditional formats have elements of the same names.
+    var (isInFormats, isInCellStyles) = (false, false)
+    try scan(styles, in: archive) { event throws(TableError) in
+      switch event {
+      case .start(let tag) where tag.isNamed("numFmts"), .end(let tag) where tag.isNamed("numFmts"):
+        isInFormats.toggle()
+      case .start(let tag) where tag.isNamed("cellXfs"), .end(let tag) where tag.isNamed("cellXfs"):
+        isInCellStyles.toggle()
+      case .start(let tag):
+        let id = try tag.attribute("numFmtId").flatMap { Int($0) } ?? 0
+        if isInFormats, let code = try tag.attribute("formatCode") { custom[id] = NumberFormat(code: code) }
+        if isInCellStyles, tag.isNamed("xf") { formats.append(custom[id] ?? NumberFormat(builtIn: id)) }
+      default: break
+      }
+    }
+    return formats
+  }
+}

@@ -1,0 +1,114 @@
+/// A streaming parser for the XML of workbooks and sitemaps, in UTF-8.
+///
+/// It checks that tags match. It refuses a DTD, so no entity can expand or refer to another file.
+package struct XMLScanner: Sendable {
+  package enum Event: Equatable, Sendable {
+    /// An empty element gives `start` and `end`.
+    case start(XMLTag)
+    case end(XMLTag)
+    /// Character data or a CDATA section, decoded. One element may have several.
+    case text([UInt8])
+  }
+
+  private var buffer: [UInt8] = []
+  private var offset = 0
+  private var open: [XMLTag] = []
+  private var closesEmptyElement = false
+  private var hasRoot = false
+
+  package init() {}
+
+  /// The number of open elements, including one that has just started and excluding one that has just ended.
+  package var depth: Int { open.count }
+
+  /// Call it only after `next` has returned nil.
+  package mutating func append(_ bytes: [UInt8]) {
+    buffer = buffer[offset...] + bytes
+    offset = 0
+  }
+
+  /// Verifies that the document is complete.
+  package func end() throws(TableError) {
+    guard hasRoot, open.isEmpty else { throw Self.malformed("it ends before its root element is closed") }
+  }
+
+  /// - Returns: nil when more input is needed.
+  package mutating func next() throws(TableError) -> Event? {
+    if closesEmptyElement {
+      closesEmptyElement = false
+      return .end(open.removeLast())
+    }
+    while offset < buffer.count {
+      let end = try tokenEnd()
+      guard (end ?? buffer.count) - offset <= TableLimits.rowBytes else {
+        throw Self.malformed("a tag or text exceeds the limit of \(TableLimits.rowBytes >> 20) MiB")
+      }
+      guard let end else { return nil }
+      let token = buffer[offset..<end]
+      offset = end
+      if let event = try event(token) { return event }
+    }
+    return nil
+  }
+
+  static func malformed(_ cause: String) -> TableError { TableError(.content, "the XML is not valid: \(cause)") }
+
+  private static let cdata = Array("<![CDATA[".utf8)
+  private static let comment = Array("<!--".utf8)
+
+  /// The offset after the token at `offset`; nil while it is incomplete.
+  private func tokenEnd() throws(TableError) -> Int? {
+    let rest = buffer[offset...]
+    guard rest.first == UInt8(ascii: "<") else { return rest.firstIndex(of: UInt8(ascii: "<")) }
+    guard rest.count > 1 else { return nil }
+    switch buffer[offset + 1] {
+    case UInt8(ascii: "?"): return rest.dropFirst(2).offset(after: "?>")
+    case UInt8(ascii: "!"):
+      if rest.starts(with: Self.comment) { return rest.dropFirst(Self.comment.count).offset(after: "-->") }
+      if rest.starts(with: Self.cdata) { return rest.dropFirst(Self.cdata.count).offset(after: "]]>") }
+      guard rest.count >= Self.cdata.count else { return nil }
+      throw TableError(.content, "the document has a DTD (<!DOCTYPE>), which no sitemap or workbook has")
+    default:
+      var quote: UInt8?
+      for index in rest.indices {
+        let byte = buffer[index]
+        if quote != nil {
+          if byte == quote { quote = nil }
+        } else if byte == UInt8(ascii: ">") {
+          return index + 1
+        } else if byte == UInt8(ascii: "\"") || byte == UInt8(ascii: "'") {
+          quote = byte
+        }
+      }
+      return nil
+    }
+  }
+
+  private mutating func event(_ token: ArraySlice<UInt8>) throws(TableError) -> Event? {
+    guard token.first == UInt8(ascii: "<") else { return open.isEmpty ? nil : .text(try XMLText.decoded(token)) }
+    let inside = token.dropFirst().dropLast()
+    switch inside.first {
+    case UInt8(ascii: "?"): return nil
+    case UInt8(ascii: "!"):
+      guard token.starts(with: Self.cdata), !open.isEmpty else { return nil }
+      return .text(Array(token.dropFirst(Self.cdata.count).dropLast(3)))
+    case UInt8(ascii: "/"):
+      let name = XMLTag(inside.dropFirst()).name
+      guard let tag = open.popLast(), tag.name == name else {
+        throw Self.malformed("the end tag \(TableError.quoted(name)) matches no start tag")
+      }
+      return .end(tag)
+    default:
+      closesEmptyElement = inside.last == UInt8(ascii: "/")
+      let tag = XMLTag(closesEmptyElement ? inside.dropLast() : inside)
+      guard !tag.name.isEmpty else { throw Self.malformed("a tag has no name") }
+      guard !hasRoot || !open.isEmpty else { throw Self.malformed("it has several root elements") }
+      guard open.count < TableLimits.xmlDepth else {
+        throw Self.malformed("elements are nested more than \(TableLimits.xmlDepth) deep")
+      }
+      hasRoot = true
+      open.append(tag)
+      return .start(tag)
+    }
+  }
+}

@@ -1,0 +1,75 @@
+/// A start tag. Its attributes are parsed on demand.
+package struct XMLTag: Equatable, Sendable {
+  /// With its namespace prefix.
+  let name: ArraySlice<UInt8>
+  private let localName: ArraySlice<UInt8>
+  private let attributes: ArraySlice<UInt8>
+
+  /// - Parameter inside: the bytes between the angle brackets.
+  init(_ inside: ArraySlice<UInt8>) {
+    name = inside.prefix { $0 > 0x20 }
+    (localName, attributes) = (Self.local(name), inside[name.endIndex...])
+  }
+
+  var prefix: ArraySlice<UInt8> { name[..<localName.startIndex] }
+
+  /// Compares the local name, because producers choose their own namespace prefixes.
+  func isNamed(_ local: StaticString) -> Bool { localName.equals(local) }
+
+  /// The decoded value of the attribute with this local name.
+  package func attribute(_ local: StaticString) throws(TableError) -> String? {
+    var rest = attributes
+    while let equals = rest.firstIndex(of: UInt8(ascii: "=")) {
+      let value = rest[(equals + 1)...].drop(while: Blank.isPlain)
+      guard let quote = value.first, quote == UInt8(ascii: "\"") || quote == UInt8(ascii: "'"),
+        let end = value.dropFirst().firstIndex(of: quote)
+      else { throw XMLScanner.malformed("an attribute's value is not quoted") }
+      let name = Blank.trimmed(rest[..<equals])
+      if Self.local(name).equals(local), !name.starts(with: "xmlns:".utf8) {
+        return String(decoding: try XMLText.decoded(value[..<end].dropFirst()), as: UTF8.self)
+      }
+      rest = rest[(end + 1)...]
+    }
+    return nil
+  }
+
+  private static func local(_ name: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    name.firstIndex(of: UInt8(ascii: ":")).map { name[($0 + 1)...] } ?? name
+  }
+}
+
+/// Character data of XML.
+enum XMLText {
+  private static let entities: [String: Unicode.Scalar] = ["amp": "&", "lt": "<", "gt": ">", "quot": "\"", "apos": "'"]
+
+  /// Resolves predefined entities and character references, and normalizes line breaks (XML 1.0, section 2.11).
+  ///
+  /// Any other `&` is kept as it is: many sitemaps do not escape the ones in their URLs.
+  static func decoded(_ text: ArraySlice<UInt8>) throws(TableError) -> [UInt8] {
+    var result: [UInt8] = []
+    var rest = text
+    while let special = rest.firstIndex(where: { $0 == UInt8(ascii: "&") || $0 == 0x0d }) {
+      result += rest[..<special]
+      rest = rest[(special + 1)...]
+      if text[special] == 0x0d {
+        if rest.first != 0x0a { result.append(0x0a) }
+      } else if let end = rest.prefix(12).firstIndex(of: UInt8(ascii: ";")), let scalar = try scalar(rest[..<end]) {
+        result += String(scalar).utf8
+        rest = rest[(end + 1)...]
+      } else {
+        result.append(text[special])
+      }
+    }
+    return result + rest
+  }
+
+  private static func scalar(_ reference: ArraySlice<UInt8>) throws(TableError) -> Unicode.Scalar? {
+    let name = String(decoding: reference, as: UTF8.self)
+    guard name.hasPrefix("#") else { return entities[name] }
+    let code = name.hasPrefix("#x") ? UInt32(name.dropFirst(2), radix: 16) : UInt32(name.dropFirst())
+    guard let scalar = code.flatMap(Unicode.Scalar.init) else {
+      throw XMLScanner.malformed("&\(name); is not a character")
+    }
+    return scalar
+  }
+}

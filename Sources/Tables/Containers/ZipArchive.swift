@@ -1,0 +1,127 @@
+/// The central directory of a zip archive that is held in memory (PKWARE APPNOTE 6.3), including zip64.
+///
+/// Sizes and checksums come from the central directory alone, so entries with data descriptors need no special case.
+package struct ZipArchive: Sendable {
+  package struct Entry: Sendable {
+    package let name: String
+    let flags: Int
+    let method: Int
+    let crc: UInt32
+    let compressedSize: Int
+    package let size: Int
+    let headerOffset: Int
+  }
+
+  package let entries: [Entry]
+  private let bytes: [UInt8]
+
+  /// The second signature begins an archive without entries.
+  package static func begins(_ head: [UInt8]) -> Bool {
+    head.starts(with: [0x50, 0x4b, 3, 4]) || head.starts(with: [0x50, 0x4b, 5, 6])
+  }
+
+  package init(_ bytes: [UInt8]) throws(TableError) {
+    self.bytes = bytes
+    var (count, offset) = try Self.directory(in: bytes)
+    guard count <= TableLimits.archiveEntries else {
+      throw TableError(.content, "the zip archive has \(count) entries; the limit is \(TableLimits.archiveEntries)")
+    }
+    var entries: [Entry] = []
+    for _ in 0..<count { entries.append(try Self.entry(in: bytes, at: &offset)) }
+    self.entries = entries
+  }
+
+  /// Names in Office documents are case-insensitive.
+  func entry(named name: String) -> Entry? {
+    let name = name.lowercased()
+    return entries.first { $0.name.lowercased() == name }
+  }
+
+  /// - Parameter limit: the most bytes that the entry may have when decompressed.
+  package func reader(of entry: Entry, limit: Int = TableLimits.decompressedBytes) throws(TableError) -> ZipEntryReader
+  {
+    let name = TableError.quoted(entry.name.utf8)
+    guard entry.flags & 1 == 0 else {
+      throw TableError(.content, "\(name) in the zip archive is encrypted: extract it with its password first")
+    }
+    guard entry.method == 0 || entry.method == 8 else {
+      throw TableError(
+        .content,
+        "\(name) in the zip archive uses compression method \(entry.method), and only stored and deflate are "
+          + "supported: extract it first")
+    }
+    guard entry.size <= limit else {
+      throw TableError(.content, "\(name) has \(entry.size) bytes when decompressed; the limit is \(limit >> 20) MiB")
+    }
+    let header = Record(bytes: bytes, start: entry.headerOffset)
+    guard try header.integer(0, 4) == 0x0403_4b50 else { throw Self.corrupt("a local header is missing") }
+    let start = try 30 + header.integer(26, 2) + header.integer(28, 2)
+    return ZipEntryReader(entry, data: try header.slice(start, entry.compressedSize))
+  }
+
+  static func corrupt(_ cause: String) -> TableError {
+    TableError(.content, "the zip archive is corrupt or incomplete: \(cause)")
+  }
+
+  private static func directory(in bytes: [UInt8]) throws(TableError) -> (count: Int, offset: Int) {
+    // A comment of up to 64 KiB follows the end record.
+    let start = stride(from: bytes.count - 22, through: max(0, bytes.count - 22 - 0xffff), by: -1).first {
+      bytes[$0] == 0x50 && bytes[$0...].starts(with: [0x50, 0x4b, 5, 6])
+        && $0 + 22 + Int(bytes[$0 + 20]) + Int(bytes[$0 + 21]) << 8 <= bytes.count
+    }
+    guard let start else { throw corrupt("it has no central directory") }
+    let locator = Record(bytes: bytes, start: start - 20)
+    if start >= 20, try locator.integer(0, 4) == 0x0706_4b50 {
+      let end = Record(bytes: bytes, start: try locator.integer(8, 8))
+      guard try end.integer(0, 4) == 0x0606_4b50 else { throw corrupt("its zip64 end record is missing") }
+      return (try end.integer(32, 8), try end.integer(48, 8))
+    }
+    let end = Record(bytes: bytes, start: start)
+    guard try end.integer(4, 2) == 0 else { throw corrupt("it is one part of a split archive") }
+    return (try end.integer(10, 2), try end.integer(16, 4))
+  }
+
+  private static func entry(in bytes: [UInt8], at offset: inout Int) throws(TableError) -> Entry {
+    let record = Record(bytes: bytes, start: offset)
+    guard try record.integer(0, 4) == 0x0201_4b50 else { throw corrupt("a directory entry is missing") }
+    let (nameLength, extraLength) = (try record.integer(28, 2), try record.integer(30, 2))
+    // In the order of the zip64 extra field, which holds only those that overflow.
+    var values = [try record.integer(24, 4), try record.integer(20, 4), try record.integer(42, 4)]
+    var extra = 46 + nameLength
+    let end = extra + extraLength
+    while extra + 4 <= end {
+      if try record.integer(extra, 2) == 1 {
+        var field = extra + 4
+        for index in values.indices where values[index] == 0xffff_ffff {
+          values[index] = try record.integer(field, 8)
+          field += 8
+        }
+      }
+      extra += try 4 + record.integer(extra + 2, 2)
+    }
+    offset += try end + record.integer(32, 2)
+    // Some Windows programs separate directories with backslashes.
+    let name = try record.slice(46, nameLength).map { $0 == UInt8(ascii: "\\") ? UInt8(ascii: "/") : $0 }
+    return Entry(
+      name: String(decoding: name, as: UTF8.self), flags: try record.integer(8, 2), method: try record.integer(10, 2),
+      crc: UInt32(try record.integer(16, 4)), compressedSize: values[1], size: values[0], headerOffset: values[2])
+  }
+
+  /// Bounds-checked access to the little-endian fields of one record.
+  private struct Record {
+    let bytes: [UInt8]
+    let start: Int
+
+    func slice(_ offset: Int, _ count: Int) throws(TableError) -> ArraySlice<UInt8> {
+      guard start >= 0, start + offset + count <= bytes.count else { throw corrupt("a record lies beyond its end") }
+      return bytes[(start + offset)..<(start + offset + count)]
+    }
+
+    /// Small enough that sums of a few cannot overflow.
+    func integer(_ offset: Int, _ count: Int) throws(TableError) -> Int {
+      let value = try slice(offset, count).reversed().reduce(UInt64(0)) { $0 << 8 | UInt64($1) }
+      guard value < 1 << 60 else { throw corrupt("a size or offset is out of range") }
+      return Int(value)
+    }
+  }
+}

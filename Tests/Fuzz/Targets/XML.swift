@@ -1,0 +1,40 @@
+import Tables
+
+/// XML and sitemaps: the outcome is the same in whatever pieces the input arrives, and text never expands.
+@c(LLVMFuzzerTestOneInput)
+public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+  let bytes = input(start, count)
+  let (whole, urls) = (events([bytes]), sitemap([bytes]))
+  for cut in [Cut.uneven, .single] {
+    require(events(cut.pieces(bytes)) == whole, "pieces give other events")
+    require(sitemap(cut.pieces(bytes)) == urls, "pieces give other URLs")
+  }
+  var size = 0
+  for event in (try? whole.get()) ?? [] {
+    if case .text(let text) = event { size += text.count }
+    if case .start(let tag) = event { size += (try? tag.attribute("r"))?.unicodeScalars.count ?? 0 }
+  }
+  require(size <= bytes.count, "\(bytes.count) bytes expand to \(size)")
+  return 0
+}
+
+private func events(_ pieces: [[UInt8]]) -> Result<[XMLScanner.Event], TableError> {
+  Result { () throws(TableError) in
+    var (scanner, events) = (XMLScanner(), [XMLScanner.Event]())
+    for piece in pieces {
+      scanner.append(piece)
+      while let event = try scanner.next() { events.append(event) }
+    }
+    try scanner.end()
+    return events
+  }
+}
+
+private func sitemap(_ pieces: [[UInt8]]) -> Result<[UInt8], TableError> {
+  Result { () throws(TableError) in
+    var (reader, text) = (SitemapReader(), [UInt8]())
+    for piece in pieces { text += try reader.read(piece) }
+    try reader.end()
+    return text
+  }
+}
