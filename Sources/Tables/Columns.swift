@@ -32,6 +32,27 @@ struct Columns: Sendable {
     place.number.map { $0 <= headings.count } ?? false || areNamed && headings.contains(place.column)
   }
 
+  /// A distinct name for each of the first columns: its heading, or its number if it has none. A name that is taken
+  /// gets a suffix, as in `name_2`.
+  func uniqueNames(count: Int) -> [String] {
+    let written = Set(headings)
+    var used: Set<String> = []
+    return (0..<count).map { index in
+      let heading = index < headings.count ? headings[index] : ""
+      let base = heading.isEmpty ? "\(index + 1)" : heading
+      var (name, suffix) = (base, 1)
+      while used.contains(name) || name != heading && written.contains(name) {
+        suffix += 1
+        name = "\(base)_\(suffix)"
+      }
+      used.insert(name)
+      return name
+    }
+  }
+
+  /// Whether a heading says that its column holds the URLs.
+  static func namesURL(_ heading: String) -> Bool { ["url", "link", "href"].contains(heading.lowercased()) }
+
   /// An object's members each have a name of their own.
   func checkNames() throws(TableError) {
     for (number, heading) in headings.enumerated() where !heading.isEmpty {

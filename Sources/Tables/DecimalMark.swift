@@ -8,8 +8,11 @@ struct DecimalMark: Sendable {
   private static let point = UInt8(ascii: ".")
   private static let comma = UInt8(ascii: ",")
 
-  private var hasPoint = false
+  private var hasPoint: Bool
   private var hasComma = false
+
+  /// - Parameter isPoint: the file is known to write numbers with a decimal point.
+  init(isPoint: Bool = false) { hasPoint = isPoint }
 
   /// nil while nothing tells, and where numbers of the file speak against each other.
   var mark: UInt8? { hasPoint == hasComma ? nil : hasPoint ? Self.point : Self.comma }

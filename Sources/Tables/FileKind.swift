@@ -16,42 +16,71 @@ enum FileKind: Equatable {
   case lines
   /// Rows of JSON.
   case rows
+  /// NDJSON tasks that are merged with defaults and overrides, and validated.
+  case tasks
 
   /// - Parameters:
   ///   - name: the file's, whose ending counts where the text may be several things.
   ///   - text: its beginning, in UTF-8.
+  ///   - template: with the defaults and overrides.
   init(
-    _ format: FileFormat, name: String, text: ArraySlice<UInt8>, isWhole: Bool, template: RowTemplate?, makesItems: Bool
+    _ order: TaskMaker.Order, name: String, origin: TextOrigin, text: ArraySlice<UInt8>, isWhole: Bool,
+    template: RowTemplate?
   ) {
-    let tab = UInt8(ascii: "\t")
-    let first = text.first { !Blank.isPlain($0) }
-    guard first != nil else {
+    guard text.contains(where: { !Blank.isPlain($0) }) else {
       self = .json
       return
     }
-    let isJSON = first == UInt8(ascii: "{") || first == UInt8(ascii: "[")
-    let ending = name.lowercased().split(separator: ".").dropFirst().last ?? ""
-    switch format {
-    case .tasks: self = .json
-    case .urls: self = .list(separator: nil)
-    case .csv: self = .table(separators: TableShape.separators.filter { $0 != tab })
-    case .tsv: self = .table(separators: [tab])
-    case .rows: self = .rows
-    case .auto where isJSON || ["json", "ndjson", "jsonl"].contains(ending): self = template == nil ? .json : .rows
-    case .auto where makesItems && !Self.isSheet(name) && Self.beginsWithJSON(text): self = .json
-    case .auto where Self.wantsLines(template) && !Self.hasLineColumn(text, isWhole, name): self = .lines
-    case .auto:
-      let isSheet = Self.isSheet(name)
-      let columns = Set(template?.places.map(\.column) ?? [])
-      // Who says {{1}} has cells in mind.
-      let list =
-        columns.isSubset(of: ["url", "1"])
-          // A flow has variables of its own.
-          || template?.isFlow == true && !columns.isDisjoint(with: ["url", "1"])
-        ? URLList.kind(text, isWhole, isTable: isSheet || columns.contains("1")) : nil
-      let isTabbed = ["tsv", "tab"].contains(ending) && text.contains(tab)
-      self = list ?? .table(separators: isTabbed ? [tab] : TableShape.separators)
+    switch (origin, order.format) {
+    case (.sitemap, _): self = Self.wantsLines(template) ? .lines : .list(separator: nil)
+    case (.sheet, _): self = Self.sheet(text, isWhole, template)
+    case (.file, .tasks): self = .json
+    case (.file, .urls): self = .list(separator: nil)
+    case (.file, .csv): self = .table(separators: TableShape.separators.filter { $0 != Self.tab })
+    case (.file, .tsv): self = .table(separators: [Self.tab])
+    case (.file, .rows): self = .rows
+    case (.file, .auto): self = Self.detected(order, name, text, isWhole, template)
     }
+    if self == .json, order.rewritesTasks, TaskFile.isLines(text, name: name) { self = .tasks }
+  }
+
+  private static let tab = UInt8(ascii: "\t")
+
+  private static func detected(
+    _ order: TaskMaker.Order, _ name: String, _ text: ArraySlice<UInt8>, _ isWhole: Bool, _ template: RowTemplate?
+  ) -> FileKind {
+    let first = text.first { !Blank.isPlain($0) }
+    let ending = name.lowercased().split(separator: ".").dropFirst().last ?? ""
+    if first == UInt8(ascii: "{") || first == UInt8(ascii: "[") || ["json", "ndjson", "jsonl"].contains(ending) {
+      return order.template != nil || !order.makesItems && JSONRows.holdsURLs(text) ? .rows : .json
+    }
+    if order.makesItems, !isSheet(name), beginsWithJSON(text) { return .json }
+    if wantsLines(template), !hasLineColumn(text, isWhole, name) { return .lines }
+    let isTabbed = ["tsv", "tab"].contains(ending) && text.contains(tab)
+    let table = FileKind.table(separators: isTabbed ? [tab] : TableShape.separators)
+    guard fitsList(template) else { return table }
+    // Who says {{1}} has cells in mind.
+    let isTable = isSheet(name) || template?.places.contains { $0.column == "1" } == true
+    if let list = URLList.kind(text, isWhole, isTable: isTable) { return list }
+    // A list whose first lines are invalid is still a list, so that they are reported and not taken for headings.
+    guard !isTable, !order.makesItems, let shape = try? TableShape(of: text, isWhole: isWhole, names: []) else {
+      return table
+    }
+    return shape.separator == nil && shape.hasURLs && template?.hasPlaces != true ? .list(separator: nil) : table
+  }
+
+  private static func sheet(_ text: ArraySlice<UInt8>, _ isWhole: Bool, _ template: RowTemplate?) -> FileKind {
+    let comma = UInt8(ascii: ",")
+    guard let columns = (try? TableShape(ofSheet: text, isWhole: isWhole, names: []))?.columns,
+      columns.headings.count == 1, fitsList(template), URLList.begins(text, isWhole, comma)
+    else { return .table(separators: [comma]) }
+    return .list(separator: comma)
+  }
+
+  /// Whether a list has all the columns that the template needs. A flow has variables of its own.
+  private static func fitsList(_ template: RowTemplate?) -> Bool {
+    let columns = Set(template?.places.map(\.column) ?? [])
+    return columns.isSubset(of: ["url", "1"]) || template?.isFlow == true && !columns.isDisjoint(with: ["url", "1"])
   }
 
   /// Whether `{{line}}` is all that the template wants of the file. A flow has variables of its own.
@@ -91,7 +120,7 @@ enum URLList {
   }
 
   /// A URL in the first line that counts, or in the second below a heading.
-  private static func begins(_ text: ArraySlice<UInt8>, _ isWhole: Bool, _ separator: UInt8?) -> Bool {
+  static func begins(_ text: ArraySlice<UInt8>, _ isWhole: Bool, _ separator: UInt8?) -> Bool {
     let lines = firstLines(text, isWhole, separator)
     guard let first = lines.first, !first.contains(UInt8(ascii: "\t")) else { return false }
     if case .url = URLLine(first) { return true }
@@ -100,10 +129,10 @@ enum URLList {
   }
 
   /// What stands above the first URL, if anything does.
-  static func heading(_ text: ArraySlice<UInt8>, _ isWhole: Bool, _ separator: UInt8?) -> String? {
+  static func heading(_ text: ArraySlice<UInt8>, _ isWhole: Bool, _ separator: UInt8?) -> ArraySlice<UInt8>? {
     guard let first = firstLines(text, isWhole, separator).first, isHeading(first) else { return nil }
     if case .url = URLLine(first) { return nil }
-    return TableError.quoted(first)
+    return first
   }
 
   private static func firstLines(

@@ -9,22 +9,47 @@ struct JSONRows: Sendable {
   private var held: [UInt8] = []
   private var elements: JSONElements?
   private var line = 1
-  /// Where the row begins that was given last; 1 for each of a document.
+  private var lineCounter = LineCounter()
+  /// The line on which the latest row begins.
   private(set) var rowLine = 1
+  /// The latest row's number in a document, from 1.
+  private(set) var rowNumber = 0
+  /// Why the latest line is not JSON. Its row is null then.
+  private(set) var problem: String?
 
   /// Whether the rows are one list.
   var isDocument: Bool { form == .document }
 
-  /// - Parameter head: the file's beginning.
-  init(_ head: ArraySlice<UInt8>) {
+  /// For a file that is known to have one value on each line.
+  init() { form = .lines }
+
+  /// - Parameters:
+  ///   - head: the file's beginning.
+  ///   - width: the highest column number in the template.
+  init(_ head: ArraySlice<UInt8>, width: Int = 0) {
     let text = head.drop { Blank.isPlain($0) }
     let line = text.prefix { $0 != 0x0a }
-    // A list of cells is a row by itself; a list of rows is a document, on one line or many. A cell may be a list, too:
-    // then others follow.
-    let first = text.first == UInt8(ascii: "[") ? (try? JSONValue.parse(line))?.elements?.first?.kind : nil
+    guard text.first == UInt8(ascii: "[") else {
+      form = .lines
+      return
+    }
+    // An array is a row if other lines follow it. Alone it is the list of rows, unless the template takes all of its
+    // elements as cells.
+    let cells = (try? JSONValue.parse(line))?.elements
     let isAlone = text[line.endIndex...].allSatisfy(Blank.isPlain)
-    let isRow = first != .object && !(first == .array && isAlone)
-    form = isRow && (text.first != UInt8(ascii: "[") || (try? JSONValue.parse(line)) != nil) ? .lines : .document
+    let first = cells?.first?.kind
+    let isOneRow = width > 1 && cells?.count == width && first != .array
+    form = cells != nil && first != .object && (!isAlone || isOneRow) ? .lines : .document
+  }
+
+  /// Whether a file without a template holds URLs and not tasks: a list of strings, or rows with a URL column.
+  static func holdsURLs(_ head: ArraySlice<UInt8>) -> Bool {
+    let text = head.drop { Blank.isPlain($0) }
+    var elements = JSONElements(text.first == UInt8(ascii: "[") ? Array(text) : [])
+    guard let first = (try? elements.next()) ?? (try? JSONValue.parse(text.prefix { $0 != 0x0a })) else { return false }
+    return first.kind == .string && elements.isArray
+      || first["task"] == nil && first["tasks"] == nil
+        && first.members?.contains { Columns.namesURL($0.key.string) } == true
   }
 
   /// - Returns: nil when all of the text is used.
@@ -42,30 +67,34 @@ struct JSONRows: Sendable {
       }
       held += rest[..<end]
       next = end + 1
-      if let row = try endLine() { return row }
+      if let row = endLine() { return row }
     }
     return nil
   }
 
   /// What follows the last line break, or the document's next row.
   mutating func end() throws(TableError) -> JSONValue? {
-    if form == .lines { return try endLine() }
+    if form == .lines { return endLine() }
     if elements == nil { elements = JSONElements(held) }
-    do throws(JSONError) { return try elements?.next() } catch {
+    do throws(JSONError) {
+      guard let row = try elements?.next() else { return nil }
+      (rowLine, rowNumber) = (lineCounter.line(at: row.bytes.startIndex, in: held), rowNumber + 1)
+      return row
+    } catch {
       throw TableError(.content, "\(error.position(in: held)): \(error.cause)")
     }
   }
 
-  private mutating func endLine() throws(TableError) -> JSONValue? {
+  private mutating func endLine() -> JSONValue? {
     defer {
       held = []
       line += 1
     }
     guard !held.allSatisfy(Blank.isPlain) else { return nil }
-    rowLine = line
+    (rowLine, problem) = (line, nil)
     do throws(JSONError) { return try JSONValue.parse(held) } catch {
-      throw TableError(
-        line: line, "\(error.cause) (column \(error.position(in: held).column)); a row of JSON stands on one line")
+      problem = "\(error.cause) (column \(error.position(in: held).column)); each line must be one JSON value"
+      return .null
     }
   }
 }
@@ -79,6 +108,8 @@ extension JSONValue {
       if parts.count > 1, let part = at(JSONPointer(tokens: parts)) { return part }
       return number.flatMap { number in members.flatMap { number <= $0.count ? $0[number - 1].value : nil } }
     }
+    // A list of strings has one column, by any of the names that a text file's has.
+    if kind != .array { return number == 1 || name == "url" || name == "line" ? self : nil }
     return number.flatMap { number in elements.flatMap { number <= $0.count ? $0[number - 1] : nil } }
   }
 }

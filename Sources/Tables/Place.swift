@@ -7,8 +7,10 @@ import Substitution
 struct Place: Hashable, Sendable {
   let column: String
   let functions: [TextFunction]
-  /// It is all of the URL that an `http` task fetches: there, `example.com` is read as in a list of URLs.
+  /// It is a request's URL, or begins it: only there does `example.com` get `http://`.
   private(set) var isAddress = false
+  /// It is in a name or value of a request's query, so its cell is percent-encoded.
+  private(set) var isInQuery = false
 
   init(_ text: String) {
     var parts = text.split(separator: "|", omittingEmptySubsequences: false)
@@ -25,6 +27,8 @@ struct Place: Hashable, Sendable {
   /// The column's place from 1, where it is called by that.
   var number: Int? { column.utf8.allSatisfy { $0 &- 0x30 < 10 } ? Int(column).flatMap { $0 > 0 ? $0 : nil } : nil }
 
+  var isSecret: Bool { column.hasPrefix("$secret.") }
+
   var makesNumber: Bool { functions.contains(.number) }
 
   /// What a function's name is taken for that there is not: `{{amount|numbr}}`.
@@ -35,47 +39,60 @@ struct Place: Hashable, Sendable {
 
   // MARK: In a template
 
-  /// Hands each place of the value's texts to `body`, and puts what that returns between the braces; nil leaves the
-  /// place as it is.
-  static func replaced(in value: JSONValue, _ body: (Place) throws(TableError) -> String?) throws(TableError)
-    -> JSONValue
-  {
+  /// Passes each row placeholder in the value's strings to `body`, and puts the result between the braces; nil keeps
+  /// the placeholder. Secret references are not row placeholders.
+  ///
+  /// - Parameters:
+  ///   - idIsURL: the `id` is read as the URL is.
+  ///   - escapesSecrets: writes `\{{$secret.NAME}}`, which `TaskTemplate` renders as the reference itself.
+  static func replaced(
+    in value: JSONValue, idIsURL: Bool = false, escapesSecrets: Bool = false,
+    _ body: (Place) throws(TableError) -> String?
+  ) throws(TableError) -> JSONValue {
     var writer = JSONWriter()
-    try write(value, at: value["task"]?.isString("http") == true ? .task : .elsewhere, into: &writer, body)
+    let type = value["task"]?.string
+    let spot: Spot = type == "http" ? .http(idIsURL: idIsURL) : type == "flow" ? .flow : .elsewhere
+    try write(value, at: spot, escapesSecrets, into: &writer, body)
     return JSONValue(trusted: writer.bytes[...])
   }
 
-  /// The way to an `http` task's URL.
-  private enum Spot {
-    case task, arguments, url, elsewhere
+  /// The path to the URLs of a task's requests.
+  private enum Spot: Equatable {
+    case http(idIsURL: Bool)
+    case flow, httpArguments, flowArguments, step, url, elsewhere
 
-    func inside(_ member: JSONKey) -> Spot {
-      switch self {
-      case .task where member == "args": .arguments
-      case .arguments where member == "url": .url
+    func inside(_ member: String) -> Spot {
+      switch (self, member) {
+      case (.http, "args"): .httpArguments
+      case (.flow, "args"): .flowArguments
+      case (.httpArguments, "url"), (.http(idIsURL: true), "id"): .url
+      case (.flowArguments, "steps"), (.step, "poll"): .step
+      case (.step, "get"), (.step, "post"), (.step, "put"), (.step, "patch"), (.step, "delete"), (.step, "head"): .url
       default: .elsewhere
       }
     }
   }
 
   private static func write(
-    _ value: JSONValue, at spot: Spot, into writer: inout JSONWriter, _ body: (Place) throws(TableError) -> String?
+    _ value: JSONValue, at spot: Spot, _ escapesSecrets: Bool, into writer: inout JSONWriter,
+    _ body: (Place) throws(TableError) -> String?
   ) throws(TableError) {
     switch value.kind {
     case .null, .bool, .number: writer.value(value)
     case .string:
-      let text = Array((value.string ?? "").utf8)
-      writer.string(String(decoding: try replaced(in: text, isURL: spot == .url, body), as: UTF8.self))
+      let text = try replaced(in: Array((value.string ?? "").utf8), isURL: spot == .url, escapesSecrets, body)
+      writer.string(String(decoding: text, as: UTF8.self))
     case .array:
       try writer.array { array throws(TableError) in
-        try value.forEachElement { element throws(TableError) in try write(element, at: .elsewhere, into: &array, body)
+        try value.forEachElement { element throws(TableError) in
+          try write(element, at: spot == .step ? .step : .elsewhere, escapesSecrets, into: &array, body)
         }
       }
     case .object:
       try writer.object { object throws(TableError) in
         try value.forEachMember { key, member throws(TableError) in
           object.key(key.string)
-          try write(member, at: spot.inside(key), into: &object, body)
+          try write(member, at: spot.inside(key.string), escapesSecrets, into: &object, body)
         }
       }
     }
@@ -83,36 +100,47 @@ struct Place: Hashable, Sendable {
 
   /// As templates are cut everywhere: of three braces the inner two count, and `\{{` is the braces themselves.
   private static func replaced(
-    in text: [UInt8], isURL: Bool, _ body: (Place) throws(TableError) -> String?
+    in text: [UInt8], isURL: Bool, _ escapesSecrets: Bool, _ body: (Place) throws(TableError) -> String?
   ) throws(TableError) -> [UInt8] {
-    let (open, close) = (UInt8(ascii: "{"), UInt8(ascii: "}"))
-    func pair(_ byte: UInt8, from start: Int) -> Int? {
-      guard start < text.count - 1 else { return nil }
-      return (start..<text.count - 1).first { text[$0] == byte && text[$0 + 1] == byte }
-    }
     var result: [UInt8] = []
+    // The text so far without its placeholders, whose names may contain `?` or `#`.
+    var literal: [UInt8] = []
     var next = 0
-    while let opening = pair(open, from: next) {
-      var start = opening + 2
-      if opening > next, text[opening - 1] == UInt8(ascii: "\\") {
+    while var start = text[next...].offset(after: "{{") {
+      if start - 2 > next, text[start - 3] == UInt8(ascii: "\\") {
         result += text[next..<start]
+        literal += text[next..<start]
         next = start
         continue
       }
-      while start < text.count, text[start] == open { start += 1 }
-      guard let end = pair(close, from: start) else { break }
-      result += text[next..<start]
-      var place = Place(String(decoding: text[start..<end], as: UTF8.self))
-      place.isAddress = isURL && opening == 0 && end + 2 == text.count && place.functions.allSatisfy { $0 == .trim }
-      if let inside = try body(place) {
-        result += inside.utf8
+      while start < text.count, text[start] == UInt8(ascii: "{") { start += 1 }
+      guard let end = text[start...].offset(after: "}}") else { break }
+      result += text[next..<(start - 2)]
+      literal += text[next..<(start - 2)]
+      var place = Place(String(decoding: text[start..<(end - 2)], as: UTF8.self))
+      place.isAddress = isURL && start == 2 && place.functions.allSatisfy { $0 == .trim }
+      place.isInQuery =
+        isURL && isInQuery(after: literal, before: text[end...], baseIsCell: text.starts(with: "{{".utf8))
+      if place.isSecret, escapesSecrets { result.append(UInt8(ascii: "\\")) }
+      if !place.isSecret, let inside = try body(place) {
+        result += "{{\(inside)}}".utf8
       } else {
-        result += text[start..<end]
+        result += text[(start - 2)..<end]
       }
-      result += [close, close]
-      next = end + 2
+      next = end
     }
     return result + text[next...]
+  }
+
+  /// False for `?{{query}}`, whose cell holds whole parameters and is encoded already.
+  ///
+  /// - Parameter baseIsCell: the `?` may come from a cell, as in `{{url}}&q={{term}}`.
+  private static func isInQuery(after literal: [UInt8], before rest: ArraySlice<UInt8>, baseIsCell: Bool) -> Bool {
+    let (mark, ampersand, equals) = (UInt8(ascii: "?"), UInt8(ascii: "&"), UInt8(ascii: "="))
+    guard !literal.contains(UInt8(ascii: "#")),
+      let query = literal.firstIndex(of: mark) ?? (baseIsCell ? literal.firstIndex(of: ampersand) : nil)
+    else { return false }
+    return literal[(literal[query...].lastIndex(of: ampersand) ?? query)...].contains(equals) || rest.first == equals
   }
 }
 

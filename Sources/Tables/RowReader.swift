@@ -6,11 +6,19 @@
 ///   is a letter: `5" pipe`.
 /// - Text behind a closing quote is refused: where the cell ends, nobody can say.
 package struct RowReader: Sendable {
-  private enum Place { case plain, quoted, behindQuote }
+  private enum Place: Equatable {
+    case plain, quoted, behindQuote
+    /// The rest of a line with text after a closing quote.
+    case malformed(isInQuotes: Bool)
+  }
 
   /// Parts the cells; nil where a row is one cell.
   package let separator: UInt8?
   private let hasQuotes: Bool
+  /// Line breaks in a quoted cell are kept as they are and not counted, so that `line` counts rows.
+  var isVerbatim = false
+  /// Text after a closing quote sets the row's `problem` instead of throwing, if the row certainly ends with its line.
+  var recovers = false
   private var place = Place.plain
   package private(set) var row = TableRow()
   private var isRowWhole = false
@@ -41,7 +49,7 @@ package struct RowReader: Sendable {
       switch place {
       case .plain: while step < span.count, !endsRun(span[step]) { step &+= 1 }
       case .quoted: while step < span.count, !endsQuotedRun(span[step]) { step &+= 1 }
-      case .behindQuote: break
+      case .behindQuote, .malformed: break
       }
       if step > start {
         row.append(text[(text.startIndex + start)..<(text.startIndex + step)])
@@ -64,7 +72,10 @@ package struct RowReader: Sendable {
         "a cell begins with a quote and has no closing one. A quote that is text is written twice, in "
           + #"a cell with quotes of its own: """Hello"", she said""#)
     }
-    guard row.count > 0 || row.open < row.text.count || place == .behindQuote else { return false }
+    if place == .malformed(isInQuotes: true) { throw TableError(line: line, row.problem ?? "") }
+    guard row.problem != nil || row.count > 0 || row.open < row.text.count || place == .behindQuote else {
+      return false
+    }
     try endCell()
     isRowWhole = true
     return true
@@ -100,10 +111,21 @@ package struct RowReader: Sendable {
     case .quoted:
       if byte == Self.quote {
         (place, quoteEnd) = (.behindQuote, row.text.count)
+      } else if isVerbatim {
+        row.append(byte)
+        isAfterReturn = false
       } else {
         row.append(Self.feed)
         line += 1
       }
+    case .malformed(let isInQuotes):
+      guard byte != Self.feed, byte != Self.return else {
+        if isInQuotes { throw TableError(line: line, row.problem ?? "") }
+        return try takeBehindCell(byte)
+      }
+      if byte == Self.quote { place = .malformed(isInQuotes: !isInQuotes) }
+      row.append(byte)
+      guard row.text.count <= TableLimits.rowBytes else { throw tooLong() }
     case .behindQuote where byte == Self.quote && quoteEnd == row.text.count:
       row.append(byte)
       place = .quoted
@@ -131,7 +153,10 @@ package struct RowReader: Sendable {
       return false
     }
     // Blanks behind a quote are remembered: a quote behind them does not double the first one.
-    guard byte == 0x20 else { throw textBehindQuote() }
+    if byte != 0x20 {
+      guard recovers, quoteLine == line else { throw TableError(line: line, textBehindQuote) }
+      (row.problem, place) = (textBehindQuote, .malformed(isInQuotes: byte == Self.quote))
+    }
     row.append(byte)
     return false
   }
@@ -150,10 +175,8 @@ package struct RowReader: Sendable {
     return TableError(line: row.line, "a row is at most 1 MiB\(cause)")
   }
 
-  private func textBehindQuote() -> TableError {
-    TableError(
-      line: line,
-      "text stands behind the closing quote of cell \(row.count + 1). A quote inside a quoted cell is "
-        + #"written twice: "5"" pipe""#)
+  private var textBehindQuote: String {
+    "text stands behind the closing quote of cell \(row.count + 1). A quote inside a quoted cell is "
+      + #"written twice: "5"" pipe""#
   }
 }

@@ -15,50 +15,74 @@ struct RowSource: Sendable {
   private var lines: JSONRows
   /// Titles and headings that are still to come.
   private var rowsToPassOver: Int
-  private var value = JSONValue.null
-  private var url: [UInt8] = []
-  private var listHeading: String?
+  /// The current row, if it is JSON.
+  private(set) var value = JSONValue.null
+  private var listHeading: ArraySlice<UInt8>?
   /// Above the first URL, words are a heading.
   private var hasSeenURL = false
   /// Where each of the template's places finds its cell.
   private var indexes: [Int] = []
-  private var decimals = DecimalMark()
+  private var decimals: DecimalMark
+  private let origin: TextOrigin
+  /// The keys of `allCells`.
+  private var cellNames: [String] = []
+  /// Whether each line of a list must be a URL: `http://{{1}}/` takes any value.
+  private var needsURLs = true
+  /// Why the current row is invalid, whatever the template makes of it.
+  private(set) var problem: String?
   /// Nothing but its looks says that the first row has headings.
   private let guessesHeadings: Bool
 
+  /// - Parameter isNamedTable: the file's name says that it is a table, so a list's heading names its column.
   init(
-    _ kind: FileKind, _ coding: TextCoding, _ text: ArraySlice<UInt8>, _ isWhole: Bool, names: [Place],
-    _ hasNoHeadings: Bool = false
+    _ kind: FileKind, _ coding: TextCoding, _ origin: TextOrigin, _ text: ArraySlice<UInt8>, _ isWhole: Bool,
+    names: [Place], hasNoHeadings: Bool, isNamedTable: Bool
   ) throws(TableError) {
-    (self.kind, self.coding, reader, lines) = (kind, coding, TextReader(coding), JSONRows(text))
+    (self.kind, self.coding, self.origin, reader) = (kind, coding, origin, TextReader(coding))
+    lines = kind == .rows ? JSONRows(text, width: names.compactMap(\.number).max() ?? 0) : JSONRows()
+    decimals = DecimalMark(isPoint: origin == .sheet)
     var separator: UInt8?
     var shape: TableShape?
     switch kind {
-    case .json, .rows: break
+    case .json, .rows, .tasks: break
     case .lines: columns = Columns(headings: ["line"], areNamed: true)
-    case .list(let behind): (separator, listHeading) = (behind, URLList.heading(text, isWhole, behind))
+    case .list(let behind):
+      (separator, hasSeenURL) = (behind, hasNoHeadings || origin == .sitemap)
+      listHeading = hasSeenURL ? nil : URLList.heading(text, isWhole, behind)
     case .table(let separators):
-      let found = try TableShape(of: text, isWhole: isWhole, separators: separators, names: names, hasNoHeadings)
+      let found =
+        origin == .sheet
+        ? try TableShape(ofSheet: text, isWhole: isWhole, names: names, hasNoHeadings)
+        : try TableShape(of: text, isWhole: isWhole, separators: separators, names: names, hasNoHeadings)
       (shape, separator, columns) = (found, found.separator, found.columns)
     }
     self.shape = shape
     guessesHeadings = !names.isEmpty && names.allSatisfy { $0.number != nil }
     cells = RowReader(separator: separator)
+    (cells.isVerbatim, cells.recovers) = (origin != .file, true)
     rowsToPassOver = shape.map { $0.rowsAbove + ($0.columns.areNamed ? 1 : 0) } ?? 0
+    cellNames = columns.uniqueNames(count: columns.headings.count)
+    if isNamedTable, let listHeading { cellNames = [Heading.normal(listHeading)] }
   }
 
   var isRecoded: Bool { coding.name != nil }
 
   /// Of the row that `next` found, in the file.
-  var line: Int { kind == .rows ? lines.rowLine : cells.row.line }
+  var line: Int { isJSON ? lines.rowLine : cells.row.line }
+
+  /// Where the user finds the current row.
+  var position: String { "\(origin.unit) \(line)" + (lines.isDocument ? " (row \(lines.rowNumber))" : "") }
+
+  private var isJSON: Bool { kind == .rows || kind == .tasks }
 
   mutating func find(_ places: [Place]) throws(TableError) {
     guard shape != nil || isList || kind == .lines else { return }
     indexes = []
+    needsURLs = places.isEmpty || places.contains { $0.isAddress || $0.column == "url" }
     for place in places { indexes.append(try columns.index(of: place)) }
   }
 
-  private var isList: Bool { if case .list = kind { true } else { false } }
+  var isList: Bool { if case .list = kind { true } else { false } }
 
   // MARK: Reading
 
@@ -81,19 +105,21 @@ struct RowSource: Sendable {
 
   /// Whether there is another row that makes something.
   mutating func next() throws(TableError) -> Bool {
-    if kind == .rows {
+    problem = nil
+    if isJSON {
       if let row = try lines.next(in: text, at: &place) { return keep(row) }
       try checkText(line: nil)
       return isEnding ? try lines.end().map { keep($0) } ?? false : false
     }
-    while try cells.next(in: text, at: &place) { if try counts() { return true } }
+    while try cells.next(in: text, at: &place) { if counts() { return true } }
     try checkText(line: cells.currentLine)
     guard isEnding, try cells.end() else { return false }
-    return try counts()
+    return counts()
   }
 
   private mutating func keep(_ row: JSONValue) -> Bool {
-    value = row
+    (value, problem) = (row, lines.problem)
+    if kind == .rows, SecretReference.occurrences(in: row) > 0 { problem = SecretReference.refusal }
     return true
   }
 
@@ -106,52 +132,67 @@ struct RowSource: Sendable {
         + "as the file's beginning is: the file mixes two codings, or is damaged. Save it anew as UTF-8")
   }
 
-  private mutating func counts() throws(TableError) -> Bool {
+  /// Whether the current record is a row, valid or not, and not a heading, a comment or empty.
+  private mutating func counts() -> Bool {
     guard rowsToPassOver == 0 else {
       rowsToPassOver -= 1
       return false
     }
-    if kind == .lines { return !Blank.trimmed(cells.row[0]).isEmpty }
-    if isList { return try countsAsURL() }
-    let filled = cells.row.filledCount
-    guard filled > 0 else { return false }
-    guard filled <= shape?.mostCells ?? .max else {
-      throw TableError(
-        line: line,
-        "the row has \(filled) cells and the headings are \(shape?.mostCells ?? 0): a cell that holds "
-          + "a \(Self.noun(of: cells.separator)) stands in quotes")
+    if isList {
+      guard countsInList() else { return false }
+    } else {
+      let filled = cells.row.filledCount
+      guard filled > 0 else { return false }
+      if let most = shape?.mostCells, filled > most {
+        problem =
+          "the row has \(filled) cells and the headings are \(most): a cell that contains a "
+          + "\(Self.noun(of: cells.separator)) must be quoted"
+      }
     }
+    if SecretReference.occurrences(in: cells.row.text[...]) > 0 { problem = SecretReference.refusal }
+    problem = cells.row.problem ?? problem
     return true
   }
 
-  private mutating func countsAsURL() throws(TableError) -> Bool {
+  private mutating func countsInList() -> Bool {
     let isFirst = !hasSeenURL
-    switch URLLine(cells.row[0]) {
-    case .passedOver: return false
-    case .url(let found):
-      (url, hasSeenURL) = (found, true)
-      return true
-    case .refused(let why):
-      hasSeenURL = true
-      if isFirst, URLList.isHeading(cells.row[0]) { return false }
-      throw TableError(line: line, "\(why). Mend it, or begin the line with # to pass it over")
+    if plainURL == nil {
+      switch URLLine(cells.row[0]) {
+      case .url: break
+      case .passedOver:
+        // A sitemap has no comments, and a row is not empty if a later cell is filled.
+        guard origin == .sitemap || Blank.isAll(cells.row[0]) && cells.row.filledCount > 0 else { return false }
+        problem = "the URL is missing"
+      case .refused(let why):
+        hasSeenURL = true
+        if isFirst, URLList.isHeading(cells.row[0]) { return false }
+        if needsURLs { problem = why }
+      }
     }
+    hasSeenURL = true
+    return true
   }
 
   // MARK: What a row holds
 
+  /// The current row, if all of it is one plain URL.
+  var plainURL: ArraySlice<UInt8>? { cells.row.count == 1 && RequestURL.isPlain(cells.row[0]) ? cells.row[0] : nil }
+
+  /// The key of a list's only column in `allCells`.
+  var listColumn: String { cellNames.first ?? "url" }
+
   /// A list of what the row has for each place.
-  func values(for places: [Place]) throws(TableError) -> JSONValue {
+  ///
+  /// - Parameter first: the index of the first of these places among those given to `find`.
+  func values(for places: [Place], from first: Int = 0) throws(TableError) -> JSONValue {
     var writer = JSONWriter(appendingTo: [UInt8(ascii: "[")])
     for (number, place) in places.enumerated() {
       switch kind {
-      case .json: break
-      case .lines: try RowFiller.write(Blank.trimmed(cells.row[0]), for: place, decimals, into: &writer)
-      case .list: try RowFiller.write(url[...], for: place, decimals, into: &writer)
-      case .table:
-        try RowFiller.write(TextMark.removed(from: cells.row[indexes[number]]), for: place, decimals, into: &writer)
+      case .json, .tasks: break
+      case .lines, .list: try RowFiller.write(Blank.trimmed(cells.row[0]), for: place, decimals, into: &writer)
+      case .table: try RowFiller.write(cell(indexes[first + number]), for: place, decimals, into: &writer)
       case .rows:
-        guard let cell = value.cell(place.column, number: place.number) else {
+        guard lines.problem == nil, let cell = value.cell(place.column, number: place.number) else {
           throw TableError(.content, "the row has no '\(place.column)'")
         }
         try RowFiller.write(cell, for: place, decimals, into: &writer)
@@ -160,17 +201,37 @@ struct RowSource: Sendable {
     return JSONValue(trusted: (writer.bytes + [UInt8(ascii: "]")])[...])
   }
 
+  private func cell(_ index: Int) -> ArraySlice<UInt8> {
+    origin == .file ? TextMark.removed(from: cells.row[index]) : cells.row[index]
+  }
+
+  /// The row as an object, with every cell as it was written.
+  var allCells: JSONValue {
+    if value.kind == .object { return .writing { $0.value(value) } }
+    return .object { writer in
+      if isJSON {
+        guard let elements = value.elements else { return value.isNull ? () : writer.member("url", value) }
+        for (index, element) in elements.enumerated() { writer.member("\(index + 1)", element) }
+        return
+      }
+      let count = cells.row.filledCount
+      let names =
+        count > cellNames.count ? Columns(headings: cellNames, areNamed: true).uniqueNames(count: count) : cellNames
+      for (index, name) in names.enumerated() { writer.member(name, String(decoding: cells.row[index], as: UTF8.self)) }
+    }
+  }
+
   /// The row as a pool's item.
   func writeItem(_ writer: inout JSONWriter) {
     switch kind {
-    case .json, .rows: writer.value(value)
+    case .json, .rows, .tasks: writer.value(value)
     // As it stands: a pool's template may put something before it.
     case .list, .lines: writer.string(String(decoding: Blank.trimmed(cells.row[0]), as: UTF8.self))
     case .table:
       writer.object { writer in
         for number in 0..<max(columns.headings.count, cells.row.filledCount) {
           let heading = number < columns.headings.count ? columns.headings[number] : ""
-          let cell = TextMark.removed(from: cells.row[number])
+          let cell = cell(number)
           guard !heading.isEmpty || !cell.isEmpty else { continue }
           writer.member(heading.isEmpty ? "\(number + 1)" : heading, String(decoding: cell, as: UTF8.self))
         }
@@ -198,35 +259,64 @@ extension RowSource {
   /// The first row of JSON, for the names that it has.
   func firstValue(_ text: ArraySlice<UInt8>, _ isWhole: Bool) throws(TableError) -> JSONValue? {
     var (lines, next) = (lines, text.startIndex)
-    if let row = try lines.next(in: text, at: &next) { return row }
-    return isWhole || lines.isDocument ? try lines.end() : nil
+    while let row = try lines.next(in: text, at: &next) { if lines.problem == nil { return row } }
+    let last = isWhole || lines.isDocument ? try lines.end() : nil
+    return lines.problem == nil ? last : nil
   }
 
-  func missingTemplate(_ text: ArraySlice<UInt8>) -> TableError {
-    let column = shape?.urlColumn ?? 0
-    let name = columns.headings.indices.contains(column) ? columns.headings[column] : ""
-    let example = #"--template '{"task":"http","args":{"url":"{{\#(name.isEmpty ? "\(column + 1)" : name)}}"}}'"#
-    guard let shape else {
-      return TableError(.usage, "rows need a template: say what to make of one, as in \(example)")
+  /// The placeholder for the column that holds the URLs, where no template names it.
+  ///
+  /// - Parameter first: the first row, if it is JSON.
+  func urlColumn(_ text: ArraySlice<UInt8>, _ first: JSONValue?) throws(TableError) -> String {
+    if kind == .rows { return try Self.urlColumn(of: first) }
+    guard let shape else { return "1" }
+    let named = columns.headings.indices.filter { Columns.namesURL(columns.headings[$0]) }
+    let isOnly = columns.headings.count == 1 && shape.hasURLs
+    let found = isOnly ? [0] : named.isEmpty ? shape.urlColumns : named
+    func placeholder(_ index: Int) -> String {
+      let heading = index < columns.headings.count ? columns.headings[index] : ""
+      let isUsable = !heading.contains { "{}|$".contains($0) } && (try? columns.index(of: Place(heading))) == index
+      return isUsable ? heading : "\(index + 1)"
     }
-    if shape.columns.headings.count < 2, shape.urlColumn == nil {
+    if found.count == 1 { return placeholder(found[0]) }
+    if columns.headings.count < 2 {
       let line = text.drop { Blank.isPlain($0) }.prefix { $0 != 0x0a && $0 != 0x0d }
-      return TableError(
+      throw TableError(
         .content,
         "\(TableError.quoted(line)) is neither a URL, such as http://example.com/a, nor a task in JSON. Where each "
           + "line is a text of its own, {{line}} stands for it: --task TYPE --arg 'word={{line}}'")
     }
-    return TableError(
+    let cause =
+      found.isEmpty
+      ? "no column holds URLs" : "several columns may hold the URL (\(found.map(placeholder).joined(separator: ", ")))"
+    throw TableError(
       .usage,
-      "the file is \(table(shape)): say what to make of a row, as in \(example). If each line is a URL as it "
-        + "stands, say --format urls")
+      "the file is \(table(shape)), and \(cause): name one, as in \(Self.example(placeholder(found.first ?? 0))). If "
+        + "each whole line is a URL, pass --format urls")
+  }
+
+  private static func urlColumn(of row: JSONValue?) throws(TableError) -> String {
+    guard let row, row.kind == .object || row.kind == .array else { return "1" }
+    let cells =
+      row.members?.map { ($0.key.string, $0.value) } ?? (row.elements ?? []).enumerated().map { ("\($0 + 1)", $1) }
+    var found = cells.filter { cells.count == 1 || Columns.namesURL($0.0) }
+    if found.isEmpty { found = cells.filter { $0.1.string?.lowercased().hasPrefix("http") == true } }
+    guard found.count == 1 else {
+      throw TableError(.usage, "name the field that holds each row's URL, as in \(example(found.first?.0 ?? "url"))")
+    }
+    return found[0].0
+  }
+
+  private static func example(_ column: String) -> String {
+    #"--template '{"task":"http","args":{"url":"{{\#(column)}}"}}'"#
   }
 
   /// `a table of 3 columns parted by semicolons: url, name, amount`.
   private func table(_ shape: TableShape) -> String {
     let headings = shape.columns.headings.map { $0.isEmpty ? "(no heading)" : $0 }
     let count = headings.count == 1 ? "1 column" : "\(headings.count) columns"
-    let parted = shape.separator.map { _ in " parted by \(Self.noun(of: shape.separator))s" } ?? ""
+    let parted =
+      (origin == .file ? shape.separator : nil).map { _ in " parted by \(Self.noun(of: shape.separator))s" } ?? ""
     let more = headings.count > 8 ? ", …" : ""
     return "a table\(codingNote) of \(count)\(parted)"
       + (shape.columns.areNamed ? ": \(headings.prefix(8).joined(separator: ", "))\(more)" : " without headings")
@@ -246,8 +336,13 @@ extension RowSource {
 
   var note: String? {
     switch kind {
-    case .json: return isRecoded ? "JSON\(codingNote)" : nil
-    case .list: return "a list of URLs\(codingNote)" + (listHeading.map { " below the heading \($0)" } ?? "")
+    case .json, .tasks: return isRecoded ? "JSON\(codingNote)" : nil
+    case .list:
+      if origin == .sitemap { return "a sitemap" }
+      return "a list\(needsURLs ? " of URLs" : "")\(codingNote)"
+        + (listHeading.map {
+          " below the heading \(TableError.quoted($0))" + (needsURLs ? "" : " (else: --no-headings)")
+        } ?? "")
     case .lines: return "lines of text\(codingNote)"
     case .rows: return "rows of JSON\(codingNote)"
     case .table:

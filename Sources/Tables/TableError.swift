@@ -9,18 +9,26 @@ package struct TableError: Error, Equatable, Sendable, CustomStringConvertible {
     case content
     /// It is in a code page that nobody can tell: whoever has it can.
     case charset
+    /// The file was read to its end, and only the lines in `invalid` are wrong.
+    case invalidLines
   }
 
-  package let code: Code
+  package private(set) var code: Code
   package let text: String
+  /// All invalid lines that were found up to this error.
+  package private(set) var invalid = InvalidLines()
 
   /// Cells may hold line breaks, and a message is a line.
   package init(_ code: Code = .content, _ text: String) { (self.code, self.text) = (code, text.printable) }
 
   package init(line: Int, _ text: String) { self.init(.content, "line \(line): \(text)") }
 
-  /// The same with its place, where that was not known.
-  func at(line: Int) -> TableError { TableError(code, "line \(line), \(text)") }
+  /// - Parameter fatal: what ended the reading before the end of the file.
+  init(_ invalid: InvalidLines, fatal: TableError? = nil) {
+    self = fatal ?? TableError(.content, invalid.first.first ?? "")
+    if fatal == nil { code = .invalidLines }
+    self.invalid = invalid
+  }
 
   package var description: String { text }
 

@@ -5,6 +5,8 @@ package struct TableRow: Sendable {
   private var ends: [Int] = []
   /// Where the row begins in the file, from 1, as editors count.
   var line = 1
+  /// Why the cells cannot be told apart; nil for a well-formed row.
+  var problem: String?
 
   init() {}
 
@@ -38,6 +40,7 @@ package struct TableRow: Sendable {
   mutating func cut(to count: Int) { text.removeLast(text.count - count) }
 
   mutating func clear() {
+    problem = nil
     text.removeAll(keepingCapacity: true)
     ends.removeAll(keepingCapacity: true)
   }

@@ -6,8 +6,10 @@ struct TableShape: Sendable {
   let columns: Columns
   /// Of a row with more cells, one was cut in two.
   let mostCells: Int
-  /// The first column that has a URL, from 0.
-  let urlColumn: Int?
+  /// The columns whose first cell is a URL, from 0. Bare hosts count only if no cell has a scheme.
+  let urlColumns: [Int]
+  /// Whether any of the first rows begins with a URL.
+  let hasURLs: Bool
 
   static let separators: [UInt8] = [UInt8(ascii: "\t"), UInt8(ascii: ";"), UInt8(ascii: "|"), UInt8(ascii: ",")]
 
@@ -43,11 +45,20 @@ struct TableShape: Sendable {
     self = try Self.shape(isParted ? best ?? alone : alone, names, above: 0, hasNoHeadings)
   }
 
+  /// For the CSV that a sheet was converted to: see `TextOrigin`.
+  init(ofSheet text: ArraySlice<UInt8>, isWhole: Bool, names: [Place], _ hasNoHeadings: Bool = false) throws(TableError)
+  {
+    self = try Self.shape(Sample(text, isWhole, UInt8(ascii: ","), isSheet: true), names, above: 0, hasNoHeadings)
+  }
+
   private init(_ sample: Sample, above: Int, _ row: Int, _ columns: Columns) {
     (separator, rowsAbove, self.columns) = (sample.separator, above + row, columns)
-    mostCells = columns.areNamed ? sample.rows[row].count : TableLimits.columns
+    mostCells = columns.areNamed && !sample.isSheet ? sample.rows[row].count : TableLimits.columns
     let cells = sample.rows.dropFirst(columns.areNamed ? row + 1 : row).first { $0.filledCount > 0 }?.cells ?? []
-    urlColumn = cells.firstIndex { URLLine.isMeant($0) }
+    let meant = cells.indices.filter { URLLine.isMeant(cells[$0]) }
+    let complete = meant.filter { cells[$0].offset(after: "://") != nil }
+    urlColumns = complete.isEmpty ? meant : complete
+    hasURLs = sample.rows.contains { URLLine.isMeant($0[0]) }
   }
 
   /// `sep=;` in the first line, which Excel obeys and does not show.
@@ -66,14 +77,18 @@ struct TableShape: Sendable {
     let start = sample.start
     guard sample.rows.indices.contains(start) else { throw TableError(.content, "there is no row in it") }
     var row = hasNoHeadings ? start : sample.headings(named) ?? start
-    let isData = hasNoHeadings || named.isEmpty && (sample.isData(row) || sample.isLikeOthers(row))
+    let isData =
+      hasNoHeadings || named.isEmpty && (sample.isData(row) || sample.isLikeOthers(row) || sample.hasHost(row))
     // Without headings there are no titles either: a row with fewer cells is a row.
     if isData {
-      row = (0..<row).first { sample.rows[$0].filledCount > 0 && (hasNoHeadings || sample.isData($0)) } ?? row
+      row =
+        (0..<row).first {
+          sample.rows[$0].filledCount > 0 && (hasNoHeadings || sample.isData($0) || sample.hasHost($0))
+        } ?? row
     }
     // More cells than headings are a mistake of that row.
     let widest = sample.rows[row...].map(\.filledCount).max() ?? 0
-    let width = isData ? widest : min(widest, sample.rows[row].count)
+    let width = isData || sample.isSheet ? widest : min(widest, sample.rows[row].count)
     // Cells without a heading count as columns where anything stands in them.
     let headings = (0..<width).map { isData ? "" : Heading.normal(sample.rows[row][$0]) }
     let columns = Columns(headings: headings, areNamed: !isData)
@@ -85,10 +100,12 @@ struct TableShape: Sendable {
 /// The first rows as one separator parts them.
 private struct Sample {
   let separator: UInt8?
+  /// Its cells cannot have been split by mistake, so one without a heading is a column too.
+  let isSheet: Bool
   private(set) var rows: [TableRow] = []
 
-  init(_ text: ArraySlice<UInt8>, _ isWhole: Bool, _ separator: UInt8?) {
-    self.separator = separator
+  init(_ text: ArraySlice<UInt8>, _ isWhole: Bool, _ separator: UInt8?, isSheet: Bool = false) {
+    (self.separator, self.isSheet) = (separator, isSheet)
     var reader = RowReader(separator: separator)
     var next = text.startIndex
     // What is broken further below is told when it is read.
@@ -137,12 +154,21 @@ private struct Sample {
   func isLikeOthers(_ row: Int) -> Bool {
     let cells = rows[row].cells.map { Blank.trimmed($0) }
     if cells.contains(where: Self.isMail) { return true }
+    if cells.contains(where: { Columns.namesURL(Heading.normal($0)) }) { return false }
     let below = rows[(row + 1)...].lazy.filter { $0.filledCount > 0 }.prefix(3)
     let numbered = cells.indices.filter { cells[$0].contains { $0 &- 0x30 < 10 } && !Self.isYear(cells[$0]) }
     return !numbered.isEmpty && !below.isEmpty
       && numbered.allSatisfy { column in
         below.allSatisfy { Self.pattern(of: Blank.trimmed($0[column])) == Self.pattern(of: cells[column]) }
       }
+  }
+
+  /// A heading such as `value.status` looks like a host too, but the cells below it do not.
+  func hasHost(_ row: Int) -> Bool {
+    let below = rows[(row + 1)...].filter { $0.filledCount > 0 }.prefix(3)
+    return (0..<rows[row].count).contains { column in
+      URLLine.isMeant(rows[row][column]) && (below.isEmpty || below.contains { URLLine.isMeant($0[column]) })
+    }
   }
 
   private static func isMail(_ cell: ArraySlice<UInt8>) -> Bool {

@@ -1,5 +1,5 @@
 import Batch
-import JSON
+package import JSON
 
 /// Makes tasks of a file as it is read: of a list of URLs, of the rows of a table, of rows in JSON. Or a pool's items.
 ///
@@ -16,7 +16,26 @@ package struct TaskMaker: Sendable {
     /// A pool takes each row as an object, and each line of a list as a text.
     package var makesItems = false
 
+    /// An invalid line becomes a task that fails with `bad_arguments`, and the file is not refused.
+    package var skipsInvalid = false
+    /// Each task's `meta` is an object of all cells of its row.
+    package var keepsColumns = false
+    /// A partial task for what the template or task does not set. Its `args` apply only to `http` tasks.
+    package var defaults: JSONValue?
+    /// The same, but it wins over the template or task.
+    package var overrides: JSONValue?
+
     package init() {}
+
+    /// Whether the tasks of a JSON file must be parsed, and cannot be sent as they are.
+    var rewritesTasks: Bool { !makesItems && (skipsInvalid || defaults != nil || overrides != nil) }
+
+    /// Whether a file in UTF-8 that begins with this line of JSON can certainly be sent as it is.
+    package func passesThrough(_ head: ArraySlice<UInt8>) -> Bool {
+      guard template == nil, !rewritesTasks, format == .auto || format == .tasks else { return false }
+      let text = Blank.trimmed(head)
+      return makesItems || format == .tasks || text.first == UInt8(ascii: "{") && !JSONRows.holdsURLs(text)
+    }
   }
 
   /// What the file is taken for, as the end of a sentence; nil for JSON that is sent as it is.
@@ -24,8 +43,8 @@ package struct TaskMaker: Sendable {
   /// Tasks or items that were made.
   package private(set) var count = 0
   /// Whether the file's own bytes can be sent.
-  package var changesNothing: Bool { source.kind == .json && !source.isRecoded }
-  /// JSON in another coding than JSON's: it may as well be a document.
+  package var changesNothing: Bool { source.kind == .json && !source.isRecoded && taskFile == nil }
+  /// Whether `next` gives the file's JSON text in UTF-8, which may be a document, and not tasks.
   package var isText: Bool { source.kind == .json }
 
   /// The text's beginning in UTF-8.
@@ -36,71 +55,84 @@ package struct TaskMaker: Sendable {
 
   private let pieceBytes: Int
   private var source: RowSource
-  private var filler: RowFiller?
-  private let makesItems: Bool
+  /// nil for items and task files.
+  private var rowTasks: RowTasks?
+  private var taskFile: TaskFile?
+  private let skipsInvalid: Bool
+  private var hasEnded = false
+
+  /// The invalid lines so far.
+  package private(set) var invalid = InvalidLines()
 
   /// - Parameters:
   ///   - head: the file's first bytes, `TableLimits.headBytes` of them unless it `isWhole`.
   ///   - name: the file's.
-  package init(_ order: Order, name: String, head: ArraySlice<UInt8>, isWhole: Bool) throws(TableError) {
-    let coding = try TextCoding(of: head, isWhole: isWhole)
+  package init(
+    _ order: Order, name: String, origin: TextOrigin = .file, head: ArraySlice<UInt8>, isWhole: Bool
+  ) throws(TableError) {
+    let coding = origin == .file ? try TextCoding(of: head, isWhole: isWhole) : .utf8
     var reader = TextReader(coding)
     let text = reader.read(head, isLast: isWhole)
-    let kind = FileKind(
-      order.format, name: name, text: text, isWhole: isWhole, template: order.template, makesItems: order.makesItems)
+    let layers = TaskLayers(defaults: order.defaults, overrides: order.overrides)
+    let template = order.makesItems ? nil : try RowTemplate.merged(order.template, layers)
+    let kind = FileKind(order, name: name, origin: origin, text: text, isWhole: isWhole, template: template)
     pieceBytes = order.isOneByOne ? 1 : TableLimits.pieceBytes
-    (makesItems, self.head) = (order.makesItems, kind == .json ? Array(text) : [])
-    source = try RowSource(kind, coding, text, isWhole, names: order.template?.needed ?? [], order.hasNoHeadings)
-    let columns = source.columns
-    switch kind {
-    case .json: break
-    case .lines:
-      filler = try order.template.map { template throws(TableError) in try RowFiller(template) { columns.has($0) } }
-    case .list:
-      guard !makesItems else { break }
-      filler = try RowFiller(try RowTemplate.fetching(order.template)) { columns.has($0) }
-    case .table:
-      if makesItems {
-        try columns.checkNames()
-        if order.format == .auto, columns.headings.count < 2, !FileKind.isSheet(name) {
-          throw TableError(
-            .usage,
-            "these lines are neither URLs nor a table: write each as JSON, \"ann\", or say --format csv if the first "
-              + "line is a heading")
-        }
-      } else {
-        guard let template = order.template else { throw source.missingTemplate(text) }
-        filler = try RowFiller(template.namedByURL()) { columns.has($0) }
+    (skipsInvalid, self.head) = (order.skipsInvalid && !order.makesItems, kind == .json ? Array(text) : [])
+    let isNamedTable = origin == .sheet || FileKind.isSheet(name)
+    var source = try RowSource(
+      kind, coding, origin, text, isWhole, names: template?.needed ?? [], hasNoHeadings: order.hasNoHeadings,
+      isNamedTable: isNamedTable)
+    if kind == .json || kind == .tasks {
+      if order.rewritesTasks, !isWhole || !Blank.isAll(text) { taskFile = try TaskFile(layers) }
+    } else if let template {
+      rowTasks = try RowTasks(template, order, &source, text, isWhole)
+    } else if case .table = kind {
+      try source.columns.checkNames()
+      if order.format == .auto, source.columns.headings.count < 2, !isNamedTable {
+        throw TableError(
+          .usage,
+          "these lines are neither URLs nor a table: write each as JSON, \"ann\", or say --format csv if the first "
+            + "line is a heading")
       }
-    case .rows:
-      let first = try source.firstValue(text, isWhole)
-      guard makesItems || order.template != nil else { throw source.missingTemplate(text) }
-      filler = try order.template.map { template throws(TableError) in
-        try RowFiller(template.namedByURL()) { first?.cell($0.column, number: $0.number) != nil }
-      }
-      try filler?.check(first)
     }
-    try source.find(filler?.places ?? [])
-    source.learnDecimals(text, filler?.places ?? [])
-    note = source.note
+    (self.source, note) = (source, source.note)
   }
 
   /// Only when `next` has given nil.
   package mutating func take(_ bytes: [UInt8]) { source.take(bytes[...]) }
 
   /// Nothing follows.
-  package mutating func end() { source.end() }
+  package mutating func end() {
+    source.end()
+    hasEnded = true
+  }
 
   /// Tasks or items, each a line; nil when more of the file is needed.
+  ///
+  /// - Throws: after `end`, all invalid lines together, unless they are skipped. From the first one on, the file is
+  ///   only validated and no task is returned.
   package mutating func next() throws(TableError) -> [UInt8]? {
     if isText { return try source.nextText() }
     var writer = JSONWriter()
-    while writer.bytes.count < pieceBytes, try source.next() {
-      do throws(TableError) { try write(&writer) } catch { throw error.at(line: source.line) }
+    while writer.bytes.count < pieceBytes, try nextRow() {
+      write(&writer)
       writer.endLine()
       count += 1
+      if isRefused { writer.bytes.removeAll(keepingCapacity: true) }
     }
+    if isRefused, hasEnded { throw TableError(invalid) }
     return writer.bytes.isEmpty ? nil : writer.bytes
+  }
+
+  /// A JSON document with the defaults and overrides applied to its tasks. Text that is not JSON is returned as it is.
+  package mutating func merged(document text: [UInt8]) throws(TableError) -> [UInt8] {
+    guard let taskFile, let document = try? JSONValue.parse(text) else { return text }
+    let merged = taskFile.document(document, in: text) { task, problem in
+      invalid.record(problem)
+      return InvalidTask.make(problem, id: task["id"], meta: task["meta"])
+    }
+    if isRefused { throw TableError(invalid) }
+    return Array(merged.bytes)
   }
 
   /// Why a coordinator would refuse the task; nil for a good one.
@@ -111,8 +143,34 @@ package struct TaskMaker: Sendable {
     } catch { return "\(error.pointer)\(error.pointer.tokens.isEmpty ? "" : ": ")\(error.detail)" }
   }
 
-  private mutating func write(_ writer: inout JSONWriter) throws(TableError) {
-    guard let filler else { return source.writeItem(&writer) }
-    writer.value(try filler.task(of: try source.values(for: filler.places)))
+  private var isRefused: Bool { invalid.count > 0 && !skipsInvalid }
+
+  private mutating func nextRow() throws(TableError) -> Bool {
+    do throws(TableError) { return try source.next() } catch {
+      throw isRefused ? TableError(invalid, fatal: error) : error
+    }
+  }
+
+  private mutating func write(_ writer: inout JSONWriter) {
+    if let problem = source.problem { return reject(problem, &writer) }
+    do throws(TableError) {
+      if let rowTasks {
+        try rowTasks.write(source, to: &writer)
+      } else if let taskFile {
+        writer.value(try taskFile.task(source.value))
+      } else {
+        source.writeItem(&writer)
+      }
+    } catch { reject(error.text, &writer) }
+  }
+
+  private mutating func reject(_ cause: String, _ writer: inout JSONWriter) {
+    let problem = TableError(.content, "\(source.position)\(cause.hasPrefix("column ") ? "," : ":") \(cause)").text
+    invalid.record(problem)
+    guard skipsInvalid else { return }
+    guard let rowTasks else {
+      return writer.value(InvalidTask.make(problem, id: source.value["id"], meta: source.value["meta"]))
+    }
+    writer.value(InvalidTask.make(problem, id: rowTasks.id(source), meta: rowTasks.meta(source)))
   }
 }

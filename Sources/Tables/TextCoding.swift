@@ -57,11 +57,13 @@ package enum TextCoding: Equatable, Sendable {
 
   private static func refuseWorkbooks(_ head: ArraySlice<UInt8>) throws(TableError) {
     if head.starts(with: [0x50, 0x4b, 0x03, 0x04]) {
-      throw TableError(
-        .content, "this is a workbook (.xlsx, .ods, .numbers) or another zip archive: save the sheet as CSV UTF-8")
+      throw TableError(.content, "this is a workbook or zip archive inside another archive: extract it first")
     }
     if head.starts(with: [0xd0, 0xcf, 0x11, 0xe0]) {
-      throw TableError(.content, "this is an old Excel workbook (.xls): save the sheet as CSV UTF-8")
+      throw TableError(
+        .content,
+        "this is an old Excel workbook (.xls) or an encrypted one: save it as .xlsx "
+          + "without a password, or as CSV UTF-8")
     }
   }
 

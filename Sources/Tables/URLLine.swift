@@ -8,6 +8,10 @@ enum URLLine: Equatable {
 
   /// Without a scheme, what is plainly a host gets `http://`, as in browsers' address lines and in curl.
   init(_ line: ArraySlice<UInt8>) {
+    if RequestURL.isPlain(line) {
+      self = .url(Array(line))
+      return
+    }
     let text = Blank.trimmed(line)
     guard let first = text.first, first != UInt8(ascii: "#") else {
       self = .passedOver
@@ -30,7 +34,7 @@ enum URLLine: Equatable {
     }
     let rest = text.starts(with: [Self.slash, Self.slash]) ? text.dropFirst(2) : text
     guard Self.isPlainlyHost(Self.authority(rest)) else {
-      self = .refused("\(Self.quoted(text)) is no URL such as http://example.com/a")
+      self = .refused("\(Self.quoted(text)) is not a valid URL such as http://example.com/a")
       return
     }
     self = .url(Self.http + [UInt8(ascii: ":"), Self.slash, Self.slash] + rest)
@@ -66,7 +70,7 @@ enum URLLine: Equatable {
   }
 
   /// For a message, which says that there was something.
-  private static func quoted(_ text: ArraySlice<UInt8>) -> String {
+  static func quoted(_ text: ArraySlice<UInt8>) -> String {
     // A mail address is none.
     guard let user = userInfo(of: text), user.lowerBound > text.startIndex || text[user].contains(UInt8(ascii: ":"))
     else { return TableError.quoted(text) }
@@ -83,7 +87,7 @@ enum URLLine: Equatable {
   }
 
   /// Anything that does not part cells: names in other scripts, user and password, addresses.
-  private static func isHost(_ text: ArraySlice<UInt8>) -> Bool {
+  static func isHost(_ text: ArraySlice<UInt8>) -> Bool {
     !text.isEmpty && text.allSatisfy { $0 > 0x20 && !partings.contains($0) }
   }
 

@@ -104,7 +104,9 @@ import Testing
     }
     #expect(name?.status == .usage && name?.text.contains("did you mean {{url}}?") == true, "\(name?.text ?? "")")
     let row = #expect(throws: Failure.self) { try sent(file: Array("http://a/\nhello\n".utf8)) }
-    #expect(row?.status == .failed && row?.text.contains(": line 2: 'hello' is no URL") == true, "\(row?.text ?? "")")
+    #expect(
+      row?.status == .failed && row?.text.contains(": line 2: 'hello' is not a valid URL") == true, "\(row?.text ?? "")"
+    )
     let none = #expect(throws: Failure.self) {
       try sent("--template", #"{"task":"echo","args":"{{b}}"}"#, file: Array("url,b\n,\n".utf8))
     }

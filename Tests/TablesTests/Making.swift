@@ -12,7 +12,28 @@ func made(
   order.format = format
   order.template = try template.map { text throws(TableError) in try RowTemplate(try! JSONValue.parse(text)) }
   order.makesItems = items
-  var maker = try TaskMaker(order, name: name, head: file[...], isWhole: true)
+  return try made(file, order, as: name, pieces: pieces)
+}
+
+func json(_ text: String) -> JSONValue { try! JSONValue.parse(text) }
+
+func order(_ template: String? = nil, _ change: (inout TaskMaker.Order) -> Void = { _ in }) -> TaskMaker.Order {
+  var order = TaskMaker.Order()
+  order.template = template.map { try! RowTemplate(json($0)) }
+  change(&order)
+  return order
+}
+
+func tasks(_ text: String, _ order: TaskMaker.Order = order(), as name: String = "file") throws -> [JSONValue] {
+  try made(Array(text.utf8), order, as: name).lines.map(json)
+}
+
+func urls(_ tasks: [JSONValue]) -> [String?] { tasks.map { $0["args"]?["url"]?.string } }
+
+func made(
+  _ file: [UInt8], _ order: TaskMaker.Order, as name: String = "file", origin: TextOrigin = .file, pieces: Int = 1 << 20
+) throws(TableError) -> (lines: [String], note: String?) {
+  var maker = try TaskMaker(order, name: name, origin: origin, head: file[...], isWhole: true)
   var out: [UInt8] = []
   for start in stride(from: 0, to: file.count, by: pieces) {
     maker.take(Array(file[start..<min(start + pieces, file.count)]))

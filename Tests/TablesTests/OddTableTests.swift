@@ -68,7 +68,7 @@ import Testing
     func why(_ text: String) -> String {
       refusal { () throws(TableError) in _ = try made(Array(text.utf8), nil).lines }
     }
-    #expect(why("http//a.example/1\nhttp://a.example/2\n").hasPrefix("line 1: 'http//a.example/1' is no URL"))
+    #expect(why("http//a.example/1\nhttp://a.example/2\n").hasPrefix("line 1: 'http//a.example/1' is not a valid URL"))
     #expect(why("http://a.example/1\nhttp://a.example/2 http://a.example/3\n").contains("line 2"))
   }
 

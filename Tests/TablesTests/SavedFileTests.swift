@@ -93,7 +93,7 @@ import Testing
     #expect(
       try note(Array("http://a/;x\nhttp://b/;y".utf8), "x.csv")
         == "a table of 2 columns parted by semicolons without headings")
-    #expect(try note(Array("http://a/\nhttp://b/".utf8)) == "a list of URLs")
+    #expect(try note(Array("http://a/\nhttp://b/".utf8)) == "a list")
     #expect(try note(Array("{\"a\":1}".utf8)) == "rows of JSON")
   }
 }

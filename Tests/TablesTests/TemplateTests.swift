@@ -24,12 +24,11 @@ import Testing
 
   @Test("reads a cell that is all of an http task's URL as a line of a list, and that cell elsewhere as it stands")
   func address() throws {
-    let file = Array("site,n\n example.com/a ,1\nnone,2\n".utf8)
+    let file = Array("site,n\n example.com/a ,1\n".utf8)
     let template = #"{"task":"http","args":{"url":"{{site}}","json":{"url":"{{site}}"}}}"#
     #expect(
       try made(file, template, as: "x.csv").lines == [
-        #"{"task":"http","args":{"url":"http://example.com/a","json":{"url":" example.com/a "}},"id":"example.com/a"}"#,
-        #"{"task":"http","args":{"url":"none","json":{"url":"none"}},"id":"none"}"#,
+        #"{"task":"http","args":{"url":"http://example.com/a","json":{"url":" example.com/a "}},"id":"example.com/a"}"#
       ])
   }
 
@@ -79,7 +78,7 @@ import Testing
     let why = refusal { () throws(TableError) in
       _ = try made(Array("t,u\n5,1\n-1,1\n".utf8), #"{"task":"echo","timeout_s":"{{t|number}}"}"#)
     }
-    #expect(why.hasPrefix("line 3, /timeout_s: "), "\(why)")
+    #expect(why.hasPrefix("line 3: /timeout_s: "), "\(why)")
   }
 
   @Test("takes rows of JSON, a line each or all in one list, with their types")
@@ -97,7 +96,7 @@ import Testing
     let later = refusal { () throws(TableError) in
       _ = try made(Array("{\"a\":1}\n\n{\"b\":1}".utf8), #"{"task":"echo","args":"{{a}}"}"#)
     }
-    #expect(later == "line 3, the row has no 'a'", "\(later)")
+    #expect(later == "line 3: the row has no 'a'", "\(later)")
   }
 }
 

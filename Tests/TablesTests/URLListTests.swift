@@ -36,7 +36,7 @@ import Testing
       return
     }
     let why = refusal { () throws(TableError) in _ = try made(Array("http://a/\n\(line)\n".utf8)) }
-    #expect(why.hasPrefix("line 2: ") && why.contains("begin the line with #"), "\(why)")
+    #expect(why.hasPrefix("line 2: "), "\(why)")
   }
 
   @Test("names no task by a password that is in its URL")
@@ -82,7 +82,7 @@ import Testing
           #"{"task":"http","attempts":3,"id":"\#($0)","args":{"url":"\#($0)","method":"HEAD"}}"#
         })
     #expect(
-      try made(list, #"{"task":"echo","args":"{{url}}"}"#).lines[1] == #"{"task":"echo","args":"http://b.example"}"#)
+      try made(list, #"{"task":"echo","args":"{{url}}"}"#).lines[1] == #"{"task":"echo","args":"b.example"}"#)
   }
 
   @Test("{{1}} is the first cell where there are several, and else the URL")
@@ -90,12 +90,12 @@ import Testing
     let template = #"{"task":"echo","args":"{{1}}"}"#
     func first(_ text: String) throws(TableError) -> String? { try made(Array(text.utf8), template).lines.first }
     #expect(try first("http://a/,Ann\nhttp://b/,Bob\n") == #"{"task":"echo","args":"http://a/"}"#)
-    #expect(try first("# hosts\na.example\nb.example\n") == #"{"task":"echo","args":"http://a.example"}"#)
+    #expect(try first("# hosts\na.example\nb.example\n") == #"{"task":"echo","args":"a.example"}"#)
   }
 
-  @Test("a table without a template is refused with one that fits")
+  @Test("a table whose URL column is ambiguous is refused with a template that fits")
   func table() {
-    let why = refusal { () throws(TableError) in _ = try made(Array("name,link\nAnn,http://a/\n".utf8)) }
+    let why = refusal { () throws(TableError) in _ = try made(Array("link,url\nhttp://b/,http://a/\n".utf8)) }
     #expect(why.contains(#"--template '{"task":"http","args":{"url":"{{link}}"}}'"#), "\(why)")
     #expect(why.contains("--format urls"))
     let word = refusal { () throws(TableError) in _ = try made(Array("hello\nworld\n".utf8)) }

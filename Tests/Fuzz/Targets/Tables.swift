@@ -13,6 +13,11 @@ public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   order.format = FileFormat.allCases[Int(choice & 0xf) % FileFormat.allCases.count]
   order.makesItems = choice & 0x10 != 0
   if !order.makesItems, choice & 0x20 != 0 { order.template = choice & 0x40 == 0 ? byName : byPlace }
+  // The low bits choose among fewer formats than they could.
+  if choice & 0xf >= 6, !order.makesItems {
+    (order.skipsInvalid, order.keepsColumns) = (true, true)
+    order.defaults = try! JSONValue.parse(#"{"attempts":2,"args":{"headers":{"A":"b"}}}"#)
+  }
   let name = choice & 0x80 == 0 ? "file" : "file.csv"
   let whole = made(of: file, order, name, pieces: max(1, file.count))
   require(made(of: file, order, name, pieces: 1) == whole, "bytes one by one make something else")

@@ -1,0 +1,23 @@
+import Batch
+import JSON
+
+/// The task that replaces an invalid line under `--skip-invalid`, so that the line has an `error` result.
+enum InvalidTask {
+  static func make(_ message: String, id: JSONValue?, meta: JSONValue?) -> JSONValue {
+    // The line may be invalid because it is too long, and its replacement must not be.
+    let id = id.flatMap { $0.kind == .string && $0.bytes.count <= TaskLimits.bytes / 8 ? $0 : nil }
+    let meta = meta.flatMap { $0.bytes.count <= TaskLimits.bytes / 2 ? $0 : nil }
+    return .object { task in
+      task.member("task", "fail")
+      task.member("id", ifPresent: id.map(SecretReference.disarmed))
+      task.object("args") { args in
+        args.member("code", "bad_arguments")
+        args.member("message", SecretReference.disarmed(String(message.prefix(1_024))))
+      }
+      task.member("attempts", 1)
+      // Without a key of its own, a batch-wide "@host" would refuse a task that has no URL.
+      task.member("key", "invalid")
+      task.member("meta", ifPresent: meta.map(SecretReference.disarmed))
+    }
+  }
+}

@@ -1,0 +1,59 @@
+import HTTP
+import JSON
+
+/// Validates the URL of an `http` task before the task is submitted.
+enum RequestURL {
+  /// Why a node would refuse the task's URL; nil for a valid one, and for other types of task.
+  static func problem(of task: JSONValue) -> String? {
+    guard task["task"]?.isString("http") == true, let value = task["args"]?["url"] else { return nil }
+    if value.kind == .string, isPlain(value.bytes.dropFirst().dropLast()) { return nil }
+    guard let url = value.string.map({ Array($0.utf8) }) else { return "the URL is not a string" }
+    guard !Blank.isAll(url[...]) else { return "the URL is empty" }
+    // Only the node knows the complete URL.
+    guard SecretReference.occurrences(in: url[...]) == 0 else { return nil }
+    let cause: String
+    do throws(URLFlaw) {
+      let parts = try WrittenURL(url)
+      // `http://{{1}}/` makes this of a cell that has a scheme already, and it parses as the host `http`.
+      let hasTwoSchemes =
+        (parts.host.equals("http") || parts.host.equals("https")) && parts.rest.starts(with: "//".utf8)
+      if URLLine.isHost(parts.host), !hasTwoSchemes { return nil }
+      cause = hasTwoSchemes ? "it has two schemes" : "its host contains a space or a separator"
+    } catch { cause = error.text }
+    return "\(URLLine.quoted(url[...])) is not a valid URL: \(cause)"
+  }
+
+  /// Whether the URL is certainly valid, has no credentials, and needs no escaping in JSON. Most URLs are plain, and
+  /// this check allocates nothing.
+  static func isPlain(_ url: ArraySlice<UInt8>) -> Bool {
+    let start = url.has("https://", at: url.startIndex) ? 8 : url.has("http://", at: url.startIndex) ? 7 : 0
+    let bytes = url.span
+    guard start > 0, bytes.count <= 8_192 else { return false }
+    var index = start
+    while index < bytes.count, isHostByte(bytes[index]) { index += 1 }
+    guard index > start else { return false }
+    if index < bytes.count, bytes[index] == UInt8(ascii: ":") {
+      var port = 0
+      index += 1
+      while index < bytes.count, bytes[index] &- 0x30 < 10, port <= 0xffff {
+        port = port * 10 + Int(bytes[index] & 15)
+        index += 1
+      }
+      guard (1...0xffff).contains(port) else { return false }
+    }
+    guard index == bytes.count || bytes[index] == UInt8(ascii: "/") || bytes[index] == UInt8(ascii: "?") else {
+      return false
+    }
+    while index < bytes.count {
+      switch bytes[index] {
+      case ...0x20, 0x7f..., UInt8(ascii: "\""), UInt8(ascii: "\\"), UInt8(ascii: "{"), UInt8(ascii: "$"): return false
+      default: index += 1
+      }
+    }
+    return true
+  }
+
+  private static func isHostByte(_ byte: UInt8) -> Bool {
+    (byte | 0x20) &- 0x61 < 26 || byte &- 0x30 < 10 || byte == UInt8(ascii: ".") || byte == UInt8(ascii: "-")
+  }
+}

@@ -1,0 +1,171 @@
+import Batch
+import JSON
+import Substitution
+
+/// Makes a row's task. A class, since a million rows use it and nothing in it changes.
+final class RowFiller: Sendable {
+  /// Where the template finds what was taken from the row. No flow calls a variable so.
+  private static let source = "__cells_of_the_row__"
+
+  let places: [Place]
+  private let template: TaskTemplate
+  /// A row can make fields wrong that the template alone does not show to be.
+  private let changesFields: Bool
+  private let isNamedByURL: Bool
+  /// How many secret references the template has. A task with more got one from its cells.
+  private let secretCount: Int
+  /// Whether a plain URL always makes a valid task that contains it unchanged: see `URLStamp`.
+  let copiesURL: Bool
+
+  /// - Parameter isColumn: whether the file has what a flow's place names.
+  init(_ template: RowTemplate, mayBeConstant: Bool = false, isColumn: (Place) -> Bool) throws(TableError) {
+    var places: [Place] = []
+    let value = try Place.replaced(in: template.value, idIsURL: template.idIsURL, escapesSecrets: !template.isFlow) {
+      place throws(TableError) in
+      guard !template.isFlow || isColumn(place) else { return nil }
+      let number = places.firstIndex(of: place) ?? places.count
+      if number == places.count { places.append(place) }
+      return "\(Self.source)/\(number)"
+    }
+    guard !places.isEmpty || mayBeConstant else {
+      throw TableError(
+        .usage,
+        "the template names no column, so that all of its tasks would be the same: "
+          + #"{{url}} is the cell below the heading "url", {{2}} the second one"#)
+    }
+    self.places = places
+    self.template = try Self.template(value)
+    var filledFields: Set<String> = []
+    value.forEachMember { key, member in
+      if !(key == "args"), member.text.contains(Self.source) { filledFields.insert(key.string) }
+    }
+    // What @host stands for is in the arguments.
+    changesFields = value["key"] != nil || !filledFields.isEmpty
+    isNamedByURL = template.isNamedByURL
+    secretCount = SecretReference.occurrences(in: template.value)
+    copiesURL =
+      filledFields.isSubset(of: ["id"]) && !template.lacksURL && places.contains(where: \.isAddress)
+      && places.allSatisfy { !$0.isInQuery && $0.functions.allSatisfy { $0 == .trim } }
+      && value["args"]?["url"]?.string.map { $0.hasSuffix("}}") && $0.count { $0 == "{" } == 2 } == true
+  }
+
+  static func template(_ value: JSONValue) throws(TableError) -> TaskTemplate {
+    do throws(TaskSpecError) { return try TaskTemplate(value, taking: [source]) } catch {
+      let place = error.pointer.tokens.isEmpty ? "" : "\(error.pointer): "
+      throw TableError(.usage, "the template: \(place)\(error.detail)")
+    }
+  }
+
+  /// Names that the first row of JSON lacks are told before anything is sent.
+  func check(_ row: JSONValue?) throws(TableError) {
+    guard let row else { return }
+    for place in places where row.cell(place.column, number: place.number) == nil {
+      throw Columns.missing(place, among: row.members?.map(\.key.string) ?? [], of: "the first row")
+    }
+  }
+
+  /// Writes what a place is filled with, of a cell.
+  static func write(
+    _ cell: ArraySlice<UInt8>, for place: Place, _ decimals: DecimalMark, into writer: inout JSONWriter
+  ) throws(TableError) {
+    if place.isAddress, case .url(let url) = URLLine(cell) {
+      return writer.string(String(decoding: url, as: UTF8.self))
+    }
+    if place.functions.isEmpty, !place.isInQuery { return writer.string(String(decoding: cell, as: UTF8.self)) }
+    try write(Array(cell), isNumber: false, place, decimals, &writer)
+  }
+
+  /// The same of a JSON value, which keeps its type where nothing is done to it.
+  static func write(
+    _ value: JSONValue, for place: Place, _ decimals: DecimalMark, into writer: inout JSONWriter
+  ) throws(TableError) {
+    if !place.isAddress, !place.isInQuery, place.functions.isEmpty { return writer.value(value) }
+    let text = value.string.map { Array($0.utf8) } ?? Array(value.bytes)
+    if place.isAddress, value.isNull { return writer.string("") }
+    if place.isAddress { return try write(text[...], for: place, decimals, into: &writer) }
+    try write(text, isNumber: value.kind == .number, place, decimals, &writer)
+  }
+
+  private static func write(
+    _ text: [UInt8], isNumber: Bool, _ place: Place, _ decimals: DecimalMark, _ writer: inout JSONWriter
+  ) throws(TableError) {
+    var (text, isNumber) = (text, isNumber)
+    for function in place.functions {
+      do throws(TextFunction.Failure) {
+        if function != .number {
+          let changed = try function.applied(to: text)
+          (text, isNumber) = (changed, isNumber && changed == text)
+        } else if !isNumber {
+          (text, isNumber) = (try decimals.number(of: text), true)
+        }
+      } catch {
+        let wayOut = text.isEmpty ? ": fill the cell, or send the column as text, without |number" : ""
+        throw TableError(.content, "column '\(place.column)': \(cause(error))\(wayOut)")
+      }
+    }
+    if place.isInQuery, place.functions.last(where: { $0 != .trim }) != .url {
+      writer.string(String(decoding: queryEncoded(text), as: UTF8.self))
+    } else if place.functions.last == .number {
+      writer.raw(text[...])
+    } else {
+      writer.string(String(decoding: text, as: UTF8.self))
+    }
+  }
+
+  /// A cell is data and not part of a URL, so its `+` and `%` are encoded too: the server reads what the cell says.
+  private static func queryEncoded(_ text: [UInt8]) -> [UInt8] {
+    var escaped: [UInt8] = []
+    for byte in text {
+      switch byte {
+      case UInt8(ascii: "+"), UInt8(ascii: "%"), UInt8(ascii: "="): escaped += PercentCode.encoded([byte])
+      default: escaped.append(byte)
+      }
+    }
+    return PercentCode.queryValue(escaped)
+  }
+
+  /// What pages are told of regular expressions is no help for a table.
+  private static func cause(_ failure: TextFunction.Failure) -> String {
+    if let end = failure.cause.firstRange(of: ": take the digits") {
+      return failure.cause[..<end.lowerBound]
+        + ", and no other number of the file tells: save the column without marks between thousands"
+    }
+    return failure.cause.firstRange(of: ": take that out").map { String(failure.cause[..<$0.lowerBound]) }
+      ?? failure.cause
+  }
+
+  /// An id is in every answer, and a password must be in none.
+  private static func withoutUserInID(_ task: JSONValue) -> JSONValue {
+    .object { writer in
+      task.forEachMember { key, member in
+        guard key == "id", let url = member.string else { return writer.member(key.string, member) }
+        writer.member("id", String(decoding: URLLine.withoutUser(Array(url.utf8)[...]), as: UTF8.self))
+      }
+    }
+  }
+
+  /// The template with the values, not validated.
+  ///
+  /// - Parameter values: one for each place.
+  func rendered(_ values: JSONValue) throws(TableError) -> JSONValue {
+    let task: JSONValue
+    do throws(TaskTemplate.Refusal) { task = try template.task(of: [values]) } catch {
+      throw TableError(.content, error.message)
+    }
+    return isNamedByURL && values.bytes.contains(UInt8(ascii: "@")) ? Self.withoutUserInID(task) : task
+  }
+
+  func task(of values: JSONValue) throws(TableError) -> JSONValue {
+    let task = try rendered(values)
+    // Adjacent cells or `|unescape` can form a reference that no single cell contains.
+    guard SecretReference.occurrences(in: task) <= secretCount else {
+      throw TableError(.content, SecretReference.refusal)
+    }
+    if let problem = RequestURL.problem(of: task) { throw TableError(.content, problem) }
+    guard changesFields else { return task }
+    do throws(TaskSpecError) { _ = try TaskSpec(task) } catch {
+      throw TableError(.content, "\(error.pointer): \(error.detail)")
+    }
+    return task
+  }
+}

@@ -1,0 +1,77 @@
+import Batch
+import JSON
+
+/// Makes the task of each row: the template, merged once with the defaults and overrides, and filled with its cells.
+struct RowTasks: Sendable {
+  private let filler: RowFiller
+  /// Fills the `id` alone, for a row whose task cannot be made.
+  private let idFiller: RowFiller?
+  private let keepsColumns: Bool
+  private var stamp: URLStamp?
+
+  /// - Parameters:
+  ///   - template: with the defaults and overrides.
+  ///   - text: the beginning of the file.
+  init(
+    _ template: RowTemplate, _ order: TaskMaker.Order, _ source: inout RowSource, _ text: ArraySlice<UInt8>,
+    _ isWhole: Bool
+  ) throws(TableError) {
+    let first = source.kind == .rows ? try source.firstValue(text, isWhole) : nil
+    var template = template
+    if template.lacksURL, order.template?.hasPlaces != true {
+      template = try template.fetching(try source.urlColumn(text, first), isList: source.isList)
+    } else {
+      template = try template.namedByURL()
+    }
+    guard !order.keepsColumns || template.value["meta"] == nil else {
+      throw TableError(.usage, "--keep-columns sets each task's meta, and the template has one: remove one of them")
+    }
+    let (columns, isJSON) = (source.columns, source.kind == .rows)
+    func isColumn(_ place: Place) -> Bool {
+      isJSON ? first?.cell(place.column, number: place.number) != nil : columns.has(place)
+    }
+    filler = try RowFiller(template, isColumn: isColumn)
+    try filler.check(first)
+    idFiller =
+      order.skipsInvalid
+      ? try template.idAlone().map { id throws(TableError) in
+        try RowFiller(id, mayBeConstant: true, isColumn: isColumn)
+      } : nil
+    keepsColumns = order.keepsColumns
+    try source.find(filler.places + (idFiller?.places ?? []))
+    source.learnDecimals(text, filler.places)
+    if source.isList, filler.copiesURL {
+      let probe = JSONValue.string(URLStamp.probe)
+      let values = JSONValue.writing { $0.array { array in for _ in filler.places { array.value(probe) } } }
+      let meta = keepsColumns ? JSONValue.object { $0.member(source.listColumn, probe) } : nil
+      stamp = (try? filler.task(of: values)).flatMap { URLStamp(Self.task($0, meta: meta)) }
+    }
+  }
+
+  func write(_ source: borrowing RowSource, to writer: inout JSONWriter) throws(TableError) {
+    if let stamp, let url = source.plainURL { return stamp.write(url, to: &writer.bytes) }
+    let task = Self.task(try filler.task(of: try source.values(for: filler.places)), meta: meta(source))
+    guard task.bytes.count <= TaskLimits.bytes else {
+      throw TableError(.content, "the task has \(task.bytes.count) bytes; the limit is 1 MiB")
+    }
+    writer.value(task)
+  }
+
+  func meta(_ source: borrowing RowSource) -> JSONValue? { keepsColumns ? source.allCells : nil }
+
+  func id(_ source: borrowing RowSource) -> JSONValue? {
+    guard let idFiller, let values = try? source.values(for: idFiller.places, from: filler.places.count) else {
+      return nil
+    }
+    return (try? idFiller.rendered(values))?["id"]
+  }
+
+  private static func task(_ task: JSONValue, meta: JSONValue?) -> JSONValue {
+    guard let meta else { return task }
+    var bytes = Array(task.bytes.dropLast())
+    bytes += #","meta":"#.utf8
+    bytes += meta.bytes
+    bytes.append(UInt8(ascii: "}"))
+    return JSONValue(trusted: bytes[...])
+  }
+}

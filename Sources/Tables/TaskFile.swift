@@ -1,0 +1,82 @@
+import Batch
+import JSON
+
+/// Applies defaults and overrides to the complete tasks of a JSON or NDJSON file, and validates them.
+struct TaskFile: Sendable {
+  private let layers: TaskLayers
+
+  init(_ layers: TaskLayers) throws(TableError) { self.layers = try layers.withoutRows() }
+
+  /// Whether the text has one task on each line, and is not one document. The first line may be invalid.
+  static func isLines(_ text: ArraySlice<UInt8>, name: String) -> Bool {
+    if name.hasSuffix(".ndjson") || name.hasSuffix(".jsonl") { return true }
+    let lines = Blank.trimmed(text).split(separator: 0x0a, maxSplits: 8).filter { !Blank.isAll($0) }
+    let isTask = lines.prefix(3).map { (try? JSONValue.parse($0))?["task"] != nil }
+    // In a document, a comma or a bracket follows a line that is a whole task.
+    return isTask.first == true
+      || lines.first?.first != UInt8(ascii: "[") && isTask.count > 1 && isTask.dropFirst().allSatisfy { $0 }
+  }
+
+  func task(_ task: JSONValue, inheriting defaults: JSONValue? = nil) throws(TableError) -> JSONValue {
+    let task = layers.applied(to: TaskLayers.task(task, inheriting: defaults))
+    if let problem = RequestURL.problem(of: task) ?? TaskMaker.fault(of: task.bytes) {
+      throw TableError(.content, problem)
+    }
+    guard task["task"]?.isString("http") != true || task["args"]?["url"] != nil else {
+      throw TableError(.content, "/args/url: the URL is missing")
+    }
+    return task
+  }
+
+  /// A batch document, an array of tasks, or one task.
+  ///
+  /// - Parameter invalid: is given each invalid task with its position and cause, and returns its replacement.
+  func document(
+    _ document: JSONValue, in text: [UInt8], invalid: (JSONValue, String) -> JSONValue
+  ) -> JSONValue {
+    let fields = document.fields
+    var lines = LineCounter()
+    var hasInvalid = false
+    func checked(_ own: JSONValue, _ pointer: String) -> JSONValue {
+      do throws(TableError) { return try task(own, inheriting: fields["defaults"]) } catch {
+        hasInvalid = true
+        return invalid(own, "line \(lines.line(at: own.bytes.startIndex, in: text))\(pointer): \(error.text)")
+      }
+    }
+    guard let list = document.kind == .array ? document : fields["tasks"], list.kind == .array else {
+      if fields["task"] != nil { return checked(document, "") }
+      guard let template = fields["template"] else { return document }
+      let merged = layers.applied(to: TaskLayers.task(template, inheriting: fields["defaults"]))
+      return .object { writer in document.forEachMember { writer.member($0.string, $0 == "template" ? merged : $1) } }
+    }
+    var number = 0
+    let tasks = JSONValue.writing { writer in
+      writer.array { array in
+        list.forEachElement {
+          number += 1
+          array.value(checked($0, " (task \(number))"))
+        }
+      }
+    }
+    guard document.kind == .object else { return tasks }
+    // The tasks have the document's defaults already, and a replacement must not inherit them.
+    let keepsDefaults = !hasInvalid || fields["open"]?.bool == true
+    return .object { writer in
+      document.forEachMember { key, value in
+        if keepsDefaults || !(key == "defaults") { writer.member(key.string, key == "tasks" ? tasks : value) }
+      }
+    }
+  }
+}
+
+/// Finds the line numbers of ascending offsets in one pass.
+struct LineCounter: Sendable {
+  private var offset = 0
+  private var line = 1
+
+  mutating func line(at end: Int, in text: [UInt8]) -> Int {
+    line += text[offset..<end].count { $0 == 0x0a }
+    offset = end
+    return line
+  }
+}

@@ -1,0 +1,80 @@
+import JSON
+
+/// Partial tasks from the command line: overrides win over a task or template, which wins over defaults.
+struct TaskLayers: Sendable {
+  private typealias Member = (name: String, value: JSONValue)
+
+  private enum Level { case task, arguments, headers }
+
+  let defaults: JSONValue?
+  let overrides: JSONValue?
+
+  /// For task files, which have no rows.
+  ///
+  /// - Throws: if a layer has a row placeholder.
+  func withoutRows() throws(TableError) -> TaskLayers {
+    func literal(_ layer: JSONValue) throws(TableError) -> JSONValue {
+      _ = try Place.replaced(in: layer) { place throws(TableError) in
+        throw TableError(
+          .usage,
+          "{{\(place.column)}} in a flag stands for a cell of a table, but this input holds complete tasks; literal "
+            + #"braces are written \{{"#)
+      }
+      return JSONValue(trusted: Array(layer.text.replacing(#"\\{{"#, with: "{{").utf8)[...])
+    }
+    return TaskLayers(defaults: try defaults.map(literal), overrides: try overrides.map(literal))
+  }
+
+  func applied(to task: JSONValue) -> JSONValue {
+    guard task.kind == .object, defaults != nil || overrides != nil else { return task }
+    let isHTTP = (overrides?["task"] ?? task["task"] ?? defaults?["task"])?.isString("http") == true
+    var members = Self.members(of: task, .task)
+    for (layer, wins) in [(defaults, false), (overrides, true)] {
+      for member in Self.members(of: layer ?? .null, .task) where isHTTP || member.name != "args" {
+        Self.merge(member, into: &members, wins: wins, .task)
+      }
+    }
+    return Self.object(members)
+  }
+
+  /// A task with the `defaults` of its batch document, as the coordinator merges them: `headers` is one argument.
+  static func task(_ task: JSONValue, inheriting defaults: JSONValue?) -> JSONValue {
+    guard task.kind == .object, let defaults else { return task }
+    var members = members(of: task, .task)
+    for member in Self.members(of: defaults, .task) { merge(member, into: &members, wins: false, .task, .arguments) }
+    return object(members)
+  }
+
+  /// - Parameter deepest: the last level whose members are merged one by one.
+  private static func merge(
+    _ new: Member, into members: inout [Member], wins: Bool, _ level: Level, _ deepest: Level = .headers
+  ) {
+    func matches(_ member: Member) -> Bool {
+      level == .headers ? member.name.lowercased() == new.name.lowercased() : member.name == new.name
+    }
+    guard let index = members.firstIndex(where: matches) else { return members.append(new) }
+    let inner: Level? =
+      level == .task && new.name == "args" ? .arguments : level == .arguments && new.name == "headers" ? .headers : nil
+    if let inner, level != deepest, new.value.kind == .object, members[index].value.kind == .object {
+      var own = Self.members(of: members[index].value, inner)
+      for member in Self.members(of: new.value, inner) { merge(member, into: &own, wins: wins, inner, deepest) }
+      members[index].value = object(own)
+    } else if wins {
+      members.removeAll(where: matches)
+      members.insert(new, at: index)
+    }
+  }
+
+  /// A task field that is null counts as absent, except `args`.
+  private static func members(of value: JSONValue, _ level: Level) -> [Member] {
+    var members: [Member] = []
+    value.forEachMember { key, member in
+      if level != .task || !member.isNull || key == "args" { members.append((key.string, member)) }
+    }
+    return members
+  }
+
+  private static func object(_ members: [Member]) -> JSONValue {
+    .object { writer in for member in members { writer.member(member.name, member.value) } }
+  }
+}

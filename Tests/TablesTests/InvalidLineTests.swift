@@ -1,0 +1,75 @@
+import JSON
+import Testing
+
+@testable import Tables
+
+@Suite("Invalid lines") struct InvalidLineTests {
+  private func error(_ text: String, _ order: TaskMaker.Order = order(), as name: String = "f") throws -> TableError {
+    try #require(#expect(throws: TableError.self) { try tasks(text, order, as: name) })
+  }
+
+  @Test("are all counted, and the first 20 are listed")
+  func together() throws {
+    let error = try error((1...100).map { $0 % 4 == 0 ? "not known" : "http://a/\($0)" }.joined(separator: "\n"))
+    let report = error.invalid.report.split(separator: "\n")
+    #expect(error.code == .invalidLines && report.count == 22)
+    #expect(report[0] == "25 invalid lines:" && report[20].hasPrefix("  line 80: 'not") && report[21] == "  and 5 more")
+  }
+
+  @Test("of every kind are found in one pass, also before an error that ends the reading")
+  func kinds() throws {
+    let rows = "url,n\nhttp://a/,1\n,2\nftp://a/,3\nhttp://a/,x\nhttp://a/,1,2\n\"a\"b\"c\",1\nhttp://a/,\"1\n"
+    let error = try error(rows, order(#"{"task":"http","args":{"url":"{{url}}","json":"{{n|number}}"}}"#))
+    #expect(error.invalid.first.map { $0.prefix(6) } == (3...7).map { "line \($0)" })
+    #expect(error.invalid.first.first == "line 3: the URL is empty" && error.text.hasPrefix("line 8: a cell begins"))
+  }
+
+  @Test("at the top of a list are not taken for headings")
+  func top() throws { #expect(try error("n/a\n-\nhttp://a/\n").invalid.count == 2) }
+
+  @Test("of a JSON list are named by line and row")
+  func jsonList() throws {
+    let error = try error("[\n{\"p\":1},\n\n{\"p\":\"x\"}]", order(#"{"task":"echo","args":"{{p|number}}"}"#))
+    #expect(error.text.hasPrefix("line 4 (row 2), column 'p'"))
+  }
+
+  @Test(
+    "include data that refers to a secret",
+    arguments: [
+      "a,b,c\n1,2,{{$secret.K}}\n", "a,b\n{{$sec,ret.K}}\n", "a,b\n1,&#123;&#123;$secret.K}}\n",
+      #"{"a":"\u007b{$secret.K}}","b":""}"#,
+    ])
+  func secrets(_ text: String) throws {
+    let template = #"{"task":"echo","id":"{{a}}{{b}}","args":["{{$secret.OWN}}","{{a}}{{b|unescape}}"]}"#
+    #expect(try error(text, order(template)).text.hasSuffix(SecretReference.refusal))
+    let skipped = try tasks(text, order(template) { ($0.skipsInvalid, $0.keepsColumns) = (true, true) })
+    #expect(skipped[0]["task"]?.string == "fail" && !skipped[0].text.contains("{{$secret."))
+    #expect(try error("http://a/\nhttp://a/{{$secret.K}}\n").text.hasPrefix("line 2"))
+  }
+
+  @Test("become failing tasks in their position, without defaults or overrides")
+  func skipped() throws {
+    let order = order { ($0.skipsInvalid, $0.keepsColumns, $0.overrides) = (true, true, json(#"{"attempts":3}"#)) }
+    let made = try tasks("url,n\nhttp://a/,1\nftp://u:pw@b,2\nhttp://c/,3\n", order)
+    #expect(urls(made) == ["http://a/", nil, "http://c/"])
+    #expect(made[1]["id"]?.string == "ftp://b" && made[1]["meta"] == json(#"{"url":"ftp://u:pw@b","n":"2"}"#))
+    #expect(made[1]["attempts"]?.int == 1 && made[1]["key"]?.string == "invalid")
+    #expect(made[1]["args"]?["code"]?.string == "bad_arguments")
+    #expect(made[1]["args"]?["message"]?.string?.hasPrefix("line 3: 'ftp://***@b' is not a valid URL") == true)
+  }
+
+  @Test("of a task file are skipped too, even the first")
+  func taskFile() throws {
+    let text = """
+      {"task":
+      {"task":"echo"}
+      {"task":"http","id":"x","args":{"url":""}}
+      {"task":"echo","atempts":2}
+      7
+      """
+    let made = try tasks(text, order { $0.skipsInvalid = true })
+    #expect(
+      made.map { $0["task"]?.string } == ["fail", "echo", "fail", "fail", "fail"] && made[2]["id"]?.string == "x")
+    #expect(try error(text, order { $0.defaults = json(#"{"attempts":2}"#) }).invalid.count == 4)
+  }
+}
