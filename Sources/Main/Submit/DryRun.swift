@@ -14,7 +14,7 @@ final class DryRun: @unchecked Sendable {
   private let order: TaskMaker.Order
   private let target: UploadTarget
   private var count = 0
-  private var fault: Failure?
+  private var invalid = InvalidLines()
   /// The first task's.
   private var type: String?
 
@@ -47,6 +47,10 @@ final class DryRun: @unchecked Sendable {
         return piece.isEmpty ? nil : piece
       }
     }
+    guard invalid.count == 0 else { throw Failure("\(input.name)\(invalid.count == 1 ? "," : ":") \(invalid.report)") }
+    if let skipped = tasks?.invalidCount, skipped > 0 {
+      Terminal.say("\(Quantity.counted(skipped, "invalid line")) would get an error result")
+    }
     if count == 0, !target.takesLinesAlone, !target.mayBeEmpty { throw Failure("\(input.name) holds no task") }
     let more = count > Self.shown ? ", the first \(Self.shown) of them above" : ""
     let noun = target.takesLinesAlone ? "item" : "task"
@@ -64,13 +68,11 @@ final class DryRun: @unchecked Sendable {
     do {
       while let piece = try await next() {
         try lines.take(piece) { line, number in take(line, "line \(tasks?.line ?? number)") }
-        if let fault { throw fault }
       }
       try lines.take([0x0a]) { line, number in take(line, "line \(number)") }
     } catch let error as LineSplitter.TooLong {
       throw Failure("\(input.name), line \(error.line): is longer than 1 MiB, which is the most that a task has")
     } catch { throw error as? Failure ?? Failure("\(error)") }
-    if let fault { throw fault }
   }
 
   private func take(document: [UInt8]) throws(Failure) {
@@ -86,16 +88,15 @@ final class DryRun: @unchecked Sendable {
       take(task.bytes, "/tasks/\(number)", isWhole: value["defaults"] == nil)
       number += 1
     }
-    if let fault { throw fault }
   }
 
   /// - Parameter isWhole: nothing is added to the task, so that it can be checked as it stands.
   private func take(_ task: ArraySlice<UInt8>, _ place: String, isWhole: Bool = true) {
-    guard fault == nil, task.contains(where: { $0 > 0x20 }) else { return }
+    guard task.contains(where: { $0 > 0x20 }) else { return }
     count += 1
     if isWhole, target.takesWholeTasks, let why = TaskCheck.fault(of: task) {
-      fault = Failure("\(input.name), \(place): \(why)")
-    } else if count <= Self.shown {
+      invalid.record("\(place): \(why)")
+    } else if invalid.count == 0, count <= Self.shown {
       if count == 1 {
         if let doubt = TaskCheck.doubt(of: task) { Terminal.say(doubt) }
         if !target.takesLinesAlone { type = JSONValue(trusted: task)["task"]?.string }

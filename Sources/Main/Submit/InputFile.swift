@@ -2,6 +2,7 @@ import Charsets
 import Flags
 import Glibc
 import Loop
+import Tables
 
 /// The file of a submission, or standard input, read piece by piece.
 ///
@@ -17,6 +18,8 @@ final class InputFile: @unchecked Sendable {
   /// What makes UTF-8 of its bytes; nil where they are taken as they are.
   private var recoding: CharsetStream?
   private var isEnded = false
+  /// nil until the first bytes were read. `--encoding` applies to the file in an archive, not to the archive.
+  private var isArchive: Bool?
   /// A pipe or a terminal keeps its reader waiting; a file on disk does not, and epoll would refuse it.
   let keepsWaiting: Bool
 
@@ -49,19 +52,32 @@ final class InputFile: @unchecked Sendable {
 
   /// The next bytes, empty at the end.
   func next(on loop: EventLoop) async throws(Failure) -> [UInt8] {
-    while recoding != nil, !isEnded {
+    guard recoding != nil else { return try await nextBytes(on: loop) }
+    while !isEnded {
       let bytes = try await nextBytes(on: loop)
-      if bytes.starts(with: SubmissionFile.gzipMark) {
-        throw Failure("\(name) is compressed, and --encoding is for text: unpack it first (gunzip)")
+      if isArchive == nil {
+        guard !bytes.starts(with: SubmissionFile.gzipMark) else {
+          throw Failure("\(name) is compressed, and --encoding is for text: decompress it first (gunzip)")
+        }
+        isArchive = ZipArchive.begins(bytes)
       }
+      if isArchive == true { return bytes }
       isEnded = bytes.isEmpty
-      let text = recoding?.read(bytes) ?? []
-      if let flaws = recoding?.flaws, flaws > 0 {
-        throw Failure("\(name) has bytes that stand for nothing in this --encoding: it is in another one")
-      }
+      let text = try recoded(bytes)
       if !text.isEmpty { return text }
     }
-    return isEnded ? [] : try await nextBytes(on: loop)
+    return []
+  }
+
+  /// Applies `--encoding`, if it was given.
+  ///
+  /// - Parameter bytes: empty at the end of the text.
+  func recoded(_ bytes: [UInt8]) throws(Failure) -> [UInt8] {
+    guard let text = recoding?.read(bytes) else { return bytes }
+    guard recoding?.flaws == 0 else {
+      throw Failure("\(name) has bytes that stand for nothing in this --encoding: it is in another one")
+    }
+    return text
   }
 
   private func nextBytes(on loop: EventLoop) async throws(Failure) -> [UInt8] {

@@ -6,7 +6,13 @@ import Tables
 /// Guarded by: the loop's thread, on which the command runs.
 final class MadeTasks: @unchecked Sendable {
   /// What the file is taken for.
-  var note: String? { maker.note }
+  var note: String? {
+    let parts = [file.note, maker.note].compactMap { $0 }
+    return parts.isEmpty ? nil : Table.printable(parts.joined(separator: ": "))
+  }
+
+  /// How many invalid lines have become failing tasks so far, under `skipsInvalid`.
+  var invalidCount: Int { maker.invalid.count }
 
   /// Of the latest row, in the file; nil where that is JSON, whose lines are the tasks'.
   var line: Int? { maker.isText ? nil : maker.line }
@@ -14,6 +20,7 @@ final class MadeTasks: @unchecked Sendable {
   private let name: String
   private let file: SubmissionFile
   private let loop: EventLoop
+  private let makesItems: Bool
   private var maker: TaskMaker
   private var isWhole = false
 
@@ -21,30 +28,34 @@ final class MadeTasks: @unchecked Sendable {
   init?(
     _ file: SubmissionFile, _ order: TaskMaker.Order, named name: String, on loop: EventLoop
   ) async throws(Failure) {
-    try await file.read(on: loop) { $0.count >= Submission.headBytes || Submission.isDecided(by: $0) }
-    if order.template == nil, order.format == .auto || order.format == .tasks, Submission.isPlainJSON(file.text) {
-      return nil
-    }
+    repeat {
+      try await file.read(on: loop) { $0.count >= Submission.headBytes || Submission.isDecided(by: $0) }
+    } while try await file.extract(allowsSitemap: order.format == .auto || order.format == .urls, on: loop)
+    if Submission.isPlainJSON(file.text), order.passesThrough(file.text[...]) { return nil }
     try await file.read(on: loop) { $0.count >= TableLimits.headBytes }
     let text = file.text
     let maker: TaskMaker
     do throws(TableError) {
       maker = try TaskMaker(
-        order, name: file.name, head: text.prefix(TableLimits.headBytes), isWhole: text.count < TableLimits.headBytes)
+        order, name: file.name, origin: file.origin, head: text.prefix(TableLimits.headBytes),
+        isWhole: text.count < TableLimits.headBytes)
     } catch {
       let offers = error.code == .charset ? EncodingChoice.offers(for: text) : ""
-      throw Self.failure(error, name, offers)
+      throw Failure(error, in: name, advice: offers)
     }
     guard !maker.changesNothing else { return nil }
     (self.maker, self.name, self.file, self.loop) = (maker, name, file, loop)
+    makesItems = order.makesItems
   }
 
   /// Tasks, a line each; nil at the end.
+  ///
+  /// - Throws: one `Failure` for all invalid lines, instead of returning nil.
   func next() async throws(Failure) -> [UInt8]? {
     while true {
       do throws(TableError) {
         if let piece = try maker.next() { return piece }
-      } catch { throw Self.failure(error, name) }
+      } catch { throw failure(error) }
       if isWhole { return nil }
       let piece = try await file.next(on: loop)
       isWhole = piece.isEmpty
@@ -52,7 +63,7 @@ final class MadeTasks: @unchecked Sendable {
     }
   }
 
-  /// All of it, where it is one JSON document in another coding; nil for lines.
+  /// All of it, with the defaults and overrides, where it is one JSON document; nil for lines.
   func document() async throws(Failure) -> [UInt8]? {
     guard maker.isText, try Submission.form(of: file.name, head: maker.head) == .document else { return nil }
     var document: [UInt8] = []
@@ -60,6 +71,8 @@ final class MadeTasks: @unchecked Sendable {
       document += piece
       guard document.count <= Submission.documentLimit else { throw Submission.tooLong(name) }
     }
+    do throws(TableError) { document = try maker.merged(document: document) } catch { throw failure(error) }
+    guard document.count <= Submission.documentLimit else { throw Submission.tooLong(name) }
     return document
   }
 
@@ -70,7 +83,12 @@ final class MadeTasks: @unchecked Sendable {
         + "(--no-headings makes the first one a row)")
   }
 
-  private static func failure(_ error: TableError, _ name: String, _ wayOut: String = "") -> Failure {
-    Failure("\(Table.printable(name)): \(error.text)\(wayOut)", status: error.code == .usage ? .usage : .failed)
+  private func failure(_ error: TableError) -> Failure {
+    guard error.code == .invalidLines, !makesItems else { return Failure(error, in: name) }
+    let them = error.invalid.count == 1 ? "it" : "them"
+    return Failure(
+      error, in: name,
+      advice:
+        "\nno task was run: fix \(them), or pass --skip-invalid to run the others and get an error result for \(them)")
   }
 }

@@ -1,0 +1,61 @@
+import Loop
+import Tables
+
+/// The text inside a zip archive, a workbook or a sitemap, in pieces.
+///
+/// Guarded by: the loop's thread, on which the command runs.
+final class InputContainer: @unchecked Sendable {
+  private enum State {
+    case archive(ArchiveReader)
+    case sitemap(SubmissionFile)
+    case ended
+  }
+
+  /// The name whose extension says what the text is.
+  let name: String
+  let origin: TextOrigin
+  /// Which file or sheet of an archive is read.
+  let note: String?
+  private let input: InputFile
+  private var state: State
+  private var sitemap = SitemapReader()
+
+  /// Reads the whole archive, because its directory is at its end.
+  init(archive file: SubmissionFile, _ input: InputFile, on loop: EventLoop) async throws(Failure) {
+    try await file.read(on: loop) { $0.count > TableLimits.archiveBytes }
+    guard file.text.count <= TableLimits.archiveBytes else {
+      throw Failure(
+        "\(Table.printable(input.name)): the zip archive exceeds the limit of \(TableLimits.archiveBytes >> 20) MiB: "
+          + "extract it first")
+    }
+    let reader: ArchiveReader
+    do throws(TableError) { reader = try ArchiveReader(file.text) } catch { throw Failure(error, in: input.name) }
+    name = reader.name ?? input.name
+    (origin, note, self.input, state) = (reader.origin, reader.note, input, .archive(reader))
+  }
+
+  init(sitemap file: SubmissionFile, _ input: InputFile) {
+    (name, origin, note, self.input, state) = (input.name, .sitemap, file.note, input, .sitemap(file))
+  }
+
+  /// The next piece; empty at the end.
+  func next(on loop: EventLoop) async throws(Failure) -> [UInt8] {
+    while true {
+      var text: [UInt8] = []
+      switch state {
+      case .ended: return []
+      case .archive(let reader):
+        do throws(TableError) { text = try reader.next() ?? [] } catch { throw Failure(error, in: input.name) }
+        if text.isEmpty { state = .ended }
+        if origin == .file { text = try input.recoded(text) }
+      case .sitemap(let file):
+        let xml = try await file.next(on: loop)
+        if xml.isEmpty { state = .ended }
+        do throws(TableError) {
+          if xml.isEmpty { try sitemap.end() } else { text = try sitemap.read(xml) }
+        } catch { throw Failure(error, in: input.name) }
+      }
+      if !text.isEmpty { return text }
+    }
+  }
+}
