@@ -21,6 +21,13 @@ package struct CalendarDay: Sendable {
     weekday = Self.divide(days + 4, by: 7).remainder
   }
 
+  /// The inverse, by Hinnant's `days_from_civil`, for years from 1. A day beyond its month's end runs into the next.
+  package static func daysSince1970(year: Int64, month: Int64, day: Int64) -> Int64 {
+    let (years, months) = month <= 2 ? (year - 1, month + 9) : (year, month - 3)
+    let daysBeforeYear: Int64 = 365 * years + years / 4 - years / 100 + years / 400
+    return daysBeforeYear + (153 * months + 2) / 5 + day - 719_469
+  }
+
   /// The quotient rounded down, so that the remainder is never negative.
   static func divide(_ value: Int64, by divisor: Int64) -> (quotient: Int64, remainder: Int64) {
     let remainder = value % divisor

@@ -35,3 +35,47 @@ package struct Timestamp: Comparable, Hashable, Sendable {
     }
   }
 }
+
+extension Timestamp {
+  /// Reads `2026-01-31T23:59:59.125+01:00`. A fraction of a millisecond rounds up, so that the time is never earlier.
+  package init?(rfc3339 text: some StringProtocol) {
+    var rest = Array(text.utf8.prefix(64))[...]
+    func number(_ digits: Int, in range: ClosedRange<Int64>, before separators: String? = nil) -> Int64? {
+      guard rest.count >= digits, rest.prefix(digits).allSatisfy({ $0 &- 0x30 < 10 }) else { return nil }
+      let value = rest.prefix(digits).reduce(0) { $0 * 10 + Int64($1 - 0x30) }
+      rest.removeFirst(digits)
+      if let separators, rest.popFirst().map(separators.utf8.contains) != true { return nil }
+      return range.contains(value) ? value : nil
+    }
+    guard let year = number(4, in: 1...9_999, before: "-"), let month = number(2, in: 1...12, before: "-"),
+      let day = number(2, in: 1...31, before: "Tt "), let hour = number(2, in: 0...23, before: ":"),
+      let minute = number(2, in: 0...59, before: ":"), let second = number(2, in: 0...60),
+      case let days = CalendarDay.daysSince1970(year: year, month: month, day: day),
+      CalendarDay(daysSince1970: days).day == day
+    else { return nil }
+    var fraction: Int64 = 0
+    if rest.first == UInt8(ascii: ".") {
+      let digits = rest.dropFirst().prefix { $0 &- 0x30 < 10 }
+      guard !digits.isEmpty else { return nil }
+      fraction = (Array(digits) + [0x30, 0x30]).prefix(3).reduce(0) { $0 * 10 + Int64($1 - 0x30) }
+      if digits.dropFirst(3).contains(where: { $0 != 0x30 }) { fraction += 1 }
+      rest = rest[digits.endIndex...]
+    }
+    var offset: Int64 = 0
+    guard let zone = rest.popFirst() else { return nil }
+    if zone | 0x20 != UInt8(ascii: "z") {
+      guard "+-".utf8.contains(zone), let hours = number(2, in: 0...23, before: ":"),
+        let minutes = number(2, in: 0...59)
+      else { return nil }
+      offset = (hours * 60 + minutes) * (zone == UInt8(ascii: "+") ? 1 : -1)
+    }
+    guard rest.isEmpty, text.utf8.count <= 64 else { return nil }
+    let minutes: Int64 = (days * 24 + hour) * 60 + minute - offset
+    milliseconds = (minutes * 60 + second) * 1_000 + fraction
+  }
+
+  /// From this time to another one, within about 140 years either way.
+  package func duration(to other: Timestamp) -> Duration {
+    .milliseconds(min(max(other.milliseconds &- milliseconds, -(1 << 42)), 1 << 42))
+  }
+}

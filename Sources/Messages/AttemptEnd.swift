@@ -35,6 +35,10 @@ package struct AttemptEnd: Sendable {
   package var durationMilliseconds: Double
   /// The part of the wait before its start that was for its connection or its worker's process.
   package var heldMilliseconds: Double
+  /// How long after its `start_at` or a `wait_until` it acted; nil if it had neither.
+  package var lateMilliseconds: Double?
+  /// Further attempts that a flow used up by retrying single steps.
+  package var stepRetries = 0
 
   package init(
     index: Int, outcome: Outcome, startedMilliseconds: Double = 0, durationMilliseconds: Double = 0,
@@ -63,6 +67,10 @@ package struct AttemptError: Sendable {
   package var retryAfter: Duration?
   /// The host was down under an adaptive limit, so the attempt does not count.
   package var isExcused: Bool
+  /// The server refused the credentials, which counts toward the batch's `stop_after`.
+  package var isAccessDenied = false
+  /// No task of the batch can succeed until an operator acts.
+  package var pausesBatch = false
 
   package init(
     code: ErrorCode?, json: ArraySlice<UInt8>, isRetryable: Bool, mayHaveActed: Bool, hasBegun: Bool = true,

@@ -22,6 +22,8 @@ package struct MemberLoad: Equatable, Sendable {
   package var connectionsPerHost: Int?
   /// Which words of coordinators it understands.
   package var version = 1
+  /// The names of the stores that its tasks may save to.
+  package var stores: [String] = []
 
   package init(
     capacity: Int, running: Int, queued: Int = 0, coordinators: Int = 0, done: Int = 0, failed: Int = 0,
@@ -57,6 +59,7 @@ package struct MemberLoad: Equatable, Sendable {
       taskTypes: status["task_types"]?.elements?.compactMap(\.string) ?? [])
     version = status[MessageVersion.name]?.int ?? 1
     repeatableTypes = status["repeatable_types"]?.elements?.compactMap(\.string) ?? []
+    stores = status["stores"]?.elements?.compactMap(\.string) ?? []
     connectionsPerHost = status["connections_per_host"]?.int.map { max(1, Self.sane($0)) }
     for worker in status["workers"]?.elements ?? [] {
       guard let name = worker["name"]?.string, let processes = worker["processes"]?.int, processes > 0 else { continue }
@@ -70,6 +73,7 @@ package struct MemberLoad: Equatable, Sendable {
     object.member(MessageVersion.name, version)
     object.member("task_types", taskTypes)
     object.member("repeatable_types", repeatableTypes)
+    if !stores.isEmpty { object.member("stores", stores) }
     if let connectionsPerHost { object.member("connections_per_host", connectionsPerHost) }
   }
 

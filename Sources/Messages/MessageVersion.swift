@@ -5,8 +5,11 @@
 /// - 2: a node tells of tasks that it holds and has not begun, of its narrow places and repeatable types, and of a
 ///   newer epoch in a field of its own.
 /// - 3: a node acknowledges each shard with a start report, and enforces limits under leases.
+/// - 4: a node fills in secrets, and knows `start_at`, `wait_until`, `auth.oauth2` and `save`.
 package enum MessageVersion {
-  package static let current = 3
+  package static let current = 4
+  /// The first version with secrets, start times, OAuth 2 and stores.
+  package static let jobs = 4
   /// The first version with start reports and leases.
   package static let leases = 3
   /// The parameter and the member under which it is told.

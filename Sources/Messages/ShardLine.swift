@@ -98,6 +98,10 @@ package enum ShardLine: Sendable {
     var held: [Int]?
     var reasons: JSONValue?
     var isExcused = false
+    var isAccessDenied = false
+    var pausesBatch = false
+    var lateMilliseconds: Double?
+    var stepRetries = 0
     var isLoad = false
     var isEnd = false
 
@@ -116,6 +120,10 @@ package enum ShardLine: Sendable {
       case "held": held = value.elements.map { $0.compactMap(\.int) }
       case "reasons": reasons = value
       case "excused": isExcused = value.bool ?? false
+      case "denied": isAccessDenied = value.bool ?? false
+      case "pauses": pausesBatch = value.bool ?? false
+      case "late_ms": lateMilliseconds = value.double
+      case "step_retries": stepRetries = min(max(0, value.int ?? 0), 1_000)
       case "load": isLoad = true
       case "end": isEnd = value.bool == true
       default: break
@@ -139,9 +147,11 @@ package enum ShardLine: Sendable {
 
     var attempt: AttemptEnd? {
       guard let index, index >= 0, let outcome else { return nil }
-      return AttemptEnd(
+      var end = AttemptEnd(
         index: index, outcome: outcome, startedMilliseconds: startedMilliseconds + heldMilliseconds,
         durationMilliseconds: durationMilliseconds, heldMilliseconds: heldMilliseconds)
+      (end.lateMilliseconds, end.stepRetries) = (lateMilliseconds, stepRetries)
+      return end
     }
 
     private var outcome: AttemptEnd.Outcome? {
@@ -151,7 +161,10 @@ package enum ShardLine: Sendable {
       guard status.isString("error"), let error, error.kind == .object else { return nil }
       var read = AttemptError(reading: error, effect: effect, hasBegun: hasBegun)
       read.retryAfter = retryAfter
-      read.isExcused = isExcused
+      (read.isExcused, read.pausesBatch) = (isExcused, pausesBatch)
+      // Older nodes give only the status.
+      let httpStatus = error["http"]?["status"]?.int ?? 0
+      read.isAccessDenied = isAccessDenied || (401...403).contains(httpStatus) && !read.isRetryable
       return .error(read)
     }
   }
@@ -201,6 +214,8 @@ extension AttemptEnd {
         line.member("error", raw: error.withEffect)
         if !error.hasBegun { line.member("begun", false) }
         if error.isExcused { line.member("excused", true) }
+        if error.isAccessDenied { line.member("denied", true) }
+        if error.pausesBatch { line.member("pauses", true) }
         if let pause = error.retryAfter { line.member("retry_after_ms", pause.inMilliseconds) }
       case .cancelled(let mayHaveActed):
         line.member("status", "cancelled")
@@ -211,6 +226,8 @@ extension AttemptEnd {
       line.member("duration_ms", Self.rounded(durationMilliseconds))
       // Apart: it says nothing of how much the node can begin.
       if heldMilliseconds >= 1 { line.member("held_ms", Self.rounded(heldMilliseconds)) }
+      if let lateMilliseconds { line.member("late_ms", Self.rounded(lateMilliseconds)) }
+      if stepRetries > 0 { line.member("step_retries", stepRetries) }
     }
     writer.endLine()
   }

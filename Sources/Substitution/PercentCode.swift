@@ -11,6 +11,13 @@ package enum PercentCode {
     }
   }
 
+  /// For input data, which the server must read as it is written, `+` included. Only a text that is percent-encoded
+  /// throughout, such as `caf%C3%A9+au+lait`, is taken to be encoded already.
+  package static func queryValue(cell text: [UInt8]) -> [UInt8] {
+    if text.contains(UInt8(ascii: "%")), queryValue(text) == text { return text }
+    return encoded(text) { !"+=".utf8.contains(text[$0]) && staysInQuery.contains(text[$0]) }
+  }
+
   /// `;` is not among them: older servers take it for `&`.
   private static let staysInQuery = Set("+!$'()*,:@/?=".utf8)
 

@@ -32,17 +32,6 @@ enum ResetTime {
   }
 
   private static func rfc3339(_ text: Substring) -> Double? {
-    let parts = text.split { "-:+TtZz".contains($0) }
-    let numbers = parts.compactMap(QuotaFields.number)
-    guard numbers.count == parts.count, [6, 8].contains(numbers.count), (1970...9999).contains(numbers[0]),
-      (1...12).contains(numbers[1]), (1...31).contains(numbers[2])
-    else { return nil }
-    // Years begin in March, so that the leap day comes last.
-    let (year, month) = (Int(numbers[0]) - (numbers[1] < 3 ? 1 : 0), (Int(numbers[1]) + 9) % 12)
-    let daysBeforeYear: Int = year * 365 + year / 4 - year / 100 + year / 400
-    let days: Int = daysBeforeYear + (153 * month + 2) / 5 + Int(numbers[2]) - 719_469
-    let time: Double = numbers[3] * 3_600 + numbers[4] * 60 + numbers[5]
-    let offset: Double = numbers.count == 8 ? numbers[6] * 3_600 + numbers[7] * 60 : 0
-    return Double(days) * 86_400 + time + (text.contains("+") ? -offset : offset)
+    Timestamp(rfc3339: text).map { Double($0.milliseconds) / 1e3 }
   }
 }

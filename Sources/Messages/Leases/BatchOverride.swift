@@ -34,6 +34,9 @@ package struct BatchOverride: Equatable, Sendable {
     }
   }
 
+  /// In `limits`, it stands for every key that has no entry of its own.
+  package static let everyKey = "@host"
+
   package var line: [UInt8] {
     var writer = JSONWriter()
     write(into: &writer)

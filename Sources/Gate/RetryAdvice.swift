@@ -1,0 +1,38 @@
+package import Clockwork
+package import HTTP
+
+/// What an error response says about sending its request again (RFC 9110, section 15; RFC 6585).
+package struct RetryAdvice: Equatable, Sendable {
+  /// GitHub asks for this wait if its 403 names none.
+  private static let defaultRateLimitDelay = Duration.seconds(60)
+
+  /// Whether the same request may succeed later.
+  package let isRetryable: Bool
+  /// False if the server refused the request before it did anything, so that even a POST may be sent again.
+  package let mayHaveExecuted: Bool
+  /// The client sends too fast.
+  package let isRateLimit: Bool
+  /// The credentials are wrong, lack a permission, or have no credit left.
+  package let isAccessDenied: Bool
+  /// How long the server asks the client to wait.
+  package let delay: Duration?
+
+  /// - Parameter body: its start, if that is known. Some APIs say only there which kind of 403 or 429 it is.
+  package init(status: Int, headers: HTTPHeaders, body: [UInt8] = [], now: Timestamp) {
+    let asked = RetryAfter.pause(headers, now: now)
+    let isLimitable = status == 403 || status == 429
+    let exhausted = isLimitable ? Quota.all(in: headers, now: now).filter { $0.remaining < 1 } : []
+    let letters = isLimitable ? body.prefix(4_096).map { $0 | 0x20 }.filter { $0 &- 0x61 < 26 } : []
+    func says(_ words: String) -> Bool { letters.firstRange(of: Array(words.utf8)) != nil }
+    isRateLimit =
+      status == 429
+      ? !says("insufficientquota") : status == 403 && (asked != nil || !exhausted.isEmpty || says("ratelimit"))
+    isRetryable = isRateLimit || [408, 425, 500, 502, 503, 504, 529].contains(status)
+    mayHaveExecuted = Self.mayHaveExecuted(status: status)
+    isAccessDenied = !mayHaveExecuted && !isRateLimit
+    let implied = status == 403 ? exhausted.compactMap(\.reset).max() ?? Self.defaultRateLimitDelay : nil
+    delay = isRetryable ? asked ?? implied : nil
+  }
+
+  package static func mayHaveExecuted(status: Int) -> Bool { status != 429 && !(401...403).contains(status) }
+}

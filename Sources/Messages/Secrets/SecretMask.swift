@@ -1,0 +1,74 @@
+import HTTP
+package import JSON
+
+/// Masks known secrets wherever a server echoes them: literally, percent-encoded, JSON-escaped or inside Base64.
+package struct SecretMask: Sendable, Equatable {
+  /// Shorter values would match ordinary text.
+  private static let shortest = 4
+
+  /// The spellings of the secrets, longest first.
+  private let spellings: [[UInt8]]
+  /// The same as they appear inside a JSON string.
+  private let escaped: [[UInt8]]
+
+  package init(_ secrets: [String]) {
+    func escape(_ text: String) -> String {
+      String(decoding: JSONValue.string(text).bytes.dropFirst().dropLast(), as: UTF8.self)
+    }
+    func replace(_ old: String, with new: String, in text: String) -> String {
+      text.split(separator: old, omittingEmptySubsequences: false).joined(separator: new)
+    }
+    let texts = Set(
+      secrets.filter { $0.utf8.count >= Self.shortest }.flatMap { secret in
+        let encoded = PercentEncoding.encoded(secret)
+        return Self.base64Spellings(of: secret) + [
+          secret, encoded, replace("%20", with: "+", in: encoded), replace(" ", with: "%20", in: secret),
+          escape(secret), replace("/", with: "\\/", in: escape(secret)),
+        ]
+      })
+    spellings = texts.map { Array($0.utf8) }.sorted { $0.count > $1.count }
+    escaped = texts.union(texts.map(escape)).map { Array($0.utf8) }
+  }
+
+  package func matches(_ text: String) -> Bool {
+    let bytes = Array(text.utf8)[...]
+    return spellings.contains { bytes.firstMatch(of: $0) != nil }
+  }
+
+  /// - Parameter mayBeCut: also masks the start of a secret before an ellipsis, or at the end of the text.
+  package func text(_ text: String, mayBeCut: Bool = false) -> String {
+    let bytes = Array(text.utf8)
+    var ranges: [Range<Int>] = []
+    for spelling in spellings {
+      let needle = mayBeCut ? Array(spelling.prefix(Self.shortest)) : spelling
+      var offset = 0
+      while let start = bytes[offset...].firstMatch(of: needle) {
+        let end = start + zip(bytes[start...], spelling).prefix { $0 == $1 }.count { _ in true }
+        let isMatch = end - start == spelling.count || end == bytes.count || bytes[end...].starts(with: "…".utf8)
+        if isMatch { ranges.append(start..<end) }
+        offset = isMatch ? end : start + 1
+      }
+    }
+    return ranges.isEmpty ? text : Redactor.masking(ranges, in: bytes)
+  }
+
+  /// Masks strings and member names. A number that contains a secret becomes a string.
+  package func value(_ value: JSONValue) -> JSONValue {
+    guard escaped.contains(where: { value.bytes.firstMatch(of: $0) != nil }) else { return value }
+    switch value.kind {
+    case .object: return .object { object in value.forEachMember { object.member(text($0.string), self.value($1)) } }
+    case .array: return value.mapChildren { self.value($1) }
+    case .string, .number: return .string(text(value.string ?? value.text))
+    case .bool, .null: return value
+    }
+  }
+
+  /// The characters that depend on the secret alone, for each of its three alignments, as in `Basic` credentials.
+  private static func base64Spellings(of secret: String) -> [String] {
+    guard secret.utf8.count >= 2 * shortest else { return [] }
+    return (0..<3).map { shift in
+      let bytes = Array(repeating: 0, count: shift) + secret.utf8
+      return String(Base64.encode(bytes).prefix(bytes.count * 8 / 6).dropFirst((shift * 8 + 5) / 6))
+    }
+  }
+}

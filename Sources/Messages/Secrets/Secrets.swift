@@ -1,0 +1,110 @@
+import HTTP
+package import JSON
+
+/// A batch's secrets by name. Tasks hold only placeholders, `{{$secret.NAME}}`, which a node fills in.
+package struct Secrets: Sendable, Equatable, CustomStringConvertible {
+  /// Never quotes a value.
+  package struct Invalid: Error, Equatable { package let message: String }
+
+  package static let maximumCount = 64
+  package static let maximumBytes = 64 << 10
+  /// Carries the secrets of a request whose body is NDJSON or empty, as percent-encoded JSON.
+  package static let header = "Ignareo-Secrets"
+
+  private static let marker = Array("{{$secret.".utf8)
+  private static let linePrefix = Array("{\"secrets\":".utf8)
+
+  private var values: [String: String]
+
+  package init() { values = [:] }
+
+  package init(_ values: [String: String]) throws(Invalid) {
+    for (name, value) in values {
+      guard Self.isName(name.utf8) else { throw Invalid(message: "a secret's name has 1 to 128 letters, digits or _") }
+      guard !value.isEmpty else { throw Invalid(message: "the secret \(name) is empty") }
+    }
+    guard values.count <= Self.maximumCount, values.values.reduce(0, { $0 + $1.utf8.count }) <= Self.maximumBytes else {
+      throw Invalid(message: "a batch has at most \(Self.maximumCount) secrets, of 64 KiB together")
+    }
+    self.values = values
+  }
+
+  package init(json: JSONValue) throws(Invalid) {
+    guard let members = json.members, members.allSatisfy({ $0.value.kind == .string }) else {
+      throw Invalid(message: "secrets must be an object of strings, such as {\"API_KEY\":\"…\"}")
+    }
+    try self.init(Dictionary(members.map { ($0.key.string, $0.value.string ?? "") }) { $1 })
+  }
+
+  package var isEmpty: Bool { values.isEmpty }
+  package var names: [String] { values.keys.sorted() }
+  package var description: String { "secrets \(names)" }
+  package var mask: SecretMask { SecretMask(Array(values.values)) }
+  package var json: JSONValue { .object { object in for name in names { object.member(name, values[name] ?? "") } } }
+
+  package func merging(_ newer: Secrets) throws(Invalid) -> Secrets { try Secrets(values.merging(newer.values) { $1 }) }
+
+  // MARK: In a shard
+
+  /// Precedes the tasks.
+  package var line: [UInt8] { Self.linePrefix + json.bytes + Array("}\n".utf8) }
+
+  package init?(line: ArraySlice<UInt8>) {
+    guard line.starts(with: Self.linePrefix), let json = (try? JSONValue.parse(line))?["secrets"] else { return nil }
+    try? self.init(json: json)
+  }
+
+  // MARK: Placeholders
+
+  package static func areUsed(in json: ArraySlice<UInt8>) -> Bool { json.firstMatch(of: marker) != nil }
+
+  package static func names(usedIn json: ArraySlice<UInt8>) -> Set<String> {
+    var names: Set<String> = []
+    _ = try? replacePlaceholders(in: json) { name, _ in
+      names.insert(name)
+      return ""
+    }
+    return names
+  }
+
+  package func fill(_ arguments: JSONValue) throws(Invalid) -> JSONValue {
+    try Self.replacePlaceholders(in: arguments.bytes) { name, isEncoded throws(Invalid) in
+      guard let value = values[name] else {
+        throw Invalid(message: "the batch has no secret \(name); pass it with --secret \(name), or in secrets")
+      }
+      return isEncoded ? PercentEncoding.encoded(value) : value
+    }
+  }
+
+  /// For checking a task's arguments without its secrets.
+  package static func withStandIns(_ arguments: JSONValue) -> JSONValue {
+    (try? replacePlaceholders(in: arguments.bytes) { _, _ in "secret" }) ?? arguments
+  }
+
+  /// In valid JSON, the marker can only be inside a string.
+  private static func replacePlaceholders(
+    in json: ArraySlice<UInt8>, with value: (_ name: String, _ isEncoded: Bool) throws(Invalid) -> String
+  ) throws(Invalid) -> JSONValue {
+    var (filled, rest) = ([UInt8](), json)
+    while let start = rest.firstMatch(of: marker) {
+      let inside = rest[(start + marker.count)...].prefix(140).prefix { $0 != UInt8(ascii: "}") }
+      let isEncoded = inside.suffix(4).elementsEqual("|url".utf8)
+      let name = inside.dropLast(isEncoded ? 4 : 0)
+      guard isName(name), rest[inside.endIndex...].starts(with: "}}".utf8) else {
+        throw Invalid(message: "a secret is written {{$secret.NAME}} or {{$secret.NAME|url}}")
+      }
+      filled += rest[..<start]
+      filled += JSONValue.string(try value(String(decoding: name, as: UTF8.self), isEncoded)).bytes.dropFirst()
+        .dropLast()
+      guard filled.count <= json.count + 16 * maximumBytes else {
+        throw Invalid(message: "the secrets add more than 1 MiB to the task")
+      }
+      rest = rest[(inside.endIndex + 2)...]
+    }
+    return JSONValue(trusted: (filled + rest)[...])
+  }
+
+  private static func isName(_ name: some Collection<UInt8>) -> Bool {
+    (1...128).contains(name.count) && name.allSatisfy { ($0 | 0x20) &- 0x61 < 26 || $0 &- 0x30 < 10 || $0 == 0x5f }
+  }
+}
