@@ -18,9 +18,14 @@ package struct Flag: Sendable {
   /// False for one that another command's variable of the same name must not set.
   package let isFromEnvironment: Bool
 
-  package init(_ name: String, _ form: Form, _ summary: String, isFromEnvironment: Bool = true) {
+  /// `o` for `-o`; only for flags that take a value.
+  package let short: Character?
+
+  package init(
+    _ name: String, _ form: Form, _ summary: String, short: Character? = nil, isFromEnvironment: Bool = true
+  ) {
     (self.name, self.form, self.summary) = (name, form, summary)
-    self.isFromEnvironment = isFromEnvironment
+    (self.short, self.isFromEnvironment) = (short, isFromEnvironment)
   }
 
   /// Where the environment may give it: `IGNAREO_DRAIN_TIMEOUT`.
@@ -30,10 +35,11 @@ package struct Flag: Sendable {
 
   /// `--name NAME`, `--json`, `--tag K=V ...`.
   package var usage: String {
-    switch form {
-    case .toggle: "--\(name)"
-    case .value(let operand): "--\(name) \(operand)"
-    case .list(let operand), .repeated(let operand): "--\(name) \(operand)..."
+    let names = (short.map { "-\($0), " } ?? "") + "--\(name)"
+    return switch form {
+    case .toggle: names
+    case .value(let operand): "\(names) \(operand)"
+    case .list(let operand), .repeated(let operand): "\(names) \(operand)..."
     }
   }
 

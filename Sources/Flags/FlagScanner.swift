@@ -28,7 +28,7 @@ package struct FlagScanner {
         result.operands.append(argument)
         continue
       }
-      try take(argument, &rest, into: &result)
+      try take(longForm(of: argument), &rest, into: &result)
     }
     for flag in flags.values where !result.has(flag.name) {
       guard flag.isFromEnvironment, let text = environment(flag.variable), !text.isEmpty else { continue }
@@ -39,6 +39,16 @@ package struct FlagScanner {
 
   /// The process's own environment.
   package static func environment(_ name: String) -> String? { getenv(name).map { String(cString: $0) } }
+
+  /// `-o` and `-XPOST` become `--output` and `--method=POST`.
+  private func longForm(of argument: String) -> String {
+    let (letter, value) = (argument.dropFirst().first, argument.dropFirst(2))
+    // `-output` is a misspelt `--output`, and not a file named `utput`.
+    guard let flag = flags.values.first(where: { $0.short != nil && $0.short == letter }),
+      flags[String(argument.dropFirst().prefix { $0 != "=" })] == nil
+    else { return argument }
+    return "--\(flag.name)" + (value.isEmpty || value.first == "=" ? value : "=" + value)
+  }
 
   private func take(
     _ argument: String, _ rest: inout ArraySlice<String>, into result: inout ScannedFlags

@@ -25,6 +25,8 @@ package struct ScannedFlags {
 
   package func has(_ name: String) -> Bool { !texts(name).isEmpty }
 
+  package func isOnCommandLine(_ name: String) -> Bool { has(name) && found[name]?.origin == .commandLine }
+
   package func texts(_ name: String) -> [String] {
     precondition(declared[name] != nil, "the flag --\(name) is read but not declared")
     return found[name]?.texts ?? []

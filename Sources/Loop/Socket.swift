@@ -75,6 +75,14 @@ enum Socket {
     return address
   }
 
+  /// Whether the peer of a Unix socket is this process.
+  static func isOwnPeer(_ descriptor: Int32) -> Bool {
+    // `struct ucred`, which glibc declares only for GNU programs: process, user and group.
+    var credentials: (pid_t, uid_t, gid_t) = (0, 0, 0)
+    var length = socklen_t(MemoryLayout.size(ofValue: credentials))
+    return getsockopt(descriptor, SOL_SOCKET, SO_PEERCRED, &credentials, &length) == 0 && credentials.0 == getpid()
+  }
+
   /// The error that the kernel keeps for an asynchronous `connect`; 0 when it succeeded.
   static func pendingError(_ descriptor: Int32) -> Int32 {
     var error: Int32 = 0

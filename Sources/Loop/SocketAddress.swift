@@ -6,6 +6,18 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
   /// 4 bytes for IPv4, 16 for IPv6, in network order. IPv4 is never written in its mapped 16-byte form.
   package let ipBytes: [UInt8]
   package let port: UInt16
+  private(set) var isInProcess = false
+
+  /// An address that no other process can connect to, whoever runs it. It looks like 127.0.0.1, but is an abstract
+  /// Unix socket whose listener checks each peer's process id. The port only tells such listeners apart.
+  package static func inProcess(port: UInt16) -> SocketAddress {
+    var address = SocketAddress(ipBytes: [127, 0, 0, 1], port: port)!
+    address.isInProcess = true
+    return address
+  }
+
+  /// Random, so that no other process can bind the names first.
+  private static let inProcessName = "\0ignareo-" + String(UInt64.random(in: .min ... .max), radix: 36)
 
   /// - Parameter ipBytes: 4 or 16; a mapped IPv4 address (`::ffff:a.b.c.d`) is taken as the 4 bytes it stands for.
   package init?(ipBytes: [UInt8], port: UInt16) {
@@ -53,10 +65,16 @@ package struct SocketAddress: Hashable, Sendable, CustomStringConvertible {
 
   // MARK: The kernel's form
 
-  var family: Int32 { isIPv6 ? AF_INET6 : AF_INET }
+  var family: Int32 { isInProcess ? AF_UNIX : isIPv6 ? AF_INET6 : AF_INET }
 
   /// Lends the kernel's form of the address; the pointer lives as long as the call.
   func withSockAddr<Result>(_ body: (UnsafePointer<sockaddr>, socklen_t) -> Result) -> Result {
+    if isInProcess {
+      var address = sockaddr_un()
+      address.sun_family = sa_family_t(AF_UNIX)
+      withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: "\(Self.inProcessName)-\(port)".utf8) }
+      return Self.lend(&address, body)
+    }
     if isIPv6 {
       var address = sockaddr_in6()
       address.sin6_family = sa_family_t(AF_INET6)

@@ -32,7 +32,7 @@ package final class TCPListener: @unchecked Sendable {
     }
     (self.loop, self.descriptor, self.accepted) = (loop, descriptor, accepted)
     do throws(LoopError) {
-      localAddress = try Socket.localAddress(descriptor)
+      localAddress = try address.isInProcess ? address : Socket.localAddress(descriptor)
       watch = try loop.watch(descriptor, .read) { [weak self] _ in self?.accept() }
     } catch {
       Glibc.close(descriptor)
@@ -70,7 +70,7 @@ package final class TCPListener: @unchecked Sendable {
 
   private func accept() {
     for _ in 0..<LoopLimits.acceptsPerEvent {
-      let (connected, peer) = SocketAddress.read { shim_accept(descriptor, $0, $1) }
+      let (connected, remote) = SocketAddress.read { shim_accept(descriptor, $0, $1) }
       if connected < 0 {
         switch errno {
         case EMFILE, ENFILE, ENOBUFS, ENOMEM: pauseAccepting()
@@ -79,6 +79,7 @@ package final class TCPListener: @unchecked Sendable {
         }
         return
       }
+      let peer = !localAddress.isInProcess ? remote : Socket.isOwnPeer(connected) ? localAddress : nil
       guard let peer, let connection = try? TCPConnection(loop: loop, descriptor: connected, peer: peer) else {
         Glibc.close(connected)
         continue

@@ -29,5 +29,8 @@ package struct HTTPClientConfiguration: Sendable {
   /// Where requests may go; nil: anywhere.
   package var targets: TargetGuard?
 
+  /// Plain HTTP/1.1 requests go to this process's own listeners: see `SocketAddress.inProcess`.
+  package var isInProcess = false
+
   package init() {}
 }

@@ -19,6 +19,8 @@ package struct HTTPClientResponse: Sendable {
   package var timing: HTTPClientTiming
   /// What a long body takes of its client's budget, as long as somebody holds on to this.
   package var share: BodyShare?
+  /// If so, a server may have acted on the request, whatever the final status is.
+  package var wasRedirected = false
 
   package var status: Int { head.status }
   package var url: String { head.url }

@@ -16,6 +16,8 @@ extension OpenAPIDocument {
             "type":["number","null"],"exclusiveMinimum":0,"maximum":2592000,
             "description":"a limit on one attempt; the default is the task type's"
           },
+          "start_at":{"type":["string","null"],"format":"date-time","description":"it acts no earlier than this"},
+          "meta":{"description":"any JSON, repeated in its result"},
           "deadline_s":{
             "type":["number","null"],"minimum":0.001,"maximum":2592000,
             "description":"a limit on the whole task, all waits and attempts, from its acceptance"
@@ -77,8 +79,12 @@ extension OpenAPIDocument {
           "http":{
             "description":"with http_status: whose answer it was, after redirects, and its status",
             "type":"object","required":["url","status"],
-            "properties":{"url":{"type":"string"},"status":{"type":"integer"}}
+            "properties":{"url":{"type":"string"},"status":{"type":"integer"},
+              "body":{"type":"string","description":"the first 4 KiB of the response"}
+            }
           },
+          "may_have_executed":{"type":"boolean","description":"of a batch's non-repeatable task: false is safe to resend"},
+          "not_retried":{"enum":["not_repeatable","not_retryable"],"description":"why attempts were left unused"},
           "effect":{"type":"boolean","description":"in a shard's results: whether it may have taken effect"}
         }
       }

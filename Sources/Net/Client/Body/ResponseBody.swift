@@ -6,22 +6,22 @@ import Loop
 ///
 /// Guarded by: the loop of its client. An engine is on the stack in every call that takes bytes.
 final class ResponseBody {
-  /// Owns this body.
-  private unowned let transfer: HTTPTransfer
+  /// Owns this body, and so outlives it. A checked reference would send every transfer down the slow path of release.
+  private unowned(unsafe) let transfer: HTTPTransfer
   private let use: HTTPClientRequest.BodyUse
   private let stream: (([UInt8]) -> Void)?
-  private var collected: [UInt8] = []
+  @exclusivity(unchecked) private var collected: [UInt8] = []
   /// Nil until the body is large enough to count toward the memory budget.
-  private var share: BodyShare?
+  @exclusivity(unchecked) private var share: BodyShare?
   private var chargedBytes = 0
-  private var decoder: ContentDecoder?
+  @exclusivity(unchecked) private var decoder: ContentDecoder?
   /// Whether the decoder holds output that was too much for the owner, or for one turn of the loop.
   private var hasBacklog = false
   private var isPartialContent = false
   /// After decompression.
-  private(set) var byteCount = 0
+  @exclusivity(unchecked) private(set) var byteCount = 0
   /// The rest is not worth reading, so the response ends here and its connection closes.
-  private(set) var isSatisfied = false
+  @exclusivity(unchecked) private(set) var isSatisfied = false
 
   /// - Parameter stream: receives the pieces of a kept body; nil collects them.
   init(of transfer: HTTPTransfer, use: HTTPClientRequest.BodyUse, stream: (([UInt8]) -> Void)?) {
@@ -30,13 +30,13 @@ final class ResponseBody {
 
   var wantsMore: Bool { transfer.isActive && !isSatisfied }
   /// If so, a connection that breaks within the body loses nothing.
-  var isDropped: Bool { use == .dropped }
+  var isDropped: Bool { use == .dropped || use == .sampled }
 
   private var limit: Int { transfer.request.maxBodyBytes ?? (stream == nil ? ClientLimits.collectedBytes : .max) }
 
   /// - Parameter isDecoded: whether the engine decompresses the body itself.
   func begin(_ head: borrowing HTTPClientResponse.Head, length: Int?, isDecoded: Bool) {
-    guard !isDropped else {
+    guard use != .dropped else {
       // Reading a short body is cheaper than a new connection.
       isSatisfied = length ?? 0 > ClientLimits.drainedBytes
       return
@@ -58,7 +58,7 @@ final class ResponseBody {
     case .foreign:
       // Only libcurl gets here: it has to know beforehand, whereas the HTTP/1.1 engine relays such a response.
       transfer.hop?.route.target.recordForeignEncoding(at: transfer.client.loop.now)
-      transfer.fail(.protocolError, "it used a content encoding that was not requested; the next request accepts it")
+      failToDecode("it used a content encoding that was not requested; the next request accepts it")
     }
   }
 
@@ -92,8 +92,10 @@ final class ResponseBody {
     if share != nil { transfer.client.throttle?.remove(transfer) }
   }
 
-  func response(_ head: HTTPClientResponse.Head, _ timing: HTTPClientTiming) -> HTTPClientResponse {
-    HTTPClientResponse(head: head, body: collected, bodyBytes: byteCount, timing: timing, share: share)
+  func response(_ head: HTTPClientResponse.Head, _ timing: HTTPClientTiming, wasRedirected: Bool) -> HTTPClientResponse
+  {
+    HTTPClientResponse(
+      head: head, body: collected, bodyBytes: byteCount, timing: timing, share: share, wasRedirected: wasRedirected)
   }
 
   private func endDecoding(atConnectionEnd: Bool, ignoringPause: Bool) -> Bool {
@@ -115,14 +117,22 @@ final class ResponseBody {
       hasBacklog = try !step { deliver($0) && (ignoringPause || !transfer.isPaused) } && wantsMore
     } catch {
       hasBacklog = false
-      transfer.fail(.protocolError, "\(error)")
+      failToDecode("\(error)")
     }
+  }
+
+  /// The status of an error matters more than its text.
+  private func failToDecode(_ cause: String) {
+    if use == .sampled { isSatisfied = true } else { transfer.fail(.protocolError, cause) }
   }
 
   private func deliver(_ bytes: UnsafeRawBufferPointer) -> Bool {
     byteCount += bytes.count
     switch use {
     case .dropped: isSatisfied = byteCount > ClientLimits.drainedBytes
+    case .sampled:
+      collected += bytes.prefix(ClientLimits.sampledBytes - collected.count)
+      isSatisfied = byteCount > ClientLimits.drainedBytes
     case .counted: break
     case .kept where byteCount > limit: failAsTooLarge()
     case .kept: if let stream { stream(Array(bytes)) } else { collect(bytes) }

@@ -52,7 +52,9 @@ final class HTTP1Engine {
   /// The more work the loop has, the less a wait delays the job as a whole.
   func patience(of transfer: HTTPTransfer, isTLS: Bool) -> Duration? {
     // The gate has already spaced a limited request, and a further delay would lower its rate.
-    guard configuration.prefersReuse, transfer.hop?.isGated != true else { return nil }
+    guard configuration.prefersReuse, transfer.hop?.isGated != true, transfer.request.notBefore == nil else {
+      return nil
+    }
     if backpressure?.isHoldingBack == true { return ClientLimits.longestReuseWait }
     // The peak, because connections that are dialled near the end of a burst serve one request each.
     if slots.inUse >= peakLoad.requests || loop.now - peakLoad.at > ClientLimits.longestReuseWait {
@@ -64,6 +66,7 @@ final class HTTP1Engine {
 
   /// The origin's addresses that the target rules allow this transfer to dial.
   func addresses(of origin: Origin, for transfer: HTTPTransfer) -> [SocketAddress] {
+    if configuration.isInProcess { return [.inProcess(port: origin.port)] }
     guard let targets = configuration.targets, !transfer.request.isOfCluster else { return origin.addresses.all }
     return origin.addresses.all.filter { targets.denial(of: origin.host, at: $0) == nil }
   }

@@ -7,27 +7,29 @@ import Loop
 /// Guarded by: the loop's thread; each entry from another module asserts it.
 package final class HTTPTransfer: ListElement, @unchecked Sendable {
   let client: HTTPClient
+  // Exclusivity is unchecked where every access is a plain load or store: the checks cost a tenth of a request.
   /// That of the current hop. Read it member by member: a copy retains each of its parts.
-  private(set) var request: HTTPClientRequest
+  @exclusivity(unchecked) private(set) var request: HTTPClientRequest
   let startedAt = MonotonicClock.now
-  private(set) var hop: Hop?
+  @exclusivity(unchecked) private(set) var hop: Hop?
   /// That of the current response, once its head has arrived.
-  private(set) var body: ResponseBody?
+  @exclusivity(unchecked) private(set) var body: ResponseBody?
   /// For the one queue that it waits in.
   @exclusivity(unchecked) var link = ListLink<HTTPTransfer>()
   /// Its position among the client's active transfers.
-  var index = -1
+  @exclusivity(unchecked) var index = -1
+  /// Its position in the client's `DeferredTimers`; negative if it is not there.
+  @exclusivity(unchecked) var deferredIndex = -1
 
-  // Unchecked: the machine calls nothing back.
   @exclusivity(unchecked) private var machine: TransferStateMachine
-  private var followUps = FollowUps()
-  private var owner = TransferOwner.none
-  private var observer: (any TransferObserver)?
+  @exclusivity(unchecked) private var followUps = FollowUps()
+  @exclusivity(unchecked) private var owner = TransferOwner.none
+  @exclusivity(unchecked) private var observer: (any TransferObserver)?
   /// That of the final response.
-  private var head: HTTPClientResponse.Head?
-  private var failure: HTTPClientError?
-  private var timer: (deadline: Instant, handle: LoopTimer)?
-  private var isPausedByOwner = false
+  @exclusivity(unchecked) private var head: HTTPClientResponse.Head?
+  @exclusivity(unchecked) private var failure: HTTPClientError?
+  @exclusivity(unchecked) private var timer: (deadline: Instant, handle: LoopTimer)?
+  @exclusivity(unchecked) private var isPausedByOwner = false
 
   init(_ client: HTTPClient, _ request: consuming HTTPClientRequest, observer: (any TransferObserver)? = nil) {
     let clock = TransferClock(timeout: request.timeout, idleTimeout: request.idleTimeout, at: startedAt)
@@ -37,6 +39,13 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   }
 
   // MARK: For the owner
+
+  /// Called with the final head of an awaited transfer, unless `isError` holds for it. If it returns a closure, that
+  /// receives the body instead of the response. Both may pause or cancel the transfer.
+  package var consumer: ((HTTPClientResponse.Head) -> (([UInt8]) -> Void)?)?
+
+  /// How long after its `notBefore` the request was written.
+  package private(set) var lateness: Duration?
 
   /// Closes its connection, or resets its HTTP/2 stream. `onEnd` is called with the code `cancelled` before this
   /// returns; from within `onHead` and `onBody`, right after they return.
@@ -66,7 +75,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     guard case .notified(let outcome) = owner else { preconditionFailure("the transfer has not ended") }
     let timing = try outcome.get()
     guard let head, let body = body.take() else { preconditionFailure("the transfer has no response to take") }
-    return body.response(head, timing)
+    return body.response(head, timing, wasRedirected: followUps.redirects > 0)
   }
 
   // MARK: For the client and its queues
@@ -80,8 +89,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   func start(for owner: TransferOwner) {
     self.owner = owner
     guard failure == nil else { return failSoon(.cancelled, "cancelled") }
-    if let flaw = request.flaw { return failSoon(.badRequest, flaw) }
-    armTimer()
+    if request.method != "GET", let flaw = request.flaw { return failSoon(.badRequest, flaw) }
+    if !client.deferredTimers.add(self, deadline: machine.clock.deadline) { armTimer() }
     handle(.start)
   }
 
@@ -139,9 +148,10 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     request.cookies?.take(head.headers, from: hop.route.cookiePlace(request.url))
     if head.status >= 300 { followUps.inspect(head, of: request) }
     let callbacks: TransferOwner.Callbacks? = if case .streaming(let callbacks) = owner { callbacks } else { nil }
-    let body = ResponseBody(of: self, use: followUps.isPending ? .dropped : request.bodyUse, stream: callbacks?.onBody)
-    self.body = body
+    let use = followUps.isPending ? .dropped : request.isError?(head.status) == true ? .sampled : request.bodyUse
     if !followUps.isPending { self.head = head }
+    let body = ResponseBody(of: self, use: use, stream: callbacks?.onBody ?? (use == .kept ? consumer?(head) : nil))
+    self.body = body
     body.begin(head, length: length, isDecoded: isDecoded)
     if machine.isActive, !followUps.isPending { callbacks?.onHead(head) }
     return body.wantsMore
@@ -210,9 +220,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     case .requestAdmission: requestAdmission(currentHop)
     case .requestSlot: requestSlot(currentHop)
     case .requestConnection: requestConnection(currentHop)
-    case .requestStart:
-      let hop = currentHop
-      handle(!hop.isGated || hop.clearToSend { self.handle(.startGranted) } ? .startGranted : .blocked)
+    case .requestStart: requestStart(currentHop)
     case .send: send(currentHop)
     case .fail(.notIdempotent): fail(.closed, TransferFailure.notResent(request.method))
     case .fail(.newConnectionClosed): fail(.closed, TransferFailure.closedBeforeResponse(lossReason))
@@ -249,7 +257,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   }
 
   private func requestAdmission(_ hop: Hop) {
-    if let denial = client.denial(of: request, on: hop.route) { return failSoon(.forbidden, denial) }
+    let denial = client.denial(of: hop.route, toMember: request.member != nil, isOfCluster: request.isOfCluster)
+    if let denial { return failSoon(.forbidden, denial) }
     hop.enter(request.gate)
     handle(!hop.isGated || hop.admit { self.handle(.admitted) } ? .admitted : .blocked)
   }
@@ -274,8 +283,18 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     if machine.phase == .awaitingConnection { handle(.blocked) }
   }
 
+  private func requestStart(_ hop: Hop) {
+    if let time = request.notBefore, time > MonotonicClock.now {
+      hop.startTimer = client.loop.schedule(at: time) { self.requestStart(hop) }
+      return handle(.blocked)
+    }
+    handle(!hop.isGated || hop.clearToSend { self.handle(.startGranted) } ? .startGranted : .blocked)
+  }
+
   private func send(_ hop: Hop) {
-    hop.loadCookies(for: request)
+    if let time = request.notBefore.take() { lateness = MonotonicClock.now - time }
+    if let authorization = request.authorization { request.headers["Authorization"] = authorization() }
+    hop.loadCookies(from: request.cookies, for: request.url, adding: request.headers)
     hop.didSend()
     switch hop.holder {
     case .connection(let connection): connection.send(self, hop)
@@ -295,8 +314,10 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   // MARK: Timeouts
 
   /// A timer that is too early checks again when it fires, so a received byte costs no timer.
-  private func armTimer() {
-    guard let deadline = machine.clock.deadline, deadline < timer?.deadline ?? .distantFuture else { return }
+  func armTimer() {
+    guard deferredIndex < 0, let deadline = machine.clock.deadline, deadline < timer?.deadline ?? .distantFuture else {
+      return
+    }
     timer?.handle.cancel()
     timer = (deadline, client.loop.schedule(at: deadline) { self.timerDidFire() })
   }
@@ -348,8 +369,9 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   private func end(_ outcome: TransferOwner.Outcome) {
     guard machine.phase != .ended else { return }
     handle(.end)
-    observer = nil
+    (observer, consumer) = (nil, nil)
     timer.take()?.handle.cancel()
+    client.deferredTimers.remove(self)
     let hop = hop.take()
     hop?.detach(self)
     body?.close()

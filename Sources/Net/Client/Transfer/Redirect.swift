@@ -57,10 +57,10 @@ enum Redirect {
     if next.digest != nil { next.headers.remove("Authorization") }
     if !isSameServer {
       // Secrets meant for one server are not shown to another; the same goes for its name.
-      for name in ["Authorization", "Cookie", "Host"] { next.headers.remove(name) }
+      for name in ["Authorization", "Cookie", "Host"] + next.secretHeaders { next.headers.remove(name) }
       // The proxy stays the same, and it alone receives this header.
       if next.proxy == nil { next.headers.remove("Proxy-Authorization") }
-      (next.digest, next.clientCertificate) = (nil, nil)
+      (next.digest, next.clientCertificate, next.authorization) = (nil, nil, nil)
     }
     next.ask(for: url, isSentOn: true)
     return .request(next)
