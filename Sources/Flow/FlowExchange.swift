@@ -14,6 +14,8 @@ package struct FlowRequest: Sendable {
   package let needsText: Bool
   package let needsJSON: Bool
   package let needsLength: Bool
+  /// A poll repeats its own request after a failure.
+  package var isPoll = false
 }
 
 /// The answer to a request of a flow.

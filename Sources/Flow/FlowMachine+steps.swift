@@ -4,6 +4,8 @@ internal import Pattern
 internal import Substitution
 
 extension FlowMachine {
+  static let timeRequirement = "must be an RFC 3339 time with its offset, such as 2027-01-31T12:00:00+01:00"
+
   mutating func advance(past step: Int, _ now: Instant) throws(FlowFailure) -> Effect {
     place = step + 1
     return try advance(now)
@@ -27,6 +29,12 @@ extension FlowMachine {
         let duration = try duration(time)
         state = .sleeping
         return .sleep(until: now + duration)
+      case .waitUntil(let template):
+        guard let time = try variables.render(template).string.flatMap(Timestamp.init(rfc3339:)) else {
+          throw FlowFailure(.badArguments, "wait_until \(Self.timeRequirement)")
+        }
+        state = .sleeping
+        return .waitUntil(time)
       case .extract(let extractions): for extraction in extractions { try extract(extraction) }
       case .set(let assignments):
         for (name, value) in assignments { try variables.set(name, to: try variables.render(value)) }

@@ -4,8 +4,8 @@ package import JSON
 /// Runs a flow: says what to do next, and takes what came of it. It does no I/O and owns no clock.
 ///
 /// The first input is `start`; after that, each effect but the last two is answered by one input of its kind:
-/// `request` by `answered` or `failed`, `sleep` by `woke`; `outOfTime` may stand in for either. `done` and `failed` end
-/// it.
+/// `request` by `answered` or `failed`, `sleep` and `waitUntil` by `woke`; `outOfTime` may stand in for any of them.
+/// `done` and `failed` end it.
 package struct FlowMachine: Sendable {
   package enum Input: Sendable {
     case start
@@ -20,6 +20,8 @@ package struct FlowMachine: Sendable {
   package enum Effect: Sendable {
     case request(FlowRequest)
     case sleep(until: Instant)
+    /// `woke` may come early, with this as its date, if the next effect is then held back until this time.
+    case waitUntil(Timestamp)
     case done(JSONValue)
     case failed(FlowFailure)
   }
@@ -31,7 +33,7 @@ package struct FlowMachine: Sendable {
     case requesting(RequestStep, Poll?)
     /// Between two rounds.
     case resting(Poll)
-    /// In a `sleep_s`.
+    /// In a `sleep_s` or `wait_until`.
     case sleeping
     case over
   }

@@ -5,7 +5,7 @@ internal import Substitution
 
 extension PlanReader {
   private static let verbs =
-    RequestStep.Verb.allCases.map(\.rawValue) + ["extract", "poll", "sleep_s", "assert", "set"]
+    RequestStep.Verb.allCases.map(\.rawValue) + ["extract", "poll", "sleep_s", "wait_until", "assert", "set"]
 
   /// In order, each may refer to those before it.
   ///
@@ -43,6 +43,7 @@ extension PlanReader {
       case "extract": .extract(try extractions(try only("extract", of: field)))
       case "set": .set(try assignments(try only("set", of: field)))
       case "sleep_s": .sleep(try waitTime(try only("sleep_s", of: field), name: "sleep_s"))
+      case "wait_until": try waitUntil(try only("wait_until", of: field))
       case "assert": try assertion(field)
       case "poll": try poll(field)
       default: .request(try request(field))
@@ -55,6 +56,14 @@ extension PlanReader {
       throw refused(field, "needs a value for \(name)")
     }
     return found
+  }
+
+  private mutating func waitUntil(_ field: Field) throws(FlowRefusal) -> Step.Action {
+    let template = try template(field)
+    if let value = try known(template, in: field), value.string.flatMap(Timestamp.init(rfc3339:)) == nil {
+      throw refused(field, FlowMachine.timeRequirement)
+    }
+    return .waitUntil(template)
   }
 
   private mutating func assertion(_ field: Field) throws(FlowRefusal) -> Step.Action {

@@ -11,6 +11,8 @@ struct Step: Sendable {
     case extract([Extraction])
     case set([(name: String, value: Template)])
     case sleep(WaitTime)
+    /// Until an RFC 3339 time.
+    case waitUntil(Template)
     case assert(Condition, message: [Template.Piece]?)
   }
 
@@ -23,7 +25,7 @@ struct Step: Sendable {
   var request: RequestStep? {
     switch action {
     case .request(let request), .poll(let request, _, _, _): request
-    case .extract, .set, .sleep, .assert: nil
+    case .extract, .set, .sleep, .waitUntil, .assert: nil
     }
   }
 }

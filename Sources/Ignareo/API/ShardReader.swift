@@ -12,6 +12,7 @@ final class ShardReader: LineTaker {
   @exclusivity(unchecked) private(set) var lines: [ShardedTask] = []
   private(set) var bytes = 0
   private(set) var override: BatchOverride?
+  private var secrets: ShardSecrets?
 
   /// - Parameter done: called once, when all lines are read, or with why they are not. No room is kept any more then.
   init(_ pool: TaskPool, done: @escaping (ShardReader, Problem?) -> Void) {
@@ -29,8 +30,12 @@ final class ShardReader: LineTaker {
       override = first
       return .next
     }
+    if lines.isEmpty, secrets == nil, let found = Secrets(line: line) {
+      secrets = ShardSecrets(found)
+      return .next
+    }
     do throws(TaskFailure) {
-      lines.append(try ShardedTask(line, types: pool.types))
+      lines.append(try ShardedTask(line, types: pool.types, secrets: secrets))
     } catch {
       return .refuse(Self.refusal(number, error))
     }

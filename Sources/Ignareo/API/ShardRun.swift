@@ -92,12 +92,15 @@ final class ShardRun: @unchecked Sendable {
   }
 
   /// One of its tasks has ended, or goes back without having begun.
-  func ended(_ index: Int, _ result: TaskEnding, startedAt: Instant?, held: Duration, hasBegun: Bool) {
+  func ended(
+    _ index: Int, _ result: TaskEnding, startedAt: Instant?, held: Duration, hasBegun: Bool, remarks: AttemptRemarks
+  ) {
     records[index] = nil
     starts.taskEnded(index)
     guard case .running = phase else { return }
     let outcome = hasBegun ? result.outcome : .error(Self.handedBack)
-    write(index, outcome, startedAt: startedAt, held: held, duration: result.duration, hasBegun: hasBegun)
+    write(
+      index, outcome, startedAt: startedAt, held: held, duration: result.duration, hasBegun: hasBegun, remarks: remarks)
     endIfDone()
   }
 
@@ -274,12 +277,13 @@ final class ShardRun: @unchecked Sendable {
   /// - Parameter hasBegun: false for a task that this node could not even begin; only then the line says so.
   private func write(
     _ index: Int, _ outcome: TaskOutcome, startedAt: Instant?, held: Duration = .zero, duration: Duration,
-    hasBegun: Bool = true
+    hasBegun: Bool = true, remarks: AttemptRemarks = AttemptRemarks()
   ) {
-    let end = AttemptEnd(
+    var end = AttemptEnd(
       index: index, outcome: AttemptEnd.Outcome(outcome, startedAt: startedAt, hasBegun: hasBegun),
       startedMilliseconds: ((startedAt ?? MonotonicClock.now) - receivedAt).inMilliseconds,
       durationMilliseconds: duration.inMilliseconds, heldMilliseconds: held.inMilliseconds)
+    (end.lateMilliseconds, end.stepRetries) = (remarks.lateMilliseconds, remarks.stepRetries)
     guard end.largeValueBytes > Limits.answerReadAtOnce else { return writer.write(end) }
     writer.writeLong(end) { [self] in endIfDone() }
     countUnsent()
@@ -337,11 +341,12 @@ extension AttemptEnd.Outcome {
     case .error(let failure):
       var json = JSONWriter()
       failure.write(into: &json)
-      self = .error(
-        AttemptError(
-          code: ErrorCode(rawValue: failure.codeName), json: json.bytes[...], isRetryable: failure.isRetryable,
-          mayHaveActed: failure.mayHaveTakenEffect, hasBegun: hasBegun, retryAfter: failure.retryAfter,
-          isExcused: failure.isExcused))
+      var error = AttemptError(
+        code: ErrorCode(rawValue: failure.codeName), json: json.bytes[...], isRetryable: failure.isRetryable,
+        mayHaveActed: failure.mayHaveTakenEffect, hasBegun: hasBegun, retryAfter: failure.retryAfter,
+        isExcused: failure.isExcused)
+      (error.isAccessDenied, error.pausesBatch) = (failure.isAccessDenied, failure.pausesBatch)
+      self = .error(error)
     case .cancelled: self = .cancelled(mayHaveActed: startedAt != nil)
     }
   }

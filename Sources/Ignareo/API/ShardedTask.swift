@@ -9,7 +9,7 @@ struct ShardedTask {
   let draft: Result<CheckedTask, TaskFailure>
 
   /// - Throws: `badArguments` when the line cannot be answered at all: no JSON object, or no index.
-  init(_ bytes: ArraySlice<UInt8>, types: TaskTypes) throws(TaskFailure) {
+  init(_ bytes: ArraySlice<UInt8>, types: TaskTypes, secrets: ShardSecrets? = nil) throws(TaskFailure) {
     var fields = CheckedTask.Fields()
     var place = ShardTask()
     let value: JSONValue
@@ -27,7 +27,7 @@ struct ShardedTask {
     attempt = place.attempt
     draft = Result { () throws(TaskFailure) in
       guard value.bytes.count <= Limits.taskBytes + Limits.envelopeBytes else { throw CheckedTask.tooLarge }
-      return try CheckedTask(fields, bytes: value.bytes.count, types: types)
+      return try CheckedTask(fields, bytes: value.bytes.count, types: types, secrets: secrets)
     }
   }
 }

@@ -60,6 +60,7 @@ extension TaskRecord {
       object.member("href", href)
       object.member("task", type.name)
       object.member("submitted_id", ifPresent: name)
+      if let meta { object.member("meta", meta) }
       if case .shard(let shard, let index) = owner {
         object.member("batch", ifPresent: shard.batch)
         object.member("index", index)
@@ -91,6 +92,7 @@ extension TaskRecord {
     object.member("finished_at", result.finishedAt.rfc3339)
     object.member("queued_ms", result.queued.inMilliseconds.rounded(toPlaces: 3))
     object.member("duration_ms", result.duration.inMilliseconds.rounded(toPlaces: 3))
+    if let late = remarks.lateMilliseconds { object.member("late_ms", late.rounded(toPlaces: 3)) }
   }
 
   private func writeProgress(into object: inout JSONWriter) {
@@ -117,6 +119,7 @@ extension TaskFailure {
       error.object("http") {
         $0.member("url", answer.url)
         $0.member("status", answer.status)
+        $0.member("body", ifPresent: responseText)
       }
     }
   }

@@ -30,19 +30,20 @@ final class HopPermit: RequestPermit {
 
   func finish(_ outcome: HopOutcome) {
     isFinished = true
-    if case .response(let status, let headers, _) = outcome, status == 429 || status == 503,
-      let length = RetryAfter.pause(headers, now: WallClock.now), length > .zero
-    {
-      pass.pause(for: length, after: ticket)
+    var isRateLimit = false
+    if case .response(let status, let headers, _) = outcome, status >= 400, [403, 429, 503, 529].contains(status) {
+      let advice = RetryAdvice(status: status, headers: headers, now: WallClock.now)
+      isRateLimit = advice.isRateLimit
+      if let length = advice.delay, length > .zero { pass.pause(for: length, after: ticket) }
     }
-    pass.finish(ticket, observation(outcome), wasSent: wasSent)
+    pass.finish(ticket, observation(outcome, isRateLimit: isRateLimit), wasSent: wasSent)
   }
 
-  private func observation(_ outcome: HopOutcome) -> HostOutcome {
+  private func observation(_ outcome: HopOutcome, isRateLimit: Bool) -> HostOutcome {
     switch outcome {
     case .response(let status, let headers, let latency):
       .response(
-        status: status, latency: latency,
+        status: isRateLimit ? 429 : status, latency: latency,
         quotas: ticket?.terms.limit.isAuto == true ? Quota.all(in: headers, now: WallClock.now) : [])
     case .connectionFailed: .connectionFailed
     case .timedOut: .timedOut

@@ -1,3 +1,4 @@
+internal import Gate
 internal import HTTP
 internal import JSON
 internal import Loop
@@ -12,10 +13,11 @@ public struct Response: Sendable {
   public let httpVersion: String
   public let body: [UInt8]
   private let fields: HTTPHeaders
+  let wasRedirected: Bool
 
   init(_ response: HTTPClientResponse) {
     (status, url, body, fields) = (response.status, response.url, response.body, response.headers)
-    httpVersion = response.httpVersion
+    (httpVersion, wasRedirected) = (response.httpVersion, response.wasRedirected)
   }
 
   /// The fields in the order in which they came. A value that is not UTF-8 is read as ISO-8859-1, which keeps all.
@@ -33,13 +35,16 @@ public struct Response: Sendable {
   /// This answer, if it is one of success.
   ///
   /// - Throws: `TaskFailure.Code.httpStatus` when the status is 400 or more; it may be retried when the server is only
-  ///   busy or out of order (408, 425, 429, 500, 502, 503, 504), and no sooner than its `Retry-After` says.
+  ///   busy or out of order (408, 425, 429, 500, 502, 503, 504, 529, or a 403 that is a rate limit), and no sooner
+  ///   than its `Retry-After` says.
   @discardableResult
   public func checked() throws -> Response {
     guard !isOK else { return self }
+    let advice = RetryAdvice(status: status, headers: fields, body: body, now: WallClock.now)
     var failure = TaskFailure(
-      .httpStatus, "\(place) answered \(status)", isRetryable: HTTPRetry.isWorthwhile(status))
-    if failure.isRetryable { failure.retryAfter = RetryAfter.pause(fields, now: WallClock.now) }
+      .httpStatus, "\(place) answered \(status)", isRetryable: advice.isRetryable,
+      mayHaveTakenEffect: advice.mayHaveExecuted || wasRedirected)
+    (failure.retryAfter, failure.isAccessDenied) = (advice.delay, advice.isAccessDenied)
     throw failure
   }
 

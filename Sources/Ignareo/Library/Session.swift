@@ -1,3 +1,4 @@
+internal import Gate
 internal import HTTP
 internal import JSON
 internal import Loop
@@ -113,7 +114,7 @@ public final class Session: @unchecked Sendable {
       // For how long a program keeps its answers is its own affair.
       answer.share = nil
       let response = Response(answer)
-      noteEffect(of: method)
+      if RetryAdvice.mayHaveExecuted(status: response.status) || response.wasRedirected { noteEffect(of: method) }
       return response
     } catch {
       if !error.surelyNoEffect { noteEffect(of: method) }

@@ -1,5 +1,6 @@
 internal import Clockwork
 internal import Loop
+internal import Messages
 
 /// What a running task can do besides computing: sleep, start other tasks, make requests, say something.
 ///
@@ -27,5 +28,7 @@ public struct TaskContext: Sendable {
   public func session(_ options: Session.Options = Session.Options()) -> Session { Session(run.shared, options) }
 
   /// A line in the node's log, on standard error.
-  public func log(_ message: String) { runner.log.info("task_says", ["message": message]) }
+  public func log(_ message: String) {
+    runner.log.info("task_says", ["message": run.shared.masks.reduce(message) { $1.text($0) }])
+  }
 }

@@ -1,3 +1,4 @@
+internal import Messages
 internal import Net
 
 extension TaskFailure {
@@ -22,6 +23,15 @@ extension TaskFailure {
     failure.message = Self.bounded(message)
     failure.pointer = pointer.map(Self.bounded)
     if let answer { failure.answer = Answer(url: Self.bounded(answer.url), status: answer.status) }
+    return failure
+  }
+
+  func masked(by mask: SecretMask) -> TaskFailure {
+    var failure = self
+    failure.message = mask.text(message, mayBeCut: true)
+    failure.pointer = pointer.map { mask.text($0) }
+    failure.responseText = responseText.map { mask.text($0, mayBeCut: true) }
+    if let answer { failure.answer = Answer(url: mask.text(answer.url, mayBeCut: true), status: answer.status) }
     return failure
   }
 

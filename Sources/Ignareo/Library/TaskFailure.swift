@@ -50,6 +50,13 @@ public struct TaskFailure: Error, Sendable, Equatable {
   var isForbiddenTarget = false
   /// Caused by an outage of the host under an adaptive limit, so the coordinator does not count the attempt.
   var isExcused = false
+  /// No task of the batch can succeed until an operator acts, as on a full disk. The coordinator pauses the batch, and
+  /// runs the task again on resume if that is safe.
+  var pausesBatch = false
+  /// The server refused the credentials, which counts toward the batch's `stop_after`.
+  var isAccessDenied = false
+  /// The start of the body of `answer`.
+  var responseText: String?
 
   /// As results tell it.
   var codeName: String { isForbiddenTarget ? "forbidden_target" : code.rawValue }

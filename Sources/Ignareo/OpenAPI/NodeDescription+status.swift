@@ -70,6 +70,7 @@ extension NodeDescription {
             "type":"array","items":{"type":"string"},
             "description":"a program's own whose tasks may run again when nobody knows whether they took effect"
           },
+          "stores":{"type":"array","items":{"type":"string"},"description":"where its tasks may save files"},
           "connections_per_host":{
             "type":"integer","minimum":1,"description":"requests at once to one host and port; more wait their turn"
           },

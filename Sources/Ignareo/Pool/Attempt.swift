@@ -1,6 +1,7 @@
 internal import Clockwork
 package import JSON
 internal import Loop
+internal import Messages
 internal import Net
 
 /// How a task, or one attempt at it, ended.
@@ -15,6 +16,14 @@ package enum TaskOutcome: Sendable {
     guard case .error(var failure) = self else { return self }
     failure.mayHaveTakenEffect = true
     return .error(failure)
+  }
+
+  func masked(by mask: SecretMask) -> TaskOutcome {
+    switch self {
+    case .ok(let value): .ok(mask.value(value))
+    case .error(let failure): .error(failure.masked(by: mask))
+    case .cancelled: self
+    }
   }
 
   var excused: TaskOutcome {
@@ -52,6 +61,7 @@ final class Attempt: @unchecked Sendable {
   let timeout: Duration
   /// As the task's submitter said; nil: nothing.
   let saysRepeatable: Bool?
+  let attemptsLeft: Int
   /// Nil for a task that no coordinator sent.
   let pass: TaskPass?
   /// Which of the pool's runners it was given to.
@@ -70,7 +80,7 @@ final class Attempt: @unchecked Sendable {
     typeName = draft.type.name
     prepared = draft.prepared
     (timeout, saysRepeatable) = (draft.timeout, draft.saysRepeatable)
-    self.pass = pass
+    (self.pass, attemptsLeft) = (pass, max(0, draft.attempts - number))
     isToldToWait = pass?.isLimited ?? false
     self.number = number
     self.place = place
@@ -78,6 +88,7 @@ final class Attempt: @unchecked Sendable {
 
   /// What its value takes of the node's memory for bodies, until whoever sends that counts it.
   var share: BodyShare?
+  var remarks = AttemptRemarks()
 
   /// Whether the pool was told that it waits.
   var isToldToWait: Bool
@@ -96,7 +107,8 @@ final class Attempt: @unchecked Sendable {
       case .waiting, .starting, .skipped, .abandoned, .over: nil
       }
     return begin.map { begin in
-      AttemptSpan(begin: begin, end: now, held: heldSince.map { begin - $0 } ?? .zero)
+      let begin = min(now, max(begin, remarks.notBefore))
+      return AttemptSpan(begin: begin, end: now, held: heldSince.map { begin - $0 } ?? .zero, remarks: remarks)
     }
   }
 
@@ -112,7 +124,19 @@ struct AttemptSpan: Sendable {
   let end: Instant
   /// The part of the wait before that was for its place, and not for its loop.
   let held: Duration
+  var remarks = AttemptRemarks()
   var duration: Duration { end - begin }
+}
+
+/// What an attempt reports besides its outcome.
+struct AttemptRemarks: Sendable {
+  /// Its `start_at`: the attempt only prepares until then.
+  var notBefore = Instant.zero
+  /// The worst over its `start_at` and its `wait_until` steps.
+  private(set) var lateMilliseconds: Double?
+  var stepRetries = 0
+
+  mutating func recordLateness(_ late: Duration) { lateMilliseconds = max(lateMilliseconds ?? 0, late.inMilliseconds) }
 }
 
 /// What a runner tells the pool, in batches.

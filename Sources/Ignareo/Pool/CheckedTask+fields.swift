@@ -1,3 +1,4 @@
+internal import Clockwork
 internal import JSON
 internal import Messages
 
@@ -13,6 +14,8 @@ extension CheckedTask {
     private(set) var timeout: Duration?
     private(set) var deadline: Duration?
     private(set) var delay: Duration?
+    private(set) var startAt: Timestamp?
+    private(set) var meta: JSONValue?
     private(set) var attempts: Int?
     private(set) var isRepeatable: Bool?
     private(set) var fault: TaskFailure?
@@ -42,6 +45,10 @@ extension CheckedTask {
       case .timeout: timeout = try argument.seconds(upTo: Limits.longestTimeout)
       case .deadline: deadline = try argument.seconds(upTo: Limits.longestTimeout)
       case .delay: delay = value.double == 0 ? .zero : try argument.seconds(upTo: Limits.longestTimeout)
+      case .startAt:
+        startAt = value.string.flatMap(Timestamp.init(rfc3339:))
+        if startAt == nil { throw argument.refused("must be \(StartTime.requirement)") }
+      case .meta: meta = value
       case .whereTags: try Self.check(tags: argument)
       case .attempts: attempts = try argument.integer(in: 1...Limits.mostAttempts)
       case .repeatable: isRepeatable = try argument.bool()
@@ -64,7 +71,7 @@ extension CheckedTask {
   }
 
   private enum Field: UInt16, CaseIterable {
-    case task, args, id, key, limit, timeout, deadline, delay, whereTags, attempts, repeatable, priority
+    case task, args, id, key, limit, timeout, deadline, delay, whereTags, attempts, repeatable, priority, startAt, meta
 
     init?(_ key: JSONKey) {
       switch key {
@@ -80,6 +87,8 @@ extension CheckedTask {
       case "attempts": self = .attempts
       case "repeatable": self = .repeatable
       case "priority": self = .priority
+      case "start_at": self = .startAt
+      case "meta": self = .meta
       default: return nil
       }
     }
@@ -101,6 +110,8 @@ extension CheckedTask {
       case .attempts: "/attempts"
       case .repeatable: "/repeatable"
       case .priority: "/priority"
+      case .startAt: "/start_at"
+      case .meta: "/meta"
       }
     }
   }

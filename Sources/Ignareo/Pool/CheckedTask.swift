@@ -1,4 +1,6 @@
+internal import Clockwork
 package import JSON
+internal import Loop
 internal import Messages
 
 /// A task as it was submitted, checked and ready to be registered.
@@ -9,6 +11,8 @@ package final class CheckedTask: Sendable {
   package let prepared: PreparedTask
   /// The submitter's own name for it.
   package let name: String?
+  /// Echoed in its result.
+  let meta: JSONValue?
   package let key: String?
   let policy: TaskPolicy
   package let timeout: Duration
@@ -35,7 +39,7 @@ package final class CheckedTask: Sendable {
   }
 
   /// - Parameter bytes: the size of the JSON text from which the fields were read.
-  init(_ fields: Fields, bytes: Int, types: TaskTypes) throws(TaskFailure) {
+  init(_ fields: Fields, bytes: Int, types: TaskTypes, secrets: ShardSecrets? = nil) throws(TaskFailure) {
     if let fault = fields.fault { throw fault }
     guard let typeName = fields.type else {
       throw TaskFailure(.badArguments, "the field task, a task type's name, is missing", pointer: "/task")
@@ -44,16 +48,24 @@ package final class CheckedTask: Sendable {
     if fields.limit != nil, fields.key == nil {
       throw TaskFailure(.badArguments, "/limit needs a key to count by", pointer: "/limit")
     }
-    prepared = try Self.prepare(type, fields.arguments)
+    var prepared: PreparedTask
+    if let secrets, let arguments = fields.arguments, Secrets.areUsed(in: arguments.bytes) {
+      prepared = try secrets.prepare(arguments) { filled throws(TaskFailure) in try Self.prepare(type, filled) }
+    } else {
+      prepared = try Self.prepare(type, fields.arguments)
+    }
+    if let time = fields.startAt { prepared.start(at: time) }
+    self.prepared = prepared
     self.type = type
-    (name, key) = (fields.name, fields.key)
+    (name, key, meta) = (fields.name, fields.key, fields.meta?.detached)
     var host = prepared.authority.map { TaskKey(authority: $0) }
     if host == nil, fields.key == "@host" || typeName == FlowTask.type.name {
       host = FirstURL.host(type: typeName, args: fields.arguments).map { TaskKey(writtenHost: $0) ?? TaskKey($0.utf8) }
     }
     policy = TaskPolicy(key: fields.key, host: host, limit: fields.limit, priority: fields.priority)
-    timeout = fields.timeout ?? type.timeout
-    (deadline, delay) = (fields.deadline, fields.delay ?? .zero)
+    timeout = fields.timeout ?? prepared.timeout ?? type.timeout
+    let untilStart = fields.startAt.map { WallClock.now.duration(to: $0) - StartTime.lead }
+    (deadline, delay) = (fields.deadline, max(fields.delay ?? .zero, untilStart ?? .zero))
     attempts = fields.attempts ?? 1
     isRepeatable = fields.isRepeatable ?? prepared.isRepeatable
     saysRepeatable = fields.isRepeatable

@@ -14,6 +14,8 @@ package final class LoopRunner: @unchecked Sendable {
   let log: Log
   private let http: HTTPClientConfiguration
   let workers: WorkerPools
+  let stores: Stores
+  let tokens: TokenCache
   /// How long a cancelled task may clean up before its result is given.
   private let patience: Duration
 
@@ -33,13 +35,14 @@ package final class LoopRunner: @unchecked Sendable {
 
   init(
     loop: EventLoop, types: TaskTypes, log: Log, http: HTTPClientConfiguration = HTTPClientConfiguration(),
-    workers: WorkerPools = .none, patience: Duration = Limits.cleanUp
+    workers: WorkerPools = .none, stores: Stores = Stores(), tokens: TokenCache = TokenCache(),
+    patience: Duration = Limits.cleanUp
   ) {
     self.http = http
     self.loop = loop
     self.types = types
     self.log = log
-    self.workers = workers
+    (self.workers, self.stores, self.tokens) = (workers, stores, tokens)
     self.patience = patience
   }
 
@@ -113,6 +116,7 @@ package final class LoopRunner: @unchecked Sendable {
         Shared(
           runner: runner, attempt: attempt.number, saysRepeatable: attempt.saysRepeatable,
           pass: attempt.pass, trace: attempt.startLine.trace))
+      shared.attemptsLeft = attempt.attemptsLeft
     }
 
     override var deadline: Instant { attempt.deadline + shared.heldTime(at: runner.loop.now) }
@@ -125,10 +129,11 @@ package final class LoopRunner: @unchecked Sendable {
       let isLong = if case .success(let value) = result { value.bytes.count > Limits.answerReadAtOnce } else { false }
       // Its work is done: what the node takes to look through the value is no time of the task's.
       if isLong { shared.noteHeld(true) }
-      let outcome =
+      var outcome =
         isLong && !attempt.prepared.boundsDepth
         ? await runner.outcomeBeside(result) : LoopRunner.outcome(of: result, cancellation, attempt)
-      attempt.share = shared.share
+      if !shared.masks.isEmpty { outcome = await runner.masked(outcome, by: shared.masks, isLong: isLong) }
+      (attempt.share, attempt.remarks) = (shared.share, shared.remarks)
       runner.ended(attempt, shared.hasActed ? outcome.withEffect : outcome, reportTo: delivery)
     }
   }
@@ -310,6 +315,13 @@ package final class LoopRunner: @unchecked Sendable {
     guard case .success(let value) = result else { preconditionFailure("only a value is long") }
     guard let reader else { return Self.outcome(of: value) }
     return await reader.run(on: loop) { Self.outcome(of: value) }
+  }
+
+  @inline(never)
+  private func masked(_ outcome: TaskOutcome, by masks: [SecretMask], isLong: Bool) async -> TaskOutcome {
+    let work: @Sendable () -> TaskOutcome = { masks.reduce(outcome) { $0.masked(by: $1) } }
+    guard isLong, let reader else { return work() }
+    return await reader.run(on: loop, work)
   }
 
   /// A value that could not be read again where it goes fails its own task, not the line it would stand in.

@@ -255,6 +255,8 @@ package final class TaskPool: @unchecked Sendable {
 
   private func note(_ span: AttemptSpan, of record: TaskRecord) {
     record.type.note(run: span.duration)
+    record.remarks = span.remarks
+    record.attemptsBegun += span.remarks.stepRetries
     guard record.firstStart == nil else { return }
     (record.firstStart, record.held) = (span.begin, span.held)
     record.type.note(queued: span.begin - record.acceptedAt)
@@ -301,7 +303,8 @@ package final class TaskPool: @unchecked Sendable {
       table.forget(record)
       record.state = .ended(result)
       let hasBegun = record.firstStart != nil || !record.isHandedBack
-      shard.ended(index, result, startedAt: record.firstStart, held: record.held, hasBegun: hasBegun)
+      shard.ended(
+        index, result, startedAt: record.firstStart, held: record.held, hasBegun: hasBegun, remarks: record.remarks)
     }
     let joins = record.joins
     record.joins = []

@@ -33,6 +33,7 @@ package final class TaskRecord: @unchecked Sendable {
   let serial: Int
   let type: TaskTypeCounts
   let name: String?
+  let meta: JSONValue?
   let bytes: Int
   let owner: Owner
   let createdAt: Timestamp
@@ -46,6 +47,8 @@ package final class TaskRecord: @unchecked Sendable {
   var firstStart: Instant?
   /// What it had waited for its connection or process by then.
   var held = Duration.zero
+  /// Those of its last attempt.
+  var remarks = AttemptRemarks()
   /// The node drains: its shard's coordinator gets it back, unless it has begun.
   var isHandedBack = false
   var lastFailure: TaskFailure?
@@ -69,7 +72,7 @@ package final class TaskRecord: @unchecked Sendable {
     self.type = type
     self.createdAt = createdAt
     self.acceptedAt = acceptedAt
-    name = draft.name
+    (name, meta) = (draft.name, draft.meta)
     bytes = draft.bytes
     attemptsBegun = attemptsBefore
   }

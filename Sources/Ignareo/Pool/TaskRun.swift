@@ -54,6 +54,14 @@ class TaskRun: Carried, @unchecked Sendable {
 
     func heldTime(at now: Instant) -> Duration { heldAnswers > 0 ? heldBefore + (now - heldSince) : heldBefore }
 
+    /// The next request is written no earlier than this.
+    var startTime: Instant?
+    var remarks = AttemptRemarks()
+    /// Beyond this one.
+    var attemptsLeft = 0
+    /// The secrets and tokens that must not appear in its result or in the log.
+    var masks: [SecretMask] = []
+
     /// What its value takes of the node's memory for bodies.
     var share: BodyShare?
 

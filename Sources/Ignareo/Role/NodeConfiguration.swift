@@ -16,6 +16,7 @@ package struct NodeConfiguration: Sendable {
   package var connectionsPerHost = Limits.connectionsPerHost
   /// Task types that local processes run.
   package var workers: [WorkerSpecification]
+  package var stores = Stores()
 
   /// The contract's defaults.
   package init(cluster: ClusterOptions = ClusterOptions(role: .node)) {
@@ -39,6 +40,7 @@ package struct NodeConfiguration: Sendable {
       try flags.integer("connections-per-host", in: 1...Limits.mostConnectionsPerHost) ?? connectionsPerHost
     tags = Dictionary(try flags.pairs("tag").map { ($0.key, $0.value) }) { _, last in last }
     workers = try WorkerFlags.specifications(from: flags, besides: types)
+    stores = try Stores(try flags.pairs("store"))
     try meta(http: cluster.http).checkFits()
   }
 
@@ -52,7 +54,23 @@ package struct NodeConfiguration: Sendable {
         "connections-per-host", .value("N"),
         "requests at once to one host and port (default \(Limits.connectionsPerHost)); more wait their turn"),
       Flag("tag", .repeated("K=V"), "what others see beside this node's name, and what a task's `where` can ask for"),
+      Stores.flag,
     ] + WorkerFlags.declarations
+  }
+
+  /// Those that make sense for a node inside another command.
+  package static var tuningDeclarations: [Flag] {
+    let names = ["loops", "capacity", "connections-per-host", "tag", "memory", "allow-target", "deny-target"]
+    return declarations.filter { names.contains($0.name) || $0.name.hasPrefix("worker") }
+  }
+
+  /// Reads only `tuningDeclarations`, so nothing in the environment ties it to a cluster.
+  package init(tuning flags: ScannedFlags) throws(UsageError) {
+    // One core is left to the embedded coordinator and the command itself.
+    let arguments =
+      ["--loops=\(min(max(1, Self.cores - 1), 4))"]
+      + Self.tuningDeclarations.flatMap { flag in flags.texts(flag.name).map { "--\(flag.name)=\($0)" } }
+    try self.init(flags: try FlagScanner(Self.declarations).scan(arguments) { _ in nil })
   }
 
   package static func parse(

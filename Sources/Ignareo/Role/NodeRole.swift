@@ -19,7 +19,7 @@ package enum NodeRole {
       let service = NodeService(
         loops: try loops(configuration.loops, first: lifecycle.loop), capacity: configuration.capacity, types: types,
         connectionsPerHost: configuration.connectionsPerHost, memory: configuration.cluster.memory,
-        targets: lifecycle.targets, log: lifecycle.log)
+        targets: lifecycle.targets, stores: configuration.stores, log: lifecycle.log)
       let http = try await lifecycle.listen { address throws(LoopError) in
         try service.listen(address, names: configuration.cluster.ownNames, lockedBy: lifecycle.locks)
       }
@@ -61,7 +61,7 @@ package enum NodeRole {
     """
   }
 
-  private static func loops(_ count: Int, first: EventLoop) throws(StartError) -> [EventLoop] {
+  static func loops(_ count: Int, first: EventLoop) throws(StartError) -> [EventLoop] {
     var loops = [first]
     do throws(LoopError) {
       for place in 1..<max(1, count) { loops.append(try EventLoop.start(name: "loop-\(place)")) }

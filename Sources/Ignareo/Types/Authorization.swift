@@ -6,7 +6,9 @@ internal import Net
 enum Authorization {
   static let schemes = ["basic", "digest", "bearer"]
 
-  static func read(_ argument: Argument, into request: inout HTTPClientRequest) throws(TaskFailure) {
+  /// - Returns: the client whose token the request needs, for `oauth2`.
+  static func read(_ argument: Argument, into request: inout HTTPClientRequest) throws(TaskFailure) -> OAuthClient? {
+    let schemes = Self.schemes + ["oauth2"]
     let members = try argument.members()
     if let other = members.first(where: { !schemes.contains($0.name) }) {
       throw other.argument.unknown(among: schemes)
@@ -19,6 +21,7 @@ enum Authorization {
     }
     switch scheme {
     case "bearer": request.headers.add("authorization", "Bearer \(try token(value))")
+    case "oauth2": return try OAuthClient(value)
     case "digest": request.digest = try credentials(value)
     default:
       let credentials = try credentials(value)
@@ -28,6 +31,7 @@ enum Authorization {
       let text = Base64.encode(Array("\(credentials.user):\(credentials.password)".utf8))
       request.headers.add("authorization", "Basic \(text)")
     }
+    return nil
   }
 
   private static func token(_ argument: Argument) throws(TaskFailure) -> String {

@@ -28,7 +28,9 @@ enum FailTask {
       default: throw argument.unknown(among: ["code", "message", "times"])
       }
     }
-    let (failure, failures) = (TaskFailure(code, message, isRetryable: true, mayHaveTakenEffect: false), times)
+    // Invalid arguments stay invalid, unless the task is meant to succeed later.
+    let isRetryable = code != .badArguments || value["times"] != nil
+    let (failure, failures) = (TaskFailure(code, message, isRetryable: isRetryable, mayHaveTakenEffect: false), times)
     return PreparedTask(isRepeatable: true) { context in
       guard context.attempt > failures else { throw failure }
       return .object { $0.member("attempt", context.attempt) }

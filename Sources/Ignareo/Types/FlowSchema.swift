@@ -13,7 +13,7 @@ enum FlowSchema {
       properties.described(
         "steps",
         "done in order, with one cookie jar: requests (get, post, … with the arguments of http), poll … until, "
-          + "extract, set, assert, sleep_s",
+          + "extract, set, assert, sleep_s, wait_until",
         #"[{"post":"http://shop.example/login","form":{"user":"ann"}},"#
           + #"{"get":"http://shop.example/orders","as":"orders"}]"#,
         raw: ##"{"type":"array","minItems":1,"maxItems":1000,"items":{"$ref":"#/$defs/step"}}"##)
@@ -77,6 +77,8 @@ enum FlowSchema {
     "required":["extract"],"additionalProperties":false},
     {"type":"object","properties":{"sleep_s":{"$ref":"#/$defs/seconds"}},
     "required":["sleep_s"],"additionalProperties":false},
+    {"type":"object","properties":{"wait_until":{"type":"string"}},
+    "required":["wait_until"],"additionalProperties":false},
     {"type":"object","properties":{"assert":{"$ref":"#/$defs/condition"},"message":{"type":"string"}},
     "required":["assert"],"additionalProperties":false},
     {"type":"object","properties":{"set":{"type":"object","propertyNames":\##(name)}},

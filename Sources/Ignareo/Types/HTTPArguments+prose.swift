@@ -11,7 +11,10 @@ extension HTTPArguments {
       ("added to the URL's own query, encoded; a list gives its name several times", #"{"q":"tea & milk","page":2}"#)
     case .headers: ("header fields; a list sends one several times", #"{"Accept-Language":"de"}"#)
     case .auth:
-      ("who asks: basic or digest with user and password, or bearer with a token", #"{"basic":["ann","secret"]}"#)
+      (
+        "basic or digest with user and password, bearer with a token, or oauth2 with client credentials",
+        #"{"basic":["ann","secret"]}"#
+      )
     case .body: ("the request's body as text", #""sku=42""#)
     case .bodyBase64: ("the body's bytes as Base64", #""iVBORw0KGgo=""#)
     case .json: ("a body of JSON, with its Content-Type", #"{"sku":"42"}"#)

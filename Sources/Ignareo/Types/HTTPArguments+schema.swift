@@ -69,8 +69,9 @@ extension HTTPArguments {
   private static let credentials = #"{"type":"array","items":{"type":"string"},"minItems":2,"maxItems":2}"#
   private static let auth =
     #"{"type":["object","null"],"properties":{"basic":\#(credentials),"digest":\#(credentials),"#
-    + #""bearer":{"type":"string","pattern":"^[!-~]+$"}},"additionalProperties":false,"#
-    + #""anyOf":[{"type":"null"},{"oneOf":[{"required":["basic"]},{"required":["digest"]},{"required":["bearer"]}]}]}"#
+    + #""bearer":{"type":"string","pattern":"^[!-~]+$"},"oauth2":\#(OAuthClient.schema)},"#
+    + #""additionalProperties":false,"anyOf":[{"type":"null"},{"oneOf":[{"required":["basic"]},"#
+    + #"{"required":["digest"]},{"required":["bearer"]},{"required":["oauth2"]}]}]}"#
 
   private static let files =
     #"{"type":["array","null"],"items":{"type":"object","properties":{"name":{"type":"string"},"#

@@ -27,6 +27,7 @@ struct HTTPArguments: Sendable {
   var request: HTTPClientRequest
   /// `host:port`, as messages name it.
   let host: String
+  private(set) var oauth2: OAuthClient?
   private(set) var expected = ExpectedStatus.belowErrors
   private(set) var wants: Set<Want> = [.status, .body]
 
@@ -63,7 +64,7 @@ struct HTTPArguments: Sendable {
       try take(name, argument, &content)
     }
     try content.write(into: &request)
-    if let auth { try Authorization.read(auth, into: &request) }
+    if let auth { oauth2 = try Authorization.read(auth, into: &request) }
     request.acceptsCompression = request.headers.takePackedAnswers
   }
 

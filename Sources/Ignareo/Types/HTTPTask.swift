@@ -1,5 +1,6 @@
 internal import Clockwork
 internal import Flow
+internal import Gate
 internal import HTTP
 internal import JSON
 internal import Loop
@@ -11,11 +12,15 @@ enum HTTPTask {
   static let type = TaskType(name: "http", summary: "makes one HTTP request", schema: HTTPArguments.schema) {
     value throws(TaskFailure) in
     let arguments = try HTTPArguments(value)
-    return PreparedTask(
-      isRepeatable: arguments.isRepeatable, boundsDepth: true, waitsForPlace: true, authority: arguments.host
-    ) {
-      try await run(arguments, $0)
-    }
+    var task =
+      Download.prepare(arguments)
+      ?? PreparedTask(
+        isRepeatable: arguments.isRepeatable, boundsDepth: true, waitsForPlace: true, authority: arguments.host
+      ) {
+        try await run(arguments, $0)
+      }
+    task.observesStartTime = true
+    return task
   }
 
   private static func run(_ arguments: HTTPArguments, _ context: TaskContext) async throws -> JSONValue {
@@ -59,13 +64,16 @@ enum HTTPTask {
     return Result { () throws(TaskFailure) in try value(response, arguments, text: text, json: json) }
   }
 
-  /// An answer whose status is one of the expected.
+  /// A response with an expected status.
+  ///
+  /// - Parameter configure: called with each transfer before it starts.
   static func response(
-    _ arguments: HTTPArguments, _ context: TaskContext, body: HTTPClientRequest.BodyUse? = nil
+    _ arguments: HTTPArguments, _ context: TaskContext, body: HTTPClientRequest.BodyUse? = nil,
+    configure: (HTTPTransfer) -> Void = { _ in }
   ) async throws -> HTTPClientResponse {
-    let response: HTTPClientResponse
     var request = arguments.request
     if let body { request.bodyUse = body }
+    request.isError = { [expected = arguments.expected] in !expected.contains($0) }
     request.isIdempotent = context.run.shared.saysRepeatable
     // What an answer sets that points on is sent where it points: consent and login pages count on that.
     request.cookies = request.cookies ?? CookieJar()
@@ -76,6 +84,29 @@ enum HTTPTask {
     let pass = attempt.pass
     (request.gate, request.lookupGroup) = (pass, pass?.group ?? 0)
     pass?.obeysRetryAfter = !arguments.expected.contains(429) && !arguments.expected.contains(503)
+    if !attempt.masks.isEmpty {
+      let secret = request.headers.all.filter { field in attempt.masks.contains { $0.matches(field.value) } }
+      request.secretHeaders = secret.map(\.name)
+    }
+    let response: HTTPClientResponse
+    if let client = arguments.oauth2 {
+      response = try await context.runner.tokens.authorize(request, as: client, context) {
+        try await send($0, arguments, context, configure)
+      }
+    } else {
+      response = try await send(request, arguments, context, configure)
+    }
+    guard arguments.expected.contains(response.status) else { throw unexpected(response, arguments) }
+    return response
+  }
+
+  private static func send(
+    _ request: HTTPClientRequest, _ arguments: HTTPArguments, _ context: TaskContext,
+    _ configure: (HTTPTransfer) -> Void
+  ) async throws -> HTTPClientResponse {
+    let (attempt, pass) = (context.run.shared, context.run.shared.pass)
+    var request = request
+    request.notBefore = attempt.startTime
     var transfer: HTTPTransfer
     repeat {
       while attempt.whenBegun != nil, let pause = pass?.remainingPause {
@@ -84,11 +115,14 @@ enum HTTPTask {
       }
       pass?.isWithdrawn = false
       transfer = context.runner.client.transfer(for: request, observer: attempt)
+      configure(transfer)
       await context.runner.client.run(transfer)
     } while pass?.isWithdrawn == true && context.cancellation == nil
-    do { response = try transfer.takeResponse() } catch { throw failure(error, arguments, context) }
-    guard arguments.expected.contains(response.status) else { throw unexpected(response, arguments) }
-    return response
+    if let late = transfer.lateness {
+      attempt.startTime = nil
+      attempt.remarks.recordLateness(late)
+    }
+    do { return try transfer.takeResponse() } catch { throw failure(error, arguments, context) }
   }
 
   /// What the attempt's end cut off failed at this host, and the submitter wants to know which.
@@ -134,27 +168,26 @@ enum HTTPTask {
     let place = asked == answered ? "" : ", which led to \(answered)"
     let isProxy = response.status == 407 && arguments.request.proxy != nil
     let host = isProxy ? "the proxy" : (try? WebURL(response.url))?.authority ?? arguments.host
+    let advice = RetryAdvice(
+      status: response.status, headers: response.headers, body: response.body, now: WallClock.now)
+    let text = BodyText.read(response.body, type: response.headers.firstValue("content-type")) ?? []
+    let words = PageText.beginning(of: text)
     var failure = TaskFailure(
       .httpStatus,
-      "\(host) answered \(response.status) to \(request(arguments))\(place)\(words(of: response)); expected "
-        + "\(arguments.expected.text)\(missingPassword(response, arguments))",
-      isRetryable: HTTPRetry.isWorthwhile(response.status))
+      "\(host) answered \(response.status) to \(request(arguments))\(place)"
+        + "\(words.isEmpty ? "" : ": '\(words)'"); expected \(arguments.expected.text)\(missingPassword(response, arguments))",
+      isRetryable: advice.isRetryable, mayHaveTakenEffect: advice.mayHaveExecuted || response.wasRedirected)
     failure.answer = TaskFailure.Answer(url: response.url, status: response.status)
-    if failure.isRetryable { failure.retryAfter = RetryAfter.pause(response.headers, now: WallClock.now) }
+    (failure.retryAfter, failure.isAccessDenied) = (advice.delay, advice.isAccessDenied)
+    if !text.isEmpty { failure.responseText = String(decoding: text, as: UTF8.self) }
     return failure
-  }
-
-  /// Servers mostly say why.
-  private static func words(of response: HTTPClientResponse) -> String {
-    let type = response.headers.firstValue("content-type")
-    guard let text = BodyText.read(Array(response.body.prefix(4096)), type: type) else { return "" }
-    let words = PageText.beginning(of: text)
-    return words.isEmpty ? "" : ": '\(words)'"
   }
 
   private static func missingPassword(_ response: HTTPClientResponse, _ arguments: HTTPArguments) -> String {
     let request = arguments.request
-    guard response.status == 401, request.digest == nil, !request.headers.contains("authorization") else { return "" }
+    guard response.status == 401, request.digest == nil, arguments.oauth2 == nil,
+      !request.headers.contains("authorization")
+    else { return "" }
     let schemes = AskedScheme.all(in: response.headers).map(\.name).filter { Authorization.schemes.contains($0) }
     return schemes.isEmpty
       ? "" : "; the server requires authentication; set auth.\(schemes.joined(separator: " or auth."))"

@@ -1,4 +1,6 @@
+internal import Clockwork
 package import JSON
+internal import Messages
 
 /// A named function that a node can run, over raw JSON: what a built-in, a user's own type and a pool of worker
 /// processes have in common.
@@ -39,8 +41,12 @@ package struct PreparedTask: Sendable {
   package let authority: String?
   /// Whether `run` keeps its value within `Limits.valueDepth`, so that the node need not scan it.
   package let boundsDepth: Bool
+  /// Replaces the type's default timeout.
+  var timeout: Duration?
+  /// Whether it holds its first request back until the context's start time, and so may run ahead of that.
+  var observesStartTime = false
   /// One attempt, on the loop of its context. Its value is one JSON value.
-  package let run: @Sendable (TaskContext) async throws -> JSONValue
+  package private(set) var run: @Sendable (TaskContext) async throws -> JSONValue
 
   package init(
     isRepeatable: Bool, boundsDepth: Bool = false, waitsForPlace: Bool = false, authority: String? = nil,
@@ -49,5 +55,21 @@ package struct PreparedTask: Sendable {
     self.boundsDepth = boundsDepth
     (self.isRepeatable, self.waitsForPlace, self.authority) = (isRepeatable, waitsForPlace, authority)
     self.run = run
+  }
+
+  mutating func mask(_ mask: SecretMask) {
+    run = { [run] context in
+      context.run.shared.masks.append(mask)
+      return try await run(context)
+    }
+  }
+
+  mutating func start(at time: Timestamp) {
+    run = { [run, observesStartTime] context in
+      try await context.approach(time)
+      context.run.shared.remarks.notBefore = context.run.shared.startTime ?? .zero
+      if !observesStartTime { try await context.waitForStartTime() }
+      return try await run(context)
+    }
   }
 }

@@ -1,0 +1,90 @@
+internal import Clockwork
+internal import Gate
+internal import HTTP
+internal import JSON
+internal import Loop
+internal import Messages
+internal import Net
+
+/// `auth.oauth2`: a client that gets tokens with the client credentials grant (RFC 6749, section 4.4).
+struct OAuthClient: Hashable, Sendable {
+  static let schema =
+    #"{"type":"object","properties":{"token_url":{"type":"string"},"client_id":{"type":"string"},"#
+    + #""client_secret":{"type":"string"},"scope":{"type":["string","null"]}},"#
+    + #""required":["token_url","client_id","client_secret"],"additionalProperties":false}"#
+
+  private static let fields = ["token_url", "client_id", "client_secret", "scope"]
+  private static let timeout = Duration.seconds(30)
+
+  private let url: String
+  private let id: String
+  private let secret: String
+  private let scope: String?
+
+  init(_ argument: Argument) throws(TaskFailure) {
+    let members = try argument.members().filter { !$0.argument.value.isNull }
+    if let other = members.first(where: { !Self.fields.contains($0.name) }) {
+      throw other.argument.unknown(among: Self.fields)
+    }
+    func member(_ name: String) -> Argument? { members.first { $0.name == name }?.argument }
+    guard let url = member("token_url"), let id = member("client_id"), let secret = member("client_secret") else {
+      throw argument.refused("must have token_url, client_id and client_secret")
+    }
+    (self.url, self.id, self.secret) = (try URLTarget(url).url, try id.string(), try secret.string())
+    scope = try member("scope")?.string()
+  }
+
+  /// Servers want the credentials either in a `Basic` header or in the body, and say which only by refusing the other.
+  ///
+  /// - Parameters:
+  ///   - model: a request to the API, whose proxy and TLS settings apply.
+  ///   - inBody: which way worked the last time.
+  func requestToken(
+    like model: HTTPClientRequest, inBody: Bool?, with client: HTTPClient
+  ) async throws(TaskFailure) -> BearerToken {
+    let sentAt = MonotonicClock.now
+    let response: HTTPClientResponse
+    do { response = try await client.fetch(request(like: model, inBody: inBody ?? false)) } catch {
+      let cause = TaskFailure(error) ?? TaskFailure(.connect, error.message)
+      var failure = TaskFailure(
+        cause.code, "the OAuth 2 token request failed: \(cause.message)", isRetryable: cause.isRetryable,
+        mayHaveTakenEffect: false)
+      failure.isForbiddenTarget = cause.isForbiddenTarget
+      throw failure
+    }
+    if let token = BearerToken(response, sentAt: sentAt, hadCredentialsInBody: inBody ?? false) { return token }
+    guard inBody == nil, (400...403).contains(response.status) else { throw refusal(response) }
+    return try await requestToken(like: model, inBody: true, with: client)
+  }
+
+  private func request(like model: HTTPClientRequest, inBody: Bool) -> HTTPClientRequest {
+    var form = [(name: "grant_type", value: "client_credentials")] + (scope.map { [(name: "scope", value: $0)] } ?? [])
+    var headers: HTTPHeaders = ["Content-Type": "application/x-www-form-urlencoded", "Accept": "application/json"]
+    if inBody {
+      form += [(name: "client_id", value: id), (name: "client_secret", value: secret)]
+    } else {
+      let pair = "\(PercentEncoding.encoded(id)):\(PercentEncoding.encoded(secret))"
+      headers["Authorization"] = "Basic \(Base64.encode(Array(pair.utf8)))"
+    }
+    var request = HTTPClientRequest(url, method: "POST", headers: headers, body: .bytes(FormBody.bytes(form)))
+    (request.proxy, request.verifiesTLS) = (model.proxy, model.verifiesTLS)
+    (request.authorities, request.clientCertificate) = (model.authorities, model.clientCertificate)
+    (request.timeout, request.maxBodyBytes, request.followsRedirects) = (Self.timeout, 1 << 20, false)
+    request.isIdempotent = true
+    return request
+  }
+
+  /// Quotes only the standard error fields: the rest of such a body may hold tokens.
+  private func refusal(_ response: HTTPClientResponse) -> TaskFailure {
+    let advice = RetryAdvice(status: response.status, headers: response.headers, now: WallClock.now)
+    let fields = BearerToken.fields(of: response.body)
+    let reason = ["error", "error_description"].compactMap { fields[$0] }.map { ": \($0.prefix(200))" }.joined()
+    var failure = TaskFailure(
+      .httpStatus,
+      "the OAuth 2 token endpoint \(URLTarget.forPeople(url)) responded \(response.status) without a token\(reason)",
+      isRetryable: advice.isRetryable, mayHaveTakenEffect: false)
+    failure.answer = TaskFailure.Answer(url: url, status: response.status)
+    (failure.retryAfter, failure.isAccessDenied) = (advice.delay, !advice.isRetryable)
+    return failure.masked(by: SecretMask([secret]))
+  }
+}

@@ -1,0 +1,25 @@
+internal import JSON
+internal import Messages
+
+/// The secrets that came with a shard.
+struct ShardSecrets {
+  private let secrets: Secrets
+  private let mask: SecretMask
+
+  init(_ secrets: Secrets) { (self.secrets, mask) = (secrets, secrets.mask) }
+
+  /// Prepares a task with its placeholders filled in, and masks the secrets in whatever comes of it.
+  func prepare(
+    _ arguments: JSONValue, with prepare: (JSONValue) throws(TaskFailure) -> PreparedTask
+  ) throws(TaskFailure) -> PreparedTask {
+    let filled: JSONValue
+    do { filled = try secrets.fill(arguments) } catch {
+      throw TaskFailure(.badArguments, error.message, pointer: "/args")
+    }
+    do {
+      var task = try prepare(filled)
+      task.mask(mask)
+      return task
+    } catch { throw error.masked(by: mask) }
+  }
+}

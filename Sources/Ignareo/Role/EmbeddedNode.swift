@@ -1,0 +1,39 @@
+internal import HTTP
+package import Loop
+internal import Messages
+internal import Net
+internal import Role
+
+/// A node inside another command's process, which only that process can reach. It does not gossip.
+package final class EmbeddedNode: Sendable {
+  /// The same in every run, so that a resumed job asks this node about the tasks that the last one had.
+  package static let name = "local"
+
+  private let service: NodeService
+
+  /// Call it on `loop`, which becomes the node's first.
+  package init(_ configuration: NodeConfiguration, port: UInt16, on loop: EventLoop, log: Log) throws {
+    var types = TaskTypes.builtIn
+    for worker in configuration.workers { types.add(worker) }
+    let rules = configuration.cluster.targets
+    service = NodeService(
+      loops: try NodeRole.loops(configuration.loops, first: loop), capacity: configuration.capacity, types: types,
+      connectionsPerHost: configuration.connectionsPerHost, memory: configuration.cluster.memory,
+      targets: rules.isEmpty ? nil : TargetGuard(rules), stores: configuration.stores, log: log)
+    _ = try service.listen(.inProcess(port: port))
+    let absent = { (exchange: HTTPExchange) in exchange.respond(.notFound(exchange.request.path)) }
+    service.serve(
+      NodeAPI.Surroundings(
+        status: { [unowned self] in status }, metrics: { _ in }, nodes: absent,
+        node: { exchange, _ in absent(exchange) },
+        nodeDrain: { exchange, _ in absent(exchange) }, keys: absent, unready: { nil }, drain: {}))
+  }
+
+  package var loop: EventLoop { service.loop }
+
+  /// The body of `GET /status`. Read it on the node's loop.
+  package var status: [UInt8] { service.status(name: Self.name, version: Release.version) }
+
+  /// Cancels what is left, and ends the workers' processes.
+  package func close() async { await service.close() }
+}
