@@ -44,15 +44,14 @@ struct Place: Hashable, Sendable {
   ///
   /// - Parameters:
   ///   - idIsURL: the `id` is read as the URL is.
-  ///   - escapesSecrets: writes `\{{$secret.NAME}}`, which `TaskTemplate` renders as the reference itself.
   static func replaced(
-    in value: JSONValue, idIsURL: Bool = false, escapesSecrets: Bool = false,
+    in value: JSONValue, idIsURL: Bool = false,
     _ body: (Place) throws(TableError) -> String?
   ) throws(TableError) -> JSONValue {
     var writer = JSONWriter()
     let type = value["task"]?.string
     let spot: Spot = type == "http" ? .http(idIsURL: idIsURL) : type == "flow" ? .flow : .elsewhere
-    try write(value, at: spot, escapesSecrets, into: &writer, body)
+    try write(value, at: spot, into: &writer, body)
     return JSONValue(trusted: writer.bytes[...])
   }
 
@@ -74,25 +73,25 @@ struct Place: Hashable, Sendable {
   }
 
   private static func write(
-    _ value: JSONValue, at spot: Spot, _ escapesSecrets: Bool, into writer: inout JSONWriter,
+    _ value: JSONValue, at spot: Spot, into writer: inout JSONWriter,
     _ body: (Place) throws(TableError) -> String?
   ) throws(TableError) {
     switch value.kind {
     case .null, .bool, .number: writer.value(value)
     case .string:
-      let text = try replaced(in: Array((value.string ?? "").utf8), isURL: spot == .url, escapesSecrets, body)
+      let text = try replaced(in: Array((value.string ?? "").utf8), isURL: spot == .url, body)
       writer.string(String(decoding: text, as: UTF8.self))
     case .array:
       try writer.array { array throws(TableError) in
         try value.forEachElement { element throws(TableError) in
-          try write(element, at: spot == .step ? .step : .elsewhere, escapesSecrets, into: &array, body)
+          try write(element, at: spot == .step ? .step : .elsewhere, into: &array, body)
         }
       }
     case .object:
       try writer.object { object throws(TableError) in
         try value.forEachMember { key, member throws(TableError) in
           object.key(key.string)
-          try write(member, at: spot.inside(key.string), escapesSecrets, into: &object, body)
+          try write(member, at: spot.inside(key.string), into: &object, body)
         }
       }
     }
@@ -100,7 +99,7 @@ struct Place: Hashable, Sendable {
 
   /// As templates are cut everywhere: of three braces the inner two count, and `\{{` is the braces themselves.
   private static func replaced(
-    in text: [UInt8], isURL: Bool, _ escapesSecrets: Bool, _ body: (Place) throws(TableError) -> String?
+    in text: [UInt8], isURL: Bool, _ body: (Place) throws(TableError) -> String?
   ) throws(TableError) -> [UInt8] {
     var result: [UInt8] = []
     // The text so far without its placeholders, whose names may contain `?` or `#`.
@@ -121,7 +120,6 @@ struct Place: Hashable, Sendable {
       place.isAddress = isURL && start == 2 && place.functions.allSatisfy { $0 == .trim }
       place.isInQuery =
         isURL && isInQuery(after: literal, before: text[end...], baseIsCell: text.starts(with: "{{".utf8))
-      if place.isSecret, escapesSecrets { result.append(UInt8(ascii: "\\")) }
       if !place.isSecret, let inside = try body(place) {
         result += "{{\(inside)}}".utf8
       } else {

@@ -20,7 +20,7 @@ final class RowFiller: Sendable {
   /// - Parameter isColumn: whether the file has what a flow's place names.
   init(_ template: RowTemplate, mayBeConstant: Bool = false, isColumn: (Place) -> Bool) throws(TableError) {
     var places: [Place] = []
-    let value = try Place.replaced(in: template.value, idIsURL: template.idIsURL, escapesSecrets: !template.isFlow) {
+    let value = try Place.replaced(in: template.value, idIsURL: template.idIsURL) {
       place throws(TableError) in
       guard !template.isFlow || isColumn(place) else { return nil }
       let number = places.firstIndex(of: place) ?? places.count
@@ -104,24 +104,12 @@ final class RowFiller: Sendable {
       }
     }
     if place.isInQuery, place.functions.last(where: { $0 != .trim }) != .url {
-      writer.string(String(decoding: queryEncoded(text), as: UTF8.self))
+      writer.string(String(decoding: PercentCode.queryValue(cell: text), as: UTF8.self))
     } else if place.functions.last == .number {
       writer.raw(text[...])
     } else {
       writer.string(String(decoding: text, as: UTF8.self))
     }
-  }
-
-  /// A cell is data and not part of a URL, so its `+` and `%` are encoded too: the server reads what the cell says.
-  private static func queryEncoded(_ text: [UInt8]) -> [UInt8] {
-    var escaped: [UInt8] = []
-    for byte in text {
-      switch byte {
-      case UInt8(ascii: "+"), UInt8(ascii: "%"), UInt8(ascii: "="): escaped += PercentCode.encoded([byte])
-      default: escaped.append(byte)
-      }
-    }
-    return PercentCode.queryValue(escaped)
   }
 
   /// What pages are told of regular expressions is no help for a table.

@@ -23,7 +23,7 @@ package struct RowTemplate: Sendable {
     isFlow = value["task"]?.isString("flow") == true
     // What is wrong whatever the rows hold is told before the file is opened.
     if places.isEmpty {
-      _ = try RowFiller.template(try Place.replaced(in: value, escapesSecrets: !isFlow) { _ in nil })
+      _ = try RowFiller.template(try Place.replaced(in: value) { _ in nil })
     }
   }
 

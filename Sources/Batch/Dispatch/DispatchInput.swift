@@ -60,6 +60,8 @@ extension DispatchMachine {
     case paused(KeyPause)
     /// A node went down under tasks: a coordinator that is started again is to count that, too.
     case nodeLost(NodeLossReport)
+    /// The batch was paused for this reason, and must stay so after a restart.
+    case stopped(UUIDv7, reason: String)
     /// Every task of the batch has its result.
     case batchEnded(UUIDv7, BatchProgress)
 

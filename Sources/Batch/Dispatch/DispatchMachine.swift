@@ -151,6 +151,7 @@ package struct DispatchMachine: Sendable {
       begin(Cancellation(shard: id, indexes: indexes, handsBack: true), into: &effects)
     case .dropShard(let id): if ways.removeValue(forKey: id) != nil { effects.append(.breakOff(id)) }
     case .attemptFailed(let attempt): effects.append(.attemptFailed(attempt, toldBy: ways[attempt.shard]?.wireID))
+    case .stopped(let id, let reason): effects.append(.stopped(id, reason: reason))
     case .nodeLost(let loss): effects.append(.nodeLost(loss))
     case .paused(let pause): effects.append(.paused(pause))
     case .batchEnded(let id, let progress): effects.append(.batchEnded(id, progress))

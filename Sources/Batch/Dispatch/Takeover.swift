@@ -173,6 +173,7 @@ package struct Takeover: Sendable {
       let (batch, kept) = (entry.batch, kept.removeValue(forKey: entry.batch.id) ?? [])
       var (table, ends) = batch.recovery.takeOver(batch.id, kept: kept) { inquiries[$0]?.hasAnswered ?? false }
       table.acceptedAt = batch.acceptedAt
+      if let manifest = batch.recovery.manifest { table.anchor(at: manifest.createdAt) }
       table.isOpen = batch.recovery.isOpen
       table.losses = batch.losses
       return GivenOut(

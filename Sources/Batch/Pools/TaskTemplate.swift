@@ -1,4 +1,5 @@
 package import JSON
+import Messages
 import Substitution
 
 /// A task with places for what its items hold: `{{page}}` is the item of the pool `page`, `{{account.user}}` a part of
@@ -91,6 +92,10 @@ package struct TaskTemplate: Sendable {
   }
 
   package func task(of items: [JSONValue]) throws(Refusal) -> JSONValue {
+    // Items may be scraped from anywhere, and must not choose where a secret is sent.
+    if let source = items.firstIndex(where: { Secrets.areUsed(in: $0.bytes) }) {
+      throw Refusal(message: "an item must not contain {{$secret.NAME}}; put that into the template", source: source)
+    }
     var writer = JSONWriter()
     try write(template, items, into: &writer)
     return JSONValue(trusted: writer.bytes[...])
@@ -150,7 +155,9 @@ package struct TaskTemplate: Sendable {
       case .reference(let reference):
         let value = try value(of: reference, items)
         var filled = value.string.map { Array($0.utf8) } ?? Array(value.bytes)
-        if isURL, Template.isQueryValue(place, of: pieces, after: text) { filled = reference.queryValue(filled) }
+        if isURL, Template.isQueryValue(place, of: pieces, after: text) {
+          filled = PercentCode.queryValue(cell: filled)
+        }
         text += isFlow ? Self.escaped(filled) : filled
       }
     }
@@ -249,15 +256,23 @@ extension TaskTemplate {
       }
     }
 
+    private static func replacing(_ old: String, with new: String, in text: String) -> String {
+      text.split(separator: old, omittingEmptySubsequences: false).joined(separator: new)
+    }
+
     private func text(_ value: JSONValue, at place: JSONPointer) throws(TaskSpecError) -> Template {
       guard let text = value.string, TaskTemplate.hasPlace(value) else { return .constant(value) }
-      var pieces = try Template.pieces(of: text, extended: true) { TaskSpecError(at: place, "the template \($0)") }
+      // The node fills in secrets, so here they are literal text.
+      let marked = Self.replacing("{{$secret.", with: "\\{{$secret.", in: text)
+      var pieces = try Template.pieces(of: marked, extended: true) { TaskSpecError(at: place, "the template \($0)") }
       var isOwn = false
       for number in pieces.indices {
         switch pieces[number] {
         case .literal(let literal):
           // The flow's reader takes the escape away.
-          if isFlow { pieces[number] = .literal(String(decoding: escaped(Array(literal.utf8)), as: UTF8.self)) }
+          guard isFlow else { continue }
+          let kept = String(decoding: escaped(Array(literal.utf8)), as: UTF8.self)
+          pieces[number] = .literal(Self.replacing("\\{{$secret.", with: "{{$secret.", in: kept))
         case .reference(let reference) where names.contains(reference.name): isOwn = true
         case .reference(let reference) where isFlow: pieces[number] = .literal("{{\(reference.text)}}")
         case .reference(let reference):

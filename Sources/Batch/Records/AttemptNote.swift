@@ -16,7 +16,18 @@ package struct AttemptNote: Sendable {
   package init(_ failed: FailedAttempt, toldBy shard: UUIDv7?, _ timestamp: (Instant) -> Timestamp) {
     (attempt, node, self.shard) = (failed.attempt, failed.node, shard)
     (startedAt, endedAt) = (timestamp(failed.startedAt), timestamp(failed.endedAt))
-    error = JSONValue(trusted: failed.error).detached
+    error = Self.withoutBody(JSONValue(trusted: failed.error))
+  }
+
+  /// Notes stay in memory, and only the last attempt's response body is of interest.
+  private static func withoutBody(_ error: JSONValue) -> JSONValue {
+    guard error["http"]?["body"] != nil else { return error.detached }
+    return .object { copy in
+      error.forEachMember { key, value in
+        guard key == "http" else { return copy.member(key.string, value) }
+        copy.object("http") { http in value.forEachMember { if !($0 == "body") { http.member($0.string, $1) } } }
+      }
+    }
   }
 
   /// Nil for what no coordinator wrote.

@@ -18,7 +18,7 @@ package struct BatchManifest: Sendable, Equatable {
   package var id: UUIDv7
   package var name: String?
   package var createdAt: Timestamp
-  /// Whether any of its tasks has a name of its own.
+  /// Whether any of its tasks has an `id` or a `meta`.
   package var hasIDs: Bool
   package var idempotencyKey: String?
   package var digest: Digest?
@@ -30,6 +30,8 @@ package struct BatchManifest: Sendable, Equatable {
   package var retry: Retry?
   /// Called when the batch has ended.
   package var callbackURL: String?
+  /// Those that came with it. Their values are stored elsewhere.
+  package var secretNames: [String] = []
   /// Whether more tasks may come after the first ones, until the batch is closed.
   package var isOpen = false
   /// An open batch's task fields where a task says nothing: JSON.
@@ -108,6 +110,7 @@ package struct BatchManifest: Sendable, Equatable {
         results: json["retry_results"]?.int ?? 0)
     }
     digest = json["digest"].flatMap { Digest($0) }
+    secretNames = json["secret_names"]?.elements?.compactMap(\.string) ?? []
     isOpen = json["open"]?.bool ?? false
     defaults = json["defaults"].map { Array($0.bytes) }
     joining = Joining(json)
@@ -129,6 +132,7 @@ package struct BatchManifest: Sendable, Equatable {
     writer.member(TraceParent.field, ifPresent: trace?.text)
     retry?.write(into: &writer)
     if let digest { writer.array("digest") { digest.write(into: &$0) } }
+    if !secretNames.isEmpty { writer.member("secret_names", secretNames) }
     if isOpen { writer.member("open", true) }
     if let defaults { writer.member("defaults", JSONValue(trusted: defaults[...])) }
     if let joining {

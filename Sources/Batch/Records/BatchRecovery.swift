@@ -113,6 +113,7 @@ package struct BatchRecovery: Sendable {
     if task.isRefused { refusedTasks.append(table.count) }
     table.append(
       traits, attempts: Int(task.attempts), repeatable: task.isRepeatable, followsType: task.followsType)
+    if task.forbidsHedging { table.forbidHedging(table.count - 1) }
   }
 
   /// Tasks whose record of what they took is lost stand in between.
@@ -214,7 +215,7 @@ package struct BatchRecovery: Sendable {
     if let shard = note?.shard {
       heard[UInt32(index), default: HeardShards()].add(shard, endsAttempt: counted > table.attempts(of: index))
     }
-    if note?.error["code"]?.string == ErrorCode.timeout.rawValue { table.markTimedOut(index) }
+    if note?.error["code"]?.string == ErrorCode.timeout.rawValue { table.forbidHedging(index) }
     retried += 1
     sent[UInt32(index)] = nil
     table.markMayHaveActed(index)

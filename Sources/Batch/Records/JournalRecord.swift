@@ -69,17 +69,19 @@ package enum JournalRecord {
     package var isRefused: Bool
     /// Its bytes have members that no node heeds.
     package var concernsCoordinator: Bool
+    package var forbidsHedging: Bool
     /// A JSON string; empty for none.
     package var id: ArraySlice<UInt8>
     package var bytes: ArraySlice<UInt8>
 
     package init(
       index: UInt32, lane: UInt32, attempts: UInt16, isRepeatable: Bool, followsType: Bool = false,
-      isRefused: Bool = false, concernsCoordinator: Bool = false, id: ArraySlice<UInt8>, bytes: ArraySlice<UInt8>
+      isRefused: Bool = false, concernsCoordinator: Bool = false, forbidsHedging: Bool = false, id: ArraySlice<UInt8>,
+      bytes: ArraySlice<UInt8>
     ) {
       (self.followsType, self.isRefused, self.concernsCoordinator) = (followsType, isRefused, concernsCoordinator)
       (self.index, self.lane, self.attempts, self.isRepeatable) = (index, lane, attempts, isRepeatable)
-      (self.id, self.bytes) = (id, bytes)
+      (self.forbidsHedging, self.id, self.bytes) = (forbidsHedging, id, bytes)
     }
   }
 
@@ -138,7 +140,8 @@ package enum JournalRecord {
       self = .task(
         TaskRecord(
           index: index, lane: lane, attempts: attempts, isRepeatable: flags & 1 != 0, followsType: flags & 4 != 0,
-          isRefused: flags & 2 != 0, concernsCoordinator: flags & 8 != 0, id: id, bytes: reader.rest))
+          isRefused: flags & 2 != 0, concernsCoordinator: flags & 8 != 0, forbidsHedging: flags & 16 != 0, id: id,
+          bytes: reader.rest))
     case .closed: self = .closed
     case .taken:
       let (first, width) = (reader.uint32(), Int(reader.uint8()))
@@ -289,7 +292,7 @@ extension JournalRecord.TaskRecord {
       $0.uint32(lane)
       $0.uint16(attempts)
       let flags = (isRepeatable ? 1 : 0) | (isRefused ? 2 : 0) | (followsType ? 4 : 0) as UInt8
-      $0.uint8(flags | (concernsCoordinator ? 8 : 0))
+      $0.uint8(flags | (concernsCoordinator ? 8 : 0) | (forbidsHedging ? 16 : 0))
       $0.uint32(UInt32(id.count))
       $0.raw(id)
       $0.raw(bytes)

@@ -2,7 +2,8 @@ import Clockwork
 import Messages
 
 /// What tasks have in common, as a batch's log keeps it. Format 1 had the type, priority, key and limit; what came
-/// later stands behind them, each where its flag says so.
+/// later stands behind them, each where its flag says so. The start time has no flag: it is
+/// there if the record continues.
 extension TaskTraits {
   private struct Flags: OptionSet {
     let rawValue: UInt8
@@ -31,10 +32,11 @@ extension TaskTraits {
     if flags.contains(.host) { host = HostAddress(key: TaskKey(hash: reader.uint64()), port: reader.uint16()) }
     var limit = TaskLimit(ratePerSecond: rate, concurrency: concurrency, isAuto: flags.contains(.auto))
     if limit.isAuto, case let outage = reader.uint32(), outage > 0 { limit.outageTimeout = .milliseconds(outage) }
+    let startAt = reader.rest.isEmpty ? nil : Timestamp(milliseconds: Int64(bitPattern: reader.uint64()))
     self.init(
       NodeConstraint(type: type, tags: tags), priority: Int(priority), key: key,
       limit: limit == TaskLimit() ? nil : limit,
-      host: host, delay: delay, deadline: deadline)
+      host: host, delay: delay, deadline: deadline, startAt: startAt)
   }
 
   func write(into writer: inout RecordWriter) {
@@ -58,6 +60,7 @@ extension TaskTraits {
       writer.uint16(host.port)
     }
     if flags.contains(.auto) { writer.uint32(UInt32(limit?.outageTimeout?.inMilliseconds.rounded() ?? 0)) }
+    if let startAt { writer.uint64(UInt64(bitPattern: startAt.milliseconds)) }
   }
 
   private var flags: Flags {

@@ -233,19 +233,33 @@ struct Ledger: Sendable {
   mutating func finish(
     _ index: Int, of shard: ShardID, _ status: TaskState, _ detail: TaskEnd.Detail, _ end: AttemptEnd?
   ) {
+    batches[shards[shard].batch].move(index, to: status)
+    effects.append(.taskEnded(result(index, of: shard, status, detail, end)))
+  }
+
+  func result(_ index: Int, of shard: ShardID, _ status: TaskState, _ detail: TaskEnd.Detail, _ end: AttemptEnd?)
+    -> TaskEnd
+  {
     // Field by field, because a copy of the shard would retain its entries.
     let (batch, node, origin) = (shards[shard].batch, shards[shard].node, shards[shard].origin)
-    batches[batch].move(index, to: status)
     let task = batches[batch].tasks[index]
-    effects.append(
-      .taskEnded(
-        TaskEnd(
-          batch: batches[batch].id, index: index, status: status, detail: detail,
-          node: end?.isLostTask == true ? nil : nodes[node].name, attempts: Int(task.attempts),
-          mayHaveActed: task.mayHaveActed,
-          queuedMilliseconds: (origin - batches[batch].addedAt).inMilliseconds + (end?.startedMilliseconds ?? 0),
-          durationMilliseconds: end?.durationMilliseconds ?? (now - origin).inMilliseconds,
-          target: batches[batch].lanes[task.lane.offset].target)))
+    var result = TaskEnd(
+      batch: batches[batch].id, index: index, status: status, detail: detail,
+      node: end?.isLostTask == true ? nil : nodes[node].name, attempts: Int(task.attempts),
+      mayHaveActed: task.mayHaveActed,
+      queuedMilliseconds: (origin - batches[batch].addedAt).inMilliseconds + (end?.startedMilliseconds ?? 0),
+      durationMilliseconds: end?.durationMilliseconds ?? (now - origin).inMilliseconds,
+      target: batches[batch].lanes[task.lane.offset].target)
+    result.lateMilliseconds = end?.lateMilliseconds
+    return result
+  }
+
+  /// Gives the tasks that were denied access their results, unless they have ended otherwise since.
+  mutating func finishDenied(in batch: BatchID) {
+    for result in batches[batch].denials.takeWithheld() where batches[batch].tasks[result.index].state == .backoff {
+      batches[batch].move(result.index, to: .error)
+      effects.append(.taskEnded(result))
+    }
   }
 
   /// Cancels a task that no node has.
@@ -260,7 +274,9 @@ struct Ledger: Sendable {
   }
 
   mutating func endIfDone(_ batch: BatchID) {
-    guard batches.contains(batch), batches[batch].hasEnded else { return }
+    guard batches.contains(batch) else { return }
+    if batches[batch].hasOnlyDeniedTasksLeft { finishDenied(in: batch) }
+    guard batches[batch].hasEnded else { return }
     effects.append(.batchEnded(batches[batch].id, BatchProgress(batch, in: self)))
     for use in batches[batch].types { nodes.release(use.type) }
     batches.remove(batch)

@@ -68,7 +68,10 @@ package struct Scheduler: Sendable {
       ledger.endIfDone(batch)
     case .cancel(let id): if let batch = findActive(id) { BatchControl.cancel(batch, &ledger) }
     case .pause(let id, let isPaused): if let batch = findActive(id) { setPaused(isPaused, batch) }
-    case .change(let id, let change): if let batch = findActive(id) { BatchControl.change(batch, change, &ledger) }
+    case .change(let id, let change):
+      guard let batch = findActive(id) else { return }
+      BatchControl.change(batch, change, &ledger)
+      ledger.endIfDone(batch)
     case .node(let report): update(report)
     case .nodeGone(let name): removeNode(name)
     case .transmitted(let shard): if ledger.shards.contains(shard) { ledger.shards[shard].transmitted(at: ledger.now) }
@@ -192,7 +195,10 @@ package struct Scheduler: Sendable {
   private mutating func settle(_ ends: [AttemptEnd], of shard: ShardID) {
     guard ledger.shards.contains(shard) else { return ledger.effects.append(.ignored(.unknownShard)) }
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
-    settlement.settle(ends, of: shard, &ledger)
+    if let reason = settlement.settle(ends, of: shard, &ledger), !ledger.batches[batch].isPaused {
+      setPaused(true, batch)
+      ledger.effects.append(.stopped(ledger.batches[batch].id, reason: reason))
+    }
     // A node does not acknowledge a shard that ends first.
     if ledger.shards[shard].remaining == 0, ends.last?.isComplete == true { starts.apply([], to: shard, &ledger) }
     if ledger.nodes[node].hasWorkers { recaller.scheduleReview(&ledger) }

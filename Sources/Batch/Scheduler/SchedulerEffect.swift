@@ -24,6 +24,8 @@ extension Scheduler {
     case paused(KeyPause)
     /// A node went down under tasks: a restarted coordinator must still count that.
     case nodeLost(NodeLossReport)
+    /// The scheduler has paused a batch by itself, for this reason.
+    case stopped(UUIDv7, reason: String)
     /// Every task has its result; the scheduler has forgotten the batch.
     case batchEnded(UUIDv7, BatchProgress)
     /// `Input.wake` is due then; a later one is asked for when that has come.
@@ -91,13 +93,15 @@ package struct TaskEnd: Sendable {
   package let detail: Detail
   /// Where the last attempt ran; nil when there was none.
   package let node: String?
-  package let attempts: Int
+  package internal(set) var attempts: Int
   /// False only where none of its attempts can have taken effect.
   package let mayHaveActed: Bool
   /// From the batch's acceptance to the last attempt's start.
   package let queuedMilliseconds: Double
   package let durationMilliseconds: Double
   package let target: TaskTarget
+  /// How long after its start time it acted; nil if it had none.
+  package var lateMilliseconds: Double?
 
   package init(
     batch: UUIDv7, index: Int, status: TaskState, detail: Detail, node: String? = nil, attempts: Int = 0,

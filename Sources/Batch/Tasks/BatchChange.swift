@@ -3,10 +3,15 @@ package import Messages
 
 /// New terms for a batch that runs: they hold for its tasks that have not been sent, and for those that come.
 package struct BatchChange: Sendable, Equatable {
+  /// The scheduler keeps the errors of that many tasks in memory.
+  package static let stopAfterRange = 0...10_000
+
   /// Of all its tasks, whatever they say.
   package var priority: Int8?
   /// By key, in place of what its tasks say; one without a bound lets them go as they come.
   package var limits: [String: TaskLimit] = [:]
+  /// The batch pauses after so many consecutive responses that deny access; 0 never does.
+  package var stopAfter: Int?
 
   package init(priority: Int8? = nil, limits: [String: TaskLimit] = [:]) {
     (self.priority, self.limits) = (priority, limits)
@@ -17,6 +22,7 @@ package struct BatchChange: Sendable, Equatable {
   /// What came later counts.
   package mutating func merge(_ later: BatchChange) {
     priority = later.priority ?? priority
+    stopAfter = later.stopAfter ?? stopAfter
     limits.merge(later.limits) { $1 }
   }
 
@@ -32,6 +38,11 @@ package struct BatchChange: Sendable, Equatable {
         }
         self.priority = Int8(priority)
       case "limits": try takeLimits(value)
+      case "stop_after":
+        guard let count = value.int, Self.stopAfterRange.contains(count) else {
+          throw TaskFields.wrong("stop_after", "an integer from 0 to \(Self.stopAfterRange.upperBound)", value)
+        }
+        stopAfter = count
       default: break
       }
     }
@@ -50,6 +61,7 @@ package struct BatchChange: Sendable, Equatable {
 
   package func write(into object: inout JSONWriter) {
     if let priority { object.member("priority", Int(priority)) }
+    if let stopAfter { object.member("stop_after", stopAfter) }
     guard !limits.isEmpty else { return }
     object.object("limits") { object in
       for (key, limit) in limits.sorted(by: { $0.key < $1.key }) {

@@ -1,3 +1,4 @@
+package import Clockwork
 package import JSON
 package import Messages
 
@@ -5,7 +6,7 @@ package import Messages
 package struct TaskFields: Sendable {
   package static let names = [
     "task", "args", "id", "key", "limit", "timeout_s", "deadline_s", "delay_s", "where", "attempts", "repeatable",
-    "priority",
+    "priority", "start_at", "meta",
   ]
 
   /// The object as it was written.
@@ -24,10 +25,15 @@ package struct TaskFields: Sendable {
   package private(set) var attempts: Int?
   package private(set) var isRepeatable: Bool?
   package private(set) var priority: Int?
+  package private(set) var startAt: Timestamp?
+  /// Any JSON, which the task's result repeats.
+  package private(set) var meta: JSONValue?
   /// Whether one of them is there that no node heeds, be it null.
   private(set) var concernsCoordinator = false
 
-  static func isForCoordinator(_ key: JSONKey) -> Bool { key == "delay_s" || key == "deadline_s" || key == "where" }
+  static func isForCoordinator(_ key: JSONKey) -> Bool {
+    key == "delay_s" || key == "deadline_s" || key == "where" || key == "meta"
+  }
 
   /// Reads one task. Null counts as absent, except for `args`.
   init(parsing bytes: ArraySlice<UInt8>) throws(TaskSpecError) {
@@ -85,12 +91,18 @@ package struct TaskFields: Sendable {
       case "attempts": attempts != nil
       case "repeatable": isRepeatable != nil
       case "priority": priority != nil
+      case "start_at": startAt != nil
+      case "meta": meta != nil
       default: false
       }
     guard !isThere else { throw Self.twice(key) }
+    try read(key, value)
+  }
+
+  private mutating func read(_ key: JSONKey, _ value: JSONValue) throws(TaskSpecError) {
     switch key {
     case _ where value.isNull && Self.names.contains { key == $0 }:
-      concernsCoordinator = concernsCoordinator || Self.isForCoordinator(key)
+      concernsCoordinator = concernsCoordinator || Self.isForCoordinator(key) || key == "start_at"
     case "task": task = try Self.text(value, at: "task", upTo: TaskLimits.nameBytes)
     case "id":
       guard value.kind == .string else { throw Self.wrong("id", "a string", value) }
@@ -116,6 +128,10 @@ package struct TaskFields: Sendable {
       guard let flag = value.bool else { throw Self.wrong("repeatable", "true or false", value) }
       isRepeatable = flag
     case "priority": priority = try Self.whole(value, at: "priority", in: TaskLimits.priority)
+    case "start_at":
+      startAt = value.string.flatMap(Timestamp.init(rfc3339:))
+      guard startAt != nil else { throw Self.wrong("start_at", StartTime.requirement, value) }
+    case "meta": (meta, concernsCoordinator) = (value, true)
     default:
       let name = key.shown
       let hint = NearestName.of(name, among: Self.names).map { "; did you mean \($0)?" } ?? "."

@@ -4,17 +4,20 @@ package import Messages
 
 /// A task's result as its submitter reads it: a line of NDJSON.
 package enum TaskResult {
-  /// Appends the line, its line break included. `seq` counts a batch's results from 1; `id` is a JSON string.
+  /// Appends the line, its line break included. `seq` counts a batch's results from 1; `id` is a JSON string, and
+  /// `meta` any JSON.
   ///
   /// - Parameter created: when the batch was.
   package static func write(
-    _ end: TaskEnd, seq: Int, id: ArraySlice<UInt8>?, created: Timestamp, into bytes: inout [UInt8]
+    _ end: TaskEnd, seq: Int, id: ArraySlice<UInt8>?, meta: ArraySlice<UInt8>? = nil, created: Timestamp,
+    into bytes: inout [UInt8]
   ) {
     var writer = JSONWriter(appendingTo: exchange(&bytes, with: []))
     writer.object {
       $0.member("seq", seq)
       $0.member("index", end.index)
       if let id, !id.isEmpty { $0.member("id", raw: id) }
+      if let meta, !meta.isEmpty { $0.member("meta", raw: meta) }
       $0.member("status", end.status.name)
       writeDetail(end.detail, into: &$0)
       $0.member("node", ifPresent: end.node)
@@ -22,6 +25,7 @@ package enum TaskResult {
       if end.node != nil { $0.member("started_at", start(of: end, created).rfc3339) }
       $0.member("queued_ms", rounded(end.queuedMilliseconds))
       $0.member("duration_ms", rounded(end.durationMilliseconds))
+      if let late = end.lateMilliseconds { $0.member("late_ms", rounded(late)) }
     }
     writer.endLine()
     bytes = writer.bytes

@@ -7,7 +7,7 @@ struct TaskSlot: Sendable {
   var link = TaskSlot.none
   /// From the lowest bit: attempts (10), attempts allowed (10), state (3), repeatable (1), hedged (1), with losses
   /// (1), may have acted (1), copied (1), as repeatable as its type (1), backed off (1), past its deadline (1),
-  /// with an attempt that used up its time (1).
+  /// never hedged (1).
   private var packed: UInt32
 
   init(lane: LaneID, attemptsAllowed: UInt16, isRepeatable: Bool, followsType: Bool = false) {
@@ -26,7 +26,7 @@ struct TaskSlot: Sendable {
   private static let typeBit: UInt32 = 1 << 28
   private static let failedBit: UInt32 = 1 << 29
   private static let overdueBit: UInt32 = 1 << 30
-  private static let timedOutBit: UInt32 = 1 << 31
+  private static let noHedgingBit: UInt32 = 1 << 31
 
   /// In backoff, the end of it: milliseconds after its batch's acceptance, 49 days at most.
   var waitsUntil: Int64 {
@@ -106,10 +106,10 @@ struct TaskSlot: Sendable {
     set { self[Self.copiedBit] = newValue }
   }
 
-  /// Whether an attempt of it has used up its time: the next one may, too.
-  var hasTimedOut: Bool {
-    get { self[Self.timedOutBit] }
-    set { self[Self.timedOutBit] = newValue }
+  /// Its arguments say so, or an attempt has timed out and the next one may, too.
+  var forbidsHedging: Bool {
+    get { self[Self.noHedgingBit] }
+    set { self[Self.noHedgingBit] = newValue }
   }
 
   /// Whether its deadline has come while a node had it: it does not go out again.

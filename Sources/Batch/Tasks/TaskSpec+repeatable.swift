@@ -22,7 +22,7 @@ extension TaskSpec {
     var repeatable = true
     step.forEachMember { key, value in
       switch key {
-      case "get", "head", "put", "delete", "extract", "sleep_s", "assert", "set": verbs += 1
+      case "get", "head", "put", "delete", "extract", "sleep_s", "wait_until", "assert", "set": verbs += 1
       case "post", "patch":
         verbs += 1
         repeatable = false

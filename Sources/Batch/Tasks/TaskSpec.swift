@@ -1,3 +1,4 @@
+import Clockwork
 package import JSON
 package import Messages
 
@@ -8,6 +9,10 @@ package struct TaskSpec: Sendable {
   package let type: String
   /// The submitter's name for it, a JSON string.
   package let id: JSONValue?
+  /// Whether its result repeats an `id` or a `meta`.
+  package let hasEcho: Bool
+  /// Whether a second copy must never run at the same time, even if it is repeatable.
+  package let forbidsHedging: Bool
   /// With `@host` resolved.
   package let key: String?
   package let limit: TaskLimit?
@@ -58,10 +63,15 @@ package struct TaskSpec: Sendable {
     } else {
       self.key = key
     }
+    hasEcho = id != nil || fields.meta != nil || defaults?.meta != nil
+    let startAt = fields.startAt ?? defaults?.startAt
+    let needs = TaskNeeds(type: type, args: args, hasStartTime: startAt != nil)
+    forbidsHedging = needs.forbidsHedging
     traits = TaskTraits(
-      NodeConstraint(type: type, tags: fields.tags ?? defaults?.tags ?? []), priority: priority,
+      NodeConstraint(type: type, tags: needs.adding(to: fields.tags ?? defaults?.tags ?? [])), priority: priority,
       key: self.key.map { TaskKey($0.utf8) }, limit: limit, host: HostAddress(type: type, args: args),
-      delay: fields.delay ?? defaults?.delay ?? 0, deadline: fields.deadline ?? defaults?.deadline ?? 0)
+      delay: fields.delay ?? defaults?.delay ?? 0, deadline: fields.deadline ?? defaults?.deadline ?? 0,
+      startAt: startAt)
     guard traits.deadline == 0 || traits.deadline > traits.delay else {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["deadline_s"]),
@@ -81,7 +91,7 @@ package struct TaskSpec: Sendable {
   package static func forNodes(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     JSONValue.object { writer in
       JSONValue(trusted: bytes).forEachMember { key, value in
-        guard !TaskFields.isForCoordinator(key) else { return }
+        guard !TaskFields.isForCoordinator(key), !(key == "start_at" && value.isNull) else { return }
         writer.key(key.string)
         writer.value(value)
       }
@@ -99,5 +109,6 @@ package struct TaskSpec: Sendable {
 extension TaskTable {
   package mutating func append(_ spec: TaskSpec) {
     append(spec.traits, attempts: spec.attempts, repeatable: spec.isRepeatable, followsType: spec.followsType)
+    if spec.forbidsHedging { forbidHedging(count - 1) }
   }
 }

@@ -12,6 +12,8 @@ package struct TaskTable: Sendable {
   /// Tasks that wait in backoff for a first moment, or for one that their target has named, and those with a deadline.
   private(set) var delays = DueRanges()
   private(set) var deadlines = DueRanges()
+  /// By `start_at`, in milliseconds since 1970, until `anchor` turns them into delays.
+  private var startTimes = DueRanges()
   /// When the `Retry-After` of each key ends.
   private(set) var pauses: [TaskKey: Int64] = [:]
   /// When the intervals of slow rates end that an earlier coordinator charged.
@@ -67,6 +69,20 @@ package struct TaskTable: Sendable {
         followsType: followsType))
     if traits.delay > 0 { delay(index, until: Int64(traits.delay)) }
     if traits.deadline > 0 { deadlines.append(index, due: Int64(traits.deadline)) }
+    if let time = traits.startAt { startTimes.append(index, due: time.milliseconds) }
+  }
+
+  /// Makes tasks wait until shortly before their `start_at`. Their node waits out the rest, by its own clock.
+  ///
+  /// - Parameter origin: the time from which the table's delays count.
+  package mutating func anchor(at origin: Timestamp) {
+    for part in exchange(&startTimes, with: DueRanges()).parts {
+      let due = Int64((origin.duration(to: Timestamp(milliseconds: part.due)) - StartTime.lead).inMilliseconds)
+      for index in Int(part.first)..<Int(part.end) where due > 0 {
+        let state = slots[index].state
+        if state == .queued || state == .backoff && slots[index].waitsUntil < due { delay(index, until: due) }
+      }
+    }
   }
 
   package mutating func append(
@@ -114,8 +130,7 @@ package struct TaskTable: Sendable {
   /// A coordinator before this one may have sent it.
   package mutating func markMayHaveActed(_ index: Int) { slots[index].mayHaveActed = true }
 
-  /// An attempt of it has used up its time.
-  mutating func markTimedOut(_ index: Int) { slots[index].hasTimedOut = true }
+  mutating func forbidHedging(_ index: Int) { slots[index].forbidsHedging = true }
 
   /// Whether it is repeatable, or may be so by its type.
   func mayRepeat(_ index: Int) -> Bool { slots[index].isRepeatable || slots[index].followsType }
@@ -125,6 +140,7 @@ package struct TaskTable: Sendable {
     slots.shorten(to: count)
     delays.shorten(to: count)
     deadlines.shorten(to: count)
+    startTimes.shorten(to: count)
   }
 
   private mutating func number(of constraint: NodeConstraint) -> UInt32 {

@@ -1,3 +1,4 @@
+package import Clockwork
 package import Messages
 
 /// What tasks may have in common beside their arguments. Tasks of one batch that have all of it in common are alike to
@@ -13,13 +14,14 @@ package struct TaskTraits: Hashable, Sendable {
   package var delay: UInt32
   /// It ends so many milliseconds after its acceptance; 0 for no such end.
   package var deadline: UInt32
+  package var startAt: Timestamp?
 
   package init(
     _ constraint: NodeConstraint, priority: Int = 0, key: TaskKey? = nil, limit: TaskLimit? = nil,
     host: HostAddress? = nil,
-    delay: UInt32 = 0, deadline: UInt32 = 0
+    delay: UInt32 = 0, deadline: UInt32 = 0, startAt: Timestamp? = nil
   ) {
-    self.constraint = constraint
+    (self.constraint, self.startAt) = (constraint, startAt)
     self.priority = Int8(min(100, max(-100, priority)))
     (self.key, self.limit, self.host, self.delay, self.deadline) = (key, limit, host, delay, deadline)
   }

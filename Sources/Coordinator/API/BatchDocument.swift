@@ -30,6 +30,8 @@ enum BatchDocument {
       $0.member("state", state(of: batch))
       $0.member("open", batch.isOpen)
       if progress.isPaused, batch.outcome == nil { $0.member("paused", true) }
+      if batch.outcome == nil { $0.member("stop_reason", ifPresent: batch.stopReason) }
+      if !batch.manifest.secretNames.isEmpty { $0.member("secret_names", batch.manifest.secretNames) }
       if batch.outcome == nil { batch.change.write(into: &$0) }
       $0.member("total", batch.total)
       write(counts, into: &$0)
@@ -116,6 +118,8 @@ enum BatchDocument {
       writer.member("detail", held)
     } else if let refusal = batch.refusal {
       writer.member("detail", refusal)
+    } else if let remedy = progress.missingFeature {
+      writer.member("detail", remedy)
     } else if progress.needsNewerNode {
       writer.member("detail", "no available node supports an adaptive limit; upgrade one, or set a fixed limit")
     }

@@ -16,8 +16,9 @@ final class BatchDraft {
   var trace: TraceParent?
   /// Whose tasks run once more, and which.
   var retry: BatchManifest.Retry?
-  /// Terms that came later than its tasks: those of the batch whose tasks run once more.
+  /// Its `stop_after`, and the changes to the batch whose tasks run once more.
   var change = BatchChange()
+  var secrets = Secrets()
   /// The name of the pool that gets the values of its results.
   var resultsTo: String?
   /// What its tasks are made of; nil where they are submitted.

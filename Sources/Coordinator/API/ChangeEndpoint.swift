@@ -3,12 +3,14 @@ import Clockwork
 import HTTP
 import JSON
 import Loop
+import Messages
 import Net
 
 /// What `PATCH /batches/{id}` asks for.
 struct ChangeDocument: Equatable {
   private(set) var isPaused: Bool?
   let change: BatchChange
+  private(set) var secrets = Secrets()
 
   init(_ body: [UInt8]) throws(Problem) {
     let value: JSONValue
@@ -20,15 +22,17 @@ struct ChangeDocument: Equatable {
         "A change is an object with paused, priority or limits, such as {\"priority\":5}, not \(value.kind.article).",
         pointer: "")
     }
-    if let other = members.first(where: { !["paused", "priority", "limits"].contains($0.key.string) }) {
+    let known = ["paused", "priority", "limits", "stop_after", "secrets"]
+    if let other = members.first(where: { !known.contains($0.key.string) }) {
       throw .badRequest(
-        "\(other.key.string) is not known here; of a running batch paused, priority and limits can be changed.",
+        "\(other.key.string) is not known here; of a running batch \(known.joined(separator: ", ")) can be changed.",
         pointer: JSONPointer(tokens: [other.key.string]).description)
     }
     if let paused = value["paused"] {
       guard let flag = paused.bool else { throw .badRequest("paused must be true or false.", pointer: "/paused") }
       isPaused = flag
     }
+    if let given = value["secrets"] { secrets = try SubmissionOptions.checked(secrets: given) }
     do throws(TaskSpecError) { change = try BatchChange(value) } catch {
       throw .badRequest("\(error.pointer): \(error.detail).", pointer: error.pointer.description)
     }
@@ -61,7 +65,8 @@ extension BatchEndpoints {
     }
     if let trouble = dispatcher.book.journal.engine.trouble { throw .noSpace(trouble) }
     // The target of redirects is in no task, but has a lease.
-    let keys = batch.isOpen ? [] : document.change.limits.keys.filter { !dispatcher.leases.isLeased(key: $0) }.sorted()
+    let named = batch.isOpen ? [] : document.change.limits.keys.filter { $0 != BatchOverride.everyKey }
+    let keys = named.filter { !dispatcher.leases.isLeased(key: $0) }.sorted()
     if let key = dispatcher.machine.scheduler.unknownKeys(among: keys, in: batch.id).first {
       throw .badRequest(
         "No task of the batch has the key '\(key)'. A task's `key` says it; where that is \"@host\", and with --limit, "
@@ -73,6 +78,20 @@ extension BatchEndpoints {
     guard all.limits.count <= CoordinatorLimits.changedLimits else {
       throw .badRequest("A batch can have at most \(CoordinatorLimits.changedLimits) new limits.", pointer: "/limits")
     }
+    if document.isPaused == false, let name = dispatcher.missingSecrets(of: batch, given: document.secrets).first {
+      throw .missingSecret(name)
+    }
+    guard !document.secrets.isEmpty else { return apply(document, to: batch, exchange) }
+    let secrets = try SubmissionOptions.checked(
+      secrets: document.secrets.json, over: dispatcher.secrets[batch.id] ?? Secrets())
+    dispatcher.secrets.store(secrets, for: batch.id) { [self] failure in
+      if let failure { return exchange.respond(.secretsNotStored(failure)) }
+      guard batch.outcome == nil else { return exchange.respond(json: BatchDocument.bytes(of: batch, dispatcher)) }
+      apply(document, to: batch, exchange)
+    }
+  }
+
+  private func apply(_ document: ChangeDocument, to batch: BatchRecord, _ exchange: HTTPExchange) {
     var isAnswered = false
     let timer = exchange.loop.schedule(after: CoordinatorLimits.changeAnswer) { [dispatcher] in
       isAnswered = true

@@ -1,8 +1,53 @@
 import Batch
 import JSON
+import Messages
 
 /// Results counted by a field, and their errors by code with an example each.
 struct ResultSummary {
+  /// The errors of one code.
+  private struct Errors {
+    var count = 0
+    let example: JSONValue
+    /// Those that another run may fix without repeating an effect.
+    var worthRetrying = 0
+    /// Those that had attempts left, but may have been executed.
+    var notRepeatable = 0
+    var statuses: [Int: (count: Int, example: JSONValue)] = [:]
+
+    init(_ result: JSONValue, _ error: JSONValue, known: Errors?) {
+      let status = error["http"]?["status"]?.int
+      (count, example) = (1, status.flatMap { known?.statuses[$0]?.example } ?? result.detached)
+      if let status { statuses[status] = (1, example) }
+      let mayPass = error["retryable"]?.bool == true || (401...403).contains(status ?? 0)
+      worthRetrying = mayPass && error["may_have_executed"]?.bool != true ? 1 : 0
+      notRepeatable = error["not_retried"]?.isString("not_repeatable") == true ? 1 : 0
+    }
+
+    func adding(_ later: Errors) -> Errors {
+      var sum = self
+      (sum.count, sum.worthRetrying) = (count + later.count, worthRetrying + later.worthRetrying)
+      sum.notRepeatable += later.notRepeatable
+      sum.statuses.merge(later.statuses) { ($0.count + $1.count, $0.example) }
+      return sum
+    }
+
+    func write(into object: inout JSONWriter) {
+      object.member("count", count)
+      object.member("example", example)
+      object.member("worth_retrying", worthRetrying)
+      if notRepeatable > 0 { object.member("not_repeatable", notRepeatable) }
+      guard !statuses.isEmpty else { return }
+      object.object("statuses") { object in
+        for (status, errors) in statuses.sorted(by: { $0.key < $1.key }) {
+          object.object("\(status)") {
+            $0.member("count", errors.count)
+            $0.member("example", errors.example)
+          }
+        }
+      }
+    }
+  }
+
   /// The field's path inside a result; empty counts by status.
   private let path: [String]
   private(set) var results = 0
@@ -10,23 +55,38 @@ struct ResultSummary {
   private var groups: [String: Int] = [:]
   /// Results whose field has a value beyond the number of groups that are told.
   private var others = 0
-  private var errors: [String: (count: Int, example: JSONValue)] = [:]
+  private var errors: [String: Errors] = [:]
+  /// When the first and the last task started, in milliseconds after the batch's acceptance.
+  private var starts: ClosedRange<Double>?
+  /// Of tasks with a start time.
+  private var late: (count: Int, worst: Double)?
 
   init(by path: [String]) { self.path = path.isEmpty ? ["status"] : path }
 
   /// Counts by status, without looking at the values.
-  init(byStatusOf lines: [ResultLine]) {
+  init(_ lines: [ResultLine], of ends: [TaskEnd]) {
     self.init(by: [])
     results = lines.count { $0.status == .ok }
     if results > 0 { groups["ok"] = results }
     for line in lines where line.status != .ok { take(JSONValue(trusted: line.bytes.dropLast())) }
+    for end in ends where end.status == .ok {
+      record(start: TaskResult.rounded(end.queuedMilliseconds), late: end.lateMilliseconds.map(TaskResult.rounded))
+    }
   }
 
   /// Adds later results. Both summaries count by status.
   mutating func add(_ later: ResultSummary) {
     results += later.results
     groups.merge(later.groups, uniquingKeysWith: +)
-    errors.merge(later.errors) { ($0.count + $1.count, $0.example) }
+    errors.merge(later.errors) { $0.adding($1) }
+    for start in [later.starts?.lowerBound, later.starts?.upperBound] { record(start: start, late: nil) }
+    if let other = later.late { late = ((late?.count ?? 0) + other.count, max(late?.worst ?? 0, other.worst)) }
+  }
+
+  private mutating func record(start: Double?, late lateness: Double?) {
+    if let start { starts = min(start, starts?.lowerBound ?? start)...max(start, starts?.upperBound ?? start) }
+    guard let lateness else { return }
+    late = ((late?.count ?? 0) + (lateness > StartTime.toleranceMilliseconds ? 1 : 0), max(late?.worst ?? 0, lateness))
   }
 
   mutating func take(_ result: JSONValue) {
@@ -37,13 +97,11 @@ struct ResultSummary {
     } else {
       others += 1
     }
+    if result["node"] != nil { record(start: result["queued_ms"]?.double, late: result["late_ms"]?.double) }
     guard let error = result["error"] else { return }
     let code = error["code"]?.string ?? "internal"
-    if let known = errors[code] {
-      errors[code] = (known.count + 1, known.example)
-    } else {
-      errors[code] = (1, result.detached)
-    }
+    let added = Errors(result, error, known: errors[code])
+    errors[code] = errors[code]?.adding(added) ?? added
   }
 
   /// A task that failed for the answer's status has no value: its status counts all the same.
@@ -59,12 +117,13 @@ struct ResultSummary {
       if others > 0 { object.member("(others)", others) }
     }
     writer.object("errors") { object in
-      for (code, error) in errors.sorted(by: { $0.key < $1.key }) {
-        object.object(code) {
-          $0.member("count", error.count)
-          $0.member("example", error.example)
-        }
-      }
+      for (code, error) in errors.sorted(by: { $0.key < $1.key }) { object.object(code) { error.write(into: &$0) } }
+    }
+    if let starts { writer.member("start_span_ms", TaskResult.rounded(starts.upperBound - starts.lowerBound)) }
+    guard let late else { return }
+    writer.object("late") {
+      $0.member("count", late.count)
+      $0.member("max_ms", late.worst)
     }
   }
 

@@ -23,7 +23,8 @@ package enum SheetCell {
     append(raw: isFormula ? [UInt8(ascii: "'")] + text : text, delimiter: delimiter, to: &bytes)
   }
 
-  private static func append(raw text: ArraySlice<UInt8>, delimiter: UInt8, to bytes: inout [UInt8]) {
+  /// For the user's own text, which must come out as it went in.
+  package static func append(raw text: ArraySlice<UInt8>, delimiter: UInt8, to bytes: inout [UInt8]) {
     let quote = UInt8(ascii: "\"")
     guard text.contains(where: { $0 == quote || $0 == delimiter || $0 == 0x0a || $0 == 0x0d }) else {
       bytes += text

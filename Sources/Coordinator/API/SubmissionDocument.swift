@@ -25,6 +25,8 @@ struct SubmissionDocument: Sendable {
   private(set) var template: JSONValue?
   /// Names of pools.
   private(set) var take: [String]?
+  private(set) var secrets: JSONValue?
+  private(set) var stopAfter: Int?
 
   /// Whether it is the list of tasks alone.
   private(set) var isBare = false
@@ -117,8 +119,13 @@ struct SubmissionDocument: Sendable {
         pointer: JSONPointer(tokens: [key.shown]).description)
     case "name" where value.isNull, "defaults" where value.isNull, "callback_url" where value.isNull,
       "results_to" where value.isNull, "open" where value.isNull, "template" where value.isNull,
-      "take" where value.isNull:
+      "take" where value.isNull, "secrets" where value.isNull, "stop_after" where value.isNull:
       break
+    case "secrets": secrets = value
+    case "stop_after":
+      do { stopAfter = try BatchChange(.object { $0.member("stop_after", value) }).stopAfter } catch {
+        throw .badRequest("\(error.detail).", pointer: "/stop_after")
+      }
     case "open":
       guard let flag = value.bool else { throw .badRequest("open must be true or false.", pointer: "/open") }
       isOpen = flag
@@ -155,7 +162,7 @@ struct SubmissionDocument: Sendable {
       let name = key.shown
       throw .badRequest(
         "\(name) is not known here; a submission has name, tasks, defaults, callback_url, results_to, open, "
-          + "template and take.",
+          + "template, take, secrets and stop_after.",
         pointer: JSONPointer(tokens: [name]).description)
     }
   }

@@ -27,6 +27,7 @@ final class SubmissionEndpoint {
     try open(exchange, SubmissionOptions(exchange)) { [self] options, draft in
       (draft.name, draft.callbackURL, draft.isOpen) = (options.name, options.callbackURL, options.isOpen)
       (draft.resultsTo, draft.tasks.defaults) = (options.resultsTo, options.defaults)
+      (draft.secrets, draft.change.stopAfter) = (options.secrets, options.stopAfter)
       let submission = Submission(exchange, options, draft, self, journal, room: dispatcher.book)
       TaskReading(exchange, options, for: submission).start()
     }
@@ -34,9 +35,28 @@ final class SubmissionEndpoint {
 
   /// Makes a new batch of a batch's tasks that failed.
   func retry(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
+    let options = try SubmissionOptions(ofRetry: exchange)
+    guard !batch.manifest.secretNames.isEmpty else { return try retry(batch, options, options.secrets, exchange) }
+    exchange.collectBody(upTo: CoordinatorLimits.changeBytes) { [self] result in
+      do throws(Problem) {
+        var secrets = options.secrets
+        if let given = (try? JSONValue.parse(try result.get()))?["secrets"] {
+          secrets = try SubmissionOptions.checked(secrets: given, over: secrets)
+        }
+        if let name = batch.manifest.secretNames.first(where: { !secrets.names.contains($0) }) {
+          throw .missingSecret(name)
+        }
+        try retry(batch, options, secrets, exchange)
+      } catch { exchange.respond(error) }
+    }
+  }
+
+  private func retry(
+    _ batch: BatchRecord, _ options: SubmissionOptions, _ secrets: Secrets, _ exchange: HTTPExchange
+  ) throws(Problem) {
     let choice = try RetryChoice(RequestQuery(exchange), dispatcher.book.retries.ranAgain(of: batch.id))
-    try open(exchange, SubmissionOptions(ofRetry: exchange)) { [self] options, draft in
-      draft.name = options.name ?? batch.name
+    try open(exchange, options) { [self] options, draft in
+      (draft.name, draft.secrets) = (options.name ?? batch.name, secrets)
       let retry = choice.retry(of: batch)
       (draft.retry, draft.change, draft.trace) = (retry, batch.change, batch.manifest.trace)
       draft.resultsTo = batch.manifest.resultsTo.map(\.name).flatMap { name in
@@ -105,18 +125,28 @@ final class SubmissionEndpoint {
   /// Who is told that nothing was kept may send it again: so not before it is gone from the disk.
   func refuse(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ draft: BatchDraft, _ problem: Problem) {
     dispatcher.book.retries.forget(draft.id)
+    dispatcher.secrets.erase(draft.id)
     journal.drop(draft.id) { [dispatcher] in
       if let key = options.idempotencyKey { dispatcher.book.release(key: key) }
       exchange.respond(problem)
     }
   }
 
+  /// The secrets are durable first, so that no accepted batch lacks them.
   func accept(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ draft: BatchDraft, _ digest: BodyDigest) {
+    dispatcher.secrets.store(draft.secrets, for: draft.id) { [self] failure in
+      if let failure { return refuse(exchange, options, draft, .secretsNotStored(failure)) }
+      commit(exchange, options, draft, digest)
+    }
+  }
+
+  private func commit(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ draft: BatchDraft, _ digest: BodyDigest)
+  {
     var manifest = BatchManifest(
       id: draft.id, name: draft.name, createdAt: WallClock.now, hasIDs: draft.tasks.hasIDs,
       idempotencyKey: options.idempotencyKey, digest: options.idempotencyKey.map { _ in digest.kept },
       callbackURL: draft.callbackURL)
-    manifest.retry = draft.retry
+    (manifest.retry, manifest.secretNames) = (draft.retry, draft.secrets.names)
     manifest.owner = exchange.caller?.name
     manifest.trace = exchange.request.headers[TraceParent.field].flatMap { TraceParent($0) } ?? draft.trace
     if draft.isOpen || draft.joining != nil {
@@ -178,6 +208,7 @@ final class SubmissionEndpoint {
       if !draft.change.isEmpty {
         batch.change = draft.change
         batch.journal.append(draft.change)
+        batch.journal.makeResultsDurable {}
       }
       if let trace = manifest.trace {
         dispatcher.log.info("batch_traced", ["batch": batch.id.text, "trace": trace.trace])
@@ -268,6 +299,10 @@ private final class Submission: TaskTaker {
     batch.callbackURL = document.callbackURL ?? batch.callbackURL
     batch.resultsTo = document.resultsTo ?? batch.resultsTo
     batch.isOpen = document.isOpen
+    batch.change.stopAfter = document.stopAfter ?? batch.change.stopAfter
+    if let secrets = document.secrets {
+      batch.secrets = try SubmissionOptions.checked(secrets: secrets, over: batch.secrets)
+    }
     draft.defaults = try document.defaults(over: draft.defaults)
     if let template = document.template, let take = document.take {
       try Self.check(template, take, draft.defaults)

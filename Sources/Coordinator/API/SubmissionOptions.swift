@@ -1,6 +1,7 @@
 import Batch
 import HTTP
 import JSON
+import Messages
 import Net
 
 /// What a submission says outside its body: its form, its name, its key, its callback, and defaults in the query.
@@ -21,6 +22,9 @@ struct SubmissionOptions {
   let defaults: TaskFields?
   /// How many tasks at a time may hold an item of a pool; nil where the call says nothing of it.
   let reuse: Int?
+  private(set) var stopAfter: Int?
+  /// From their header. They are not part of `signature`, so the same key may come with new ones.
+  private(set) var secrets = Secrets()
   /// What belongs to the submission beside its body, for telling two under one key apart.
   let signature: String
 
@@ -36,6 +40,10 @@ struct SubmissionOptions {
     callbackURL = try query["callback_url"].map { url throws(Problem) in try Self.checked(callbackURL: url) }
     resultsTo = try query["results_to"].map { name throws(Problem) in try Self.checked(resultsTo: name) }
     defaults = try Self.defaults(query)
+    stopAfter = try query["stop_after"].map { _ throws(Problem) in
+      try query.whole("stop_after", in: BatchChange.stopAfterRange, otherwise: 0)
+    }
+    secrets = try Self.secrets(headers)
     idempotencyKey = try Self.key(headers)
     signature = Self.signature(form, query)
   }
@@ -54,7 +62,7 @@ struct SubmissionOptions {
     signature = Self.signature(form, query)
   }
 
-  /// Those of a call that has no body: a batch's tasks once more.
+  /// Those of a retry.
   init(ofRetry exchange: HTTPExchange) throws(Problem) {
     let (headers, query) = (exchange.request.headers, RequestQuery(exchange))
     if let other = query.items.first(where: { !["status", "code", "host", "new", "name"].contains($0.name) }) {
@@ -65,7 +73,22 @@ struct SubmissionOptions {
     (follows, callbackURL, resultsTo, isOpen, defaults) = (false, nil, nil, false, nil)
     name = try query["name"].map { name throws(Problem) in try Self.checked(name: name) }
     idempotencyKey = try Self.key(headers)
+    secrets = try Self.secrets(headers)
     signature = "\(exchange.request.path) " + Self.signature(form, query)
+  }
+
+  private static func secrets(_ headers: HTTPHeaders) throws(Problem) -> Secrets {
+    guard let text = headers[Secrets.header] else { return Secrets() }
+    guard let json = try? JSONValue.parse(PercentEncoding.decoded(Array(text.utf8), plusIsSpace: false)) else {
+      throw .badRequest("The header \(Secrets.header) must be a JSON object, percent-encoded where needed.")
+    }
+    return try checked(secrets: json)
+  }
+
+  static func checked(secrets json: JSONValue, over older: Secrets = Secrets()) throws(Problem) -> Secrets {
+    do { return try older.merging(Secrets(json: json)) } catch {
+      throw .badRequest("\(error.message).", pointer: "/secrets")
+    }
   }
 
   private static func coding(_ headers: HTTPHeaders) throws(Problem) -> ContentCoding {
@@ -132,13 +155,14 @@ struct SubmissionOptions {
   /// Each task field can stand in the query: text as it is, everything else as JSON.
   private static func defaults(_ query: RequestQuery) throws(Problem) -> TaskFields? {
     var members: [(String, JSONValue)] = []
-    for item in query.items where !["follow", "name", "callback_url", "results_to", "open"].contains(item.name) {
+    let own = ["follow", "name", "callback_url", "results_to", "open", "stop_after"]
+    for item in query.items where !own.contains(item.name) {
       guard TaskFields.names.contains(item.name) else {
         throw .badRequest(
-          "?\(item.name)= is not known here; a submission takes name, callback_url, results_to, open, follow, and the "
-            + "task fields \(TaskFields.names.joined(separator: ", ")) as defaults.")
+          "?\(item.name)= is not known here; a submission takes name, callback_url, results_to, open, follow, "
+            + "stop_after, and the task fields \(TaskFields.names.joined(separator: ", ")) as defaults.")
       }
-      if ["task", "id", "key"].contains(item.name) {
+      if ["task", "id", "key", "start_at"].contains(item.name) {
         members.append((item.name, .string(item.value)))
       } else if let value = try? JSONValue.parse(item.value) {
         members.append((item.name, value))
@@ -195,4 +219,16 @@ extension Problem {
   static let otherBody = Problem(
     status: 422, code: "key_reused", title: "The Idempotency-Key was used for another submission",
     detail: "This key came before with another body or query; use a new key for what is new.")
+}
+
+extension Problem {
+  static func missingSecret(_ name: String) -> Problem {
+    Problem(
+      status: 400, code: "missing_secret", title: "The batch needs a secret",
+      detail: "Supply \(name) again: with --secret \(name), or as {\"secrets\":{\"\(name)\":\"…\"}} in the body.")
+  }
+
+  static func secretsNotStored(_ cause: String) -> Problem {
+    Problem(status: 507, code: "no_space", title: "The secrets could not be stored", detail: "\(cause).")
+  }
 }

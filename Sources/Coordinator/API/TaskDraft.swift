@@ -66,7 +66,7 @@ final class TaskDraft: LineDraft {
     }
     // A submission with a fault keeps nothing.
     guard faults.isEmpty else { return }
-    hasIDs = hasIDs || spec.id != nil
+    hasIDs = hasIDs || spec.hasEcho
     table.append(spec)
     count += 1
     keep(spec)

@@ -44,6 +44,8 @@ final class BatchRecord {
   private(set) var damage: String?
   /// What a node said when it took nothing of this batch; nil once one has taken something.
   var refusal: String?
+  /// Why the coordinator has paused it.
+  var stopReason: String?
   /// Nil without a callback URL.
   var callback: CallbackState?
   private var followers: [ObjectIdentifier: any BatchFollower] = [:]
@@ -108,7 +110,7 @@ final class BatchRecord {
   /// Whether it is open and every task that it has got has its result before its readers.
   var isIdle: Bool { isOpen && outcome == nil && resultCount >= total }
   var createdAt: Timestamp { manifest.createdAt }
-  /// Whether any of its tasks has a name of its own.
+  /// Whether any of its tasks has an `id` or a `meta`.
   var hasIDs: Bool { manifest.hasIDs }
 
   /// A moment of the loop's clock in this batch's life, by the calendar.

@@ -2,8 +2,14 @@ import Batch
 
 /// 128 bits of a body as it streams by: tells two submissions under one key apart. Not against an attacker, who could
 /// only hide his own mistake.
-struct BodyDigest: Equatable {
+package struct BodyDigest: Equatable {
   private(set) var kept = BatchManifest.Digest(first: 0xcbf2_9ce4_8422_2325, second: 0x9ae1_6a3b_2f90_404f, count: 0)
+
+  package init() {}
+
+  package var text: String { "\(String(kept.first, radix: 16))-\(String(kept.second, radix: 16))-\(kept.count)" }
+
+  package mutating func take(slice: ArraySlice<UInt8>) { take(slice) }
 
   mutating func take(_ bytes: some Sequence<UInt8>) {
     var (first, second, count) = (kept.first, kept.second, kept.count)

@@ -11,6 +11,8 @@ package struct Retention: Sendable, Equatable {
   /// A week, and 20 GiB.
   package static let standard = Retention(age: .seconds(7 * 86_400), bytes: 20 << 30)
 
+  static let forever = Retention(age: .seconds(36_500 * 86_400), bytes: 1 << 60)
+
   /// Batches that are too old are looked for so often: where they are kept for seconds, not a minute later.
   var interval: Duration { min(CoordinatorLimits.retentionInterval, age) }
 

@@ -6,7 +6,10 @@ import Messages
 /// Batches, as the API and the journal know them.
 extension Dispatcher {
   /// A batch whose tasks are durable.
-  func add(_ batch: BatchRecord, _ table: consuming TaskTable) { feed(.batchAdded(batch.id, table, batch.change)) }
+  func add(_ batch: BatchRecord, _ table: consuming TaskTable) {
+    table.anchor(at: batch.createdAt)
+    feed(.batchAdded(batch.id, table, batch.change))
+  }
 
   /// A batch from the journal: it waits until the nodes have been asked.
   func restore(_ batch: BatchRecord, _ recovery: consuming BatchRecovery) {
@@ -16,6 +19,24 @@ extension Dispatcher {
     feed(
       .restored(
         RestoredBatch(id: batch.id, recovery: recovery, acceptedAt: batch.createdInstant, losses: losses)))
+    guard case let missing = missingSecrets(of: batch), !missing.isEmpty else { return }
+    recordStop(of: batch, "the secrets \(missing.joined(separator: ", ")) are not stored; supply them again and resume")
+    feed(.pause(batch.id, true))
+  }
+
+  func missingSecrets(of batch: BatchRecord, given: Secrets? = nil) -> [String] {
+    let known = (secrets[batch.id]?.names ?? []) + (given?.names ?? [])
+    return batch.manifest.secretNames.filter { !known.contains($0) }
+  }
+
+  /// The batch is paused, and not by its submitter.
+  func recordStop(of batch: BatchRecord, _ reason: String) {
+    log.warning("batch_stopped", ["batch": batch.id.text, "reason": Redactor().text(reason)])
+    batch.journal.append(isPaused: true)
+    batch.journal.makeResultsDurable {}
+    (batch.last.isPaused, batch.stopReason) = (true, Redactor().text(reason))
+    batch.marks.add(Mark(at: loop.now, kind: .paused))
+    batch.tellFollowers()
   }
 
   /// More tasks of an open batch, which are durable.
@@ -23,6 +44,7 @@ extension Dispatcher {
   /// - Parameter refused: results of those that are never sent.
   func add(_ part: consuming TaskTable, to batch: BatchRecord, refused: [TaskEnd] = []) {
     batch.grow(by: part.count)
+    part.anchor(at: WallClock.now)
     // First: with their results the last of its items may be used up, which closes the batch.
     feed(.tasksAdded(batch.id, part))
     if !refused.isEmpty { keeper.store(refused, of: batch) }
@@ -61,7 +83,7 @@ extension Dispatcher {
     }
     if let isPaused {
       batch.journal.append(isPaused: isPaused)
-      batch.last.isPaused = isPaused
+      (batch.last.isPaused, batch.stopReason) = (isPaused, nil)
       batch.marks.add(Mark(at: loop.now, kind: isPaused ? .paused : .resumed))
       feed(.pause(batch.id, isPaused))
     }
@@ -71,7 +93,7 @@ extension Dispatcher {
 
   /// What nodes must know of the changes to a batch; nil if there are none.
   func override(of id: UUIDv7) -> BatchOverride? {
-    guard let change = book[id]?.change, !change.isEmpty else { return nil }
+    guard let change = book[id]?.change, change.priority != nil || !change.limits.isEmpty else { return nil }
     return BatchOverride(batch: id.text, revision: changeCount, priority: change.priority, limits: change.limits)
   }
 

@@ -56,8 +56,11 @@ extension Dispatcher {
     }
     let done = acknowledgements.take(for: shard.node)
     let override = leases.enforcesLimits(shard.node) ? override(of: shard.batch) : nil
+    // Such tasks go only to nodes that know the line. Without it, they would send their placeholders.
+    let secrets = body.usesSecrets ? (secrets[shard.batch] ?? Secrets()).line : []
+    let preamble = (override?.line ?? []) + secrets
     let request = ask(shard.node, at: authority).post(
-      override.map { $0.line + body.bytes } ?? body.bytes, id: wireID, batch: shard.batch, done: done,
+      preamble.isEmpty ? body.bytes : preamble + body.bytes, id: wireID, batch: shard.batch, done: done,
       trace: book[shard.batch]?.manifest.trace,
       beginWithin: beginWithin, from: sender)
     begin(request, at: ResultReceipts.Cursor(shard: shard, wireID: wireID), since: body.chosen) { [weak self] answer in

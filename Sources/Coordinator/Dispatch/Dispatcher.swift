@@ -20,6 +20,7 @@ final class Dispatcher: @unchecked Sendable {
   /// For what is short and must not wait behind them.
   let control: HTTPClient
   let keeper: ResultKeeper
+  let secrets: SecretStore
   let acknowledgements: Acknowledgements
   private(set) lazy var receipts = makeReceipts()
   private(set) lazy var leases = LeaseBroker(
@@ -65,7 +66,7 @@ final class Dispatcher: @unchecked Sendable {
 
   init(
     loop: EventLoop, book: BatchBook, client: HTTPClient, control: HTTPClient, calls: MemberCalls = MemberCalls(),
-    log: Log
+    secretsDirectory: String? = nil, log: Log
   ) {
     (self.loop, self.book, self.client, self.control, self.log) = (loop, book, client, control, log)
     self.calls = calls
@@ -73,7 +74,11 @@ final class Dispatcher: @unchecked Sendable {
     acknowledgements = Acknowledgements(client: control, calls: calls)
     machine = DispatchMachine(seed: random.next())
     keeper = ResultKeeper(loop: loop, log: log) { book.worked.now }
-    keeper.onEnded = { book.noteEnded($0) }
+    secrets = SecretStore(directory: secretsDirectory, on: loop, log: log)
+    keeper.onEnded = { [secrets] in
+      secrets.erase($0.id)
+      book.noteEnded($0)
+    }
     keeper.onStored = { [weak self] in self?.checkRoom() }
   }
 
@@ -87,6 +92,20 @@ final class Dispatcher: @unchecked Sendable {
   }
 
   // MARK: Nodes
+
+  /// What the scheduler needs to know of a node. Also opens the node's lease channel.
+  func report(
+    of node: String, at authority: Authority, _ load: MemberLoad, _ availability: NodeReport.Availability,
+    tags: [String: String]
+  ) -> NodeReport {
+    leases.nodeSeen(node, at: authority, version: load.version)
+    var report = NodeReport(
+      name: node, availability: availability, capacity: load.capacity, load: load.running + load.queued,
+      coordinators: load.coordinators, taskTypes: load.taskTypes, workerSlots: load.places)
+    (report.enforcesLimits, report.connectionsPerHost) = (leases.enforcesLimits(node), load.connectionsPerHost)
+    (report.repeatableTypes, report.tags) = (load.repeatableTypes, tags.merging(NodeTag.features(of: load)) { $1 })
+    return report
+  }
 
   func nodeSeen(_ report: NodeReport, at authority: Authority) {
     if authorities[report.name] == nil { mark(.nodeJoined, report.name) }
@@ -192,6 +211,7 @@ final class Dispatcher: @unchecked Sendable {
     case .ended(let ends): if let batch = ends.first.flatMap({ book[$0.batch] }) { keeper.store(ends, of: batch) }
     case .attemptFailed(let attempt, let shard):
       if let batch = book[attempt.batch] { keeper.note(attempt, toldBy: shard, of: batch) }
+    case .stopped(let id, let reason): if let batch = book[id] { recordStop(of: batch, reason) }
     case .nodeLost(let loss): book[loss.batch]?.note(loss)
     case .paused(let pause): book[pause.batch]?.note(pause)
     case .batchEnded(let id, let progress):

@@ -30,14 +30,8 @@ final class NodeWatch: @unchecked Sendable {
   private func take(_ load: MemberLoad, of member: ClusterMember) {
     guard let authority = member.meta.http else { return }
     if let node = known[member.name], node.authority != authority { dispatcher.nodeGone(member.name) }
-    dispatcher.leases.nodeSeen(member.name, at: authority, version: load.version)
-    var report = NodeReport(
-      name: member.name, availability: Self.availability(of: member, load), capacity: load.capacity,
-      load: load.running + load.queued, coordinators: load.coordinators, taskTypes: load.taskTypes,
-      workerSlots: load.places)
-    report.enforcesLimits = dispatcher.leases.enforcesLimits(member.name)
-    report.connectionsPerHost = load.connectionsPerHost
-    (report.repeatableTypes, report.tags) = (load.repeatableTypes, member.meta.tags)
+    let report = dispatcher.report(
+      of: member.name, at: authority, load, Self.availability(of: member, load), tags: member.meta.tags)
     known[member.name] = Known(report: report, authority: authority)
     dispatcher.nodeSeen(report, at: authority)
   }

@@ -167,7 +167,7 @@ final class ResultKeeper {
   }
 
   private func appendBeside(
-    _ ends: [TaskEnd], _ hidden: TaskCounts, _ ids: [[UInt8]], to batch: BatchRecord
+    _ ends: [TaskEnd], _ hidden: TaskCounts, _ ids: [TaskEcho], to batch: BatchRecord
   ) {
     let records = ResultRecords(ends, ids, of: batch)
     let then = { [self] (written: ResultRecords.Written) in
@@ -183,7 +183,7 @@ final class ResultKeeper {
     }
   }
 
-  private func append(_ ends: [TaskEnd], _ hidden: TaskCounts, _ ids: [[UInt8]], to batch: BatchRecord) {
+  private func append(_ ends: [TaskEnd], _ hidden: TaskCounts, _ ids: [TaskEcho], to batch: BatchRecord) {
     append(ResultRecords(ends, ids, of: batch).write(), ends, hidden, to: batch)
   }
 

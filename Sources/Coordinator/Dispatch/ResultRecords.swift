@@ -15,16 +15,16 @@ struct ResultRecords: Sendable {
   }
 
   private let ends: [TaskEnd]
-  private let ids: [[UInt8]]
+  private let ids: [TaskEcho]
   private let nodes: [UInt16?]
   private let first: Int
   private let created: Timestamp
   private let usesItems: Bool
 
   /// - Parameters:
-  ///   - ids: the submitter's id of each task; empty if the batch has none.
+  ///   - ids: each task's; empty if the batch has none.
   ///   - batch: nothing else may be appended to its results until these are.
-  init(_ ends: [TaskEnd], _ ids: [[UInt8]], of batch: BatchRecord) {
+  init(_ ends: [TaskEnd], _ ids: [TaskEcho], of batch: BatchRecord) {
     (self.ends, self.ids) = (ends, ids)
     nodes = ends.map { batch.journal.nodeNumber(of: $0) }
     (first, created, usesItems) = (batch.journal.resultCount + 1, batch.createdAt, batch.feeder != nil)
@@ -49,14 +49,15 @@ struct ResultRecords: Sendable {
       ).write(into: &records) { bytes in
         let start = bytes.count
         TaskResult.write(
-          end, seq: first + place, id: ids.isEmpty ? nil : ids[place][...], created: created, into: &bytes)
+          end, seq: first + place, id: ids.isEmpty ? nil : ids[place].id[...],
+          meta: ids.isEmpty ? nil : ids[place].meta[...], created: created, into: &bytes)
         ranges.append(start..<bytes.count)
       }
     }
     let lines = ends.indices.map {
       ResultLine(seq: first + $0, status: ends[$0].status, bytes: records.bytes[ranges[$0]])
     }
-    return Written(bytes: records.bytes, places: places, lines: lines, summary: ResultSummary(byStatusOf: lines))
+    return Written(bytes: records.bytes, places: places, lines: lines, summary: ResultSummary(lines, of: ends))
   }
 
   /// What the records have besides values and ids.

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import JSON
 import Messages
 
 /// A shard's tasks on their way to its node: what the request carries that hands them over.
@@ -10,6 +11,7 @@ struct ShardBody: Sendable {
   private(set) var count = 0
   /// Tasks whose records are damaged.
   let lost: [Int]
+  private(set) var usesSecrets = false
   /// When the node was chosen.
   let chosen: Instant
 
@@ -29,6 +31,10 @@ struct ShardBody: Sendable {
       count += 1
     }
     self.lost = lost
+    guard Secrets.areUsed(in: bytes[...]) else { return }
+    usesSecrets = bytes.split(separator: 0x0a).contains {
+      JSONValue(trusted: $0)["args"].map { Secrets.areUsed(in: $0.bytes) } ?? false
+    }
   }
 
   /// Leaves out the lines of these tasks.

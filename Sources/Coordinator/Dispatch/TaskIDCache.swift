@@ -1,16 +1,23 @@
 import Batch
 import Clockwork
 
-/// The submitters' ids of dispatched tasks, which their results repeat. Without it, each result that arrives out of
-/// order costs a read of the task log.
+/// The `id` and `meta` of a task, as JSON, which its result repeats. Each is empty if the task has none.
+struct TaskEcho: Sendable {
+  var id: [UInt8] = []
+  var meta: [UInt8] = []
+
+  var count: Int { id.count + meta.count }
+}
+
+/// The echoes of dispatched tasks. Without it, each result that arrives out of order costs a read of the task log.
 ///
 /// Guarded by: the loop's thread.
 final class TaskIDCache {
   private static let entryBytes = 80
 
   private let limit: Int
-  /// By batch and index; empty for a task without an id.
-  private var ids: [UUIDv7: [Int: [UInt8]]] = [:]
+  /// By batch and index.
+  private var ids: [UUIDv7: [Int: TaskEcho]] = [:]
   private var byteCount = 0
 
   init(limit: Int = CoordinatorLimits.cachedIDBytes) { self.limit = limit }
@@ -34,10 +41,14 @@ final class TaskIDCache {
   }
 
   /// Copies, which do not keep a piece of the log alive.
-  static func ids(_ indexes: [Int], in tasks: JournalTasks) -> [[UInt8]] { indexes.map { Array(tasks[$0]?.id ?? []) } }
+  static func ids(_ indexes: [Int], in tasks: JournalTasks) -> [TaskEcho] {
+    indexes.map { index in
+      tasks[index].map { TaskEcho(id: Array($0.id ?? []), meta: Array($0.meta ?? [])) } ?? TaskEcho()
+    }
+  }
 
   /// Removes the ids of these tasks. Nil unless all of them were cached.
-  func take(_ ends: [TaskEnd], of batch: UUIDv7) -> [[UInt8]]? {
+  func take(_ ends: [TaskEnd], of batch: UUIDv7) -> [TaskEcho]? {
     guard var known = ids.removeValue(forKey: batch) else { return nil }
     let found = ends.compactMap { known.removeValue(forKey: $0.index) }
     if !known.isEmpty { ids[batch] = known }

@@ -105,7 +105,8 @@ final class BatchJournal {
       JournalRecord.TaskRecord(
         index: UInt32(taskCount), lane: number, attempts: UInt16(clamping: spec.attempts),
         isRepeatable: spec.isRepeatable, followsType: spec.followsType, isRefused: isRefused,
-        concernsCoordinator: spec.concernsCoordinator, id: spec.id?.bytes ?? [], bytes: spec.bytes)
+        concernsCoordinator: spec.concernsCoordinator, forbidsHedging: spec.forbidsHedging,
+        id: spec.id?.bytes ?? [], bytes: spec.bytes)
     ).write(into: &taskWriter)
     taskCount += 1
     if taskWriter.bytes.count >= JournalLimits.pieceBytes { flushTasks() }

@@ -143,6 +143,10 @@ struct JournalTask: Sendable {
     (bytes, concernsCoordinator) = (record.bytes, record.concernsCoordinator)
   }
 
+  var meta: ArraySlice<UInt8>? {
+    concernsCoordinator ? JSONValue(trusted: bytes)["meta"].flatMap { $0.isNull ? nil : $0.bytes } : nil
+  }
+
   /// As its node gets it.
   var sentBytes: ArraySlice<UInt8> { concernsCoordinator ? TaskSpec.forNodes(bytes) : bytes }
 }

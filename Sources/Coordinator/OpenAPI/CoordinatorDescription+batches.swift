@@ -40,6 +40,10 @@ extension CoordinatorDescription {
             {"$ref":"#/components/parameters/attempts"},
             {"$ref":"#/components/parameters/repeatable"},
             {"$ref":"#/components/parameters/priority"},
+            {"$ref":"#/components/parameters/start_at"},
+            {"$ref":"#/components/parameters/meta"},
+            {"name":"stop_after","in":"query","schema":{"$ref":"#/components/schemas/StopAfter"}},
+            {"$ref":"#/components/parameters/SecretsHeader"},
             {"$ref":"#/components/parameters/IdempotencyKey"},
             {"$ref":"#/components/parameters/TraceParent"},
             {"$ref":"#/components/parameters/ContentEncoding"}
@@ -176,6 +180,8 @@ extension CoordinatorDescription {
                 "type":"object","minProperties":1,"additionalProperties":false,
                 "properties":{
                   "paused":{"type":"boolean"},
+                  "stop_after":{"$ref":"#/components/schemas/StopAfter"},
+                  "secrets":{"$ref":"#/components/schemas/Secrets"},
                   "priority":{"type":"integer","minimum":-100,"maximum":100},
                   "limits":{"$ref":"#/components/schemas/ChangedLimits"}
                 }

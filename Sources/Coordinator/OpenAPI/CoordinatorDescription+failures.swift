@@ -70,8 +70,13 @@ extension CoordinatorDescription {
               "name":"name","in":"query","description":"the new batch's; else that of the old one",
               "schema":{"type":"string","minLength":1,"maxLength":256}
             },
-            {"$ref":"#/components/parameters/IdempotencyKey"}
+            {"$ref":"#/components/parameters/IdempotencyKey"},
+            {"$ref":"#/components/parameters/SecretsHeader"}
           ],
+          "requestBody":{"content":{"application/json":{
+            "schema":{"type":"object","properties":{"secrets":{"$ref":"#/components/schemas/Secrets"}}},
+            "example":{"secrets":{"API_KEY":"example-key"}}
+          }}},
           "responses":{
             "200":{
               "description":"The same call with this `Idempotency-Key` made it before.",

@@ -148,9 +148,21 @@ extension CoordinatorDescription {
               "required":["count","example"],
               "properties":{
                 "count":{"type":"integer","minimum":1},
-                "example":{"$ref":"#/components/schemas/Result"}
+                "example":{"$ref":"#/components/schemas/Result"},
+                "worth_retrying":{"type":"integer","minimum":0,"description":"may succeed later, and are safe to resend"},
+                "not_repeatable":{"type":"integer","minimum":1,"description":"had attempts left, but may have executed"},
+                "statuses":{"type":"object","description":"by HTTP status","additionalProperties":{
+                  "type":"object","required":["count","example"],
+                  "properties":{"count":{"type":"integer","minimum":1},"example":{"$ref":"#/components/schemas/Result"}}
+                }}
               }
             }
+          },
+          "start_span_ms":{"type":"number","minimum":0,"description":"from the first task's start to the last one's"},
+          "late":{
+            "description":"Tasks that acted more than 50 ms after their start time, and the worst delay.",
+            "type":"object","required":["count","max_ms"],
+            "properties":{"count":{"type":"integer","minimum":0},"max_ms":{"type":"number","minimum":0}}
           },
           "duration_ms":{"$ref":"#/components/schemas/Durations"}
         }

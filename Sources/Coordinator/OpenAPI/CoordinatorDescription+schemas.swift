@@ -12,6 +12,15 @@ extension CoordinatorDescription {
       "WaitingFor":{"enum":[
         "capacity","task_type","where","limit","backoff","delay","node_suspect","paused","dns","connection","host_down"
       ]},
+      "Secrets":{
+        "description":"Values for `{{$secret.NAME}}` in task arguments. No route returns them.",
+        "type":"object","maxProperties":64,"propertyNames":{"pattern":"^[A-Za-z0-9_]{1,128}$"},
+        "additionalProperties":{"type":"string","minLength":1}
+      },
+      "StopAfter":{
+        "description":"Pauses a batch for one host after this many consecutive 401, 402 or 403 responses; 0 is off.",
+        "type":"integer","minimum":0,"maximum":10000
+      },
       "Batch":{
         "description":"At every moment `total = ok + error + cancelled + unknown + running + queued`.",
         "type":"object",
@@ -39,6 +48,9 @@ extension CoordinatorDescription {
           "state":{"$ref":"#/components/schemas/BatchState"},
           "open":{"type":"boolean","description":"whether more tasks may come"},
           "paused":{"const":true,"description":"nothing new of it is sent"},
+          "stop_reason":{"type":"string","description":"why the coordinator paused it"},
+          "stop_after":{"$ref":"#/components/schemas/StopAfter"},
+          "secret_names":{"type":"array","items":{"type":"string"},"description":"a retry must supply these again"},
           "priority":{"type":"integer","minimum":-100,"maximum":100,"description":"where it was changed: of all tasks"},
           "limits":{"$ref":"#/components/schemas/ChangedLimits"},
           "total":{"type":"integer","minimum":0},
@@ -144,6 +156,8 @@ extension CoordinatorDescription {
           "seq":{"type":"integer","minimum":1,"description":"its place in the order of completion"},
           "index":{"type":"integer","minimum":0,"description":"the task's place in the batch"},
           "id":{"type":"string","description":"the submitter's own name for the task"},
+          "meta":{"description":"the task's `meta`"},
+          "late_ms":{"type":"number","minimum":0,"description":"how late it acted after `start_at` or `wait_until`"},
           "status":{"$ref":"#/components/schemas/ResultStatus"},
           "value":{"description":"what it gave"},
           "error":{"$ref":"#/components/schemas/TaskError"},

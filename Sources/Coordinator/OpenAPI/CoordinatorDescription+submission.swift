@@ -25,6 +25,8 @@ extension CoordinatorDescription {
             "anyOf":[{"$ref":"#/components/schemas/CallbackURL"},{"type":"null"}],
             "description":"told of the batch's end"
           },
+          "secrets":{"anyOf":[{"$ref":"#/components/schemas/Secrets"},{"type":"null"}]},
+          "stop_after":{"anyOf":[{"$ref":"#/components/schemas/StopAfter"},{"type":"null"}]},
           "results_to":{
             "anyOf":[{"$ref":"#/components/schemas/PoolName"},{"type":"null"}],
             "description":"a pool that gets the value of each task that is ok, once, and is closed when the batch ends"
@@ -64,6 +66,12 @@ extension CoordinatorDescription {
         "name":"deadline_s","in":"query","schema":{"type":"number","minimum":0.001,"maximum":2592000}
       },
       "delay_s":{"name":"delay_s","in":"query","schema":{"type":"number","minimum":0,"maximum":2592000}},
+      "start_at":{"name":"start_at","in":"query","schema":{"type":"string","format":"date-time"}},
+      "meta":{"name":"meta","in":"query","content":{"application/json":{"schema":{}}}},
+      "SecretsHeader":{
+        "name":"Ignareo-Secrets","in":"header","description":"The batch's `secrets`, as percent-encoded JSON.",
+        "schema":{"type":"string"}
+      },
       "where":{
         "name":"where","in":"query",
         "content":{"application/json":{"schema":{"$ref":"#/components/schemas/NodeTags"}}}

@@ -244,7 +244,7 @@ private struct Making {
   private mutating func append(_ spec: TaskSpec) {
     tasks.append(spec)
     table.append(spec)
-    hasIDs = hasIDs || spec.id != nil
+    hasIDs = hasIDs || spec.hasEcho
     bytes += spec.bytes.count + CoordinatorLimits.gatheredTaskBytes
   }
 

@@ -19,7 +19,8 @@ package enum CoordinatorRole {
       let service = CoordinatorService(
         loop: lifecycle.loop, journal: Journal(engine), log: lifecycle.log, keep: keep,
         callbacks: CallbackRules(secret: configuration.callbackSecret), memory: configuration.cluster.memory,
-        calls: lifecycle.locks.calls, targets: lifecycle.targets)
+        calls: lifecycle.locks.calls, targets: lifecycle.targets,
+        secretsDirectory: opening == nil ? nil : "\(configuration.dataFolder)/secrets")
       do {
         return try await start(service, opening, configuration, lifecycle)
       } catch {

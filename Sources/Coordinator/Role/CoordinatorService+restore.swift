@@ -32,6 +32,8 @@ extension CoordinatorService {
     }
     for (key, left) in contents.pauses { dispatcher.feed(.keyPaused(key, left: left)) }
     for (key, left, interval) in contents.paces { dispatcher.feed(.keyPaced(key, left: left, interval: interval)) }
+    dispatcher.secrets.restore(
+      Set(contents.batches.compactMap { if case .running = $0.found { $0.id } else { nil } }))
     restorePools(contents)
     for batch in contents.batches { restore(batch, contents) }
     pools.endRestoring()

@@ -28,17 +28,19 @@ final class CoordinatorService: @unchecked Sendable {
 
   init(
     loop: EventLoop, journal: Journal, log: Log, keep: Retention, callbacks rules: CallbackRules = CallbackRules(),
-    memory: Int = .max, calls: MemberCalls = MemberCalls(), targets: TargetGuard? = nil
+    memory: Int = .max, calls: MemberCalls = MemberCalls(), targets: TargetGuard? = nil,
+    secretsDirectory: String? = nil, isEmbedded: Bool = false
   ) {
     loop.assertCurrent()
     (self.loop, self.log, self.journal) = (loop, log, journal)
     var configuration = HTTPClientConfiguration()
+    configuration.isInProcess = isEmbedded
+    client = HTTPClient(loop: loop, configuration: configuration)
     configuration.maxConnectionsPerHost = CoordinatorLimits.exchangesPerNode
     shardClient = HTTPClient(loop: loop, configuration: configuration)
-    client = HTTPClient(loop: loop)
     dispatcher = Dispatcher(
       loop: loop, book: BatchBook(journal: journal, keep: keep, worked: WorkedTime(on: loop), log: log),
-      client: shardClient, control: client, calls: calls, log: log)
+      client: shardClient, control: client, calls: calls, secretsDirectory: secretsDirectory, log: log)
     callbacks = Callbacks(dispatcher: dispatcher, rules: rules, targets: targets, log: log)
     dispatcher.book.onRemoved = { [weak callbacks] in callbacks?.forget($0) }
     pools = PoolBook(dispatcher: dispatcher, journal: journal, log: log)

@@ -41,6 +41,7 @@ extension BatchWorld {
       let note = AttemptNote(attempt, toldBy: fault == .hearsTwice ? nil : shard) { _ in wallClock }
       let attempts = UInt16(clamping: attempt.attemptsCounted)
       append(.attempt(index: attempt.index, attempts: attempts, detail: note.bytes[...]), of: attempt.batch)
+    case .stopped: preconditionFailure("no simulated task stops its batch")
     case .nodeLost(let loss):
       let record = JournalRecord.LossRecord(
         node: loss.node, life: loss.life, at: wallClock.milliseconds, trialSize: UInt32(clamping: loss.trialSize),

@@ -1,3 +1,4 @@
+import JSON
 package import Messages
 
 extension AttemptError {
@@ -39,5 +40,21 @@ extension AttemptEnd {
     case .error(let error): error.hasBegun
     case .notBegun, .lostTask, .cancelled: false
     }
+  }
+}
+
+extension AttemptError {
+  var message: String { JSONValue(trusted: json)["message"]?.string ?? "" }
+
+  /// The error object of a task's result. It says whether resending a non-repeatable task is safe, and why attempts
+  /// were left unused.
+  ///
+  /// - Parameter task: before this attempt was counted.
+  func explained(for task: TaskSlot) -> ArraySlice<UInt8> {
+    var members = task.isRepeatable ? "" : ",\"may_have_executed\":\(mayHaveActed)"
+    if task.attempts + 1 < task.attemptsAllowed, !isRetryable || !task.isRepeatable && mayHaveActed {
+      members += ",\"not_retried\":\"\(isRetryable ? "not_repeatable" : "not_retryable")\""
+    }
+    return members.isEmpty || json.count <= 2 ? json : (json.dropLast() + Array("\(members)}".utf8))[...]
   }
 }

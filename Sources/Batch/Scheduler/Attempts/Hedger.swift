@@ -100,7 +100,7 @@ struct Hedger: Sendable {
     let batch = ledger.shards[shard].batch
     let task = ledger.batches[batch].tasks[index]
     return task.state == .running && task.shardSlot == shard.slot && task.stage == .started && task.isRepeatable
-      && !task.isHedged && !task.wasCopied && !task.hasTimedOut && !task.hasLosses && !task.isOverdue
+      && !task.isHedged && !task.wasCopied && !task.forbidsHedging && !task.hasLosses && !task.isOverdue
       && (!task.followsType || ledger.nodes[ledger.batches[batch].type(of: task.lane)].isRepeatable)
   }
 

@@ -21,13 +21,17 @@ struct Settlement: Sendable {
   /// By batch and index, the nodes whose worker did not start.
   private var detours: [BatchID: [Int: Set<String>]] = [:]
 
+  /// Why the batch whose attempts were just settled has to be paused.
+  private var stopReason: String?
+
   init(seed: UInt64) { random = SplitMix64(seed: seed) }
 
   mutating func forget(_ batch: BatchID) { if !detours.isEmpty { detours[batch] = nil } }
 
   // MARK: Attempts
 
-  mutating func settle(_ ends: [AttemptEnd], of shard: ShardID, _ ledger: inout Ledger) {
+  /// - Returns: the reason, if the shard's batch has to be paused.
+  mutating func settle(_ ends: [AttemptEnd], of shard: ShardID, _ ledger: inout Ledger) -> String? {
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
     var (attempts, lastMilliseconds) = (0, Double?.none)
     for end in ends {
@@ -53,13 +57,15 @@ struct Settlement: Sendable {
       ledger.nodes[node].attemptsEnded(attempts, roundTrip: roundTrip, at: ledger.now)
     }
     ledger.agenda.touch(node)
+    return stopReason.take()
   }
 
   private mutating func settle(_ end: AttemptEnd, of shard: ShardID, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     switch end.outcome {
     case .ok(let value):
-      ledger.batches[batch].countAttempt(of: end.index)
+      endDenials(in: batch, &ledger)
+      ledger.batches[batch].countAttempt(of: end.index, 1 + end.stepRetries)
       ledger.finish(end.index, of: shard, .ok, .value(value), end)
     case .error(let error) where !error.hasBegun: refuse(end, error, of: shard, &ledger)
     case .error(let error) where error.isOfWorkerAlone && detour(end, error, of: shard, &ledger): break
@@ -84,6 +90,9 @@ struct Settlement: Sendable {
   private mutating func fail(_ end: AttemptEnd, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) {
     let (batch, index) = (ledger.shards[shard].batch, end.index)
     obey(error.retryAfter, of: index, in: shard, &ledger)
+    if error.isAccessDenied || error.pausesBatch, holdBack(end, error, of: shard, &ledger) { return }
+    if error.code == .httpStatus, !error.isRetryable { endDenials(in: batch, &ledger) }
+    ledger.batches[batch].countAttempt(of: index, end.stepRetries)
     let task = ledger.batches[batch].tasks[index]
     let mayRepeat =
       (error.isRetryable || error.isExcused) && (task.isRepeatable || !error.mayHaveActed && !task.isOverdue)
@@ -93,14 +102,55 @@ struct Settlement: Sendable {
     if !isExcused { ledger.batches[batch].countAttempt(of: index) }
     guard isExcused || mayRepeat && task.attempts + 1 < task.attemptsAllowed else {
       let status = error.leavesUnknown && !task.isRepeatable ? TaskState.unknown : .error
-      return ledger.finish(index, of: shard, status, .error(error.json), end)
+      return ledger.finish(index, of: shard, status, .error(error.explained(for: task)), end)
     }
     if Deadlines.finishIfOverdue(index, of: shard, mayHaveActed: false, end, &ledger) { return }
     reportRetry(index, of: shard, attempt: Int(task.attempts) + 1, end, error.json, &ledger)
     ledger.batches[batch].allowCopy(of: index)
-    if error.code == .timeout { ledger.batches[batch].markTimedOut(index) }
+    if error.code == .timeout { ledger.batches[batch].forbidHedging(index) }
     backOff(index, in: batch, after: error.retryAfter ?? .zero, &ledger)
   }
+
+  // MARK: Stopping a batch
+
+  /// Keeps a task whose failure may be the whole batch's for another run, without using up an attempt.
+  ///
+  /// - Returns: false if it has to fail like any other.
+  private mutating func holdBack(_ end: AttemptEnd, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger)
+    -> Bool
+  {
+    let (batch, index) = (ledger.shards[shard].batch, end.index)
+    let task = ledger.batches[batch].tasks[index]
+    guard !ledger.batches[batch].isCancelled else { return false }
+    if error.pausesBatch { stopReason = stopReason ?? error.message }
+    guard task.isRepeatable || !error.mayHaveActed, !task.isOverdue,
+      error.pausesBatch || ledger.batches[batch].denials.threshold > 0 && ledger.batches[batch].targetsOneHost()
+    else { return false }
+    report(index, of: shard, attempt: Int(task.attempts) + 1, end, error.json, &ledger)
+    guard stopReason == nil, !ledger.batches[batch].isPaused else {
+      ledger.requeue(index, in: batch, atFront: true)
+      return true
+    }
+    var result = ledger.result(index, of: shard, .error, .error(error.explained(for: task)), end)
+    result.attempts += 1 + end.stepRetries
+    ledger.batches[batch].withhold(index)
+    guard ledger.batches[batch].denials.add(result) else { return true }
+    stopReason = "\(ledger.batches[batch].denials.threshold) consecutive requests were denied: \(error.message)"
+    ledger.batches[batch].denials.end()
+    for result in ledger.batches[batch].denials.takeWithheld().reversed()
+    where ledger.batches[batch].tasks[result.index].state == .backoff {
+      ledger.requeue(result.index, in: batch, atFront: true)
+    }
+    return true
+  }
+
+  private func endDenials(in batch: BatchID, _ ledger: inout Ledger) {
+    guard ledger.batches[batch].denials.isUnderWay else { return }
+    ledger.batches[batch].denials.end()
+    ledger.finishDenied(in: batch)
+  }
+
+  // MARK: Backoff
 
   /// Full jitter (Brooker, "Exponential backoff and jitter", 2015), which also spreads the tasks that one
   /// `Retry-After` holds.
@@ -205,7 +255,7 @@ struct Settlement: Sendable {
     switch end.outcome {
     case .error(let error) where !error.hasBegun || error.isRetryable:
       if !error.hasBegun { blameNode(for: error, end.index, of: shard, &ledger) }
-      if error.code == .timeout { ledger.batches[batch].markTimedOut(end.index) }
+      if error.code == .timeout { ledger.batches[batch].forbidHedging(end.index) }
       obey(error.retryAfter, of: end.index, in: shard, &ledger)
       let attempt = Int(ledger.batches[batch].tasks[end.index].attempts) + 1
       if !end.wasHandedBack { report(end.index, of: shard, attempt: attempt, end, error.json, &ledger) }

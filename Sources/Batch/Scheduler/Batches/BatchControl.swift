@@ -58,6 +58,10 @@ enum BatchControl {
       ledger.batches[batch].setPriority(priority)
       ledger.agenda.add(.reprioritized(batch))
     }
+    if let threshold = change.stopAfter {
+      ledger.batches[batch].denials.threshold = threshold
+      if threshold == 0 { ledger.finishDenied(in: batch) }
+    }
     ledger.agenda.touchAllNodes()
     guard !change.limits.isEmpty else { return }
     let limits = Dictionary(change.limits.map { (TaskKey($0.key.utf8), $0.value) }) { first, _ in first }
@@ -76,7 +80,9 @@ enum BatchControl {
     for shard in ledger.shards.running(of: batch) {
       for index in ledger.outstanding(in: shard) {
         let profile = ledger.profile(of: ledger.lane(of: index, in: batch))
-        guard let subject = profile.target.subject, changed[subject] != nil, let limit = profile.limit else { continue }
+        guard let subject = profile.target.subject, changed[subject] ?? changed[BatchState.everyKey] != nil,
+          let limit = profile.limit
+        else { continue }
         let transition = Transition(tasks: step, from: nil, to: ledger.batches[batch].tasks[index].stage)
         let key = ledger.keys.open(subject)
         ledger.keys[key].limiter.apply(transition, limit, at: ledger.now)

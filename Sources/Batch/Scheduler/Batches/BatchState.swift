@@ -37,6 +37,9 @@ struct BatchState: Sendable {
   var schedule = BatchSchedule()
   var stragglers = StragglerWatch()
   var losses = LossHistory()
+  var denials = DenialStreak()
+  /// The one host of the lanes examined so far; see `targetsOneHost`.
+  private var soleHost: (key: TaskKey?, lanes: Int)? = (nil, 0)
 
   /// Call `activate` next, after the table is gone: while it lives, any change would copy its tasks.
   init(id: UUIDv7, addedAt: Instant, table: consuming TaskTable, types: [TypeID]) {
@@ -45,6 +48,8 @@ struct BatchState: Sendable {
     (tasks, lanes, kinds) = (table.slots, table.lanes, table.kinds)
     schedule.add(table, from: 0, later: 0)
   }
+
+  static let everyKey = TaskKey(BatchOverride.everyKey.utf8)
 
   static let vacant: BatchState = {
     var generator = SplitMix64(seed: 0)
@@ -59,6 +64,9 @@ struct BatchState: Sendable {
   /// Whether nothing new may be sent for now.
   var isSuspended: Bool { isPaused || isWithheld }
   var hasEnded: Bool { opening == nil && counts.ended == tasks.count }
+  var hasOnlyDeniedTasksLeft: Bool {
+    denials.withheldCount > 0 && !isCancelled && counts.ended + denials.withheldCount >= tasks.count
+  }
   var hasChangedLimits: Bool { !changedLimits.isEmpty }
 
   /// Whether second copies would delay no first attempt.
@@ -78,7 +86,9 @@ struct BatchState: Sendable {
     let lane = lanes[id.offset]
     let kind = kinds[Int(lane.kind)]
     var limit = kind.limit
-    if !changedLimits.isEmpty, let changed = lane.target.subject.flatMap({ changedLimits[$0] }) { limit = changed }
+    if !changedLimits.isEmpty, let subject = lane.target.subject {
+      limit = changedLimits[subject] ?? changedLimits[Self.everyKey] ?? limit
+    }
     return LaneProfile(
       type: types[Int(kind.type)].type, target: lane.target, port: lane.port, limit: limit == TaskLimit() ? nil : limit,
       needsGate: limit?.isAuto == true || kind.limit?.isAuto == true)
@@ -99,6 +109,18 @@ struct BatchState: Sendable {
 
   /// In milliseconds.
   func age(at now: Instant) -> Int64 { max(0, (now - addedAt).inNanoseconds) / 1_000_000 }
+
+  /// Examines each lane once, and none after a second host.
+  mutating func targetsOneHost() -> Bool {
+    guard var (key, next) = soleHost.take() else { return false }
+    for host in lanes[next...].lazy.compactMap(\.target.host) {
+      guard key ?? host == host else { return false }
+      key = host
+    }
+    next = lanes.count
+    soleHost = (key, next)
+    return true
+  }
 
   // MARK: Adding tasks
 
@@ -200,10 +222,16 @@ struct BatchState: Sendable {
     schedule[.retry].insert(DueRanges.Part(due: milliseconds, first: UInt32(index), end: UInt32(index + 1)))
   }
 
-  mutating func countAttempt(of index: Int) { tasks[index].attempts &+= 1 }
+  /// A backoff that no timer ends.
+  mutating func withhold(_ index: Int) {
+    move(index, to: .backoff)
+    (tasks[index].waitsUntil, tasks[index].hasFailed) = (.max, true)
+  }
+
+  mutating func countAttempt(of index: Int, _ count: Int = 1) { tasks[index].attempts &+= UInt16(count) }
   mutating func countRetry() { retried += 1 }
   mutating func markActed(_ index: Int) { tasks[index].mayHaveActed = true }
-  mutating func markTimedOut(_ index: Int) { tasks[index].hasTimedOut = true }
+  mutating func forbidHedging(_ index: Int) { tasks[index].forbidsHedging = true }
   mutating func markOverdue(_ index: Int) { tasks[index].isOverdue = true }
   mutating func allowCopy(of index: Int) { tasks[index].wasCopied = false }
 

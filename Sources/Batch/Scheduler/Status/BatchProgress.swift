@@ -17,6 +17,8 @@ package struct BatchProgress: Sendable, Equatable {
   package var missingTaskTypes: [String] = []
   /// Whether tasks with an adaptive limit wait because all open nodes are of older releases.
   package var needsNewerNode = false
+  /// What to do about tasks that need a store or a feature that no node has.
+  package var missingFeature: String?
 
   package init() {}
 
@@ -37,6 +39,10 @@ package struct BatchProgress: Sendable, Equatable {
       WaitingReason(ofType: use.type, ledger.nodes).map { (use: use, reason: $0) }
     }
     missingTaskTypes = unserved.filter { $0.reason == .taskType }.map { ledger.nodes[$0.use.type].constraint.type }
+    missingFeature =
+      unserved.filter { $0.reason == .tags }.flatMap { ledger.nodes[$0.use.type].constraint.tags }
+      .filter { tag in !ledger.nodes.ids.contains { ledger.nodes[$0].report.tags[tag.name] != nil } }
+      .compactMap(\.remedy).first
     needsNewerNode = batch.queued.unroutable > 0 && unserved.isEmpty
 
     waiting = WaitingCounts(of: counts.waiting)

@@ -6,7 +6,7 @@ package enum WaitingReason: Sendable, Equatable {
   case capacity, taskType, limit, nodeSuspect, paused, dns, connection, hostDown
   /// No node has the tags that it requires.
   case tags
-  /// Nil while only the task's node knows the end.
+  /// Nil while only the task's node knows the end, or nobody does.
   case backoff(until: Instant?)
   /// Before its first attempt.
   case delay(until: Instant)
@@ -67,9 +67,10 @@ package enum WaitingReason: Sendable, Equatable {
     case .queued where ledger.batches[batch].isPaused && !isCancelled,
       .backoff where ledger.batches[batch].isPaused && !isCancelled:
       self = .paused
-    case .backoff:
+    case .backoff where !task.waits(until: .max):
       let due = ledger.batches[batch].moment(task.waitsUntil)
       self = task.attempts == 0 && !task.hasFailed ? .delay(until: due) : .backoff(until: due)
+    case .backoff: self = .backoff(until: nil)
     case .queued where !isCancelled:
       if let reason = WaitingReason(ofType: ledger.batches[batch].type(of: task.lane), ledger.nodes) {
         self = reason

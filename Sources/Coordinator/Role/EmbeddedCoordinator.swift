@@ -1,0 +1,70 @@
+import Batch
+import Clockwork
+import Flags
+import HTTP
+import JSON
+package import Loop
+import Messages
+import Net
+
+/// A coordinator inside another command's process, which only that process can reach. Its one node is there too, so it
+/// does not gossip. Secrets stay in memory.
+///
+/// Guarded by: the loop's thread.
+package final class EmbeddedCoordinator: @unchecked Sendable {
+  private static let name = "embedded"
+
+  private let service: CoordinatorService
+  private let opening: JournalOpening?
+  private var node: (name: String, load: MemberLoad)?
+
+  /// Call it on `loop`. Blocks while it reads the journal.
+  ///
+  /// - Parameter directory: that of the journal; nil keeps it in memory.
+  package init(directory: String?, port: UInt16, memory: Int, on loop: EventLoop, log: Log) throws {
+    do throws(JournalOpening.Refusal) { opening = try directory.map(JournalOpening.init) } catch {
+      throw StartError(error.text)
+    }
+    let engine: any JournalEngine =
+      if let opening { try FileEngine(folder: opening.folder, on: loop, log: log) } else { try MemoryEngine(on: loop) }
+    // The command deletes the journal when the job has ended, and no sooner.
+    var keep = Retention.forever
+    if opening == nil { keep.bytes = memory }
+    service = CoordinatorService(
+      loop: loop, journal: Journal(engine), log: log, keep: keep, memory: memory, isEmbedded: true)
+    _ = try service.listen(.inProcess(port: port))
+    service.dispatcher.expectedNodes = { [weak self] in self?.node.map { [$0.name] } }
+    if let opening { service.restore(opening.readBatches()) }
+    let absent = { (exchange: HTTPExchange) in exchange.respond(.notFound(exchange.request.path)) }
+    service.serve(
+      CoordinatorAPI.Surroundings(
+        status: { Array("{}".utf8) }, metrics: { _ in }, nodes: absent, node: { exchange, _ in absent(exchange) },
+        keys: absent, taskTypes: { [weak self] in $0.respond(json: self?.taskTypes ?? []) }), as: Self.name)
+  }
+
+  package var loop: EventLoop { service.loop }
+
+  /// Nothing is dispatched before the first call. Repeat it about once a second.
+  ///
+  /// - Parameter status: the node's response to `GET /status`.
+  package func update(node name: String, port: UInt16, status: [UInt8], tags: [String: String]) {
+    guard let load = MemberLoad(status: status) else { preconditionFailure("the embedded node has no status") }
+    node = (name, load)
+    let (dispatcher, authority) = (service.dispatcher, Authority(host: "127.0.0.1", port: port))
+    dispatcher.nodeSeen(dispatcher.report(of: name, at: authority, load, .open, tags: tags), at: authority)
+  }
+
+  /// Whether the node has tasks whose ends the coordinator has not heard.
+  package var hasTasksInFlight: Bool { !service.dispatcher.exchanges.isEmpty || !service.dispatcher.bodies.isEmpty }
+
+  /// Returns once all results that have arrived are in the journal.
+  package func close() async {
+    await service.close()
+    opening?.close()
+  }
+
+  private var taskTypes: [UInt8] {
+    let types = node?.load.taskTypes ?? []
+    return TaskTypeList(nodes: Dictionary(types.map { ($0, [node?.name ?? ""]) }) { $1 }).bytes
+  }
+}
