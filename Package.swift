@@ -92,7 +92,7 @@ let package = Package(
       name: "Main",
       dependencies: [
         "Clockwork", "JSON", "HTTP", "Messages", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role", "Ignareo",
-        "Coordinator", "Simulation", "Tables",
+        "Batch", "Coordinator", "Simulation", "Tables",
       ],
       swiftSettings: settings, plugins: ["Commit"]),
     .plugin(name: "Commit", capability: .buildTool, path: "Cluster/packaging/commit"),

@@ -23,7 +23,8 @@ struct Command: Sendable {
 
   /// In the order of the help page.
   static let all: [Command] = [
-    .node, .coordinator, .up, .submit, .add, .close, .batches, .batch, .results, .errors, .report, .why, .retry, .pause,
+    .runJob, .node, .coordinator, .up, .submit, .add, .close, .batches, .batch, .results, .errors, .report, .why,
+    .retry, .pause,
     .resume, .change, .cancel, .top, .pools, .pool, .nodes, .drain, .tasks, .keygen, .keys, .certs, .token, .doctor,
     .simulate, .completion, .version, .help,
   ]

@@ -49,7 +49,7 @@ import Testing
     }
     #expect(table(counted: 1).adopted.map(\.wireID) == [Self.shards[2]])
     #expect(table(counted: 0).adopted.map(\.wireID) == [Self.shards[2], Self.shards[0]])
-    #expect(table(counted: 1).slots[4].hasTimedOut)
+    #expect(table(counted: 1).slots[4].forbidsHedging)
   }
 
   @Test("of several shards with a task, the latest comes first")

@@ -19,6 +19,12 @@ struct BatchStatus {
   var createdAt: String?
   var finishedAt: String?
   var waitingFor: String?
+  /// What keeps its tasks waiting, where an operator has to act.
+  var detail: String?
+  /// Why the coordinator has paused it.
+  var stopReason: String?
+  /// How far it fell behind its rate or its start time. Only its submitter knows what was asked for.
+  var lateMilliseconds: Double?
   /// The most frequent cause of recent attempts that failed and are retried.
   var failing: FailureCause?
   /// What was changed since the batch began.
@@ -58,6 +64,7 @@ struct BatchStatus {
     priority = value["priority"]?.int
     limits = (value["limits"]?.members ?? []).map { ($0.key.string, LimitText.words($0.value)) }
     waitingFor = value["waiting_for"]?.string
+    (detail, stopReason) = (value["detail"]?.string, value["stop_reason"]?.string)
     failing = value["failing"].map(FailureCause.init)
     missingTypes = value["missing_task_types"]?.elements?.compactMap(\.string) ?? []
     if !missingTypes.isEmpty { waitingFor = "a node with \(missingTypes.joined(separator: ", "))" }

@@ -38,21 +38,35 @@ struct ClusterClient: Sendable {
     }
   }
 
+  /// The same with a coordinator in this process.
+  static func runEmbedded(_ body: @escaping @Sendable (ClusterClient) async throws -> ExitCode) throws -> ExitCode {
+    try runOnLoop { loop in
+      var configuration = HTTPClientConfiguration()
+      configuration.isInProcess = true
+      let client = HTTPClient(loop: loop, configuration: configuration)
+      defer { client.close() }
+      let base = "http://127.0.0.1:\(EmbeddedCluster.coordinatorPort)"
+      return try await body(ClusterClient(loop: loop, http: client, base: base))
+    }
+  }
+
   /// The same for a story that a person may end: Ctrl-C cancels it, so that it can finish what it has begun to write.
   /// - Precondition: SIGINT and SIGTERM are blocked.
   static func runUntilSignal(
     _ flags: ScannedFlags, _ body: @escaping @Sendable (ClusterClient) async throws -> ExitCode
   ) throws -> ExitCode {
-    try run(flags) { client in
-      let story = client.loop.spawn { try await body(client) }
-      let signals = try Signals([SIGINT, SIGTERM], on: client.loop) { _ in
-        // Once is a wish, twice is an order.
-        if story.isCancelled { exit(ExitCode.interrupted.rawValue) }
-        story.cancel()
-      }
-      defer { signals.close() }
-      return try await story.value
+    try run(flags) { try await $0.untilSignal(body) }
+  }
+
+  /// The first signal cancels `body`, and the second ends the process.
+  func untilSignal(_ body: @escaping @Sendable (ClusterClient) async throws -> ExitCode) async throws -> ExitCode {
+    let story = loop.spawn { try await body(self) }
+    let signals = try Signals([SIGINT, SIGTERM], on: loop) { _ in
+      if story.isCancelled { exit(ExitCode.interrupted.rawValue) }
+      story.cancel()
     }
+    defer { signals.close() }
+    return try await story.value
   }
 
   /// `--coordinator`, with `http://` where it names no scheme, or `https://` where it is known whom to believe.

@@ -9,10 +9,11 @@ import Loop
 final class ResultReader: @unchecked Sendable {
   private let client: ClusterClient
   private let id: String
-  /// The last `seq` that was handed out.
+  /// The last `seq` that was handed out; in input order, the last index plus 1.
   private(set) var after: Int
   /// How the results that are wanted must have ended; empty for any.
   private let statuses: [String]
+  private let isInOrder: Bool
   private let validates: Bool
   private let line: (ArraySlice<UInt8>) -> Void
   private let pause: () -> Void
@@ -22,12 +23,13 @@ final class ResultReader: @unchecked Sendable {
   ///   - line: takes each result, one line without its line break.
   ///   - pause: called when all that has come was handed out: the moment to flush.
   init(
-    _ client: ClusterClient, _ id: String, after: Int, statuses: [String] = [], validates: Bool = true,
+    _ client: ClusterClient, _ id: String, after: Int, statuses: [String] = [], isInOrder: Bool = false,
+    validates: Bool = true,
     line: @escaping (ArraySlice<UInt8>) -> Void,
     pause: @escaping () -> Void = {}
   ) {
     (self.client, self.id, self.after, self.statuses) = (client, id, after, statuses)
-    (self.validates, self.line, self.pause) = (validates, line, pause)
+    (self.isInOrder, self.validates, self.line, self.pause) = (isInOrder, validates, line, pause)
   }
 
   /// - Parameter follow: stay until the batch has ended.
@@ -52,7 +54,16 @@ final class ResultReader: @unchecked Sendable {
     }
   }
 
+  static func index(of line: ArraySlice<UInt8>) -> Int? {
+    var layout = JSONLayout(line)
+    if line.last == UInt8(ascii: "}"), layout.skip("{\"seq\":"), layout.count() != nil, layout.skip(",\"index\":") {
+      return layout.count()
+    }
+    return (try? JSONValue.parse(line))?["index"]?.int
+  }
+
   private func seq(of line: ArraySlice<UInt8>) -> Int? {
+    if isInOrder { return Self.index(of: line).map { $0 + 1 } }
     var layout = JSONLayout(line)
     if !validates, line.last == UInt8(ascii: "}"), layout.skip("{\"seq\":"), let seq = layout.count(), layout.skip(",")
     {
@@ -68,7 +79,7 @@ final class ResultReader: @unchecked Sendable {
   private func readOnce(follow: Bool) async throws(Failure) {
     var lines = AnswerLines()
     let wanted = statuses.isEmpty ? "" : "&status=\(statuses.joined(separator: ","))"
-    let query = "after=\(after)\(follow ? "&follow=true" : "")\(wanted)"
+    let query = "\(isInOrder ? "order=index" : "after=\(after)")\(follow ? "&follow=true" : "")\(wanted)"
     try await client.stream("/batches/\(id)/results?\(query)") { [self] chunk in
       lines.feed(chunk) { line in
         // A line without a number is no result (a stream may end with a summary).

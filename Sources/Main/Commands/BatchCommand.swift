@@ -35,6 +35,7 @@ enum BatchCommand {
     add("batch", batch.id)
     add("name", batch.name)
     add("state", batch.state)
+    add("stopped", batch.stopReason)
     add("damaged", batch.damage)
     add("created", batch.createdAt)
     add("finished", batch.finishedAt)

@@ -1,6 +1,7 @@
 import Flags
 import HTTP
 import JSON
+import Messages
 import Net
 
 extension Command {
@@ -8,13 +9,13 @@ extension Command {
     "change", "ID", "gives a running batch another priority, or its keys other limits",
     details: """
       It holds for all tasks that have not been sent, and for those that still come. KEY is what the tasks' `key` \
-      says; with "@host" that is the host of their URL, such as shop.example.
+      says; with "@host" that is the host of their URL, such as shop.example. The KEY @host stands for all keys.
       Example: ignareo change ID --limit shop.example=20/s --limit slow.example=2 --priority 10
       """,
     flags: ClusterClient.flags + [
       Flag("priority", .value("N"), "from -100 to 100: ten more double the batch's share"),
       Flag("limit", .repeated("KEY=LIMIT"), LimitText.forms),
-      LimitText.outageFlag,
+      LimitText.outageFlag, SecretFlag.flag,
     ]
   ) { flags in
     let id = try BatchID(flags)
@@ -38,11 +39,13 @@ enum ChangeCommand {
     }
     let pairs = try flags.pairs("limit")
     let limits = Array(zip(pairs.map { $0.0 }, try LimitText.values(pairs.map { $0.1 }, flags)))
-    guard priority != nil || !limits.isEmpty else {
-      throw UsageError("what is to change? Say --priority N or --limit KEY=LIMIT")
+    let secrets = try SecretFlag.secrets(flags)
+    guard priority != nil || !limits.isEmpty || !secrets.isEmpty else {
+      throw UsageError("what is to change? Say --priority N or --limit KEY=LIMIT, or --secret NAME")
     }
     return .object { body in
       if let priority { body.member("priority", priority) }
+      if !secrets.isEmpty { body.member("secrets", secrets.json) }
       if !limits.isEmpty { body.object("limits") { for (key, limit) in limits { $0.member(key, limit) } } }
     }
   }
@@ -51,11 +54,23 @@ enum ChangeCommand {
 extension ClusterClient {
   /// - Parameter change: what `PATCH /batches/{id}` takes.
   /// - Returns: the batch as it stands.
-  func change(_ batch: BatchID, _ change: JSONValue) async throws -> JSONValue {
+  func change(_ batch: some CustomStringConvertible, _ change: JSONValue) async throws(Failure) -> JSONValue {
     var request = request(
       "/batches/\(batch)", method: "PATCH", headers: ["Content-Type": "application/json"],
       body: .bytes(Array(change.bytes)))
     request.timeout = ClusterClient.answerTimeout
     return try await ask(request)
+  }
+
+  /// - Parameter secrets: replace those of the same names first.
+  func setPaused(_ isPaused: Bool, _ batch: some CustomStringConvertible, secrets: Secrets = Secrets())
+    async throws(Failure) -> JSONValue
+  {
+    try await change(
+      batch,
+      .object {
+        $0.member("paused", isPaused)
+        if !secrets.isEmpty { $0.member("secrets", secrets.json) }
+      })
   }
 }

@@ -1,5 +1,6 @@
 import Flags
 import JSON
+import Messages
 
 extension Command {
   static let pause = pausing(
@@ -7,11 +8,12 @@ extension Command {
   static let resume = pausing("resume", "goes on with a batch that was paused", false)
 
   private static func pausing(_ name: String, _ summary: String, _ isPaused: Bool) -> Command {
-    Command(name, "ID", summary, flags: ClusterClient.flags) { flags in
+    Command(name, "ID", summary, flags: ClusterClient.flags + (isPaused ? [] : [SecretFlag.flag])) { flags in
       let id = try BatchID(flags)
+      let secrets = isPaused ? Secrets() : try SecretFlag.secrets(flags)
       let wantsJSON = flags.has("json")
       return try ClusterClient.run(flags) { client in
-        let answer = try await client.change(id, .object { $0.member("paused", isPaused) })
+        let answer = try await client.setPaused(isPaused, id, secrets: secrets)
         Terminal.write(wantsJSON ? answer.line : BatchStatus(answer).map(BatchCommand.text) ?? answer.line)
         return .well
       }

@@ -4,6 +4,7 @@ import HTTP
 import JSON
 import Loop
 import Messages
+import Net
 
 extension Command {
   static let retry = Command(
@@ -22,7 +23,7 @@ extension Command {
       Flag("host", .list("H"), "only tasks that failed at this host, as `ignareo errors ID` names it"),
       Flag("again", .toggle, "run them once more though they ran again before"),
       Flag("name", .value("S"), "the new batch's name (default: the old one's)"),
-      Flag("detach", .toggle, "print the new batch's id and leave"),
+      Flag("detach", .toggle, "print the new batch's id and leave"), SecretFlag.flag,
     ] + OutputChoice.flags + FailConditions.flags
   ) { flags in
     let plan = try RetryPlan(flags)
@@ -40,6 +41,7 @@ struct RetryPlan: Sendable {
   private let statuses: Set<String>
   private let codes: Set<String>
   private let hosts: Set<String>
+  private let secrets: Secrets
   private let isAgain: Bool
   private let detach: Bool
   private let wantsJSON: Bool
@@ -47,7 +49,7 @@ struct RetryPlan: Sendable {
   let conditions: FailConditions
 
   init(_ flags: ScannedFlags) throws(UsageError) {
-    id = try BatchID(flags)
+    (id, secrets) = (try BatchID(flags), try SecretFlag.secrets(flags))
     (isAgain, wantsJSON, detach) = (flags.has("again"), flags.has("json"), flags.has("detach"))
     (output, conditions) = (try OutputChoice(flags), try FailConditions(flags))
     for flag in OutputChoice.names + ["fail-if"] where detach && flags.has(flag) {
@@ -79,7 +81,10 @@ struct RetryPlan: Sendable {
     let answer: JSONValue
     var earlier: JSONValue?
     do throws(Failure) {
-      answer = try await client.ask("/batches/\(id)/retry?new=\(!isAgain)\(query)", method: "POST")
+      var request = client.request("/batches/\(id)/retry?new=\(!isAgain)\(query)", method: "POST")
+      request.timeout = ClusterClient.answerTimeout
+      SecretFlag.attach(secrets, to: &request)
+      answer = try await client.ask(request)
     } catch {
       guard !isAgain, error.code == "nothing_to_retry", let found = try await ranAgain(client) else { throw error }
       (answer, earlier) = (found, found)

@@ -5,7 +5,7 @@ import Loop
 
 extension Command {
   static let submit = Command(
-    "submit", "FILE|-", "submits a batch of tasks and follows it to its end",
+    "submit", "FILE|-|URL...", "submits a batch of tasks and follows it to its end",
     details: """
       FILE is one of these, in UTF-8 or as Windows and spreadsheets save it; - is standard input:
         URLs, one a line          ignareo submit urls.txt
@@ -27,6 +27,7 @@ extension Command {
                      any other text is a key of your own, such as an account's name. --limit 5/s,2 says it for all.
         priority     -100 to 100: higher is sent first (0)
         repeatable   whether it may run twice when a node is lost; by itself a GET may and a POST may not
+        start_at     not before this RFC 3339 time; meta is any JSON, which its result repeats
         delay_s, where   not before so many seconds; only on nodes with these tags, {"zone":"eu"}
 
       Ctrl-C leaves the batch to the cluster, says how to follow or cancel it, and exits with 130.

@@ -6,7 +6,7 @@ struct FailCondition: Equatable {
   enum Measure: String, CaseIterable {
     case ok, error, cancelled, unknown, failed, retried, hedged
     case p50, p90, p99, max
-    case rate
+    case rate, late
   }
 
   enum Comparison: String, CaseIterable {
@@ -70,7 +70,7 @@ struct FailCondition: Equatable {
   var isMetByTheBest: Bool {
     switch measure {
     case .ok, .rate: false
-    case .error, .cancelled, .unknown, .failed, .retried, .hedged, .p50, .p90, .p99, .max:
+    case .error, .cancelled, .unknown, .failed, .retried, .hedged, .p50, .p90, .p99, .max, .late:
       limit > 0 && [.below, .atMost].contains(comparison)
     }
   }
@@ -113,7 +113,7 @@ extension FailCondition {
     case .ok, .error, .cancelled, .unknown, .failed, .retried, .hedged:
       guard let number, ["", "%"].contains(unit) else { throw wrong(example("1", "%")) }
       return (number, unit == "%" ? .percent : .tasks)
-    case .p50, .p90, .p99, .max:
+    case .p50, .p90, .p99, .max, .late:
       guard let number, let factor = ["ms": 1, "s": 1000, "min": 60_000][unit] as Double? else {
         throw wrong(example("500", "ms"))
       }
@@ -135,7 +135,14 @@ extension FailCondition {
   }
 
   func verdict(on batch: BatchStatus) -> Verdict {
+    // Refused connections fail faster than any server responds.
+    if unit == .milliseconds, measure != .late, batch.ok == 0, batch.error > 0 {
+      return Verdict(hasFailed: true, measured: "not measured: every task failed")
+    }
     guard let value = value(in: batch) else {
+      if measure == .late {
+        return Verdict(hasFailed: true, measured: "not measured: needs run or submit, with a rate or a start time")
+      }
       // Who sets a limit wants it kept, not left unmeasured.
       return Verdict(hasFailed: true, measured: "not measured: no task has run")
     }
@@ -152,6 +159,7 @@ extension FailCondition {
     case .p90: batch.duration?.p90
     case .p99: batch.duration?.p99
     case .max: batch.duration?.max
+    case .late: batch.lateMilliseconds
     default: batch.ratePerSecond
     }
   }
@@ -165,7 +173,7 @@ extension FailCondition {
     case .failed: batch.notOK
     case .retried: batch.retried
     case .hedged: batch.hedged
-    case .p50, .p90, .p99, .max, .rate: nil
+    case .p50, .p90, .p99, .max, .rate, .late: nil
     }
   }
 

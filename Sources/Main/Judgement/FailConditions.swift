@@ -14,7 +14,8 @@ struct FailConditions: Equatable {
   static let details = """
     --fail-if CONDITION compares ok, error, cancelled, unknown, failed (the last three together), retried or hedged \
     with a number of tasks or a share (1%); p50, p90, p99 or max, the tasks' durations, with a time (500ms, 2s, 1min); \
-    rate with 100/s. Several conditions: one that holds suffices. Quote them, for a shell takes > and < for itself.
+    rate with 100/s; late, how far the batch fell behind its rate limit or start time, with a time. One condition \
+    that holds is enough. Quote them, because a shell interprets > and <.
     """
 
   init(_ flags: ScannedFlags) throws(UsageError) {

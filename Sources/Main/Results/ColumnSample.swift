@@ -14,6 +14,10 @@ struct ColumnSample {
   private var hasPlainValues = false
   private var hasTarget = false
   private var hasStart = false
+  private var hasLateness = false
+  /// The members of `meta`, in the order of first sight.
+  private(set) var input: [String] = []
+  private var isInput: Set<String> = []
 
   mutating func take(_ result: JSONValue) {
     result["value"]?.forEachMember { key, value in
@@ -24,17 +28,24 @@ struct ColumnSample {
     if let value = result["value"], value.kind != .object, !value.isNull { hasPlainValues = true }
     if result["error"]?["http"] != nil { hasTarget = true }
     if result["started_at"] != nil { hasStart = true }
+    if result["late_ms"] != nil { hasLateness = true }
+    result["meta"]?.forEachMember { key, _ in if isInput.insert(key.string).inserted { input.append(key.string) } }
+  }
+
+  /// The input's columns that only a later result has.
+  func missingInput(in result: JSONValue) -> [String] {
+    (result["meta"]?.members ?? []).map(\.key.string).filter { !isInput.contains($0) }.map { "meta.\($0)" }
   }
 
   /// Whether each member of the values has its own column.
   var isSpread: Bool { !hasPlainValues && !members.isEmpty && members.count <= Self.mostMembers }
 
   var columns: ResultColumns {
-    ResultColumns(
-      ["id", "index", "status"] + (isSpread ? members.filter { !isLong.contains($0) } : ["value"])
-        + ["error.code", "error.message"] + (hasTarget ? ["error.http.url", "error.http.status"] : [])
-        + ["node", "attempts"] + (hasStart ? ["started_at"] : []) + ["duration_ms"]
-        + (isSpread ? members.filter(isLong.contains) : []))
+    var names = ["id", "index", "status"] + (isSpread ? members.filter { !isLong.contains($0) } : ["value"])
+    names += ["error.code", "error.message"] + (hasTarget ? ["error.http.url", "error.http.status"] : [])
+    names += ["node", "attempts"] + (hasStart ? ["started_at"] : [])
+    names += ["duration_ms"] + (hasLateness ? ["late_ms"] : [])
+    return ResultColumns(names + (isSpread ? members.filter(isLong.contains) : []))
   }
 
   /// What of a later result has no column.

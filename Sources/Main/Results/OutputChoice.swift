@@ -7,10 +7,15 @@ struct OutputChoice: Equatable {
   let format: ResultFormat
   /// nil for all fields.
   let columns: [String]?
+  /// The members of `meta` come first, and the rows are in input order.
+  let keepsColumns: Bool
+  /// One JSON array instead of a value per line.
+  let isArray: Bool
 
   static let flags = [
     Flag(
-      "output", .value("FILE"), "write the results there as they come: .csv, .tsv or .ndjson; - is standard output"),
+      "output", .value("FILE"), "write the results to a .csv, .tsv or .ndjson file; - is standard output",
+      short: "o"),
     Flag("columns", .list("FIELD"), "only these fields of each result, such as id,value.status,error.code"),
     Flag("csv", .toggle, "the results as CSV, whatever the file's name is"),
     Flag("semicolons", .toggle, "CSV for a spreadsheet that writes 1,5: semicolons between cells, decimal commas"),
@@ -18,8 +23,9 @@ struct OutputChoice: Equatable {
 
   static var names: [String] { flags.map(\.name) }
 
-  init(_ flags: ScannedFlags) throws(UsageError) {
-    path = flags.text("output")
+  /// - Parameter isJob: for `run`. The released commands write JSON Lines also to a file named `.json`.
+  init(_ flags: ScannedFlags, keepsColumns: Bool = false, isJob: Bool = false) throws(UsageError) {
+    (path, self.keepsColumns) = (flags.text("output"), keepsColumns)
     if let path, path != "-", !flags.has("csv"), !flags.has("semicolons"),
       let refusal = ResultFormat.refusal(ofFileName: path)
     {
@@ -33,12 +39,21 @@ struct OutputChoice: Equatable {
       if let problem = ResultField.problem(of: name) { throw flags.error("columns", Table.printable(problem)) }
     }
     columns = names.isEmpty ? nil : names
+    isArray = isJob && format == .lines && path?.lowercased().hasSuffix(".json") == true
+  }
+
+  /// For a file whose name promises something else.
+  var formatNote: String? {
+    guard let path, !isArray, format == .lines, path.lowercased().hasSuffix(".json") else { return nil }
+    return "\(Table.printable(path)) gets JSON Lines (NDJSON), one result per line; `jq -s` makes one array of them"
   }
 
   /// A file is opened by double-clicking it, and what comes through a pipe is read by a program, for which a mark would
   /// be part of the first heading.
   var rows: ResultRows {
-    ResultRows(format, columns: columns, hasMark: [.csv, .semicolons].contains(format) && path != nil && path != "-")
+    ResultRows(
+      format, columns: columns, hasMark: [.csv, .semicolons].contains(format) && path != nil && path != "-",
+      keepsColumns: keepsColumns)
   }
 }
 

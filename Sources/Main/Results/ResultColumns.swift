@@ -7,8 +7,15 @@ struct ResultColumns: Equatable {
 
   private let tree: FieldTree
 
-  init(_ names: [String]) {
-    fields = names.map(ResultField.init)
+  private let headings: [String]
+  /// How many of the first columns are the input's.
+  private let inputCount: Int
+
+  /// - Parameter input: the members of `meta` that come first, under their own headings.
+  init(_ names: [String], after input: [String] = []) {
+    fields = input.map(ResultField.init(inputColumn:)) + names.map { ResultField($0) }
+    // Readers that go by headings would lose one of two equal ones.
+    (headings, inputCount) = (input + names.map { input.contains($0) ? "result.\($0)" : $0 }, input.count)
     tree = FieldTree(fields)
   }
 
@@ -20,9 +27,10 @@ struct ResultColumns: Equatable {
 
   /// The row of headings, the names as they were given.
   func appendHead(delimiter: UInt8, to bytes: inout [UInt8]) {
-    for (place, field) in fields.enumerated() {
+    for (place, heading) in headings.enumerated() {
       if place > 0 { bytes.append(delimiter) }
-      SheetCell.append(text: Array(field.name.utf8)[...], delimiter: delimiter, to: &bytes)
+      let append = place < inputCount ? SheetCell.append(raw:delimiter:to:) : SheetCell.append(text:delimiter:to:)
+      append(Array(heading.utf8)[...], delimiter, &bytes)
     }
     bytes += [0x0d, 0x0a]
   }
@@ -31,7 +39,11 @@ struct ResultColumns: Equatable {
     let start = bytes.count
     for (place, value) in cells(of: result).enumerated() {
       if place > 0 { bytes.append(delimiter) }
-      if let value { SheetCell.append(value, delimiter: delimiter, to: &bytes) }
+      if place < inputCount, let text = value?.string {
+        SheetCell.append(raw: Array(text.utf8)[...], delimiter: delimiter, to: &bytes)
+      } else if let value {
+        SheetCell.append(value, delimiter: delimiter, to: &bytes)
+      }
     }
     // Readers skip a line that holds nothing, and the rows below would move up.
     if bytes.count == start { bytes += Array("\"\"".utf8) }
@@ -42,7 +54,7 @@ struct ResultColumns: Equatable {
   func appendLine(_ result: JSONValue, to bytes: inout [UInt8]) {
     var writer = JSONWriter()
     writer.object { writer in
-      for (field, value) in zip(fields, cells(of: result)) { writer.member(field.name, value ?? .null) }
+      for (heading, value) in zip(headings, cells(of: result)) { writer.member(heading, value ?? .null) }
     }
     writer.endLine()
     bytes += writer.bytes

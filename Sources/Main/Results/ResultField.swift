@@ -12,6 +12,7 @@ struct ResultField: Equatable {
   static let known = [
     "id", "index", "seq", "status", "value", "error", "error.code", "error.message", "error.retryable", "error.pointer",
     "error.http", "error.http.url", "error.http.status", "node", "attempts", "started_at", "queued_ms", "duration_ms",
+    "meta", "late_ms", "error.http.body", "error.may_have_executed", "error.not_retried",
   ]
 
   /// Parts of the value of an `http` task.
@@ -25,6 +26,10 @@ struct ResultField: Equatable {
       steps.count > 2
       ? JSONPointer(tokens: [steps[0], steps.dropFirst().joined(separator: ".")])
       : steps.count == 2 && steps[0] == "value" ? JSONPointer(tokens: ["error", "http", steps[1]]) : nil
+  }
+
+  init(inputColumn heading: String) {
+    (name, path, other) = ("meta.\(heading)", JSONPointer(tokens: ["meta", heading]), nil)
   }
 
   func value(in result: JSONValue) -> JSONValue? { result.at(path) ?? other.flatMap { result.at($0) } }
@@ -59,7 +64,7 @@ struct ResultField: Equatable {
     let first = String(name.prefix { $0 != "." })
     guard !known.contains(first) else {
       if name.hasSuffix(".") || name.contains("..") { return "'\(name)' has an empty step" }
-      return first == name || first == "value" ? nil : problem(ofPart: name, of: first)
+      return first == name || first == "value" || first == "meta" ? nil : problem(ofPart: name, of: first)
     }
     if let near = NearestName.of(name, among: known) { return "no result has '\(name)'; did you mean \(near)?" }
     // `status_code` and `http_status` are what others call it.

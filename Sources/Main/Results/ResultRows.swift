@@ -20,6 +20,8 @@ struct ResultRows {
 
   private let format: ResultFormat
   private let hasMark: Bool
+  private let named: [String]?
+  private let keepsColumns: Bool
   private var state: State
   private var watch: FieldWatch?
   private var missing: [String] = []
@@ -28,13 +30,13 @@ struct ResultRows {
   /// - Parameters:
   ///   - columns: the names of the fields, nil for all.
   ///   - hasMark: whether CSV begins with a byte order mark.
-  init(_ format: ResultFormat, columns: [String]?, hasMark: Bool) {
-    (self.format, self.hasMark) = (format, hasMark)
-    if let columns = columns.map(ResultColumns.init) {
-      state = .writing(columns, nil)
-      watch = FieldWatch(columns)
+  init(_ format: ResultFormat, columns: [String]?, hasMark: Bool, keepsColumns: Bool = false) {
+    (self.format, self.hasMark, named, self.keepsColumns) = (format, hasMark, columns, keepsColumns)
+    watch = columns.map { FieldWatch(ResultColumns($0)) }
+    if let columns, !keepsColumns {
+      state = .writing(ResultColumns(columns), nil)
     } else {
-      state = format == .lines ? .passing : .sampling(ColumnSample(), held: [], heldBytes: 0)
+      state = format == .lines && columns == nil ? .passing : .sampling(ColumnSample(), held: [], heldBytes: 0)
     }
   }
 
@@ -55,11 +57,13 @@ struct ResultRows {
       held.append(line)
       state = .sampling(sample, held: held, heldBytes: heldBytes + line.count)
       if held.count >= Self.sampleResults || heldBytes + line.count >= Self.sampleBytes { decide(into: &bytes) }
-      return []
+      return watch?.take(JSONValue(trusted: line)) ?? []
     case .writing(let columns, let sample):
       let result = JSONValue(trusted: line)
       write(result, columns, into: &bytes)
-      for name in sample?.missing(in: result) ?? [] where missing.count < Self.mostMissing && !missing.contains(name) {
+      let lacking = (named == nil ? sample?.missing(in: result) : nil) ?? []
+      for name in lacking + (keepsColumns ? sample?.missingInput(in: result) ?? [] : [])
+      where missing.count < Self.mostMissing && !missing.contains(name) {
         missing.append(name)
       }
       return watch?.take(result) ?? []
@@ -82,8 +86,9 @@ struct ResultRows {
 
   private mutating func decide(into bytes: inout [UInt8]) {
     guard case .sampling(let sample, let held, _) = state else { return }
-    state = .writing(sample.columns, sample)
-    for line in held { write(JSONValue(trusted: line), sample.columns, into: &bytes) }
+    let columns = ResultColumns(named ?? sample.columns.fields.map(\.name), after: keepsColumns ? sample.input : [])
+    state = .writing(columns, sample)
+    for line in held { write(JSONValue(trusted: line), columns, into: &bytes) }
   }
 
   private mutating func write(_ result: JSONValue, _ columns: ResultColumns, into bytes: inout [UInt8]) {

@@ -7,8 +7,13 @@ final class ResultWriter: @unchecked Sendable {
   private var rows: ResultRows?
   private var table: ResultTable?
   private(set) var count = 0
+  /// How many elements a JSON array has so far; nil for any other format.
+  private var elements: Int?
 
-  init(_ choice: OutputChoice, _ output: OutputFile) { (rows, self.output) = (choice.rows, output) }
+  init(_ choice: OutputChoice, _ output: OutputFile) {
+    (rows, self.output, elements) = (choice.rows, output, choice.isArray ? 0 : nil)
+    if let note = choice.formatNote { Terminal.say(note) }
+  }
 
   /// For the person at a terminal so many columns wide.
   init(tableOf names: [String]?, width: Int, _ output: OutputFile) {
@@ -20,11 +25,11 @@ final class ResultWriter: @unchecked Sendable {
 
   func add(_ line: ArraySlice<UInt8>) {
     count += 1
-    guard parsesLines else { return output.add(line) }
+    guard parsesLines || elements != nil else { return output.add(line) }
     table?.take(line)
     var bytes: [UInt8] = []
     let remarks = rows?.take(line, into: &bytes)
-    output.write(bytes)
+    write(bytes)
     say(remarks)
   }
 
@@ -38,9 +43,18 @@ final class ResultWriter: @unchecked Sendable {
   func end() {
     var bytes: [UInt8] = []
     let remarks = rows?.end(into: &bytes)
-    output.write(bytes)
+    write(bytes)
+    if let elements = elements.take() { output.write(Array((elements == 0 ? "[]\n" : "\n]\n").utf8)) }
     flush()
     say(remarks)
+  }
+
+  private func write(_ lines: [UInt8]) {
+    guard elements != nil else { return output.write(lines) }
+    for line in lines.split(separator: 0x0a) {
+      output.write(Array((elements == 0 ? "[\n" : ",\n").utf8) + line)
+      elements? += 1
+    }
   }
 
   /// A progress bar may stand where the lines go.

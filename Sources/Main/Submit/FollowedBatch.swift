@@ -8,6 +8,18 @@ struct FollowedBatch: Sendable {
 
   init(_ client: ClusterClient, _ id: String) { (self.client, self.id) = (client, id) }
 
+  /// Without reading its results.
+  func end(ofTasks count: Int) async throws(Failure) -> (JSONValue, BatchStatus) {
+    let progress = ProgressFollower(client, id)
+    // The stream of the last result alone ends with the batch, which saves waiting for the next poll.
+    let waiting = client.loop.spawn { [client, id] in
+      try? await client.stream("/batches/\(id)/results?follow=true&after=\(max(0, count - 1))") { _ in }
+      progress.wake()
+    }
+    defer { waiting.cancel() }
+    return try await progress.follow(expectsWake: true)
+  }
+
   /// - Parameter output: nil where nobody wants the results.
   /// - Returns: the batch as it ended, as bytes and as values.
   func end(_ choice: OutputChoice, _ output: OutputFile?) async throws(Failure) -> (JSONValue, BatchStatus) {
@@ -15,7 +27,8 @@ struct FollowedBatch: Sendable {
     let progress = ProgressFollower(client, id)
     let reading = writer.map { writer in
       let reader = ResultReader(
-        client, id, after: 0, validates: writer.parsesLines, line: writer.add, pause: writer.flush)
+        client, id, after: 0, isInOrder: choice.keepsColumns, validates: writer.parsesLines, line: writer.add,
+        pause: writer.flush)
       return client.loop.spawn {
         defer { progress.wake() }
         try await reader.read(follow: true)

@@ -68,7 +68,25 @@ final class OutputFile: @unchecked Sendable {
   /// The file is written anew from here on; pipes and devices take no notice.
   func begin() {
     isUnused = false
-    if !isStandardOutput { _ = ftruncate(descriptor, 0) }
+    if !isStandardOutput { _ = (ftruncate(descriptor, 0), lseek(descriptor, 0, SEEK_SET)) }
+  }
+
+  /// Whether it is a file on a disk, which can be written again.
+  var isRegular: Bool { !isStandardOutput && facts.st_mode & S_IFMT == S_IFREG }
+  var isEmpty: Bool { facts.st_size == 0 }
+
+  private var facts: stat {
+    var facts = stat()
+    fstat(descriptor, &facts)
+    return facts
+  }
+
+  /// Makes what was written durable.
+  func sync() throws(Failure) {
+    flush()
+    if let failure { throw failure }
+    guard fdatasync(descriptor) != 0, errno != EINVAL else { return }
+    throw Failure("cannot write \(path): \(String(cString: strerror(errno)))")
   }
 
   func add(_ line: ArraySlice<UInt8>) {

@@ -14,6 +14,9 @@ final class ProgressFollower: @unchecked Sendable {
   /// A node that has just been started may have the type that a batch waits for.
   private static let typesMayCome = Duration.seconds(2)
 
+  /// The code of the `Failure` for a batch that the coordinator has paused.
+  static let stopped = "batch_stopped"
+
   private let client: ClusterClient
   private let id: String
   private let draws: Bool
@@ -22,6 +25,7 @@ final class ProgressFollower: @unchecked Sendable {
   /// When it was first seen that no node has a type of the batch's tasks.
   private var missingSince: Instant?
   private var hasToldMissing = false
+  private var toldDetail: String?
   private var sleeper: Task<Void, any Error>?
   private var isWoken = false
 
@@ -54,7 +58,11 @@ final class ProgressFollower: @unchecked Sendable {
           Terminal.say("\(WallClock.now.rfc3339) \(bar.words)")
         }
         if batch.hasEnded { return (answer, batch) }
+        if let reason = batch.stopReason { throw Failure("stopped: \(Table.printable(reason))", code: Self.stopped) }
         await tellMissing(batch.missingTypes)
+        if let detail = batch.detail, batch.waitingFor == "where", exchange(&toldDetail, with: detail) != detail {
+          say("the batch waits: \(Table.printable(detail))")
+        }
       } catch {
         guard error.status == .unreachable, !Task.isCancelled else { throw error }
         if !saidSo { say("the coordinator does not answer; trying again for \(Int(Patience.limit.inSeconds)) s") }

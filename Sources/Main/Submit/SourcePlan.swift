@@ -12,7 +12,9 @@ struct SourcePlan: Sendable {
   /// nil where the command line holds the one task.
   private let file: String?
   private let task: JSONValue?
-  let order: TaskMaker.Order
+  /// URLs from the command line, in place of a file.
+  private var urls: [String] = []
+  private(set) var order: TaskMaker.Order
   let isDryRun: Bool
   private let recoding: CharsetStream?
 
@@ -51,6 +53,16 @@ struct SourcePlan: Sendable {
     recoding = try EncodingChoice.stream(flags)
   }
 
+  /// For `submit` and `run`, whose operands are one file or any number of URLs.
+  init(_ flags: ScannedFlags, overrides: JSONValue?) throws(UsageError) {
+    let areURLs = !flags.operands.isEmpty && flags.operands.allSatisfy { $0.contains("://") && access($0, F_OK) != 0 }
+    if !areURLs { try flags.expectOperands(atMost: 1) }
+    try self.init(flags, file: flags.operands.first.flatMap { $0.isEmpty ? nil : $0 })
+    (order.overrides, order.keepsColumns) = (overrides, flags.has("keep-columns"))
+    order.skipsInvalid = flags.has("skip-invalid")
+    if areURLs { (urls, order.format) = (flags.operands, .urls) }
+  }
+
   /// For the items of a pool.
   init(items flags: ScannedFlags, file: String) throws(UsageError) {
     var order = TaskMaker.Order()
@@ -62,6 +74,7 @@ struct SourcePlan: Sendable {
   }
 
   func input() throws(UsageError) -> InputFile {
+    if !urls.isEmpty { return InputFile(holding: urls.map { $0 + "\n" }.joined().utf8, name: "the command line") }
     if let file { return try InputFile(file, recoding) }
     return InputFile(holding: (task?.line ?? "").utf8, name: "the command line")
   }

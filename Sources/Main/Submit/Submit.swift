@@ -1,8 +1,7 @@
 import Clockwork
-import HTTP
 import JSON
 import Loop
-import Net
+import Messages
 
 /// The story of `submit`: the file goes up, the batch is followed, and what it came to is told.
 ///
@@ -19,6 +18,7 @@ final class Submit: @unchecked Sendable {
 
   func run() async throws(Failure) -> ExitCode {
     plan.conditions.doubts.forEach(Terminal.say)
+    if let note = plan.request.startNote { Terminal.say(note) }
     let start = MonotonicClock.now
     let (answer, batch, isNew) = try await accepted()
     output?.begin()
@@ -36,21 +36,23 @@ final class Submit: @unchecked Sendable {
     }
     do throws(Failure) {
       let (last, ended) = try await FollowedBatch(client, batch.id).end(plan.output, output)
-      try await tell(last, ended, took: isNew ? MonotonicClock.now - start : nil)
-      return plan.conditions.judge(ended)
+      return try await report(last, ended, took: isNew ? MonotonicClock.now - start : nil)
     } catch {
       if Task.isCancelled { throw Failure(Self.goesOn(batch.id, client.sameFlags), status: .interrupted) }
       if error.status == .unreachable {
         throw Failure("\(error)\n\(Self.goesOn(batch.id, client.sameFlags))", status: .unreachable)
       }
-      throw error
+      guard error.code == ProgressFollower.stopped else { throw error }
+      let secrets = plan.secrets.names.map { " --secret \($0)" }.joined()
+      throw Failure(
+        "\(error)\nThe batch is paused. Fix the cause, then: ignareo resume \(batch.id)\(secrets)\(client.sameFlags)")
     }
   }
 
   private func accepted() async throws(Failure) -> (JSONValue, BatchStatus, isNew: Bool) {
     let upload = Upload(
       client, input, plan.source.order, name: plan.name, idempotencyKey: plan.idempotencyKey, sums: plan.summaryBy,
-      to: plan.target)
+      secrets: plan.secrets, to: plan.target)
     let (answer, isNew): Upload.Answer
     do throws(Failure) {
       (answer, isNew) = try await upload.send()
@@ -64,32 +66,20 @@ final class Submit: @unchecked Sendable {
     return (answer, batch, isNew)
   }
 
-  /// The summary goes to standard output, unless the results are there already.
   /// - Parameter took: nil where the batch had begun before.
-  private func tell(_ answer: JSONValue, _ batch: BatchStatus, took: Duration?) async throws(Failure) {
-    let by = plan.summaryBy.map { "?by=\(PercentEncoding.encoded($0))" } ?? ""
-    // It reads every result, which may be more than a minute's work.
-    var request = client.request("/batches/\(batch.id)/summary\(by)")
-    request.timeout = nil
-    let summary = try await client.ask(request)
-    if plan.wantsJSON {
-      Terminal.write(SummaryReport.json(answer, summary).line)
-    } else {
-      let report = SummaryReport(batch, summary, field: plan.summaryBy, took: took)
-      let text = report.text(width: Terminal.outputColumns)
-      if output?.isStandardOutput == true { Terminal.say(text) } else { Terminal.write(text) }
-    }
-    if summary["errors"]?["http_status"] != nil {
-      let errors = try? await client.ask("/batches/\(batch.id)/errors")
-      if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { Terminal.say(advice) }
-    }
-    if let next = Self.nextStep(batch, client.sameFlags) { Terminal.say(next) }
+  private func report(_ answer: JSONValue, _ batch: BatchStatus, took: Duration?) async throws(Failure) -> ExitCode {
+    let report = try await BatchConclusion(
+      printing: answer, batch, took: took, plan, client, hasResultsOnStandardOutput: output?.isStandardOutput == true)
+    let secrets = plan.secrets.names.map { " --secret \($0)" }.joined()
+    let mayRetry = report.counts.worthRetrying > 0 && report.counts.notRepeatable == 0
+    if let next = Self.nextStep(batch, client.sameFlags, retryFlags: mayRetry ? secrets : nil) { Terminal.say(next) }
     if let failure = output?.failure { throw failure }
     if batch.total == 0, let pools = answer["take"]?.elements?.compactMap(\.string), let first = pools.first {
       Terminal.say(
         "no task was made: \(pools.joined(separator: " or ")) is closed and has no item left. "
           + "`ignareo pool \(first)` tells of one, and `ignareo pool \(first) drop` lets it begin anew")
     }
+    return plan.conditions.judge(report.batch)
   }
 
   /// For a key that was used before.
@@ -100,10 +90,13 @@ final class Submit: @unchecked Sendable {
   }
 
   /// What a person does about tasks that failed; nil where none did.
-  /// - Parameter flags: `ClusterClient.sameFlags`.
-  static func nextStep(_ batch: BatchStatus, _ flags: String) -> String? {
+  /// - Parameters:
+  ///   - flags: `ClusterClient.sameFlags`.
+  ///   - retryFlags: what a retry needs besides; nil if it would not help, or would repeat an effect.
+  static func nextStep(_ batch: BatchStatus, _ flags: String, retryFlags: String? = "") -> String? {
     if batch.error > 0 {
-      return "`ignareo errors \(batch.id)\(flags)` shows what failed, `ignareo retry \(batch.id)\(flags)` runs it again"
+      let retry = retryFlags.map { ", `ignareo retry \(batch.id)\($0)\(flags)` runs it again" } ?? ""
+      return "`ignareo errors \(batch.id)\(flags)` shows what failed\(retry)"
     }
     guard batch.unknown > 0 else { return nil }
     return "`ignareo results \(batch.id) --status unknown\(flags)` shows what may have taken effect or not"

@@ -1,9 +1,14 @@
+import Batch
 import Flags
 import JSON
+import Messages
 
-/// What the person asked of `submit`.
-struct SubmitPlan {
+/// The flags of `submit`, which `run` takes too.
+struct SubmitPlan: Sendable {
   let source: SourcePlan
+  let request: RequestFlags
+  let secrets: Secrets
+  let stopAfter: Int?
   let name: String?
   let idempotencyKey: String?
   let detach: Bool
@@ -16,7 +21,11 @@ struct SubmitPlan {
   let wantsJSON: Bool
 
   static let flags =
-    SourcePlan.flags + [
+    SourcePlan.flags + RequestFlags.flags + [
+      Flag("keep-columns", .toggle, "put the input's columns first in the output, and its rows in input order"),
+      Flag("skip-invalid", .toggle, "give each invalid line an error result instead of refusing the input"),
+      SecretFlag.flag,
+      Flag("stop-after", .value("N"), "pause after N consecutive 401, 402 or 403 responses of one host; 0 is off"),
       Flag("name", .value("S"), "the batch's name, for people"),
       Flag("idempotency-key", .value("K"), "the same key and file give the same batch, however often they are sent"),
       Flag("open", .toggle, "more tasks may come with `ignareo add`, until `ignareo close`; FILE may be empty"),
@@ -29,30 +38,42 @@ struct SubmitPlan {
       Flag("summary-by", .value("FIELD"), "count the results by a field, such as value.status"),
     ] + OutputChoice.flags + FailConditions.flags
 
-  var target: UploadTarget { .batches(isOpen: isOpen, resultsTo: resultsTo, limit: limit) }
+  var target: UploadTarget { .batches(isOpen: isOpen, resultsTo: resultsTo, limit: limit, stopAfter: sentStopAfter) }
 
-  init(_ flags: ScannedFlags) throws(UsageError) {
-    try flags.expectOperands(atMost: 1)
-    source = try SourcePlan(flags, file: flags.operands.first.flatMap { $0.isEmpty ? nil : $0 })
+  /// A released coordinator ignores the header with the secrets, and would send placeholders. It refuses this field.
+  private var sentStopAfter: Int? { stopAfter ?? (secrets.isEmpty ? nil : 0) }
+
+  /// - Parameters:
+  ///   - isEmbedded: the tasks run in this process.
+  ///   - isJob: for `run`, which always writes results.
+  init(_ flags: ScannedFlags, isEmbedded: Bool = false, isJob: Bool = false, defaultLimit: String? = nil)
+    throws(UsageError)
+  {
+    request = try RequestFlags(flags, isEmbedded: isEmbedded)
+    source = try SourcePlan(flags, overrides: request.overrides)
+    secrets = try SecretFlag.secrets(flags)
+    stopAfter = try flags.integer("stop-after", in: BatchChange.stopAfterRange)
     name = flags.text("name")
     idempotencyKey = flags.text("idempotency-key")
     detach = flags.has("detach")
     (isOpen, resultsTo) = (flags.has("open"), flags.text("results-to"))
-    limit = try LimitText.values(flags.text("limit").map { [$0] } ?? [], flags).first { !$0.isNull }
-    (output, conditions) = (try OutputChoice(flags), try FailConditions(flags))
+    limit = try LimitText.values((flags.text("limit") ?? defaultLimit).map { [$0] } ?? [], flags).first { !$0.isNull }
+    (output, conditions) = (
+      try OutputChoice(flags, keepsColumns: flags.has("keep-columns"), isJob: isJob), try FailConditions(flags)
+    )
     summaryBy = flags.text("summary-by")
     wantsJSON = flags.has("json")
     for flag in OutputChoice.names + ["fail-if", "summary-by"] where detach && flags.has(flag) {
       throw flags.error(flag, "goes with following the batch, and --detach leaves it")
     }
-    for flag in OutputChoice.names where output.path == nil && flags.has(flag) {
+    for flag in OutputChoice.names where output.path == nil && !isJob && flags.has(flag) {
       throw flags.error(flag, "says how results are written: name a file with --output")
     }
     if summaryBy?.contains(",") == true {
       throw flags.error("summary-by", "takes one field, such as value.status")
     }
     if let problem = summaryBy.flatMap({ ResultField.problem(of: $0) }) { throw flags.error("summary-by", problem) }
-    if wantsJSON, output.path == "-" {
+    if wantsJSON, output.path == "-" || isJob && output.path == nil && !detach {
       throw flags.error("output", "standard output cannot take the results and the summary of --json: name a file")
     }
     try flags.checkIdempotencyKey()

@@ -13,13 +13,29 @@ struct SummaryCounts {
   private(set) var values: [(String, Int)] = []
   private(set) var errors: [Kind] = []
 
+  /// Errors that may pass, of tasks that are safe to resend.
+  private(set) var worthRetrying = 0
+  /// Errors of tasks that had attempts left, but may have been executed.
+  private(set) var notRepeatable = 0
+
   init(_ summary: JSONValue) {
     summary["counts"]?.forEachMember { text, count in
       if let count = count.int { values.append((text.string, count)) }
     }
     summary["errors"]?.forEachMember { code, entry in
       guard let count = entry["count"]?.int else { return }
-      errors.append(Kind(code: code.string, count: count, example: Self.example(entry["example"])))
+      // Other codes have a status too, such as that of a page that is too large, but it is not their cause.
+      let statuses = code == "http_status" ? entry["statuses"]?.members ?? [] : []
+      var rest = count
+      for (status, entry) in statuses.map({ ($0.key.string, $0.value) }) {
+        let count = entry["count"]?.int ?? 0
+        errors.append(Kind(code: "\(code.string) \(status)", count: count, example: Self.example(entry["example"])))
+        rest -= count
+      }
+      if rest > 0 { errors.append(Kind(code: code.string, count: rest, example: Self.example(entry["example"]))) }
+      // A released coordinator does not say.
+      worthRetrying += entry["worth_retrying"]?.int ?? count
+      notRepeatable += entry["not_repeatable"]?.int ?? 0
     }
     errors.sort { ($1.count, $0.code) < ($0.count, $1.code) }
   }

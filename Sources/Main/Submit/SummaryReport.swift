@@ -1,4 +1,5 @@
 import Clockwork
+import Ignareo
 import JSON
 
 /// What a batch came to, for people: counts, durations, where it ran, what failed and how.
@@ -43,7 +44,9 @@ struct SummaryReport {
   private var facts: String {
     var table = Table([.left(""), .right(""), .left("")])
     for (label, count) in batch.counts { table.add([label, Quantity.count(count), ""]) }
-    for share in batch.nodes { table.add(["on \(share.node)", Quantity.count(share.tasks), ""]) }
+    for share in batch.nodes where share.node != EmbeddedNode.name {
+      table.add(["on \(share.node)", Quantity.count(share.tasks), ""])
+    }
     let durations = batch.duration.map { duration in
       [("p50", duration.p50), ("p90", duration.p90), ("p99", duration.p99), ("max", duration.max)]
     }

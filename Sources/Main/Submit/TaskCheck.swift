@@ -1,5 +1,6 @@
 import Ignareo
 import JSON
+import Messages
 import Tables
 
 /// What can be told of a task before it is sent.
@@ -13,7 +14,7 @@ enum TaskCheck {
     let value = JSONValue(trusted: task)
     guard let type = value["task"]?.string.flatMap({ types[$0] }) else { return nil }
     do throws(TaskFailure) {
-      _ = try type.prepare(value["args"] ?? .object { _ in })
+      _ = try type.prepare(value["args"].map(Secrets.withStandIns) ?? .object { _ in })
       return nil
     } catch {
       return error.message.hasPrefix("/") ? "/args\(error.message)" : "/args: \(error.message)"

@@ -2,6 +2,7 @@ import Clockwork
 import HTTP
 import JSON
 import Loop
+import Messages
 import Net
 import Tables
 
@@ -17,6 +18,7 @@ final class Upload: @unchecked Sendable {
   /// The field by which the results are to be counted.
   private let sums: String?
   private let target: UploadTarget
+  private let secrets: Secrets
   private var inputFailure: Failure?
 
   /// What the coordinator says of the batch or the pool, and whether this call made it; else an earlier one under the
@@ -25,11 +27,12 @@ final class Upload: @unchecked Sendable {
 
   init(
     _ client: ClusterClient, _ input: InputFile, _ order: TaskMaker.Order = TaskMaker.Order(), name: String? = nil,
-    idempotencyKey: String?, sums: String? = nil, to target: UploadTarget = .batches(isOpen: false)
+    idempotencyKey: String?, sums: String? = nil, secrets: Secrets = Secrets(),
+    to target: UploadTarget = .batches(isOpen: false)
   ) {
     (self.client, self.input, self.order) = (client, input, order)
     (self.name, self.idempotencyKey, self.sums) = (name, idempotencyKey, sums)
-    self.target = target
+    (self.secrets, self.target) = (secrets, target)
   }
 
   func send() async throws(Failure) -> Answer {
@@ -43,6 +46,13 @@ final class Upload: @unchecked Sendable {
     case .document: return try await sendDocument(file)
     case .lines: return try await sendLines(file)
     }
+  }
+
+  /// Sends tasks that were made and checked before.
+  ///
+  /// - Parameter next: whole lines, and nil at the end.
+  func send(lines next: @escaping @Sendable () async throws(Failure) -> [UInt8]?) async throws(Failure) -> Answer {
+    try await sendPieces(isGzip: false, next)
   }
 
   private func send(_ tasks: MadeTasks) async throws(Failure) -> Answer {
@@ -151,8 +161,9 @@ final class Upload: @unchecked Sendable {
     {
       throw Failure("--summary-by: \(why)", status: .usage)
     }
+    if let args = JSONValue(trusted: line)["args"] { try SecretFlag.check(args.bytes, against: secrets) }
     if let doubt = TaskCheck.doubt(of: line) { Terminal.say(doubt) }
-    if case .batches(_, _, .some) = target, JSONValue(trusted: line)["key"] != nil {
+    if case .batches(_, _, .some, _) = target, JSONValue(trusted: line)["key"]?.isString("invalid") == false {
       Terminal.say("the tasks have keys of their own: --limit holds for each key, and not for each host")
     }
   }
@@ -181,6 +192,7 @@ final class Upload: @unchecked Sendable {
     if isGzip { headers["Content-Encoding"] = "gzip" }
     if let idempotencyKey { headers["Idempotency-Key"] = idempotencyKey }
     var request = client.request(path, method: "POST", headers: headers, body: body)
+    SecretFlag.attach(secrets, to: &request)
     // As long as the file takes; silence ends it, unless it is the silence of who writes into a pipe.
     request.timeout = nil
     request.idleTimeout = input.keepsWaiting ? nil : ClusterClient.answerTimeout

@@ -1,4 +1,4 @@
-"""Input files as users bring them, through the real program: IGNAREO=PROGRAM pytest Tests/Scenarios/test_input.py"""
+"""Input files as users bring them, through the real program: IGNAREO=PROGRAM pytest Tests/Jobs/test_input.py"""
 
 import gzip
 import http.server
@@ -77,7 +77,7 @@ def zipped(files, method=zipfile.ZIP_DEFLATED, stream=io.BytesIO):
 
 
 def test_the_server_reads_what_a_cell_says(submit, site):
-    terms = ["C++", "ann+shop@mail.example", "R&B #1", "100%41", "a=b;c", "Zoë"]
+    terms = ["C++", "ann+shop@mail.example", "R&B #1", "100% 41", "a=b;c", "Zoë"]
     table = "n,term\n" + "".join(f"1,{term}\n" for term in terms)
     status, _, said = submit(table, "--task", "http", "--arg", "url=" + site.url + "/?a={{term}}&b=<{{term}}>")
     assert status == 0, said

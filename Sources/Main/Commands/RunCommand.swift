@@ -1,0 +1,40 @@
+import Flags
+import Glibc
+import Ignareo
+import Loop
+
+extension Command {
+  static let runJob = Command(
+    "run", "FILE|-|URL...", "runs a job to its end, with no cluster needed; repeat the command to resume it",
+    details: """
+      Examples:
+        ignareo run urls.txt -o out.csv
+        ignareo run urls.txt --save img/ -o saved.csv
+        ignareo run rows.csv --template task.json --secret API_KEY --keep-columns -o out.csv
+
+      FILE is as for `ignareo submit`: URLs, a table (CSV, TSV, JSON, .xlsx), a sitemap, or tasks in JSON.
+      The tasks run in this process, unless --coordinator or IGNAREO_COORDINATOR names a cluster.
+      Defaults: --limit auto, --attempts 3, --stop-after 50. Without --output, results go to standard output.
+
+      An output file is written in input order when the job ends or is interrupted. Until then the job's state is in \
+      OUTPUT.ignareo/, and repeating the command resumes it, also after kill -9. Once it has finished, repeating it \
+      starts over, unless it has non-repeatable tasks such as POST requests: those are sent again only with --fresh.
+      A CSV file gets no response bodies of GET requests unless --columns names value.body or value.json.
+      Exit status: 0 every task is ok, 1 a task failed or the job was stopped, 130 interrupted.
+      \(FailConditions.details)
+      """,
+    flags: RunPlan.flags
+  ) { flags in
+    let plan = try RunPlan(flags)
+    let input = try plan.submit.source.input()
+    let output = plan.submit.source.isDryRun ? nil : try OutputFile(plan.submit.output.path ?? "-", besides: input)
+    Signals.block([SIGINT, SIGTERM])
+    let body: @Sendable (ClusterClient) async throws -> ExitCode = { client in
+      let tasks = try await JobTasks(reading: input, plan, on: client.loop)
+      guard let output else { return try tasks.preview() }
+      return try await Job(plan, tasks, output, client).run()
+    }
+    guard plan.node != nil else { return try ClusterClient.runUntilSignal(flags, body) }
+    return try ClusterClient.runEmbedded { try await $0.untilSignal(body) }
+  }
+}

@@ -1,0 +1,64 @@
+import Clockwork
+import Coordinator
+import Flags
+import Ignareo
+import Loop
+import Role
+
+/// A coordinator and a node in this process, each on a loop of its own, connected as they are in a cluster.
+///
+/// Guarded by: the command's loop, but for `heartbeat`, which only the node's loop touches.
+final class EmbeddedCluster: @unchecked Sendable {
+  static let coordinatorPort: UInt16 = 1
+  private static let nodePort: UInt16 = 2
+
+  private let coordinator: EmbeddedCoordinator
+  private let node: EmbeddedNode
+  private let tags: [String: String]
+  private var heartbeat: LoopTimer?
+
+  /// - Parameter journal: a directory; nil keeps the journal in memory.
+  init(_ configuration: NodeConfiguration, journal: String?) async throws {
+    ProcessSetup.raiseOpenFileLimit()
+    ProcessSetup.retainFreedPages()
+    let (nodeLoop, loop) = (try EventLoop.start(name: "node"), try EventLoop.start(name: "coordinator"))
+    // The command itself reports what the coordinator's warnings would.
+    let coordinator = loop.spawn {
+      try EmbeddedCoordinator(
+        directory: journal, port: Self.coordinatorPort, memory: configuration.cluster.memory, on: loop,
+        log: Log(level: .error, format: .text))
+    }
+    let node = nodeLoop.spawn {
+      try EmbeddedNode(configuration, port: Self.nodePort, on: nodeLoop, log: Log(level: .warning, format: .text))
+    }
+    (self.coordinator, self.node, tags) = (try await coordinator.value, try await node.value, configuration.tags)
+  }
+
+  /// No task is dispatched before this, so a resumed batch can get its secrets and limits first.
+  func connect() { node.loop.execute { [self] in reportLoad() } }
+
+  private func reportLoad() {
+    let status = node.status
+    coordinator.loop.execute { [self] in
+      coordinator.update(node: EmbeddedNode.name, port: Self.nodePort, status: status, tags: tags)
+    }
+    heartbeat = node.loop.schedule(after: .seconds(1)) { [self] in reportLoad() }
+  }
+
+  /// Waits until the node has no task of a paused batch left, or the time is up.
+  func settle(within patience: Duration) async {
+    await coordinator.loop.spawn { [coordinator] in
+      let deadline = MonotonicClock.now + patience
+      while coordinator.hasTasksInFlight, MonotonicClock.now < deadline {
+        try? await coordinator.loop.sleep(for: .milliseconds(10))
+      }
+    }.value
+  }
+
+  /// The coordinator closes first, so that it records nothing about the tasks that the node then cancels.
+  func close() async {
+    await node.loop.spawn { [self] in heartbeat?.cancel() }.value
+    await coordinator.loop.spawn { [coordinator] in await coordinator.close() }.value
+    await node.loop.spawn { [node] in await node.close() }.value
+  }
+}

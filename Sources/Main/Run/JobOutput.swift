@@ -1,0 +1,65 @@
+import JSON
+
+/// Writes a job's output file in input order: the results of a round, merged into those of the rounds before it.
+///
+/// Guarded by: the loop's thread, on which the command runs.
+final class JobOutput: @unchecked Sendable {
+  private let output: OutputFile
+  private let writer: ResultWriter
+  private let retried: [Int]
+  private let earlier: LineFile.Reader?
+  /// Gets every line too, for a later `--retry-failed`.
+  private let copy: LineFile?
+  /// Of the job's task whose earlier result is read next.
+  private var nextIndex = 0
+  private var failure: Failure?
+  /// Results that are not ok.
+  private(set) var failed = 0
+
+  var count: Int { writer.count }
+
+  init(_ choice: OutputChoice, _ output: OutputFile, merging earlier: EarlierResults?, copy: LineFile?) {
+    (self.output, writer, self.copy) = (output, ResultWriter(choice, output), copy)
+    (retried, self.earlier) = (earlier?.retried ?? [], earlier.map { LineFile.Reader($0.lines) })
+  }
+
+  /// Whatever results the batch has so far. Both files are durable when this returns.
+  func write(batch: String, _ client: ClusterClient) async throws(Failure) {
+    output.begin()
+    let reader = ResultReader(client, batch, after: 0, isInOrder: true) { [self] line in
+      guard failure == nil else { return }
+      do throws(Failure) { try merge(line) } catch { failure = error }
+    }
+    try await reader.read(follow: false)
+    if let failure { throw failure }
+    while let line = try earlier?.nextLine() { try add(line) }
+    writer.end()
+    try copy?.sync()
+    try output.sync()
+  }
+
+  private func merge(_ line: ArraySlice<UInt8>) throws(Failure) {
+    guard let earlier else { return try add(line) }
+    guard let position = ResultReader.index(of: line), retried.indices.contains(position) else {
+      throw Failure("the batch has a result that belongs to no failed task; --fresh runs the whole job again")
+    }
+    let index = retried[position]
+    while nextIndex <= index, let old = try earlier.nextLine() {
+      if nextIndex < index { try add(old) }
+      nextIndex += 1
+    }
+    let renumbered = JSONValue.object { object in
+      JSONValue(trusted: line).forEachMember { key, value in
+        if key == "index" { object.member("index", index) } else { object.member(key.string, value) }
+      }
+    }
+    try add(renumbered.bytes)
+  }
+
+  private func add(_ line: ArraySlice<UInt8>) throws(Failure) {
+    writer.add(line)
+    guard copy != nil else { return }
+    if JSONValue(trusted: line)["status"]?.isString("ok") != true { failed += 1 }
+    try copy?.append(line)
+  }
+}

@@ -1,0 +1,79 @@
+import JSON
+
+/// What `OUTPUT.ignareo/job.json` says of a job. Each run of its tasks, the first or a `--retry-failed`, is a round.
+struct JobRecord: Equatable, Sendable {
+  static let format = 1
+
+  /// `JobTasks.identity`.
+  var input: String
+  var isRepeatable: Bool
+  /// Nil for an embedded run.
+  var coordinator: String?
+  /// From 0.
+  var round = 0
+  /// RFC 3339.
+  var startedAt: String
+  /// Chosen before the batch is submitted, so that a run that is killed meanwhile does not submit it twice.
+  var idempotencyKey: String
+  var batch: String?
+  /// As JSON.
+  var limit: String
+  /// How many tasks of all rounds did not succeed; nil until the round has finished.
+  var failed: Int?
+
+  /// What a command does about an earlier run.
+  enum Step: Equatable {
+    case start, resume, retryFailed
+    /// It has finished, and repeating it could repeat effects, or there is nothing to retry.
+    case sendNothing
+    case refuse(String)
+  }
+
+  func next(input: String, coordinator: String?, retriesFailed: Bool) -> Step {
+    guard let failed else {
+      guard input == self.input else {
+        return .refuse(
+          "the tasks differ from those of the run that began at \(startedAt) and has not finished. "
+            + "Resume it with the same input and flags, or discard it with --fresh")
+      }
+      guard coordinator == self.coordinator else {
+        let place = self.coordinator.map { "with --coordinator \($0)" } ?? "without --coordinator"
+        return .refuse("an unfinished run began \(place). Resume it that way, or discard it with --fresh")
+      }
+      return .resume
+    }
+    guard retriesFailed else { return isRepeatable || input != self.input ? .start : .sendNothing }
+    guard input == self.input else {
+      return .refuse("--retry-failed needs the same tasks as the run that had the errors; --fresh runs these instead")
+    }
+    return failed > 0 ? .retryFailed : .sendNothing
+  }
+}
+
+extension JobRecord {
+  /// Nil unless it has this format.
+  init?(_ json: JSONValue) {
+    guard json["format"]?.int == Self.format, let input = json["input"]?.string, let round = json["round"]?.int,
+      let startedAt = json["started_at"]?.string, let key = json["idempotency_key"]?.string
+    else { return nil }
+    self.init(
+      input: input, isRepeatable: json["repeatable"]?.bool ?? false, coordinator: json["coordinator"]?.string,
+      round: round, startedAt: startedAt, idempotencyKey: key, batch: json["batch"]?.string,
+      limit: json["limit"]?.text ?? "null", failed: json["failed"]?.int)
+  }
+
+  var json: JSONValue {
+    .object {
+      $0.member("format", Self.format)
+      $0.member("input", input)
+      $0.member("repeatable", isRepeatable)
+      $0.member("coordinator", ifPresent: coordinator)
+      $0.member("round", round)
+      $0.member("started_at", startedAt)
+      $0.member("idempotency_key", idempotencyKey)
+      $0.member("batch", ifPresent: batch)
+      $0.member("limit", raw: Array(limit.utf8)[...])
+      if let failed { $0.member("failed", failed) }
+    }
+  }
+}

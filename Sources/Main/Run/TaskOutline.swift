@@ -1,0 +1,48 @@
+import Batch
+import Coordinator
+import JSON
+
+/// What `run` needs to know of one task, read in one pass.
+struct TaskOutline {
+  let bytes: ArraySlice<UInt8>
+  private(set) var type = ""
+  private(set) var args: JSONValue?
+  private(set) var hasAttempts = false
+  private(set) var hasKey = false
+  private(set) var hasLimit = false
+  /// It has `want` or `save`.
+  private(set) var choosesValue = false
+  /// GET or HEAD.
+  private(set) var isRead = true
+  /// Nil if only the nodes know.
+  private(set) var isRepeatable: Bool?
+
+  /// - Parameter identity: takes what the task does, and not how: the same job may be repeated with other attempts,
+  ///   timeouts, limits, start times, proxies and columns, and must then not send its requests again.
+  init(_ task: JSONValue, identity: inout BodyDigest) {
+    bytes = task.bytes
+    task.forEachMember { key, value in
+      switch key {
+      case "task": type = value.string ?? ""
+      case "args": args = value
+      case "attempts": hasAttempts = true
+      case "key": hasKey = true
+      case "limit": hasLimit = true
+      case "repeatable": isRepeatable = value.bool
+      default: break
+      }
+    }
+    identity.take(slice: Array("\n\(type)".utf8)[...])
+    isRepeatable = isRepeatable ?? TaskSpec.isRepeatable(type: type, args: args)
+    guard type == "http", let args else {
+      identity.take(slice: args?.bytes ?? [])
+      return
+    }
+    args.forEachMember { key, value in
+      if key == "want" || key == "save" { choosesValue = true }
+      if key == "method" { isRead = ["GET", "HEAD"].contains(value.string?.uppercased() ?? "GET") }
+      guard !(key == "want" || key == "proxy" || key == "timeout_s" || key == "max_body_bytes") else { return }
+      identity.take(slice: value.bytes)
+    }
+  }
+}

@@ -1,0 +1,41 @@
+import HTTP
+import JSON
+import Net
+
+/// What `submit` and `run` say when their batch has ended.
+struct BatchConclusion {
+  private(set) var batch: BatchStatus
+  let counts: SummaryCounts
+
+  /// Prints the summary, to standard output unless the results are there, and what is worth knowing about it.
+  ///
+  /// - Parameter took: nil if the batch began before this command did.
+  init(
+    printing answer: JSONValue, _ batch: BatchStatus, took: Duration?, _ plan: SubmitPlan, _ client: ClusterClient,
+    hasResultsOnStandardOutput: Bool
+  ) async throws(Failure) {
+    let by = plan.summaryBy.map { "?by=\(PercentEncoding.encoded($0))" } ?? ""
+    // It may read every result, which may be more than a minute's work.
+    var request = client.request("/batches/\(batch.id)/summary\(by)")
+    request.timeout = nil
+    let summary = try await client.ask(request)
+    let lateness = Lateness(batch, summary: summary, limit: plan.limit)
+    (self.batch, counts) = (batch, SummaryCounts(summary))
+    self.batch.lateMilliseconds = lateness.milliseconds
+    if plan.wantsJSON {
+      Terminal.write(SummaryReport.json(answer, summary).line)
+    } else {
+      let text = SummaryReport(batch, summary, field: plan.summaryBy, took: took).text(width: Terminal.outputColumns)
+      if hasResultsOnStandardOutput { Terminal.say(String(text.dropLast())) } else { Terminal.write(text) }
+    }
+    lateness.notes.forEach(Terminal.say)
+    if summary["errors"]?["http_status"] != nil {
+      let errors = try? await client.ask("/batches/\(batch.id)/errors")
+      if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { Terminal.say(advice) }
+    }
+    guard counts.notRepeatable > 0 else { return }
+    Terminal.say(
+      "\(Quantity.counted(counts.notRepeatable, "task")) had attempts left, but the server may have executed the "
+        + "request; if sending it twice does no harm, set \"repeatable\":true in the template")
+  }
+}

@@ -1,0 +1,25 @@
+import Clockwork
+import Glibc
+
+/// The syntax of `--at`.
+enum ClockTime {
+  /// Reads an RFC 3339 time, or `HH:MM[:SS[.fff]]` for the next such time in the local time zone.
+  static func parse(_ text: String, now: Timestamp) -> Timestamp? {
+    if let time = Timestamp(rfc3339: text) { return time }
+    var parts = text.split(separator: ":", omittingEmptySubsequences: false).map(String.init)
+    if parts.count == 2 { parts.append("00") }
+    if parts.first?.count == 1 { parts[0] = "0" + parts[0] }
+    guard let time = Timestamp(rfc3339: "1970-01-01T\(parts.joined(separator: ":"))Z") else { return nil }
+    let (second, fraction) = time.milliseconds.quotientAndRemainder(dividingBy: 1_000)
+    tzset()
+    for days: Int32 in 0...1 {
+      var (seconds, local) = (time_t(now.milliseconds / 1_000), tm())
+      guard localtime_r(&seconds, &local) != nil else { return nil }
+      (local.tm_hour, local.tm_min, local.tm_sec) = (Int32(second / 3_600), Int32(second / 60 % 60), Int32(second % 60))
+      (local.tm_mday, local.tm_isdst) = (local.tm_mday + days, -1)
+      let candidate = Timestamp(milliseconds: Int64(mktime(&local)) * 1_000 + fraction)
+      if candidate >= now { return candidate }
+    }
+    return nil
+  }
+}

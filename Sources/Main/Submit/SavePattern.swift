@@ -1,0 +1,42 @@
+import Flags
+import Glibc
+import JSON
+
+/// `--save` and `--store`: the store that bodies go to, and their path in it.
+struct SavePattern: Sendable {
+  let store: String
+  /// Where an embedded node finds the store: the pattern's literal directory. Nil on a cluster.
+  let location: String?
+  private let path: String
+
+  init?(_ flags: ScannedFlags, isEmbedded: Bool) throws(UsageError) {
+    guard var pattern = flags.text("save") else {
+      if flags.has("store"), !isEmbedded { throw flags.error("store", "needs --save, such as --save img/") }
+      if flags.has("store") { throw flags.error("store", "names a cluster's store; here, --save DIR/ is enough") }
+      return nil
+    }
+    guard isEmbedded else {
+      guard let store = flags.text("store") else {
+        throw flags.error("save", "on a cluster needs --store NAME, which nodes declare with --store NAME=DIR")
+      }
+      (self.store, location, path) = (store, nil, pattern)
+      return
+    }
+    var facts = stat()
+    let isBucket = pattern.hasPrefix("s3://") && !pattern.dropFirst(5).contains("/")
+    if isBucket || !pattern.hasSuffix("/") && stat(pattern, &facts) == 0 && facts.st_mode & S_IFMT == S_IFDIR {
+      pattern += "/"
+    }
+    let literal = pattern[..<(pattern.firstRange(of: "{{")?.lowerBound ?? pattern.endIndex)]
+    let end = literal.lastIndex(of: "/").map(pattern.index(after:)) ?? pattern.startIndex
+    store = flags.text("store") ?? "local"
+    (location, path) = (end == pattern.startIndex ? "./" : String(pattern[..<end]), String(pattern[end...]))
+  }
+
+  var argument: JSONValue {
+    .object {
+      $0.member("store", store)
+      $0.member("path", path)
+    }
+  }
+}

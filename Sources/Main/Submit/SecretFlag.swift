@@ -1,0 +1,41 @@
+import Flags
+import HTTP
+import JSON
+import Messages
+import Net
+
+/// `--secret NAME`. The value comes from the environment, because other users can read a command line.
+enum SecretFlag {
+  static let flag = Flag(
+    "secret", .list("NAME"), "fill {{$secret.NAME}} from the environment variable NAME; it is masked in results")
+
+  static func secrets(_ flags: ScannedFlags) throws(UsageError) -> Secrets {
+    var values: [String: String] = [:]
+    for name in flags.texts("secret") {
+      guard !name.contains("=") else {
+        throw flags.error("secret", "takes only a name; put the value into the environment variable of that name")
+      }
+      guard let value = FlagScanner.environment(name), !value.isEmpty else {
+        // A shell may have expanded $NAME, so only what looks like a variable's name is repeated.
+        let isName = name.count <= 40 && name.allSatisfy { $0.isUppercase || $0.isNumber || $0 == "_" }
+        throw flags.error(
+          "secret",
+          "the environment variable\(isName ? " \(name)" : "") is not set; export it, and pass its name without $")
+      }
+      values[name] = value
+    }
+    do { return try Secrets(values) } catch { throw flags.error("secret", error.message) }
+  }
+
+  static func attach(_ secrets: Secrets, to request: inout HTTPClientRequest) {
+    if !secrets.isEmpty { request.headers[Secrets.header] = PercentEncoding.encoded(secrets.json.text) }
+  }
+
+  /// Refuses tasks that would fail, one by one, for a secret that was not passed.
+  static func check(_ tasks: ArraySlice<UInt8>, against secrets: Secrets) throws(Failure) {
+    guard Secrets.areUsed(in: tasks), let name = Secrets.names(usedIn: tasks).subtracting(secrets.names).min() else {
+      return
+    }
+    throw Failure("the tasks use {{$secret.\(name)}}; export \(name) and add --secret \(name)", status: .usage)
+  }
+}

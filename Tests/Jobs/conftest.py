@@ -1,0 +1,22 @@
+import pytest
+from harness import Cluster
+
+
+@pytest.fixture(autouse=True)
+def directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    return tmp_path
+
+
+@pytest.fixture
+def cluster():
+    """Starts one, and ends it after the test."""
+    started = []
+
+    def start(*arguments, **options):
+        started.append(Cluster(*arguments, **options))
+        return started[-1]
+
+    yield start
+    for cluster in started:
+        cluster.close()

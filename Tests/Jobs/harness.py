@@ -1,0 +1,153 @@
+"""A scripted HTTP server on loopback, and the program under test."""
+
+import asyncio
+import contextlib
+import csv
+import dataclasses
+import inspect
+import json
+import os
+import pathlib
+import signal
+import subprocess
+import threading
+import time
+import urllib.request
+
+PROGRAM = os.environ.get("IGNAREO", "ignareo")
+ENVIRONMENT = {name: value for name, value in os.environ.items() if not name.startswith("IGNAREO")}
+TIMEOUT_S = 90
+
+
+@dataclasses.dataclass
+class Request:
+    method: str
+    path: str
+    headers: dict
+    body: bytes
+    at: float
+
+    @property
+    def json(self):
+        return json.loads(self.body)
+
+
+class Site:
+    """`script(request)`, which may be async, returns a status or (status, body) or (status, body, headers)."""
+
+    def __init__(self, script=lambda _: (200, "ok")):
+        self.script, self.requests = script, []
+        self.changed = threading.Condition()
+        self.loop = asyncio.new_event_loop()
+        self.gate = asyncio.Event()
+        self.server = self.loop.run_until_complete(asyncio.start_server(self.serve, "127.0.0.1", 0, backlog=4096))
+        self.url = f"http://127.0.0.1:{self.server.sockets[0].getsockname()[1]}"
+        threading.Thread(target=self.loop.run_forever, daemon=True).start()
+
+    def open_gate(self):
+        """Releases the scripts that await `gate.wait()`."""
+        self.loop.call_soon_threadsafe(self.gate.set)
+
+    def wait_for(self, count):
+        with self.changed:
+            assert self.changed.wait_for(lambda: len(self.requests) >= count, TIMEOUT_S), len(self.requests)
+
+    def paths(self):
+        return [request.path for request in self.requests]
+
+    async def serve(self, reader, writer):
+        with contextlib.closing(writer), contextlib.suppress(ConnectionError, asyncio.IncompleteReadError):
+            while True:
+                head, at = await reader.readuntil(b"\r\n\r\n"), time.time()
+                first, *lines = head.decode().strip().split("\r\n")
+                headers = {name.lower(): value for name, _, value in (line.partition(": ") for line in lines)}
+                body = await reader.readexactly(int(headers.get("content-length", 0)))
+                request = Request(*first.split()[:2], headers, body, at)
+                with self.changed:
+                    self.requests.append(request)
+                    self.changed.notify_all()
+                response = self.script(request)
+                writer.write(encode(await response if inspect.isawaitable(response) else response))
+                await writer.drain()
+
+
+def encode(response):
+    status, body, headers = (*response, {})[:3] if isinstance(response, tuple) else (response, "", {})
+    if isinstance(body, dict):
+        body, headers = json.dumps(body), {"Content-Type": "application/json", **headers}
+    body = body.encode() if isinstance(body, str) else body
+    lines = "".join(f"{name}: {value}\r\n" for name, value in {"Content-Length": len(body), **headers}.items())
+    return f"HTTP/1.1 {status} X\r\n{lines}\r\n".encode() + body
+
+
+def start(*words, env=None):
+    pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "stdin": subprocess.DEVNULL}
+    return subprocess.Popen([PROGRAM, *map(str, words)], env={**ENVIRONMENT, **(env or {})}, text=True, **pipes)
+
+
+def finish(process):
+    try:
+        stdout, stderr = process.communicate(timeout=TIMEOUT_S)
+    finally:
+        process.kill()
+    return subprocess.CompletedProcess(process.args, process.returncode, stdout, stderr)
+
+
+def ignareo(*words, env=None):
+    return finish(start(*words, env=env))
+
+
+def write(name, lines):
+    pathlib.Path(name).write_text("".join(f"{line}\n" for line in lines))
+    return name
+
+
+def table(name):
+    with open(name, encoding="utf-8-sig", newline="") as file:
+        return list(csv.DictReader(file))
+
+
+def results(text):
+    return sorted(map(json.loads, text.splitlines()), key=lambda result: result["index"])
+
+
+def post(url, **arguments):
+    return json.dumps({"task": "http", "args": {"url": url, "method": "POST", **arguments}})
+
+
+class Cluster:
+    """A coordinator with its data in `data/`, and nodes; all log to `log`."""
+
+    def __init__(self, nodes=1, node_flags=()):
+        self.members = []
+        self.coordinator, ready = self.member("coordinator", "--data", "data")
+        self.url, self.gossip = f"http://{ready['http']}", ready["gossip"]
+        self.nodes = [self.member("node", "--join", self.gossip, *node_flags)[1]["http"] for _ in range(nodes)]
+
+    def member(self, *words, http="127.0.0.1:0", gossip="127.0.0.1:0"):
+        command = [PROGRAM, *words, "--http", http, "--gossip", gossip, "--log-level", "debug"]
+        with open("log", "a") as log:
+            process = subprocess.Popen(command, env=ENVIRONMENT, stdout=subprocess.PIPE, stderr=log)
+        self.members.append(process)
+        return process, json.loads(process.stdout.readline())
+
+    def restart_coordinator(self):
+        self.coordinator.kill()
+        self.coordinator.wait()
+        address = self.url.removeprefix("http://")
+        self.coordinator, _ = self.member("coordinator", "--data", "data", http=address, gossip=self.gossip)
+
+    def call(self, path, body=None, method=None, base=None):
+        data = None if body is None else json.dumps(body).encode()
+        request = urllib.request.Request((base or self.url) + path, data, {"Content-Type": "application/json"})
+        request.method = method or request.get_method()
+        try:
+            with urllib.request.urlopen(request, timeout=TIMEOUT_S) as response:
+                return response.status, response.read().decode()
+        except urllib.error.HTTPError as error:
+            return error.code, error.read().decode()
+
+    def close(self):
+        for member in self.members:
+            member.send_signal(signal.SIGKILL)
+            member.communicate()
