@@ -27,7 +27,7 @@ public final class Session: @unchecked Sendable {
 
   let jar = CookieJar()
   private let shared: TaskRun.Shared
-  private var current: Options
+  @exclusivity(unchecked) private var current: Options
 
   init(_ shared: TaskRun.Shared, _ options: Options) { (self.shared, current) = (shared, options) }
 
@@ -80,18 +80,18 @@ public final class Session: @unchecked Sendable {
     _ method: String, _ url: String, _ query: [(name: String, value: String)], _ headers: [String: String],
     _ content: Content?, _ timeout: Duration?, _ followsRedirects: Bool?
   ) throws(TaskFailure) -> HTTPTransfer {
-    let request = try request(method, url, query, headers, content, timeout, followsRedirects)
-    return runner.client.transfer(for: request, observer: shared)
+    runner.client.transfer(
+      for: try request(method, url, query, headers, content, timeout, followsRedirects), observer: shared)
   }
 
   private func request(
     _ method: String, _ url: String, _ query: [(name: String, value: String)], _ headers: [String: String],
     _ content: Content?, _ timeout: Duration?, _ followsRedirects: Bool?
   ) throws(TaskFailure) -> HTTPClientRequest {
-    let options = options
-    var request = HTTPClientRequest(try options.url(url, query), method: method)
-    request.headers = try options.fields(headers)
-    options.apply(to: &request)
+    runner.loop.assertCurrent()
+    var request = HTTPClientRequest(try current.url(url, query), method: method)
+    request.headers = try current.fields(headers)
+    current.apply(to: &request)
     if let timeout { request.timeout = timeout }
     if let followsRedirects { request.followsRedirects = followsRedirects }
     request.acceptsCompression = request.headers.takePackedAnswers

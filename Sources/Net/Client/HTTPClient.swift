@@ -85,7 +85,7 @@ package final class HTTPClient: @unchecked Sendable {
   package func transfer(
     for request: consuming HTTPClientRequest, observer: (any TransferObserver)? = nil
   ) -> HTTPTransfer {
-    HTTPTransfer(self, request, observer: observer)
+    HTTPTransfer(self, consume request, observer: observer)
   }
 
   /// Starts a transfer and awaits its end.

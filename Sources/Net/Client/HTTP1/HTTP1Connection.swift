@@ -44,11 +44,11 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   @exclusivity(unchecked) private var backlog: [UInt8]?
   private var interimBytes = 0
   private var keepsAlive = false
-  private var upload: UploadSender?
+  @exclusivity(unchecked) private var upload: UploadSender?
   /// Nil until the current request is written.
-  private var sentAtStart: Int?
+  @exclusivity(unchecked) private var sentAtStart: Int?
   /// When TCP and TLS were established; nil once the connection has been idle.
-  private var establishment: (tcp: Instant, tls: Instant?)?
+  @exclusivity(unchecked) private var establishment: (tcp: Instant, tls: Instant?)?
   private var requestedAt = Instant.zero
   private var firstByteAt = Instant.zero
 

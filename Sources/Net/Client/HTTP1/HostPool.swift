@@ -23,21 +23,21 @@ final class HostPool {
   let key: PoolKey
   let origin: Origin
   let engine: HTTP1Engine
-  var tickets = SessionTickets()
+  @exclusivity(unchecked) var tickets = SessionTickets()
 
   /// The most recently used one is last.
   @exclusivity(unchecked) private var idle: [HTTP1Connection] = []
   @exclusivity(unchecked) private var queue = LinkedList<HTTPTransfer>()
-  private var claimedDials = LinkedList<HTTP1Dial>()
+  @exclusivity(unchecked) private var claimedDials = LinkedList<HTTP1Dial>()
   /// Dials whose transfer got a freed connection first. They serve the next transfer.
-  private var spareDials = LinkedList<HTTP1Dial>()
+  @exclusivity(unchecked) private var spareDials = LinkedList<HTTP1Dial>()
   /// How many more dials may start. As in TCP's slow start, each one that completes makes room for two.
-  private var dialCredit: Int
-  private var openCount = 0
-  private var growth = PoolGrowth()
-  private var growthTimer: (due: Instant, handle: LoopTimer)?
+  @exclusivity(unchecked) private var dialCredit: Int
+  @exclusivity(unchecked) private var openCount = 0
+  @exclusivity(unchecked) private var growth = PoolGrowth()
+  @exclusivity(unchecked) private var growthTimer: (due: Instant, handle: LoopTimer)?
   /// Whether the latest response left its connection open, so that waiting for a busy one makes sense.
-  private var serverKeepsAlive = true
+  @exclusivity(unchecked) private var serverKeepsAlive = true
 
   init(_ key: PoolKey, at origin: Origin, in engine: HTTP1Engine) {
     (self.key, self.origin, self.engine) = (key, origin, engine)

@@ -25,7 +25,7 @@ final class ConnectionSlots: @unchecked Sendable {
   private let total: Int
   private let shared: SharedSlots?
   /// Hosts that are below their own limit, and wait for the total to fall.
-  private var starved = FIFO<Host>()
+  @exclusivity(unchecked) private var starved = FIFO<Host>()
   @exclusivity(unchecked) private(set) var inUse = 0
 
   init(_ configuration: HTTPClientConfiguration, on loop: EventLoop) {

@@ -10,16 +10,16 @@ final class Origin {
   /// `host:port`, with IPv6 in brackets.
   let name: String
   let slots: ConnectionSlots.Host
-  var addresses: AddressCache
-  var keepAlive = KeepAliveHistory()
-  var speaksOnlyHTTP2 = false
+  @exclusivity(unchecked) var addresses: AddressCache
+  @exclusivity(unchecked) var keepAlive = KeepAliveHistory()
+  @exclusivity(unchecked) var speaksOnlyHTTP2 = false
   /// The keys of its endpoints in the `OriginTable`.
   var prefixes: [String] = []
   /// The generation of `addresses` that libcurl's DNS cache has.
   var curlGeneration = 0
 
   /// Nearly all origins have one pool; the others are for further certificates and proxies.
-  private var mainPool: HostPool?
+  @exclusivity(unchecked) private var mainPool: HostPool?
   private var otherPools: [PoolKey: HostPool] = [:]
   private var foreignEncodingUntil = Instant.zero
   private var hops = 0

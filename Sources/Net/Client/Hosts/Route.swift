@@ -36,7 +36,7 @@ final class Endpoint {
   /// The `Host` line.
   let hostLine: [UInt8]
   /// The bytes after the request target, for requests without headers or a body. Built at first use.
-  var plainTails: (compressed: [UInt8]?, identity: [UInt8]?)
+  @exclusivity(unchecked) var plainTails: (compressed: [UInt8]?, identity: [UInt8]?)
 
   init(_ parts: URLParts, prefix: String, at origin: Origin) {
     (self.origin, self.prefix, isTLS) = (origin, prefix, parts.scheme == "https")

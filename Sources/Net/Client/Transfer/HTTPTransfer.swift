@@ -35,14 +35,15 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     let clock = TransferClock(timeout: request.timeout, idleTimeout: request.idleTimeout, at: startedAt)
     machine = TransferStateMachine(clock: clock)
     if observer != nil || request.gate != nil { machine.excludeWaits() }
-    (self.client, self.request, self.observer) = (client, request, observer)
+    (self.client, self.observer) = (client, observer)
+    self.request = consume request
   }
 
   // MARK: For the owner
 
   /// Called with the final head of an awaited transfer, unless `isError` holds for it. If it returns a closure, that
   /// receives the body instead of the response. Both may pause or cancel the transfer.
-  package var consumer: ((HTTPClientResponse.Head) -> (([UInt8]) -> Void)?)?
+  @exclusivity(unchecked) package var consumer: ((HTTPClientResponse.Head) -> (([UInt8]) -> Void)?)?
 
   /// How long after its `notBefore` the request was written.
   package private(set) var lateness: Duration?

@@ -27,7 +27,7 @@ final class Hop {
   @exclusivity(unchecked) var hasSlot = false
   @exclusivity(unchecked) private var permit: (any RequestPermit)?
   /// Set while it waits for its request's `notBefore`.
-  var startTimer: LoopTimer?
+  @exclusivity(unchecked) var startTimer: LoopTimer?
   private var sentAt: Instant?
   private var outcome: HopOutcome?
 
