@@ -37,10 +37,13 @@ package enum HTTPDate {
     let (years, months) = (month < 2 ? year - 1 : year, Int64(month < 2 ? month + 10 : month - 2))
     let days = 365 * years + years / 4 - years / 100 + years / 400 + (153 * months + 2) / 5 + day - 719_469
     let seconds = days * 86_400 + hour * 3_600 + minute * 60 + second
+    guard representableSeconds.contains(seconds) else { return nil }
     // What is odd in it (a day that is none, another weekday, a sign for a digit) would be written otherwise.
     return Self.bytes(unixSeconds: seconds) == bytes ? seconds : nil
   }
 
+  /// The years 0000 to 9999.
+  private static let representableSeconds: ClosedRange<Int64> = -62_167_219_200...253_402_300_799
   private static let weekdays = ["Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"]
   private static let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
 

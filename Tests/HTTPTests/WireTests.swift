@@ -102,6 +102,7 @@ struct WireTests {
       "", "120", "Thu, 01 Jan 1970 00:00:00 UTC", "Fri, 01 Jan 1970 00:00:00 GMT", "Thu, 1 Jan 1970 00:00:00 GMT",
       "Tue, 30 Feb 2000 00:00:00 GMT", "Thu, 01 Jan 1970 24:00:00 GMT", "Thu, +1 Jan 1970 00:00:00 GMT",
       "Thu, 01 Foo 1970 00:00:00 GMT", "Sunday, 06-Nov-94 08:49:37 GMT", "Sun Nov  6 08:49:37 1994",
+      "Sun, 06 Nov -001 08:49:37 GMT", "Fri, 00 Jan 0000 00:00:00 GMT",
     ])
   func noDates(_ text: String) { #expect(HTTPDate.unixSeconds(text) == nil) }
 
