@@ -60,7 +60,7 @@ extension Session.Options {
 
   /// RFC 3986, section 3.1, and the `//` in front of a host.
   private static func hasScheme(_ text: String) -> Bool {
-    if text.utf8.starts(with: "http://".utf8) || text.utf8.starts(with: "https://".utf8) { return true }
+    if text.hasPrefix("http://") || text.hasPrefix("https://") { return true }
     guard let colon = text.utf8.firstIndex(of: UInt8(ascii: ":")), colon > text.startIndex else { return false }
     return text[colon...].utf8.starts(with: "://".utf8)
       && text[..<colon].utf8.allSatisfy { byte in

@@ -18,6 +18,7 @@ package final class HTTPClient: @unchecked Sendable {
   let throttle: BodyThrottle?
   let http1: HTTP1Engine
   let curl: CurlEngine
+  let deferredTimers: DeferredTimers
 
   @exclusivity(unchecked) private var transfers: [HTTPTransfer] = []
   private var isClosed = false
@@ -28,6 +29,7 @@ package final class HTTPClient: @unchecked Sendable {
   package init(loop: EventLoop, configuration: HTTPClientConfiguration = HTTPClientConfiguration()) {
     loop.assertCurrent()
     (self.loop, self.configuration) = (loop, configuration)
+    deferredTimers = DeferredTimers(on: loop)
     slots = ConnectionSlots(configuration, on: loop)
     throttle = configuration.bodies.map { BodyThrottle($0, on: loop) }
     http1 = HTTP1Engine(configuration, slots: slots, on: loop)
@@ -106,6 +108,7 @@ package final class HTTPClient: @unchecked Sendable {
     nesting.inside {
       for transfer in transfers { transfer.fail(.cancelled, "the client was closed") }
       nesting.afterwards { [self] in
+        deferredTimers.close()
         origins.close()
         curl.close()
         http1.close()
@@ -133,10 +136,10 @@ package final class HTTPClient: @unchecked Sendable {
   }
 
   /// Why a hop must not start. It is checked for each hop, with the addresses that would be dialled.
-  func denial(of request: borrowing HTTPClientRequest, on route: Route) -> String? {
-    if request.member != nil, configuration.engines == .libcurl || route.dialled.addresses.all.isEmpty {
+  func denial(of route: Route, toMember: Bool, isOfCluster: Bool) -> String? {
+    if toMember, configuration.engines == .libcurl || route.dialled.addresses.all.isEmpty {
       return "a member is asked at an address that this side cannot dial by itself"
     }
-    return request.isOfCluster ? nil : configuration.targets?.denial(of: route)
+    return isOfCluster ? nil : configuration.targets?.denial(of: route)
   }
 }

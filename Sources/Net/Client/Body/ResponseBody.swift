@@ -6,22 +6,22 @@ import Loop
 ///
 /// Guarded by: the loop of its client. An engine is on the stack in every call that takes bytes.
 final class ResponseBody {
-  /// Owns this body.
-  private unowned let transfer: HTTPTransfer
+  /// Owns this body, and so outlives it. A checked reference would send every transfer down the slow path of release.
+  private unowned(unsafe) let transfer: HTTPTransfer
   private let use: HTTPClientRequest.BodyUse
   private let stream: (([UInt8]) -> Void)?
-  private var collected: [UInt8] = []
+  @exclusivity(unchecked) private var collected: [UInt8] = []
   /// Nil until the body is large enough to count toward the memory budget.
-  private var share: BodyShare?
+  @exclusivity(unchecked) private var share: BodyShare?
   private var chargedBytes = 0
-  private var decoder: ContentDecoder?
+  @exclusivity(unchecked) private var decoder: ContentDecoder?
   /// Whether the decoder holds output that was too much for the owner, or for one turn of the loop.
   private var hasBacklog = false
   private var isPartialContent = false
   /// After decompression.
-  private(set) var byteCount = 0
+  @exclusivity(unchecked) private(set) var byteCount = 0
   /// The rest is not worth reading, so the response ends here and its connection closes.
-  private(set) var isSatisfied = false
+  @exclusivity(unchecked) private(set) var isSatisfied = false
 
   /// - Parameter stream: receives the pieces of a kept body; nil collects them.
   init(of transfer: HTTPTransfer, use: HTTPClientRequest.BodyUse, stream: (([UInt8]) -> Void)?) {

@@ -36,12 +36,12 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   private let dialled: Origin
   private let pool: HostPool
   private let openedAt: Instant
-  private var state = State.idle
+  @exclusivity(unchecked) private var state = State.idle
   // Unchecked: the parser calls nothing back.
   @exclusivity(unchecked) private var parser = HTTPResponseParser(limits: ClientLimits.message)
-  private var response = Response.awaited
+  @exclusivity(unchecked) private var response = Response.awaited
   /// Bytes that arrived while the body was paused; nil while it is not.
-  private var backlog: [UInt8]?
+  @exclusivity(unchecked) private var backlog: [UInt8]?
   private var interimBytes = 0
   private var keepsAlive = false
   private var upload: UploadSender?

@@ -7,27 +7,29 @@ import Loop
 /// Guarded by: the loop's thread; each entry from another module asserts it.
 package final class HTTPTransfer: ListElement, @unchecked Sendable {
   let client: HTTPClient
+  // Exclusivity is unchecked where every access is a plain load or store: the checks cost a tenth of a request.
   /// That of the current hop. Read it member by member: a copy retains each of its parts.
-  private(set) var request: HTTPClientRequest
+  @exclusivity(unchecked) private(set) var request: HTTPClientRequest
   let startedAt = MonotonicClock.now
-  private(set) var hop: Hop?
+  @exclusivity(unchecked) private(set) var hop: Hop?
   /// That of the current response, once its head has arrived.
-  private(set) var body: ResponseBody?
+  @exclusivity(unchecked) private(set) var body: ResponseBody?
   /// For the one queue that it waits in.
   @exclusivity(unchecked) var link = ListLink<HTTPTransfer>()
   /// Its position among the client's active transfers.
-  var index = -1
+  @exclusivity(unchecked) var index = -1
+  /// Its position in the client's `DeferredTimers`; negative if it is not there.
+  @exclusivity(unchecked) var deferredIndex = -1
 
-  // Unchecked: the machine calls nothing back.
   @exclusivity(unchecked) private var machine: TransferStateMachine
-  private var followUps = FollowUps()
-  private var owner = TransferOwner.none
-  private var observer: (any TransferObserver)?
+  @exclusivity(unchecked) private var followUps = FollowUps()
+  @exclusivity(unchecked) private var owner = TransferOwner.none
+  @exclusivity(unchecked) private var observer: (any TransferObserver)?
   /// That of the final response.
-  private var head: HTTPClientResponse.Head?
-  private var failure: HTTPClientError?
-  private var timer: (deadline: Instant, handle: LoopTimer)?
-  private var isPausedByOwner = false
+  @exclusivity(unchecked) private var head: HTTPClientResponse.Head?
+  @exclusivity(unchecked) private var failure: HTTPClientError?
+  @exclusivity(unchecked) private var timer: (deadline: Instant, handle: LoopTimer)?
+  @exclusivity(unchecked) private var isPausedByOwner = false
 
   init(_ client: HTTPClient, _ request: consuming HTTPClientRequest, observer: (any TransferObserver)? = nil) {
     let clock = TransferClock(timeout: request.timeout, idleTimeout: request.idleTimeout, at: startedAt)
@@ -80,8 +82,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   func start(for owner: TransferOwner) {
     self.owner = owner
     guard failure == nil else { return failSoon(.cancelled, "cancelled") }
-    if let flaw = request.flaw { return failSoon(.badRequest, flaw) }
-    armTimer()
+    if request.method != "GET", let flaw = request.flaw { return failSoon(.badRequest, flaw) }
+    if !client.deferredTimers.add(self, deadline: machine.clock.deadline) { armTimer() }
     handle(.start)
   }
 
@@ -249,7 +251,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   }
 
   private func requestAdmission(_ hop: Hop) {
-    if let denial = client.denial(of: request, on: hop.route) { return failSoon(.forbidden, denial) }
+    let denial = client.denial(of: hop.route, toMember: request.member != nil, isOfCluster: request.isOfCluster)
+    if let denial { return failSoon(.forbidden, denial) }
     hop.enter(request.gate)
     handle(!hop.isGated || hop.admit { self.handle(.admitted) } ? .admitted : .blocked)
   }
@@ -275,7 +278,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   }
 
   private func send(_ hop: Hop) {
-    hop.loadCookies(for: request)
+    hop.loadCookies(from: request.cookies, for: request.url, adding: request.headers)
     hop.didSend()
     switch hop.holder {
     case .connection(let connection): connection.send(self, hop)
@@ -295,8 +298,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   // MARK: Timeouts
 
   /// A timer that is too early checks again when it fires, so a received byte costs no timer.
-  private func armTimer() {
-    guard let deadline = machine.clock.deadline, deadline < timer?.deadline ?? .distantFuture else { return }
+  func armTimer() {
+    guard deferredIndex < 0, let deadline = machine.clock.deadline, deadline < timer?.deadline ?? .distantFuture else { return }
     timer?.handle.cancel()
     timer = (deadline, client.loop.schedule(at: deadline) { self.timerDidFire() })
   }
@@ -350,6 +353,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     handle(.end)
     observer = nil
     timer.take()?.handle.cancel()
+    client.deferredTimers.remove(self)
     let hop = hop.take()
     hop?.detach(self)
     body?.close()

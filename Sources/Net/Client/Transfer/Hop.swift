@@ -19,13 +19,13 @@ final class Hop {
 
   let route: Route
   /// The value of its `Cookie` header: the jar's cookies and the request's own.
-  private(set) var cookies: [UInt8]?
+  @exclusivity(unchecked) private(set) var cookies: [UInt8]?
   /// When it left the last queue before its connection.
   var startedAt: Instant
   /// Only its transfer sets this.
-  var holder = Holder.none
-  var hasSlot = false
-  private var permit: (any RequestPermit)?
+  @exclusivity(unchecked) var holder = Holder.none
+  @exclusivity(unchecked) var hasSlot = false
+  @exclusivity(unchecked) private var permit: (any RequestPermit)?
   private var sentAt: Instant?
   private var outcome: HopOutcome?
 
@@ -44,9 +44,9 @@ final class Hop {
   }
 
   /// Runs after the queues, so that the jar is read as late as possible.
-  func loadCookies(for request: borrowing HTTPClientRequest) {
-    let jar = request.cookies?.field(for: route.cookiePlace(request.url))
-    cookies = jar == nil && request.headers.isEmpty ? nil : CookieField.value(request.headers, jar: jar)
+  func loadCookies(from jar: CookieJar?, for url: String, adding headers: HTTPHeaders) {
+    let stored = jar?.field(for: route.cookiePlace(url))
+    cookies = stored == nil && headers.isEmpty ? nil : CookieField.value(headers, jar: stored)
   }
 
   // MARK: The gate
