@@ -50,6 +50,9 @@ public struct TaskFailure: Error, Sendable, Equatable {
   var isForbiddenTarget = false
   /// Caused by an outage of the host under an adaptive limit, so the coordinator does not count the attempt.
   var isExcused = false
+  /// No task of the batch can succeed until an operator acts, as on a full disk. The coordinator pauses the batch, and
+  /// runs the task again on resume if that is safe.
+  var pausesBatch = false
 
   /// As results tell it.
   var codeName: String { isForbiddenTarget ? "forbidden_target" : code.rawValue }

@@ -52,7 +52,7 @@ package final class CheckedTask: Sendable {
       host = FirstURL.host(type: typeName, args: fields.arguments).map { TaskKey(writtenHost: $0) ?? TaskKey($0.utf8) }
     }
     policy = TaskPolicy(key: fields.key, host: host, limit: fields.limit, priority: fields.priority)
-    timeout = fields.timeout ?? type.timeout
+    timeout = fields.timeout ?? prepared.timeout ?? type.timeout
     (deadline, delay) = (fields.deadline, fields.delay ?? .zero)
     attempts = fields.attempts ?? 1
     isRepeatable = fields.isRepeatable ?? prepared.isRepeatable

@@ -14,6 +14,7 @@ package final class LoopRunner: @unchecked Sendable {
   let log: Log
   private let http: HTTPClientConfiguration
   let workers: WorkerPools
+  let stores: Stores
   /// How long a cancelled task may clean up before its result is given.
   private let patience: Duration
 
@@ -33,13 +34,13 @@ package final class LoopRunner: @unchecked Sendable {
 
   init(
     loop: EventLoop, types: TaskTypes, log: Log, http: HTTPClientConfiguration = HTTPClientConfiguration(),
-    workers: WorkerPools = .none, patience: Duration = Limits.cleanUp
+    workers: WorkerPools = .none, stores: Stores = Stores(), patience: Duration = Limits.cleanUp
   ) {
     self.http = http
     self.loop = loop
     self.types = types
     self.log = log
-    self.workers = workers
+    (self.workers, self.stores) = (workers, stores)
     self.patience = patience
   }
 

@@ -16,6 +16,7 @@ package struct NodeConfiguration: Sendable {
   package var connectionsPerHost = Limits.connectionsPerHost
   /// Task types that local processes run.
   package var workers: [WorkerSpecification]
+  package var stores = Stores()
 
   /// The contract's defaults.
   package init(cluster: ClusterOptions = ClusterOptions(role: .node)) {
@@ -39,6 +40,7 @@ package struct NodeConfiguration: Sendable {
       try flags.integer("connections-per-host", in: 1...Limits.mostConnectionsPerHost) ?? connectionsPerHost
     tags = Dictionary(try flags.pairs("tag").map { ($0.key, $0.value) }) { _, last in last }
     workers = try WorkerFlags.specifications(from: flags, besides: types)
+    stores = try Stores(try flags.pairs("store"))
     try meta(http: cluster.http).checkFits()
   }
 
@@ -52,6 +54,7 @@ package struct NodeConfiguration: Sendable {
         "connections-per-host", .value("N"),
         "requests at once to one host and port (default \(Limits.connectionsPerHost)); more wait their turn"),
       Flag("tag", .repeated("K=V"), "what others see beside this node's name, and what a task's `where` can ask for"),
+      Stores.flag,
     ] + WorkerFlags.declarations
   }
 

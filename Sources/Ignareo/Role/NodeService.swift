@@ -32,17 +32,17 @@ package final class NodeService: @unchecked Sendable {
   ///   - connectionsPerHost: requests under way to one host and port, from all loops together.
   package convenience init(
     loops: [EventLoop], capacity: Int, types: TaskTypes, connectionsPerHost: Int = Limits.connectionsPerHost,
-    memory: Int = .max, targets: TargetGuard? = nil, log: Log
+    memory: Int = .max, targets: TargetGuard? = nil, stores: Stores = Stores(), log: Log
   ) {
     self.init(
       loops: loops, capacity: capacity, types: types, connectionsPerHost: connectionsPerHost, memory: memory,
-      shards: .init(), targets: targets, log: log)
+      shards: .init(), targets: targets, stores: stores, log: log)
   }
 
   /// - Parameter shards: how long and how much is kept of coordinators' shards.
   init(
     loops: [EventLoop], capacity: Int, types: TaskTypes, connectionsPerHost: Int = Limits.connectionsPerHost,
-    memory: Int = .max, shards: ShardShelf.Bounds, targets: TargetGuard? = nil, log: Log
+    memory: Int = .max, shards: ShardShelf.Bounds, targets: TargetGuard? = nil, stores: Stores = Stores(), log: Log
   ) {
     self.connectionsPerHost = connectionsPerHost
     var http = HTTPClientConfiguration()
@@ -58,7 +58,9 @@ package final class NodeService: @unchecked Sendable {
     var shards = shards
     shards.window = window
     let workers = WorkerPools(types.workers, on: loops, log: log)
-    let runners = loops.map { LoopRunner(loop: $0, types: types, log: log, http: http, workers: workers) }
+    let runners = loops.map {
+      LoopRunner(loop: $0, types: types, log: log, http: http, workers: workers, stores: stores)
+    }
     let watch = LoopWatch(runners)
     let pool = TaskPool(runners: runners, capacity: capacity, types: types, memory: memory, log: log)
     pool.bodies = http.bodies

@@ -11,6 +11,7 @@ enum HTTPTask {
   static let type = TaskType(name: "http", summary: "makes one HTTP request", schema: HTTPArguments.schema) {
     value throws(TaskFailure) in
     let arguments = try HTTPArguments(value)
+    if let download = Download.prepare(arguments) { return download }
     return PreparedTask(
       isRepeatable: arguments.isRepeatable, boundsDepth: true, waitsForPlace: true, authority: arguments.host
     ) {
@@ -59,13 +60,17 @@ enum HTTPTask {
     return Result { () throws(TaskFailure) in try value(response, arguments, text: text, json: json) }
   }
 
-  /// An answer whose status is one of the expected.
+  /// A response with an expected status.
+  ///
+  /// - Parameter configure: called with each transfer before it starts.
   static func response(
-    _ arguments: HTTPArguments, _ context: TaskContext, body: HTTPClientRequest.BodyUse? = nil
+    _ arguments: HTTPArguments, _ context: TaskContext, body: HTTPClientRequest.BodyUse? = nil,
+    configure: (HTTPTransfer) -> Void = { _ in }
   ) async throws -> HTTPClientResponse {
     let response: HTTPClientResponse
     var request = arguments.request
     if let body { request.bodyUse = body }
+    request.isError = { [expected = arguments.expected] in !expected.contains($0) }
     request.isIdempotent = context.run.shared.saysRepeatable
     // What an answer sets that points on is sent where it points: consent and login pages count on that.
     request.cookies = request.cookies ?? CookieJar()
@@ -84,6 +89,7 @@ enum HTTPTask {
       }
       pass?.isWithdrawn = false
       transfer = context.runner.client.transfer(for: request, observer: attempt)
+      configure(transfer)
       await context.runner.client.run(transfer)
     } while pass?.isWithdrawn == true && context.cancellation == nil
     do { response = try transfer.takeResponse() } catch { throw failure(error, arguments, context) }

@@ -39,6 +39,8 @@ package struct PreparedTask: Sendable {
   package let authority: String?
   /// Whether `run` keeps its value within `Limits.valueDepth`, so that the node need not scan it.
   package let boundsDepth: Bool
+  /// Replaces the type's default timeout.
+  var timeout: Duration?
   /// One attempt, on the loop of its context. Its value is one JSON value.
   package let run: @Sendable (TaskContext) async throws -> JSONValue
 

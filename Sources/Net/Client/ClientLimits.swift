@@ -96,4 +96,6 @@ package enum ClientLimits {
   static let curlIdleDivisor = 8
   /// libcurl reuses no older connection, so that it follows a changed address.
   static let curlConnectionSeconds = 120
+  /// What is kept of the body of an error response.
+  static let sampledBytes = 4 << 10
 }

@@ -1,3 +1,4 @@
+package import Clockwork
 package import HTTP
 
 /// One request, and how long, how much and by what way it may take.
@@ -25,6 +26,8 @@ package struct HTTPClientRequest: Sendable {
     case counted
     /// Nobody wants it: the answer may end behind its head.
     case dropped
+    /// The first `ClientLimits.sampledBytes` are kept, and the rest is dropped.
+    case sampled
   }
 
   package struct Credentials: Hashable, Sendable {
@@ -53,6 +56,10 @@ package struct HTTPClientRequest: Sendable {
   /// limit for a streamed answer.
   package var maxBodyBytes: Int?
   package var bodyUse = BodyUse.kept
+  /// The body of a response with such a status is sampled, whatever `bodyUse` says.
+  package var isError: (@Sendable (_ status: Int) -> Bool)?
+  /// The connection is set up at once, and the request is written no earlier than this.
+  package var notBefore: Instant?
   /// `http://`, `https://`, `socks4a://` or `socks5h://` and `host:port`; nil: none, whatever the environment says.
   package var proxy: String?
   package var verifiesTLS = true

@@ -30,13 +30,13 @@ final class ResponseBody {
 
   var wantsMore: Bool { transfer.isActive && !isSatisfied }
   /// If so, a connection that breaks within the body loses nothing.
-  var isDropped: Bool { use == .dropped }
+  var isDropped: Bool { use == .dropped || use == .sampled }
 
   private var limit: Int { transfer.request.maxBodyBytes ?? (stream == nil ? ClientLimits.collectedBytes : .max) }
 
   /// - Parameter isDecoded: whether the engine decompresses the body itself.
   func begin(_ head: borrowing HTTPClientResponse.Head, length: Int?, isDecoded: Bool) {
-    guard !isDropped else {
+    guard use != .dropped else {
       // Reading a short body is cheaper than a new connection.
       isSatisfied = length ?? 0 > ClientLimits.drainedBytes
       return
@@ -58,7 +58,7 @@ final class ResponseBody {
     case .foreign:
       // Only libcurl gets here: it has to know beforehand, whereas the HTTP/1.1 engine relays such a response.
       transfer.hop?.route.target.recordForeignEncoding(at: transfer.client.loop.now)
-      transfer.fail(.protocolError, "it used a content encoding that was not requested; the next request accepts it")
+      failToDecode("it used a content encoding that was not requested; the next request accepts it")
     }
   }
 
@@ -115,14 +115,22 @@ final class ResponseBody {
       hasBacklog = try !step { deliver($0) && (ignoringPause || !transfer.isPaused) } && wantsMore
     } catch {
       hasBacklog = false
-      transfer.fail(.protocolError, "\(error)")
+      failToDecode("\(error)")
     }
+  }
+
+  /// The status of an error matters more than its text.
+  private func failToDecode(_ cause: String) {
+    if use == .sampled { isSatisfied = true } else { transfer.fail(.protocolError, cause) }
   }
 
   private func deliver(_ bytes: UnsafeRawBufferPointer) -> Bool {
     byteCount += bytes.count
     switch use {
     case .dropped: isSatisfied = byteCount > ClientLimits.drainedBytes
+    case .sampled:
+      collected += bytes.prefix(ClientLimits.sampledBytes - collected.count)
+      isSatisfied = byteCount > ClientLimits.drainedBytes
     case .counted: break
     case .kept where byteCount > limit: failAsTooLarge()
     case .kept: if let stream { stream(Array(bytes)) } else { collect(bytes) }

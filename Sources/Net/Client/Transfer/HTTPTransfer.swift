@@ -40,6 +40,13 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   // MARK: For the owner
 
+  /// Called with the final head of an awaited transfer, unless `isError` holds for it. If it returns a closure, that
+  /// receives the body instead of the response. Both may pause or cancel the transfer.
+  package var consumer: ((HTTPClientResponse.Head) -> (([UInt8]) -> Void)?)?
+
+  /// If so, a server may have acted on the request, whatever the final status is.
+  package var wasRedirected: Bool { followUps.redirects > 0 }
+
   /// Closes its connection, or resets its HTTP/2 stream. `onEnd` is called with the code `cancelled` before this
   /// returns; from within `onHead` and `onBody`, right after they return.
   package func cancel() {
@@ -141,9 +148,10 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     request.cookies?.take(head.headers, from: hop.route.cookiePlace(request.url))
     if head.status >= 300 { followUps.inspect(head, of: request) }
     let callbacks: TransferOwner.Callbacks? = if case .streaming(let callbacks) = owner { callbacks } else { nil }
-    let body = ResponseBody(of: self, use: followUps.isPending ? .dropped : request.bodyUse, stream: callbacks?.onBody)
-    self.body = body
+    let use = followUps.isPending ? .dropped : request.isError?(head.status) == true ? .sampled : request.bodyUse
     if !followUps.isPending { self.head = head }
+    let body = ResponseBody(of: self, use: use, stream: callbacks?.onBody ?? (use == .kept ? consumer?(head) : nil))
+    self.body = body
     body.begin(head, length: length, isDecoded: isDecoded)
     if machine.isActive, !followUps.isPending { callbacks?.onHead(head) }
     return body.wantsMore
@@ -212,9 +220,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     case .requestAdmission: requestAdmission(currentHop)
     case .requestSlot: requestSlot(currentHop)
     case .requestConnection: requestConnection(currentHop)
-    case .requestStart:
-      let hop = currentHop
-      handle(!hop.isGated || hop.clearToSend { self.handle(.startGranted) } ? .startGranted : .blocked)
+    case .requestStart: requestStart(currentHop)
     case .send: send(currentHop)
     case .fail(.notIdempotent): fail(.closed, TransferFailure.notResent(request.method))
     case .fail(.newConnectionClosed): fail(.closed, TransferFailure.closedBeforeResponse(lossReason))
@@ -275,6 +281,14 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     hop.holder = .poolQueue(pool)
     pool.acquire(for: self)
     if machine.phase == .awaitingConnection { handle(.blocked) }
+  }
+
+  private func requestStart(_ hop: Hop) {
+    if let time = request.notBefore, time > MonotonicClock.now {
+      hop.startTimer = client.loop.schedule(at: time) { self.requestStart(hop) }
+      return handle(.blocked)
+    }
+    handle(!hop.isGated || hop.clearToSend { self.handle(.startGranted) } ? .startGranted : .blocked)
   }
 
   private func send(_ hop: Hop) {
@@ -351,7 +365,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   private func end(_ outcome: TransferOwner.Outcome) {
     guard machine.phase != .ended else { return }
     handle(.end)
-    observer = nil
+    (observer, consumer) = (nil, nil)
     timer.take()?.handle.cancel()
     client.deferredTimers.remove(self)
     let hop = hop.take()

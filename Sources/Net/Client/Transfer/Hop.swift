@@ -26,6 +26,8 @@ final class Hop {
   @exclusivity(unchecked) var holder = Holder.none
   @exclusivity(unchecked) var hasSlot = false
   @exclusivity(unchecked) private var permit: (any RequestPermit)?
+  /// Set while it waits for its request's `notBefore`.
+  var startTimer: LoopTimer?
   private var sentAt: Instant?
   private var outcome: HopOutcome?
 
@@ -85,6 +87,7 @@ final class Hop {
 
   /// The gate learns the outcome before the slot is freed, so that a `Retry-After` applies to the next request.
   func release(in client: HTTPClient, failure: HTTPClientError.Code? = nil) {
+    startTimer.take()?.cancel()
     if let permit = permit.take() {
       let fallback: HopOutcome =
         switch failure {
