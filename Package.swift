@@ -80,7 +80,10 @@ let package = Package(
     target("Role", ["Clockwork", "JSON", "HTTP", "TLS", "Loop", "Net", "Flags", "Gossip"]),
     target(
       "Ignareo",
-      ["Clockwork", "JSON", "Flow", "HTTP", "Messages", "Gate", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role"]),
+      [
+        "Clockwork", "JSON", "Flow", "HTTP", "Messages", "Gate", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role",
+        "CLinux", "COpenSSL",
+      ]),
     target(
       "Coordinator",
       [

@@ -9,10 +9,12 @@
 #include <spawn.h>
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
+#include <sys/file.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/xattr.h>
 #include <unistd.h>
 
 // prctl is variadic, which Swift cannot call. Names the calling thread, 15 bytes at most.
@@ -58,6 +60,17 @@ static inline int shim_limit_locks(pid_t process, unsigned long number) {
 
 // Hidden, too: waits until all that was written to the file system of `descriptor` is on its disk.
 extern int syncfs(int descriptor);
+
+// Hidden, too. Fails with EEXIST instead of replacing a file, and with EINVAL on a file system that cannot, like NFS.
+static inline int shim_rename_exclusive(int from, const char *old_name, int to, const char *new_name) {
+  return (int)syscall(SYS_renameat2, from, old_name, to, new_name, 1 /* RENAME_NOREPLACE */);
+}
+
+// Hidden, too. Starts writing a range of a file to its disk, and does not wait for that.
+extern int sync_file_range(int descriptor, __off64_t offset, __off64_t count, unsigned int flags);
+static inline void shim_start_writeback(int descriptor, long offset, long count) {
+  sync_file_range(descriptor, offset, count, 2 /* SYNC_FILE_RANGE_WRITE */);
+}
 
 // Only newer C libraries have a name for it. Readable once the process has ended; closed on exec.
 static inline int shim_pidfd_open(pid_t pid) { return (int)syscall(SYS_pidfd_open, pid, 0); }

@@ -43,6 +43,11 @@ extension HTTPArguments {
         "what the value holds beside url and http_version; without body it takes less room",
         #"["status","headers","json"]"#
       )
+    case .save:
+      (
+        "streams the body to a file in a node's store; a path that ends in / takes the name from the URL",
+        #"{"store":"images","path":"cats/"}"#
+      )
     }
   }
 }

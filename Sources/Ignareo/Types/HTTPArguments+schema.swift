@@ -13,6 +13,7 @@ extension HTTPArguments {
     schema.member("required", [Name.url.rawValue])
     schema.member("additionalProperties", false)
     schema.array("allOf") { rules in
+      rules.raw(bodyLimit.utf8)
       let bodies = RequestContent.names
       for (place, first) in bodies.enumerated() {
         for second in bodies[(place + 1)...] where RequestContent.exclude(first, second) {
@@ -49,7 +50,7 @@ extension HTTPArguments {
     case .timeout: #"{"type":["number","null"],"exclusiveMinimum":0,"maximum":2592000}"#
     case .followRedirects, .verifyTLS: #"{"type":["boolean","null"],"default":true}"#
     case .maxRedirects: #"{"type":["integer","null"],"minimum":0,"maximum":100,"default":10}"#
-    case .maxBodyBytes: #"{"type":["integer","null"],"minimum":0,"maximum":67108864,"default":1048576}"#
+    case .maxBodyBytes: #"{"type":["integer","null"],"minimum":0,"default":1048576}"#
     case .proxy: #"{"type":["string","null"]}"#
     case .authorities, .clientCertificate:
       #"{"type":["string","null"],"pattern":"-----BEGIN "}"#
@@ -59,8 +60,16 @@ extension HTTPArguments {
     case .want:
       #"{"type":["array","null"],"items":{"enum":["status","headers","body","json","bytes","timing"]},"#
         + #""default":["status","body"]}"#
+    case .save:
+      #"{"type":["object","null"],"properties":{"store":{"type":"string"},"path":{"type":["string","null"]}},"#
+        + #""required":["store"],"additionalProperties":false}"#
     }
   }
+
+  /// Only a download may be larger than what a node holds in memory.
+  private static let bodyLimit =
+    #"{"anyOf":[{"required":["save"],"properties":{"save":{"type":"object"}}},"#
+    + #"{"properties":{"max_body_bytes":{"maximum":\#(Limits.bodyBytes)}}}]}"#
 
   private static let pairs =
     #"{"type":["object","null"],"additionalProperties":{"type":["string","number","boolean","null","array"],"#

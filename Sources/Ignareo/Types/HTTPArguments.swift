@@ -19,7 +19,7 @@ struct HTTPArguments: Sendable {
     case clientCertificate = "client_cert"
     case httpVersion = "http_version"
     case expectStatus = "expect_status"
-    case want
+    case want, save
   }
 
   enum Want: String, CaseIterable, Sendable { case status, headers, body, json, bytes, timing }
@@ -29,6 +29,7 @@ struct HTTPArguments: Sendable {
   let host: String
   private(set) var expected = ExpectedStatus.belowErrors
   private(set) var wants: Set<Want> = [.status, .body]
+  private(set) var save: SaveArgument?
 
   var isRepeatable: Bool { HTTPMethod.isIdempotent(request.method) }
 
@@ -38,25 +39,31 @@ struct HTTPArguments: Sendable {
     return wants.contains(.bytes) ? .counted : .dropped
   }
 
-  static let names = Name.allCases.map(\.rawValue)
+  /// Those of a request in a flow, which cannot save a file.
+  static let names = allNames.filter { $0 != Name.save.rawValue }
+  private static let allNames = Name.allCases.map(\.rawValue)
 
   init(_ value: JSONValue) throws(TaskFailure) {
     let members = try Argument(value).members()
     guard let url = members.last(where: { $0.name == Name.url.rawValue })?.argument else {
       // `ulr` says more than that there is none.
-      for (name, argument) in members where Name(rawValue: name) == nil { throw argument.unknown(among: Self.names) }
+      for (name, argument) in members where Name(rawValue: name) == nil { throw argument.unknown(among: Self.allNames) }
       throw TaskFailure(.badArguments, "/url is missing", pointer: "/url")
     }
     let target = try URLTarget(url)
     host = target.host
     request = HTTPClientRequest(target.url)
-    request.maxBodyBytes = 1 << 20
+    // Read first, because it changes the default and the range of `max_body_bytes`.
+    if let argument = members.first(where: { $0.name == Name.save.rawValue })?.argument, !argument.value.isNull {
+      save = try SaveArgument(argument)
+    }
+    request.maxBodyBytes = save == nil ? 1 << 20 : nil
     // The attempt's own limit ends it, unless the arguments say otherwise.
     request.timeout = nil
     var content = RequestContent()
     var auth: Argument?
     for (name, argument) in members {
-      guard let name = Name(rawValue: name) else { throw argument.unknown(among: Self.names) }
+      guard let name = Name(rawValue: name) else { throw argument.unknown(among: Self.allNames) }
       // Null means "not given", but for `json`, whose value it may be.
       if argument.value.isNull, name != .json { continue }
       if name == .auth { auth = argument }
@@ -65,6 +72,18 @@ struct HTTPArguments: Sendable {
     try content.write(into: &request)
     if let auth { try Authorization.read(auth, into: &request) }
     request.acceptsCompression = request.headers.takePackedAnswers
+    if save != nil { try configureDownload() }
+  }
+
+  private mutating func configureDownload() throws(TaskFailure) {
+    guard request.method != "HEAD" else {
+      throw TaskFailure(.badArguments, "/save needs a response body, which HEAD does not have", pointer: "/save")
+    }
+    // A file has the server's exact bytes, and ranges count those.
+    request.headers.remove("accept-encoding")
+    request.headers.add("Accept-Encoding", "identity")
+    (request.acceptsCompression, request.idleTimeout) = (false, StoreLimits.idleTimeout)
+    wants = wants.intersection([.headers, .timing]).union([.status])
   }
 
   private mutating func take(
@@ -73,6 +92,7 @@ struct HTTPArguments: Sendable {
     switch name {
     // Read behind the header fields, which may speak of the same.
     case .url, .auth: break
+    case .save: break
     case .method: request.method = try HTTPFields.method(argument)
     case .query: request.url = URLTarget.adding(try FormBody.pairs(argument, isQuery: true), to: request.url)
     case .headers: try HTTPFields.read(argument, into: &request.headers)
@@ -80,7 +100,7 @@ struct HTTPArguments: Sendable {
     case .timeout: request.timeout = try argument.seconds(upTo: Limits.longestTimeout)
     case .followRedirects: request.followsRedirects = try argument.bool()
     case .maxRedirects: request.maxRedirects = try argument.integer(in: 0...100)
-    case .maxBodyBytes: request.maxBodyBytes = try argument.integer(in: 0...Limits.bodyBytes)
+    case .maxBodyBytes: request.maxBodyBytes = try argument.integer(in: 0...(save == nil ? Limits.bodyBytes : .max))
     case .proxy: request.proxy = try URLTarget.proxy(argument)
     case .verifyTLS: request.verifiesTLS = try argument.bool()
     case .authorities: request.authorities = try PEMText.authorities(argument)

@@ -1,0 +1,94 @@
+internal import Glibc
+internal import Loop
+
+/// A store in a directory of the node. Two threads do its I/O and hashing, however many downloads there are.
+final class DirectoryStore: Store {
+  private let root: String
+  private let area: StagingArea
+  /// Separate from the commit thread, so that large files keep streaming during a sync.
+  private let writer: SideThread
+  private let committer: GroupCommit
+
+  init(_ location: String) throws(StoreSetupError) {
+    root = try Self.create(location)
+    area = StagingArea(in: root)
+    writer = try .forStore("store-write")
+    committer = try GroupCommit(root: root, area: area)
+  }
+
+  func destination(for target: SaveTarget, _ context: TaskContext) -> any Destination {
+    FileDestination(store: self, staged: StagedFile(target, in: area), loop: context.runner.loop)
+  }
+
+  /// Like `mkdir -p`.
+  ///
+  /// - Returns: its absolute path.
+  private static func create(_ location: String) throws(StoreSetupError) -> String {
+    let bytes = Array((location + "/").utf8)
+    var failure: Int32?
+    for end in bytes.indices.dropFirst() where bytes[end] == UInt8(ascii: "/") {
+      let parent = String(decoding: bytes[..<end], as: UTF8.self)
+      if mkdir(parent, 0o777) != 0, errno != EEXIST { failure = failure ?? errno }
+    }
+    guard let resolved = realpath(location + "/", nil) else {
+      throw StoreSetupError("cannot use \(location) as a directory: \(FileError(code: failure ?? errno).text)")
+    }
+    defer { free(resolved) }
+    return String(cString: resolved)
+  }
+
+  private func translatingErrors<Value>(_ body: () async throws -> Value) async throws -> Value {
+    do { return try await body() } catch let error as FileError {
+      let cause = "cannot write to \(root): \(error.text)"
+      switch error.code {
+      case ENOSPC, EDQUOT: throw TaskFailure.storeFault("\(cause); free some disk space")
+      case EROFS, EACCES, EPERM, ENOTDIR: throw TaskFailure.storeFault("\(cause); make it a writable directory")
+      case ENODEV: throw TaskFailure.storeFault("\(cause); create or mount the directory")
+      case EFBIG: throw TaskFailure(.tooLarge, cause)
+      default: throw TaskFailure(.internal, cause)
+      }
+    }
+  }
+
+  private final class FileDestination: Destination {
+    private let store: DirectoryStore
+    private let staged: StagedFile
+    private let loop: EventLoop
+
+    init(store: DirectoryStore, staged: StagedFile, loop: EventLoop) {
+      (self.store, self.staged, self.loop) = (store, staged, loop)
+    }
+
+    func recover(isRetry: Bool) async throws -> (version: RemoteVersion, offset: Int)? {
+      // An earlier attempt may have run in another process that shares the directory.
+      guard isRetry || staged.mayHavePartial, let partial = try await onWriter({ try $0.recover() }) else { return nil }
+      while staged.size < partial.offset {
+        try Task.checkCancellation()
+        try await onWriter { try $0.rehash(upTo: partial.offset) }
+      }
+      return partial
+    }
+
+    func begin(_ version: RemoteVersion) { staged.begin(version) }
+
+    func write(_ block: [UInt8]) async throws { try await onWriter { try $0.append(block) } }
+
+    func publish(_ tail: [UInt8]) async throws -> SavedFile {
+      try await store.translatingErrors { try await store.committer.commit(staged, tail: tail) }
+    }
+
+    func abandon(keepingPartial: Bool) async {
+      guard staged.isOpen else { return }
+      await store.writer.run(on: loop) { [store, staged] in
+        staged.close(keepingPartial: keepingPartial)
+        store.area.tidy()
+      }
+    }
+
+    private func onWriter<Value: Sendable>(
+      _ body: @escaping @Sendable (StagedFile) throws -> Value
+    ) async throws -> Value {
+      try await store.translatingErrors { try await store.writer.perform(on: loop) { [staged] in try body(staged) } }
+    }
+  }
+}

@@ -1,0 +1,83 @@
+internal import Loop
+
+/// A weighted semaphore that tasks on any loop share. It serves them in order, so large requests do not starve.
+final class FairSemaphore: Sendable {
+  private struct Waiter {
+    let amount: Int
+    let continuation: UnsafeContinuation<Void, any Error>
+  }
+
+  private struct State {
+    var available: Int
+    /// Tickets are served in order. One that is missing from `waiters` was cancelled.
+    var tickets = 0..<0
+    var waiters: [Int: Waiter] = [:]
+  }
+
+  private let capacity: Int
+  private let state: Lock<State>
+
+  init(_ capacity: Int) { (self.capacity, state) = (capacity, Lock(State(available: capacity))) }
+
+  /// Held until its last reference is dropped.
+  final class Share: Sendable {
+    private let semaphore: FairSemaphore
+    private let amount: Int
+
+    fileprivate init(_ amount: Int, of semaphore: FairSemaphore) { (self.amount, self.semaphore) = (amount, semaphore) }
+
+    deinit { semaphore.update { $0.available += amount } }
+  }
+
+  /// Nil if the caller would have to wait.
+  func acquireNow(_ amount: Int) -> Share? {
+    let isGranted = state.withLock { state in
+      guard state.waiters.isEmpty, state.available >= amount else { return false }
+      state.available -= amount
+      return true
+    }
+    return isGranted ? Share(amount, of: self) : nil
+  }
+
+  /// The wait ends with the caller's attempt at the latest. More than the capacity counts as all of it.
+  func acquire(_ amount: Int) async throws -> Share {
+    let amount = min(amount, capacity)
+    if let share = acquireNow(amount) { return share }
+    let ticket = Lock<Int?>(nil)
+    try await withTaskCancellationHandler {
+      try await withUnsafeThrowingContinuation { (continuation: UnsafeContinuation<Void, any Error>) in
+        var isCancelled = false
+        update { state in
+          // Checked under the lock, so that a later cancellation finds the waiter.
+          isCancelled = Task.isCancelled
+          guard !isCancelled else { return }
+          let number = state.tickets.upperBound
+          ticket.withLock { $0 = number }
+          state.tickets = state.tickets.lowerBound..<number + 1
+          state.waiters[number] = Waiter(amount: amount, continuation: continuation)
+        }
+        if isCancelled { continuation.resume(throwing: CancellationError()) }
+      }
+    } onCancel: {
+      var waiter: Waiter?
+      update { state in waiter = ticket.withLock { $0 }.flatMap { state.waiters.removeValue(forKey: $0) } }
+      waiter?.continuation.resume(throwing: CancellationError())
+    }
+    return Share(amount, of: self)
+  }
+
+  /// Applies a change, then resumes the waiters that fit.
+  private func update(_ change: (inout State) -> Void) {
+    var granted: [Waiter] = []
+    state.withLock { state in
+      change(&state)
+      while let ticket = state.tickets.first, state.waiters[ticket]?.amount ?? 0 <= state.available {
+        state.tickets.removeFirst()
+        guard let waiter = state.waiters.removeValue(forKey: ticket) else { continue }
+        state.available -= waiter.amount
+        granted.append(waiter)
+      }
+    }
+    for waiter in granted { waiter.continuation.resume() }
+  }
+}

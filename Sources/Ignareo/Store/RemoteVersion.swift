@@ -1,0 +1,47 @@
+internal import HTTP
+
+/// One version of a remote file, as far as its response headers identify it (RFC 9110, sections 8.8 and 13.1.5).
+struct RemoteVersion: Sendable, Equatable {
+  /// A strong ETag or a strong date. Without one, a download cannot resume.
+  let validator: String?
+  /// Of the whole file.
+  let length: Int?
+
+  /// Whether a 206 response continues this version at `offset`. Some servers ignore `If-Range`.
+  func isContinued(by headers: HTTPHeaders, at offset: Int) -> Bool {
+    guard let validator, let range = ContentRange(headers), range.first == offset else { return false }
+    guard length == nil || range.total == length else { return false }
+    if validator.hasPrefix("\"") { return headers["etag"] == validator }
+    // A response to `If-Range` may omit the date.
+    return headers["last-modified"] ?? validator == validator
+  }
+}
+
+extension RemoteVersion {
+  init(_ headers: HTTPHeaders, isPartial: Bool) {
+    let announced = headers.contains("transfer-encoding") ? nil : headers["content-length"].flatMap { Int($0) }
+    self.init(validator: Self.validator(headers), length: isPartial ? ContentRange(headers)?.total : announced)
+  }
+
+  private static func validator(_ headers: HTTPHeaders) -> String? {
+    if let tag = headers["etag"], tag.hasPrefix("\"") || tag.hasPrefix("W/") { return tag.hasPrefix("W/") ? nil : tag }
+    guard let modified = headers["last-modified"], let seconds = HTTPDate.unixSeconds(modified) else { return nil }
+    // A file that was modified in the second of the response can change again under the same date.
+    return headers["date"].flatMap(HTTPDate.unixSeconds) ?? .max > seconds ? modified : nil
+  }
+}
+
+/// `Content-Range: bytes FIRST-LAST/TOTAL`. A range of an unknown total is useless: nothing shows where the file ends.
+struct ContentRange: Equatable {
+  let first: Int
+  let total: Int
+
+  init?(_ headers: HTTPHeaders) {
+    guard let text = headers["content-range"]?.lowercased(), text.hasPrefix("bytes ") else { return nil }
+    let numbers = text.dropFirst(6).split(omittingEmptySubsequences: false) { $0 == "-" || $0 == "/" }.map { Int($0) }
+    guard numbers.count == 3, let first = numbers[0], let last = numbers[1], let total = numbers[2],
+      first <= last, last < total
+    else { return nil }
+    (self.first, self.total) = (first, total)
+  }
+}

@@ -1,0 +1,89 @@
+internal import HTTP
+internal import Loop
+internal import Net
+
+/// Sends a store's requests from one loop, retries transient errors with backoff, and explains the others.
+struct S3Client: Sendable {
+  /// With 200, S3 reports an error that happened after it sent the status.
+  private static let transientStatuses: Set = [200, 408, 429, 500, 502, 503, 504]
+  private static let transientCodes: Set = ["SlowDown", "InternalError", "RequestTimeout", "BadDigest"]
+  private static let credentialCodes: Set = [
+    "InvalidAccessKeyId", "SignatureDoesNotMatch", "ExpiredToken", "InvalidToken", "TokenRefreshRequired",
+  ]
+
+  let store: S3Store
+  let runner: LoopRunner
+
+  /// - Parameters:
+  ///   - tolerated: error statuses that the caller handles.
+  ///   - element: a successful response without this XML element was cut off, and is retried.
+  func send(
+    _ request: S3Store.Request, tolerating tolerated: Set<Int> = [], requiring element: String? = nil
+  ) async throws -> HTTPClientResponse {
+    var hasReloaded = false
+    var tries = 0
+    while true {
+      tries += 1
+      let (signed, region) = store.signed(request)
+      let failure: TaskFailure
+      do throws(HTTPClientError) {
+        let response = try await store.transport.fetch(signed).get()
+        let document = S3Document(response.body)
+        let code = document.errorCode
+        if response.status / 100 == 2, code == nil, element.map({ document[$0] != nil }) ?? true { return response }
+        let actual = response.headers["x-amz-bucket-region"] ?? document["Region"] ?? region
+        if tries < StoreLimits.s3Tries, store.adopt(region: actual, insteadOf: region) { continue }
+        if tolerated.contains(response.status), code != "NoSuchBucket" { return response }
+        failure = self.failure(status: response.status, code: code ?? "", request)
+        if failure.pausesBatch, !exchange(&hasReloaded, with: true) {
+          await store.thread.run(on: runner.loop) { store.reloadCredentials() }
+          continue
+        }
+      } catch {
+        try Task.checkCancellation()
+        try await backOff(after: tries, orThrow: self.failure(error))
+        continue
+      }
+      guard failure.isRetryable, !failure.pausesBatch else { throw failure }
+      try await backOff(after: tries, orThrow: failure)
+    }
+  }
+
+  /// One try that also works in a cancelled task, and whose outcome does not matter.
+  func sendLast(_ request: S3Store.Request) async {
+    var signed = store.signed(request).request
+    signed.timeout = StoreLimits.abortTimeout
+    await runner.loop.start { [signed] _ in _ = await store.transport.fetch(signed) }.value
+  }
+
+  private func backOff(after tries: Int, orThrow failure: TaskFailure) async throws {
+    guard tries < StoreLimits.s3Tries else { throw failure }
+    try await runner.loop.sleep(for: StoreLimits.s3Backoff.pause(afterFailures: tries, using: &runner.generator))
+  }
+
+  private func failure(_ error: HTTPClientError) -> TaskFailure {
+    let cause = "cannot write to \(store.location): \(error.message)"
+    guard error.code == .dns || error.code == .connect || error.code == .tls else {
+      return TaskFailure(.internal, cause)
+    }
+    return .storeFault("\(cause); check AWS_ENDPOINT_URL, AWS_REGION and AWS_CA_BUNDLE on the node")
+  }
+
+  private func failure(status: Int, code: String, _ request: S3Store.Request) -> TaskFailure {
+    let cause =
+      "cannot write '\(request.key)' to \(store.location): S3 responded \(status)\(code.isEmpty ? "" : " ")\(code)"
+    let fix: String? =
+      switch (status, code) {
+      case (_, "NoSuchBucket"): "create the bucket"
+      case (_, "RequestTimeTooSkewed"): "set the node's clock"
+      case _ where status == 507 || code.contains("Quota"): "free some space in the bucket"
+      case _ where status == 401 || status == 403 || Self.credentialCodes.contains(code):
+        "check the node's AWS credentials, and that they allow s3:PutObject and s3:GetObject"
+      case (300..<400, _), (_, "AuthorizationHeaderMalformed"): "check AWS_REGION and AWS_ENDPOINT_URL on the node"
+      default: nil
+      }
+    if let fix { return .storeFault("\(cause); \(fix)") }
+    let isTransient = Self.transientStatuses.contains(status) || Self.transientCodes.contains(code)
+    return TaskFailure(.internal, cause, isRetryable: isTransient)
+  }
+}

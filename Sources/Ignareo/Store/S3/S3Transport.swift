@@ -1,0 +1,29 @@
+internal import Loop
+internal import Net
+
+/// The HTTP client of all S3 stores, on a loop of its own. It lasts as long as the process.
+///
+/// Uploads cannot share the tasks' connection limits: paused downloads that wait for an upload could hold them all.
+/// Guarded by: the thread of its loop.
+final class S3Transport: @unchecked Sendable {
+  static let shared = Result { () throws(StoreSetupError) in try S3Transport() }
+
+  private let loop: EventLoop
+  private lazy var client = {
+    var configuration = HTTPClientConfiguration()
+    configuration.maxConnectionsPerHost = StoreLimits.s3Connections
+    return HTTPClient(loop: loop, configuration: configuration)
+  }()
+
+  private init() throws(StoreSetupError) {
+    do { loop = try EventLoop.start(name: "store-s3") } catch { throw StoreSetupError("\(error)") }
+  }
+
+  /// Call it from any loop.
+  func fetch(_ request: HTTPClientRequest) async -> Result<HTTPClientResponse, HTTPClientError> {
+    let task = loop.spawn { [self] () async -> Result<HTTPClientResponse, HTTPClientError> in
+      do throws(HTTPClientError) { return .success(try await client.fetch(request)) } catch { return .failure(error) }
+    }
+    return await withTaskCancellationHandler(operation: { await task.value }, onCancel: { task.cancel() })
+  }
+}

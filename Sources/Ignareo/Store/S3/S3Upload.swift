@@ -1,0 +1,111 @@
+internal import Loop
+internal import Net
+
+/// The destination of one download in S3: a single PUT if the file fits one part, and a multipart upload otherwise.
+///
+/// A part stays in memory until S3 has accepted it, so an error of S3 never repeats the download.
+/// Guarded by: the loop's thread; `digest` is lent to the store's thread while the loop waits for it.
+final class S3Upload: Destination, @unchecked Sendable {
+  /// A multipart upload is tied to its key, so it must start over if another writer gets there first.
+  struct KeyWasTaken: Error, CustomStringConvertible {
+    var description: String { "another writer took the object's key during the upload" }
+  }
+
+  private static let memory = FairSemaphore(StoreLimits.partMemoryBytes)
+
+  private let target: SaveTarget
+  private let client: S3Client
+  /// Set from `begin` until the first write.
+  private var newVersion: RemoteVersion?
+  private var length: Int?
+  private var size = 0
+  private var digest = Digest()
+  private var buffer: [UInt8] = []
+  private var share: FairSemaphore.Share?
+  private var multipart: MultipartUpload?
+
+  init(_ target: SaveTarget, _ client: S3Client) { (self.target, self.client) = (target, client) }
+
+  /// All parts but the last are equally large, which R2 requires.
+  private var partBytes: Int { max(StoreLimits.partBytes, (length ?? 0) / StoreLimits.parts + 1) }
+
+  /// The SHA-256 of parts that are already in S3 cannot be continued, so a new attempt starts over.
+  func recover(isRetry: Bool) async throws -> (version: RemoteVersion, offset: Int)? { nil }
+
+  func begin(_ version: RemoteVersion) { newVersion = version }
+
+  func write(_ block: [UInt8]) async throws {
+    try await restartIfNeeded()
+    var rest = block[...]
+    while !rest.isEmpty {
+      if buffer.count == partBytes { try await sendPart() }
+      if share == nil {
+        // A whole part at once: downloads that each held a piece of one could wait for each other forever.
+        let bytes = min(partBytes, (length ?? .max) - size)
+        share = try await Self.memory.acquire(bytes)
+        buffer.reserveCapacity(bytes)
+      }
+      let piece = rest.prefix(partBytes - buffer.count)
+      buffer += piece
+      size += piece.count
+      rest = rest.dropFirst(piece.count)
+    }
+  }
+
+  func publish(_ tail: [UInt8]) async throws -> SavedFile {
+    try await restartIfNeeded()
+    if size == 0, tail.count <= partBytes { (buffer, size) = (tail, tail.count) } else { try await write(tail) }
+    let last = await takePart()
+    let sha256 = digest.finish()
+    try await multipart?.add(last)
+    let path = if let multipart { try await multipart.complete(sha256: sha256) } else { try await put(last, sha256) }
+    client.store.releaseClaims(of: target)
+    return SavedFile(path: path, bytes: size, sha256: sha256)
+  }
+
+  func abandon(keepingPartial: Bool) async {
+    (buffer, share) = ([], nil)
+    await multipart.take()?.abort()
+    client.store.releaseClaims(of: target)
+  }
+
+  private func restartIfNeeded() async throws {
+    guard let version = newVersion.take() else { return }
+    guard version.length ?? 0 <= StoreLimits.objectBytes else {
+      throw TaskFailure(.tooLarge, "a file for S3 may have at most \(StoreLimits.objectBytes) bytes")
+    }
+    await abandon(keepingPartial: false)
+    (length, size, digest) = (version.length, 0, Digest())
+  }
+
+  private func takePart() async -> S3Part {
+    let (bytes, share) = (exchange(&buffer, with: []), share.take())
+    return await client.store.thread.run(on: client.runner.loop) { [self] in
+      digest.update(bytes[...])
+      return S3Part(bytes: bytes, md5: Digest.md5(bytes), share: share)
+    }
+  }
+
+  private func sendPart() async throws {
+    if multipart == nil { multipart = try await MultipartUpload(target, length: length, client) }
+    try await multipart?.add(await takePart())
+  }
+
+  /// - Returns: the key of the object.
+  private func put(_ part: S3Part, _ sha256: String) async throws -> String {
+    defer { withExtendedLifetime(part) {} }
+    for _ in 0..<StoreLimits.keyRaces {
+      let key = try await S3Key.choose(for: target, client)
+      if key.occupant?.has(sha256: sha256, etag: part.md5.map(Digest.hex)) == true { return key.path }
+      guard let condition = key.condition else { throw target.conflict }
+      var request = part.request(key: key.path)
+      request.headers.merge(condition) { $1 }
+      (request.headers[S3Key.ownerHeader], request.headers[S3Key.sha256Header]) = (target.owner, sha256)
+      if try await client.send(request, tolerating: [409, 412]).status / 100 == 2 { return key.path }
+    }
+    throw TaskFailure(
+      .internal,
+      "cannot tell who owns '\(target.path.candidates[0])' in \(client.store.location): another writer keeps "
+        + "changing it, or the node's credentials lack s3:GetObject")
+  }
+}

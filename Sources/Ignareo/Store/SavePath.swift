@@ -1,0 +1,98 @@
+internal import HTTP
+
+/// A validated path inside a store.
+///
+/// It is split as bytes: as a `Character`, a slash before a combining mark would not be a separator.
+struct SavePath: Sendable {
+  struct Invalid: Error, Equatable {
+    let reason: String
+  }
+
+  /// Names that start with this hold the store's own state.
+  static let reservedPrefix = ".ignareo"
+  static let nameBytes = 255
+  /// The limit of an S3 key.
+  static let pathBytes = 1_024
+  private static let extensionBytes = 16
+  private static let slash = UInt8(ascii: "/")
+  private static let dot = UInt8(ascii: ".")
+
+  let directories: [String]
+  /// In order of preference. An explicit path has one; a derived name has fallbacks that are unique to the URL.
+  let names: [String]
+
+  var isDerived: Bool { names.count > 1 }
+  var candidates: [String] { names.map(path(of:)) }
+
+  func path(of name: String) -> String { directories.isEmpty ? name : (directories + [name]).joined(separator: "/") }
+
+  /// - Parameters:
+  ///   - path: if it is empty or ends in a slash, the name is derived from `url`.
+  ///   - owner: a hash of the request in hexadecimal.
+  init(_ path: String, url: String, owner: String) throws(Invalid) {
+    let bytes = Array(path.utf8)
+    guard bytes.first != Self.slash else { throw Invalid(reason: "must be relative to the store") }
+    guard !bytes.contains(where: Self.isControl) else { throw Invalid(reason: "must not contain control characters") }
+    let segments = bytes.split(separator: Self.slash, omittingEmptySubsequences: false)
+    for segment in segments { try Self.check(segment) }
+    directories = segments.dropLast().filter { !$0.isEmpty && $0 != [Self.dot] }.map(Self.text)
+    let name = segments.last ?? []
+    names = name.isEmpty || name == [Self.dot] ? Self.names(for: url, owner: owner) : [Self.text(name)]
+    let longest = directories.reduce(names.last?.utf8.count ?? 0) { $0 + $1.utf8.count + 1 }
+    guard longest <= Self.pathBytes else { throw Invalid(reason: "must not be longer than \(Self.pathBytes) bytes") }
+  }
+
+  private static func check(_ segment: ArraySlice<UInt8>) throws(Invalid) {
+    guard segment != [dot, dot] else { throw Invalid(reason: "must not contain '..', which could leave the store") }
+    guard segment.count <= nameBytes else { throw Invalid(reason: "has a name longer than \(nameBytes) bytes") }
+    guard segment.first != dot || !text(segment).lowercased().utf8.starts(with: reservedPrefix.utf8) else {
+      throw Invalid(reason: "has a name that starts with \(reservedPrefix), which is reserved")
+    }
+  }
+
+  // MARK: Derived names
+
+  private static func names(for url: String, owner: String) -> [String] {
+    let address = Array(url.utf8).prefix { $0 != UInt8(ascii: "#") }
+    let location = address.prefix { $0 != UInt8(ascii: "?") }
+    // The first two segments are the scheme and the authority.
+    let segment = location.split(separator: slash).dropFirst(2).last ?? []
+    let name = sanitized(PercentEncoding.decoded(segment, plusIsSpace: false))
+    let unique = [8, 32].map { suffixed(name.isEmpty ? Array("index".utf8) : name, owner.utf8.prefix($0)) }
+    // Other URLs almost surely share such a name, and which one gets it should not depend on timing.
+    let isAmbiguous = name.isEmpty || location.last == slash || location.count < address.count
+    return isAmbiguous || name.count > nameBytes ? unique : [text(name[...])] + unique
+  }
+
+  /// Valid UTF-8 that common file systems accept, and that is neither a hidden file nor a command-line option.
+  private static func sanitized(_ decoded: [UInt8]) -> [UInt8] {
+    var name = decoded.allSatisfy { $0 < 0x80 } ? decoded : Array(text(decoded[...]).utf8)
+    for index in name.indices where isControl(name[index]) || isUnportable(name[index]) {
+      name[index] = UInt8(ascii: "_")
+    }
+    while name.last == UInt8(ascii: " ") || name.last == dot { name.removeLast() }
+    if let first = name.first, ".-~ ".utf8.contains(first) { name[0] = UInt8(ascii: "_") }
+    return name
+  }
+
+  /// `cat.jpg` becomes `cat-SUFFIX.jpg`, shortened to fit.
+  private static func suffixed(_ name: [UInt8], _ suffix: some Collection<UInt8>) -> String {
+    let split = name.suffix(extensionBytes).lastIndex(of: dot) ?? name.count
+    let ending = [UInt8(ascii: "-")] + suffix + name[split...]
+    var end = min(split, nameBytes - ending.count)
+    // A cut before a continuation byte would split a character.
+    while end < split, name[end] & 0xC0 == 0x80 { end -= 1 }
+    return text(name[..<end] + ending)
+  }
+
+  private static func isControl(_ byte: UInt8) -> Bool { byte < 0x20 || byte == 0x7F }
+
+  private static func isUnportable(_ byte: UInt8) -> Bool {
+    switch Unicode.Scalar(byte) {
+    case "/", "\\", ":", "*", "?", "\"", "<", ">", "|": true
+    default: false
+    }
+  }
+
+  private static func text(_ bytes: ArraySlice<UInt8>) -> String { String(decoding: bytes, as: UTF8.self) }
+}

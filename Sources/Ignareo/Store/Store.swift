@@ -1,0 +1,75 @@
+internal import Loop
+
+/// A directory or a bucket that downloads are saved in.
+protocol Store: Sendable {
+  func destination(for target: SaveTarget, _ context: TaskContext) -> any Destination
+}
+
+/// Receives the bytes of one download. Call it on its loop, and one method at a time.
+protocol Destination: AnyObject, Sendable {
+  /// Adopts the partial file of an earlier attempt, if there is one.
+  ///
+  /// - Returns: its version, and how many bytes of that it has.
+  func recover(isRetry: Bool) async throws -> (version: RemoteVersion, offset: Int)?
+  /// The following bytes are the start of this version, and replace all earlier ones.
+  func begin(_ version: RemoteVersion)
+  func write(_ block: [UInt8]) async throws
+  /// Appends the last bytes, makes the file durable and gives it its name.
+  func publish(_ tail: [UInt8]) async throws -> SavedFile
+  /// Frees what an unpublished download holds.
+  func abandon(keepingPartial: Bool) async
+}
+
+/// Where a download goes, and on whose behalf.
+struct SaveTarget: Sendable {
+  let path: SavePath
+  /// Identifies the request across runs. It is a hash because URLs may hold secrets.
+  let owner: String
+
+  /// For an explicit path, or when every derived name is taken too.
+  var conflict: TaskFailure {
+    TaskFailure(
+      .assertion,
+      "the store already has a different '\(path.candidates[0])' that was not saved from this URL; "
+        + "choose another path, or remove it")
+  }
+}
+
+struct SavedFile: Sendable {
+  /// Relative to the store.
+  let path: String
+  let bytes: Int
+  let sha256: String
+}
+
+struct StoreSetupError: Error {
+  let message: String
+
+  init(_ message: String) { self.message = message }
+}
+
+extension SideThread {
+  static func forStore(_ name: String) throws(StoreSetupError) -> SideThread {
+    do { return try SideThread(name) } catch { throw StoreSetupError("\(error)") }
+  }
+
+  /// Like `run(on:_:)`, for work that may throw.
+  func perform<Value: Sendable>(
+    on loop: EventLoop, _ body: @escaping @Sendable () throws -> Value
+  ) async throws -> Value {
+    try await run(on: loop) { Result(catching: body) }.get()
+  }
+}
+
+extension TaskFailure {
+  /// A fault that affects every download, so the batch pauses until an operator has fixed it.
+  static func storeFault(_ message: String) -> TaskFailure {
+    var failure = TaskFailure(.internal, message)
+    failure.pausesBatch = true
+    return failure
+  }
+
+  static func badSavePath(_ why: String) -> TaskFailure {
+    TaskFailure(.badArguments, "/save/path \(why)", mayHaveTakenEffect: true, pointer: "/save/path")
+  }
+}
