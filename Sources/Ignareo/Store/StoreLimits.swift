@@ -5,7 +5,7 @@ enum StoreLimits {
   /// All downloads together. Beyond it, each one pauses until the store has taken its bytes.
   static let bufferedBytes = 24 << 20
   /// Downloads between their response head and their commit. Each may hold a file descriptor besides its connection.
-  static func activeDownloads(within openFiles: Int) -> Int { min(1_024, max(8, openFiles / 8)) }
+  static func activeDownloads(within openFiles: Int) -> Int { min(512, max(8, openFiles / 8)) }
   static let idleTimeout = Duration.seconds(60)
   /// Consecutive requests that may fail to get further than an earlier one, before the attempt fails.
   static let stalledResumes = 3

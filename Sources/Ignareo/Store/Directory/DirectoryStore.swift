@@ -10,6 +10,8 @@ final class DirectoryStore: Store {
   private let committer: GroupCommit
 
   init(_ location: String) throws(StoreSetupError) {
+    // A file over `ulimit -f` must fail its task with EFBIG, and not end the node.
+    signal(SIGXFSZ, SIG_IGN)
     root = try Self.create(location)
     area = StagingArea(in: root)
     writer = try .forStore("store-write")
