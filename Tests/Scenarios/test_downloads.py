@@ -85,8 +85,9 @@ def test_concurrent_downloads_share_a_memory_budget(node, site, store):
     assert node.peak_mib() < 150
 
 
-def test_downloads_wait_for_file_descriptors(start, site, store):
-    node = start(store, wrapper=["prlimit", "--nofile=200"])
+def test_downloads_beyond_the_limit_wait_and_resume(start, site, store):
+    # This allows 50 downloads to receive at once.
+    node = start(store, wrapper=["prlimit", "--nofile=400"])
     files = [File(LARGE[: 2 * MIB], cuts=[MIB]) for _ in range(120)]
     for result in node.save_all([site.add(f"/{number}", file) for number, file in enumerate(files)]):
         saved(result, files[0].body)
