@@ -48,7 +48,7 @@ enum FlowSchema {
         for verb in verbs { properties.member(verb, raw: url.utf8) }
         properties.member("as", raw: name.utf8)
         HTTPArguments.schema["properties"]?.forEachMember { name, field in
-          guard !(name == "url"), !(name == "method") else { return }
+          guard !(name == "url"), !(name == "method"), !(name == "save") else { return }
           properties.object(name.string) { either in
             either.array("anyOf") { array in
               array.value(field)

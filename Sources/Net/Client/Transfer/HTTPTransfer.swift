@@ -48,6 +48,9 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   /// How long after its `notBefore` the request was written.
   package private(set) var lateness: Duration?
 
+  /// If so, a server may have acted on the request, whatever the final status is.
+  package var wasRedirected: Bool { followUps.redirects > 0 }
+
   /// Closes its connection, or resets its HTTP/2 stream. `onEnd` is called with the code `cancelled` before this
   /// returns; from within `onHead` and `onBody`, right after they return.
   package func cancel() {
