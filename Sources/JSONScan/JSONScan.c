@@ -1,3 +1,4 @@
+#define _GNU_SOURCE
 #include "JSONScan.h"
 
 #include <string.h>
@@ -160,4 +161,9 @@ size_t jsonscan_escape(const uint8_t *bytes, size_t count, uint8_t *output, size
   }
   state->consumed = offset;
   return (size_t)(end - output);
+}
+
+size_t jsonscan_find(const uint8_t *bytes, size_t count, const uint8_t *needle, size_t needle_count) {
+  const uint8_t *found = memmem(bytes, count, needle, needle_count);
+  return found ? (size_t)(found - bytes) : count;
 }

@@ -56,6 +56,7 @@ private struct Desk {
     case .wake(let time):
       wakeAt = time
       return nil
+    case .stopped: return "stopped"
     case .batchEnded: return "done"
     case .attemptFailed, .nodeLost, .paused, .tell: return nil
     }

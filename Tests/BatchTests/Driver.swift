@@ -14,6 +14,7 @@ struct Driver {
   var failed: [FailedAttempt] = []
   var losses: [NodeLossReport] = []
   var pauses: [KeyPause] = []
+  var stopped: [UUIDv7] = []
   var ignored: [Scheduler.Ignored] = []
   var cancelled: [ShardID] = []
   /// Tasks that were to be cancelled by themselves.
@@ -49,6 +50,7 @@ struct Driver {
       case .nodeLost(let loss): losses.append(loss)
       case .paused(let pause): pauses.append(pause)
       case .batchEnded(let id, let progress): ended[id] = progress
+      case .stopped(let id, _): stopped.append(id)
       case .wake(let at): wakeAt = at
       case .ignored(let why): ignored.append(why)
       }

@@ -59,6 +59,9 @@ struct FlowRun {
         sleeps.append((end - now).inSeconds)
         now = max(now, end)
         input = .woke
+      case .waitUntil(let time):
+        now += max(.zero, date.duration(to: time))
+        input = .woke
       case .done(let done):
         value = done
         return

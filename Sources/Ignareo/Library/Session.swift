@@ -80,18 +80,13 @@ public final class Session: @unchecked Sendable {
     _ method: String, _ url: String, _ query: [(name: String, value: String)], _ headers: [String: String],
     _ content: Content?, _ timeout: Duration?, _ followsRedirects: Bool?
   ) throws(TaskFailure) -> HTTPTransfer {
-    runner.client.transfer(
-      for: try request(method, url, query, headers, content, timeout, followsRedirects), observer: shared)
-  }
-
-  private func request(
-    _ method: String, _ url: String, _ query: [(name: String, value: String)], _ headers: [String: String],
-    _ content: Content?, _ timeout: Duration?, _ followsRedirects: Bool?
-  ) throws(TaskFailure) -> HTTPClientRequest {
+    let (client, options) = (runner.client, current)
     runner.loop.assertCurrent()
-    var request = HTTPClientRequest(try current.url(url, query), method: method)
-    request.headers = try current.fields(headers)
-    current.apply(to: &request)
+    // What throws comes first, so that the request is moved into the transfer instead of copied.
+    let (whole, fields) = (try options.url(url, query), try options.fields(headers))
+    var request = HTTPClientRequest(whole, method: method)
+    request.headers = fields
+    options.apply(to: &request)
     if let timeout { request.timeout = timeout }
     if let followsRedirects { request.followsRedirects = followsRedirects }
     request.acceptsCompression = request.headers.takePackedAnswers
@@ -104,7 +99,7 @@ public final class Session: @unchecked Sendable {
     request.cookies = jar
     (request.gate, request.lookupGroup) = (shared.pass, shared.pass?.group ?? 0)
     request.isIdempotent = shared.saysRepeatable
-    return request
+    return client.transfer(for: request, observer: shared)
   }
 
   @inline(never)

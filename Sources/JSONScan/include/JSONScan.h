@@ -28,3 +28,6 @@ enum { jsonscan_escape_capacity = 7 * 64 };
 ///
 /// Returns the number of bytes written.
 size_t jsonscan_escape(const uint8_t *bytes, size_t count, uint8_t *output, size_t capacity, jsonscan_escaping *state);
+
+/// The offset of the first occurrence of `needle`, or `count` if there is none.
+size_t jsonscan_find(const uint8_t *bytes, size_t count, const uint8_t *needle, size_t needle_count);

@@ -26,7 +26,9 @@ struct JobTasks: Sendable {
     digest.take(slice: Array((plan.submit.request.save?.location ?? "").utf8)[...])
     let file = SubmissionFile(input)
     if let tasks = try await MadeTasks(file, plan.submit.source.order, named: input.name, on: loop) {
-      if let note = tasks.note { Terminal.say("\(Table.printable(input.name)): \(note)") }
+      if let note = tasks.note, plan.submit.source.urls.isEmpty {
+        Terminal.say("\(Table.printable(input.name)): \(note)")
+      }
       if let document = try await tasks.document() {
         try add(document: document)
       } else {

@@ -13,7 +13,7 @@ struct SourcePlan: Sendable {
   private let file: String?
   private let task: JSONValue?
   /// URLs from the command line, in place of a file.
-  private var urls: [String] = []
+  private(set) var urls: [String] = []
   private(set) var order: TaskMaker.Order
   let isDryRun: Bool
   private let recoding: CharsetStream?

@@ -95,7 +95,7 @@ package struct HTTPClientRequest: Sendable {
     (self.url, self.method, self.headers, self.body) = (url, method, headers, body)
   }
 
-  var mayBeSentTwice: Bool {
+  @inline(__always) var mayBeSentTwice: Bool {
     if case .upload = body { return false }
     return isIdempotent ?? HTTPMethod.isIdempotent(method)
   }

@@ -54,6 +54,7 @@ private func run(_ plan: FlowPlan, body: [UInt8]) {
       require(end >= now, "a sleep that is over")
       now = max(now, end)
       input = turn % 13 == 12 ? .outOfTime("time was up") : .woke
+    case .waitUntil: input = .woke
     case .done(let value): return check(value)
     case .failed(let failure):
       require(failure.message.hasPrefix(failure.pointer) && !failure.pointer.isEmpty, "a failure of no step")

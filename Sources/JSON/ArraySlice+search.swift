@@ -1,0 +1,10 @@
+import JSONScan
+
+extension ArraySlice<UInt8> {
+  /// The index at which `needle`, which is not empty, first occurs. Far faster than `firstRange(of:)`.
+  package func firstMatch(of needle: [UInt8]) -> Int? {
+    guard count >= needle.count else { return nil }
+    let offset = withUnsafeBufferPointer { jsonscan_find($0.baseAddress, $0.count, needle, needle.count) }
+    return offset < count ? startIndex + offset : nil
+  }
+}

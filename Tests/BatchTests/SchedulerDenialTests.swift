@@ -1,0 +1,60 @@
+import Batch
+import Clockwork
+import Messages
+import Testing
+
+@Suite struct SchedulerDenialTests {
+  private var driver = Driver()
+  private let id: UUIDv7
+
+  init() {
+    driver.gatedNode("a")
+    id = driver.fetch(6, from: "api.example", repeatable: false)
+    var change = BatchChange()
+    change.stopAfter = 3
+    driver.take(.change(id, change))
+  }
+
+  private mutating func answer(_ index: Int, _ outcome: AttemptEnd.Outcome) throws {
+    let shard = try #require(driver.open.last { $0.entries.contains { $0.index == index } })
+    driver.take(.attempts(shard.id, [AttemptEnd(index: index, outcome: outcome, durationMilliseconds: 1)]))
+  }
+
+  private static func refusal(pausesBatch: Bool = false) -> AttemptEnd.Outcome {
+    var error = AttemptError(code: .httpStatus, json: Array("{}".utf8)[...], isRetryable: false, mayHaveActed: false)
+    (error.isAccessDenied, error.pausesBatch) = (!pausesBatch, pausesBatch)
+    return .error(error)
+  }
+
+  @Test("consecutive denials pause the batch, and none of their tasks is used up")
+  mutating func stops() throws {
+    for index in 0..<3 {
+      #expect(driver.stopped.isEmpty)
+      try answer(index, Self.refusal())
+    }
+    #expect(driver.stopped == [id] && driver.ends.isEmpty)
+  }
+
+  @Test("a success ends the streak, and the denials before it are ordinary errors")
+  mutating func interrupted() throws {
+    for index in 0..<2 { try answer(index, Self.refusal()) }
+    try answer(2, .ok([]))
+    #expect((0..<3).map { driver.status(id, $0) } == [.error, .error, .ok])
+    for index in 3..<5 { try answer(index, Self.refusal()) }
+    #expect(driver.stopped.isEmpty)
+  }
+
+  @Test("a batch whose last tasks are denied still ends")
+  mutating func tail() throws {
+    for index in 0..<4 { try answer(index, .ok([])) }
+    for index in 4..<6 { try answer(index, Self.refusal()) }
+    for shard in driver.open { driver.end(shard, .finished) }
+    #expect(driver.ended[id]?.counts.error == 2 && driver.stopped.isEmpty)
+  }
+
+  @Test("a full store pauses the batch at once")
+  mutating func fullStore() throws {
+    try answer(0, Self.refusal(pausesBatch: true))
+    #expect(driver.stopped == [id] && driver.ends.isEmpty)
+  }
+}

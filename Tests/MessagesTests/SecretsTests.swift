@@ -1,0 +1,43 @@
+import HTTP
+import JSON
+import Messages
+import Testing
+
+@Suite struct SecretsTests {
+  private static let secret = #"s3/cr"t +é&key"#
+
+  @Test("placeholders are filled in any string, and a value that looks like one is not filled again")
+  func fill() throws {
+    let secrets = try Secrets(["A": Self.secret, "B": "{{$secret.A}}"])
+    let filled = try secrets.fill(JSONValue.parse(#"["x {{$secret.A}}","{{$secret.A|url}}","{{$secret.B}}"]"#))
+    let texts = try JSONValue.parse(filled.bytes).elements?.map(\.string)
+    #expect(texts == ["x " + Self.secret, "s3%2Fcr%22t%20%2B%C3%A9%26key", "{{$secret.A}}"])
+  }
+
+  @Test("no error or description quotes a value", arguments: ["{{$secret.B}}", "{{$secret.A|trim}}", "{{$secret.A"])
+  func refusals(text: String) throws {
+    let secrets = try Secrets(["A": "planted"])
+    let error = #expect(throws: Secrets.Invalid.self) { try secrets.fill(.string(text)) }
+    #expect("\(secrets) \(error?.message ?? "")".firstRange(of: "planted") == nil)
+  }
+
+  @Test("an echo is masked in Basic credentials of every alignment", arguments: ["a:", "ab:", "abc:"])
+  func base64(user: String) {
+    let header = Base64.encode(Array((user + Self.secret).utf8))
+    #expect(SecretMask([Self.secret]).text(header).utf8.count <= 12)
+  }
+
+  @Test("an echo is masked in names, in strings, and in JSON inside a string")
+  func value() {
+    let inner = JSONValue.object { $0.member(Self.secret, PercentEncoding.encoded(Self.secret)) }
+    let masked = SecretMask([Self.secret]).value(
+      .object {
+        $0.member("json", inner)
+        $0.member("body", inner.text)
+      })
+    #expect(masked.text == #"{"json":{"…":"…"},"body":"{\"…\":\"…\"}"}"#)
+  }
+
+  @Test("the start of a secret is masked where a message was cut")
+  func cut() { #expect(SecretMask(["planted-secret"]).text("key planted-s", mayBeCut: true) == "key …") }
+}
