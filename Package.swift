@@ -67,7 +67,7 @@ let package = Package(
     machine("Gate", ["Clockwork", "HTTP", "Messages"]),
     target("Checksum"),
     machine("Batch", ["Clockwork", "JSON", "Substitution", "Messages", "Checksum"]),
-    machine("Tables", ["Clockwork", "JSON", "Substitution", "HTTP", "Checksum", "Batch"]),
+    machine("Tables", ["Clockwork", "JSON", "Substitution", "HTTP", "Checksum", "Messages", "Batch"]),
 
     // C, which can take files into the program as they are: the dashboard's.
     target("Pages", [], exclude: ["Files"]),
@@ -120,7 +120,7 @@ let package = Package(
     tests(of: "Gate", ["Gate", "Clockwork", "HTTP", "Messages"]),
     tests(of: "Checksum", ["Checksum"]),
     tests(of: "Batch", ["Batch", "Messages", "Clockwork", "JSON"]),
-    tests(of: "Tables", ["Tables", "JSON"]),
+    tests(of: "Tables", ["Tables", "JSON", "Messages"]),
     tests(of: "TLS", ["TLS", "Certificates", "COpenSSL"]),
     tests(of: "Loop", ["Loop", "DNS", "Clockwork"]),
     tests(of: "Flags", ["Flags", "Loop", "HTTP"]),

@@ -1,5 +1,6 @@
 import HTTP
 import JSON
+import Messages
 
 /// Validates the URL of an `http` task before the task is submitted.
 enum RequestURL {
@@ -10,7 +11,7 @@ enum RequestURL {
     guard let url = value.string.map({ Array($0.utf8) }) else { return "the URL is not a string" }
     guard !Blank.isAll(url[...]) else { return "the URL is empty" }
     // Only the node knows the complete URL.
-    guard SecretReference.occurrences(in: url[...]) == 0 else { return nil }
+    guard SecretPlaceholder.occurrences(in: url[...]) == 0 else { return nil }
     let cause: String
     do throws(URLFlaw) {
       let parts = try WrittenURL(url)

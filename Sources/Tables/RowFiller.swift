@@ -12,8 +12,6 @@ final class RowFiller: Sendable {
   /// A row can make fields wrong that the template alone does not show to be.
   private let changesFields: Bool
   private let isNamedByURL: Bool
-  /// How many secret references the template has. A task with more got one from its cells.
-  private let secretCount: Int
   /// Whether a plain URL always makes a valid task that contains it unchanged: see `URLStamp`.
   let copiesURL: Bool
 
@@ -42,7 +40,6 @@ final class RowFiller: Sendable {
     // What @host stands for is in the arguments.
     changesFields = value["key"] != nil || !filledFields.isEmpty
     isNamedByURL = template.isNamedByURL
-    secretCount = SecretReference.occurrences(in: template.value)
     copiesURL =
       filledFields.isSubset(of: ["id"]) && !template.lacksURL && places.contains(where: \.isAddress)
       && places.allSatisfy { !$0.isInQuery && $0.functions.allSatisfy { $0 == .trim } }
@@ -145,10 +142,6 @@ final class RowFiller: Sendable {
 
   func task(of values: JSONValue) throws(TableError) -> JSONValue {
     let task = try rendered(values)
-    // Adjacent cells or `|unescape` can form a reference that no single cell contains.
-    guard SecretReference.occurrences(in: task) <= secretCount else {
-      throw TableError(.content, SecretReference.refusal)
-    }
     if let problem = RequestURL.problem(of: task) { throw TableError(.content, problem) }
     guard changesFields else { return task }
     do throws(TaskSpecError) { _ = try TaskSpec(task) } catch {

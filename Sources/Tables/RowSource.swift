@@ -1,4 +1,5 @@
 import JSON
+import Messages
 
 /// A file's rows, whatever it is, one after the other.
 struct RowSource: Sendable {
@@ -119,7 +120,7 @@ struct RowSource: Sendable {
 
   private mutating func keep(_ row: JSONValue) -> Bool {
     (value, problem) = (row, lines.problem)
-    if kind == .rows, SecretReference.occurrences(in: row) > 0 { problem = SecretReference.refusal }
+    if kind == .rows, SecretPlaceholder.occurrences(in: row) > 0 { problem = SecretPlaceholder.refusal }
     return true
   }
 
@@ -149,7 +150,7 @@ struct RowSource: Sendable {
           + "\(Self.noun(of: cells.separator)) must be quoted"
       }
     }
-    if SecretReference.occurrences(in: cells.row.text[...]) > 0 { problem = SecretReference.refusal }
+    if SecretPlaceholder.occurrences(in: cells.row.text[...]) > 0 { problem = SecretPlaceholder.refusal }
     problem = cells.row.problem ?? problem
     return true
   }

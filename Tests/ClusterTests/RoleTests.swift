@@ -95,7 +95,7 @@ import Testing
   @Test(
     "a usage error is one line on standard error, and the exit status is 2",
     arguments: [
-      (["submt"], "submit"), (["submit"], "FILE"), (["submit", "--attempts", "3", "f"], "--attempts"),
+      (["submt"], "submit"), (["submit"], "FILE"), (["submit", "--attempts", "0", "f"], "--attempts"),
       (["node", "--http", "here"], "--http"), (["up", "--nodes", "none"], "--nodes"), (["results", "a/b"], "ID"),
       (["results", "x", "--after", "-1"], "--after"), (["coordinator", "extra"], "extra"), (["help", "me"], "me"),
       (["submit", "/nowhere/tasks.ndjson"], "FILE"), (["simulate", "weather"], "weather"), (["simulate"], "membership"),

@@ -175,7 +175,7 @@ struct FlowTaskTests {
     }
   }
 
-  @Test("a flow that failed before it did anything may run again, though it is not repeatable; after that it may not")
+  @Test("a flow that is not repeatable retries a failed GET, and never repeats the POST before it")
   func attempts() async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { site, exchange in
@@ -187,7 +187,8 @@ struct FlowTaskTests {
       #expect(before["status"]?.string == "ok" && before["attempts"]?.int == 2, "\(before)")
       #expect(site.requests == ["GET /", "GET /", "POST /"])
       let after = try await run(node, #"{"steps":[\#(post),\#(get)]}"#, extra: #","attempts":2"#)
-      #expect(after["status"]?.string == "error" && after["attempts"]?.int == 1, "\(after)")
+      #expect(after["status"]?.string == "ok" && after["attempts"]?.int == 2, "\(after)")
+      #expect(site.requests.dropFirst(3) == ["POST /", "GET /", "GET /"])
     }
   }
 

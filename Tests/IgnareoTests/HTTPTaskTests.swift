@@ -43,7 +43,7 @@ struct HTTPTaskTests {
   }
 
   @Test(
-    "a busy answer is worth another attempt, but only for a request that may be sent twice", arguments: [408, 425, 429])
+    "a busy answer is worth another attempt, but only for a request that may be sent twice", arguments: [408, 425, 529])
   func busy(status: Int) async throws {
     try await withNode { node async throws in
       let site = try Website(node.loop) { site, exchange in
@@ -168,7 +168,7 @@ struct HTTPTaskTests {
       }
       defer { site.close() }
       let error = try await run(node, #"{"url":"\#(site.url("/a?b=c"))"}"#)["error"]
-      #expect(error?["http"]?.text == #"{"url":"\#(site.url("/a?b=c"))","status":401}"#)
+      #expect(error?["http"]?.text == #"{"url":"\#(site.url("/a?b=c"))","status":401,"body":"\#(page)"}"#)
       let message = try #require(error?["message"]?.string)
       #expect(message.contains(": 'No certificate & no entry'; expected <400"), "\(message)")
       #expect(message.hasSuffix("requires authentication; set auth.basic"), "\(message)")

@@ -215,8 +215,50 @@ def test_a_limit_makes_tasks_late_and_that_is_reported():
 
 def test_a_batch_names_the_store_that_no_node_has(cluster):
     job = start("submit", Site().url, "--save", "img/", "--store", "photos", "--coordinator", cluster().url)
-    said = job.stderr.readline() + job.stderr.readline()
+    said = next(line for line in job.stderr if "waits" in line)
     job.kill()
     finish(job)
     assert "--store photos=DIR" in said
     assert not pathlib.Path("img").exists()
+
+
+def test_a_stop_without_a_file_still_reports_what_was_executed():
+    site = Site(lambda request: 200 if request.json in ("1", "2") else 401)
+    done = post_rows(site, 40, "--limit", "1", "--stop-after", "5", "--keep-columns")
+    assert [result["index"] for result in results(done.stdout) if result["status"] == "ok"] == [1, 2]
+    assert (done.returncode, "--stop-after 0" in done.stderr) == (1, True)
+
+
+def test_a_retry_of_denied_rows_does_not_stop():
+    site = Site(lambda request: 401 if int(request.json) % 3 == 0 else 200)
+    post_rows(site, 180, "--limit", "1", "-o", "out.csv")
+    done = post_rows(site, 180, "--limit", "1", "-o", "out.csv", "--retry-failed")
+    assert ("stopped" in done.stderr, len(site.requests), len(table("out.csv"))) == (False, 240, 180)
+
+
+def test_a_secret_is_text_in_a_flow():
+    site, password = Site(), "ab{{cd}}{{ef"
+    task = write("t.ndjson", [flow({"post": site.url, "json": "{{$secret.P}}"})])
+    assert ignareo("run", task, "--secret", "P", env={"P": password}).returncode == 0
+    assert site.requests[0].json == password
+
+
+def test_a_node_sends_no_placeholder(cluster):
+    site, members = Site(), cluster()
+    task = json.loads(post(site.url, headers={"X-Key": "{{$secret.K}}"}))
+    assert members.call("/tasks", task, base=f"http://{members.nodes[0]}")[0] == 400
+
+
+def test_rows_that_are_refused_share_their_token_renewals():
+    def script(request):
+        if request.path == "/token":
+            return 200, {"access_token": f"issued-{request.at}", "expires_in": 3600}
+        return 401 if request.path.endswith("7") else 200
+
+    site = Site(script)
+    client = {"token_url": site.url + "/token", "client_id": "me", "client_secret": "sesame"}
+    tasks = write("t.ndjson", [post(f"{site.url}/{n}", auth={"oauth2": client}) for n in range(300)])
+    begun = time.monotonic()
+    done = ignareo("run", tasks, "--limit", "100/s")
+    assert sum(result["status"] == "ok" for result in results(done.stdout)) == 270
+    assert site.paths().count("/token") <= 2 + time.monotonic() - begun

@@ -7,9 +7,11 @@ import pathlib
 import re
 import signal
 import socket
+import subprocess
 
 import pytest
-from harness import Site, finish, ignareo, post, results, start, table, write
+from download_checks import mounted
+from harness import ENVIRONMENT, PROGRAM, TIMEOUT_S, Site, finish, ignareo, post, results, start, table, write
 
 
 def urls(site, count):
@@ -213,3 +215,50 @@ def test_tasks_without_a_url_run_too():
     write("tasks.json", [json.dumps({"defaults": {"task": "echo"}, "tasks": [{"args": 1}, {"args": 2, "meta": [3]}]})])
     output = results(ignareo("run", "tasks.json").stdout)
     assert [(result["value"], result.get("meta")) for result in output] == [(1, None), (2, [3])]
+
+
+def test_retry_failed_never_starts_a_job():
+    site = Site()
+    done = ignareo("run", write("t.ndjson", [post(site.url)]), "-o", "mistyped.csv", "--retry-failed")
+    assert (done.returncode, site.requests) == (2, [])
+
+
+def test_a_refusal_while_resuming_keeps_the_state():
+    site = Site(lambda request: 200 if request.path == "/a" else 429)
+    command = ["run", write("t.ndjson", [post(site.url + "/a"), post(site.url + "/b")]), "--attempts", "1", "-o", "o.csv"]
+    assert ignareo(*command, "--limit", "none").returncode == 1
+    # The state of a second round that was killed before its batch was accepted.
+    coordinator, path = Site(lambda _: 401), pathlib.Path("o.csv.ignareo/job.json")
+    record = {**json.loads(path.read_text()), "round": 1, "coordinator": coordinator.url}
+    path.write_text(json.dumps({name: value for name, value in record.items() if name not in ("failed", "batch")}))
+    assert ignareo(*command, "--coordinator", coordinator.url).returncode != 0
+    assert coordinator.requests
+    ignareo(*command)
+    assert site.paths().count("/a") == 1
+
+
+def test_the_same_data_in_another_encoding_is_another_job():
+    site = Site()
+    for encoding in ("json", "form"):
+        done = ignareo("run", write("t.ndjson", [post(site.url, **{encoding: {"a": "b"}})]), "-o", "o.csv")
+    assert ([request.body for request in site.requests], "new job" in done.stderr) == ([b'{"a": "b"}', b"a=b"], True)
+
+
+def test_each_account_gets_its_own_file_from_one_url(directory):
+    site = Site(lambda request: (200, request.headers["x-user"]))
+    rows = write("rows.csv", ["url,user", f"{site.url}/bill.pdf,ann", f"{site.url}/bill.pdf,bob"])
+    for _ in range(2):
+        assert ignareo("run", rows, "-H", "X-User: {{user}}", "--save", "bills/").returncode == 0
+        assert sorted(path.read_text() for path in (directory / "bills").iterdir()) == ["ann", "bob"]
+
+
+def test_a_full_disk_pauses_the_job_until_there_is_space(directory):
+    site = Site(lambda _: (200, bytes(100_000)))
+    script = """
+    "$@"; echo $? $(tail -n +2 out.csv | grep -vc ',ok,')
+    mount -o remount,size=8m files; "$@"; echo $? $(ls files | wc -l)"""
+    job = [PROGRAM, "run", urls(site, 30), "--save", "files/", "--attempts", "1", "-o", "out.csv"]
+    command = [*mounted(directory / "files", "tmpfs", "size=1m"), "sh", "-c", script, "sh", *job]
+    done = subprocess.run(command, env=ENVIRONMENT, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
+    assert [line for line in done.stdout.splitlines() if re.fullmatch(r"\d+ \d+", line)] == ["1 0", "0 30"], done
+    assert "stopped: " in done.stderr

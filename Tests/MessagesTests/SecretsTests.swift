@@ -38,6 +38,16 @@ import Testing
     #expect(masked.text == #"{"json":{"…":"…"},"body":"{\"…\":\"…\"}"}"#)
   }
 
+  @Test(
+    "an echo is masked whichever characters are escaped",
+    arguments: [
+      #"s3\/cr\u0022t \u002B\u00E9\u0026key"#, #"s3/cr\"t +\u00e9&key"#, "s3/cr%22t%20+%c3%a9&key",
+      "s3%2Fcr%22t+%2B%C3%A9%26key", "s3&#x2F;cr&quot;t &#43;é&amp;key",
+    ])
+  func escaped(echo: String) {
+    #expect(SecretMask([Self.secret]).value(.string("<\(echo)>")).string == "<…>")
+  }
+
   @Test("the start of a secret is masked where a message was cut")
   func cut() { #expect(SecretMask(["planted-secret"]).text("key planted-s", mayBeCut: true) == "key …") }
 }

@@ -23,6 +23,7 @@ package struct TaskTemplate: Sendable {
   private let template: Template
   private let names: [String]
   private let isFlow: Bool
+  private let secretCount: Int
   /// What counts where the template says nothing.
   private let defaults: TaskFields?
 
@@ -46,6 +47,7 @@ package struct TaskTemplate: Sendable {
     }
     let reader = Reader(names: names, isFlow: type == "flow")
     (self.type, self.names, isFlow, self.defaults) = (type, names, reader.isFlow, defaults)
+    secretCount = SecretPlaceholder.occurrences(in: value)
     refused = try TaskSpec(.object { $0.member("task", type) })
     template = try reader.template(value, at: JSONPointer())
     try checkConstants(value)
@@ -92,13 +94,15 @@ package struct TaskTemplate: Sendable {
   }
 
   package func task(of items: [JSONValue]) throws(Refusal) -> JSONValue {
-    // Items may be scraped from anywhere, and must not choose where a secret is sent.
-    if let source = items.firstIndex(where: { Secrets.areUsed(in: $0.bytes) }) {
-      throw Refusal(message: "an item must not contain {{$secret.NAME}}; put that into the template", source: source)
-    }
     var writer = JSONWriter()
     try write(template, items, into: &writer)
-    return JSONValue(trusted: writer.bytes[...])
+    let task = JSONValue(trusted: writer.bytes[...])
+    // Counted in the task, because adjacent items or `|unescape` can form a placeholder that no item contains.
+    guard SecretPlaceholder.occurrences(in: task) <= secretCount else {
+      let source = items.firstIndex { SecretPlaceholder.occurrences(in: $0) > 0 }
+      throw Refusal(message: SecretPlaceholder.refusal, source: source)
+    }
+    return task
   }
 
   private func write(
@@ -155,9 +159,7 @@ package struct TaskTemplate: Sendable {
       case .reference(let reference):
         let value = try value(of: reference, items)
         var filled = value.string.map { Array($0.utf8) } ?? Array(value.bytes)
-        if isURL, Template.isQueryValue(place, of: pieces, after: text) {
-          filled = PercentCode.queryValue(cell: filled)
-        }
+        if isURL, Template.isQueryValue(place, of: pieces, after: text) { filled = reference.queryValue(filled) }
         text += isFlow ? Self.escaped(filled) : filled
       }
     }

@@ -18,7 +18,7 @@ struct ResultSummary {
       let status = error["http"]?["status"]?.int
       (count, example) = (1, status.flatMap { known?.statuses[$0]?.example } ?? result.detached)
       if let status { statuses[status] = (1, example) }
-      let mayPass = error["retryable"]?.bool == true || (401...403).contains(status ?? 0)
+      let mayPass = error["retryable"]?.bool == true || status == 401 || status == 402
       worthRetrying = mayPass && error["may_have_executed"]?.bool != true ? 1 : 0
       notRepeatable = error["not_retried"]?.isString("not_repeatable") == true ? 1 : 0
     }

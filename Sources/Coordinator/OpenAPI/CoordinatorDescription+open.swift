@@ -54,6 +54,8 @@ extension CoordinatorDescription {
             {"$ref":"#/components/parameters/timeout_s"},
             {"$ref":"#/components/parameters/deadline_s"},
             {"$ref":"#/components/parameters/delay_s"},
+            {"$ref":"#/components/parameters/start_at"},
+            {"$ref":"#/components/parameters/meta"},
             {"$ref":"#/components/parameters/where"},
             {"$ref":"#/components/parameters/attempts"},
             {"$ref":"#/components/parameters/repeatable"},

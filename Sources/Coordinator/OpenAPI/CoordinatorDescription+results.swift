@@ -149,8 +149,8 @@ extension CoordinatorDescription {
               "properties":{
                 "count":{"type":"integer","minimum":1},
                 "example":{"$ref":"#/components/schemas/Result"},
-                "worth_retrying":{"type":"integer","minimum":0,"description":"may succeed later, and are safe to resend"},
-                "not_repeatable":{"type":"integer","minimum":1,"description":"had attempts left, but may have executed"},
+                "worth_retrying":{"type":"integer","minimum":0,"description":"may succeed later; safe to resend"},
+                "not_repeatable":{"type":"integer","minimum":1,"description":"had attempts left; may have executed"},
                 "statuses":{"type":"object","description":"by HTTP status","additionalProperties":{
                   "type":"object","required":["count","example"],
                   "properties":{"count":{"type":"integer","minimum":1},"example":{"$ref":"#/components/schemas/Result"}}

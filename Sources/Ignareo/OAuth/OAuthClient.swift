@@ -17,7 +17,7 @@ struct OAuthClient: Hashable, Sendable {
   private static let timeout = Duration.seconds(30)
 
   private let url: String
-  private let id: String
+  let id: String
   private let secret: String
   private let scope: String?
 

@@ -26,6 +26,7 @@ final class TokenCache: Sendable {
     }
     let response = try await send(request)
     let isRefused = response.status == 401
+    if isRefused, let pause = source.pause(afterRefusalOf: use.token) { try await context.sleep(pause) }
     guard source.record(use.token, isRefused: isRefused), !response.wasRedirected || model.method == "GET" else {
       return response
     }

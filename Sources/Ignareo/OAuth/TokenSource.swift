@@ -11,6 +11,8 @@ final class TokenSource: Sendable {
     var token: BearerToken?
     /// The token replaced a refused one, and the API has not accepted it yet.
     var isOnProbation = false
+    /// When a token was last discarded because it was refused.
+    var discardedAt: Instant?
     var renewal: Renewal?
     var failure: (cause: TaskFailure, until: Instant)?
     var sendsCredentialsInBody: Bool?
@@ -18,6 +20,8 @@ final class TokenSource: Sendable {
 
   /// An API that refuses every token gets a new one only this often, not one per task.
   private static let probation = Duration.seconds(10)
+  /// An API may refuse single rows with 401. Those wait, so that they share a renewal.
+  private static let discardInterval = Duration.seconds(1)
   /// How long tasks share the failure of a token request, if it may pass and if it will not.
   private static let failureRetention = (transient: Duration.milliseconds(250), permanent: Duration.seconds(5))
 
@@ -53,6 +57,17 @@ final class TokenSource: Sendable {
     return try await next.get().value.get()
   }
 
+  /// How long a task whose token was refused waits before it records that.
+  func pause(afterRefusalOf used: BearerToken) -> Duration? {
+    state.withLock { state in
+      guard state.token?.issuedAt == used.issuedAt, !state.isOnProbation, let last = state.discardedAt else {
+        return nil
+      }
+      let rest = last + Self.discardInterval - MonotonicClock.now
+      return rest > .zero ? rest : nil
+    }
+  }
+
   /// Returns whether a refused request is worth sending again with the next token.
   func record(_ used: BearerToken, isRefused: Bool) -> Bool {
     state.withLock { state in
@@ -62,7 +77,7 @@ final class TokenSource: Sendable {
         return false
       }
       if state.isOnProbation, MonotonicClock.now - used.issuedAt < Self.probation { return false }
-      (state.token, state.isOnProbation) = (nil, true)
+      (state.token, state.isOnProbation, state.discardedAt) = (nil, true, MonotonicClock.now)
       return true
     }
   }

@@ -49,8 +49,11 @@ package final class CheckedTask: Sendable {
       throw TaskFailure(.badArguments, "/limit needs a key to count by", pointer: "/limit")
     }
     var prepared: PreparedTask
-    if let secrets, let arguments = fields.arguments, Secrets.areUsed(in: arguments.bytes) {
-      prepared = try secrets.prepare(arguments) { filled throws(TaskFailure) in try Self.prepare(type, filled) }
+    if let arguments = fields.arguments, Secrets.areUsed(in: arguments.bytes) {
+      guard let secrets else { throw Self.noSecrets }
+      prepared = try secrets.prepare(arguments, isTemplate: typeName == FlowTask.type.name) {
+        filled throws(TaskFailure) in try Self.prepare(type, filled)
+      }
     } else {
       prepared = try Self.prepare(type, fields.arguments)
     }
@@ -71,6 +74,10 @@ package final class CheckedTask: Sendable {
     saysRepeatable = fields.isRepeatable
     self.bytes = bytes
   }
+
+  private static let noSecrets = TaskFailure(
+    .badArguments, "{{$secret.NAME}} needs a batch with secrets, from a coordinator that supports them",
+    pointer: "/args")
 
   static let noObject = TaskFailure(.badArguments, "a task must be an object", pointer: "")
 

@@ -10,10 +10,10 @@ struct ShardSecrets {
 
   /// Prepares a task with its placeholders filled in, and masks the secrets in whatever comes of it.
   func prepare(
-    _ arguments: JSONValue, with prepare: (JSONValue) throws(TaskFailure) -> PreparedTask
+    _ arguments: JSONValue, isTemplate: Bool, with prepare: (JSONValue) throws(TaskFailure) -> PreparedTask
   ) throws(TaskFailure) -> PreparedTask {
     let filled: JSONValue
-    do { filled = try secrets.fill(arguments) } catch {
+    do { filled = try secrets.fill(arguments, isTemplate: isTemplate) } catch {
       throw TaskFailure(.badArguments, error.message, pointer: "/args")
     }
     do {

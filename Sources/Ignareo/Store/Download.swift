@@ -1,6 +1,7 @@
 internal import HTTP
 internal import JSON
 internal import Loop
+internal import Messages
 internal import Net
 
 /// An `http` task with the argument `save`.
@@ -26,7 +27,7 @@ enum Download {
         .badArguments, "/save/store: this node has no store '\(save.store)'; start it with --store \(save.store)=DIR",
         pointer: "/save/store")
     }
-    let target = try target(of: arguments.request, at: save.path)
+    let target = try target(of: arguments, at: save.path, masks: context.run.shared.masks)
     do {
       return try await download(arguments, to: store.destination(for: target, context), context)
     } catch is S3Upload.KeyWasTaken where context.run.shared.saysRepeatable ?? arguments.isRepeatable {
@@ -35,10 +36,16 @@ enum Download {
   }
 
   /// The path is checked here and not in `prepare`, so that one bad row does not refuse the whole input.
-  private static func target(of request: HTTPClientRequest, at path: String) throws(TaskFailure) -> SaveTarget {
+  private static func target(of arguments: HTTPArguments, at path: String, masks: [SecretMask]) throws(TaskFailure)
+    -> SaveTarget
+  {
+    let request = arguments.request
+    // One URL may serve each account its own file. Secrets are masked, so that a new key still owns the old files.
+    let headers = request.headers.all.map { field in masks.reduce("\(field.name): \(field.value)") { $1.text($0) } }
+    let variant = (headers.sorted() + [request.digest?.user ?? "", arguments.oauth2?.id ?? ""]).joined(separator: "\n")
     let body = if case .bytes(let bytes) = request.body { Digest.sha256(bytes) } else { "" }
     let url = request.url.utf8.prefix { $0 != UInt8(ascii: "#") }
-    let owner = Digest.identifier(request.method, String(Substring(url)), request.headers["range"] ?? "", body)
+    let owner = Digest.identifier(request.method, String(Substring(url)), variant, body)
     do { return SaveTarget(path: try SavePath(path, url: request.url, owner: owner), owner: owner) } catch {
       throw TaskFailure(.badArguments, "/save/path \(error.reason)", pointer: "/save/path")
     }

@@ -52,7 +52,7 @@ struct FlowRun {
 
   // MARK: Requests
 
-  /// Retries the step itself, within the task's attempts: a new attempt would log in again, or could not be made at all.
+  /// Retries the step itself, within the task's attempts: a new attempt would log in again, or be impossible.
   private mutating func perform(_ request: FlowRequest) async throws -> FlowMachine.Input {
     while true {
       do {

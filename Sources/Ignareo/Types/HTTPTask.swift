@@ -175,7 +175,8 @@ enum HTTPTask {
     var failure = TaskFailure(
       .httpStatus,
       "\(host) answered \(response.status) to \(request(arguments))\(place)"
-        + "\(words.isEmpty ? "" : ": '\(words)'"); expected \(arguments.expected.text)\(missingPassword(response, arguments))",
+        + "\(words.isEmpty ? "" : ": '\(words)'"); expected \(arguments.expected.text)"
+        + missingPassword(response, arguments),
       isRetryable: advice.isRetryable, mayHaveTakenEffect: advice.mayHaveExecuted || response.wasRedirected)
     failure.answer = TaskFailure.Answer(url: response.url, status: response.status)
     (failure.retryAfter, failure.isAccessDenied) = (advice.delay, advice.isAccessDenied)

@@ -1,3 +1,4 @@
+import Clockwork
 import Loop
 import Tables
 
@@ -28,8 +29,12 @@ final class InputContainer: @unchecked Sendable {
         "\(Table.printable(input.name)): the zip archive exceeds the limit of \(TableLimits.archiveBytes >> 20) MiB: "
           + "extract it first")
     }
-    let reader: ArchiveReader
-    do throws(TableError) { reader = try ArchiveReader(file.text) } catch { throw Failure(error, in: input.name) }
+    // A workbook's string table can take seconds, in which the loop still has to handle signals.
+    let opened = try? await BlockingCall.run("archive", on: loop) { [bytes = file.text] in
+      Result { () throws(TableError) in try ArchiveReader(bytes) }
+    }
+    guard let opened else { throw Failure("cannot start a thread to read \(Table.printable(input.name))") }
+    let reader = try opened.mapError { Failure($0, in: input.name) }.get()
     name = reader.name ?? input.name
     (origin, note, self.input, state) = (reader.origin, reader.note, input, .archive(reader))
   }
@@ -45,8 +50,10 @@ final class InputContainer: @unchecked Sendable {
       switch state {
       case .ended: return []
       case .archive(let reader):
-        do throws(TableError) { text = try reader.next() ?? [] } catch { throw Failure(error, in: input.name) }
-        if text.isEmpty { state = .ended }
+        do { try await loop.sleep(for: .zero) } catch { throw Failure("interrupted", status: .interrupted) }
+        do throws(TableError) {
+          if let piece = try reader.next() { text = piece } else { state = .ended }
+        } catch { throw Failure(error, in: input.name) }
         if origin == .file { text = try input.recoded(text) }
       case .sitemap(let file):
         let xml = try await file.next(on: loop)

@@ -25,18 +25,25 @@ final class Job: @unchecked Sendable {
     plan.submit.conditions.doubts.forEach(Terminal.say)
     guard let directory else { return try await perform(newRecord(), nil) }
     guard let last = plan.isFresh ? nil : try directory.load() else {
+      guard plan.retriesFailed else { return try await startOver(in: directory) }
       // Only a job without errors leaves an output and no state.
-      if plan.retriesFailed, !output.isEmpty { return nothingToRetry() }
-      return try await startOver(in: directory)
+      guard output.isEmpty else { return nothingToRetry() }
+      throw Failure(
+        "\(outputName): no earlier run wrote this file; pass the same --output, or leave out --retry-failed",
+        status: .usage)
     }
     switch last.next(input: tasks.identity, coordinator: coordinator, retriesFailed: plan.retriesFailed) {
     case .refuse(let why): throw Failure("\(outputName): \(why)", status: .usage)
-    case .start: return try await startOver(in: directory)
+    case .start:
+      if !last.isRepeatable {
+        Terminal.say("the requests differ from those of the job that began at \(last.startedAt), so this is a new job")
+      }
+      return try await startOver(in: directory)
     case .sendNothing where plan.retriesFailed: return nothingToRetry()
     case .sendNothing:
       Terminal.say(
-        "this job has finished (it began at \(last.startedAt), \(Quantity.counted(last.failed ?? 0, "task")) failed) and "
-          + "is not repeatable, so nothing was sent. --retry-failed reruns the errors that are safe to resend; "
+        "this job has finished (it began at \(last.startedAt), \(Quantity.counted(last.failed ?? 0, "task")) failed) "
+          + "and is not repeatable, so nothing was sent. --retry-failed reruns the errors that are safe to resend; "
           + "--fresh sends everything again")
       return last.failed == 0 ? .well : .failed
     case .resume:
@@ -59,7 +66,7 @@ final class Job: @unchecked Sendable {
       if !isCancelled { Terminal.say("the discarded run is still at \(base); `ignareo cancel \(batch)` ends it") }
     }
     directory.remove()
-    return try await perform(newRecord(), nil)
+    return try await perform(newRecord(), nil, rollBack: directory.remove)
   }
 
   private func retryFailed(after last: JobRecord, in directory: JobDirectory) async throws -> ExitCode {
@@ -70,7 +77,7 @@ final class Job: @unchecked Sendable {
     guard !earlier.retried.isEmpty else { return .failed }
     var record = newRecord()
     record.round = last.round + 1
-    return try await perform(record, earlier, previous: last)
+    return try await perform(record, earlier) { try directory.store(last) }
   }
 
   private func newRecord() -> JobRecord {
@@ -84,8 +91,9 @@ final class Job: @unchecked Sendable {
 
   // MARK: A round
 
-  /// - Parameter previous: the finished round that is restored if this one's batch is refused.
-  private func perform(_ record: JobRecord, _ earlier: EarlierResults?, previous: JobRecord? = nil) async throws
+  /// - Parameter rollBack: undoes the record if its batch is refused. A resumed round has none: an earlier run may have
+  ///   submitted its batch.
+  private func perform(_ record: JobRecord, _ earlier: EarlierResults?, rollBack: () throws -> Void = {}) async throws
     -> ExitCode
   {
     try directory?.store(record)
@@ -94,9 +102,7 @@ final class Job: @unchecked Sendable {
     do { outcome = .success(try await round.run()) } catch { outcome = .failure(error) }
     // In a task of its own, which an interrupt has not cancelled.
     await client.loop.spawn { await round.close() }.value
-    if case .failure = outcome, round.wasRefused {
-      if let previous { try directory?.store(previous) } else { directory?.remove() }
-    }
+    if case .failure = outcome, round.wasRefused { try rollBack() }
     guard let report = try outcome.get() else { return .well }
     var (batch, record) = (report.batch, round.record)
     record.failed = round.failed ?? batch.notOK

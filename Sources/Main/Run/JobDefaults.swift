@@ -1,7 +1,7 @@
 import JSON
 import Messages
 
-/// Adds the defaults of `run` to a task that does not set them itself: attempts, a limit, and what to keep of a response.
+/// Adds the defaults of `run` to a task that lacks them: attempts, a limit, and what to keep of a response.
 struct JobDefaults {
   private let limit: JSONValue
   private let hasExplicitLimit: Bool

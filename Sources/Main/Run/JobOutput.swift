@@ -12,6 +12,7 @@ final class JobOutput: @unchecked Sendable {
   private let copy: LineFile?
   /// Of the job's task whose earlier result is read next.
   private var nextIndex = 0
+  private var hasBegun = false
   private var failure: Failure?
   /// Results that are not ok.
   private(set) var failed = 0
@@ -25,17 +26,23 @@ final class JobOutput: @unchecked Sendable {
 
   /// Whatever results the batch has so far. Both files are durable when this returns.
   func write(batch: String, _ client: ClusterClient) async throws(Failure) {
-    output.begin()
     let reader = ResultReader(client, batch, after: 0, isInOrder: true) { [self] line in
       guard failure == nil else { return }
+      begin()
       do throws(Failure) { try merge(line) } catch { failure = error }
     }
     try await reader.read(follow: false)
     if let failure { throw failure }
+    begin()
     while let line = try earlier?.nextLine() { try add(line) }
     writer.end()
     try copy?.sync()
     try output.sync()
+  }
+
+  /// Not before the coordinator has answered, so that a run that cannot reach it leaves the earlier output.
+  private func begin() {
+    if !exchange(&hasBegun, with: true) { output.begin() }
   }
 
   private func merge(_ line: ArraySlice<UInt8>) throws(Failure) {

@@ -37,6 +37,8 @@ final class JobRound: @unchecked Sendable {
     (self.directory, self.output, self.client, wasRefused) = (directory, output, client, false)
   }
 
+  private var stopAfter: Int { plan.stopAfter(inRound: record.round) }
+
   /// - Returns: nil for a batch that was detached.
   func run() async throws -> BatchConclusion? {
     let start = MonotonicClock.now
@@ -88,7 +90,7 @@ final class JobRound: @unchecked Sendable {
       client, tasks.input, plan.submit.source.order, name: plan.submit.name,
       idempotencyKey: directory == nil ? plan.submit.idempotencyKey : record.idempotencyKey,
       sums: plan.submit.summaryBy, secrets: plan.submit.secrets,
-      to: .batches(isOpen: plan.submit.isOpen, resultsTo: plan.submit.resultsTo, stopAfter: plan.stopAfter))
+      to: .batches(isOpen: plan.submit.isOpen, resultsTo: plan.submit.resultsTo, stopAfter: stopAfter))
     let (answer, isNew): Upload.Answer
     do throws(Failure) {
       (answer, isNew) = try await upload.send { () throws(Failure) in try reader.nextPiece() }
@@ -102,7 +104,9 @@ final class JobRound: @unchecked Sendable {
     record.batch = batch.id
     try directory?.store(record)
     if plan.node == nil { Terminal.say("batch \(batch.id): \(Quantity.counted(batch.total, "task"))") }
-    return isNew ? batch : try await resume()
+    guard !isNew else { return batch }
+    if record.idempotencyKey == plan.submit.idempotencyKey { Terminal.say("an earlier run with this key made it") }
+    return try await resume()
   }
 
   private func resume() async throws(Failure) -> BatchStatus {
@@ -117,7 +121,7 @@ final class JobRound: @unchecked Sendable {
     Terminal.say("\(Quantity.count(batch.done)) of \(Quantity.counted(batch.total, "task")) have their results")
     let change = JSONValue.object {
       $0.member("paused", false)
-      $0.member("stop_after", plan.stopAfter)
+      $0.member("stop_after", stopAfter)
       if !plan.submit.secrets.isEmpty { $0.member("secrets", plan.submit.secrets.json) }
       if plan.limit.text != record.limit { $0.object("limits") { $0.member(BatchOverride.everyKey, plan.limit) } }
     }
@@ -132,10 +136,22 @@ final class JobRound: @unchecked Sendable {
   private func follow(_ batch: BatchStatus) async throws(Failure) -> (JSONValue, BatchStatus) {
     let followed = FollowedBatch(client, batch.id)
     guard directory == nil else { return try await followed.end(ofTasks: batch.total) }
-    return try await followed.end(plan.submit.output, output)
+    guard !tasks.areRepeatable else { return try await followed.end(plan.submit.output, output) }
+    // No state is kept, so this is the only chance to report what was executed.
+    return try await followed.end(plan.submit.output, output) { [self] in await pause(batch.id) }
   }
 
-  /// Stops sending, lets requests that must not be repeated finish, and writes the results so far.
+  /// Stops sending, and lets requests that must not be repeated finish.
+  private func pause(_ id: String) async {
+    let answer = try? await client.setPaused(true, id)
+    guard let cluster, !tasks.areRepeatable else { return }
+    if answer?["running"]?.int ?? 0 > 0 {
+      Terminal.say("waiting for the requests in flight; after another Ctrl-C their outcome would be unknown")
+    }
+    await cluster.settle(within: Self.settleTime)
+  }
+
+  /// Pauses the batch, and writes the results so far.
   ///
   /// - Returns: what the command ends with.
   private func suspend(_ id: String, _ cause: Failure) async -> Failure {
@@ -144,13 +160,7 @@ final class JobRound: @unchecked Sendable {
         if cluster == nil { try await client.order("/batches/\(id)", method: "DELETE") }
         return Failure("\(cause)\nOnly a run with --output FILE can be resumed.", status: cause.status)
       }
-      let answer = try? await client.setPaused(true, id)
-      if let cluster, !tasks.areRepeatable {
-        if answer?["running"]?.int ?? 0 > 0 {
-          Terminal.say("waiting for the requests in flight; after another Ctrl-C their outcome would be unknown")
-        }
-        await cluster.settle(within: Self.settleTime)
-      }
+      await pause(id)
       let count = try await writeResults(of: id, keepsCopy: false)
       let fix = cause.status == .interrupted ? "Repeat" : "Fix the cause, then repeat"
       return Failure(

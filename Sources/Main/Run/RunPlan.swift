@@ -22,7 +22,6 @@ struct RunPlan: Sendable {
   /// In the API's form; null is no limit.
   let limit: JSONValue
   let hasExplicitLimit: Bool
-  let stopAfter: Int
   let isFresh: Bool
   let retriesFailed: Bool
 
@@ -37,11 +36,16 @@ struct RunPlan: Sendable {
     submit = try SubmitPlan(flags, isEmbedded: isEmbedded, isJob: true, defaultLimit: "auto")
     node = isEmbedded ? try NodeConfiguration(tuning: flags) : nil
     (limit, hasExplicitLimit) = (submit.limit ?? .null, flags.has("limit"))
-    stopAfter = submit.stopAfter ?? Self.defaultStopAfter
     (isFresh, retriesFailed) = (flags.has("fresh"), flags.has("retry-failed"))
     if isFresh, retriesFailed { throw flags.error("retry-failed", "and --fresh exclude each other") }
+    if isFresh, submit.idempotencyKey != nil {
+      throw flags.error("fresh", "would get the earlier batch of --idempotency-key again; leave the key out")
+    }
     if retriesFailed, submit.output.path ?? "-" == "-" {
       throw flags.error("retry-failed", "needs the same --output file as the run that had the errors")
     }
   }
+
+  /// A later round has only tasks that failed, so a streak of denials says nothing about its credentials.
+  func stopAfter(inRound round: Int) -> Int { submit.stopAfter ?? (round == 0 ? Self.defaultStopAfter : 0) }
 }

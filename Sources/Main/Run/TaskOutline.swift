@@ -42,6 +42,7 @@ struct TaskOutline {
       if key == "want" || key == "save" { choosesValue = true }
       if key == "method" { isRead = ["GET", "HEAD"].contains(value.string?.uppercased() ?? "GET") }
       guard !(key == "want" || key == "proxy" || key == "timeout_s" || key == "max_body_bytes") else { return }
+      identity.take(slice: Array("\n\(key.string):".utf8)[...])
       identity.take(slice: value.bytes)
     }
   }

@@ -20,33 +20,46 @@ struct FollowedBatch: Sendable {
     return try await progress.follow(expectsWake: true)
   }
 
-  /// - Parameter output: nil where nobody wants the results.
+  /// - Parameters:
+  ///   - output: nil where nobody wants the results.
+  ///   - settle: if set, it is called when the batch is stopped or the command interrupted, and the results that exist
+  ///     after it are still written.
   /// - Returns: the batch as it ended, as bytes and as values.
-  func end(_ choice: OutputChoice, _ output: OutputFile?) async throws(Failure) -> (JSONValue, BatchStatus) {
-    let writer = output.map { ResultWriter(choice, $0) }
+  func end(_ choice: OutputChoice, _ output: OutputFile?, settle: (@Sendable () async -> Void)? = nil)
+    async throws(Failure) -> (JSONValue, BatchStatus)
+  {
     let progress = ProgressFollower(client, id)
-    let reading = writer.map { writer in
-      let reader = ResultReader(
-        client, id, after: 0, isInOrder: choice.keepsColumns, validates: writer.parsesLines, line: writer.add,
-        pause: writer.flush)
-      return client.loop.spawn {
-        defer { progress.wake() }
-        try await reader.read(follow: true)
-      }
+    guard let output else { return try await progress.follow(expectsWake: false) }
+    let writer = ResultWriter(choice, output)
+    let reader = ResultReader(
+      client, id, after: 0, isInOrder: choice.keepsColumns, validates: writer.parsesLines, line: writer.add,
+      pause: writer.flush)
+    let reading = client.loop.spawn {
+      defer { progress.wake() }
+      try await reader.read(follow: true)
     }
     defer {
-      reading?.cancel()
-      writer?.end()
+      reading.cancel()
+      writer.end()
     }
-    let end = try await progress.follow(expectsWake: reading != nil)
-    if let reading {
-      let outcome = await withTaskCancellationHandler {
-        await reading.result
-      } onCancel: {
+    let end: (JSONValue, BatchStatus)
+    do throws(Failure) { end = try await progress.follow(expectsWake: true) } catch {
+      guard let settle, Task.isCancelled || error.code == ProgressFollower.stopped else { throw error }
+      // In a task of its own, which an interrupt has not cancelled.
+      await client.loop.spawn {
+        await settle()
         reading.cancel()
-      }
-      if case .failure(let error) = outcome { throw (error as? Failure) ?? Failure("\(error)") }
+        _ = await reading.result
+        try? await reader.read(follow: false)
+      }.value
+      throw error
     }
+    let outcome = await withTaskCancellationHandler {
+      await reading.result
+    } onCancel: {
+      reading.cancel()
+    }
+    if case .failure(let error) = outcome { throw (error as? Failure) ?? Failure("\(error)") }
     return end
   }
 }

@@ -14,7 +14,7 @@ struct RequestFlags: Sendable {
     Flag("timeout", .value("SECONDS"), "the time limit of one attempt (default 60)"),
     Flag("proxy", .value("URL"), "send requests through an http, https, socks4a or socks5h proxy"),
     Flag(
-      "at", .value("TIME"), "start no earlier than 12:00:00 (local time) or an RFC 3339 time", isFromEnvironment: false),
+      "at", .value("TIME"), "start no earlier than 12:00:00 (local) or an RFC 3339 time", isFromEnvironment: false),
     Flag("save", .value("PATH"), "stream each body to a file: DIR/, 'img/{{name}}' or s3://bucket/prefix/"),
     Flag("store", .value("NAME"), "with --save on a cluster: a store that its nodes declare", isFromEnvironment: false),
   ]

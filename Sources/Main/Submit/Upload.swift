@@ -32,7 +32,7 @@ final class Upload: @unchecked Sendable {
   ) {
     (self.client, self.input, self.order) = (client, input, order)
     (self.name, self.idempotencyKey, self.sums) = (name, idempotencyKey, sums)
-    (self.secrets, self.target) = (secrets, target)
+    (self.secrets, self.target) = (secrets, secrets.isEmpty ? target : target.requiringSecrets)
   }
 
   func send() async throws(Failure) -> Answer {
@@ -110,6 +110,9 @@ final class Upload: @unchecked Sendable {
     var hasSaidSo = false
     while true {
       do throws(Failure) { return try await send() } catch {
+        if "\(error)".contains("?stop_after=") {
+          throw Failure("\(client.base) is of an older release; upgrade it to use run, --secret and --stop-after")
+        }
         guard error.code == "key_in_use", again() else { throw error }
         if !hasSaidSo {
           let seconds = Int(Patience.limit.inSeconds)

@@ -1,44 +1,36 @@
 import HTTP
 package import JSON
 
-/// Masks known secrets wherever a server echoes them: literally, percent-encoded, JSON-escaped or inside Base64.
+/// Masks known secrets wherever a server echoes them: literally, escaped, or inside Base64.
 package struct SecretMask: Sendable, Equatable {
   /// Shorter values would match ordinary text.
   private static let shortest = 4
 
   /// The spellings of the secrets, longest first.
   private let spellings: [[UInt8]]
-  /// The same as they appear inside a JSON string.
-  private let escaped: [[UInt8]]
+  private let escapedSecrets: [EscapedSecret]
+  /// JSON that has none of these bytes has no secret.
+  private let signs: [[UInt8]]
 
   package init(_ secrets: [String]) {
     func escape(_ text: String) -> String {
       String(decoding: JSONValue.string(text).bytes.dropFirst().dropLast(), as: UTF8.self)
     }
-    func replace(_ old: String, with new: String, in text: String) -> String {
-      text.split(separator: old, omittingEmptySubsequences: false).joined(separator: new)
-    }
-    let texts = Set(
-      secrets.filter { $0.utf8.count >= Self.shortest }.flatMap { secret in
-        let encoded = PercentEncoding.encoded(secret)
-        return Self.base64Spellings(of: secret) + [
-          secret, encoded, replace("%20", with: "+", in: encoded), replace(" ", with: "%20", in: secret),
-          escape(secret), replace("/", with: "\\/", in: escape(secret)),
-        ]
-      })
+    let secrets = secrets.filter { $0.utf8.count >= Self.shortest }
+    let texts = Set(secrets.flatMap { Self.base64Spellings(of: $0) + [$0, PercentEncoding.encoded($0), escape($0)] })
+    escapedSecrets = secrets.compactMap(EscapedSecret.init)
     spellings = texts.map { Array($0.utf8) }.sorted { $0.count > $1.count }
-    escaped = texts.union(texts.map(escape)).map { Array($0.utf8) }
+    signs = texts.union(texts.map(escape) + ["\\u"]).map { Array($0.utf8) } + escapedSecrets.map(\.anchor)
   }
 
   package func matches(_ text: String) -> Bool {
-    let bytes = Array(text.utf8)[...]
-    return spellings.contains { bytes.firstMatch(of: $0) != nil }
+    self.text(text) != text
   }
 
   /// - Parameter mayBeCut: also masks the start of a secret before an ellipsis, or at the end of the text.
   package func text(_ text: String, mayBeCut: Bool = false) -> String {
     let bytes = Array(text.utf8)
-    var ranges: [Range<Int>] = []
+    var ranges = escapedSecrets.flatMap { $0.ranges(in: bytes) }
     for spelling in spellings {
       let needle = mayBeCut ? Array(spelling.prefix(Self.shortest)) : spelling
       var offset = 0
@@ -54,7 +46,7 @@ package struct SecretMask: Sendable, Equatable {
 
   /// Masks strings and member names. A number that contains a secret becomes a string.
   package func value(_ value: JSONValue) -> JSONValue {
-    guard escaped.contains(where: { value.bytes.firstMatch(of: $0) != nil }) else { return value }
+    guard signs.contains(where: { value.bytes.firstMatch(of: $0) != nil }) else { return value }
     switch value.kind {
     case .object: return .object { object in value.forEachMember { object.member(text($0.string), self.value($1)) } }
     case .array: return value.mapChildren { self.value($1) }

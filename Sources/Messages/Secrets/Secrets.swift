@@ -11,7 +11,7 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
   /// Carries the secrets of a request whose body is NDJSON or empty, as percent-encoded JSON.
   package static let header = "Ignareo-Secrets"
 
-  private static let marker = Array("{{$secret.".utf8)
+  private static let marker = SecretPlaceholder.marker
   private static let linePrefix = Array("{\"secrets\":".utf8)
 
   private var values: [String: String]
@@ -67,12 +67,13 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
     return names
   }
 
-  package func fill(_ arguments: JSONValue) throws(Invalid) -> JSONValue {
+  /// - Parameter isTemplate: the arguments are a flow's, which would take `{{` in a secret for a variable.
+  package func fill(_ arguments: JSONValue, isTemplate: Bool = false) throws(Invalid) -> JSONValue {
     try Self.replacePlaceholders(in: arguments.bytes) { name, isEncoded throws(Invalid) in
       guard let value = values[name] else {
         throw Invalid(message: "the batch has no secret \(name); pass it with --secret \(name), or in secrets")
       }
-      return isEncoded ? PercentEncoding.encoded(value) : value
+      return isEncoded ? PercentEncoding.encoded(value) : isTemplate ? value.replacing("{{", with: "\\{{") : value
     }
   }
 

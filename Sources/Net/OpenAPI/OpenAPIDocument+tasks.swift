@@ -83,7 +83,7 @@ extension OpenAPIDocument {
               "body":{"type":"string","description":"the first 4 KiB of the response"}
             }
           },
-          "may_have_executed":{"type":"boolean","description":"of a batch's non-repeatable task: false is safe to resend"},
+          "may_have_executed":{"type":"boolean","description":"of a non-repeatable task: false is safe to resend"},
           "not_retried":{"enum":["not_repeatable","not_retryable"],"description":"why attempts were left unused"},
           "effect":{"type":"boolean","description":"in a shard's results: whether it may have taken effect"}
         }

@@ -1,5 +1,7 @@
 /// Reads the one input that a zip archive holds: the first sheet of an .xlsx workbook, or its only data file.
-package final class ArchiveReader {
+///
+/// Guarded by: one owner at a time, who may create it on another thread.
+package final class ArchiveReader: @unchecked Sendable {
   private enum Content {
     case file(ZipEntryReader)
     case sheet(SheetReader)
@@ -26,7 +28,7 @@ package final class ArchiveReader {
     }
   }
 
-  /// The next piece of text, never empty; nil at the end.
+  /// The next piece of text, which may be empty; nil at the end.
   package func next() throws(TableError) -> [UInt8]? {
     switch content {
     case .file(let reader): try reader.next()

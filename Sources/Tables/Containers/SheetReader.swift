@@ -32,16 +32,15 @@ final class SheetReader {
     (self.workbook, source) = (workbook, try workbook.archive.reader(of: workbook.sheet))
   }
 
-  /// The next piece, never empty; nil at the end.
+  /// The next piece, which is empty if a piece of markup held no text; nil at the end.
   func next() throws(TableError) -> [UInt8]? {
-    while text.count < TableLimits.pieceBytes {
-      if let event = try scanner.next() {
-        try read(event)
-      } else if let piece = try source.next() {
+    while text.count < TableLimits.pieceBytes, let event = try scanner.next() { try read(event) }
+    if text.count < TableLimits.pieceBytes {
+      if let piece = try source.next() {
         scanner.append(piece)
       } else {
         try scanner.end()
-        break
+        if text.isEmpty { return nil }
       }
     }
     // A small sheet can repeat a long shared string any number of times.
@@ -50,7 +49,7 @@ final class SheetReader {
       throw TableError(.content, "the sheet's text exceeds the limit of \(TableLimits.decompressedBytes >> 20) MiB")
     }
     defer { text = [] }
-    return text.isEmpty ? nil : text
+    return text
   }
 
   private func read(_ event: XMLScanner.Event) throws(TableError) {

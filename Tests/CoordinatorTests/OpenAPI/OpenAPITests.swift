@@ -31,7 +31,7 @@ struct OpenAPITests {
   @Test("every example is as its schema says")
   func examples() {
     let (seen, flaws) = api.exampleFlaws
-    #expect(seen > 12 && flaws == [])
+    #expect(seen > 12 && flaws == [], "\(flaws)")
   }
 
   @Test("the fields of a task may all stand in the query of a submission")

@@ -3,7 +3,8 @@ enum Layout {
   static let top: Set = ["Package.swift", "Sources", "Tests", "Cluster", "README.md", "Benchmarks"]
   /// Folders of Tests that are no test target.
   static let besides: Set = [
-    "Scenarios", "Interop", "Fuzz", "Browser", "Standins", "run", "fuzz", "simulate", "upgrade", "soak", "manifests",
+    "Scenarios", "Interop", "Fuzz", "Browser", "Jobs", "Standins", "run", "fuzz", "simulate", "upgrade", "soak",
+    "manifests",
     "pages", "api",
     "api.released", "package",
   ]

@@ -135,7 +135,8 @@ struct Settlement: Sendable {
     result.attempts += 1 + end.stepRetries
     ledger.batches[batch].withhold(index)
     guard ledger.batches[batch].denials.add(result) else { return true }
-    stopReason = "\(ledger.batches[batch].denials.threshold) consecutive requests were denied: \(error.message)"
+    let count = ledger.batches[batch].denials.threshold
+    stopReason = "\(count) consecutive requests were denied (--stop-after 0 would go on): \(error.message)"
     ledger.batches[batch].denials.end()
     for result in ledger.batches[batch].denials.takeWithheld().reversed()
     where ledger.batches[batch].tasks[result.index].state == .backoff {
