@@ -13,7 +13,9 @@ class Server:
 
     def __init__(self) -> None:
         self.loop = asyncio.new_event_loop()
-        self.server = self.loop.run_until_complete(self.loop.create_server(self.connection, "127.0.0.1", 0, backlog=4096))
+        self.server = self.loop.run_until_complete(
+            self.loop.create_server(self.connection, "127.0.0.1", 0, backlog=4096)
+        )
         self.url = f"http://127.0.0.1:{self.server.sockets[0].getsockname()[1]}"
         self.thread = threading.Thread(target=self.loop.run_forever)
 

@@ -131,7 +131,9 @@ def at(_nginx: Files, contest: Contest) -> list[Figure]:
             flags = ["--limit", "none", "--connections-per-host", "500"]
             post_rows(500, {"task": "flow", "args": {"steps": steps}}, *flags)
         if len(shop.orders) != 500 or min(shop.orders) < due:
-            raise SystemExit(f"{len(shop.orders)} orders arrived, the first {min(shop.orders) - due:.3f} s after its time")
+            raise SystemExit(
+                f"{len(shop.orders)} orders arrived, the first {min(shop.orders) - due:.3f} s after its time"
+            )
         return {"late": (max(shop.orders) - due) * 1e3}
 
     return [contest.run({"ignareo": once}).figure("jobs-at", "late", "ms", [Goal(limit=50)])]

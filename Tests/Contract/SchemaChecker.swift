@@ -56,7 +56,7 @@ package struct SchemaChecker: Sendable {
         for name in (value.members ?? []).map(\.key.string) {
           verdict.faults += faults(of: .string(name), by: rule, at: "\(pointer)/\(name)")
         }
-      case "properties", "required", "additionalProperties", "minProperties":
+      case "properties", "required", "additionalProperties", "minProperties", "maxProperties":
         verdict += judgeObject(value, keyword.string, rule, schema, pointer)
       case "items", "minItems", "maxItems": verdict += judgeArray(value, keyword.string, rule, pointer)
       default:
@@ -108,6 +108,8 @@ package struct SchemaChecker: Sendable {
         verdict.named.insert(key.string)
         verdict.faults += faults(of: part, by: rule, at: "\(pointer)/\(key.string)")
       }
+    case "maxProperties":
+      if members.count > rule.int ?? 0 { verdict.faults.append("\(pointer) has too many members") }
     default:
       if members.count < rule.int ?? 0 { verdict.faults.append("\(pointer) has too few members") }
     }

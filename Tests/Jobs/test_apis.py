@@ -66,7 +66,10 @@ def test_a_slow_repeatable_post_is_not_hedged(cluster):
     site = Site(script)
     template = json.loads(post(site.url, json="{{n}}")) | {"repeatable": True}
     write("rows.csv", ["n", *range(300)])
-    assert ignareo("submit", "rows.csv", "--template", json.dumps(template), "--coordinator", cluster(2).url).returncode == 0
+    assert (
+        ignareo("submit", "rows.csv", "--template", json.dumps(template), "--coordinator", cluster(2).url).returncode
+        == 0
+    )
     assert len(site.requests) == 300
 
 
@@ -115,9 +118,19 @@ def test_a_planted_secret_is_nowhere(cluster, directory):
         ignareo("submit", *flags, "-o", "remote.ndjson", "--coordinator", members.url, env={"KEY": SECRET}),
     ]
     assert {request.headers["x-custom"] for request in site.requests} == {SECRET}
-    assert [name for request in other.requests for name in ("x-custom", "authorization") if name in request.headers] == []
+    assert [
+        name for request in other.requests for name in ("x-custom", "authorization") if name in request.headers
+    ] == []
     batch = json.loads(members.call("/batches")[1])["batches"][0]["id"]
-    routes = ["", "/results", "/results?format=csv", "/summary", "/errors", "/report", *(f"/tasks/{n}" for n in range(6))]
+    routes = [
+        "",
+        "/results",
+        "/results?format=csv",
+        "/summary",
+        "/errors",
+        "/report",
+        *(f"/tasks/{n}" for n in range(6)),
+    ]
     texts = [members.call(f"/batches/{batch}{route}")[1] for route in routes]
     texts += [members.call(route)[1] for route in ("/batches", "/status", "/metrics", "/hosts")]
     texts.append(members.call("/tasks", base=f"http://{members.nodes[0]}")[1])
@@ -197,7 +210,9 @@ def test_nothing_is_sent_before_its_time(is_flow):
     site = Site()
     at = datetime.datetime.fromtimestamp(int(time.time()) + 4).astimezone()
     order = {"post": site.url + "/order"}
-    task = flow({"post": site.url + "/login"}, {"wait_until": at.isoformat()}, order) if is_flow else post(order["post"])
+    task = (
+        flow({"post": site.url + "/login"}, {"wait_until": at.isoformat()}, order) if is_flow else post(order["post"])
+    )
     flags = [] if is_flow else ["--at", f"{at:%H:%M:%S}"]
     done = ignareo("run", write("t.ndjson", [task] * 100), "--limit", "none", "--timeout", "1.5", *flags)
     orders = [request.at - at.timestamp() for request in site.requests if request.path == "/order"]

@@ -225,7 +225,14 @@ def test_retry_failed_never_starts_a_job():
 
 def test_a_refusal_while_resuming_keeps_the_state():
     site = Site(lambda request: 200 if request.path == "/a" else 429)
-    command = ["run", write("t.ndjson", [post(site.url + "/a"), post(site.url + "/b")]), "--attempts", "1", "-o", "o.csv"]
+    command = [
+        "run",
+        write("t.ndjson", [post(site.url + "/a"), post(site.url + "/b")]),
+        "--attempts",
+        "1",
+        "-o",
+        "o.csv",
+    ]
     assert ignareo(*command, "--limit", "none").returncode == 1
     # The state of a second round that was killed before its batch was accepted.
     coordinator, path = Site(lambda _: 401), pathlib.Path("o.csv.ignareo/job.json")

@@ -89,7 +89,7 @@ final class StagingArea: Sendable {
 
   private func sweep(_ name: String, key: String) {
     guard let file = try? OpenFile(name, O_RDWR | O_NONBLOCK), let status = try? file.status() else { return }
-    let isRecent = time(nil) - status.st_mtim.tv_sec < StoreLimits.partialRetentionSeconds
+    let isRecent = time(nil) - Int(Duration(status.st_mtim).components.seconds) < StoreLimits.partialRetentionSeconds
     if isRecent, access(recordPath(key), F_OK) == 0 { return setHasPartial(key, true) }
     guard flock(file.descriptor, LOCK_EX | LOCK_NB) == 0, isStill(file, at: name) else { return }
     unlink(recordPath(key))
