@@ -9,7 +9,7 @@
 package struct JSONKey: Sendable {
   /// The escapes still in it.
   package let raw: ArraySlice<UInt8>
-  private let hasEscape: Bool
+  package let hasEscape: Bool
 
   init(raw: ArraySlice<UInt8>) {
     self.raw = raw

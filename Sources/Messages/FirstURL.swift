@@ -4,6 +4,7 @@ package import JSON
 package enum FirstURL {
   /// Only the host is wanted, so a longer URL may be cut.
   private static let longestURL = 8_192
+  private static let placeholderStart = Array("{{".utf8)
 
   package static func host(type: String, args: JSONValue?) -> String? {
     guard let args else { return nil }
@@ -72,7 +73,7 @@ package enum FirstURL {
       authority = authority.prefix { $0 != UInt8(ascii: ":") }
       if authority.last == UInt8(ascii: ".") { authority = authority.dropLast() }
     }
-    let host = String(decoding: authority, as: UTF8.self).lowercased()
-    return host.isEmpty || host.contains("{{") ? nil : host
+    guard !authority.isEmpty, authority.firstMatch(of: placeholderStart) == nil else { return nil }
+    return String(decoding: authority, as: UTF8.self).lowercased()
   }
 }

@@ -88,7 +88,7 @@ struct KeyGate: Sendable {
 
   /// When the key can be forgotten; nil while it is in use. A node that can afford it keeps a lease until its debt is
   /// settled, because there the debt survives a restart of the coordinator.
-  func expiry(isCrowded: Bool) -> Instant? {
+  @inline(__always) func expiry(isCrowded: Bool) -> Instant? {
     guard let idleSince, !tenure.isAsked else { return nil }
     if isCrowded, !requests.isHostDown { return (idleSince + .milliseconds(1)).roundedUp(toNanoseconds: 100_000_000) }
     return max(idleSince + GateLimits.idle, pausedUntil, tasks.retainUntil, requests.retainUntil)

@@ -111,7 +111,8 @@ struct Meter: Sendable {
   }
 
   private mutating func lane(for limit: TaskLimit) -> Int {
-    if let index = lanes.firstIndex(where: { $0.limit == limit }) { return index }
+    // By index, because passing a lane to a closure retains its queues.
+    for index in lanes.indices where lanes[index].limit == limit { return index }
     lanes.append(Lane(limit: limit))
     if let rate = limit.ratePerSecond {
       admissionPacer.track(rate)
@@ -134,6 +135,7 @@ struct Meter: Sendable {
   mutating func serve(_ conditions: Conditions, at now: Instant, granted: (Int) -> Void) -> Outlook {
     prune(at: now)
     adaptive.share(hasLease: conditions.hasLease, elsewhere: conditions.elsewhere, at: now)
+    guard !claims.isEmpty else { return Outlook() }
     while true {
       var outlook = Outlook()
       guard
@@ -186,7 +188,10 @@ struct Meter: Sendable {
     if let rate = limit.ratePerSecond, lanes[lane].starts.count >= max(2, Int(rate / 4)) { return 0 }
     let adaptiveSlots = adapts(limit) ? adaptive.concurrency - slots : .max
     guard let own = limit.concurrency else { return adaptiveSlots }
-    let highest = lanes.reduce(own) { $1.isLimited ? max($0, $1.limit.concurrency ?? .max) : $0 }
+    var highest = own
+    for lane in lanes.indices where lanes[lane].isLimited {
+      highest = max(highest, lanes[lane].limit.concurrency ?? .max)
+    }
     return min(adaptiveSlots, own - lanes[lane].slots, highest - slots)
   }
 

@@ -28,6 +28,7 @@ struct URLPart {
   }
 
   func append(_ written: ArraySlice<UInt8>, to bytes: inout [UInt8]) {
+    if written.allSatisfy(holds) { return bytes.append(contentsOf: written) }
     for byte in written {
       if holds(byte) { bytes.append(byte) } else { PercentEncoding.append(byte, to: &bytes) }
     }

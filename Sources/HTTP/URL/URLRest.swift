@@ -21,6 +21,8 @@ package enum URLRest {
 
   /// With the slashes that browsers make of backslashes, and without `.` and `..`, RFC 3986, section 5.2.4.
   private static func withoutDots(_ path: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    let isSettled = !zip(path, path.dropFirst()).contains { $0 == Octet.slash && $1 == Octet.dot }
+    if isSettled, path.first == Octet.slash, !path.contains(Octet.backslash) { return path }
     let segments = path.split(omittingEmptySubsequences: false, whereSeparator: WrittenURL.isSlash).dropFirst()
     var kept: [UInt8] = []
     kept.reserveCapacity(path.count)

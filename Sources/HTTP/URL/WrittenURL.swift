@@ -59,7 +59,7 @@ package struct WrittenURL {
     if first == UInt8(ascii: "<") || first == Octet.quote || first == UInt8(ascii: "'") {
       throw URLFlaw(text: "it begins with \(UnicodeScalar(first)); leave out what stands around it")
     }
-    let wayOut = "put \(schemes[0]):// or \(schemes[1]):// in front of it"
+    var wayOut: String { "put \(schemes[0]):// or \(schemes[1]):// in front of it" }
     guard let colon = schemeColon(text) else { throw URLFlaw(text: "it has no scheme; \(wayOut)") }
     let scheme = String(decoding: text[..<colon].map(Octet.lowercased), as: UTF8.self)
     if schemes.contains(scheme) { return colon }

@@ -49,11 +49,16 @@ package struct Argument {
         .badArguments, "\(pointer.isEmpty ? subject : pointer) must be an object", pointer: pointer)
     }
     var found: [(name: String, argument: Argument)] = []
+    found.reserveCapacity(members.count)
     var names: Set<String> = []
     for member in members {
       let name = member.key.string
-      let argument = Argument(member.value, at: "\(pointer)\(JSONPointer(tokens: [name]))")
-      guard names.insert(name).inserted else { throw argument.refused("stands here twice") }
+      let isPlain = !name.utf8.contains { $0 == UInt8(ascii: "~") || $0 == UInt8(ascii: "/") }
+      let token = isPlain ? "/" + name : JSONPointer(tokens: [name]).description
+      let argument = Argument(member.value, at: pointer + token)
+      // Hashing pays only for many names.
+      let isNew = members.count > 8 ? names.insert(name).inserted : !found.contains { $0.name == name }
+      guard isNew else { throw argument.refused("stands here twice") }
       found.append((name, argument))
     }
     return found

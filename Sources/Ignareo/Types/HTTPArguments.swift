@@ -22,14 +22,25 @@ struct HTTPArguments: Sendable {
     case want, save
   }
 
-  enum Want: String, CaseIterable, Sendable { case status, headers, body, json, bytes, timing }
+  struct Wants: OptionSet, Sendable {
+    /// In the order of their bits.
+    static let names = ["status", "headers", "body", "json", "bytes", "timing"]
+    static let status = Wants(rawValue: 1 << 0)
+    static let headers = Wants(rawValue: 1 << 1)
+    static let body = Wants(rawValue: 1 << 2)
+    static let json = Wants(rawValue: 1 << 3)
+    static let bytes = Wants(rawValue: 1 << 4)
+    static let timing = Wants(rawValue: 1 << 5)
+
+    let rawValue: UInt8
+  }
 
   var request: HTTPClientRequest
   /// `host:port`, as messages name it.
   let host: String
   private(set) var oauth2: OAuthClient?
   private(set) var expected = ExpectedStatus.belowErrors
-  private(set) var wants: Set<Want> = [.status, .body]
+  private(set) var wants: Wants = [.status, .body]
   private(set) var save: SaveArgument?
 
   var isRepeatable: Bool { HTTPMethod.isIdempotent(request.method) }
@@ -120,13 +131,13 @@ struct HTTPArguments: Sendable {
     }
   }
 
-  private static func wants(_ argument: Argument) throws(TaskFailure) -> Set<Want> {
-    var wants: Set<Want> = []
+  private static func wants(_ argument: Argument) throws(TaskFailure) -> Wants {
+    var wants: Wants = []
     for element in try argument.elements() {
-      guard let want = Want(rawValue: try element.string()) else {
-        throw element.refused("must be one of \(Want.allCases.map(\.rawValue).joined(separator: ", "))")
+      guard let bit = Wants.names.firstIndex(of: try element.string()) else {
+        throw element.refused("must be one of \(Wants.names.joined(separator: ", "))")
       }
-      wants.insert(want)
+      wants.insert(Wants(rawValue: 1 << bit))
     }
     return wants
   }

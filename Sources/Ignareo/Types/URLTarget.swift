@@ -9,9 +9,10 @@ struct URLTarget {
 
   init(_ argument: Argument) throws(TaskFailure) {
     let text = try argument.string()
-    guard let slashes = text.firstRange(of: "://") else { throw argument.refused(Self.form) }
+    let rest = text.utf8.drop { $0 != UInt8(ascii: ":") }
+    guard rest.starts(with: "://".utf8) || text.firstRange(of: "://") != nil else { throw argument.refused(Self.form) }
     // Browsers take what follows for the host; here, a variable was empty.
-    guard text[slashes.upperBound...].first != "/" else { throw argument.refused("\(Self.form): it names no host") }
+    guard !rest.starts(with: ":///".utf8) else { throw argument.refused("\(Self.form): it names no host") }
     do throws(WebURL.Flaw) {
       let url = try WebURL(text)
       (self.url, host) = (url.text, url.authority)

@@ -7,6 +7,8 @@ struct FieldTree: Equatable {
   /// The same for a name that may also be read in this way; the usual one wins.
   private var otherColumns: [Int] = []
   private var steps: [String] = []
+  /// Of `steps` in bytes, which rules out most names without touching a string.
+  private var lengths: [Int] = []
   private var branches: [FieldTree] = []
 
   init(_ fields: [ResultField] = []) {
@@ -24,6 +26,7 @@ struct FieldTree: Equatable {
     let place = steps.firstIndex(of: step) ?? steps.count
     if place == steps.count {
       steps.append(step)
+      lengths.append(step.utf8.count)
       branches.append(FieldTree())
     }
     branches[place].add(path.dropFirst(), column, isOther: isOther)
@@ -40,7 +43,10 @@ struct FieldTree: Equatable {
       }
     }
     value.forEachMember { key, member in
-      if let place = steps.firstIndex(where: { key == $0 }) { branches[place].collect(from: member, into: &cells) }
+      let length = key.raw.count
+      for place in lengths.indices where (lengths[place] == length || key.hasEscape) && key == steps[place] {
+        return branches[place].collect(from: member, into: &cells)
+      }
     }
   }
 }
