@@ -98,7 +98,7 @@ package struct FlagScanner {
     let nearest = flags.keys
       .map { (distance: Self.editDistance($0, name), name: $0) }
       .min { ($0.distance, $0.name) < ($1.distance, $1.name) }
-    guard let nearest, nearest.distance <= max(1, name.count / 3) else {
+    guard let nearest, name.count > 1, nearest.distance <= max(1, name.count / 3) else {
       return UsageError(origin: "flag \(argument)", why: "unknown; --help lists them")
     }
     return UsageError(origin: "flag \(argument)", why: "unknown; did you mean --\(nearest.name)?")

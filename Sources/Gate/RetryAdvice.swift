@@ -28,8 +28,9 @@ package struct RetryAdvice: Equatable, Sendable {
       status == 429
       ? !says("insufficientquota") : status == 403 && (asked != nil || !exhausted.isEmpty || says("ratelimit"))
     isRetryable = isRateLimit || [408, 425, 500, 502, 503, 504, 529].contains(status)
-    mayHaveExecuted = Self.mayHaveExecuted(status: status)
-    isAccessDenied = !mayHaveExecuted && !isRateLimit
+    // These refuse the request's content, so a corrected request repeats nothing.
+    mayHaveExecuted = Self.mayHaveExecuted(status: status) && ![400, 413, 415, 422].contains(status)
+    isAccessDenied = !Self.mayHaveExecuted(status: status) && !isRateLimit
     let implied = status == 403 ? exhausted.compactMap(\.reset).max() ?? Self.defaultRateLimitDelay : nil
     delay = isRetryable ? asked ?? implied : nil
   }

@@ -36,6 +36,9 @@ package enum ProcessSetup {
     mallopt(M_TRIM_THRESHOLD, 4 << 20)
   }
 
+  /// A short process spends much of its time growing its heaps, by default a page at a time.
+  package static func growHeapsInLargeSteps() { mallopt(M_TOP_PAD, 4 << 20) }
+
   private static let resource = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)
 
   private static var openFiles: rlimit {

@@ -68,6 +68,8 @@ struct RowSource: Sendable {
 
   var isRecoded: Bool { coding.name != nil }
 
+  private(set) var addedSchemes: (count: Int, first: String)?
+
   /// Of the row that `next` found, in the file.
   var line: Int { isJSON ? lines.rowLine : cells.row.line }
 
@@ -159,7 +161,9 @@ struct RowSource: Sendable {
     let isFirst = !hasSeenURL
     if plainURL == nil {
       switch URLLine(cells.row[0]) {
-      case .url: break
+      case .url(let url):
+        guard needsURLs, url.count > Blank.trimmed(cells.row[0]).count else { break }
+        addedSchemes = ((addedSchemes?.count ?? 0) + 1, addedSchemes?.first ?? URLLine.quoted(url[...]))
       case .passedOver:
         // A sitemap has no comments, and a row is not empty if a later cell is filled.
         guard origin == .sitemap || Blank.isAll(cells.row[0]) && cells.row.filledCount > 0 else { return false }

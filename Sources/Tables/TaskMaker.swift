@@ -50,6 +50,9 @@ package struct TaskMaker: Sendable {
   /// The text's beginning in UTF-8.
   package let head: [UInt8]
 
+  /// The lines of a list of URLs that had no scheme, so far: how many, and what the first became.
+  package var addedSchemes: (count: Int, first: String)? { source.addedSchemes }
+
   /// Of the latest row, in the file.
   package var line: Int { source.line }
 

@@ -1,6 +1,8 @@
 """`ignareo run`: its output, and what repeating it does."""
 
+import asyncio
 import collections
+import datetime
 import json
 import os
 import pathlib
@@ -174,7 +176,8 @@ def test_a_finished_job_starts_over_only_if_it_is_repeatable():
     assert "--fresh" in again.stderr
     assert "--retry-failed" in again.stderr
     ignareo(*rows(site, 3), "--fresh")
-    ignareo(*rows(site, 4))
+    assert (ignareo(*rows(site, 4)).returncode, len(site.requests)) == (2, 6)
+    ignareo(*rows(site, 4), "--fresh")
     assert len(site.requests) == 10
 
 
@@ -244,11 +247,11 @@ def test_a_refusal_while_resuming_keeps_the_state():
     assert site.paths().count("/a") == 1
 
 
-def test_the_same_data_in_another_encoding_is_another_job():
+def test_the_same_data_in_another_encoding_is_another_job_and_needs_fresh():
     site = Site()
     for encoding in ("json", "form"):
         done = ignareo("run", write("t.ndjson", [post(site.url, **{encoding: {"a": "b"}})]), "-o", "o.csv")
-    assert ([request.body for request in site.requests], "new job" in done.stderr) == ([b'{"a": "b"}', b"a=b"], True)
+    assert ([request.body for request in site.requests], "--fresh" in done.stderr) == ([b'{"a": "b"}'], True)
 
 
 def test_each_account_gets_its_own_file_from_one_url(directory):
@@ -269,3 +272,59 @@ def test_a_full_disk_pauses_the_job_until_there_is_space(directory):
     done = subprocess.run(command, env=ENVIRONMENT, capture_output=True, text=True, timeout=TIMEOUT_S, check=False)
     assert [line for line in done.stdout.splitlines() if re.fullmatch(r"\d+ \d+", line)] == ["1 0", "0 30"], done
     assert "stopped: " in done.stderr
+
+
+def test_corrected_rows_are_retried_alone():
+    site = Site(lambda request: 400 if request.json == "bad" else (200, {"answer": request.json}))
+    command = ["run", "rows.csv", "--template", post(site.url, json="{{q}}"), "--keep-columns", "-o", "o.csv"]
+    for cells, flags, status in [
+        ("a bad c", [], 1),
+        ("x b c", ["--retry-failed"], 2),
+        ("a b c d", [], 2),
+        ("a b c", ["--retry-failed"], 0),
+        ("a b c", [], 0),
+    ]:
+        write("rows.csv", ["q,n", *(f"{cell},1" for cell in cells.split())])
+        assert ignareo(*command, *flags).returncode == status, (cells, flags)
+    assert sorted(request.json for request in site.requests) == ["a", "b", "bad", "c"]
+    assert [(row["q"], row["status"]) for row in table("o.csv")] == [("a", "ok"), ("b", "ok"), ("c", "ok")]
+
+
+def test_a_mistyped_column_costs_no_response():
+    site = Site(lambda _: (200, {"answer": 42}))
+    for column in ("value.json.anwser", "value.json.answer"):
+        ignareo("run", write("t.ndjson", [post(site.url)]), "--columns", column, "-o", "o.csv")
+    assert (table("o.csv"), len(site.requests)) == ([{"value.json.answer": "42"}], 1)
+
+
+@pytest.mark.parametrize("output", [[], ["-o", "o.ndjson"]])
+def test_ctrl_c_writes_the_results_that_it_waited_for(output):
+    site = Site(lambda _: asyncio.sleep(0.2, 200))
+    job = start("run", write("t.ndjson", [post(site.url)] * 500), "--limit", "20", *output)
+    site.wait_for(50)
+    job.send_signal(signal.SIGINT)
+    printed = finish(job).stdout
+    assert len(results(pathlib.Path("o.ndjson").read_text() if output else printed)) == len(site.requests)
+
+
+@pytest.mark.parametrize("is_remote", [False, True])
+def test_ctrl_c_stops_timed_flows(is_remote, cluster):
+    site, members = Site(), cluster() if is_remote else None
+    at = (datetime.datetime.now(datetime.UTC) + datetime.timedelta(seconds=50)).isoformat()
+    steps = [{"post": site.url + "/login"}, {"wait_until": at}, {"post": site.url + "/order"}]
+    tasks = write("t.ndjson", [json.dumps({"task": "flow", "args": {"steps": steps}})] * 5)
+    job = start("run", tasks, "-o", "o.csv", *(["--coordinator", members.url] if members else []))
+    site.wait_for(5)
+    job.send_signal(signal.SIGINT)
+    assert (finish(job).returncode, site.paths()) == (130, ["/login"] * 5)
+    if members:
+        batch = json.loads(members.call("/batches")[1])["batches"][0]["id"]
+        ended = results(members.call(f"/batches/{batch}/results?follow=true")[1])
+        assert [result["status"] for result in ended] == ["cancelled"] * 5
+
+
+def test_guesses_are_announced_or_refused():
+    site = Site()
+    assert "put http:// before 1 line" in ignareo("run", write("u.txt", [site.url.removeprefix("http://")])).stderr
+    assert "pics/" in ignareo("run", urls(site, 2), "--save", "pics").stderr
+    assert len(site.requests) == 1

@@ -16,7 +16,7 @@ import Testing
     var record = try #require(JobRecord(JSONValue.parse(Self.stored)))
     #expect(record.json.text == Self.stored)
     (record.failed, record.isRepeatable) = (failed, repeatable)
-    let step = record.next(input: input, coordinator: nil, retriesFailed: retries)
+    let step = record.next(input: input, isRepeatable: repeatable, coordinator: nil, retriesFailed: retries)
     if case .refuse = step { return .refuse("") }
     return step
   }
@@ -32,14 +32,15 @@ import Testing
   func finished() throws {
     #expect(try step(failed: 0) == .sendNothing)
     #expect(try step(failed: 0, repeatable: true) == .start)
-    #expect(try step(failed: 0, input: "b") == .start)
+    #expect(try step(failed: 0, input: "b") == .refuse(""))
+    #expect(try step(failed: 0, repeatable: true, input: "b") == .start)
   }
 
-  @Test("--retry-failed needs failures of the same input")
+  @Test("--retry-failed needs failures")
   func retries() throws {
     #expect(try step(failed: 2, retries: true) == .retryFailed)
     #expect(try step(failed: 0, repeatable: true, retries: true) == .sendNothing)
-    #expect(try step(failed: 2, input: "b", retries: true) == .refuse(""))
+    #expect(try step(failed: 0, input: "b", retries: true) == .refuse(""))
   }
 
   @Test("a clock time is the next one, in any time zone", arguments: ["0:00", "12:00:00", "23:59:59.5"])

@@ -54,8 +54,12 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
     dispatcher.nodeSeen(dispatcher.report(of: name, at: authority, load, .open, tags: tags), at: authority)
   }
 
-  /// Whether the node has tasks whose ends the coordinator has not heard.
-  package var hasTasksInFlight: Bool { !service.dispatcher.exchanges.isEmpty || !service.dispatcher.bodies.isEmpty }
+  /// Whether the node has tasks whose results cannot be read yet.
+  package var hasTasksInFlight: Bool {
+    let dispatcher = service.dispatcher
+    return !dispatcher.exchanges.isEmpty || !dispatcher.bodies.isEmpty
+      || dispatcher.book.all.contains { $0.unseen.total > 0 }
+  }
 
   /// Returns once all results that have arrived are in the journal.
   package func close() async {

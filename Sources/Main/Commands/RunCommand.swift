@@ -19,6 +19,8 @@ extension Command {
       An output file is written in input order when the job ends or is interrupted. Until then the job's state is in \
       OUTPUT.ignareo/, and repeating the command resumes it, also after kill -9. Once it has finished, repeating it \
       starts over, unless it has non-repeatable tasks such as POST requests: those are sent again only with --fresh.
+      After correcting failed rows, --retry-failed sends only those.
+      Coming from curl: for -d, --json, -u and -k, use --arg with body, json, auth and verify_tls; for -O, --save ./
       A CSV file gets no response bodies of GET requests unless --columns names value.body or value.json.
       Exit status: 0 every task is ok, 1 a task failed or the job was stopped, 130 interrupted.
       \(FailConditions.details)

@@ -1,7 +1,9 @@
 import JSON
 
 /// Fields by their steps, so that one walk over a result finds them all, however long the page is that it holds.
-struct FieldTree: Equatable {
+///
+/// A class, because a walk would copy a struct's arrays at each step. It does not change after `init`.
+final class FieldTree: Equatable {
   /// The columns whose field this is.
   private var columns: [Int] = []
   /// The same for a name that may also be read in this way; the usual one wins.
@@ -18,7 +20,12 @@ struct FieldTree: Equatable {
     }
   }
 
-  private mutating func add(_ path: ArraySlice<String>, _ column: Int, isOther: Bool) {
+  static func == (left: FieldTree, right: FieldTree) -> Bool {
+    (left.columns, left.otherColumns, left.steps, left.branches)
+      == (right.columns, right.otherColumns, right.steps, right.branches)
+  }
+
+  private func add(_ path: ArraySlice<String>, _ column: Int, isOther: Bool) {
     guard let step = path.first else {
       if isOther { otherColumns.append(column) } else { columns.append(column) }
       return

@@ -10,16 +10,23 @@ struct EarlierResults: Sendable {
   private(set) var retried: [Int] = []
   /// Failed tasks that may have taken effect, and are not repeatable.
   private(set) var unsafe = 0
+  /// The identity of the tasks that succeeded. The others may be edited before they run again.
+  private(set) var succeeded = ""
 
   init(path: String, of tasks: JobTasks) throws(Failure) {
     lines = try LineFile(path: path, isNew: false)
     let (results, taskLines) = (LineFile.Reader(lines), LineFile.Reader(tasks.lines))
-    var (index, unused) = (0, BodyDigest())
+    var (index, digest, unused) = (0, BodyDigest(), BodyDigest())
+    let mismatch = Failure(
+      "\(path) does not have one result for each task; no row may be added or removed")
     while let task = try taskLines.nextLine() {
       defer { index += 1 }
       guard let result = try results.nextLine().flatMap({ try? JSONValue.parse($0) }), result["index"]?.int == index
-      else { throw Failure("\(path) is incomplete or corrupt; --fresh runs the whole job again") }
-      guard result["status"]?.isString("ok") != true else { continue }
+      else { throw mismatch }
+      guard result["status"]?.isString("ok") != true else {
+        _ = TaskOutline(JSONValue(trusted: task), identity: &digest)
+        continue
+      }
       if Self.isSafeToResend(
         result, isRepeatable: TaskOutline(JSONValue(trusted: task), identity: &unused).isRepeatable)
       {
@@ -29,6 +36,8 @@ struct EarlierResults: Sendable {
         unsafe += 1
       }
     }
+    guard try results.nextLine() == nil else { throw mismatch }
+    succeeded = digest.text
   }
 
   /// - Parameter isRepeatable: nil if only the nodes know. Their errors then say it, if the task is not.

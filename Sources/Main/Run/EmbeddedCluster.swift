@@ -21,6 +21,7 @@ final class EmbeddedCluster: @unchecked Sendable {
   init(_ configuration: NodeConfiguration, journal: String?) async throws {
     ProcessSetup.raiseOpenFileLimit()
     ProcessSetup.retainFreedPages()
+    ProcessSetup.growHeapsInLargeSteps()
     let (nodeLoop, loop) = (try EventLoop.start(name: "node"), try EventLoop.start(name: "coordinator"))
     // The command itself reports what the coordinator's warnings would.
     let coordinator = loop.spawn {

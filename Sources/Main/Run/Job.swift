@@ -32,19 +32,21 @@ final class Job: @unchecked Sendable {
         "\(outputName): no earlier run wrote this file; pass the same --output, or leave out --retry-failed",
         status: .usage)
     }
-    switch last.next(input: tasks.identity, coordinator: coordinator, retriesFailed: plan.retriesFailed) {
+    switch last.next(
+      input: tasks.identity, isRepeatable: tasks.areRepeatable, coordinator: coordinator,
+      retriesFailed: plan.retriesFailed)
+    {
     case .refuse(let why): throw Failure("\(outputName): \(why)", status: .usage)
-    case .start:
-      if !last.isRepeatable {
-        Terminal.say("the requests differ from those of the job that began at \(last.startedAt), so this is a new job")
-      }
-      return try await startOver(in: directory)
+    case .start: return try await startOver(in: directory)
     case .sendNothing where plan.retriesFailed: return nothingToRetry()
     case .sendNothing:
+      // The columns may have changed, or the file may be gone.
+      let results = try LineFile(path: directory.results(ofRound: last.round), isNew: false)
+      try JobOutput.rewrite(plan.submit.output, output, from: results)
       Terminal.say(
         "this job has finished (it began at \(last.startedAt), \(Quantity.counted(last.failed ?? 0, "task")) failed) "
-          + "and is not repeatable, so nothing was sent. --retry-failed reruns the errors that are safe to resend; "
-          + "--fresh sends everything again")
+          + "and is not repeatable, so nothing was sent and its results were written again. --retry-failed reruns the "
+          + "errors that are safe to resend; --fresh sends everything again")
       return last.failed == 0 ? .well : .failed
     case .resume:
       Terminal.say("resuming the run that began at \(last.startedAt); --fresh would start over")
@@ -71,12 +73,17 @@ final class Job: @unchecked Sendable {
 
   private func retryFailed(after last: JobRecord, in directory: JobDirectory) async throws -> ExitCode {
     let earlier = try EarlierResults(path: directory.results(ofRound: last.round), of: tasks)
+    guard earlier.succeeded == last.succeeded else {
+      throw Failure(
+        "\(outputName): --retry-failed allows changes only to the tasks that failed; --fresh runs all of them",
+        status: .usage)
+    }
     let skipped = "; \(Quantity.count(earlier.unsafe)) may have taken effect and will not be sent again"
     Terminal.say(
       "retrying \(Quantity.counted(earlier.retried.count, "failed task"))\(earlier.unsafe > 0 ? skipped : "")")
     guard !earlier.retried.isEmpty else { return .failed }
     var record = newRecord()
-    record.round = last.round + 1
+    (record.round, record.isRepeatable) = (last.round + 1, last.isRepeatable && tasks.areRepeatable)
     return try await perform(record, earlier) { try directory.store(last) }
   }
 
@@ -106,6 +113,9 @@ final class Job: @unchecked Sendable {
     guard let report = try outcome.get() else { return .well }
     var (batch, record) = (report.batch, round.record)
     record.failed = round.failed ?? batch.notOK
+    if record.failed != 0, let directory {
+      record.succeeded = try? EarlierResults(path: directory.results(ofRound: record.round), of: tasks).succeeded
+    }
     if record.failed == 0, record.isRepeatable { directory?.remove() } else { try directory?.store(record) }
     if earlier != nil {
       (batch.total, batch.error, batch.cancelled, batch.unknown) = (tasks.count, record.failed ?? 0, 0, 0)

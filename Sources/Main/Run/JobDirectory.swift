@@ -6,7 +6,7 @@ import Loop
 ///
 ///     job.json           the `JobRecord`; replacing it is what commits a change
 ///     journal-N/         the embedded coordinator's, while round N runs
-///     results-N.ndjson   all results up to round N in input order, while some of them have failed
+///     results-N.ndjson   all results up to round N in input order, if some failed or are not repeatable
 struct JobDirectory: Sendable {
   let path: String
 
@@ -33,11 +33,8 @@ struct JobDirectory: Sendable {
       throw Failure("cannot store the job's state: \(error)")
     }
     let needed =
-      switch record.failed {
-      case nil: [journal(of: record), results(ofRound: record.round - 1)]
-      case 0: [String]()
-      default: [results(ofRound: record.round)]
-      }
+      record.failed == nil
+      ? [journal(of: record), results(ofRound: record.round - 1)] : [results(ofRound: record.round)]
     removeFiles(except: needed + ["\(path)/job.json"])
   }
 

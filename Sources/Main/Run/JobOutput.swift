@@ -24,6 +24,14 @@ final class JobOutput: @unchecked Sendable {
     (retried, self.earlier) = (earlier?.retried ?? [], earlier.map { LineFile.Reader($0.lines) })
   }
 
+  static func rewrite(_ choice: OutputChoice, _ output: OutputFile, from results: LineFile) throws(Failure) {
+    let (writer, reader) = (ResultWriter(choice, output), LineFile.Reader(results))
+    output.begin()
+    while let line = try reader.nextLine() { writer.add(line) }
+    writer.end()
+    try output.sync()
+  }
+
   /// Whatever results the batch has so far. Both files are durable when this returns.
   func write(batch: String, _ client: ClusterClient) async throws(Failure) {
     let reader = ResultReader(client, batch, after: 0, isInOrder: true) { [self] line in

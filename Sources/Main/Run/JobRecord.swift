@@ -20,6 +20,8 @@ struct JobRecord: Equatable, Sendable {
   var limit: String
   /// How many tasks of all rounds did not succeed; nil until the round has finished.
   var failed: Int?
+  /// `EarlierResults.succeeded`, while some tasks have failed.
+  var succeeded: String?
 
   /// What a command does about an earlier run.
   enum Step: Equatable {
@@ -29,7 +31,7 @@ struct JobRecord: Equatable, Sendable {
     case refuse(String)
   }
 
-  func next(input: String, coordinator: String?, retriesFailed: Bool) -> Step {
+  func next(input: String, isRepeatable: Bool, coordinator: String?, retriesFailed: Bool) -> Step {
     guard let failed else {
       guard input == self.input else {
         return .refuse(
@@ -42,11 +44,13 @@ struct JobRecord: Equatable, Sendable {
       }
       return .resume
     }
-    guard retriesFailed else { return isRepeatable || input != self.input ? .start : .sendNothing }
-    guard input == self.input else {
-      return .refuse("--retry-failed needs the same tasks as the run that had the errors; --fresh runs these instead")
-    }
-    return failed > 0 ? .retryFailed : .sendNothing
+    if retriesFailed, failed > 0 { return .retryFailed }
+    if input == self.input { return self.isRepeatable && !retriesFailed ? .start : .sendNothing }
+    if !retriesFailed, self.isRepeatable || isRepeatable { return .start }
+    return .refuse(
+      "the tasks differ from those of the job that began at \(startedAt), whose requests may be among them. "
+        + "--fresh sends all of them; --retry-failed sends corrected rows; new rows go into a job with another --output"
+    )
   }
 }
 
@@ -59,7 +63,7 @@ extension JobRecord {
     self.init(
       input: input, isRepeatable: json["repeatable"]?.bool ?? false, coordinator: json["coordinator"]?.string,
       round: round, startedAt: startedAt, idempotencyKey: key, batch: json["batch"]?.string,
-      limit: json["limit"]?.text ?? "null", failed: json["failed"]?.int)
+      limit: json["limit"]?.text ?? "null", failed: json["failed"]?.int, succeeded: json["succeeded"]?.string)
   }
 
   var json: JSONValue {
@@ -74,6 +78,7 @@ extension JobRecord {
       $0.member("batch", ifPresent: batch)
       $0.member("limit", raw: Array(limit.utf8)[...])
       if let failed { $0.member("failed", failed) }
+      $0.member("succeeded", ifPresent: succeeded)
     }
   }
 }

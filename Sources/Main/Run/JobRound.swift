@@ -56,7 +56,8 @@ final class JobRound: @unchecked Sendable {
       let cause = Task.isCancelled ? Failure("interrupted", status: .interrupted) : error
       throw await client.loop.spawn { [self] in await suspend(batch.id, cause) }.value
     }
-    if directory != nil { try await writeResults(of: ended.id, keepsCopy: ended.notOK > 0 || earlier != nil) }
+    let keepsCopy = ended.notOK > 0 || earlier != nil || !record.isRepeatable
+    if directory != nil { try await writeResults(of: ended.id, keepsCopy: keepsCopy) }
     if let failure = output.failure { throw failure }
     if let damage = ended.damage { Terminal.say("the journal is corrupt: \(damage)") }
     return try await BatchConclusion(
@@ -143,7 +144,15 @@ final class JobRound: @unchecked Sendable {
 
   /// Stops sending, and lets requests that must not be repeated finish.
   private func pause(_ id: String) async {
-    let answer = try? await client.setPaused(true, id)
+    var answer: JSONValue?
+    if tasks.hasTimedFlows {
+      Terminal.say("cancelling the batch, because a pause would not stop the flows that wait for their time")
+      do throws(Failure) { try await client.order("/batches/\(id)", method: "DELETE") } catch {
+        Terminal.say("\(error)")
+      }
+    } else {
+      answer = try? await client.setPaused(true, id)
+    }
     guard let cluster, !tasks.areRepeatable else { return }
     if answer?["running"]?.int ?? 0 > 0 {
       Terminal.say("waiting for the requests in flight; after another Ctrl-C their outcome would be unknown")
@@ -163,9 +172,10 @@ final class JobRound: @unchecked Sendable {
       await pause(id)
       let count = try await writeResults(of: id, keepsCopy: false)
       let fix = cause.status == .interrupted ? "Repeat" : "Fix the cause, then repeat"
+      let how = tasks.hasTimedFlows ? "with --fresh to start over" : "to resume"
       return Failure(
         "\(cause)\n\(Quantity.count(count)) of \(Quantity.counted(tasks.count, "result")) are in "
-          + "\(Table.printable(plan.submit.output.path ?? "")). \(fix) the command to resume.", status: cause.status)
+          + "\(Table.printable(plan.submit.output.path ?? "")). \(fix) the command \(how).", status: cause.status)
     } catch { return Failure("\(cause)\n\(error)", status: cause.status) }
   }
 

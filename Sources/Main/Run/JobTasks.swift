@@ -8,12 +8,15 @@ import Net
 /// All tasks of a job, made and checked before any is sent: what to do depends on whether an earlier run had the same.
 struct JobTasks: Sendable {
   private static let previewed = 3
+  private static let timedStep = Array("\"wait_until\"".utf8)
 
   /// With the defaults of `run`.
   let lines = LineFile()
   let input: InputFile
   private(set) var count = 0
   private(set) var areRepeatable = true
+  /// A flow has a `wait_until` step.
+  private(set) var hasTimedFlows = false
   private var digest = BodyDigest()
   private let defaults: JobDefaults
   private let secrets: Secrets
@@ -46,6 +49,9 @@ struct JobTasks: Sendable {
       }
     }
     guard count > 0 else { throw Failure("\(input.name) holds no task") }
+    if count > 1, let name = plan.submit.request.save?.singleName {
+      throw Failure("--save names one file for \(count) tasks; for a directory, write \(name)/", status: .usage)
+    }
   }
 
   /// `--dry-run`.
@@ -101,6 +107,7 @@ struct JobTasks: Sendable {
       throw Failure("\(input.name), task \(count + 1): has no \"task\" type; rows need --template or --format rows")
     }
     if let args = outline.args { try SecretFlag.check(args.bytes, against: secrets) }
+    if outline.type == "flow", outline.bytes.firstMatch(of: Self.timedStep) != nil { hasTimedFlows = true }
     var line: [UInt8] = []
     line.reserveCapacity(outline.bytes.count + 128)
     defaults.apply(to: outline, into: &line)

@@ -1,3 +1,4 @@
+import Glibc
 import JSON
 import Loop
 
@@ -28,7 +29,9 @@ struct FollowedBatch: Sendable {
   func end(_ choice: OutputChoice, _ output: OutputFile?, settle: (@Sendable () async -> Void)? = nil)
     async throws(Failure) -> (JSONValue, BatchStatus)
   {
-    let progress = ProgressFollower(client, id)
+    // A bar and results cannot share a terminal.
+    let isShared = output?.isStandardOutput == true && isatty(STDOUT_FILENO) == 1
+    let progress = ProgressFollower(client, id, draws: Terminal.errorIsTerminal && !isShared)
     guard let output else { return try await progress.follow(expectsWake: false) }
     let writer = ResultWriter(choice, output)
     let reader = ResultReader(

@@ -23,6 +23,7 @@ final class MadeTasks: @unchecked Sendable {
   private let makesItems: Bool
   private var maker: TaskMaker
   private var isWhole = false
+  private var hasNotedSchemes = false
 
   /// - Returns: nil for a file whose own bytes can be sent. Then no more of it was read than is needed to see that.
   init?(
@@ -56,7 +57,12 @@ final class MadeTasks: @unchecked Sendable {
       do throws(TableError) {
         if let piece = try maker.next() { return piece }
       } catch { throw failure(error) }
-      if isWhole { return nil }
+      if isWhole {
+        if let (count, first) = maker.addedSchemes, !exchange(&hasNotedSchemes, with: true) {
+          Terminal.say("put http:// before \(Quantity.counted(count, "line")), such as \(Table.printable(first))")
+        }
+        return nil
+      }
       let piece = try await file.next(on: loop)
       isWhole = piece.isEmpty
       if isWhole { maker.end() } else { maker.take(piece) }

@@ -33,6 +33,9 @@ struct SavePattern: Sendable {
     (location, path) = (end == pattern.startIndex ? "./" : String(pattern[..<end]), String(pattern[end...]))
   }
 
+  /// Nil unless every task would get the same file.
+  var singleName: String? { path.isEmpty || path.hasSuffix("/") || path.contains("{{") ? nil : path }
+
   var argument: JSONValue {
     .object {
       $0.member("store", store)
