@@ -168,6 +168,7 @@ struct HTTPTaskTests {
       }
       defer { site.close() }
       let error = try await run(node, #"{"url":"\#(site.url("/a?b=c"))"}"#)["error"]
+      let page = "<html><head><title>No certificate &amp; no entry</title></head></html>"
       #expect(error?["http"]?.text == #"{"url":"\#(site.url("/a?b=c"))","status":401,"body":"\#(page)"}"#)
       let message = try #require(error?["message"]?.string)
       #expect(message.contains(": 'No certificate & no entry'; expected <400"), "\(message)")
