@@ -1,6 +1,6 @@
 import JSON
 
-/// Finds a secret whichever of its characters are escaped for a URL, JSON or HTML. Encoders disagree on which to escape,
+/// Finds a secret whichever of its characters are escaped for a URL, JSON or HTML. Encoders differ in what they escape,
 /// but leave ASCII letters and digits alone, so the search starts from the longest run of those.
 struct EscapedSecret: Sendable, Equatable {
   /// The spellings of one character, longest first.
