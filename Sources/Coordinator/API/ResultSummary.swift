@@ -8,9 +8,9 @@ struct ResultSummary {
   private struct Errors {
     var count = 0
     let example: JSONValue
-    /// Those that another run may fix without repeating an effect.
+    /// Errors that are retryable and safe to resend.
     var worthRetrying = 0
-    /// Those that had attempts left, but may have been executed.
+    /// Errors whose tasks had attempts left, but may have been executed.
     var notRepeatable = 0
     var statuses: [Int: (count: Int, example: JSONValue)] = [:]
 
@@ -58,7 +58,7 @@ struct ResultSummary {
   private var errors: [String: Errors] = [:]
   /// When the first and the last task started, in milliseconds after the batch's acceptance.
   private var starts: ClosedRange<Double>?
-  /// Of tasks with a start time.
+  /// The count and the worst lateness of tasks with a start time.
   private var late: (count: Int, worst: Double)?
 
   init(by path: [String]) { self.path = path.isEmpty ? ["status"] : path }

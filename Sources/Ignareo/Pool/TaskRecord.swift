@@ -47,7 +47,7 @@ package final class TaskRecord: @unchecked Sendable {
   var firstStart: Instant?
   /// What it had waited for its connection or process by then.
   var held = Duration.zero
-  /// Those of its last attempt.
+  /// From the last attempt.
   var remarks = AttemptRemarks()
   /// The node drains: its shard's coordinator gets it back, unless it has begun.
   var isHandedBack = false

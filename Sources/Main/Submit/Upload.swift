@@ -32,7 +32,7 @@ final class Upload: @unchecked Sendable {
   ) {
     (self.client, self.input, self.order) = (client, input, order)
     (self.name, self.idempotencyKey, self.sums) = (name, idempotencyKey, sums)
-    (self.secrets, self.target) = (secrets, secrets.isEmpty ? target : target.requiringSecrets)
+    (self.secrets, self.target) = (secrets, target)
   }
 
   func send() async throws(Failure) -> Answer {

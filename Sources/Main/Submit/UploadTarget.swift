@@ -38,12 +38,6 @@ enum UploadTarget: Equatable {
     return path + (all.isEmpty ? "" : "?" + all.joined(separator: "&"))
   }
 
-  /// A released coordinator would ignore secrets and send their placeholders. It refuses `stop_after`, though.
-  var requiringSecrets: UploadTarget {
-    guard case .batches(let isOpen, let pool, let limit, let stopAfter) = self else { return self }
-    return .batches(isOpen: isOpen, resultsTo: pool, limit: limit, stopAfter: stopAfter ?? 0)
-  }
-
   var mayBeEmpty: Bool { if case .batches(isOpen: true, _, _, _) = self { true } else { false } }
 
   /// An open batch has defaults of its own, and items are no tasks.
