@@ -1,4 +1,5 @@
 import Batch
+import Clockwork
 import Contract
 import Gossip
 import HTTP
@@ -34,7 +35,8 @@ import Testing
       let own = try await Membership.start(
         options(.coordinator, "c1", join: nil), role: .coordinator, http: http, on: loop, log: .silent)
       let view = ClusterView(service: service, membership: own)
-      service.serve(view.surroundings, as: "c1")
+      service.serve(
+        view.surroundings, term: .transient(identity: "c1", now: WallClock.now, token: 1), raiseEpoch: { $1(nil) })
       let seed = Authority(host: "127.0.0.1", port: own.address.port)
       var nodes: [(FakeNode, Membership)] = []
       for (name, types) in [("n1", ["echo", "http"]), ("n2", ["echo", "order"])] {

@@ -1,3 +1,5 @@
+import Batch
+import Clockwork
 import Flags
 import Gossip
 import Loop
@@ -67,7 +69,9 @@ package enum CoordinatorRole {
       on: lifecycle.loop, log: lifecycle.log)
     service.isOpen = lifecycle.isOpen(at: http)
     let view = ClusterView(service: service, membership: membership)
-    service.serve(view.surroundings, as: try await identity(opening, membership.name, lifecycle))
+    service.serve(
+      view.surroundings, term: try await beginTerm(opening, membership.name, lifecycle),
+      raiseEpoch: opening?.termFile.raiseEpoch(on: lifecycle.loop) ?? { $1(nil) })
     return RoleLifecycle.Running(
       membership: membership, http: http, drain: { await service.drain() },
       close: {
@@ -77,15 +81,14 @@ package enum CoordinatorRole {
       })
   }
 
-  /// Of a journal in memory nothing goes on under another name.
-  private static func identity(
+  private static func beginTerm(
     _ opening: JournalOpening?, _ name: String, _ lifecycle: RoleLifecycle
-  ) async throws -> String {
-    guard let opening else { return name }
-    let identity = try await BlockingCall.run("journal-identity", on: lifecycle.loop) {
-      Result { () throws(JournalOpening.Refusal) in try opening.identity(as: name) }
+  ) async throws -> JournalTerm {
+    guard let opening else { return .transient(identity: name, now: WallClock.now, token: .random(in: 0 ... .max)) }
+    let term = try await BlockingCall.run("journal-term", on: lifecycle.loop) {
+      Result { () throws(JournalOpening.Refusal) in try opening.beginTerm(as: name) }
     }
-    do throws(JournalOpening.Refusal) { return try identity.get() } catch {
+    do throws(JournalOpening.Refusal) { return try term.get() } catch {
       throw StartError(error.text, exitStatus: 1)
     }
   }

@@ -1,3 +1,4 @@
+import Batch
 import Clockwork
 import Gossip
 import Loop
@@ -85,10 +86,9 @@ final class CoordinatorService: @unchecked Sendable {
   var isDraining: Bool { api.isDraining }
   var feed: DashboardFeed { api.feed }
 
-  /// - Parameter name: by which nodes know its shards.
-  func serve(_ surroundings: CoordinatorAPI.Surroundings, as name: String) {
-    // Later starts have later epochs, so that nodes refuse what a replaced process still sends.
-    dispatcher.begin(as: name, epoch: Int(WallClock.now.milliseconds))
+  /// Opens the API and begins to dispatch. Call it after `restore`.
+  func serve(_ surroundings: CoordinatorAPI.Surroundings, term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
+    dispatcher.begin(as: term.identity, epoch: term.epoch)
     api.serve(surroundings)
     watchRetention()
   }

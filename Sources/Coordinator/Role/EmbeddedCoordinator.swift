@@ -39,7 +39,9 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
     service.serve(
       CoordinatorAPI.Surroundings(
         status: { Array("{}".utf8) }, metrics: { _ in }, nodes: absent, node: { exchange, _ in absent(exchange) },
-        keys: absent, taskTypes: { [weak self] in $0.respond(json: self?.taskTypes ?? []) }), as: Self.name)
+        keys: absent, taskTypes: { [weak self] in $0.respond(json: self?.taskTypes ?? []) }),
+      term: .transient(identity: Self.name, now: WallClock.now, token: .random(in: 0 ... .max)), raiseEpoch: { $1(nil) }
+    )
   }
 
   package var loop: EventLoop { service.loop }

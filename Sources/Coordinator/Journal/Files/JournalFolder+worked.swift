@@ -34,7 +34,8 @@ extension JournalFolder {
     for name in try Self.names(in: path) {
       // As `FileReplacement` calls them.
       let parts = name.split(separator: ".", omittingEmptySubsequences: false)
-      guard parts.count == 2, ["worked", "format", "identity"].contains(parts[0]), parts[1].utf8.count == 6 else {
+      guard parts.count == 2, ["worked", "format", "identity", "term"].contains(parts[0]), parts[1].utf8.count == 6
+      else {
         continue
       }
       unlink("\(path)/\(name)")
