@@ -62,6 +62,7 @@ let package = Package(
     machine("Flow", ["Clockwork", "JSON", "Pattern", "Substitution"]),
     machine("HTTP", ["Clockwork", "Checksum"]),
     machine("DNS", ["Clockwork"]),
+    machine("Postgres", ["Clockwork", "HTTP", "COpenSSL"]),
     machine("Swim", ["Clockwork"]),
     machine("Messages", ["Clockwork", "JSON", "HTTP"]),
     machine("Gate", ["Clockwork", "HTTP", "Messages"]),
@@ -74,7 +75,7 @@ let package = Package(
     target("TLS", ["COpenSSL"]),
     target("Loop", ["Clockwork", "DNS", "TLS", "CLinux"]),
     target("Charsets", ["Loop"]),
-    target("Net", ["Clockwork", "TLS", "Loop", "HTTP", "JSON", "CCurl", "CLinux", "COpenSSL"]),
+    target("Net", ["Clockwork", "TLS", "Loop", "HTTP", "JSON", "Postgres", "CCurl", "CLinux", "COpenSSL"]),
     target("Flags", ["Clockwork", "HTTP", "Loop"]),
     target("Gossip", ["Clockwork", "Swim", "JSON", "HTTP", "Messages", "Loop", "Net", "Flags", "COpenSSL"]),
     target("Role", ["Clockwork", "JSON", "HTTP", "TLS", "Loop", "Net", "Flags", "Gossip"]),
@@ -105,6 +106,7 @@ let package = Package(
 
     sharedByTests("Contract", ["HTTP", "JSON"]),
     sharedByTests("Certificates", ["COpenSSL"]),
+    sharedByTests("PostgresServer", ["Certificates"]),
 
     tests(of: "Clockwork", ["Clockwork"]),
     tests(of: "JSONScan", ["JSON", "Clockwork"]),
@@ -115,6 +117,7 @@ let package = Package(
     tests(of: "Flow", ["Flow", "Clockwork", "JSON", "Batch"]),
     tests(of: "HTTP", ["HTTP", "Clockwork"]),
     tests(of: "DNS", ["DNS", "Clockwork"]),
+    tests(of: "Postgres", ["Postgres", "PostgresServer", "Certificates", "Net", "Loop"]),
     tests(of: "Swim", ["Swim", "Clockwork"], resources: [.copy("Vectors")]),
     tests(of: "Messages", ["Messages", "Clockwork", "JSON", "HTTP"]),
     tests(of: "Gate", ["Gate", "Clockwork", "HTTP", "Messages"]),

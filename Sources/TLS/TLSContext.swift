@@ -9,6 +9,8 @@ package final class TLSContext: @unchecked Sendable {
   private let protocols: [UInt8]
   /// Of servers that its connections have met.
   fileprivate let verified = VerifiedChains()
+  /// Of a client: false if a trusted certificate for any host will do.
+  fileprivate var verifiesHostName = true
   /// Of a server: what a client gets that speaks something else, as it is.
   private(set) var answerToOthers: [UInt8] = []
 
@@ -19,10 +21,12 @@ package final class TLSContext: @unchecked Sendable {
   ///   - identity: shown to servers that ask.
   ///   - protocols: offered by ALPN, the preferred one first: `http/1.1`.
   package static func client(
-    believing authorities: TLSAuthorities?, as identity: TLSIdentity? = nil, protocols: [String] = ["http/1.1"]
+    believing authorities: TLSAuthorities?, as identity: TLSIdentity? = nil, verifiesHostName: Bool = true,
+    protocols: [String] = ["http/1.1"]
   ) throws(TLSFailure) -> TLSContext {
     let context = TLSContext(TLS_client_method(), protocols)
     defer { withExtendedLifetime(authorities) {} }
+    context.verifiesHostName = verifiesHostName
     try context.show(identity)
     context.protocols.withUnsafeBufferPointer {
       _ = SSL_CTX_set_alpn_protos(context.pointer, $0.baseAddress, UInt32($0.count))
@@ -146,7 +150,7 @@ private let checkServer: @convention(c) (OpaquePointer?, UnsafeMutableRawPointer
   let certificate = X509_STORE_CTX_get0_cert(check)
   if let member = stream.member {
     stream.refusal = CertifiedNames.flaw(of: certificate, for: member)
-  } else {
+  } else if stream.context.verifiesHostName {
     stream.refusal = TLSPeerName.flaw(of: certificate, for: host)
   }
   guard stream.refusal == nil else {

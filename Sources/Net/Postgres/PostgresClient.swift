@@ -1,0 +1,174 @@
+import Clockwork
+package import Loop
+package import Postgres
+import TLS
+
+/// Runs transactions on the writable primary among a URL's hosts, one at a time and in order, over one connection that
+/// is dialed on demand. It never resends a request.
+///
+/// Guarded by: the loop's thread; each entry asserts it, except `init` and the async `execute`.
+package final class PostgresClient: @unchecked Sendable {
+  package typealias Completion = (Result<PostgresResult, PostgresError>) -> Void
+
+  /// Guarded by: the loop's thread.
+  private final class Request: @unchecked Sendable {
+    let statements: [PostgresStatement]
+    let deadline: Instant
+    let completion: Completion
+    var timer: LoopTimer?
+
+    init(_ statements: [PostgresStatement], deadline: Instant, completion: @escaping Completion) {
+      (self.statements, self.deadline, self.completion) = (statements, deadline, completion)
+    }
+  }
+
+  private enum State {
+    case disconnected
+    case connecting(PrimarySearch, Request)
+    case idle(PostgresConnection)
+    case executing(PostgresConnection, Request)
+    case closed
+  }
+
+  private let url: PostgresURL
+  private let loop: EventLoop
+  private let context: TLSContext
+  private var state = State.disconnected
+  private var queue: [Request] = []
+  /// The index of the host that the next search starts with.
+  private var firstHost = 0
+
+  /// Reads the CA certificates, which blocks for up to 60 ms with the system's.
+  ///
+  /// - Throws: if they cannot be read.
+  package init(_ url: PostgresURL, on loop: EventLoop) throws(PostgresError) {
+    (self.url, self.loop) = (url, loop)
+    var file: String?
+    if case .file(let path) = url.rootCertificates { file = path }
+    if url.rootCertificates == .system {
+      file = AuthorityFiles.system
+      guard file != nil else {
+        throw PostgresError(message: "this system has no CA bundle; install ca-certificates, or add sslrootcert=FILE")
+      }
+    }
+    do throws(TLSFailure) {
+      context = try .client(
+        believing: try file.map(TLSAuthorities.init(file:)), verifiesHostName: url.sslMode == .verifyFull,
+        protocols: ["postgresql"])
+    } catch { throw PostgresError(message: "sslrootcert: \(error.text)") }
+  }
+
+  /// Runs the statements in one implicit transaction.
+  ///
+  /// - Parameters:
+  ///   - timeout: includes queueing and connecting. If it ends while the request is under way, the connection is reset,
+  ///     and the server may still commit the transaction.
+  ///   - completion: called once, after this returns.
+  package func execute(_ statements: [PostgresStatement], timeout: Duration, completion: @escaping Completion) {
+    loop.assertCurrent()
+    let request = Request(statements, deadline: MonotonicClock.now + timeout, completion: completion)
+    if case .closed = state { return complete(request, .failure(error("the client is closed"))) }
+    guard queue.count < PostgresLimits.queuedRequests else {
+      return complete(request, .failure(error("\(queue.count) requests are queued already")))
+    }
+    request.timer = loop.schedule(at: request.deadline) { [self] in
+      queue.removeAll { $0 === request }
+      complete(request, .failure(error("timed out while waiting for an earlier request")))
+    }
+    queue.append(request)
+    startNext()
+  }
+
+  /// From any thread. Cancelling the task does not end the request.
+  package func execute(
+    _ statements: [PostgresStatement], timeout: Duration
+  ) async throws(PostgresError) -> PostgresResult {
+    let result = await withUnsafeContinuation {
+      (continuation: UnsafeContinuation<Result<PostgresResult, PostgresError>, Never>) in
+      let start = { @Sendable [self] in execute(statements, timeout: timeout) { continuation.resume(returning: $0) } }
+      if loop.isCurrent { start() } else { loop.execute(start) }
+    }
+    return try result.get()
+  }
+
+  /// Fails all pending and later requests. An owner must call it, because the loop keeps an open connection alive.
+  package func close() {
+    loop.assertCurrent()
+    switch state {
+    case .disconnected, .closed: break
+    case .connecting(let search, let request):
+      search.cancel()
+      queue.insert(request, at: 0)
+    case .idle(let connection): connection.close()
+    case .executing(let connection, let request):
+      connection.abort()
+      queue.insert(request, at: 0)
+    }
+    state = .closed
+    for request in queue { complete(request, .failure(error("the client is closed"))) }
+    queue = []
+  }
+
+  private func startNext() {
+    guard let request = queue.first else { return }
+    switch state {
+    case .disconnected:
+      queue.removeFirst().timer?.cancel()
+      let search = PrimarySearch(url, startingAt: firstHost, context: context, deadline: request.deadline, on: loop) {
+        [self] in searchEnded($0)
+      }
+      state = .connecting(search, request)
+    case .idle(let connection):
+      queue.removeFirst().timer?.cancel()
+      send(request, on: connection)
+    case .connecting, .executing, .closed: break
+    }
+  }
+
+  private func searchEnded(_ result: Result<PostgresConnection, PostgresError>) {
+    guard case .connecting(let search, let request) = state else { return }
+    firstHost = search.hostIndex
+    switch result {
+    case .success(let connection):
+      connection.onEvent = { [self] in handle($0) }
+      send(request, on: connection)
+    case .failure(let error): finish(request, .failure(error), next: .disconnected)
+    }
+  }
+
+  private func send(_ request: Request, on connection: PostgresConnection) {
+    state = .executing(connection, request)
+    request.timer = loop.schedule(at: request.deadline) { [self] in
+      connection.abort()
+      let error = PostgresError(message: "timed out while waiting for the response")
+      finish(request, .failure(error.at(connection.host)), next: .disconnected)
+    }
+    connection.execute(request.statements)
+  }
+
+  private func handle(_ event: PostgresConnection.Event) {
+    switch (state, event) {
+    case (.executing(let connection, let request), .completed(let result)):
+      finish(request, result, next: .idle(connection))
+    case (.executing(_, let request), .failed(let error, _)):
+      if error.isReadOnly { firstHost = (firstHost + 1) % url.hosts.count }
+      finish(request, .failure(error), next: .disconnected)
+    case (.idle, .failed): state = .disconnected
+    default: preconditionFailure("a PostgreSQL connection reported an event out of order")
+    }
+  }
+
+  private func finish(_ request: Request, _ result: Result<PostgresResult, PostgresError>, next: State) {
+    state = next
+    complete(request, result)
+    // In a job of its own: the connection may have received its end together with this response.
+    if !queue.isEmpty { loop.execute { [self] in startNext() } }
+  }
+
+  private func complete(_ request: Request, _ result: Result<PostgresResult, PostgresError>) {
+    request.timer.take()?.cancel()
+    loop.execute { request.completion(result) }
+  }
+
+  private func error(_ message: String) -> PostgresError { PostgresError(message: message).at(url.hosts[firstHost]) }
+}

@@ -1,0 +1,121 @@
+import Loop
+import Postgres
+import TLS
+
+/// One connection to one host, from the name lookup on: the shell of `PostgresSession`.
+///
+/// Guarded by: the loop's thread.
+final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
+  enum Event {
+    case ready
+    case completed(Result<PostgresResult, PostgresError>)
+    /// The last event. The flag says whether the server might accept the opposite choice of TLS or plaintext.
+    case failed(PostgresError, mayDependOnTLS: Bool)
+  }
+
+  /// Nil if the process cannot start a thread; the loop then derives keys itself.
+  private static let keyThread = try? SideThread("scram")
+
+  let host: PostgresURL.Host
+  /// Called after `init` has returned, and never after `close()`.
+  var onEvent: ((Event) -> Void)?
+
+  private let url: PostgresURL
+  private let loop: EventLoop
+  private let encryption: PostgresSession.Encryption
+  private let context: TLSContext
+  private var lookup: Resolver.Lookup?
+  private var dial: TCPDial?
+  private var socket: TCPConnection?
+  private var session: PostgresSession?
+
+  /// - Parameter dialTimeout: the owner has its own deadline for the whole startup.
+  init(
+    to host: PostgresURL.Host, of url: PostgresURL, encryption: PostgresSession.Encryption, context: TLSContext,
+    dialTimeout: Duration, on loop: EventLoop
+  ) {
+    (self.host, self.url, self.encryption, self.context, self.loop) = (host, url, encryption, context, loop)
+    lookup = loop.resolver.lookUp(host.name) { [self] result in
+      lookup = nil
+      switch result {
+      case .success(let answer):
+        dial = TCPDial(answer.addresses(port: host.port), on: loop, timeout: dialTimeout) { [self] in dialed($0) }
+      case .failure(let error): fail(PostgresError(message: "\(error)"))
+      }
+    }
+  }
+
+  func execute(_ statements: [PostgresStatement]) { handle(.execute(statements)) }
+
+  /// Resets the connection, so that the kernel cannot deliver an abandoned request when a partition heals.
+  func abort() {
+    socket?.reset()
+    close()
+  }
+
+  func close() {
+    (onEvent, session) = (nil, nil)
+    lookup.take()?.cancel()
+    dial.take()?.cancel()
+    socket.take()?.close()
+  }
+
+  private func dialed(_ result: Result<TCPConnection, LoopError>) {
+    dial = nil
+    switch result {
+    case .success(let socket):
+      self.socket = socket
+      let nonce = (0..<18).map { _ in UInt8.random(in: .min ... .max) }
+      session = PostgresSession(url, encryption: encryption, isLoopback: socket.peer.isLoopback, nonce: nonce)
+      socket.delegate = self
+      socket.startReading()
+      handle(.connected)
+    case .failure(let error):
+      fail(PostgresError(message: "\(error); check that the server is running and reachable"))
+    }
+  }
+
+  private func handle(_ input: PostgresSession.Input) {
+    var effects: [PostgresSession.Effect] = []
+    session?.handle(input, into: &effects)
+    for effect in effects {
+      switch effect {
+      case .send(let bytes): socket?.write { if $0.isEmpty { $0 = bytes } else { $0 += bytes } }
+      case .startTLS:
+        socket?.secure(by: TLSStream(to: host.name, context)) { [self] in
+          handle(.tlsEstablished(certificateHash: socket?.tls?.peerCertificateHash))
+        }
+      case .deriveKey(let derivation):
+        guard let thread = Self.keyThread else { return handle(.keyDerived(derivation.run())) }
+        thread.run(on: loop, { derivation.run() }, then: { [self] in handle(.keyDerived($0)) })
+      case .ready: onEvent?(.ready)
+      case .completed(let result): onEvent?(.completed(result.mapError { $0.at(host) }))
+      // 28000 is how pg_hba.conf refuses a connection.
+      case .failed(let error): fail(error, mayDependOnTLS: error.sqlState == "28000")
+      }
+    }
+  }
+
+  private func fail(_ error: PostgresError, mayDependOnTLS: Bool = false) {
+    let onEvent = onEvent
+    let usedChoice = encryption == .none || socket?.tls != nil
+    close()
+    onEvent?(.failed(error.at(host), mayDependOnTLS: mayDependOnTLS && usedChoice))
+  }
+
+  // MARK: TCPConnectionDelegate
+
+  func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
+    handle(.received(bytes.withUnsafeBufferPointer { Array($0) }))
+  }
+
+  func connectionDrained(_ connection: TCPConnection) {}
+
+  func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
+    guard let failure = error?.tls else {
+      return fail(PostgresError(message: "connection lost: \(error?.description ?? "closed by the server")"))
+    }
+    let fix = failure.certificate == .servers ? "; check sslrootcert and the host name in the URL" : ""
+    fail(PostgresError(message: "TLS: \(failure.text)\(fix)"), mayDependOnTLS: true)
+  }
+}

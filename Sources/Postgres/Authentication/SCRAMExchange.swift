@@ -1,0 +1,72 @@
+import COpenSSL
+import HTTP
+
+/// The messages of one SCRAM-SHA-256 exchange (RFC 5802, RFC 7677).
+struct SCRAMExchange {
+  enum Binding {
+    case unused
+    /// The client could bind but the server did not offer to. Saying so lets the server detect a downgrade.
+    case notOffered
+    /// `tls-server-end-point` (RFC 5929) with the hash of the server's certificate.
+    case certificate([UInt8])
+  }
+
+  struct Challenge {
+    let derivation: KeyDerivation
+    fileprivate let message: String
+    fileprivate let nonce: Substring
+  }
+
+  private let nonce: String
+  private let header: String
+  private let bindingData: [UInt8]
+  private let firstMessageBare: String
+
+  /// - Parameter user: PostgreSQL ignores it in favor of the startup message's.
+  init(user: String = "", nonce: String, binding: Binding) {
+    self.nonce = nonce
+    firstMessageBare = "n=\(user),r=\(nonce)"
+    switch binding {
+    case .unused: (header, bindingData) = ("n,,", [])
+    case .notOffered: (header, bindingData) = ("y,,", [])
+    case .certificate(let hash): (header, bindingData) = ("p=tls-server-end-point,,", hash)
+    }
+  }
+
+  var firstMessage: String { header + firstMessageBare }
+
+  func challenge(_ message: String, password: [UInt8]) throws(PostgresError) -> Challenge {
+    let fields = message.split(separator: ",", maxSplits: 3, omittingEmptySubsequences: false)
+    guard fields.count >= 3, zip(fields, ["r=", "s=", "i="]).allSatisfy({ $0.hasPrefix($1) }),
+      let salt = Base64.decode(fields[1].dropFirst(2)), !salt.isEmpty,
+      let iterations = Int(fields[2].dropFirst(2)), iterations > 0
+    else { throw .protocolViolation("the SCRAM challenge is malformed") }
+    let combinedNonce = fields[0].dropFirst(2)
+    guard combinedNonce.hasPrefix(nonce), combinedNonce != nonce else {
+      throw .protocolViolation("the SCRAM challenge has the wrong nonce")
+    }
+    guard iterations <= PostgresLimits.scramIterations else {
+      throw .authentication(
+        "the server asks for \(iterations) SCRAM iterations; set the password again with scram_iterations of at most "
+          + "\(PostgresLimits.scramIterations)")
+    }
+    let derivation = KeyDerivation(password: SASLprep.prepare(password), salt: salt, iterations: iterations)
+    return Challenge(derivation: derivation, message: message, nonce: combinedNonce)
+  }
+
+  /// - Returns: the client's proof, and the signature with which the server must prove that it knows the password too.
+  func finalMessage(for challenge: Challenge, key: [UInt8]) -> (message: String, serverSignature: [UInt8]) {
+    let unproven = "c=\(Base64.encode(header.utf8 + bindingData)),r=\(challenge.nonce)"
+    let transcript = "\(firstMessageBare),\(challenge.message),\(unproven)"
+    let clientKey = Digest.hmacSHA256(key: key, "Client Key")
+    let proof = zip(clientKey, Digest.hmacSHA256(key: Digest.sha256(clientKey), transcript)).map { $0 ^ $1 }
+    let serverKey = Digest.hmacSHA256(key: key, "Server Key")
+    return ("\(unproven),p=\(Base64.encode(proof))", Digest.hmacSHA256(key: serverKey, transcript))
+  }
+
+  static func verify(_ message: String, serverSignature expected: [UInt8]) throws(PostgresError) {
+    guard message.hasPrefix("v="), let signature = Base64.decode(message.dropFirst(2).prefix { $0 != "," }),
+      signature.count == expected.count, CRYPTO_memcmp(signature, expected, expected.count) == 0
+    else { throw .authentication("the server failed to prove that it knows the password; it may be an impostor") }
+  }
+}

@@ -1,0 +1,88 @@
+import HTTP
+
+/// The parts of a connection URL under libpq's keywords, percent-decoded. The query overrides the rest of the URL, and
+/// the URL overrides the environment.
+struct ConnectionKeywords {
+  static let encodingAdvice = "percent-encode any of @ / ? & % in the user name and password"
+
+  /// Each supported keyword with its environment variable.
+  private static let variables = [
+    "host": "PGHOST", "port": "PGPORT", "user": "PGUSER", "password": "PGPASSWORD", "dbname": "PGDATABASE",
+    "sslmode": "PGSSLMODE", "sslrootcert": "PGSSLROOTCERT", "channel_binding": "PGCHANNELBINDING",
+    "connect_timeout": "PGCONNECT_TIMEOUT", "application_name": "PGAPPNAME", "target_session_attrs": nil,
+  ]
+
+  private var values: [String: [UInt8]] = [:]
+
+  /// Nil if missing or empty.
+  subscript(keyword: String) -> String? { values[keyword].map { String(decoding: $0, as: UTF8.self) } }
+
+  func bytes(_ keyword: String) -> [UInt8] { values[keyword] ?? [] }
+
+  init(url: String, environment: [String: String]) throws(PostgresURL.Invalid) {
+    guard let scheme = ["postgres://", "postgresql://"].first(where: { url.utf8.starts(with: $0.utf8) }) else {
+      throw PostgresURL.Invalid(text: "a PostgreSQL URL starts with postgres:// or postgresql://")
+    }
+    for (keyword, variable) in Self.variables {
+      if let variable, let value = environment[variable], !value.isEmpty { values[keyword] = Array(value.utf8) }
+    }
+    var rest = Array(url.utf8).dropFirst(scheme.utf8.count)
+    if let at = Self.cut(rest, at: "/").before.firstIndex(of: UInt8(ascii: "@")) {
+      let (user, password) = Self.cut(rest[..<at], at: ":")
+      try set("user", user)
+      try set("password", password)
+      rest = rest[(at + 1)...]
+    }
+    let (location, query) = Self.cut(rest, at: "?")
+    let (authority, database) = Self.cut(location, at: "/")
+    // Otherwise the password's pieces would be taken for the host and the database, which are logged.
+    guard !location.contains(UInt8(ascii: "@")) else {
+      throw PostgresURL.Invalid(text: "the URL has a stray @; \(Self.encodingAdvice)")
+    }
+    try setHosts(authority)
+    try set("dbname", database)
+    for pair in query.split(separator: UInt8(ascii: "&")) {
+      let (name, value) = Self.cut(pair, at: "=")
+      let keyword = String(decoding: name, as: UTF8.self)
+      guard Self.variables.keys.contains(keyword), name.count < pair.count else {
+        let supported = Self.variables.keys.sorted().joined(separator: ", ")
+        throw PostgresURL.Invalid(text: "the URL has an unsupported parameter; use NAME=VALUE with any of \(supported)")
+      }
+      try set(keyword, value)
+    }
+  }
+
+  private mutating func setHosts(_ authority: ArraySlice<UInt8>) throws(PostgresURL.Invalid) {
+    var (names, ports): ([ArraySlice<UInt8>], [ArraySlice<UInt8>]) = ([], [])
+    for host in authority.split(separator: UInt8(ascii: ","), omittingEmptySubsequences: false) {
+      var (name, port) = Self.cut(host, at: ":")
+      if host.first == UInt8(ascii: "[") {
+        (name, port) = Self.cut(host.dropFirst(), at: "]")
+        guard host.contains(UInt8(ascii: "]")), port.isEmpty || port.removeFirst() == UInt8(ascii: ":") else {
+          throw PostgresURL.Invalid(text: "write an IPv6 address as [::1] or [::1]:5432")
+        }
+      }
+      names.append(name)
+      ports.append(port)
+    }
+    try set("host", ArraySlice(names.joined(separator: [UInt8(ascii: ",")])))
+    if ports.contains(where: { !$0.isEmpty }) {
+      try set("port", ArraySlice(ports.joined(separator: [UInt8(ascii: ",")])))
+    }
+  }
+
+  private mutating func set(_ keyword: String, _ encoded: ArraySlice<UInt8>) throws(PostgresURL.Invalid) {
+    let value = PercentEncoding.decoded(encoded, plusIsSpace: false)
+    // A NUL would end the value in the startup message and begin another parameter.
+    guard !value.contains(0) else { throw PostgresURL.Invalid(text: "the URL contains a NUL character (%00)") }
+    if !value.isEmpty { values[keyword] = value }
+  }
+
+  /// At the first separator; without one, everything is `before`.
+  private static func cut(
+    _ bytes: ArraySlice<UInt8>, at separator: Unicode.Scalar
+  ) -> (before: ArraySlice<UInt8>, after: ArraySlice<UInt8>) {
+    guard let index = bytes.firstIndex(of: UInt8(ascii: separator)) else { return (bytes, []) }
+    return (bytes[..<index], bytes[(index + 1)...])
+  }
+}

@@ -1,0 +1,66 @@
+/// Why a request failed.
+///
+/// The transaction may have committed all the same if `sqlState` is nil, or of class 08 (a pooler lost the server) or
+/// 57P (the server shut down).
+package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertible {
+  /// The server's error code. Nil for a failure of the transport, TLS or the protocol, and for a timeout.
+  package var sqlState: String?
+  /// The cause, the host, and the fix where one is known.
+  package var message: String
+  /// Retrying cannot help until the credentials or the server's authentication rules change.
+  package var isAuthentication: Bool
+
+  package init(sqlState: String? = nil, message: String, isAuthentication: Bool = false) {
+    (self.sqlState, self.message, self.isAuthentication) = (sqlState, message, isAuthentication)
+  }
+
+  package var description: String { message }
+
+  static let readOnlyState = "25006"
+  /// The host is a replica, or its transactions are read-only by default.
+  package var isReadOnly: Bool { sqlState == Self.readOnlyState }
+
+  /// Names the host that the error came from.
+  package func at(_ host: PostgresURL.Host) -> PostgresError {
+    PostgresError(sqlState: sqlState, message: "PostgreSQL at \(host): \(message)", isAuthentication: isAuthentication)
+  }
+
+  /// Lists the failures of all hosts under the code of the one that the operator should look at first. The result is
+  /// read-only only if every host is.
+  package init(combining errors: [PostgresError]) {
+    let others = errors.filter { !$0.isReadOnly }
+    let main = others.first(where: \.isAuthentication) ?? others.first { $0.sqlState != nil } ?? others.first
+    var messages: [String] = []
+    for error in errors where !messages.contains(error.message) { messages.append(error.message) }
+    if main == nil { messages.append("no host is writable: add the primary to the URL, or promote a replica") }
+    self.init(
+      sqlState: main == nil ? Self.readOnlyState : main?.sqlState, message: messages.joined(separator: "; "),
+      isAuthentication: main?.isAuthentication ?? false)
+  }
+
+  init(_ notice: ServerNotice) {
+    // pgbouncer reports a wrong password as a protocol violation.
+    let isPoolerRefusal = notice.code == "08P01" && notice.message.hasSuffix("authentication failed")
+    let fix = Self.fixes[isPoolerRefusal ? "28P01" : notice.code].map { "; \($0)" } ?? ""
+    self.init(
+      sqlState: notice.code, message: "\(notice.text) (SQLSTATE \(notice.code))\(fix)",
+      isAuthentication: notice.code.hasPrefix("28") || isPoolerRefusal)
+  }
+
+  static func protocolViolation(_ what: String) -> PostgresError {
+    PostgresError(message: "protocol error: \(what); check that this port belongs to PostgreSQL")
+  }
+
+  static func authentication(_ message: String) -> PostgresError {
+    PostgresError(message: message, isAuthentication: true)
+  }
+
+  private static let fixes = [
+    "28P01": "check the user name, and the password in the URL or PGPASSWORD",
+    "28000": "check the user name, sslmode and the server's pg_hba.conf",
+    "3D000": "create the database, or correct its name in the URL",
+    "42501": "grant this privilege to the user",
+    "53100": "free disk space on the database server",
+    "53300": "raise the server's max_connections, or use a connection pooler",
+  ]
+}

@@ -1,0 +1,174 @@
+/// The protocol state of one connection: TLS negotiation, authentication, the check that the server is writable, and
+/// then one transaction at a time. The shell owns the socket and all deadlines.
+package struct PostgresSession {
+  package enum Encryption: Sendable, Equatable { case none, ifOffered, required }
+
+  package enum Input {
+    case connected
+    case received([UInt8])
+    case tlsEstablished(certificateHash: [UInt8]?)
+    case keyDerived([UInt8])
+    /// Only after `ready` or `completed`.
+    case execute([PostgresStatement])
+  }
+
+  package enum Effect: Equatable {
+    case send([UInt8])
+    case startTLS
+    case deriveKey(KeyDerivation)
+    /// The server is a writable primary and awaits the first transaction.
+    case ready
+    /// The transaction committed or rolled back, and the connection can take the next.
+    case completed(Result<PostgresResult, PostgresError>)
+    /// The last effect: the shell closes the connection and fails whatever was under way.
+    case failed(PostgresError)
+  }
+
+  private enum State {
+    case connecting
+    case awaitingTLSReply
+    case handshaking
+    case authenticating(Authenticator)
+    case awaitingReady
+    case checkingWritable
+    case idle
+    case executing
+    case failed
+  }
+
+  private let url: PostgresURL
+  private let encryption: Encryption
+  private let isLoopback: Bool
+  private let nonce: [UInt8]
+  private var state = State.connecting
+  private var decoder = BackendDecoder()
+  /// Outside `state`, where appending a row would copy all the others.
+  private var transaction = TransactionOutcome(statements: 0)
+
+  /// - Parameter nonce: random bytes for SCRAM, new for each connection.
+  package init(_ url: PostgresURL, encryption: Encryption, isLoopback: Bool, nonce: [UInt8]) {
+    (self.url, self.encryption, self.isLoopback, self.nonce) = (url, encryption, isLoopback, nonce)
+  }
+
+  package mutating func handle(_ input: Input, into effects: inout [Effect]) {
+    do throws(PostgresError) {
+      switch (state, input) {
+      case (.failed, _): break
+      case (.connecting, .connected) where encryption == .none: startUp(into: &effects)
+      case (.connecting, .connected):
+        state = .awaitingTLSReply
+        effects.append(.send(FrontendMessage.sslRequest))
+      case (.awaitingTLSReply, .received(let bytes)): try receiveTLSReply(bytes, into: &effects)
+      case (.handshaking, .tlsEstablished(let hash)):
+        startUp(isVerified: url.rootCertificates != nil, certificateHash: hash, into: &effects)
+      case (_, .received(let bytes)):
+        var rest = bytes[...]
+        while let message = try decoder.next(from: &rest, expectsRows: isInTransaction) {
+          try receive(message, into: &effects)
+        }
+      case (.authenticating(var authenticator), .keyDerived(let key)):
+        advance(try authenticator.keyDerived(key), of: authenticator, into: &effects)
+      case (.idle, .execute(let statements)): execute(statements, as: .executing, into: &effects)
+      default: preconditionFailure("the shell gave a PostgreSQL session an input out of order")
+      }
+    } catch {
+      state = .failed
+      effects.append(.failed(error))
+    }
+  }
+
+  private var isInTransaction: Bool {
+    switch state {
+    case .checkingWritable, .executing: true
+    default: false
+    }
+  }
+
+  // MARK: Startup
+
+  private mutating func receiveTLSReply(_ bytes: [UInt8], into effects: inout [Effect]) throws(PostgresError) {
+    // Anyone on the path could have written further bytes (CVE-2021-23222) or an error's text (CVE-2024-10977).
+    switch bytes {
+    case []: break
+    case [UInt8(ascii: "S")]:
+      state = .handshaking
+      effects.append(.startTLS)
+    case [UInt8(ascii: "N")] where encryption == .ifOffered: startUp(into: &effects)
+    case [UInt8(ascii: "N")]:
+      throw PostgresError(message: "the server does not offer TLS; set ssl=on there, or lower sslmode")
+    default: throw .protocolViolation("the response to the TLS request is invalid")
+    }
+  }
+
+  private mutating func startUp(
+    isVerified: Bool = false, certificateHash: [UInt8]? = nil, into effects: inout [Effect]
+  ) {
+    state = .authenticating(
+      Authenticator(url, nonce: nonce, isPeerTrusted: isVerified || isLoopback, certificateHash: certificateHash))
+    effects.append(.send(FrontendMessage.startup(url)))
+  }
+
+  private mutating func advance(
+    _ step: Authenticator.Step, of authenticator: Authenticator, into effects: inout [Effect]
+  ) {
+    state = .authenticating(authenticator)
+    switch step {
+    case .send(let bytes): effects.append(.send(bytes))
+    case .derive(let derivation): effects.append(.deriveKey(derivation))
+    case .wait: break
+    case .authenticated: state = .awaitingReady
+    }
+  }
+
+  // MARK: Messages
+
+  private mutating func receive(_ message: BackendMessage, into effects: inout [Effect]) throws(PostgresError) {
+    switch (state, message) {
+    case (_, .error(let notice)) where notice.isFatal || !isInTransaction: throw explained(PostgresError(notice))
+    case (_, .readyForQuery(let isOpen)) where isInTransaction: try finish(isLeftOpen: isOpen, into: &effects)
+    case _ where isInTransaction: try transaction.receive(message)
+    case (_, .notice), (_, .ignored): break
+    case (.authenticating(var authenticator), .authentication(let request)):
+      advance(try authenticator.respond(to: request), of: authenticator, into: &effects)
+    case (.awaitingReady, .readyForQuery):
+      // A query, because PostgreSQL 13 and poolers do not report this setting at startup.
+      execute([PostgresStatement("SHOW transaction_read_only")], as: .checkingWritable, into: &effects)
+    default: throw .protocolViolation("a message is out of order")
+    }
+  }
+
+  private func explained(_ error: PostgresError) -> PostgresError {
+    guard error.sqlState == "28P01", url.password.contains(where: { $0 >= 0x80 }) else { return error }
+    var error = error
+    error.message += ", which must be in Unicode normalization form NFKC"
+    return error
+  }
+
+  // MARK: Transactions
+
+  private mutating func execute(_ statements: [PostgresStatement], as next: State, into effects: inout [Effect]) {
+    do throws(PostgresError) {
+      effects.append(.send(try FrontendMessage.transaction(statements)))
+      (state, transaction) = (next, TransactionOutcome(statements: statements.count))
+    } catch { effects.append(.completed(.failure(error))) }
+  }
+
+  private mutating func finish(isLeftOpen: Bool, into effects: inout [Effect]) throws(PostgresError) {
+    let result = try transaction.result()
+    transaction = TransactionOutcome(statements: 0)
+    // After a failover, the next request must look for the new primary.
+    if case .failure(let error) = result, error.isReadOnly || isLeftOpen { throw error }
+    if isLeftOpen { throw PostgresError(message: "the statements left a transaction open") }
+    if case .checkingWritable = state {
+      guard try result.get().rows.first?.text(0) == "off" else {
+        throw PostgresError(
+          sqlState: PostgresError.readOnlyState,
+          message: "the server is read-only (a replica, or default_transaction_read_only is on)")
+      }
+      effects.append(.ready)
+    } else {
+      effects.append(.completed(result))
+    }
+    state = .idle
+  }
+}

@@ -1,0 +1,123 @@
+import HTTP
+
+/// A connection URL as libpq reads it: `postgres://user:password@host:port,host:port/database?name=value`.
+package struct PostgresURL: Sendable, CustomStringConvertible {
+  package struct Invalid: Error, Sendable, Equatable {
+    /// Quotes no part of the URL, since any part of a malformed one may be the password.
+    package let text: String
+  }
+
+  package struct Host: Sendable, Hashable, CustomStringConvertible {
+    /// A name or an IP address, without brackets.
+    package let name: String
+    package let port: UInt16
+
+    package var description: String { name.contains(":") ? "[\(name)]:\(port)" : "\(name):\(port)" }
+  }
+
+  package enum SSLMode: String, Sendable, CaseIterable {
+    case disable, allow, prefer, require
+    case verifyCA = "verify-ca"
+    case verifyFull = "verify-full"
+  }
+
+  package enum ChannelBinding: String, Sendable, CaseIterable { case disable, prefer, require }
+
+  /// The CAs that the server's certificate is verified against.
+  package enum RootCertificates: Sendable, Equatable {
+    case system
+    case file(String)
+  }
+
+  /// At least one.
+  package let hosts: [Host]
+  package let user: String
+  package let database: String
+  package let sslMode: SSLMode
+  /// Nil if the certificate is not verified.
+  package let rootCertificates: RootCertificates?
+  package let channelBinding: ChannelBinding
+  /// For each host.
+  package let connectTimeout: Duration?
+  let applicationName: String
+  /// Need not be UTF-8. Empty if none was given.
+  let password: [UInt8]
+
+  /// Never includes the password.
+  package var description: String {
+    let hosts = hosts.map(\.description).joined(separator: ",")
+    return "postgres://\(PercentEncoding.encoded(user))@\(hosts)/\(PercentEncoding.encoded(database))"
+  }
+
+  /// - Parameter environment: libpq's variables, such as `PGPASSWORD`, supply what the URL leaves out.
+  package init(_ text: String, environment: [String: String]) throws(Invalid) {
+    let keywords = try ConnectionKeywords(url: text, environment: environment)
+    hosts = try Self.hosts(keywords["host"] ?? "", ports: keywords["port"] ?? "")
+    guard let user = keywords["user"] ?? environment["USER"] else {
+      throw Invalid(text: "the URL names no user; write postgres://USER@HOST/DATABASE, or set PGUSER")
+    }
+    self.user = user
+    database = keywords["dbname"] ?? user
+    password = keywords.bytes("password")
+    applicationName = keywords["application_name"] ?? "ignareo"
+    channelBinding = try Self.choice("channel_binding", in: keywords) ?? .prefer
+    (sslMode, rootCertificates) = try Self.tls(keywords)
+    if channelBinding == .require, sslMode == .disable {
+      throw Invalid(text: "channel_binding=require needs TLS; remove sslmode=disable")
+    }
+    guard let seconds = Int32(keywords["connect_timeout"] ?? "0") else {
+      throw Invalid(text: "connect_timeout must be an integer number of seconds")
+    }
+    connectTimeout = seconds > 0 ? .seconds(seconds) : nil
+    guard ["any", "read-write", "primary"].contains(keywords["target_session_attrs"] ?? "any") else {
+      throw Invalid(text: "target_session_attrs must be any, read-write or primary, because the client writes")
+    }
+  }
+
+  private static func tls(_ keywords: ConnectionKeywords) throws(Invalid) -> (SSLMode, RootCertificates?) {
+    let mode: SSLMode? = try choice("sslmode", in: keywords)
+    switch (keywords["sslrootcert"], mode) {
+    case ("system", nil), ("system", .verifyFull), (nil, .verifyFull): return (.verifyFull, .system)
+    case ("system", _):
+      throw Invalid(text: "sslrootcert=system needs sslmode=verify-full, because public CAs sign for anyone")
+    case (nil, .verifyCA): throw Invalid(text: "sslmode=verify-ca needs a CA; add sslrootcert=FILE")
+    case (_, .disable): return (.disable, nil)
+    case (let file, _): return (mode ?? .prefer, file.map(RootCertificates.file))
+    }
+  }
+
+  private static func choice<Choice: RawRepresentable<String> & CaseIterable>(
+    _ name: String, in keywords: ConnectionKeywords
+  ) throws(Invalid) -> Choice? {
+    guard let value = keywords[name] else { return nil }
+    if let choice = Choice(rawValue: value) { return choice }
+    throw Invalid(text: "\(name) must be one of \(Choice.allCases.map(\.rawValue).joined(separator: ", "))")
+  }
+
+  /// Both are comma-separated lists. A single port applies to all hosts.
+  private static func hosts(_ names: String, ports: String) throws(Invalid) -> [Host] {
+    let names = names.split(separator: ",", omittingEmptySubsequences: false)
+    let ports = ports.split(separator: ",", omittingEmptySubsequences: false)
+    guard names.count <= PostgresLimits.hosts else {
+      throw Invalid(text: "the URL names more than \(PostgresLimits.hosts) hosts")
+    }
+    guard ports.count == 1 || ports.count == names.count else {
+      throw Invalid(text: "the URL names \(names.count) hosts but \(ports.count) ports")
+    }
+    var hosts: [Host] = []
+    for (index, name) in names.enumerated() {
+      guard !name.isEmpty, !name.hasPrefix("/") else {
+        throw Invalid(text: "the URL needs a host, as in postgres://USER@HOST/DATABASE; Unix sockets are not supported")
+      }
+      let port = ports[ports.count == 1 ? 0 : index]
+      guard let number = port.isEmpty ? 5432 : UInt16(port), number > 0 else {
+        throw Invalid(text: "a port is not a number from 1 to 65535; \(ConnectionKeywords.encodingAdvice)")
+      }
+      guard name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-._:".contains($0)) }) else {
+        throw Invalid(text: "a host is not a valid name or IP address; \(ConnectionKeywords.encodingAdvice)")
+      }
+      hosts.append(Host(name: String(name), port: number))
+    }
+    return hosts
+  }
+}

@@ -1,0 +1,35 @@
+/// Collects the server's messages between a request and its ReadyForQuery.
+struct TransactionOutcome {
+  private var remainingStatements: Int
+  private var collected = PostgresResult()
+  private var rowBytes = 0
+  private var error: PostgresError?
+
+  init(statements: Int) { remainingStatements = statements }
+
+  mutating func receive(_ message: BackendMessage) throws(PostgresError) {
+    switch message {
+    case .row(let row) where remainingStatements == 1:
+      rowBytes += row.memoryBytes
+      guard rowBytes <= PostgresLimits.payloadBytes else {
+        throw PostgresError(message: "a result is larger than \(PostgresLimits.payloadBytes >> 20) MiB")
+      }
+      collected.rows.append(row)
+    case .row where remainingStatements > 1, .ignored: break
+    case .statementComplete where remainingStatements > 0: remainingStatements -= 1
+    // The commit can fail after the last statement has completed.
+    case .error(let notice): error = error ?? PostgresError(notice)
+    case .notice(let notice):
+      guard notice.severity == "WARNING", collected.warnings.count < PostgresLimits.warnings else { return }
+      collected.warnings.append(notice.text)
+    default: throw .protocolViolation("a message is out of order")
+    }
+  }
+
+  /// At ReadyForQuery. Throws if that came too early.
+  func result() throws(PostgresError) -> Result<PostgresResult, PostgresError> {
+    if let error { return .failure(error) }
+    guard remainingStatements == 0 else { throw .protocolViolation("a statement got no response") }
+    return .success(collected)
+  }
+}

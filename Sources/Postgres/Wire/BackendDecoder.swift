@@ -1,0 +1,36 @@
+/// Splits the server's byte stream into messages. Each byte is copied once, into the buffer that its message keeps.
+struct BackendDecoder {
+  /// The type, and a length that includes its own four bytes.
+  private static let headerBytes = 5
+
+  private var header: [UInt8] = []
+  private var body: [UInt8] = []
+  private var bodyBytes = 0
+
+  /// Consumes `input` up to the end of the next message. Nil if all of it was consumed and more is needed.
+  ///
+  /// - Parameter expectsRows: only rows can be large, so no memory is reserved for one that was not requested.
+  mutating func next(from input: inout ArraySlice<UInt8>, expectsRows: Bool) throws(PostgresError) -> BackendMessage? {
+    if header.count < Self.headerBytes {
+      guard Self.fill(&header, to: Self.headerBytes, from: &input) else { return nil }
+      guard let limit = BackendMessage.maximumSize(ofType: header[0]), expectsRows || header[0] != UInt8(ascii: "D")
+      else { throw .protocolViolation("unexpected message type 0x\(String(header[0], radix: 16))") }
+      bodyBytes = header.dropFirst().reduce(0) { $0 << 8 | Int($1) } - 4
+      guard (0...limit).contains(bodyBytes) else { throw .protocolViolation("a message has \(bodyBytes) bytes") }
+      body.reserveCapacity(bodyBytes)
+    }
+    guard Self.fill(&body, to: bodyBytes, from: &input) else { return nil }
+    defer {
+      header.removeAll(keepingCapacity: true)
+      body = []
+    }
+    return try BackendMessage(type: header[0], body: body)
+  }
+
+  private static func fill(_ buffer: inout [UInt8], to count: Int, from input: inout ArraySlice<UInt8>) -> Bool {
+    let piece = input.prefix(count - buffer.count)
+    buffer += piece
+    input = input.dropFirst(piece.count)
+    return buffer.count == count
+  }
+}

@@ -1,0 +1,117 @@
+import Clockwork
+
+/// What the server sends (PostgreSQL manual, "Message Formats").
+enum BackendMessage: Equatable {
+  case authentication(AuthenticationRequest)
+  case row(PostgresRow)
+  /// CommandComplete or EmptyQueryResponse. The transaction has not committed yet.
+  case statementComplete
+  case error(ServerNotice)
+  case notice(ServerNotice)
+  case readyForQuery(inTransaction: Bool)
+  /// ParseComplete, BindComplete, ParameterStatus, BackendKeyData or NotificationResponse.
+  case ignored
+
+  /// Nil for a type that no request of this client causes.
+  static func maximumSize(ofType type: UInt8) -> Int? {
+    if type == UInt8(ascii: "D") { return PostgresLimits.payloadBytes }
+    return "RCIENZ12SKA".utf8.contains(type) ? PostgresLimits.messageBytes : nil
+  }
+
+  init(type: UInt8, body: [UInt8]) throws(PostgresError) {
+    var reader = FieldReader(rest: body[...])
+    switch Unicode.Scalar(type) {
+    case "R": self = .authentication(try AuthenticationRequest(&reader))
+    case "D": self = .row(PostgresRow(body: body, columns: try Self.columns(&reader)))
+    case "C", "I": self = .statementComplete
+    case "E": self = .error(try ServerNotice(&reader))
+    case "N": self = .notice(try ServerNotice(&reader))
+    case "Z": self = .readyForQuery(inTransaction: try reader.unsigned(bytes: 1) != UInt8(ascii: "I"))
+    default: self = .ignored
+    }
+  }
+
+  private static func columns(_ reader: inout FieldReader) throws(PostgresError) -> [Range<Int>?] {
+    var columns: [Range<Int>?] = []
+    for _ in 0..<(try reader.unsigned(bytes: 2)) {
+      let length = try reader.unsigned(bytes: 4)
+      columns.append(length == 0xffff_ffff ? nil : try reader.bytes(length).indices)
+    }
+    guard reader.rest.isEmpty else { throw .protocolViolation("a row is longer than its columns") }
+    return columns
+  }
+}
+
+enum AuthenticationRequest: Equatable {
+  case ok
+  case cleartextPassword
+  case md5Password(salt: [UInt8])
+  case sasl(mechanisms: [String])
+  case saslContinue(String)
+  case saslFinal(String)
+  /// Kerberos, GSSAPI or SSPI.
+  case unsupported(code: Int)
+
+  fileprivate init(_ reader: inout FieldReader) throws(PostgresError) {
+    switch try reader.unsigned(bytes: 4) {
+    case 0: self = .ok
+    case 3: self = .cleartextPassword
+    case 5: self = .md5Password(salt: Array(try reader.bytes(4)))
+    case 10:
+      var mechanisms: [String] = []
+      while case let name = try reader.string(), !name.isEmpty { mechanisms.append(name) }
+      self = .sasl(mechanisms: mechanisms)
+    case 11: self = .saslContinue(String(decoding: reader.rest, as: UTF8.self))
+    case 12: self = .saslFinal(String(decoding: reader.rest, as: UTF8.self))
+    case let code: self = .unsupported(code: code)
+    }
+  }
+}
+
+/// An ErrorResponse or NoticeResponse, safe to print. The detail field is left out, because it can quote a row.
+struct ServerNotice: Equatable {
+  private(set) var severity = ""
+  /// Without a code from the server, a protocol violation.
+  private(set) var code = "08P01"
+  private(set) var message = ""
+  private var hint: String?
+
+  var text: String { hint.map { "\(message); hint: \($0)" } ?? message }
+  /// The server closes the connection after it.
+  var isFatal: Bool { severity == "FATAL" || severity == "PANIC" }
+
+  fileprivate init(_ reader: inout FieldReader) throws(PostgresError) {
+    var untranslatedSeverity: String?
+    while case let field = try reader.unsigned(bytes: 1), field != 0 {
+      let value = String(try reader.string().unicodeScalars.prefix(PostgresLimits.noticeCharacters)).printable
+      switch Unicode.Scalar(UInt8(field)) {
+      case "S": severity = value
+      case "V": untranslatedSeverity = value
+      case "C": code = value
+      case "M": message = value
+      case "H": hint = value
+      default: break
+      }
+    }
+    severity = untranslatedSeverity ?? severity
+  }
+}
+
+private struct FieldReader {
+  private(set) var rest: ArraySlice<UInt8>
+
+  mutating func bytes(_ count: Int) throws(PostgresError) -> ArraySlice<UInt8> {
+    guard count <= rest.count else { throw .protocolViolation("a message is shorter than its fields") }
+    defer { rest = rest.dropFirst(count) }
+    return rest.prefix(count)
+  }
+
+  mutating func unsigned(bytes count: Int) throws(PostgresError) -> Int {
+    try bytes(count).reduce(0) { $0 << 8 | Int($1) }
+  }
+
+  mutating func string() throws(PostgresError) -> String {
+    let length = (rest.firstIndex(of: 0) ?? rest.endIndex) - rest.startIndex
+    return String(decoding: try bytes(length + 1).dropLast(), as: UTF8.self)
+  }
+}

@@ -1,0 +1,118 @@
+/// What the client sends, in version 3.0 of the protocol (PostgreSQL manual, "Message Formats").
+enum FrontendMessage {
+  static let sslRequest = message(nil) { $0.appendInteger(80_877_103, bytes: 4) }
+
+  /// Has only parameters that pgbouncer accepts.
+  static func startup(_ url: PostgresURL) -> [UInt8] {
+    message(nil) { bytes in
+      bytes.appendInteger(3 << 16, bytes: 4)
+      let parameters = [
+        "user", url.user, "database", url.database, "application_name", url.applicationName, "client_encoding", "UTF8",
+      ]
+      for text in parameters + [""] { bytes.appendString(text) }
+    }
+  }
+
+  static func password(_ password: [UInt8]) -> [UInt8] { message("p") { $0 += password + [0] } }
+
+  static func saslInitialResponse(mechanism: String, _ response: String) -> [UInt8] {
+    message("p") { bytes in
+      bytes.appendString(mechanism)
+      bytes.appendCounted { $0 += response.utf8 }
+    }
+  }
+
+  static func saslResponse(_ response: String) -> [UInt8] { message("p") { $0 += response.utf8 } }
+
+  /// Parse, Bind and Execute for each statement, then one Sync, which makes them one transaction. Statements and
+  /// portals are unnamed, because a pooler may give each transaction another server connection.
+  static func transaction(_ statements: [PostgresStatement]) throws(PostgresError) -> [UInt8] {
+    let size = statements.reduce(5) { $1.parameters.reduce($0 + $1.sql.utf8.count + 40) { $0 + 6 + maximumSize($1) } }
+    guard size <= PostgresLimits.payloadBytes,
+      statements.allSatisfy({ $0.parameters.count <= PostgresLimits.parameters })
+    else {
+      throw PostgresError(
+        message: "a request may have \(PostgresLimits.payloadBytes >> 20) MiB, and "
+          + "\(PostgresLimits.parameters) parameters per statement")
+    }
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(size)
+    for statement in statements {
+      bytes.appendMessage("P") { bytes in
+        bytes.appendString("")
+        bytes.appendString(statement.sql)
+        bytes.appendInteger(0, bytes: 2)  // No parameter types.
+      }
+      bytes.appendMessage("B") { bind(statement.parameters, into: &$0) }
+      bytes.appendMessage("E") { bytes in
+        bytes.appendString("")
+        bytes.appendInteger(0, bytes: 4)  // No row limit.
+      }
+    }
+    bytes.appendMessage("S") { _ in }
+    return bytes
+  }
+
+  private static func bind(_ parameters: [PostgresValue], into bytes: inout [UInt8]) {
+    let (textFormat, binaryFormat) = (0, 1)
+    bytes.appendString("")
+    bytes.appendString("")
+    bytes.appendInteger(parameters.count, bytes: 2)
+    for parameter in parameters {
+      let format = if case .bytes = parameter { binaryFormat } else { textFormat }
+      bytes.appendInteger(format, bytes: 2)
+    }
+    bytes.appendInteger(parameters.count, bytes: 2)
+    for parameter in parameters {
+      switch parameter {
+      case .null: bytes.appendInteger(-1, bytes: 4)
+      case .text(let text): bytes.appendCounted { $0 += text.utf8 }
+      case .integer(let number): bytes.appendCounted { $0 += String(number).utf8 }
+      case .bytes(let slices): bytes.appendCounted { for slice in slices { $0 += slice } }
+      }
+    }
+    // One format for all result columns.
+    bytes.appendInteger(1, bytes: 2)
+    bytes.appendInteger(binaryFormat, bytes: 2)
+  }
+
+  private static func maximumSize(_ value: PostgresValue) -> Int {
+    switch value {
+    case .null: 0
+    case .text(let text): text.utf8.count
+    case .integer: 20
+    case .bytes(let slices): slices.reduce(0) { $0 + $1.count }
+    }
+  }
+
+  private static func message(_ type: Unicode.Scalar?, _ body: (inout [UInt8]) -> Void) -> [UInt8] {
+    var bytes: [UInt8] = []
+    bytes.appendMessage(type, body)
+    return bytes
+  }
+}
+
+extension [UInt8] {
+  /// A message's length includes its own four bytes.
+  fileprivate mutating func appendMessage(_ type: Unicode.Scalar?, _ body: (inout [UInt8]) -> Void) {
+    if let type { append(UInt8(ascii: type)) }
+    appendCounted(plus: 4, body)
+  }
+
+  fileprivate mutating func appendCounted(plus extra: Int = 0, _ body: (inout [UInt8]) -> Void) {
+    appendInteger(0, bytes: 4)
+    let start = count
+    body(&self)
+    let length = count - start + extra
+    for index in 0..<4 { self[start - 1 - index] = UInt8(truncatingIfNeeded: length >> (8 * index)) }
+  }
+
+  fileprivate mutating func appendInteger(_ value: Int, bytes: Int) {
+    for index in (0..<bytes).reversed() { append(UInt8(truncatingIfNeeded: value >> (8 * index))) }
+  }
+
+  fileprivate mutating func appendString(_ text: String) {
+    self += text.utf8
+    append(0)
+  }
+}

@@ -1,0 +1,52 @@
+import Postgres
+
+/// The input is a connection URL, and all that a server sends. A valid URL's description names the same hosts, user and
+/// database. A session has the same effects however the bytes are split, and none after it has failed.
+@c(LLVMFuzzerTestOneInput)
+public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+  let bytes = input(start, count)
+  if let url = try? PostgresURL(String(decoding: bytes, as: UTF8.self), environment: [:]) {
+    let again = unwrap(try? PostgresURL(url.description, environment: [:]), "the description is not a valid URL")
+    require(again.hosts == url.hosts && again.user == url.user && again.database == url.database, "another URL")
+  }
+  // The shell reacts between two reads, so each split must end a read where a message ends.
+  let messages = frames(bytes)
+  let effects = [Cut.whole, .uneven, .single].map { run(messages.flatMap($0.pieces)) }
+  require(effects[0] == effects[1] && effects[0] == effects[2], "the effects depend on the split")
+  _ = run([bytes])
+  return 0
+}
+
+private func frames(_ bytes: [UInt8]) -> [[UInt8]] {
+  var (frames, rest): ([[UInt8]], ArraySlice<UInt8>) = ([], bytes[...])
+  while !rest.isEmpty {
+    let length = 1 + rest.dropFirst().prefix(4).reduce(0) { $0 << 8 | Int($1) }
+    frames.append(Array(rest.prefix(length)))
+    rest = rest.dropFirst(length)
+  }
+  return frames
+}
+
+private let url = try! PostgresURL("postgres://u:p@h/d", environment: [:])
+
+private func run(_ reads: [[UInt8]]) -> [PostgresSession.Effect] {
+  var session = PostgresSession(url, encryption: .none, isLoopback: true, nonce: [0, 0, 0])
+  var all: [PostgresSession.Effect] = []
+  var inputs = reads.reversed().map(PostgresSession.Input.received) + [.connected]
+  while let input = inputs.popLast() {
+    var effects: [PostgresSession.Effect] = []
+    session.handle(input, into: &effects)
+    for effect in effects {
+      if case .failed? = all.last { require(false, "an effect after the failure") }
+      all.append(effect)
+      switch effect {
+      case .deriveKey: inputs.append(.keyDerived([1]))
+      case .ready, .completed: inputs.append(.execute([PostgresStatement("a"), PostgresStatement("b")]))
+      case .send, .startTLS, .failed: break
+      }
+      guard case .completed(.success(let result)) = effect else { continue }
+      for row in result.rows { for column in -1..<4 { _ = (row.integer(column), row.text(column), row.bool(column)) } }
+    }
+  }
+  return all
+}

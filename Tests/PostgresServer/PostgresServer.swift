@@ -1,0 +1,134 @@
+import Certificates
+import Foundation
+
+/// A throwaway PostgreSQL server on a free loopback port. It has one database, `ignareo`, owned by the ordinary role
+/// `ignareo`. All calls block.
+///
+/// The server and its files are removed with this object, or when the test process dies.
+package final class PostgresServer: Sendable {
+  /// The method in pg_hba.conf.
+  package enum Authentication: String, Sendable {
+    case trust, md5
+    case scram = "scram-sha-256"
+    case cleartext = "password"
+  }
+
+  package struct Failure: Error, CustomStringConvertible {
+    package let description: String
+  }
+
+  package static let password = "correct-horse"
+
+  package let port: UInt16
+  private let directory: ServerDirectory
+
+  /// Includes the password and has no query.
+  package var url: String { Self.url(ports: [port]) }
+  /// With `tls`, the CA of the server's certificate, which is valid for `localhost` but not for `127.0.0.1`.
+  package var caFile: String { "\(directory.path)/ca.pem" }
+
+  package static func url(ports: [UInt16]) -> String {
+    "postgres://ignareo:\(password)@\(ports.map { "127.0.0.1:\($0)" }.joined(separator: ","))/ignareo"
+  }
+
+  /// - Parameter settings: further lines of postgresql.conf.
+  package init(authentication: Authentication = .scram, tls: Bool = false, settings: [String] = []) throws {
+    (directory, port) = (try ServerDirectory(), try Self.freePort())
+    try directory.run("initdb --no-sync --no-locale --encoding UTF8 --username postgres --wal-segsize 1 data")
+    var lines = [
+      "listen_addresses = '127.0.0.1'", "fsync = off", "shared_buffers = 16MB", "dynamic_shared_memory_type = mmap",
+      "password_encryption = '\(authentication == .md5 ? "md5" : "scram-sha-256")'",
+    ]
+    if tls {
+      let authority = TestAuthority()
+      try directory.write(authority.certificate, to: "ca.pem")
+      try directory.write(authority.issue(["DNS:localhost"]).text, to: "data/server.pem")
+      lines += ["ssl = on", "ssl_cert_file = 'server.pem'", "ssl_key_file = 'server.pem'"]
+    }
+    try directory.write((lines + settings + [""]).joined(separator: "\n"), to: "data/postgresql.conf")
+    try writeHostRules("host all all 127.0.0.1/32 \(authentication.rawValue)")
+    try start()
+    try sql("CREATE ROLE ignareo LOGIN PASSWORD '\(Self.password)'; CREATE DATABASE ignareo OWNER ignareo", "postgres")
+  }
+
+  /// A streaming replica.
+  package init(replicaOf primary: PostgresServer) throws {
+    (directory, port) = (try ServerDirectory(), try Self.freePort())
+    let source = "-h \(primary.directory.path) -p \(primary.port) -U postgres"
+    try directory.run("pg_basebackup \(source) --no-sync --checkpoint fast --write-recovery-conf -D data")
+    try start()
+  }
+
+  package func start() throws {
+    try directory.run("pg_ctl start --wait -D data -l server.log -o '-p \(port) -k \(directory.path)'")
+  }
+
+  /// - Parameter crash: skips the shutdown checkpoint, so that the next start recovers.
+  package func stop(crash: Bool = false) throws {
+    try directory.run("pg_ctl stop --wait -D data -m \(crash ? "immediate" : "fast")")
+  }
+
+  package func promote() throws { try directory.run("pg_ctl promote --wait -D data") }
+
+  /// Runs statements as the superuser, each in its own transaction. Returns a line per row, with `|` between columns.
+  @discardableResult
+  package func sql(_ statements: String, _ database: String = "ignareo") throws -> String {
+    let script = "\(UUID()).sql"
+    try directory.write(statements, to: script)
+    let server = "-h \(directory.path) -p \(port) -U postgres"
+    return try directory.run("PGCLIENTENCODING=UTF8 psql \(server) -XqAt -v ON_ERROR_STOP=1 -f \(script) \(database)")
+  }
+
+  /// Replaces the TCP lines of pg_hba.conf, from the next `start()` on.
+  package func writeHostRules(_ rules: String) throws {
+    try directory.write("local all all trust\nlocal replication all trust\n\(rules)\n", to: "data/pg_hba.conf")
+  }
+
+  /// Starts pgbouncer in transaction mode with one server connection, and returns the URL that leads through it.
+  package func startPgbouncer() throws -> String {
+    let poolerPort = try Self.freePort()
+    try directory.write("\"ignareo\" \"\(Self.password)\"\n", to: "users.txt")
+    try directory.write(
+      """
+      [databases]
+      ignareo = host=127.0.0.1 port=\(port)
+      [pgbouncer]
+      listen_addr = 127.0.0.1
+      listen_port = \(poolerPort)
+      unix_socket_dir =
+      auth_type = scram-sha-256
+      auth_file = users.txt
+      pool_mode = transaction
+      default_pool_size = 1
+      server_login_retry = 1
+      logfile = pgbouncer.log
+      pidfile = pgbouncer.pid
+
+      """, to: "pgbouncer.ini")
+    try directory.run(
+      """
+      pgbouncer --daemon --quiet pgbouncer.ini || exit
+      for _ in $(seq 600); do grep -q 'process up' pgbouncer.log && exit; sleep 0.05; done
+      exit 1
+      """)
+    return Self.url(ports: [poolerPort])
+  }
+
+  /// A port that nothing listens on. It is below the ephemeral range, where a connection of another test could take it
+  /// while the server is stopped.
+  package static func freePort() throws -> UInt16 {
+    for _ in 0..<100 {
+      let port = UInt16.random(in: 20_000..<32_000)
+      let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+      defer { close(descriptor) }
+      var address = sockaddr_in()
+      (address.sin_family, address.sin_port) = (sa_family_t(AF_INET), port.bigEndian)
+      address.sin_addr.s_addr = INADDR_LOOPBACK.bigEndian
+      let status = withUnsafeBytes(of: address) {
+        bind(descriptor, $0.baseAddress!.assumingMemoryBound(to: sockaddr.self), socklen_t($0.count))
+      }
+      if status == 0 { return port }
+    }
+    throw Failure(description: "no free loopback port")
+  }
+}

@@ -1,0 +1,60 @@
+import Testing
+
+@testable import Postgres
+
+@Suite struct PostgresURLTests {
+  private func parse(_ text: String, _ environment: [String: String] = [:]) throws -> PostgresURL {
+    try PostgresURL(text, environment: environment)
+  }
+
+  @Test("all parts of a URL are read and percent-decoded, and the description has no password")
+  func parts() throws {
+    let url = try parse(
+      "postgresql://a%40b:p%2F+%ff?x@one:1,[::1],two.example:3/d%20b?connect_timeout=7&application_name=x"
+        + "&channel_binding=require&target_session_attrs=read-write")
+    #expect(url.description == "postgres://a%40b@one:1,[::1]:5432,two.example:3/d%20b")
+    #expect(url.password == Array("p/+".utf8) + [0xff] + "?x".utf8)
+    #expect(url.connectTimeout == .seconds(7) && url.applicationName == "x" && url.channelBinding == .require)
+    #expect(url.hosts[1].name == "::1")
+  }
+
+  @Test("the query overrides the URL, and the URL overrides the environment")
+  func precedence() throws {
+    let environment = ["PGPASSWORD": "outer", "PGUSER": "ann", "PGPORT": "6432"]
+    #expect(try parse("postgres://a,b", environment).description == "postgres://ann@a:6432,b:6432/ann")
+    #expect(try parse("postgres://h", environment).password == Array("outer".utf8))
+    #expect(try parse("postgres://u:inner@h", environment).password == Array("inner".utf8))
+    let url = try parse("postgres://u:inner@h/d?password=q&host=x,y&port=1,2&user=v&dbname=e", environment)
+    #expect(url.description == "postgres://v@x:1,y:2/e" && url.password == Array("q".utf8))
+  }
+
+  @Test(
+    "sslmode and sslrootcert decide together what is verified",
+    arguments: [
+      ("", .prefer, nil), ("sslmode=require", .require, nil), ("sslmode=verify-full", .verifyFull, .system),
+      ("sslrootcert=system", .verifyFull, .system), ("sslmode=require&sslrootcert=ca", .require, .file("ca")),
+      ("sslmode=disable&sslrootcert=ca", .disable, nil),
+    ] as [(String, PostgresURL.SSLMode, PostgresURL.RootCertificates?)])
+  func verification(query: String, mode: PostgresURL.SSLMode, roots: PostgresURL.RootCertificates?) throws {
+    let url = try parse("postgres://u@h/d?\(query)")
+    #expect(url.sslMode == mode && url.rootCertificates == roots)
+  }
+
+  @Test(
+    "an invalid URL gets its fix, and no piece of the password",
+    arguments: [
+      ("mysql://u:secret@h", "postgres://"), ("postgres://u:secret@/d", "needs a host"), ("postgres://h", "PGUSER"),
+      ("postgres://u:1/secret@h/d", "percent-encode"), ("postgres://u:a@secret@h/d", "percent-encode"),
+      ("postgres://u:1/?secret@h/d", "unsupported parameter"), ("postgres://u@h:0", "65535"),
+      ("postgres://u@[::1", "IPv6"), ("postgres://u@h?sslmode=yes", "verify-full"),
+      ("postgres://u@h?options=-c", "sslrootcert"), ("postgres://u%00x@h", "NUL"),
+      ("postgres://u@h?sslmode=verify-ca", "sslrootcert=FILE"), ("postgres://u@%2Frun", "Unix sockets"),
+      ("postgres://u@h?sslmode=require&sslrootcert=system", "verify-full"),
+      ("postgres://u@h?sslmode=disable&channel_binding=require", "needs TLS"),
+      ("postgres://u@h?connect_timeout=soon", "seconds"), ("postgres://u@h?target_session_attrs=standby", "primary"),
+    ])
+  func invalid(text: String, fix: String) throws {
+    let error = try #require(throws: PostgresURL.Invalid.self) { try parse(text) }
+    #expect(error.text.contains(fix) && !error.text.contains("secret"), "\(error.text)")
+  }
+}

@@ -1,0 +1,35 @@
+import Loop
+import Net
+import Postgres
+import Testing
+
+/// A client on a loop of its own.
+final class TestClient: Sendable {
+  let loop: EventLoop
+  let client: PostgresClient
+
+  init(_ url: String, environment: [String: String] = [:]) throws {
+    loop = try EventLoop.start(name: "postgres")
+    client = try PostgresClient(PostgresURL(url, environment: environment), on: loop)
+  }
+
+  deinit {
+    loop.execute { [client, loop] in
+      client.close()
+      loop.stop()
+    }
+  }
+
+  @discardableResult
+  func run(_ statements: [PostgresStatement], timeout: Duration = .seconds(60)) async throws -> PostgresResult {
+    try await client.execute(statements, timeout: timeout)
+  }
+
+  /// The first column of the first row.
+  @discardableResult
+  func text(_ sql: String) async throws -> String? { try await run([PostgresStatement(sql)]).rows.first?.text(0) }
+
+  func failure(_ sql: String = "SELECT 1", timeout: Duration = .seconds(60)) async throws -> PostgresError {
+    try await #require(throws: PostgresError.self) { try await run([PostgresStatement(sql)], timeout: timeout) }
+  }
+}
