@@ -23,9 +23,16 @@ final class ResultEndpoints {
       guard query["after"] == nil else {
         throw .badRequest("?after= counts in the order of completion; leave it out with ?order=index.")
       }
-      order = .index
+      order = .index(from: try query.whole("from", in: 0...Int.max, otherwise: 0))
+    } else if query["from"] != nil {
+      throw .badRequest("?from= is an index and needs ?order=index; in the order of completion, use ?after=.")
     }
-    ResultStream(exchange, batch, dispatcher, order: order, selection: selection, follows: follows).start()
+    let sendsHeartbeats = try query.flag("heartbeat")
+    guard !sendsHeartbeats || selection.format == .lines else {
+      throw .badRequest("?heartbeat= sends empty lines, which would be rows in CSV; leave it out with ?format=csv.")
+    }
+    ResultStream(exchange, batch, dispatcher, order: order, selection: selection, follows: follows)
+      .start(sendsHeartbeats: sendsHeartbeats)
   }
 
   func summarize(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {

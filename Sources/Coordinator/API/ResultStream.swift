@@ -11,7 +11,7 @@ import Net
 /// stalls holds nobody up.
 /// Guarded by: the loop's thread. The exchange and the batch's followers keep it alive.
 final class ResultStream: BatchFollower, @unchecked Sendable {
-  enum Order { case completion(after: Int), index }
+  enum Order { case completion(after: Int), index(from: Int) }
 
   private enum Position {
     /// The results up to this `seq` were written.
@@ -22,6 +22,8 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
 
   /// Shorter lines are joined into one chunk; longer ones are not worth the copy.
   private static let joinedLineBytes = 8 << 10
+  /// Lets a client tell a quiet batch from a frozen coordinator, and keeps proxies from closing the connection.
+  private static let heartbeatInterval = Duration.seconds(3)
 
   private let exchange: HTTPExchange
   private let batch: BatchRecord
@@ -36,6 +38,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   /// The journal has been asked for the next piece.
   private var isReading = false
   private var failedReads = 0
+  private var heartbeat: LoopTimer?
 
   init(
     _ exchange: HTTPExchange, _ batch: BatchRecord, _ dispatcher: Dispatcher,
@@ -47,14 +50,16 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     position =
       switch order {
       case .completion(let after): .seq(after)
-      case .index: .index(0)
+      case .index(let first): .index(first)
       }
   }
 
-  func start(headers: HTTPHeaders = [:]) {
+  func start(headers: HTTPHeaders = [:], sendsHeartbeats: Bool = false) {
     var headers = headers
     headers.add("Content-Type", selection.contentType)
     headers.add("Cache-Control", "no-store")
+    // Otherwise nginx holds heartbeats back until its buffer is full.
+    if sendsHeartbeats { headers.add("X-Accel-Buffering", "no") }
     // Who asks for the head alone is not kept waiting for the body's end.
     guard !exchange.request.methodIs("HEAD") else { return exchange.respond(status: 200, headers: headers) }
     exchange.startStream(status: 200, headers: headers)
@@ -62,7 +67,16 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     exchange.onAbort { [self] in end() }
     exchange.write(selection.header)
     if follows { batch.follow(self) }
+    if sendsHeartbeats { scheduleHeartbeat() }
     pump()
+  }
+
+  private func scheduleHeartbeat() {
+    guard !isOver else { return }
+    heartbeat = exchange.loop.schedule(after: Self.heartbeatInterval) { [self] in
+      if !exchange.isCongested { exchange.write([0x0a]) }
+      scheduleHeartbeat()
+    }
   }
 
   func batchMoved(_ batch: BatchRecord) { pump() }
@@ -131,6 +145,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
 
   /// In the order of index: waits for the next one while its batch runs, and leaves out what has no result else.
   private func readNext(from first: Int) -> Bool {
+    guard first < batch.total else { return false }
     let last = batch.resultCount
     var range = first..<min(batch.total, first + batch.journal.resultsPerRead(of: CoordinatorLimits.readBytes))
     if follows, batch.outcome == nil { range = first..<batch.journal.firstWithoutResult(in: range, through: last) }
@@ -199,6 +214,8 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   private func end() {
     guard !isOver else { return }
     isOver = true
+    heartbeat?.cancel()
+    heartbeat = nil
     dispatcher.readers -= 1
     batch.unfollow(self)
     dispatcher.keeper.unfollowed(batch)

@@ -23,6 +23,14 @@ extension CoordinatorDescription {
             {"$ref":"#/components/parameters/follow"},
             {"name":"order","in":"query","schema":{"enum":["completion","index"],"default":"completion"}},
             {
+              "name":"from","in":"query","description":"with `order=index`: the first index, to resume there",
+              "schema":{"type":"integer","minimum":0,"default":0}
+            },
+            {
+              "name":"heartbeat","in":"query","description":"send an empty line every 3 s; not with `format=csv`",
+              "schema":{"type":"boolean","default":false}
+            },
+            {
               "name":"status","in":"query","description":"only results of one of these; a comma list does as well",
               "schema":{"type":"array","items":{"$ref":"#/components/schemas/ResultStatus"}}
             },
