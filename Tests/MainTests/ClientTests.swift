@@ -77,7 +77,7 @@ import Testing
     }
     #expect(seqs == [1, 2, 3, 4, 5])
     #expect(
-      targets == ["/batches/b/results?after=0&follow=true", "/batches/b/results?after=2&follow=true", "/batches/b"])
+      targets == [0, 2].map { "/batches/b/results?after=\($0)&follow=true&heartbeat=true" } + ["/batches/b"])
   }
 
   @Test("lines that are no results are skipped, with and without validation", arguments: [true, false])

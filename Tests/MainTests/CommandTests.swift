@@ -61,15 +61,17 @@ import Testing
     "the coordinator's URL is taken in every usual spelling",
     arguments: [
       ("http://h:1", "http://h:1"), ("http://h:1/", "http://h:1"), ("h:1", "http://h:1"), ("https://h", "https://h"),
-      ("http://[::1]:5", "http://[::1]:5"),
+      ("http://[::1]:5", "http://[::1]:5"), ("a:1, https://b/,A:1,", "http://a:1,https://b"),
     ])
   func coordinatorURL(_ text: String, _ base: String) throws {
-    #expect(try ClusterClient.base(try scan(.nodes, ["--coordinator", text])) == base)
+    #expect(CoordinatorGroup(try CoordinatorURL.list(try scan(.nodes, ["--coordinator", text]))).text == base)
   }
 
-  @Test("what is no URL is a usage error", arguments: ["http://", "ftp://x", "http://a b", "h:99999", "http://h/x?y"])
+  @Test(
+    "what is no URL is a usage error",
+    arguments: ["http://", "ftp://x", "http://a b", "h:99999", "http://h/x?y", ",", "a:1,ftp://x"])
   func noURL(_ text: String) {
-    let error = #expect(throws: UsageError.self) { try ClusterClient.base(try scan(.nodes, ["--coordinator", text])) }
+    let error = #expect(throws: UsageError.self) { try CoordinatorURL.list(try scan(.nodes, ["--coordinator", text])) }
     #expect(error?.text.hasPrefix("flag --coordinator: ") == true)
   }
 }

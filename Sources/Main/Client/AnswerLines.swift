@@ -4,6 +4,8 @@ import Net
 struct AnswerLines {
   private var pending: [UInt8] = []
 
+  var isWithinLine: Bool { !pending.isEmpty }
+
   /// Calls `body` with each whole line, its line break taken off; the rest waits for the next piece.
   mutating func feed<Failure: Error>(
     _ piece: [UInt8], _ body: (ArraySlice<UInt8>) throws(Failure) -> Void

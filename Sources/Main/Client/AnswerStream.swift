@@ -1,3 +1,4 @@
+import HTTP
 import Loop
 import Net
 
@@ -9,6 +10,7 @@ final class AnswerStream: @unchecked Sendable {
   private static let refusedLimit = 64 << 10
 
   private(set) var status = 0
+  private(set) var headers = HTTPHeaders()
   private(set) var refused: [UInt8] = []
   /// Whether its reader has all that he wants.
   private(set) var isOver = false
@@ -24,7 +26,7 @@ final class AnswerStream: @unchecked Sendable {
     await withTaskCancellationHandler {
       await withUnsafeContinuation { (continuation: UnsafeContinuation<HTTPClientError?, Never>) in
         transfer = client.start(
-          request, onHead: { [self] head in status = head.status },
+          request, onHead: { [self] head in (status, headers) = (head.status, head.headers) },
           onBody: { [self] bytes in take(bytes) },
           onEnd: { [self] result in
             transfer = nil
@@ -35,9 +37,11 @@ final class AnswerStream: @unchecked Sendable {
           })
       }
     } onCancel: {
-      client.loop.execute { [self] in transfer?.cancel() }
+      client.loop.execute { [self] in cancel() }
     }
   }
+
+  func cancel() { transfer?.cancel() }
 
   private func take(_ bytes: [UInt8]) {
     if (200..<300).contains(status) {

@@ -2,8 +2,8 @@ import Clockwork
 import JSON
 import Loop
 
-/// Reads a batch's results from one on, and goes on where it was when the connection is cut: `seq` rises by one, so
-/// that nothing is missed and nothing comes twice.
+/// Reads a batch's results from one on, and resumes at its cursor when the connection is cut or silent, also at another
+/// coordinator: `seq` rises by one, so that nothing is missed and nothing comes twice.
 ///
 /// Guarded by: the loop's thread, on which commands run.
 final class ResultReader: @unchecked Sendable {
@@ -17,6 +17,8 @@ final class ResultReader: @unchecked Sendable {
   private let validates: Bool
   private let line: (ArraySlice<UInt8>) -> Void
   private let pause: () -> Void
+  /// Doubles while streams time out empty: a released coordinator sends no heartbeats, and may search for long.
+  private var silenceLimit = ClusterClient.silenceLimit
 
   /// - Parameters:
   ///   - validates: false if `line` only copies the bytes, which the coordinator has validated.
@@ -34,23 +36,30 @@ final class ResultReader: @unchecked Sendable {
 
   /// - Parameter follow: stay until the batch has ended.
   func read(follow: Bool) async throws(Failure) {
-    var patience = Patience(client)
+    // Runs only while results exist and cannot be read, because a running batch may have none for any time.
+    var patience: Patience?
+    var hadEnded = false
     while true {
       let start = after
-      do throws(Failure) {
-        try await readOnce(follow: follow)
-        guard follow else { return }
-        // An answer may also end because the coordinator does: only the batch knows whether this was all.
-        guard let batch = BatchStatus(try await client.ask("/batches/\(id)")) else { return }
-        if batch.hasEnded, !statuses.isEmpty { return try await readOnce(follow: false) }
-        if batch.hasEnded && after >= batch.done { return }
-      } catch {
-        guard error.status == .unreachable else { throw error }
-        if after > start { patience = Patience(client) }
-        try await patience.wait(after: error)
-        continue
+      var failure: Failure?
+      do throws(Failure) { try await readOnce(follow: follow) } catch {
+        guard error.status == .unreachable, !Task.isCancelled else { throw error }
+        failure = error
       }
-      try await patience.pause()
+      if failure == nil, !follow || hadEnded && after == start { return }
+      if after > start || failure?.code == ClusterClient.silent { patience = nil }
+      if follow, failure == nil || after == start {
+        // A response also ends when its coordinator does: only the batch knows whether this was all.
+        guard let batch = BatchStatus(try await client.poll("/batches/\(id)")) else { return }
+        hadEnded = batch.hasEnded
+        if !hadEnded { patience = nil }
+        if hadEnded, failure == nil {
+          if statuses.isEmpty, after >= batch.done { return }
+          continue
+        }
+      }
+      patience = patience ?? Patience(client)
+      if let failure { try await patience?.wait(after: failure) } else { try await patience?.pause() }
     }
   }
 
@@ -78,48 +87,26 @@ final class ResultReader: @unchecked Sendable {
 
   private func readOnce(follow: Bool) async throws(Failure) {
     var lines = AnswerLines()
+    var isEmpty = true
     let wanted = statuses.isEmpty ? "" : "&status=\(statuses.joined(separator: ","))"
-    let query = "\(isInOrder ? "order=index" : "after=\(after)")\(follow ? "&follow=true" : "")\(wanted)"
-    try await client.stream("/batches/\(id)/results?\(query)") { [self] chunk in
-      lines.feed(chunk) { line in
-        // A line without a number is no result (a stream may end with a summary).
-        guard let seq = seq(of: line), seq > after else { return }
-        after = seq
-        self.line(line)
+    let query = "\(isInOrder ? "order=index&from" : "after")=\(after)\(follow ? "&follow=true" : "")\(wanted)"
+    do throws(Failure) {
+      try await client.follow("/batches/\(id)/results?\(query)&heartbeat=true", silence: silenceLimit) { [self] chunk in
+        (isEmpty, silenceLimit) = (false, ClusterClient.silenceLimit)
+        lines.feed(chunk) { line in
+          // A line without a number is no result: a heartbeat, or a summary at the end.
+          guard let seq = seq(of: line), seq > after else { return }
+          after = seq
+          self.line(line)
+        }
+        pause()
+        return true
       }
-      pause()
-    }
-  }
-}
-
-/// How long a command goes on trying when the coordinator went away under it, or is busy with the same submission.
-struct Patience: Sendable {
-  static let limit = Duration.seconds(60)
-  private static let longestPause = Duration.seconds(3)
-
-  private let client: ClusterClient
-  private let deadline: Instant
-  private var next: Duration
-
-  /// - Parameter first: the first pause.
-  init(_ client: ClusterClient, first: Duration = .milliseconds(100)) {
-    (self.client, next) = (client, first)
-    deadline = MonotonicClock.now + Self.limit
-  }
-
-  /// Pauses before the next attempt, longer each time.
-  /// - Throws: the failure itself once the limit is reached or the command is cancelled.
-  mutating func wait(after failure: Failure) async throws(Failure) {
-    guard MonotonicClock.now < deadline, !Task.isCancelled else { throw failure }
-    try await pause()
-  }
-
-  mutating func pause() async throws(Failure) {
-    do {
-      try await client.loop.sleep(for: next)
     } catch {
-      throw Failure("interrupted", status: .interrupted)
+      if isEmpty, error.code == ClusterClient.silent { silenceLimit = min(silenceLimit * 2, .seconds(3_600)) }
+      throw error
     }
-    next = min(next * 2, Self.longestPause)
+    // A proxy that ends a response by closing the connection hides that it was cut off.
+    guard !lines.isWithinLine else { throw Failure("the results broke off within a line", status: .unreachable) }
   }
 }

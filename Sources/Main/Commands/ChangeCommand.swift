@@ -55,10 +55,9 @@ extension ClusterClient {
   /// - Parameter change: what `PATCH /batches/{id}` takes.
   /// - Returns: the batch as it stands.
   func change(_ batch: some CustomStringConvertible, _ change: JSONValue) async throws(Failure) -> JSONValue {
-    var request = request(
+    let request = request(
       "/batches/\(batch)", method: "PATCH", headers: ["Content-Type": "application/json"],
       body: .bytes(Array(change.bytes)))
-    request.timeout = ClusterClient.answerTimeout
     return try await ask(request)
   }
 

@@ -34,7 +34,7 @@ enum HelpCommand {
         ignareo COMMAND [flags]
 
       \(commands.text(indent: 2, width: width))
-      Client commands find the coordinator at --coordinator URL, or
+      Client commands find the coordinator at --coordinator URL[,URL…], or
       IGNAREO_COORDINATOR, or http://127.0.0.1:55555. Every flag can come from the
       environment: IGNAREO_ and its name. Data goes to standard output (--json for
       machines), all else to standard error. Exit status: 0 all well, 1 the work failed,

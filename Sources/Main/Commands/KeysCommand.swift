@@ -40,7 +40,6 @@ private func runKeys(_ flags: ScannedFlags) throws -> ExitCode {
     var request = client.request("/keys", method: "POST")
     request.headers.add("Content-Type", "application/json")
     request.body = .bytes(body)
-    request.timeout = ClusterClient.answerTimeout
     let after = try await client.ask(request)
     Terminal.write(plan.wantsJSON ? after.line : KeysCommand.table(after))
     if let remark = KeysCommand.remark(change, before, after) { Terminal.say("ignareo keys: \(remark)") }

@@ -25,12 +25,9 @@ extension Command {
 enum ReportCommand {
   /// A file that is there stays as it is where the coordinator gives no report.
   static func save(_ id: BatchID, to output: OutputFile, _ client: ClusterClient) async throws(Failure) {
-    var hasBegun = false
-    try await client.stream("/batches/\(id)/report") { piece in
-      if !hasBegun { output.begin() }
-      hasBegun = true
-      output.write(piece)
-    }
+    let page = try await client.send(client.request("/batches/\(id)/report")).body
+    output.begin()
+    output.write(page)
     output.flush()
     if let failure = output.failure { throw failure }
   }

@@ -89,19 +89,16 @@ struct ResultsPlan {
     _ = try await client.ask("/batches/\(id)")
     output.begin()
     let writer = writer(output)
-    if isInOrder {
-      try await readInOrder(client, writer)
-      return try await end(client, writer, output)
-    }
     let reader = ResultReader(
-      client, id.description, after: after, statuses: statuses, validates: writer.parsesLines, line: writer.add,
+      client, id.description, after: after, statuses: statuses, isInOrder: isInOrder, validates: writer.parsesLines,
+      line: writer.add,
       pause: writer.flush)
     do throws(Failure) {
       try await reader.read(follow: follow)
     } catch {
       writer.end()
       let (cause, status) = Task.isCancelled ? ("interrupted", .interrupted) : ("\(error)", error.status)
-      guard [.unreachable, .interrupted].contains(status), reader.after > after else {
+      guard [.unreachable, .interrupted].contains(status), reader.after > after, !isInOrder else {
         throw Failure(cause, status: status)
       }
       let elsewhere = output.isStandardOutput ? "" : " --output ANOTHER-FILE"
@@ -109,16 +106,6 @@ struct ResultsPlan {
         "\(cause)\nGo on from here: ignareo results \(id) --after \(reader.after)\(elsewhere)", status: status)
     }
     return try await end(client, writer, output)
-  }
-
-  /// Nothing tells where such an answer broke off: it is whole or it fails.
-  private func readInOrder(_ client: ClusterClient, _ writer: ResultWriter) async throws(Failure) {
-    let wanted = statuses.isEmpty ? "" : "&status=\(statuses.joined(separator: ","))"
-    var lines = AnswerLines()
-    try await client.stream("/batches/\(id)/results?order=index\(follow ? "&follow=true" : "")\(wanted)") { chunk in
-      lines.feed(chunk, writer.add)
-      writer.flush()
-    }
   }
 
   private func end(

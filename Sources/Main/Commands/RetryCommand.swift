@@ -82,7 +82,7 @@ struct RetryPlan: Sendable {
     var earlier: JSONValue?
     do throws(Failure) {
       var request = client.request("/batches/\(id)/retry?new=\(!isAgain)\(query)", method: "POST")
-      request.timeout = ClusterClient.answerTimeout
+      request.headers["Idempotency-Key"] = ClusterClient.newIdempotencyKey()
       SecretFlag.attach(secrets, to: &request)
       answer = try await client.ask(request)
     } catch {

@@ -37,7 +37,7 @@ enum TopCommand {
       first = frame
       return false
     }
-    guard let first else { throw client.unreachable("it ended the stream of its events") }
+    guard let first else { throw Failure("\(client.base) ended the stream of its events", status: .unreachable) }
     return first
   }
 

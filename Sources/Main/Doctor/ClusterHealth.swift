@@ -9,28 +9,48 @@ enum ClusterHealth {
   /// Members hold each other's times against their own.
   private static let clocksApart = 5
 
+  /// Of each listed coordinator, then of the cluster.
   static func diagnoses(_ client: ClusterClient) async -> [Diagnosis] {
-    var request = client.request("/readyz")
-    request.timeout = .seconds(5)
-    // A node is ready, too, and knows no batches.
-    var question = client.request("/batches?limit=1")
-    question.timeout = request.timeout
+    var found: [Diagnosis] = []
+    var date: String?
+    var responds = false
+    for url in client.group.listed {
+      let (diagnosis, response) = await check(url, client)
+      found.append(diagnosis)
+      (date, responds) = (date ?? response?.headers["Date"], responds || response != nil)
+    }
+    guard responds else { return found }
+    let clock = [clock(date, now: Int(WallClock.now.milliseconds / 1_000))].compactMap { $0 }
+    // A diagnosis does not wait for a takeover.
+    let group = CoordinatorGroup(client.group.listed, patience: .zero)
+    let impatient = ClusterClient(loop: client.loop, http: client.http, group: group, access: client.access)
+    return found + clock + (await nodes(impatient))
+  }
+
+  /// - Returns: also its response to `/readyz`, if it is a coordinator.
+  private static func check(
+    _ url: CoordinatorURL, _ client: ClusterClient
+  ) async -> (Diagnosis, CoordinatorCall.Response?) {
+    func get(_ path: String) async throws(HTTPClientError) -> CoordinatorCall.Response {
+      var request = client.request(path)
+      request.timeout = .seconds(5)
+      return try await CoordinatorCall(request, at: url, client).fetch().get()
+    }
     do throws(HTTPClientError) {
-      let answer = try await client.http.fetch(request)
-      guard try await client.http.fetch(question).status != 404 else {
-        return [
-          .ill("coordinator", "\(client.base) is none, perhaps a node", "name the coordinator's: --coordinator URL")
-        ]
+      let readiness = try await get("/readyz")
+      // A node is ready, too, and knows no batches.
+      let batches = try await get("/batches?limit=1")
+      if batches.status == 404 {
+        return (.ill("coordinator", "\(url) is none, perhaps a node", "name the coordinator's: --coordinator URL"), nil)
       }
-      let now = Int(WallClock.now.milliseconds / 1_000)
-      let clock = [clock(answer.headers["Date"], now: now)].compactMap { $0 }
-      return [ready(client.base, answer.status, answer.body)] + clock + (await nodes(client))
+      let location = batches.status == 307 ? batches.headers["Location"] : nil
+      if let active = location.flatMap({ CoordinatorURL(location: $0, of: "/batches") }) {
+        return (.well("coordinator", "\(url) is a standby of \(active)"), readiness)
+      }
+      return (ready(url.description, readiness.status, readiness.body), readiness)
     } catch {
-      return [
-        .ill(
-          "coordinator", "\(client.base) cannot be reached: \(error.message)",
-          "start one with `ignareo up`, or say where it is: --coordinator URL")
-      ]
+      let fix = "start one with `ignareo up`, or say where it is: --coordinator URL"
+      return (.ill("coordinator", "\(url) cannot be reached: \(error.message)", fix), nil)
     }
   }
 
@@ -50,7 +70,10 @@ enum ClusterHealth {
   }
 
   private static func nodes(_ client: ClusterClient) async -> [Diagnosis] {
-    guard let answer = try? await client.ask("/nodes") else { return [] }
+    let answer: JSONValue
+    do throws(Failure) { answer = try await client.poll("/nodes") } catch {
+      return error.status == .unreachable ? [.ill("cluster", "no active coordinator was reached", error.text)] : []
+    }
     let problems = (answer["nodes"]?.elements ?? []).compactMap { node in
       node["problem"]?.string.map { Diagnosis.ill("node", "\(node["name"]?.string ?? "?") has a problem", $0) }
     }

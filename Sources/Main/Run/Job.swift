@@ -18,7 +18,7 @@ final class Job: @unchecked Sendable {
     directory = output.isRegular ? plan.submit.output.path.map(JobDirectory.init) : nil
   }
 
-  private var coordinator: String? { plan.node == nil ? client.base : nil }
+  private var coordinator: String? { plan.node == nil ? client.group.text : nil }
   private var outputName: String { Table.printable(plan.submit.output.path ?? "-") }
 
   func run() async throws -> ExitCode {
@@ -64,7 +64,8 @@ final class Job: @unchecked Sendable {
   private func startOver(in directory: JobDirectory) async throws -> ExitCode {
     if let last = try? directory.load(), last.failed == nil, let batch = last.batch, let base = last.coordinator {
       let isCancelled =
-        base == coordinator ? (try? await client.order("/batches/\(batch)", method: "DELETE")) != nil : false
+        CoordinatorGroup.overlap(base, coordinator)
+        ? (try? await client.order("/batches/\(batch)", method: "DELETE")) != nil : false
       if !isCancelled { Terminal.say("the discarded run is still at \(base); `ignareo cancel \(batch)` ends it") }
     }
     directory.remove()

@@ -7,7 +7,7 @@ struct JobRecord: Equatable, Sendable {
   /// `JobTasks.identity`.
   var input: String
   var isRepeatable: Bool
-  /// Nil for an embedded run.
+  /// As `--coordinator` takes it; nil for an embedded run.
   var coordinator: String?
   /// From 0.
   var round = 0
@@ -38,7 +38,7 @@ struct JobRecord: Equatable, Sendable {
           "the tasks differ from those of the run that began at \(startedAt) and has not finished. "
             + "Resume it with the same input and flags, or discard it with --fresh")
       }
-      guard coordinator == self.coordinator else {
+      guard CoordinatorGroup.overlap(coordinator, self.coordinator) else {
         let place = self.coordinator.map { "with --coordinator \($0)" } ?? "without --coordinator"
         return .refuse("an unfinished run began \(place). Resume it that way, or discard it with --fresh")
       }

@@ -86,7 +86,6 @@ final class JobRound: @unchecked Sendable {
 
   private func submit() async throws(Failure) -> BatchStatus {
     if let note = plan.submit.request.startNote { Terminal.say(note) }
-    let reader = LineFile.Reader(earlier?.retriedTasks ?? tasks.lines)
     let upload = Upload(
       client, tasks.input, plan.submit.source.order, name: plan.submit.name,
       idempotencyKey: directory == nil ? plan.submit.idempotencyKey : record.idempotencyKey,
@@ -94,7 +93,7 @@ final class JobRound: @unchecked Sendable {
       to: .batches(isOpen: plan.submit.isOpen, resultsTo: plan.submit.resultsTo, stopAfter: stopAfter))
     let (answer, isNew): Upload.Answer
     do throws(Failure) {
-      (answer, isNew) = try await upload.send { () throws(Failure) in try reader.nextPiece() }
+      (answer, isNew) = try await upload.send(earlier?.retriedTasks ?? tasks.lines)
     } catch {
       // Without a response, the batch may be there; its idempotency key finds it on the next run.
       wasRefused = !Task.isCancelled && error.status != .unreachable && error.code != "key_reused"
@@ -114,7 +113,7 @@ final class JobRound: @unchecked Sendable {
     let id = record.batch ?? ""
     let answer: JSONValue
     do throws(Failure) { answer = try await client.ask("/batches/\(id)") } catch {
-      guard error.code == "not_found" else { throw error }
+      guard error.code == "no_batch" else { throw error }
       throw Failure("the batch \(id) of the unfinished run no longer exists; --fresh starts over")
     }
     guard let batch = BatchStatus(answer) else { throw Failure("\(client.base) is not a coordinator") }

@@ -32,6 +32,15 @@ final class LineFile: @unchecked Sendable {
   func append(_ line: ArraySlice<UInt8>) throws(Failure) {
     tail += line
     tail.append(0x0a)
+    try flushIfFull()
+  }
+
+  func append(piece: [UInt8]) throws(Failure) {
+    tail += piece
+    try flushIfFull()
+  }
+
+  private func flushIfFull() throws(Failure) {
     if tail.count >= (descriptor == nil ? Self.memoryBytes : Self.pieceBytes) { try flush() }
   }
 

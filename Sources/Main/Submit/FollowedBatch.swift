@@ -14,7 +14,8 @@ struct FollowedBatch: Sendable {
     let progress = ProgressFollower(client, id)
     // The stream of the last result alone ends with the batch, which saves waiting for the next poll.
     let waiting = client.loop.spawn { [client, id] in
-      try? await client.stream("/batches/\(id)/results?follow=true&after=\(max(0, count - 1))") { _ in }
+      let path = "/batches/\(id)/results?follow=true&after=\(max(0, count - 1))"
+      try? await client.follow(path, silence: nil) { _ in true }
       progress.wake()
     }
     defer { waiting.cancel() }

@@ -42,33 +42,25 @@ final class ProgressFollower: @unchecked Sendable {
   /// - Parameter expectsWake: the caller calls `wake()` at the batch's end.
   /// - Returns: the batch as it ended, as bytes and as values.
   func follow(expectsWake: Bool = false) async throws(Failure) -> (JSONValue, BatchStatus) {
-    defer { draw(nil) }
-    var patience = Patience(client)
-    var saidSo = false
+    let notify = exchange(&client.group.notify, with: say)
+    defer {
+      client.group.notify = notify
+      draw(nil)
+    }
     var pause = Self.firstPause
     while true {
-      do throws(Failure) {
-        let answer = try await client.ask("/batches/\(id)")
-        guard let batch = BatchStatus(answer) else { throw Failure("the coordinator's answer is no batch") }
-        patience = Patience(client)
-        saidSo = false
-        let bar = ProgressBar(batch)
-        draw(bar.line(width: Terminal.columns))
-        if !draws, !batch.hasEnded, log.isDue(at: MonotonicClock.now) {
-          Terminal.say("\(WallClock.now.rfc3339) \(bar.words)")
-        }
-        if batch.hasEnded { return (answer, batch) }
-        if let reason = batch.stopReason { throw Failure("stopped: \(Table.printable(reason))", code: Self.stopped) }
-        await tellMissing(batch.missingTypes)
-        if let detail = batch.detail, batch.waitingFor == "where", exchange(&toldDetail, with: detail) != detail {
-          say("the batch waits: \(Table.printable(detail))")
-        }
-      } catch {
-        guard error.status == .unreachable, !Task.isCancelled else { throw error }
-        if !saidSo { say("the coordinator does not answer; trying again for \(Int(Patience.limit.inSeconds)) s") }
-        saidSo = true
-        try await patience.wait(after: error)
-        continue
+      let answer = try await client.poll("/batches/\(id)")
+      guard let batch = BatchStatus(answer) else { throw Failure("the coordinator's answer is no batch") }
+      let bar = ProgressBar(batch)
+      draw(bar.line(width: Terminal.columns))
+      if !draws, !batch.hasEnded, log.isDue(at: MonotonicClock.now) {
+        Terminal.say("\(WallClock.now.rfc3339) \(bar.words)")
+      }
+      if batch.hasEnded { return (answer, batch) }
+      if let reason = batch.stopReason { throw Failure("stopped: \(Table.printable(reason))", code: Self.stopped) }
+      await tellMissing(batch.missingTypes)
+      if let detail = batch.detail, batch.waitingFor == "where", exchange(&toldDetail, with: detail) != detail {
+        say("the batch waits: \(Table.printable(detail))")
       }
       if !isWoken { try await sleep(pause) }
       isWoken = false

@@ -1,48 +1,48 @@
-/// The pieces of a file on their way out, of which the first are kept: a submission that is refused at its head has
-/// sent no more than what the sockets hold, and may be sent again though a pipe gives everything once.
+/// The pieces of an upload, kept so that it can be sent again after a redirect or a failover, although a pipe gives
+/// everything once.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class RepeatablePieces: @unchecked Sendable {
-  private static let mostBytes = 16 << 20
+  typealias Source = @Sendable () async throws(Failure) -> [UInt8]?
 
-  private let source: @Sendable () async throws(Failure) -> [UInt8]?
-  private var kept: [[UInt8]] = []
-  private var bytes = 0
-  private var place = 0
-  private var isRepeatable: Bool
+  /// Bounds the temporary file.
+  private static let mostBytes = 1 << 30
 
-  /// - Parameters:
-  ///   - first: what the source gave already; nil when that was its end.
-  ///   - source: gives nil at the end, however often it is asked.
-  init(
-    _ first: [UInt8]?, _ source: @escaping @Sendable () async throws(Failure) -> [UInt8]?, isRepeatable: Bool
-  ) {
-    (self.source, self.isRepeatable) = (source, isRepeatable)
-    if let first { kept.append(first) }
-    bytes = first?.count ?? 0
-  }
+  private let source: Source
+  /// Nil once there is too much, or it cannot be written.
+  private var kept: LineFile?
+  private var keptBytes = 0
+  /// Set while what is kept is being sent.
+  private var replay: LineFile.Reader?
+  /// An attempt that fails for another reason must not lose it.
+  private var sourceFailure: Failure?
+
+  /// - Parameter source: gives nil at the end, however often it is asked.
+  init(_ source: @escaping Source) { (self.source, kept) = (source, LineFile()) }
+
+  /// All of them are there already.
+  init(_ lines: LineFile) { (source, kept, replay) = ({ nil }, lines, LineFile.Reader(lines)) }
 
   /// The next piece; nil at the end.
   func next() async throws(Failure) -> [UInt8]? {
-    if place < kept.count {
-      place += 1
-      return kept[place - 1]
+    if let sourceFailure { throw sourceFailure }
+    if let piece = try replay?.nextPiece() { return piece }
+    replay = nil
+    let piece: [UInt8]?
+    do { piece = try await source() } catch {
+      if error.status != .interrupted { sourceFailure = error }
+      throw error
     }
-    guard let piece = try await source() else { return nil }
-    guard isRepeatable else { return piece }
-    bytes += piece.count
-    if bytes > Self.mostBytes {
-      (kept, isRepeatable) = ([], false)
-    } else {
-      kept.append(piece)
-      place += 1
-    }
+    guard let piece else { return nil }
+    keptBytes += piece.count
+    if keptBytes > Self.mostBytes { kept = nil }
+    do { try kept?.append(piece: piece) } catch { kept = nil }
     return piece
   }
 
   /// Whether it begins anew; it does not when too much has gone by.
   func rewind() -> Bool {
-    place = 0
-    return isRepeatable
+    replay = kept.map(LineFile.Reader.init)
+    return kept != nil
   }
 }

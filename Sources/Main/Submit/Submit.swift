@@ -60,9 +60,7 @@ final class Submit: @unchecked Sendable {
       guard Task.isCancelled else { throw error }
       throw Failure("interrupted before the coordinator had confirmed the batch", status: .interrupted)
     }
-    guard let batch = BatchStatus(answer) else {
-      throw Failure("\(client.base) answers, but not as a coordinator does: is the URL right?", status: .unreachable)
-    }
+    guard let batch = BatchStatus(answer) else { throw .notACoordinator(client.base) }
     return (answer, batch, isNew)
   }
 

@@ -14,6 +14,7 @@ final class Upload: @unchecked Sendable {
   private let input: InputFile
   private let order: TaskMaker.Order
   private let name: String?
+  /// The user's; without one the upload makes its own, so that it can be resent.
   private let idempotencyKey: String?
   /// The field by which the results are to be counted.
   private let sums: String?
@@ -49,10 +50,8 @@ final class Upload: @unchecked Sendable {
   }
 
   /// Sends tasks that were made and checked before.
-  ///
-  /// - Parameter next: whole lines, and nil at the end.
-  func send(lines next: @escaping @Sendable () async throws(Failure) -> [UInt8]?) async throws(Failure) -> Answer {
-    try await sendPieces(isGzip: false, next)
+  func send(_ lines: LineFile) async throws(Failure) -> Answer {
+    try await send(RepeatablePieces(lines), isGzip: false)
   }
 
   private func send(_ tasks: MadeTasks) async throws(Failure) -> Answer {
@@ -77,7 +76,7 @@ final class Upload: @unchecked Sendable {
 
   private func send(_ document: [UInt8], isGzip: Bool) async throws(Failure) -> Answer {
     let request = request(target.address(name: nil), "application/json", .bytes(document), isGzip: isGzip)
-    return try await onceKeyIsFree { () async throws(Failure) in try await client.submit(request) }
+    return try await submit(request) { await $0.fetch() }
   }
 
   /// What is compressed is sent as it is.
@@ -88,32 +87,43 @@ final class Upload: @unchecked Sendable {
   }
 
   /// - Parameter next: gives nil at the end.
-  private func sendPieces(
-    isGzip: Bool, _ next: @escaping @Sendable () async throws(Failure) -> [UInt8]?
-  ) async throws(Failure) -> Answer {
+  private func sendPieces(isGzip: Bool, _ next: @escaping RepeatablePieces.Source) async throws(Failure) -> Answer {
+    try await send(RepeatablePieces(next), isGzip: isGzip)
+  }
+
+  private func send(_ pieces: RepeatablePieces, isGzip: Bool) async throws(Failure) -> Answer {
     // What is wrong with the first task is mostly wrong with all.
-    let first = try await next()
+    let first = try await pieces.next()
     if !isGzip, let first { try check(first) }
-    let pieces = RepeatablePieces(first, next, isRepeatable: idempotencyKey != nil)
-    return try await onceKeyIsFree(again: pieces.rewind) { () async throws(Failure) in
-      try await sendOnce(pieces, isGzip: isGzip)
-    }
+    guard pieces.rewind() else { throw Failure("cannot write a temporary file in \(ScratchDirectory.parent)") }
+    let request = request(target.address(name: name), "application/x-ndjson", .none, isGzip: isGzip)
+    return try await submit(request, rewind: pieces.rewind) { call throws(Failure) in try await sendOnce(pieces, call) }
   }
 
   /// Sends again while another command sends under the same key: what comes of that is the answer to this one, too.
-  /// - Parameter again: whether all can be sent once more.
-  private func onceKeyIsFree(
-    again: () -> Bool = { true }, _ send: () async throws(Failure) -> Answer
+  /// - Parameter rewind: whether all can be sent once more.
+  private func submit(
+    _ request: HTTPClientRequest, rewind: () -> Bool = { true },
+    _ attempt: (CoordinatorCall) async throws(Failure) -> CoordinatorCall.Outcome
   ) async throws(Failure) -> Answer {
     // As long as the coordinator's Retry-After asks for.
     var patience = Patience(client, first: .seconds(1))
     var hasSaidSo = false
     while true {
-      do throws(Failure) { return try await send() } catch {
+      var failover = Failover(request, client)
+      do throws(Failure) {
+        let response = try await failover.run(rewind: rewind, attempt)
+        // Only an earlier attempt of this command can have used a key of its own.
+        return (try client.json(response), response.status == 202 || idempotencyKey == nil)
+      } catch {
         if "\(error)".contains("?stop_after=") {
           throw Failure("\(client.base) is of an older release; upgrade it to use run, --secret and --stop-after")
         }
-        guard error.code == "key_in_use", again() else { throw error }
+        if error.status == .unreachable, failover.mayHaveArrived, idempotencyKey == nil {
+          let flag = "--idempotency-key \(request.headers["Idempotency-Key"] ?? "")"
+          throw Failure("\(error)\nIt may have been accepted: with \(flag), nothing runs twice.", status: .unreachable)
+        }
+        guard error.code == "key_in_use", rewind() else { throw error }
         if !hasSaidSo {
           let seconds = Int(Patience.limit.inSeconds)
           Terminal.say("another command is sending under this idempotency key; trying again for \(seconds) s")
@@ -124,10 +134,13 @@ final class Upload: @unchecked Sendable {
     }
   }
 
-  private func sendOnce(_ pieces: RepeatablePieces, isGzip: Bool) async throws(Failure) -> Answer {
+  private func sendOnce(
+    _ pieces: RepeatablePieces, _ call: CoordinatorCall
+  ) async throws(Failure) -> CoordinatorCall.Outcome {
     let upload = HTTPUpload()
-    let request = request(target.address(name: name), "application/x-ndjson", .upload(upload), isGzip: isGzip)
-    let asking = client.loop.spawn { [client] in try await client.submit(request) }
+    var call = call
+    call.request.body = .upload(upload)
+    let asking = client.loop.spawn { [call] in await call.fetch() }
     let feeding = client.loop.spawn { [self] in
       do throws(Failure) {
         try await feed(upload, pieces)
@@ -137,7 +150,7 @@ final class Upload: @unchecked Sendable {
       }
     }
     let outcome = await withTaskCancellationHandler {
-      await asking.result
+      await asking.value
     } onCancel: {
       asking.cancel()
     }
@@ -146,10 +159,8 @@ final class Upload: @unchecked Sendable {
     feeding.cancel()
     await feeding.value
     inputFailure = nil
-    switch outcome {
-    case .success(let answer): return answer
-    case .failure(let error): throw cause ?? (error as? Failure) ?? Failure("\(error)")
-    }
+    if case .failure = outcome, let cause { throw cause }
+    return outcome
   }
 
   /// - Parameter piece: begins with a whole line, unless that is longer.
@@ -193,7 +204,7 @@ final class Upload: @unchecked Sendable {
   ) -> HTTPClientRequest {
     var headers: HTTPHeaders = ["Content-Type": mediaType]
     if isGzip { headers["Content-Encoding"] = "gzip" }
-    if let idempotencyKey { headers["Idempotency-Key"] = idempotencyKey }
+    headers["Idempotency-Key"] = idempotencyKey ?? ClusterClient.newIdempotencyKey()
     var request = client.request(path, method: "POST", headers: headers, body: body)
     SecretFlag.attach(secrets, to: &request)
     // As long as the file takes; silence ends it, unless it is the silence of who writes into a pipe.

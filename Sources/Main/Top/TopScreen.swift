@@ -27,6 +27,8 @@ final class TopScreen: @unchecked Sendable {
     let story = client.loop.spawn { [self] in await follow() }
     let screen = Screen(on: client.loop) { key in if key == UInt8(ascii: "q") { story.cancel() } }
     self.screen = screen
+    // The page shows an outage itself.
+    client.group.notify = { _ in }
     draw()
     await withTaskCancellationHandler {
       await story.value

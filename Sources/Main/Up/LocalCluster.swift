@@ -126,7 +126,7 @@ final class LocalCluster: @unchecked Sendable {
   private func met(at coordinator: ReadyMember) async {
     let http = HTTPClient(loop: loop)
     defer { http.close() }
-    let client = ClusterClient(loop: loop, http: http, base: "http://\(coordinator.http)")
+    let client = ClusterClient(loop: loop, http: http, base: "http://\(coordinator.http)", patience: .zero)
     let deadline = MonotonicClock.now + Self.meetingLimit
     while !mustStop, MonotonicClock.now < deadline, !nodes.contains(where: \.hasEnded) {
       if let answer = try? await client.ask("/nodes"), ClusterWords.countReady(answer) >= nodes.count { return }

@@ -1,0 +1,142 @@
+import Clockwork
+import HTTP
+import JSON
+import Loop
+import Net
+
+/// Takes one request to the active coordinator: tries each URL, follows a standby's redirect, and waits out a takeover.
+///
+/// It resends requests that may have arrived, so one that creates something must have an `Idempotency-Key`.
+struct Failover {
+  typealias Response = CoordinatorCall.Response
+
+  /// Problems by which a coordinator says that another one, or a later attempt, will serve the request.
+  private static let transientCodes: Set = [
+    "starting", "draining", "standby", "deposed", "twin_active", "journal_failing",
+  ]
+
+  private let client: ClusterClient
+  private var request: HTTPClientRequest
+  private var round: FailoverRound
+  /// Why each coordinator of this round did not serve it.
+  private var causes: [String] = []
+  private var advice: String?
+  /// Whether there is reason to expect a coordinator: something has responded, or a change has been sent.
+  private var isWorthWaiting: Bool
+  /// Whether an attempt without a response may have reached a coordinator.
+  private(set) var mayHaveArrived = false
+
+  init(_ request: HTTPClientRequest, _ client: ClusterClient) {
+    (self.client, self.request, isWorthWaiting) = (client, request, client.group.exists)
+    round = FailoverRound(client.group.listed, first: client.group.preferred)
+  }
+
+  /// - Parameter rewind: prepares the body for another attempt; false if it cannot be sent again.
+  /// - Returns: a 2xx response.
+  mutating func run(
+    rewind: () -> Bool = { true }, _ attempt: (CoordinatorCall) async throws(Failure) -> CoordinatorCall.Outcome
+  ) async throws(Failure) -> Response {
+    var patience: Patience?
+    while true {
+      while let url = round.next() {
+        switch try await attempt(CoordinatorCall(request, at: url, client)) {
+        case .success(let response): if try isFinal(response, from: url) { return response }
+        case .failure(let error): try record(error, at: url)
+        }
+        guard !Task.isCancelled else { throw Failure("interrupted", status: .interrupted) }
+        guard rewind() else { throw notResent }
+      }
+      guard isWorthWaiting else { throw unavailable }
+      let start = client.group.recordOutage("\(unavailable)", at: MonotonicClock.now)
+      // A load balancer chooses its coordinator for each connection, and a kept-alive one may lead to a standby.
+      request.headers["Connection"] = "close"
+      // Its own deadline stays, even if other requests succeed meanwhile.
+      patience = patience ?? Patience(client, since: start)
+      try await patience?.wait(after: unavailable)
+      (round, causes, advice) = (FailoverRound(client.group.listed, first: client.group.preferred), [], nil)
+    }
+  }
+
+  /// - Throws: the coordinator's refusal.
+  private mutating func isFinal(_ response: Response, from url: CoordinatorURL) throws(Failure) -> Bool {
+    if [301, 302, 307, 308].contains(response.status) {
+      try redirect(to: response.headers["Location"] ?? "", from: url)
+      return false
+    }
+    guard !(200..<300).contains(response.status) else {
+      client.group.recordActive(url)
+      return true
+    }
+    let refusal = Self.refusal(response, from: url)
+    let isProxy = (502...504).contains(response.status) && refusal.code == nil
+    // An earlier attempt holds the key until the coordinator has committed or discarded it.
+    let isOwnKey = refusal.code == "key_in_use" && mayHaveArrived
+    guard isProxy || isOwnKey || Self.transientCodes.contains(refusal.code ?? "") else {
+      if refusal.status != .unreachable { client.group.recordActive(url) }
+      throw refusal
+    }
+    (isWorthWaiting, mayHaveArrived) = (true, mayHaveArrived || isProxy)
+    causes.append(isProxy ? "the proxy at \(url) responds with \(response.status)" : "\(url): \(refusal)")
+    return false
+  }
+
+  private mutating func redirect(to location: String, from url: CoordinatorURL) throws(Failure) {
+    guard let target = CoordinatorURL(location: location, of: request.url) else {
+      let shown = Table.printable(String(location.prefix { $0 != "?" }.prefix(200)))
+      throw Failure(
+        "\(url) redirects to '\(shown)', which is not a coordinator: is the URL right?", status: .unreachable)
+    }
+    isWorthWaiting = true
+    causes.append("\(url) redirects to \(target)")
+    if client.group.listed.contains(target) || url.mayRedirect(to: target, client.access) {
+      round.redirect(to: target)
+    } else {
+      advice =
+        "That redirect was not followed, because it could expose the token or the tasks. "
+        + "If you trust its target, list it: --coordinator \(client.group.text),\(target)"
+    }
+  }
+
+  private mutating func record(_ error: HTTPClientError, at url: CoordinatorURL) throws(Failure) {
+    switch error.code {
+    case .badURL, .badRequest, .tooLarge, .headTooLarge, .tooManyRedirects, .forbidden: throw Failure(error.message)
+    case .tls where client.access.authorities == nil:
+      advice = advice ?? "Pass the cluster's CA: --ca FILE, or --secure DIR with the cluster's directory."
+    case .timeout, .closed:
+      mayHaveArrived = mayHaveArrived || !error.surelyNoEffect
+      if mayHaveArrived, request.method != "GET" { isWorthWaiting = true }
+    case .dns, .connect, .tls, .protocolError, .cancelled: break
+    }
+    causes.append("the coordinator at \(url) cannot be reached: \(error.message)")
+  }
+
+  private var unavailable: Failure {
+    let start = "Start a cluster with `ignareo up`, or say where it is: --coordinator URL or IGNAREO_COORDINATOR."
+    let advice = advice ?? (isWorthWaiting ? nil : start)
+    return Failure((causes + [advice].compactMap(\.self)).joined(separator: "\n"), status: .unreachable)
+  }
+
+  private var notResent: Failure {
+    let cause = "The input was too large to keep for another attempt; repeat the command."
+    return Failure((causes + [cause]).joined(separator: "\n"), status: .unreachable)
+  }
+
+  private static func refusal(_ response: Response, from url: CoordinatorURL) -> Failure {
+    let status = response.status
+    guard let problem = try? JSONValue.parse(response.body), problem.kind == .object else {
+      return status == 404 ? .notACoordinator(url.description) : Failure("the coordinator answered \(status)")
+    }
+    let wait = response.headers["Retry-After"].map { " (worth another try in \(Table.printable($0)) s)" } ?? ""
+    // A gateway's errors may be problem documents too, of its own types.
+    let prefix = "urn:ignareo:problem:"
+    let code = problem["type"]?.string.flatMap { $0.hasPrefix(prefix) ? String($0.dropFirst(prefix.count)) : nil }
+    let isTransient = transientCodes.contains(code ?? "")
+    return Failure(Refusal(status: status, problem: problem).text + (isTransient ? "" : wait), code: code)
+  }
+}
+
+extension Failure {
+  static func notACoordinator(_ url: String) -> Failure {
+    Failure("\(url) answers, but not as a coordinator does: is the URL right?", status: .unreachable)
+  }
+}

@@ -1,0 +1,88 @@
+import Clockwork
+import HTTP
+import Loop
+import Net
+import Testing
+
+@testable import Main
+
+@Suite struct FailoverTests {
+  private static func url(_ text: String) -> CoordinatorURL { CoordinatorURL(text)! }
+
+  @Test(
+    "a redirect to an unlisted URL exposes no token and drops no TLS",
+    arguments: [
+      ("http://a", "http://b", "", true), ("https://a", "http://b", "", false), ("https://a", "https://b", "", true),
+      ("http://a", "http://b", "token", false), ("https://a", "https://b", "token", false),
+      ("https://a", "https://b", "token ca", true), ("https://a", "http://a", "token ca", false),
+      ("http://a", "https://a", "token", true),
+    ])
+  func trust(_ source: String, _ target: String, _ given: String, _ isFollowed: Bool) {
+    var access = ClusterAccess()
+    (access.token, access.authorities) = (given.isEmpty ? nil : "t", given.hasSuffix("ca") ? "PEM" : nil)
+    #expect(Self.url(source).mayRedirect(to: Self.url(target), access) == isFollowed)
+  }
+
+  @Test("a listed target is tried next, another one last, and none twice")
+  func order() {
+    let listed = ["http://a", "http://b", "http://c"].map(Self.url)
+    var round = FailoverRound(listed, first: listed[0])
+    var tried: [String] = []
+    while let url = round.next() {
+      tried.append(url.description)
+      for target in ["http://a", "http://x", "http://C:80"] { round.redirect(to: Self.url(target)) }
+    }
+    #expect(tried == ["http://a", "http://c", "http://b", "http://x"])
+  }
+
+  @Test("an endless chain of redirects ends")
+  func chain() {
+    var round = FailoverRound([Self.url("http://a")], first: Self.url("http://a"))
+    var count = 0
+    while round.next() != nil, count < 100 {
+      count += 1
+      round.redirect(to: Self.url("http://h\(count)"))
+    }
+    #expect(count < 10)
+  }
+
+  @Test("an outage that outlasts the patience ends the command with its cause and status 3")
+  func givesUp() throws {
+    let failure = try FakeCoordinator.serve { exchange, _ in
+      exchange.respond(Problem(status: 503, code: "standby", title: "None is active", detail: "Wait.", retryAfter: 1))
+    } _: { client, _ in
+      let hasty = ClusterClient(loop: client.loop, http: client.http, base: client.base, patience: .milliseconds(150))
+      return await #expect(throws: Failure.self) { try await hasty.ask("/batches") }
+    }
+    #expect(failure?.status == .unreachable && failure?.text.contains("None is active") == true)
+  }
+
+  @Test("a coordinator's own 503 is a refusal, and is not resent")
+  func refusal() throws {
+    let (failure, count) = try FakeCoordinator.serve { exchange, _ in
+      exchange.respond(Problem(status: 503, code: "full", title: "Full", detail: "Later.", retryAfter: 10))
+    } _: { client, fake in
+      (await #expect(throws: Failure.self) { try await client.ask("/batches") }, fake.targets.count)
+    }
+    #expect(failure?.status == .failed && failure?.code == "full" && count == 1)
+  }
+
+  @Test("time without results does not count against the patience")
+  func quietStream() throws {
+    let after = try FakeCoordinator.serve { exchange, fake in
+      let isFirst = fake.targets.count < 3
+      guard exchange.request.path == "/batches/b/results" else {
+        return exchange.respond(text: #"{"id":"b","state":"\#(isFirst ? "running" : "done")","total":1,"ok":1}"#)
+      }
+      guard isFirst else { return exchange.respond(text: "{\"seq\":1,\"index\":0}\n") }
+      exchange.startStream(status: 200)
+      exchange.loop.schedule(after: .milliseconds(200)) { exchange.abort() }
+    } _: { client, _ in
+      let hasty = ClusterClient(loop: client.loop, http: client.http, base: client.base, patience: .milliseconds(100))
+      let reader = ResultReader(hasty, "b", after: 0) { _ in }
+      try await reader.read(follow: true)
+      return reader.after
+    }
+    #expect(after == 1)
+  }
+}
