@@ -8,6 +8,7 @@ import json
 import logging
 import os
 import threading
+import time
 import uuid
 import weakref
 from collections import deque
@@ -16,7 +17,8 @@ from concurrent.futures import CancelledError, Future
 from typing import Any
 from urllib.parse import quote
 
-from ignareo.connection import Coordinator, Line, Refusal, Stopped
+from ignareo.addresses import Coordinator
+from ignareo.connection import Line, Refusal, Stopped
 from ignareo.errors import ClusterError, TaskError, UnknownOutcome, Unreachable
 
 log = logging.getLogger("ignareo")
@@ -279,22 +281,22 @@ class Batch:
     def _read(self) -> None:
         line = Line(self._coordinator, self._stopped)
         seq = 0
+        had_ended = False
+        progressed_at = time.monotonic()
         try:
             while True:
                 start = seq
-                try:
-                    for text in line.lines(f"/batches/{self._id}/results?follow=true&after={seq}"):
-                        seq = self._take_result(text)
-                        # Else the last result stays in memory until the next one comes.
-                        del text
-                except (OSError, http.client.HTTPException):
-                    pass  # The call that follows waits for the coordinator; then it goes on behind the last result.
-                except Refusal as refusal:
-                    if not refusal.passes:
-                        raise
+                seq, failure = self._read_stream(line, seq)
+                # This call finds the active coordinator, or waits for one; then the stream resumes at `seq`.
                 batch = line.call("GET", f"/batches/{self._id}", patience=self._patience)
-                if batch["state"] != "running" and seq in (start, ended(batch)):
+                is_exhausted = had_ended and seq == start and failure is None
+                if batch["state"] != "running" and (seq == ended(batch) or is_exhausted):
                     break
+                if seq > start or not had_ended:
+                    progressed_at = time.monotonic()
+                elif time.monotonic() - progressed_at > self._patience:
+                    raise Unreachable(f"the results of batch {self._id} cannot be read: {failure}")
+                had_ended = batch["state"] != "running"
                 if seq == start and self._stopped.wait(0.1):
                     break
                 if self._failure:
@@ -309,6 +311,19 @@ class Batch:
         finally:
             line.close()
             self._over.set()
+
+    def _read_stream(self, line: Line, seq: int) -> tuple[int, Exception | None]:
+        """Returns the last `seq`, and the error if the stream broke off."""
+        try:
+            for text in line.lines(f"/batches/{self._id}/results?follow=true&after={seq}&heartbeat=true"):
+                seq = self._take_result(text)
+                # Else the last result stays in memory until the next one comes.
+                del text
+        except (OSError, http.client.HTTPException, Refusal) as error:
+            if isinstance(error, Refusal) and not error.passes:
+                raise
+            return seq, error
+        return seq, None
 
     def _take_result(self, text: bytes) -> int:
         """Returns its `seq`."""

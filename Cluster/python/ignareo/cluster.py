@@ -8,14 +8,15 @@ import sys
 import threading
 import time
 from collections import deque
-from collections.abc import Callable, Coroutine, Iterable, Iterator
+from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
 from concurrent.futures import Executor, Future
 from types import TracebackType
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
 
 from ignareo import loading
+from ignareo.addresses import Coordinator
 from ignareo.batch import Batch, Closed, log
-from ignareo.connection import Coordinator, Line, Refusal
+from ignareo.connection import Line, Refusal, Unavailable
 from ignareo.errors import ClusterError
 from ignareo.tasks import arguments, check_fields, checked_name, declaration, to_json
 
@@ -43,7 +44,8 @@ class Cluster(Executor):
     the block waits for all tasks; an exception, such as that of Ctrl-C, cancels them.
 
     Args:
-        url: the coordinator's; else the environment's IGNAREO_COORDINATOR, or http://127.0.0.1:55555.
+        url: the coordinator's, or those of it and its standbys as a list or with commas; else the environment's
+            IGNAREO_COORDINATOR, or http://127.0.0.1:55555.
         token: an API token; else the environment's IGNAREO_TOKEN.
         ca: a file with who vouches for the coordinator's certificate; else the environment's IGNAREO_CA.
         secure: a locked cluster's folder, which holds both; else the environment's IGNAREO_SECURE.
@@ -53,7 +55,7 @@ class Cluster(Executor):
 
     def __init__(
         self,
-        url: str | None = None,
+        url: str | Sequence[str] | None = None,
         *,
         token: str | None = None,
         ca: str | None = None,
@@ -200,7 +202,10 @@ class _Batches:
         # Whoever misspells the URL hears of it here, and not from the first future.
         line = Line(coordinator)
         try:
-            line.call("GET", "/batches?limit=1")
+            try:
+                line.call("GET", "/batches?limit=1")
+            except Unavailable:
+                line.call("GET", "/batches?limit=1", patience=patience)
         except Refusal as refusal:
             if refusal.status != 404:
                 raise

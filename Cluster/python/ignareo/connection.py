@@ -2,27 +2,26 @@
 
 from __future__ import annotations
 
+import contextlib
 import http.client
 import json
-import os
 import random
 import ssl
 import threading
 import time
 from collections.abc import Iterator
-from pathlib import Path
 from typing import Any
-from urllib.parse import urlsplit
 
+from ignareo.addresses import Address, Coordinator, Round
 from ignareo.errors import ClusterError, Unreachable
 
-DEFAULT_URL = "http://127.0.0.1:55555"
-ANSWER_S = 30.0
-"""An answer that is silent for longer is given up, and the call is made again."""
-SILENCE_S = 60.0
-"""The same for the stream of results, which has nothing to say while no task ends."""
-LONGEST_PAUSE_S = 2.0
+SILENCE_S = 10.0
+"""A connection that is silent for longer is given up, and the call is made again. Results come with heartbeats."""
+LONGEST_PAUSE_S = 1.0
 PIECE_BYTES = 1 << 18
+SENT_BYTES = 1 << 16
+"""A socket's timeout covers a whole `sendall`, so a body goes in pieces that a slow link takes in time."""
+REDIRECTS = (301, 302, 307, 308)
 
 
 class Refusal(ClusterError):
@@ -51,53 +50,28 @@ class Refusal(ClusterError):
         return {line: text for line, text in faults.items() if isinstance(line, int) and 1 <= line <= lines}
 
 
+class Redirect(Refusal):
+    """A standby names the active coordinator."""
+
+    def __init__(self, status: int, target: Address) -> None:
+        super().__init__(status, {"detail": f"it redirects to {target.url}"})
+        self.target = target
+
+    @property
+    def passes(self) -> bool:
+        return True
+
+
+class Unavailable(Unreachable):
+    """A standby or a proxy responds, so the URL is right and a coordinator may take over soon."""
+
+
 class Stopped(Exception):
     """The cluster was closed while a call waited for its next try."""
 
 
-class Coordinator:
-    """Where the coordinator is, and how one speaks to it. Never changes, so all threads share it."""
-
-    def __init__(
-        self, url: str | None = None, token: str | None = None, ca: str | None = None, secure: str | None = None
-    ) -> None:
-        folder = secure or os.environ.get("IGNAREO_SECURE")
-        ca = ca or os.environ.get("IGNAREO_CA") or (str(Path(folder, "authorities.pem")) if folder else None)
-        token = token or os.environ.get("IGNAREO_TOKEN") or (folder and token_in(folder))
-        self.url = (url or os.environ.get("IGNAREO_COORDINATOR") or DEFAULT_URL.removeprefix("http://")).rstrip("/")
-        if "://" not in self.url:
-            is_here = self.url.startswith(("127.", "localhost", "[::1]"))
-            # As the commands take it: a token must not go over a network in the clear.
-            scheme = "https" if ca or (token and not is_here) else "http"
-            self.url = f"{scheme}://{self.url}"
-        parts = urlsplit(self.url)
-        try:
-            port = parts.port
-        except ValueError:
-            port = -1
-        if parts.scheme not in ("http", "https") or not parts.hostname or port == -1 or parts.query or parts.fragment:
-            raise ValueError(f"{self.url!r} is no coordinator's URL; it looks like {DEFAULT_URL}")
-        self.host, self.port, self.path = parts.hostname, port, parts.path
-        self.context = ssl.create_default_context(cafile=ca) if parts.scheme == "https" else None
-        self.headers = {"Authorization": f"Bearer {token.strip()}"} if token else {}
-
-    def connect(self, timeout: float) -> http.client.HTTPConnection:
-        if self.context:
-            return http.client.HTTPSConnection(self.host, self.port, timeout=timeout, context=self.context)
-        return http.client.HTTPConnection(self.host, self.port, timeout=timeout)
-
-
-def token_in(folder: str) -> str | None:
-    """The strongest token that a locked cluster's folder holds."""
-    for role in ("operate", "submit", "read"):
-        path = Path(folder, f"{role}.token")
-        if path.exists():
-            return path.read_text()
-    return None
-
-
 class Line:
-    """One connection to the coordinator, opened again when it breaks.
+    """One connection to the active coordinator, opened again when it breaks or another one takes over.
 
     Guarded by: only one thread uses it.
     """
@@ -106,6 +80,7 @@ class Line:
         self._coordinator = coordinator
         self._stopped = stopped or threading.Event()
         self._connection: http.client.HTTPConnection | None = None
+        self._address = coordinator.preferred
 
     def close(self) -> None:
         if self._connection:
@@ -115,47 +90,66 @@ class Line:
     def call(
         self, method: str, path: str, body: bytes = b"", *, key: str | None = None, patience: float = 0
     ) -> dict[str, Any]:
-        """Makes a call until it is answered, or `patience` seconds have passed.
+        """Makes a call at each coordinator in turn until it is answered, or `patience` seconds have passed.
 
         It may be sent more than once, so it must be one that changes nothing twice: a POST of tasks needs a `key`.
         """
         deadline = time.monotonic() + patience
         pause = 0.0
         while True:
-            try:
-                return self._exchange(method, path, body, key)
-            except (OSError, http.client.HTTPException) as error:
-                self.close()
-                cause: Exception = error
-            except Refusal as refusal:
-                if not refusal.passes:
-                    raise
-                cause = refusal
+            causes: dict[Address, Exception] = {}
+            order = Round(self._coordinator)
+            for address in order:
+                try:
+                    document = self._exchange(address, method, path, body, key)
+                except (OSError, http.client.HTTPException, Refusal) as error:
+                    if isinstance(error, Refusal) and not error.passes:
+                        self._coordinator.preferred = address
+                        raise
+                    # Also after a response: a load balancer chooses its coordinator for each connection.
+                    self.close()
+                    causes[address] = cause = error
+                    if isinstance(error, Redirect) and self._coordinator.may_redirect(address, error.target):
+                        order.redirect(error.target)
+                else:
+                    self._coordinator.preferred = address
+                    return document
             # At first at once: a connection that was idle is often found closed.
             if time.monotonic() + pause >= deadline:
-                raise self._unreachable(cause) from cause
+                kind = Unavailable if any(isinstance(error, Refusal) for error in causes.values()) else Unreachable
+                raise kind("; ".join(self._explain(*item) for item in causes.items())) from cause
             if self._stopped.wait(pause):
                 raise Stopped
             pause = random.uniform(0.5, 1) * min(LONGEST_PAUSE_S, max(0.1, pause * 3))
 
-    def _exchange(self, method: str, path: str, body: bytes, key: str | None) -> dict[str, Any]:
+    def _exchange(self, address: Address, method: str, path: str, body: bytes, key: str | None) -> dict[str, Any]:
         headers = dict(self._coordinator.headers)
         if method == "POST":
-            headers["Content-Type"] = "application/x-ndjson"
+            headers.update({"Content-Type": "application/x-ndjson", "Content-Length": str(len(body))})
         if key:
             headers["Idempotency-Key"] = key
-        connection = self._connection = self._connection or self._coordinator.connect(ANSWER_S)
-        connection.request(method, self._coordinator.path + path, body or None, headers)
+        if address != self._address:
+            self.close()
+        self._address = address
+        connection = self._connection = self._connection or self._coordinator.connect(address, SILENCE_S)
+        if connection.sock is None:
+            connection.connect()
+        pieces = [body[start : start + SENT_BYTES] for start in range(0, len(body), SENT_BYTES)]
+        # A standby responds and closes without reading the body.
+        with contextlib.suppress(BrokenPipeError, ConnectionResetError) if body else contextlib.nullcontext():
+            connection.request(method, address.path + path, pieces or None, headers)
         with connection.getresponse() as answer:
-            return self._document(answer)
+            return self._document(answer, path)
 
     @staticmethod
-    def _document(answer: http.client.HTTPResponse) -> dict[str, Any]:
+    def _document(answer: http.client.HTTPResponse, path: str) -> dict[str, Any]:
         text = answer.read()
         try:
             document = json.loads(text)
         except ValueError:
             document = None
+        if answer.status in REDIRECTS and (target := Address.of_redirect(answer.headers.get("Location", ""), path)):
+            raise Redirect(answer.status, target)
         if answer.status >= 300:
             raise Refusal(answer.status, document if isinstance(document, dict) else {})
         if not isinstance(document, dict):
@@ -163,34 +157,48 @@ class Line:
         return document
 
     def lines(self, path: str) -> Iterator[bytes]:
-        """The lines of a stream as they come. Raises OSError or HTTPException when the connection breaks."""
-        connection = self._coordinator.connect(SILENCE_S)
+        """The lines of a stream as they come, without heartbeats, from the coordinator that served the last call.
+
+        Raises OSError or HTTPException when the connection breaks.
+        """
+        address = self._coordinator.preferred
+        connection = self._coordinator.connect(address, SILENCE_S)
         try:
-            connection.request("GET", self._coordinator.path + path, headers=self._coordinator.headers)
+            connection.request("GET", address.path + path, headers=self._coordinator.headers)
             with connection.getresponse() as answer:
                 if answer.status != 200:
-                    self._document(answer)
+                    self._document(answer, path)
                 rest: list[bytes] = []
                 while piece := answer.read1(PIECE_BYTES):
                     first, *others = piece.split(b"\n")
                     rest.append(first)
                     if others:
-                        yield b"".join(rest)
-                        yield from others[:-1]
+                        yield from filter(None, [b"".join(rest), *others[:-1]])
                         rest = others[-1:]
+        except (OSError, http.client.HTTPException):
+            self._coordinator.record_interruption(address)
+            # Behind a proxy, the idle connection may lead to the same frozen coordinator.
+            self.close()
+            raise
         finally:
             connection.close()
 
-    def _unreachable(self, cause: Exception) -> Unreachable:
-        url = self._coordinator.url
+    def _explain(self, address: Address, cause: Exception) -> str:
+        url = address.url
+        if isinstance(cause, Redirect) and not self._coordinator.may_redirect(address, cause.target):
+            return (
+                f"{url} redirects to {cause.target.url}, which could expose the token or the tasks; if you trust it, "
+                f"list it: Cluster('{self._coordinator.url},{cause.target.url}')"
+            )
         if isinstance(cause, Refusal):
-            return Unreachable(f"the coordinator at {url} takes nothing now: {cause}")
+            return f"the coordinator at {url} takes nothing now: {cause}"
         if isinstance(cause, ssl.SSLCertVerificationError):
-            return Unreachable(
+            return (
                 f"the certificate of {url} is not trusted: {cause.verify_message}; the environment's SSL_CERT_FILE "
                 "names the file with your authority's certificate"
             )
-        return Unreachable(
-            f"no coordinator answers at {url} ({cause}); start a cluster on this machine with `ignareo up`, or name "
-            "yours with Cluster(URL) or IGNAREO_COORDINATOR"
+        advice = (
+            "; start a cluster on this machine with `ignareo up`, or name yours with Cluster(URL) or "
+            "IGNAREO_COORDINATOR"
         )
+        return f"no coordinator answers at {url} ({cause}){advice if len(self._coordinator.listed) == 1 else ''}"

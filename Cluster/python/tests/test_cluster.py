@@ -14,7 +14,8 @@ from functions import add, fails, inner, loud, meet, square, together, wrapped
 
 import ignareo.batch
 from ignareo import Cluster, TaskError, Unreachable
-from ignareo.connection import Coordinator, Line
+from ignareo.addresses import Coordinator
+from ignareo.connection import Line
 
 WAIT_S = 60
 

@@ -1,0 +1,130 @@
+"""The coordinators that a client may use, and the order in which a call tries them."""
+
+from __future__ import annotations
+
+import http.client
+import os
+import ssl
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from urllib.parse import urlsplit
+
+DEFAULT_URL = "http://127.0.0.1:55555"
+MOST_UNLISTED = 4
+"""Bounds a chain of redirects."""
+
+
+@dataclass(frozen=True)
+class Address:
+    url: str = field(compare=False)
+    is_https: bool
+    host: str
+    port: int
+    path: str
+
+    @classmethod
+    def parse(cls, url: str) -> Address | None:
+        try:
+            parts = urlsplit(url)
+            port = parts.port
+        except ValueError:
+            return None
+        if parts.scheme not in ("http", "https") or not parts.hostname or parts.query or parts.fragment:
+            return None
+        is_https = parts.scheme == "https"
+        return cls(url, is_https, parts.hostname, (443 if is_https else 80) if port is None else port, parts.path)
+
+    @classmethod
+    def of_redirect(cls, location: str, path: str) -> Address | None:
+        """The coordinator that a redirect of `path` names; None if it leads elsewhere, such as to a login page."""
+        target, path = location.partition("?")[0], path.partition("?")[0]
+        return cls.parse(target.removesuffix(path)) if target.endswith(path) else None
+
+
+class Coordinator:
+    """Where the coordinator and its standbys are, and how one speaks to them.
+
+    Guarded by: nothing. All threads share it; only `preferred` changes, and a stale value costs one attempt.
+    """
+
+    def __init__(
+        self,
+        url: str | Sequence[str] | None = None,
+        token: str | None = None,
+        ca: str | None = None,
+        secure: str | None = None,
+    ) -> None:
+        folder = secure or os.environ.get("IGNAREO_SECURE")
+        self._ca = ca or os.environ.get("IGNAREO_CA") or (str(Path(folder, "authorities.pem")) if folder else None)
+        token = token or os.environ.get("IGNAREO_TOKEN") or (folder and token_in(folder))
+        self.headers = {"Authorization": f"Bearer {token.strip()}"} if token else {}
+        given = url or os.environ.get("IGNAREO_COORDINATOR") or DEFAULT_URL.removeprefix("http://")
+        texts = [text for text in given.split(",") if text] if isinstance(given, str) else given
+        self.listed = list(dict.fromkeys(self._address(text.strip().rstrip("/")) for text in texts or [""]))
+        self.url = ",".join(address.url for address in self.listed)
+        self.preferred = self.listed[0]
+        has_tls = any(address.is_https for address in self.listed)
+        self._context = ssl.create_default_context(cafile=self._ca) if has_tls else None
+
+    def _address(self, url: str) -> Address:
+        if "://" not in url:
+            is_local = url.startswith(("127.", "localhost", "[::1]"))
+            # As the commands take it: a token must not go over a network in the clear.
+            url = f"{'https' if self._ca or (self.headers and not is_local) else 'http'}://{url}"
+        address = Address.parse(url)
+        if address is None:
+            raise ValueError(f"{url!r} is no coordinator's URL; it looks like {DEFAULT_URL}")
+        return address
+
+    def connect(self, address: Address, timeout: float) -> http.client.HTTPConnection:
+        if not address.is_https:
+            return http.client.HTTPConnection(address.host, address.port, timeout=timeout)
+        context = self._context or ssl.create_default_context(cafile=self._ca)
+        return http.client.HTTPSConnection(address.host, address.port, timeout=timeout, context=context)
+
+    def may_redirect(self, source: Address, target: Address) -> bool:
+        if target in self.listed:
+            return True
+        if not target.is_https:
+            return not source.is_https and not self.headers
+        is_upgrade = not source.is_https and source.host == target.host
+        # The system's CAs sign for any host, so only the cluster's own CA shows that the target may see the token.
+        return not self.headers or bool(self._ca) or is_upgrade
+
+    def record_interruption(self, address: Address) -> None:
+        """Its response broke off, so the next call begins with another one."""
+        if address == self.preferred:
+            index = self.listed.index(address) + 1 if address in self.listed else 0
+            self.preferred = self.listed[index % len(self.listed)]
+
+
+class Round:
+    """The order in which one call tries the coordinators, each once."""
+
+    def __init__(self, coordinator: Coordinator) -> None:
+        self._listed = coordinator.listed
+        self._queue = list(dict.fromkeys([coordinator.preferred, *self._listed]))
+        self._unlisted = set(self._queue) - set(self._listed)
+
+    def __iter__(self) -> Iterator[Address]:
+        while self._queue:
+            yield self._queue.pop(0)
+
+    def redirect(self, target: Address) -> None:
+        """A listed target is next. Another one is last, because behind NAT its address may be unreachable while a
+        listed URL leads to the same coordinator."""
+        if target in self._listed:
+            self._queue.sort(key=lambda address: address != target)
+        elif target not in self._unlisted and len(self._unlisted) < MOST_UNLISTED:
+            self._unlisted.add(target)
+            self._queue.append(target)
+
+
+def token_in(folder: str) -> str | None:
+    """The strongest token that a locked cluster's folder holds."""
+    for role in ("operate", "submit", "read"):
+        path = Path(folder, f"{role}.token")
+        if path.exists():
+            return path.read_text()
+    return None
