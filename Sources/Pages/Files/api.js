@@ -1,34 +1,70 @@
 // Calls to the coordinator. What it refuses comes as an error whose message is for people.
 import { t } from "./texts.js";
 
-/** A line that has died without a word must not hold a page for ever; what is sent may take its time. */
-function limited(signal, method) {
-  if (method !== "GET" || !AbortSignal.any) return signal;
-  return AbortSignal.any([AbortSignal.timeout(10000), ...(signal ? [signal] : [])]);
+/** How long a change is resent while no coordinator is active. */
+const patience = 60000;
+/** Problems by which a coordinator says that a later attempt will be served. */
+const transient = ["starting", "draining", "standby", "deposed", "twin_active", "journal_failing", "key_in_use"];
+
+/** A line that has died without a word must not hold a page for ever; a body gets a second more for each 100 kB. */
+function limited(signal, content) {
+  if (!AbortSignal.any) return signal;
+  const timeout = AbortSignal.timeout(10000 + Math.round((content?.length ?? content?.size ?? 0) / 100));
+  return AbortSignal.any([timeout, ...(signal ? [signal] : [])]);
 }
+
+/** `crypto.randomUUID` is missing on a page without TLS. */
+const newKey = () => "dashboard-" + crypto.getRandomValues(new Uint32Array(4)).join("-");
 
 export const path = (...parts) => "/" + parts.map(encodeURIComponent).join("/");
 
-/** JSON of a GET, or of a change. The browser's cache would mix it with the page of the same address. */
+/**
+ * JSON of a GET, or of a change. A change is resent through a failover, a POST with a key so that it takes effect once.
+ * A GET fails at once, because its view shows that and polls.
+ */
 export async function ask(address, { method = "GET", body, type = "application/json", signal } = {}) {
   const headers = { Accept: "application/json" };
   if (body !== undefined) headers["Content-Type"] = type;
+  if (method === "POST") headers["Idempotency-Key"] = newKey();
   const content = body === undefined || typeof body === "string" || body instanceof Blob ? body : JSON.stringify(body);
-  let answer;
+  const deadline = performance.now() + patience;
+  for (;;) {
+    try {
+      // The browser's cache would mix it with the page of the same address.
+      const options = { method, headers, body: content, cache: "no-store", signal: limited(signal, content) };
+      return await attempt(address, options);
+    } catch (error) {
+      if (method === "GET" || !error.isTransient || performance.now() > deadline) throw error;
+    }
+    await new Promise(resume => setTimeout(resume, 1000));
+  }
+}
+
+async function attempt(address, options) {
+  const unreachable = () => Object.assign(new Error(t("unreachable")), { isTransient: true });
+  let answer, content;
   try {
-    const options = { method, headers, body: content, cache: "no-store", signal: limited(signal, method) };
     answer = await fetch(address, options);
+    content = await answer.text();
   } catch (error) {
-    if (error.name === "AbortError") throw error;
-    throw new Error(t("unreachable"));
+    throw error.name === "AbortError" ? error : unreachable();
   }
   // A locked cluster asks for a token on a page of its own, which stands where this one stood.
   if (answer.status === 401) location.reload();
-  const value = await answer.json().catch(() => null);
+  const value = parsed(content);
   if (answer.ok) return value;
+  const code = /^urn:ignareo:problem:(.*)/.exec(value?.type)?.[1];
+  if (!code && [502, 503, 504].includes(answer.status)) throw unreachable();
   const refusal = new Error(value?.detail ?? value?.title ?? `${answer.status} ${answer.statusText}`);
-  refusal.status = answer.status;
-  throw refusal;
+  throw Object.assign(refusal, { status: answer.status, isTransient: transient.includes(code) });
+}
+
+function parsed(content) {
+  try {
+    return JSON.parse(content);
+  } catch {
+    return null;
+  }
 }
 
 /**

@@ -20,11 +20,14 @@ export const live = {
 };
 
 const silence = 3000;
+/** A load balancer needs some health checks to stop sending requests to a standby, and the page waits for that. */
+const standbyPatience = 10000;
 const ratesKept = 60;
 let source = null;
 let retry = 0;
 let pause = 1000;
 let nextTry = 0;
+let standby = null;
 let sums = { seconds: 0, results: 0 };
 
 /** Calls `body` at most four times a second while the tab is seen. Gives what ends that. */
@@ -89,6 +92,7 @@ function open() {
     live.heardAt = performance.now();
     live.state = "live";
     pause = 1000;
+    standby = null;
     take(frame);
     changed();
   };
@@ -96,10 +100,18 @@ function open() {
     // A browser gives up for good where it is refused once, as a coordinator that starts does.
     close();
     // A stream does not say why it was refused; a call does, and knows the way out.
-    ask("/status").catch(() => {});
+    ask("/status").then(followActive).catch(() => {});
     retry = setTimeout(open, pause);
-    pause = Math.min(pause * 2, 8000);
+    pause = Math.min(pause * 2, 3000);
   };
+}
+
+/** The page may call only its own origin. If that has become a standby, the same view opens at the active one. */
+function followActive(status) {
+  const active = status.standby && /^https?:\/\//.test(status.active) ? status.active : null;
+  if (standby?.active !== active) standby = { active, since: performance.now() };
+  if (!active || performance.now() - standby.since < standbyPatience) return;
+  location.assign(active + location.pathname + location.search);
 }
 
 /** Later frames have only what changed. */

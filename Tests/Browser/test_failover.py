@@ -1,0 +1,64 @@
+"""The dashboard while its coordinator is replaced. Each test has a cluster of its own, behind a proxy."""
+
+import importlib
+import json
+import pathlib
+
+import pytest
+from conftest import Page
+
+
+@pytest.fixture
+def servers(monkeypatch):
+    """The module with the proxy, which the tests of whole jobs use too."""
+    monkeypatch.syspath_prepend(pathlib.Path(__file__).parents[1] / "Jobs")
+    return importlib.import_module("failover_servers")
+
+
+@pytest.fixture
+def own(servers, driver, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    cluster = importlib.import_module("harness").Cluster()
+    yield cluster, servers.Proxy(cluster.url)
+    driver.get("about:blank")
+    driver.get_log("browser")
+    cluster.close()
+
+
+def test_a_page_continues_after_a_restart(own, driver):
+    cluster, proxy = own
+    batch = json.loads(cluster.call("/batches", {"tasks": [{"task": "echo"}], "open": True})[1])["id"]
+    page = Page(driver, proxy.url)
+    page.open(f"/batches/{batch}")
+    page.sees("main .state", "running")
+    cluster.coordinator.kill()
+    page.sees(".trouble", "does not answer")
+    page.sees(".live", "no news")
+    cluster.restart_coordinator()
+    cluster.call(f"/batches/{batch}/close", method="POST")
+    page.sees("main .state", "done")
+    page.sees(".live", "live")
+    assert page.texts(".trouble") == []
+
+
+def test_a_lost_response_makes_no_second_batch(own, driver):
+    cluster, proxy = own
+    proxy.lose = [("POST /batches", 502), ("POST /batches", 504)]
+    page = Page(driver, proxy.url)
+    page.open("/")
+    page.click(".end button", "Submit a batch")
+    page.write("textarea", '{"task":"echo"}')
+    page.click("dialog button", "Submit")
+    page.until(lambda: "/batches/" in driver.current_url)
+    assert (len(json.loads(cluster.call("/batches")[1])["batches"]), proxy.lose) == (1, [])
+
+
+def test_a_page_leaves_a_standby_for_the_active_coordinator(own, servers, driver):
+    cluster, proxy = own
+    page = Page(driver, proxy.url)
+    page.open("/nodes")
+    page.sees(".live", "live")
+    proxy.target = servers.standby(lambda: cluster.url).url.removeprefix("http://")
+    cluster.restart_coordinator()
+    page.until(lambda: driver.current_url == f"{cluster.url}/nodes")
+    page.sees(".live", "live")
