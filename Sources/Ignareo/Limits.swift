@@ -46,12 +46,15 @@ package enum Limits {
   /// counts at least.
   static let resultWindowBytes = 4 << 20
   static let receiptTimeout = Duration.milliseconds(500)
-  /// A shard whose exchange broke goes on for so long: a coordinator that comes back finds its tasks still running.
+  /// The default of `--grace`: a coordinator that is back by then finds its tasks still running.
   static let shardGrace = Duration.seconds(60)
   /// A shard that has ended is forgotten after so long, if its coordinator does not say before that it has everything.
-  static let shardResultsKeptFor = Duration.seconds(60)
-  /// Results that are kept of all shards that have ended: beyond, of those that ended first nothing is. As much is kept
-  /// of those that run, of which beyond it the oldest lines go that were sent.
+  static let shardResultsKeptFor = Duration.seconds(3_600)
+  /// A shard's exchange counts as broken when the coordinator's machine acknowledges no data for this long.
+  static let shardSilence = Duration.seconds(15)
+  /// Results that are kept of all shards that have ended; an eighth of the node's memory budget where that is less.
+  static let endedShardBytes = 1 << 30
+  /// Results that are kept of all shards that run. Beyond it, the oldest lines that were sent are dropped.
   static let shardResultBytes = 64 << 20
   /// Shards that coordinators asked for in vain, which are not taken if they come after that. One that does lay unread
   /// in the node's own buffers, so that the memory of a moment is enough.

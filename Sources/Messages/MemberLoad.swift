@@ -24,6 +24,8 @@ package struct MemberLoad: Equatable, Sendable {
   package var version = 1
   /// The names of the stores that its tasks may save to.
   package var stores: [String] = []
+  /// Differs for each start of the node; nil for older releases.
+  package var process: Int?
 
   package init(
     capacity: Int, running: Int, queued: Int = 0, coordinators: Int = 0, done: Int = 0, failed: Int = 0,
@@ -58,6 +60,7 @@ package struct MemberLoad: Equatable, Sendable {
       isDraining: status["draining"]?.bool ?? false,
       taskTypes: status["task_types"]?.elements?.compactMap(\.string) ?? [])
     version = status[MessageVersion.name]?.int ?? 1
+    process = status["process"]?.int
     repeatableTypes = status["repeatable_types"]?.elements?.compactMap(\.string) ?? []
     stores = status["stores"]?.elements?.compactMap(\.string) ?? []
     connectionsPerHost = status["connections_per_host"]?.int.map { max(1, Self.sane($0)) }
@@ -71,6 +74,7 @@ package struct MemberLoad: Equatable, Sendable {
   package func write(into object: inout JSONWriter) {
     writeLoad(into: &object)
     object.member(MessageVersion.name, version)
+    object.member("process", ifPresent: process)
     object.member("task_types", taskTypes)
     object.member("repeatable_types", repeatableTypes)
     if !stores.isEmpty { object.member("stores", stores) }

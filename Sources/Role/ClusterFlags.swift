@@ -37,6 +37,11 @@ package enum ClusterFlags {
       Flag("log-format", .value("text|json"), "the log on standard error (default text)"),
       Flag("memory", .value("SIZE"), "what the member is to get along with (default: half of the machine's)"),
       Flag("drain-timeout", .value("SECONDS"), "how long running work may finish on SIGTERM (default 30)"),
+      Flag(
+        "grace", .value("SECONDS"),
+        role == .node
+          ? "how long tasks keep running without their coordinator (default 60)"
+          : "how long non-repeatable tasks wait for an unreachable node (default 60)"),
     ]
   }
 
@@ -64,6 +69,7 @@ package enum ClusterFlags {
     options.logFormat = try flags.choice("log-format", of: ClusterOptions.LogFormat.self) ?? options.logFormat
     options.memory = try flags.bytes("memory") ?? options.memory
     options.drainTimeout = try flags.seconds("drain-timeout") ?? options.drainTimeout
+    options.grace = try flags.seconds("grace") ?? options.grace
     return options
   }
 

@@ -39,6 +39,9 @@ package struct ClusterOptions: Sendable {
   package var memory = MachineMemory.bytes / 2
   /// How long running work may take to finish after SIGTERM.
   package var drainTimeout: Duration = .seconds(30)
+  /// How long a coordinator waits for an unreachable node's non-repeatable tasks, and a node runs tasks without their
+  /// coordinator.
+  package var grace: Duration = .seconds(60)
 
   /// The contract's defaults for a role.
   package init(role: MemberRole) {

@@ -156,6 +156,21 @@ struct ShardRetentionTests {
     }
   }
 
+  @Test("beyond the memory budget, results of repeatable tasks are evicted before older ones of other tasks")
+  func evictionOrder() async throws {
+    try await withNode(types: Self.largeTypes, shards: ShardShelf.Bounds(restingBytes: 5 << 16)) { node async throws in
+      let once = (0..<2).map { #"{"index":\#($0),"task":"large","repeatable":false}"# }
+      let oldest = try await ended(node, once)
+      _ = try await ended(node, large(2))
+      let second = try await ended(node, once)
+      #expect(try await heldIDs(node).sorted() == [oldest.id, second.id].sorted())
+      _ = try await ended(node, large(2))
+      #expect(try await heldIDs(node).sorted() == [oldest.id, second.id].sorted())
+      let third = try await ended(node, once)
+      #expect(try await heldIDs(node).sorted() == [second.id, third.id].sorted())
+    }
+  }
+
   @Test("while nobody reads, a shard with much to tell begins nothing more, and goes on when it is taken up")
   func backlog() async throws {
     let gate = TaskGate()
@@ -212,7 +227,7 @@ struct ShardRetentionTests {
 
   @Test("a drain does not wait any longer than a shard's coordinator has to come back")
   func drainAlone() async throws {
-    let (gate, bounds) = (TaskGate(), ShardShelf.Bounds(grace: .milliseconds(20), keptFor: .milliseconds(20)))
+    let (gate, bounds) = (TaskGate(), ShardShelf.Bounds(grace: .milliseconds(20)))
     try await withNode(types: gate.types, shards: bounds) { node async throws in
       let shard = Shard(node, [#"{"index":0,"task":"gated"}"#])
       try await eventually(node.loop, "it runs") { shard.status == 200 }

@@ -85,15 +85,23 @@ struct ShardTests {
     }
   }
 
-  @Test("when nobody takes up a shard whose exchange broke, its tasks are cancelled, running and queued")
+  @Test("after the grace period, running tasks are cancelled and queued ones handed back; all results are kept")
   func closed() async throws {
     try await withNode(capacity: 2, shards: ShardShelf.Bounds(grace: .milliseconds(20))) { node async throws in
       let sleep = #","attempt":1,"task":"sleep","args":{"seconds":60}}"#
-      let shard = Shard(node, (0..<4).map { "{\"index\":\($0)\(sleep)" })
-      try await eventually(node.loop, "the tasks are there") { node.pool.table.queued == 2 }
+      let tasks = [#"{"index":4,"task":"echo"}"#] + (0..<3).map { "{\"index\":\($0)\(sleep)" }
+      let shard = Shard(node, tasks)
+      try await eventually(node.loop, "two of the tasks have begun") { shard[4] != nil && Self.begun(node) == 2 }
       shard.transfer.cancel()
       try await eventually(node.loop, "nothing is left") { node.pool.table.running + node.pool.table.queued == 0 }
-      #expect(try await node.ask("GET", "/shards").json["shards"]?.elements?.isEmpty == true)
+      #expect(!node.service.api.awaitsCoordinators)
+      let again = Shard(again: shard.id, node, after: 0)
+      try await eventually(node.loop, "the end") { again.isComplete }
+      #expect(again[4]?["status"]?.string == "ok")
+      for index in 0..<2 {
+        #expect(again[index]?["status"]?.string == "cancelled" && again[index]?["effect"]?.bool == true)
+      }
+      #expect(again[2]?["begun"]?.bool == false)
     }
   }
 

@@ -43,7 +43,7 @@ final class ShardEndpoints {
   }
 
   /// Whether some coordinator may still come for results that it does not have.
-  var isWaitedFor: Bool { shelf.shards.values.contains(where: \.isDetached) }
+  var isWaitedFor: Bool { shelf.shards.values.contains(where: \.isAwaitingCoordinator) }
 
   func write(into metrics: inout MetricsWriter) {
     let shards = shelf.shards.values

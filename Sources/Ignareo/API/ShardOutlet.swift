@@ -71,6 +71,7 @@ final class ShardOutlet {
     sent = start
     reader = .reading(Reading(exchange: exchange))
     if case .reading(let reading) = former { reading.exchange.abort() }
+    exchange.limitUnacknowledgedData(to: Limits.shardSilence)
     exchange.startStream(status: 200, headers: headers)
     exchange.onAbort { [weak self, weak exchange] in self?.lose(exchange) }
     guard exchange.isOpen else { return lose(exchange) }

@@ -9,8 +9,8 @@ internal import Net
 /// One shard in the node: its tasks that have not ended, and its results until its coordinator has them for good.
 ///
 /// A reader that does not keep up holds its shard's queued tasks back, so that what is buffered for it is bounded by
-/// what runs. An exchange that breaks leaves the tasks running for a while, in which the coordinator can take the shard
-/// up again; then they are cancelled.
+/// what runs. An exchange that breaks leaves the tasks running for the grace period, in which the coordinator can
+/// re-attach. Then they are cancelled, or handed back if they have not started; the results are kept much longer.
 /// Guarded by: the pool's loop.
 final class ShardRun: @unchecked Sendable {
   private enum Phase {
@@ -25,6 +25,8 @@ final class ShardRun: @unchecked Sendable {
   let batch: String?
   let sender: ShardSender
   let indexes: [Int]
+  /// Whether all of its tasks are.
+  let isRepeatable: Bool
   /// Where its tasks wait for their start.
   let startLine: StartLine
   /// The same for all shards of a batch.
@@ -44,8 +46,10 @@ final class ShardRun: @unchecked Sendable {
   private var durableLines = 0
   /// What its results take of the node's memory for bodies, until they are sent.
   private lazy var share = pool.bodies.map { BodyShare(of: $0) }
-  /// Runs while nobody reads: then the shard is let go.
-  private var timer: LoopTimer?
+  /// Runs from the break of its exchange.
+  private var graceTimer: LoopTimer?
+  /// Runs while it has ended and nobody reads it.
+  private var retentionTimer: LoopTimer?
   /// Which answers its coordinator understands.
   private var version: Int
   private lazy var starts = StartReporter(
@@ -55,13 +59,14 @@ final class ShardRun: @unchecked Sendable {
   private var beginBy: Instant?
   private var hasHandedBackRest = false
   private lazy var outlet = ShardOutlet(backlog: shelf?.bounds.backlog ?? 0) { [unowned self] in note($0) }
-  /// Its turn among those that have ended and rest here, given by the shelf.
-  var restingTurn: Int?
+  /// Whether the shelf counts it among those that have ended.
+  var isResting = false
 
   init(_ heading: ShardHeading, lines: [ShardedTask], policy: ShardPolicy, pool: TaskPool, shelf: ShardShelf) {
     (id, batch, sender, version) = (heading.id, heading.batch, heading.sender, heading.version)
     (self.pool, self.shelf, self.policy, group) = (pool, shelf, policy, heading.batch.hashValue)
     indexes = lines.map(\.index)
+    isRepeatable = lines.allSatisfy { (try? $0.draft.get())?.isRepeatable == true }
     startLine = StartLine(sender: heading.sender.name, trace: heading.trace)
     receivedAt = MonotonicClock.now
     if let time = heading.beginWithin { beginBy = receivedAt + time }
@@ -72,7 +77,7 @@ final class ShardRun: @unchecked Sendable {
     outlet.attach(exchange, after: 0)
     records.reserveCapacity(lines.count)
     // A result that is lost with the node costs a non-repeatable task its outcome.
-    if lines.allSatisfy({ (try? $0.draft.get())?.isRepeatable == true }) { writer.coalescer = shelf?.coalescer }
+    if isRepeatable { writer.coalescer = shelf?.coalescer }
     for line in lines {
       switch line.draft {
       case .success(let draft):
@@ -189,7 +194,9 @@ final class ShardRun: @unchecked Sendable {
   var hasEnded: Bool { if case .running = phase { false } else { true } }
   var endedCount: Int { indexes.count - records.count }
   var isAttached: Bool { outlet.isReading }
-  /// Whether its coordinator is waited for: its exchange broke before everything was told.
+  /// Whether it is detached and within the grace period.
+  var isAwaitingCoordinator: Bool { isDetached && graceTimer != nil }
+  /// Whether its exchange broke before everything was told.
   var isDetached: Bool { if case .over = phase { false } else { outlet.isLost } }
   /// How many results there have been.
   var lineCount: Int { outlet.count + writer.pendingLines }
@@ -227,7 +234,7 @@ final class ShardRun: @unchecked Sendable {
 
   /// Answers with the results behind that one; an exchange that was there before breaks off.
   func attach(_ exchange: HTTPExchange, _ wish: ShardResumption) {
-    timer?.cancel()
+    cancelTimers()
     flush()
     shelf?.wake(self)
     version = wish.version
@@ -248,20 +255,35 @@ final class ShardRun: @unchecked Sendable {
     case .lost:
       window?.release(through: .max)
       pool.log.info("shard_detached", ["shard": id.text, "coordinator": sender.name])
-      if hasEnded { rest() } else { wait(for: shelf?.bounds.grace ?? .zero) }
+      graceTimer = pool.loop.schedule(after: shelf?.bounds.grace ?? .zero) { [weak self] in self?.endGrace() }
+      if hasEnded { rest() }
     }
+  }
+
+  private func endGrace() {
+    graceTimer = nil
+    guard !hasEnded else { return }
+    let unfinished = records.count
+    if !hasHandedBackRest { shelf?.handBackDetached(of: sender.name) }
+    _ = cancel(nil)
+    pool.log.info("shard_broken", ["shard": id.text, "coordinator": sender.name, "cancelled": "\(unfinished)"])
   }
 
   /// All has ended, and nobody reads it now.
   private func rest() {
     if indexes.isEmpty { return letGo(isDone: true) }
-    wait(for: shelf?.bounds.keptFor ?? .zero)
+    retentionTimer?.cancel()
+    retentionTimer = pool.loop.schedule(after: shelf?.bounds.keptFor ?? .zero) { [weak self] in
+      self?.letGo(isDone: false)
+    }
+    // The shelf's budget covers its results now, so they do not hold up the requests of other tasks.
+    share?.hold(0)
     shelf?.rest(self)
   }
 
-  private func wait(for patience: Duration) {
-    timer?.cancel()
-    timer = pool.loop.schedule(after: patience) { [weak self] in self?.letGo(isDone: false) }
+  private func cancelTimers() {
+    graceTimer.take()?.cancel()
+    retentionTimer.take()?.cancel()
   }
 
   private func requeueHeld() {
@@ -317,7 +339,7 @@ final class ShardRun: @unchecked Sendable {
   /// - Parameter isDone: its coordinator has said that it needs nothing of it any more.
   func letGo(isDone: Bool) {
     guard phase != .over else { return }
-    timer?.cancel()
+    cancelTimers()
     shelf?.remove(self, isDone: isDone)
     let (wasRunning, wasUnread) = (phase == .running, outlet.isLost)
     phase = .over

@@ -1,5 +1,6 @@
 internal import Clockwork
 internal import Loop
+internal import Messages
 
 /// The shards that a node holds, and the bounds of what it keeps of their results.
 ///
@@ -11,8 +12,10 @@ final class ShardShelf {
     var grace = Limits.shardGrace
     /// From a shard's end until its results are forgotten.
     var keptFor = Limits.shardResultsKeptFor
-    /// Of results of shards that have ended; and as much of those that run.
+    /// Of results of shards that run.
     var bytes = Limits.shardResultBytes
+    /// Of results of shards that have ended; nil for as much as `bytes`.
+    var restingBytes: Int?
     /// Of a shard that runs and that nobody reads, before it begins no more tasks.
     var backlog = Limits.shardBacklogBytes
     /// Nil: no flow control by receipts.
@@ -25,9 +28,8 @@ final class ShardShelf {
   private(set) var activeBytes = 0
   /// What is kept of shards that have ended.
   private(set) var restingBytes = 0
-  /// In the order in which they came to rest; those that were taken up again or let go are passed over.
-  private var resting = FIFO<(shard: ShardRun, turn: Int)>()
-  private var turns = 0
+  private var restingRepeatable = EvictionQueue()
+  private var restingNonRepeatable = EvictionQueue()
   /// Every shard that was taken since is here, or its coordinator let it go: whoever asks for another was never heard.
   private(set) var knowsSince = MonotonicClock.now
   /// Shards that a coordinator was told to be unknown: their requests may still lie unread on a connection that broke,
@@ -54,9 +56,21 @@ final class ShardShelf {
   func remove(_ shard: ShardRun, isDone: Bool) {
     guard shards.removeValue(forKey: shard.id) != nil else { return }
     if !isDone { knowsSince = max(knowsSince, shard.receivedAt) }
-    if shard.restingTurn != nil { restingBytes -= shard.weight } else { activeBytes -= shard.weight }
-    shard.restingTurn = nil
-    while let first = resting.first, first.shard.restingTurn != first.turn { _ = resting.popFirst() }
+    if shard.isResting { restingBytes -= shard.weight } else { activeBytes -= shard.weight }
+    dequeue(shard)
+  }
+
+  private func dequeue(_ shard: ShardRun) {
+    shard.isResting = false
+    if shard.isRepeatable { restingRepeatable.remove(shard) } else { restingNonRepeatable.remove(shard) }
+  }
+
+  /// Hands back the unstarted tasks of all detached shards of a coordinator. Otherwise they would start in the slots
+  /// that its cancelled tasks leave, only to be cancelled too.
+  func handBackDetached(of coordinator: String) {
+    for shard in Array(shards.values) where shard.isDetached && !shard.hasEnded && shard.sender.name == coordinator {
+      shard.handBackRest()
+    }
   }
 
   // MARK: Shards that are not here
@@ -82,7 +96,7 @@ final class ShardShelf {
   func release(_ shard: ShardRun, through number: Int) {
     let before = shard.weight
     shard.release(through: number)
-    if shard.restingTurn != nil { restingBytes -= before - shard.weight } else { activeBytes -= before - shard.weight }
+    if shard.isResting { restingBytes -= before - shard.weight } else { activeBytes -= before - shard.weight }
   }
 
   /// Lets go of lines that were sent, the oldest of the shard that has most of them, while shards that run hold too
@@ -96,28 +110,32 @@ final class ShardShelf {
     }
   }
 
-  /// It has ended and nobody reads it. Where such shards are too much, those that came first are let go, but of the
-  /// newest only lines that were sent: its results may be what its coordinator is about to ask for.
+  /// It has ended and nobody reads it. Beyond the budget, the oldest such shards are evicted, repeatable ones first
+  /// because their tasks can run again. The last one left loses only lines that were sent: its results may be what its
+  /// coordinator is about to ask for.
   func rest(_ shard: ShardRun) {
-    guard shards[shard.id] === shard, shard.restingTurn == nil else { return }
-    turns += 1
-    shard.restingTurn = turns
-    resting.append((shard, turns))
+    guard shards[shard.id] === shard, !shard.isResting else { return }
+    shard.isResting = true
+    if shard.isRepeatable { restingRepeatable.append(shard) } else { restingNonRepeatable.append(shard) }
     activeBytes -= shard.weight
     restingBytes += shard.weight
-    while restingBytes > bounds.bytes, let first = resting.first, first.turn != turns {
-      _ = resting.popFirst()
-      if first.shard.restingTurn == first.turn { first.shard.letGo(isDone: false) }
+    let budget = bounds.restingBytes ?? bounds.bytes
+    while restingBytes > budget, let oldest = restingRepeatable.first ?? restingNonRepeatable.first {
+      guard restingRepeatable.count + restingNonRepeatable.count == 1 else {
+        oldest.letGo(isDone: false)
+        continue
+      }
+      let before = oldest.weight
+      oldest.forgetSent(by: restingBytes - budget)
+      restingBytes -= before - oldest.weight
+      return
     }
-    let (before, excess) = (shard.weight, restingBytes - bounds.bytes)
-    if excess > 0 { shard.forgetSent(by: excess) }
-    restingBytes -= before - shard.weight
   }
 
   /// It is read again.
   func wake(_ shard: ShardRun) {
-    guard shard.restingTurn != nil else { return }
-    shard.restingTurn = nil
+    guard shard.isResting else { return }
+    dequeue(shard)
     restingBytes -= shard.weight
     activeBytes += shard.weight
   }

@@ -46,10 +46,10 @@ extension NodeDescription {
         "operationId":"post_shards",
         "summary":"takes a shard of a coordinator's batch and streams its results on the same exchange",
         "description":"All of the shard's tasks are taken, or none; a task that cannot run here fails alone. The \#
-    stream ends with `{\"end\":true}`. When it breaks off before, the tasks go on for a minute, in which \#
-    `GET /shards/{id}` takes the shard up again; then they are cancelled. The results are kept until their \#
-    coordinator says that it has them for good, with `done` or `DELETE /shards/{id}`, a minute from the shard's end \#
-    at most, and no more than 64 MiB of all shards that have ended: those that ended first are forgotten first.",
+    stream ends with `{\"end\":true}`. When it breaks off before, the tasks continue for `--grace`, in which \#
+    `GET /shards/{id}` re-attaches; then they are cancelled, or handed back if they have not started. Results are \#
+    kept until the coordinator acknowledges them with `done` or `DELETE /shards/{id}`, for at most an hour and \#
+    within an eighth of `--memory`, up to 1 GiB. The oldest are evicted first, repeatable tasks before others.",
         "tags":["shards"],
         "parameters":[
           {

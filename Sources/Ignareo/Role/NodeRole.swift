@@ -19,7 +19,8 @@ package enum NodeRole {
       let service = NodeService(
         loops: try loops(configuration.loops, first: lifecycle.loop), capacity: configuration.capacity, types: types,
         connectionsPerHost: configuration.connectionsPerHost, memory: configuration.cluster.memory,
-        targets: lifecycle.targets, stores: configuration.stores, log: lifecycle.log)
+        grace: configuration.cluster.grace, targets: lifecycle.targets, stores: configuration.stores, log: lifecycle.log
+      )
       let http = try await lifecycle.listen { address throws(LoopError) in
         try service.listen(address, names: configuration.cluster.ownNames, lockedBy: lifecycle.locks)
       }

@@ -24,6 +24,8 @@ package final class NodeService: @unchecked Sendable {
   package var onSlowness: ((Bool) -> Void)?
   /// Others reach its API, and it asks nobody who he is.
   var isOpen = false
+  /// Lets a coordinator tell a node that was unreachable from one that was restarted.
+  private let process = Int.random(in: 1..<1 << 52)
   private var saysSlow = false
   private var lastSlow: Instant?
 
@@ -32,11 +34,13 @@ package final class NodeService: @unchecked Sendable {
   ///   - connectionsPerHost: requests under way to one host and port, from all loops together.
   package convenience init(
     loops: [EventLoop], capacity: Int, types: TaskTypes, connectionsPerHost: Int = Limits.connectionsPerHost,
-    memory: Int = .max, targets: TargetGuard? = nil, stores: Stores = Stores(), log: Log
+    memory: Int = .max, grace: Duration? = nil, targets: TargetGuard? = nil, stores: Stores = Stores(), log: Log
   ) {
+    var shards = ShardShelf.Bounds(grace: grace ?? Limits.shardGrace)
+    shards.restingBytes = min(Limits.endedShardBytes, memory / 8)
     self.init(
       loops: loops, capacity: capacity, types: types, connectionsPerHost: connectionsPerHost, memory: memory,
-      shards: .init(), targets: targets, stores: stores, log: log)
+      shards: shards, targets: targets, stores: stores, log: log)
   }
 
   /// - Parameter shards: how long and how much is kept of coordinators' shards.
@@ -111,7 +115,7 @@ package final class NodeService: @unchecked Sendable {
     let load = load
     var told = load.told
     (told.version, told.connectionsPerHost) = (MessageVersion.current, connectionsPerHost)
-    told.stores = runners[0].stores.names
+    (told.stores, told.process) = (runners[0].stores.names, process)
     (told.taskTypes, told.repeatableTypes) = (pool.types.names, pool.types.repeatableNames)
     var writer = JSONWriter()
     writer.object { object in
@@ -154,7 +158,7 @@ package final class NodeService: @unchecked Sendable {
 
   /// Takes nothing new and returns when all that was taken has ended and everyone who reads an answer has got it: the
   /// results of shards and sockets, and those that `?wait=` waits for. A coordinator whose exchange broke counts as a
-  /// reader as long as its shard is kept. Cancelling the task ends the wait for readers.
+  /// reader during the grace period. Cancelling the task ends the wait for readers.
   package func drain() async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       loop.execute { [self] in

@@ -171,6 +171,9 @@ package final class HTTPExchange: @unchecked Sendable {
     answer = .streaming(chunked: framing == .chunked)
   }
 
+  /// Lets a stream notice a peer whose machine or network is gone. It applies to later exchanges on the connection too.
+  package func limitUnacknowledgedData(to timeout: Duration) { connection?.limitUnacknowledgedData(to: timeout) }
+
   /// Queues a piece of a stream; what is written within one turn of the loop leaves in one piece. A long one is copied
   /// no faster than the peer takes it.
   package func write(_ bytes: ArraySlice<UInt8>) {

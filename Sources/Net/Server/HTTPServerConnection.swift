@@ -278,6 +278,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
 
   // MARK: Ending
 
+  func limitUnacknowledgedData(to timeout: Duration) { connection.limitUnacknowledgedData(to: timeout) }
+
   func connectionDrained(_ connection: TCPConnection) { exchange?.drained() }
 
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
