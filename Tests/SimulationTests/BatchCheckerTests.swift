@@ -81,6 +81,12 @@ struct BatchCheckerTests {
     try expect("losses", .drainsInDoubt, nodes: 1) { _ in try BatchScenario(name: "replaced node", text: text) }
   }
 
+  @Test("grace: the coordinator gives up a node's tasks as soon as gossip declares it dead")
+  func grace() throws { try expect("grace", .trustsGossip, in: "outages", nodes: 1) }
+
+  @Test("grace: nodes forget their results while the coordinator reboots")
+  func retention() throws { try expect("grace", .forgetsResults, in: "reboot", nodes: 1) }
+
   @Test("wishes: the scheduler hears of no tags")
   func wishes() throws { try expect("wishes", .ignoresWishes, in: "calm", nodes: 5) }
 

@@ -30,7 +30,10 @@ extension DispatchMachine {
     case node(NodeReport)
     /// It left in good order, and ends what it runs.
     case nodeLeft(NodeReport)
-    /// It is dead, or another process has its name.
+    /// Gossip has declared it dead, which a network partition can cause too: `Effect.nodeForgotten` follows, unless it
+    /// returns within the grace period.
+    case nodeUnreachable(String)
+    /// Its process is known to be gone: another one has its name.
     case nodeGone(String)
 
     /// What `Effect.ask` was answered.
@@ -89,7 +92,7 @@ extension DispatchMachine {
     case ask(String, inquiry: Int)
     /// A node knows shards of a later epoch than ours may be.
     case exceed(epoch: Int)
-    /// Nothing is under way any more with a node that has left.
+    /// Nothing is under way any more with a node that has left or is unreachable.
     case nodeForgotten(String)
 
     /// For people.

@@ -2,11 +2,13 @@ import Clockwork
 
 /// How long a coordinator waits for its nodes, in one place.
 package enum DispatchLimits {
-  /// A shard whose exchange broke is taken up again: after so long first, twice as long each time, and not any more
-  /// when the node was silent for so long that it has cancelled the shard.
+  /// The backoff between tries to re-attach to a shard whose exchange broke.
   static let firstAttachPause: Duration = .milliseconds(100)
   static let longestAttachPause: Duration = .seconds(2)
-  static let attachDeadline: Duration = .seconds(60)
+  /// The default of `--grace`. A shard of repeatable tasks never waits longer.
+  package static let defaultGrace: Duration = .seconds(60)
+  /// A try that hangs when the grace period ends may have begun during the outage, so a new one gets this much time.
+  static let lastTry: Duration = .seconds(3)
   /// Tries in a row that find nobody listening where the node was: its process is gone, and the shard with it.
   static let attachRefusals = 3
   /// Of a time that a node tells so much surely has passed here: no two clocks go more differently.

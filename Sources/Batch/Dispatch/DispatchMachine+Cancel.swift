@@ -9,7 +9,7 @@ extension DispatchMachine {
     var indexes: [Int]?
     /// Whether only what has not begun is taken back, to begin elsewhere.
     var handsBack = false
-    var triesLeft = DispatchLimits.cancelRetries
+    var tries = 0
   }
 
   mutating func cancelBatch(_ id: UUIDv7, into effects: inout [Effect]) {
@@ -61,13 +61,16 @@ extension DispatchMachine {
     guard var cancellation = cancellations.removeValue(forKey: number), let way = ways[cancellation.shard] else {
       return
     }
+    // Giving up would end non-repeatable tasks as unknown. They get enough tries for an outage to be noticed, and then
+    // its grace period.
+    let isAwaited = way.shard.entries.contains { !$0.isRepeatable }
     if isTaken {
       // The attempts then end on the exchange.
       cancellation.indexes = cancellation.indexes.map { Array($0.dropFirst(DispatchLimits.indicesCancelled)) }
       if cancellation.indexes?.isEmpty == false { askToCancel(cancellation, into: &effects) }
-    } else if cancellation.triesLeft > 0 || cancellation.indexes != nil {
+    } else if cancellation.tries < DispatchLimits.cancelRetries * (isAwaited ? 2 : 1) || cancellation.indexes != nil {
       // A node that has not come back yet is waited for by itself.
-      if !way.isUnseen { cancellation.triesLeft -= 1 }
+      if !way.isUnseen { cancellation.tries = isAwaited && way.outage.deadline != nil ? 0 : cancellation.tries + 1 }
       cancellations[number] = cancellation
       timers.set(now + DispatchLimits.cancelRetry, .cancel(number))
     } else {

@@ -3,6 +3,7 @@ import Clockwork
 /// Nodes that come, leave in good order, or are gone.
 extension DispatchMachine {
   mutating func see(_ report: NodeReport, at now: Instant, into effects: inout [Effect]) {
+    markReachable(report.name, into: &effects)
     if nodes[report.name] == nil {
       nodes[report.name] = KnownNode(report: report)
     } else {
@@ -10,6 +11,8 @@ extension DispatchMachine {
       nodes[report.name]?.leavesBy = nil
     }
     describe(report.name)
+    // A repetition of this report would not prove that the process is still alive.
+    nodes[report.name]?.report.process = nil
     attachUnseen(of: report.name, at: now, into: &effects)
     ask(report.name, at: now, into: &effects)
   }
@@ -32,6 +35,11 @@ extension DispatchMachine {
   mutating func forget(_ name: String, into effects: inout [Effect]) {
     takeover.forget(name)
     guard nodes.removeValue(forKey: name) != nil else { return }
+    withdrawUnsent(from: name, into: &effects)
+    tell(.nodeGone(name: name))
+  }
+
+  mutating func withdrawUnsent(from name: String, into effects: inout [Effect]) {
     let unsent = ways.filter { $0.value.shard.node == name && $0.value.isUnsent }
     for (id, way) in unsent.sorted(by: { $0.key.slot < $1.key.slot }) {
       ways[id] = nil
@@ -39,7 +47,6 @@ extension DispatchMachine {
       takeBack(way.shard, into: &effects)
       tell(.shardEnded(id, .refused(retryAfter: .zero)))
     }
-    tell(.nodeGone(name: name))
   }
 
   func hasShardOut(_ node: String) -> Bool { ways.values.contains { $0.shard.node == node && $0.isOut } }
@@ -58,10 +65,12 @@ extension DispatchMachine {
   }
 
   /// Tells the scheduler what to think of a node: while the exchange of a shard is broken it gets nothing new.
-  private mutating func describe(_ name: String) {
+  mutating func describe(_ name: String) {
     guard let node = nodes[name] else { return }
     var report = node.report
     if !node.detached.isEmpty, report.availability == .open { report.availability = .suspect }
+    // Batches must not count on it for their task types.
+    if node.isUnreachable { (report.availability, report.taskTypes) = (.suspect, []) }
     tell(.node(report))
   }
 }

@@ -160,6 +160,7 @@ extension DispatchMachine {
   ) {
     guard let shard = ways[id]?.shard else { return }
     let hasLeft = nodes[shard.node]?.leavesBy != nil
+    beginOutage(of: id, at: now)
     guard let pause = ways[id]?.outage.next(at: now, isRefused: isRefused, isLast: hasLeft) else {
       return end(id, hasLeft ? .left : isRefused ? .died : .broken, why, into: &effects)
     }
@@ -205,7 +206,8 @@ extension DispatchMachine {
     if end.tookNothing { takeBack(shard, into: &effects) }
     tell(.shardEnded(id, end))
     noteAttached(id, to: shard.node)
-    if nodes[shard.node]?.leavesBy != nil, !hasShardOut(shard.node) { endLeave(of: shard.node, into: &effects) }
+    let isDeparted = nodes[shard.node]?.leavesBy != nil || awaitsReturn(of: shard.node)
+    if isDeparted, !hasShardOut(shard.node) { endLeave(of: shard.node, into: &effects) }
   }
 
   /// Tasks that surely have not begun, though the intent to send them may be durable: a coordinator that is started

@@ -7,7 +7,7 @@ extension DispatchMachine {
   mutating func beginTakeover(at now: Instant, into effects: inout [Effect]) {
     guard takeover.count > 0 else { return }
     takeover.begin()
-    timers.set(now + DispatchLimits.attachDeadline, .forgetUnseen)
+    timers.set(now + grace, .forgetUnseen)
     if expectedNodes != nil { limitWaiting(at: now) }
     for node in nodes.keys.sorted() { ask(node, at: now, into: &effects) }
     giveOutIfReady(into: &effects)
@@ -42,7 +42,8 @@ extension DispatchMachine {
   mutating func askLater(
     _ node: String, _ inquiry: Int, _ why: String, at now: Instant, into effects: inout [Effect]
   ) {
-    guard takeover.isCurrent(inquiry, of: node), let pause = takeover.pauseBeforeAsking(node, at: now) else { return }
+    guard takeover.isCurrent(inquiry, of: node), let pause = takeover.pauseBeforeAsking(node, grace: grace, at: now)
+    else { return }
     effects.append(.tell(.notAsked(node, why: why)))
     timers.set(now + pause, .ask(node, inquiry: inquiry))
   }

@@ -3,8 +3,8 @@ package import Clockwork
 /// Decides what happens between a coordinator, its journal and its nodes, around the `Scheduler`, which decides what
 /// goes where. A machine: inputs in, effects out. The order of its effects is its promise:
 /// - What must not run twice goes out only when it is durable that it does; what surely came nowhere is taken back.
-/// - An exchange that breaks is taken up again for as long as its node keeps the shard. Until then the node gets
-///   nothing new, and nothing of the shard runs elsewhere.
+/// - An exchange that breaks is taken up again within the grace period. Until then the node gets nothing new, and
+///   nothing of the shard runs elsewhere, except its repeatable tasks once gossip declares the node dead.
 /// - Of what an earlier coordinator began, nothing is sent before the nodes have said what they hold of it.
 package struct DispatchMachine: Sendable {
   struct KnownNode: Sendable {
@@ -14,10 +14,13 @@ package struct DispatchMachine: Sendable {
     var detached: Set<ShardID> = []
     /// It has left the cluster, and has so long to end what it runs.
     var leavesBy: Instant?
+    /// Gossip has declared it dead, and shards wait for its return.
+    var isUnreachable = false
   }
 
   enum TimerKind: Sendable {
     case takeUp(ShardID)
+    case graceEnds(ShardID)
     case cancel(Int)
     case ask(String, inquiry: Int)
     case leave(String)
@@ -30,6 +33,9 @@ package struct DispatchMachine: Sendable {
   package internal(set) var scheduler: Scheduler
   var nodes: [String: KnownNode] = [:]
   var ways: [ShardID: ShardWay] = [:]
+  var abandoned = AbandonedShards()
+  /// How long non-repeatable tasks wait for an unreachable node.
+  package var grace = DispatchLimits.defaultGrace
   var cancellations: [Int: Cancellation] = [:]
   var lastCancellation = 0
   package internal(set) var takeover = Takeover()
@@ -66,6 +72,7 @@ package struct DispatchMachine: Sendable {
     case .giveOut: giveOut(into: &effects)
     case .node(let report): see(report, at: now, into: &effects)
     case .nodeLeft(let report): letLeave(report, at: now, into: &effects)
+    case .nodeUnreachable(let name): markUnreachable(name, at: now, into: &effects)
     case .nodeGone(let name): forget(name, into: &effects)
     case .kept(let node, let inquiry, let shards): take(shards, keptBy: node, inquiry, into: &effects)
     case .notAsked(let node, let inquiry, let why): askLater(node, inquiry, why, at: now, into: &effects)
@@ -166,6 +173,7 @@ package struct DispatchMachine: Sendable {
     while let timer = timers.next(at: now) {
       switch timer {
       case .takeUp(let shard): takeUp(shard, at: now, into: &effects)
+      case .graceEnds(let shard): endGrace(of: shard, at: now, into: &effects)
       case .cancel(let number): ask(number, into: &effects)
       case .ask(let node, let inquiry): askAgain(node, inquiry, into: &effects)
       case .leave(let name):

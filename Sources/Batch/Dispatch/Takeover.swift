@@ -155,8 +155,8 @@ package struct Takeover: Sendable {
   }
 
   /// The pause before a node that could not be asked is asked again; nil when it would have forgotten what it held.
-  mutating func pauseBeforeAsking(_ node: String, at now: Instant) -> Duration? {
-    inquiries[node]?.outage.next(at: now, isRefused: false, isLast: false)
+  mutating func pauseBeforeAsking(_ node: String, grace: Duration, at now: Instant) -> Duration? {
+    inquiries[node]?.outage.next(at: now, grace: grace, isRefused: false, isLast: false)
   }
 
   /// Whether all have answered who are there; nil stands for a cluster of which nothing is known.

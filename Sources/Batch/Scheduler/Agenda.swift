@@ -11,6 +11,7 @@ struct Agenda: Sendable {
     case resumed(BatchID)
     case reprioritized(BatchID)
     case limitsChanged(BatchID)
+    case hasLosses(BatchID)
     case hasSuspects(BatchID)
     /// The shard went to a node that does not acknowledge.
     case awaitsSilence(ShardID)

@@ -85,7 +85,8 @@ struct Ledger: Sendable {
 
   /// Follow it with `assign` calls and `commit`.
   mutating func openShard(of batch: BatchID, on node: NodeID) -> ShardID {
-    shards.insert(ShardState(batch: batch, node: node, hasGate: nodes[node].report.enforcesLimits, at: now))
+    let (hasGate, process) = (nodes[node].report.enforcesLimits, nodes[node].process)
+    return shards.insert(ShardState(batch: batch, node: node, hasGate: hasGate, process: process, at: now))
   }
 
   /// Moves the first tasks of a lane into a shard.

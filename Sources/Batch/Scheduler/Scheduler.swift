@@ -78,6 +78,7 @@ package struct Scheduler: Sendable {
     case .held(let shard, let tasks): applyStartReport(tasks, of: shard)
     case .attempts(let shard, let ends): settle(ends, of: shard)
     case .shardEnded(let shard, let end): close(shard, end)
+    case .shardStranded(let shard): if ledger.shards.contains(shard) { settlement.strand(shard, &ledger) }
     case .keyPaused(let key, let left): ledger.pause(key, until: ledger.now + left)
     case .keyPaced(let key, let left, let interval): ledger.restorePace(of: key, until: ledger.now + left, interval)
     case .full(let isFull):
@@ -120,6 +121,7 @@ package struct Scheduler: Sendable {
     for event in events {
       switch event {
       case .retired: break
+      case .hasLosses(let batch): quarantine.watchLosses(of: batch)
       case .hasSuspects(let batch): quarantine.add(batch)
       case .awaitsSilence(let shard): starts.awaitSilence(of: shard, ledger)
       case .keyPaused(let key, let node): recaller.keyPaused(key, by: node, &ledger)
@@ -165,6 +167,7 @@ package struct Scheduler: Sendable {
   // MARK: Nodes
 
   private mutating func update(_ report: NodeReport) {
+    if let process = report.process { quarantine.clear(report.name, ProcessTag(process: process), &ledger) }
     hedger.unblock(&ledger)
     if let node = ledger.nodes.id(of: report.name), !ledger.nodes.update(node, report) { return ledger.recheck(node) }
     if ledger.nodes.id(of: report.name) == nil { _ = ledger.nodes.add(report) }
@@ -177,7 +180,7 @@ package struct Scheduler: Sendable {
     ledger.nodes[node].crashes.exchangeBroke()
     for shard in ledger.shards.ids where ledger.shards[shard].node == node {
       ledger.effects.append(.dropShard(shard))
-      settlement.close(shard, .broken, &ledger)
+      settlement.close(shard, .died, &ledger)
     }
     ledger.nodes.remove(node)
     ledger.agenda.add(.nodesChanged(opened: false))

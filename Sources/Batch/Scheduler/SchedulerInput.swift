@@ -19,6 +19,9 @@ extension Scheduler {
     case held(ShardID, [HeldTask])
     case attempts(ShardID, [AttemptEnd])
     case shardEnded(ShardID, ShardEnd)
+    /// Gossip has declared the shard's node dead, but its process may live. Repeatable tasks are queued again; the
+    /// others wait for their results or for `shardEnded`.
+    case shardStranded(ShardID)
     case cancel(UUIDv7)
     /// Whether the batch is paused: nothing new of it is sent then.
     case pause(UUIDv7, Bool)
@@ -72,6 +75,9 @@ package struct NodeReport: Sendable, Equatable {
   package var tags: [String: String] = [:]
   /// Whether it has a gate and acknowledges shards. Nodes of older releases do neither.
   package var enforcesLimits = false
+  /// Differs for each start of the node. Set only in a report that the node has just sent, because it proves that this
+  /// process is alive.
+  package var process: UInt64?
 
   package init(
     name: String, availability: Availability = .open, capacity: Int, load: Int = 0,

@@ -7,6 +7,10 @@ struct ShardState: Sendable {
   let node: NodeID
   /// Whether the node enforces limits and acknowledges shards.
   let hasGate: Bool
+  /// The process that it was sent to, if that had reported itself.
+  let process: ProcessTag?
+  /// Whether gossip declared its node dead while it was there.
+  private(set) var isStranded = false
   /// When it was transmitted, or adopted from an earlier coordinator.
   private(set) var sentAt: Instant
   /// When an earlier coordinator sent it; nil for our own.
@@ -23,8 +27,8 @@ struct ShardState: Sendable {
   /// Tasks that the node was asked to hand back, until it does or reports them as started.
   private var recalled: Set<Int> = []
 
-  init(batch: BatchID, node: NodeID, hasGate: Bool, at now: Instant) {
-    (self.batch, self.node, self.hasGate, sentAt) = (batch, node, hasGate, now)
+  init(batch: BatchID, node: NodeID, hasGate: Bool, process: ProcessTag? = nil, at now: Instant) {
+    (self.batch, self.node, self.hasGate, self.process, sentAt) = (batch, node, hasGate, process, now)
   }
 
   var isAcknowledged: Bool { windowUse == nil }
@@ -39,6 +43,8 @@ struct ShardState: Sendable {
 
   /// The time for reading its tasks and committing their intent says nothing about the node.
   mutating func transmitted(at now: Instant) { (sentAt, isTransmitted) = (now, true) }
+
+  mutating func strand() { isStranded = true }
 
   mutating func acknowledge() { windowUse = nil }
 

@@ -5,7 +5,7 @@ import Loop
 import Net
 
 /// Tells nodes which shards' results are durable here, so that they need not keep them: with the next shard that a node
-/// gets, or by themselves where none comes soon. One that gets lost costs a node memory for a minute, and nothing else.
+/// gets, or by themselves where none comes soon. One that gets lost costs a node memory for an hour, and nothing else.
 ///
 /// Guarded by: the loop's thread.
 final class Acknowledgements: @unchecked Sendable {

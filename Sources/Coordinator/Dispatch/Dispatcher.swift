@@ -85,6 +85,9 @@ final class Dispatcher: @unchecked Sendable {
   /// The journal got into trouble, or out of it.
   func journalChanged() { checkRoom() }
 
+  /// Call it before `begin`.
+  func setGrace(_ grace: Duration) { machine.grace = grace }
+
   /// Says who sends the shards, once the cluster is joined.
   func begin(as name: String, epoch: Int) {
     sender = ShardSender(name: name, epoch: epoch)
@@ -108,7 +111,7 @@ final class Dispatcher: @unchecked Sendable {
   }
 
   func nodeSeen(_ report: NodeReport, at authority: Authority) {
-    if authorities[report.name] == nil { mark(.nodeJoined, report.name) }
+    if authorities[report.name] == nil || machine.awaitsReturn(of: report.name) { mark(.nodeJoined, report.name) }
     authorities[report.name] = authority
     feed(.node(report))
   }
@@ -121,8 +124,17 @@ final class Dispatcher: @unchecked Sendable {
 
   private func mark(_ kind: Mark.Kind, _ node: String) { marks.add(Mark(at: loop.now, kind: kind, node: node)) }
 
+  /// Gossip has declared it dead. Its address is kept until the machine stops waiting for it.
+  func nodeUnreachable(_ name: String) {
+    mark(.nodeDied, name)
+    leases.nodeGone(name)
+    feed(.nodeUnreachable(name))
+    guard machine.awaitsReturn(of: name) else { return }
+    log.warning("node_awaited", ["node": name, "effect": "its non-repeatable tasks wait for it until --grace ends"])
+  }
+
   func nodeGone(_ name: String) {
-    if authorities[name] != nil { mark(.nodeDied, name) }
+    if authorities[name] != nil, !machine.awaitsReturn(of: name) { mark(.nodeDied, name) }
     forget(name)
     feed(.nodeGone(name))
   }

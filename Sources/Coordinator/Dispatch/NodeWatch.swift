@@ -29,10 +29,13 @@ final class NodeWatch: @unchecked Sendable {
 
   private func take(_ load: MemberLoad, of member: ClusterMember) {
     guard let authority = member.meta.http else { return }
-    if let node = known[member.name], node.authority != authority { dispatcher.nodeGone(member.name) }
-    let report = dispatcher.report(
+    let awaited = dispatcher.machine.awaitsReturn(of: member.name) ? dispatcher.authorities[member.name] : nil
+    if let former = known[member.name]?.authority ?? awaited, former != authority { dispatcher.nodeGone(member.name) }
+    var report = dispatcher.report(
       of: member.name, at: authority, load, Self.availability(of: member, load), tags: member.meta.tags)
     known[member.name] = Known(report: report, authority: authority)
+    // Older releases name their process only in gossip, which lags a restart by a moment.
+    report.process = (load.process ?? member.meta.started.map { Int($0) }).map { UInt64(truncatingIfNeeded: $0) }
     dispatcher.nodeSeen(report, at: authority)
   }
 
@@ -51,7 +54,7 @@ final class NodeWatch: @unchecked Sendable {
       dispatcher.nodeLeft(node.report, at: node.authority)
     case .died, .forgotten:
       known[member.name] = nil
-      dispatcher.nodeGone(member.name)
+      dispatcher.nodeUnreachable(member.name)
     case .suspected: set(.suspect, of: member.name)
     case .joined, .updated, .refuted:
       if member.meta.http != node.authority {

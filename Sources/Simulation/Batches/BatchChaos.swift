@@ -75,7 +75,8 @@ private struct BatchChaos {
     let after = time + lasts
     switch Int.random(in: 0..<13, using: &generator) {
     case 0: add("crash \(node)", then: "restart \(node)", at: after)
-    case 1: add("partition \(node)", then: "heal \(node)", at: after)
+    // Some end just within the grace period, and some after it.
+    case 1: add("partition \(node)", then: "heal \(node)", at: time + lasts * [1, 2.6, 4][node % 3])
     case 2: add("slow \(node)", then: "fast \(node)", at: after)
     case 3: add("refuse \(node)", then: "accept \(node)", at: after)
     case 4: add("suspect \(node)", at: time)

@@ -30,7 +30,12 @@ extension BatchWorld {
     var effects: [DispatchMachine.Effect] = []
     coordinator?.machine.handle(input, at: time, into: &effects)
     checkers.idleness.took(input, effects, at: now)
-    for effect in effects { perform(effect) }
+    for effect in effects {
+      if case .ended(let ends) = effect, let number = ends.first.flatMap({ coordinator?.batches[$0.batch]?.number }) {
+        for end in ends { checkers.grace.ended(end, of: batches[number], at: now) }
+      }
+      perform(effect)
+    }
     if let coordinator { checkers.sums.check(coordinator, at: now) }
   }
 
@@ -106,7 +111,10 @@ extension BatchWorld {
       return
     }
     trace.line(now, "a shard with \(shard.node) is over: \(end)")
-    if end == .garbled, let batch = numbers[shard.batch] { checkers.attempts.garbled(shard, of: batch) }
+    if end == .garbled, let batch = numbers[shard.batch] {
+      checkers.attempts.garbled(shard, of: batch)
+      checkers.grace.forget(shard, of: batch)
+    }
     if end.tookNothing { coordinator?.shards[shard.id] = nil } else { excuse(shard.id) }
   }
 
@@ -124,6 +132,7 @@ extension BatchWorld {
       now, "shard of batch \(number) to \(shard.node): \(shard.entries.map { "\($0.index)" }.joined(separator: " "))")
     checkers.idleness.sent("a shard goes out", at: now)
     checkers.pauses.sent(number, at: now)
+    checkers.grace.forget(shard, of: number)
     let wireID = UUIDv7(at: wallClock, using: &generator)
     if let coordinator {
       if coordinator.released.contains(shard.node) {

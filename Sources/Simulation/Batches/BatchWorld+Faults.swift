@@ -4,6 +4,7 @@ import Messages
 
 extension BatchWorld {
   mutating func perform(_ action: BatchScenario.Action) {
+    defer { observeOutages() }
     switch action {
     case .chance(.lost, let share): membership.network.loss = share
     case .chance(.released, let share):
@@ -47,6 +48,15 @@ extension BatchWorld {
     }
   }
 
+  private mutating func observeOutages() {
+    for seat in seats.indices {
+      for node in workers.indices {
+        let (isUp, isCut) = (seats[seat].coordinator != nil, workers[node].isCut)
+        checkers.grace.observe(seat: seat, isUp: isUp, node: node, isCut: isCut, at: now)
+      }
+    }
+  }
+
   private mutating func submit(_ batch: VirtualBatch) {
     let number = batch.number
     batches.append(batch)
@@ -79,6 +89,7 @@ extension BatchWorld {
   mutating func die(_ node: Int) {
     for run in workers[node].sortedRuns { noteEnd(of: run) }
     workers[node].die()
+    checkers.grace.processEnded(on: node)
   }
 
   private mutating func restart(_ node: Int) {
@@ -173,6 +184,7 @@ extension BatchWorld {
       batches[batch].pauseWanted = false
       heap.plan(.pause(batch), at: now)
     }
+    observeOutages()
     heap.plan(.calm, at: now + LivenessChecker.patience)
     watchTheEnd()
   }

@@ -22,7 +22,7 @@ extension BatchWorld {
       coordinator?.polled.remove(node)
       coordinator?.known[node] = nil
       withBroker { broker, _ in broker.nodeGone(node) }
-      feed(.nodeGone(workers[node].name))
+      feed(fault == .trustsGossip ? .nodeGone(workers[node].name) : .nodeUnreachable(workers[node].name))
     case .left:
       coordinator?.polled.remove(node)
       withBroker { broker, _ in broker.nodeGone(node) }
@@ -63,6 +63,7 @@ extension BatchWorld {
     report.enforcesLimits = enforcesLimits
     if coordinator?.suspects.contains(node) == true { report.availability = .suspect }
     coordinator?.known[node] = VirtualCoordinator.Known(report: report)
+    coordinator?.known[node]?.report.process = nil
     feed(.node(report))
     lookForHunger()
   }

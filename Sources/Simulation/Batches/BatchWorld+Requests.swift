@@ -7,8 +7,6 @@ extension BatchWorld {
   /// A node says something once a second; after so long a silence a request is broken off.
   static let silenceAllowed = Duration.seconds(15)
   private static let connectTimeout = Duration.seconds(10)
-  /// A node keeps a shard that nobody reads for so long.
-  private static let keeping = Duration.seconds(60)
 
   mutating func request(_ kind: VirtualRequest.Kind, for shard: Shard, _ wireID: UUIDv7) {
     guard let life = coordinator?.life, let node = workers.firstIndex(where: { $0.name == shard.node }) else { return }
@@ -94,6 +92,7 @@ extension BatchWorld {
     workers[node].shelf[id]?.take(up: request)
     workers[node].shelf[id]?.setReader(request.isOpen ? number : nil)
     say(.taken(after: count), on: number)
+    say(.alive, on: number)
     for end in kept.told[count...] { say(.results([end]), on: number) }
     if kept.open.isEmpty { say(.over(.whole), on: number) }
     withStartReporter(of: id, on: node) { $0.begin(at: $1) }
@@ -128,18 +127,6 @@ extension BatchWorld {
     requests[number]?.latestArrival = time
     requests[number]?.words.append(news)
     heap.plan(.heard(number, word: request.words.count), at: time)
-  }
-
-  mutating func planLettingGo(of shard: UUIDv7, on node: Int) {
-    guard let round = workers[node].shelf[shard]?.round else { return }
-    heap.plan(.letsGo(node, life: workers[node].life, shard, round: round), at: now + Self.keeping)
-  }
-
-  /// - Parameter isDone: its coordinator has said that it needs nothing of it any more.
-  mutating func letGo(_ shard: UUIDv7, on node: Int, isDone: Bool) {
-    guard let kept = workers[node].shelf.removeValue(forKey: shard) else { return }
-    if !isDone { workers[node].knowsSince = max(workers[node].knowsSince, kept.takenAt) }
-    cancelRuns(on: node) { $0.shard == shard }
   }
 
   // MARK: At the coordinator
@@ -225,6 +212,7 @@ extension BatchWorld {
         heap.plan(.heard(number, word: word), at: time)
       }
       requests[number]?.latestArrival = max(request.latestArrival, time)
+      if workers[node].shelf[request.wireID]?.reader == number { say(.alive, on: number) }
     }
   }
 

@@ -202,7 +202,7 @@ struct BatchWorld {
     case .forgets(let node, let life, let shard): if workers[node].life == life { letGo(shard, on: node, isDone: true) }
     case .letsGo(let node, let life, let shard, let round):
       guard workers[node].life == life, workers[node].shelf[shard]?.isForsaken(since: round) == true else { return }
-      letGo(shard, on: node, isDone: false)
+      expire(shard, on: node)
     case .handsBack(let node, let shard): handBack(on: node) { $0.shard == shard }
     case .loop(let node, let life, let event): if workers[node].life == life { happen(event, on: node) }
     case .poll(let node, let life): if isLife(life) { poll(node) }

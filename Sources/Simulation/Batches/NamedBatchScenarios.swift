@@ -38,6 +38,13 @@ extension BatchScenario {
         + "at 30s submit 40\nat 31s heal b\nuntil 40s"
     ),
     (
+      "outages",
+      submissions + "at 0s slow 0\nat 0.6s partition 0\nat 0.6s partition a\nat 12s heal a\nat 50s heal 0\n"
+        + "at 70s submit 60\nat 70s fetch 60 5/s,3\nat 70.5s partition 0\nat 100s heal 0\nat 120s submit 60\n"
+        + "at 120.5s partition 0\nat 200s heal 0\nuntil 201s"
+    ),
+    ("reboot", submissions + "at 0s slow 0\nat 1.2s power\nat 600s start\nuntil 601s"),
+    (
       "full-disk",
       submissions + "at 0.6s full\nat 4s room\nat 4.5s submit 60\nat 4.6s full\nat 5s power\nat 6s start\n"
         + "at 7s room\nuntil 9s"

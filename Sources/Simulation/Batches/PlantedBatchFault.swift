@@ -20,6 +20,10 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   case takesSides
   /// The machine hears of broken exchanges where a node's process is gone.
   case forgivesDeaths
+  /// The coordinator takes a node that gossip declares dead for a process that has ended.
+  case trustsGossip
+  /// A node forgets results at the end of the grace period.
+  case forgetsResults
   /// A node that drains says of what it has not begun that it may have acted.
   case drainsInDoubt
   /// The scheduler hears of no tags that tasks want.

@@ -13,8 +13,10 @@ struct FailureTableTests {
   ]
 
   /// Brings up a cluster in which every node runs some of 30 requests that the ledger does not answer yet.
-  private func busy(_ body: @escaping @Sendable (Lab, String) async throws -> Void) async throws {
-    try await Lab.run(nodes: Self.threeNodes) { lab in
+  private func busy(
+    grace: [String: Int] = [:], _ body: @escaping @Sendable (Lab, String) async throws -> Void
+  ) async throws {
+    try await Lab.run(nodes: Self.threeNodes, grace: grace) { lab in
       lab.ledger.hold()
       let path = try await lab.submit(lab.requests(0..<30))
       try await lab.wait("30 requests") { lab.ledger.total == 30 }
@@ -40,9 +42,34 @@ struct FailureTableTests {
     }
   }
 
-  @Test("what a dead node held runs elsewhere at once or ends unknown, and what it says later is not heard")
-  func dead() async throws {
+  @Test("a node that is declared dead and returns within the grace period delivers its non-repeatable tasks' results")
+  func returns() async throws {
     try await busy { lab, path in
+      let lost = lab.asked(0..<30, by: "n3")
+      try lab.network.cut("n3")
+      try await lab.wait("repeatable tasks run elsewhere") {
+        lost.allSatisfy { $0 % 2 == 1 || lab.ledger.counts[$0] == 2 }
+      }
+      lab.ledger.release()
+      try lab.network.mend("n3")
+      let results = try await lab.end(of: path)
+      #expect(results.isWhole(30) && results.areOK)
+      for index in lost where index % 2 == 1 { #expect(results.node(index) == "n3" && lab.ledger.counts[index] == 1) }
+    }
+  }
+
+  @Test("a node notices a silent coordinator, and cancels its tasks after the grace period")
+  func silentCoordinator() async throws {
+    try await busy(grace: ["n3": 1]) { lab, _ in
+      try lab.network.cut("c")
+      try await lab.wait("the node cancels") { await lab.json("/status", at: "n3")?["running"]?.int == 0 }
+      #expect(await lab.json("/status", at: "n1")?["running"]?.int ?? 0 > 0)
+    }
+  }
+
+  @Test("what a dead node held runs elsewhere at once, or ends unknown after the grace period, for good")
+  func dead() async throws {
+    try await busy(grace: ["c": 1]) { lab, path in
       let lost = lab.asked(0..<30, by: "n3")
       let (repeatable, others) = (lost.filter { $0 % 2 == 0 }, lost.filter { $0 % 2 == 1 })
       try lab.network.cut("n3")
@@ -116,7 +143,7 @@ struct FailureTableTests {
   @Test("each side of a partition goes on with what it sees, and when it heals the views merge by themselves")
   func partition() async throws {
     let nodes = Dictionary(uniqueKeysWithValues: ["n1", "n2", "n3", "n4"].map { ($0, ["--capacity", "40"]) })
-    try await Lab.run(coordinators: ["c", "d"], nodes: nodes) { lab in
+    try await Lab.run(coordinators: ["c", "d"], nodes: nodes, grace: ["c": 1, "d": 1]) { lab in
       let sides = [("c", ["n1", "n2"], 0..<40), ("d", ["n3", "n4"], 100..<140)]
       lab.ledger.hold()
       var paths: [String] = []
@@ -158,7 +185,7 @@ struct FailureTableTests {
 
   @Test("a node that is heard and hears nobody is given up, and its word against the others kills none of them")
   func deaf() async throws {
-    try await busy { lab, path in
+    try await busy(grace: ["c": 1]) { lab, path in
       let lost = lab.asked(0..<30, by: "n3")
       try lab.network.deafen("n3")
       for member in ["c", "n1", "n2"] { try await lab.wait(at: member, for: ["n3": "dead"]) }

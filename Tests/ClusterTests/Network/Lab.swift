@@ -15,6 +15,7 @@ final class Lab: @unchecked Sendable {
   private let client: HTTPClient
   private let coordinators: [String]
   private let nodes: [String: [String]]
+  private var grace: [String: Int] = [:]
   private var programs: [String: Program] = [:]
 
   /// Brings one up in which each member sees all, hands it to `body`, and ends it whatever happens.
@@ -22,8 +23,9 @@ final class Lab: @unchecked Sendable {
   /// - Parameters:
   ///   - nodes: their own flags, by name.
   ///   - others: machines with no member.
+  ///   - grace: in seconds, for the members that `--grace` is to be set for.
   static func run(
-    coordinators: [String] = ["c"], nodes: [String: [String]], others: [String] = [],
+    coordinators: [String] = ["c"], nodes: [String: [String]], others: [String] = [], grace: [String: Int] = [:],
     _ body: @escaping @Sendable (Lab) async throws -> Void
   ) async throws {
     try await Network.run(coordinators + nodes.keys.sorted() + others) { network in
@@ -32,6 +34,7 @@ final class Lab: @unchecked Sendable {
         try FileManager.default.createDirectory(at: folder, withIntermediateDirectories: true)
         defer { try? FileManager.default.removeItem(at: folder) }
         let lab = Lab(network, ledger, folder, coordinators, nodes)
+        lab.grace = grace
         defer { lab.client.close() }
         do {
           for name in lab.members { try await lab.start(name) }
@@ -70,7 +73,7 @@ final class Lab: @unchecked Sendable {
     let program = try Program(
       [nodes[name] == nil ? "coordinator" : "node", "--name", name, "--profile", "local"]
         + ["--http", "0.0.0.0:55555", "--gossip", "0.0.0.0:7946", "--advertise", host.address]
-        + join + (nodes[name] ?? []),
+        + join + (nodes[name] ?? []) + (grace[name].map { ["--grace", "\($0)"] } ?? []),
       on: host, environment: nodes[name] == nil ? ["IGNAREO_DATA": path("data-\(name)")] : [:])
     programs[name] = program
     _ = try await program.firstLine()

@@ -8,7 +8,8 @@ struct NodeLoss: Sendable {
   let at: Instant
 }
 
-/// A node that went down with tasks of a batch, as the journal stores it.
+/// A node that went down with tasks of a batch, as the journal stores it. A report without tasks is a retraction: the
+/// process of that life is alive, so the earlier reports about it do not count.
 package struct NodeLossReport: Sendable {
   package let batch: UUIDv7
   package let node: String
@@ -27,26 +28,42 @@ package struct NodeLossReport: Sendable {
 
 /// The tasks of a batch whose node went down while it had them.
 struct LossHistory: Sendable {
-  /// One task's: 32 bytes.
+  /// One task's.
   struct Record: Sendable {
-    /// Offsets in `losses`, the latest last. Only the last three are kept.
-    private(set) var latest: (UInt32?, UInt32?, UInt32?) = (nil, nil, nil)
-    private(set) var count: UInt32 = 0
+    /// Offsets in `losses`, the latest last.
+    private(set) var offsets: [UInt32] = []
     /// How many suspects may be on trial together when it is one of them.
     var company = UInt32.max
     /// Whether a node went down while it was alone on trial there.
     var wasTriedAlone = false
 
+    var count: UInt32 { UInt32(offsets.count) }
+
     /// False for a loss that is counted already.
     mutating func add(_ loss: UInt32) -> Bool {
-      guard latest.2 != loss, latest.1 != loss, latest.0 != loss else { return false }
-      latest = (latest.1, latest.2, loss)
-      count += 1
+      guard !offsets.contains(loss) else { return false }
+      offsets.append(loss)
+      return true
+    }
+
+    /// False if it has none of these losses.
+    mutating func remove(_ retracted: [UInt32]) -> Bool {
+      guard let last = offsets.last, offsets.contains(where: retracted.contains) else { return false }
+      offsets.removeAll(where: retracted.contains)
+      // A trial that ended with a retracted loss has shown nothing.
+      if retracted.contains(last) { (company, wasTriedAlone) = (.max, false) }
       return true
     }
   }
 
+  private struct Process: Hashable, Sendable {
+    let node: String
+    let tag: ProcessTag
+  }
+
   private var losses: [NodeLoss] = []
+  /// The offsets in `losses` that have not been retracted.
+  private var standing: [Process: [UInt32]] = [:]
   private var records: [UInt32: Record] = [:]
   /// Suspects that wait to be tried.
   private(set) var waiting = Fifo<UInt32>()
@@ -63,18 +80,32 @@ struct LossHistory: Sendable {
   ///
   /// - Parameter trialSize: how many suspects were on trial there, this one included; nil if it was not on trial.
   mutating func record(_ index: Int, _ loss: NodeLoss, trialSize: Int?) {
-    var offset = losses.count - 1
-    while offset >= 0, losses[offset].node != loss.node || losses[offset].life != loss.life { offset -= 1 }
-    if offset < 0 {
-      offset = losses.count
+    let process = Process(node: loss.node, tag: ProcessTag(life: loss.life))
+    let offset = standing[process]?.last { losses[Int($0)].life == loss.life } ?? UInt32(losses.count)
+    if offset == losses.count {
       losses.append(loss)
+      standing[process, default: []].append(offset)
     }
     var record = self[index] ?? Record()
-    if record.add(UInt32(offset)), let trialSize {
+    if record.add(offset), let trialSize {
       record.company = UInt32(max(1, trialSize / SchedulerLimits.suspectsTriedAlone))
       record.wasTriedAlone = record.wasTriedAlone || trialSize == 1
     }
     records[UInt32(index)] = record
+  }
+
+  /// The process is alive, so it did not go down with any task. The queue of suspects is the caller's to update.
+  ///
+  /// - Returns: the tasks that have fewer losses now, in ascending order.
+  mutating func retract(_ node: String, _ tag: ProcessTag) -> [Int] {
+    guard let offsets = standing.removeValue(forKey: Process(node: node, tag: tag)) else { return [] }
+    var affected: [Int] = []
+    for (index, var record) in records {
+      guard record.remove(offsets) else { continue }
+      records[index] = record.count == 0 ? nil : record
+      affected.append(Int(index))
+    }
+    return affected.sorted()
   }
 
   mutating func forget(_ index: Int) { records[UInt32(index)] = nil }
@@ -98,13 +129,24 @@ struct LossHistory: Sendable {
 
   mutating func clearQueue() { waiting = Fifo() }
 
-  /// Suspects have ended while they waited.
-  mutating func dequeue(_ ended: Set<UInt32>) { waiting.removeAll { ended.contains($0) } }
+  /// Suspects have ended, or were cleared, while they waited.
+  ///
+  /// - Returns: those of them that were in the queue.
+  @discardableResult
+  mutating func dequeue(_ indexes: Set<UInt32>) -> Set<UInt32> {
+    var found: Set<UInt32> = []
+    waiting.removeAll { index in
+      if indexes.contains(index) { found.insert(index) }
+      return indexes.contains(index)
+    }
+    if waiting.isEmpty { trialSize = 1 }
+    return found
+  }
 
   /// The nodes that went down with a task, and when, as a sentence's end.
   func evidence(against index: Int, at now: Instant) -> String {
     guard let record = self[index] else { return "" }
-    return [record.latest.0, record.latest.1, record.latest.2].compactMap { $0 }.map { offset in
+    return record.offsets.suffix(3).map { offset in
       let loss = losses[Int(offset)]
       return "\(loss.node) (\(TaskResult.rounded((now - loss.at).inSeconds)) s ago)"
     }.joined(separator: ", ")

@@ -9,6 +9,7 @@ import Messages
 ///   has one **trial** at a time, a shard of suspects only: one while a batch has up to 64 waiting, else a 64th.
 /// - A suspect whose trial ends gets its result like any task. One that was alone on trial at its third or a later loss
 ///   ends with `rejected` and the evidence. If other tasks with losses were on that node, that has to happen twice.
+/// - A node that reports as the same process after a loss was only unreachable, so the loss is **retracted**.
 ///
 /// So a guilty task takes three nodes down among up to 64 suspects, and one more for every further factor of 64. A
 /// bystander is rejected only if a third node fails by itself while it is alone on trial there.
@@ -16,11 +17,44 @@ struct Quarantine: Sendable {
   /// Batches with suspects that wait for a trial.
   private var batches: [BatchID] = []
 
+  /// Batches with losses that may be retracted.
+  private var affected: [BatchID] = []
+
   mutating func add(_ batch: BatchID) { if !batches.contains(batch) { batches.append(batch) } }
+
+  mutating func watchLosses(of batch: BatchID) { if !affected.contains(batch) { affected.append(batch) } }
+
+  /// Retracts the losses of a process that has just reported.
+  mutating func clear(_ node: String, _ process: ProcessTag, _ ledger: inout Ledger) {
+    affected.removeAll { !ledger.batches.isActive($0) || ledger.batches[$0].losses.isEmpty }
+    for batch in affected {
+      let tasks = ledger.batches[batch].retractLosses(of: node, process)
+      guard !tasks.isEmpty else { continue }
+      for index in tasks {
+        let task = ledger.batches[batch].tasks[index]
+        guard task.state == .running, !task.hasLosses else { continue }
+        ledger.nodes[ledger.shards[ledger.shard(of: task)].node].crashes.mark(-1)
+      }
+      let cleared = Set(tasks.filter { !ledger.batches[batch].isSuspect($0) }.map { UInt32($0) })
+      let released = ledger.batches[batch].losses.dequeue(cleared)
+      for index in released.sorted(by: >) { ledger.enqueue(Int(index), in: batch, atFront: true) }
+      let retraction = NodeLossReport(
+        batch: ledger.batches[batch].id, node: node, life: process.life(counted: 0), at: ledger.now, trialSize: 0,
+        indexes: [])
+      ledger.effects.append(.nodeLost(retraction))
+    }
+  }
+
+  /// Whether the loss of this shard could get its task rejected.
+  static func isDecisive(_ shard: ShardID, _ ledger: borrowing Ledger) -> Bool {
+    ledger.shards.contains(shard) && ledger.shards[shard].remaining == 1
+      && ledger.nodes[ledger.shards[shard].node].crashes.trial == shard
+  }
 
   /// Applies the losses that earlier coordinators recorded.
   static func restore(_ reports: [NodeLossReport], in batch: inout BatchState) {
     for report in reports {
+      if report.indexes.isEmpty { _ = batch.retractLosses(of: report.node, ProcessTag(life: report.life)) }
       let loss = NodeLoss(node: report.node, life: report.life, at: report.at)
       for index in report.indexes.map(Int.init) where batch.tasks.indices.contains(index) {
         guard batch.tasks[index].isRepeatable, !batch.tasks[index].state.hasEnded else { continue }
@@ -82,16 +116,20 @@ struct Crash {
   private let loss: NodeLoss
   /// Nil unless the shard was a trial.
   private let trialSize: Int?
-  /// Whether no other task with losses was on the node.
-  private let isAlone: Bool
+  /// False if another task with losses was on the node, or if the coordinator itself may be the one that is cut off.
+  private let isConclusive: Bool
   private var tasks: [UInt32] = []
 
-  init(of shard: ShardID, _ ledger: borrowing Ledger) {
+  /// - Parameter isConfirmed: whether the node's process is known to be gone.
+  init(of shard: ShardID, isConfirmed: Bool, _ ledger: borrowing Ledger) {
     let node = ledger.shards[shard].node
     let crashes = ledger.nodes[node].crashes
-    (self.shard, loss) = (shard, NodeLoss(node: ledger.nodes[node].name, life: crashes.life, at: ledger.now))
+    let life = ledger.shards[shard].process?.life(counted: crashes.life) ?? crashes.life
+    (self.shard, loss) = (shard, NodeLoss(node: ledger.nodes[node].name, life: life, at: ledger.now))
     trialSize = crashes.trial == shard ? ledger.shards[shard].remaining : nil
-    isAlone = crashes.markedAtCrash <= 1
+    var isNodesFault = isConfirmed || !ledger.shards[shard].isStranded
+    for other in ledger.nodes.ids where ledger.nodes[other].report.availability == .open { isNodesFault = true }
+    isConclusive = crashes.markedAtCrash <= 1 && isNodesFault
   }
 
   /// Records the loss of a task that was released from the shard.
@@ -108,7 +146,7 @@ struct Crash {
     if task.shardSlot != shard.slot, !task.hasLosses {
       ledger.nodes[ledger.shards[ledger.shard(of: task)].node].crashes.mark(1)
     }
-    guard trialSize == 1, isAlone || wasTriedAlone, let record = ledger.batches[batch].losses[index],
+    guard trialSize == 1, isConclusive || wasTriedAlone, let record = ledger.batches[batch].losses[index],
       record.count >= SchedulerLimits.lossesOfConvict
     else { return false }
     let evidence = ledger.batches[batch].losses.evidence(against: index, at: ledger.now)
@@ -128,5 +166,6 @@ struct Crash {
       batch: ledger.batches[ledger.shards[shard].batch].id, node: loss.node, life: loss.life, at: loss.at,
       trialSize: trialSize ?? 0, indexes: tasks)
     ledger.effects.append(.nodeLost(report))
+    ledger.agenda.add(.hasLosses(ledger.shards[shard].batch))
   }
 }

@@ -12,7 +12,8 @@ struct Settlement: Sendable {
       switch self {
       case .connection: "the connection to node \(node) was lost"
       case .nodeLeft: "node \(node) left the cluster"
-      case .cancelledByNode: "node \(node) cancelled it by itself, as one that goes down does,"
+      case .cancelledByNode:
+        "node \(node) cancelled it by itself, on shutdown or after --grace without its coordinator,"
       }
     }
   }
@@ -282,9 +283,30 @@ struct Settlement: Sendable {
   /// Forgets a shard. Its tasks without an end are lost, or never started.
   mutating func close(_ shard: ShardID, _ end: ShardEnd, _ ledger: inout Ledger) {
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
-    var crash = end == .broken || end == .died ? Crash(of: shard, ledger) : nil
+    if ledger.shards[shard].remaining > 0 { release(ledger.outstanding(in: shard), from: shard, end, &ledger) }
+    ledger.nodes[node].shardClosed()
+    ledger.shards.remove(shard)
+    ledger.endIfDone(batch)
+  }
+
+  /// Gives up the repeatable tasks of a shard whose node may return, and has the node cancel them if it does. A trial
+  /// that could get its task rejected waits, as non-repeatable tasks do.
+  mutating func strand(_ shard: ShardID, _ ledger: inout Ledger) {
+    ledger.shards[shard].strand()
+    ledger.nodes[ledger.shards[shard].node].crashes.exchangeBroke()
+    guard ledger.shards[shard].remaining > 0, !Quarantine.isDecisive(shard, ledger) else { return }
+    let batch = ledger.shards[shard].batch
+    let repeatable = ledger.outstanding(in: shard).filter { ledger.batches[batch].tasks[$0].isRepeatable }
+    release(repeatable, from: shard, .broken, &ledger)
+    for index in repeatable { ledger.agenda.cancel(index, in: shard) }
+    ledger.endIfDone(batch)
+  }
+
+  private mutating func release(_ tasks: [Int], from shard: ShardID, _ end: ShardEnd, _ ledger: inout Ledger) {
+    let batch = ledger.shards[shard].batch
+    var crash = end == .broken || end == .died ? Crash(of: shard, isConfirmed: end == .died, ledger) : nil
     // Backwards, so that the tasks keep their order at the front of their lanes.
-    for index in ledger.shards[shard].remaining > 0 ? ledger.outstanding(in: shard).reversed() : [] {
+    for index in tasks.reversed() {
       ledger.release(index, from: shard)
       let isHedged = ledger.batches[batch].tasks[index].isHedged
       if isHedged { loseCopy(index, of: shard, end, &ledger) }
@@ -297,9 +319,6 @@ struct Settlement: Sendable {
       }
     }
     crash?.report(&ledger)
-    ledger.nodes[node].shardClosed()
-    ledger.shards.remove(shard)
-    ledger.endIfDone(batch)
   }
 
   /// An attempt without an end, or with one that does not count.

@@ -15,6 +15,7 @@ enum BatchControl {
     for pace in paces { ledger.restorePace(of: pace.key, until: addedAt + .milliseconds(pace.due), pace.interval) }
     for shard in adopted { adopt(shard, of: batch, &ledger) }
     ledger.batches[batch].activate()
+    if !ledger.batches[batch].losses.isEmpty { ledger.agenda.add(.hasLosses(batch)) }
     if !ledger.batches[batch].losses.waiting.isEmpty { ledger.agenda.add(.hasSuspects(batch)) }
     for lane in ledger.batches[batch].lanes.indices {
       let ref = LaneRef(batch: batch, lane: LaneID(lane))

@@ -240,6 +240,13 @@ struct BatchState: Sendable {
     losses.record(index, loss, trialSize: trialSize)
   }
 
+  /// - Returns: the tasks that had a loss with this process, in ascending order.
+  mutating func retractLosses(of node: String, _ process: ProcessTag) -> [Int] {
+    let affected = losses.retract(node, process)
+    for index in affected where losses[index] == nil { tasks[index].hasLosses = false }
+    return affected
+  }
+
   mutating func addCopy(of index: Int, in shard: ShardID) {
     (tasks[index].isHedged, tasks[index].wasCopied) = (true, true)
     stragglers.addCopy(of: index, in: shard)

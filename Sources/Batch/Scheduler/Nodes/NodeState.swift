@@ -13,6 +13,8 @@ struct NodeState: Sendable {
   /// Ranks the node in rendezvous hashing; the same in every process.
   let seed: UInt64
   private(set) var report: NodeReport
+  /// The process that has reported itself last.
+  private(set) var process: ProcessTag?
   /// Types that it rejected although it had reported them. Its next report restores them.
   private(set) var withdrawnTypes: Set<String> = []
   private var workers: [Worker] = []
@@ -38,6 +40,7 @@ struct NodeState: Sendable {
 
   init(_ report: NodeReport, life: UInt64) {
     (name, seed, self.report, crashes) = (report.name, TaskKey(report.name.utf8).hash, report, CrashHistory(life: life))
+    process = report.process.map(ProcessTag.init(process:))
     updateWorkers()
   }
 
@@ -89,6 +92,7 @@ struct NodeState: Sendable {
   mutating func update(_ new: NodeReport) {
     let hasOtherWorkers = new.workerSlots != report.workerSlots
     (report, withdrawnTypes) = (new, [])
+    process = new.process.map(ProcessTag.init(process:)) ?? process
     otherCoordinators = max(0, new.coordinators - (outstanding > 0 ? 1 : 0))
     let seen = max(0, new.load - outstanding)
     (foreign, latestForeign) = (min(seen, latestForeign), seen)

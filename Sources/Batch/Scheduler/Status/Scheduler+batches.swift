@@ -123,6 +123,8 @@ extension Scheduler {
     ledger.shards.contains(shard) && ledger.shards[shard].remaining == 1 ? ledger.outstanding(in: shard).first : nil
   }
 
+  func isDecisiveTrial(_ shard: ShardID) -> Bool { Quarantine.isDecisive(shard, ledger) }
+
   func firstDeadline(of shard: Shard) -> Instant? { Deadlines.first(of: shard, ledger) }
 
   /// Recounts everything from the tasks; for tests.

@@ -24,6 +24,7 @@ struct BatchCheckers {
   var takeovers = TakeoverChecker()
   var pools = PoolChecker()
   var pauses = PauseChecker()
+  var grace = GraceChecker()
   /// Of each coordinator: what its readers see, and whether it keeps its limits. `present` is the one that it is about.
   private var ofSeats: [(readers: ReaderChecker, limits: LimitChecker)] = []
   var present = 0
@@ -46,7 +47,7 @@ struct BatchCheckers {
       && idleness.failures.isEmpty && quarantine.failures.isEmpty && fairness.failures.isEmpty
       && losses.failures.isEmpty && wishes.failures.isEmpty && takeovers.failures.isEmpty && pools.failures.isEmpty
       && pauses.failures.isEmpty && attempts.failures.isEmpty && retryAfters.failures.isEmpty
-      && arrivals.failures.isEmpty
+      && arrivals.failures.isEmpty && grace.failures.isEmpty
       && ofSeats.allSatisfy { $0.readers.failures.isEmpty && $0.limits.failures.isEmpty })
   }
 
@@ -54,7 +55,7 @@ struct BatchCheckers {
     results.failures + repeats.failures + ofSeats.flatMap(\.readers.failures) + sums.failures
       + ofSeats.flatMap(\.limits.failures) + liveness.failures + idleness.failures + quarantine.failures
       + fairness.failures + losses.failures + wishes.failures + takeovers.failures + pools.failures
-      + pauses.failures + attempts.failures + retryAfters.failures + arrivals.failures
+      + pauses.failures + attempts.failures + retryAfters.failures + arrivals.failures + grace.failures
   }
 }
 

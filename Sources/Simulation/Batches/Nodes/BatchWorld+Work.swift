@@ -16,6 +16,7 @@ extension BatchWorld {
         number: lastRun, node: node, shard: id, owner: owner, batch: batches[batch], index: Int(entry.index),
         arrivedAt: now)
       workers[node].add(run)
+      checkers.grace.received(run)
       if workers[node].enforcesLimits { checkers.arrivals.received(run) } else { checkReleasedLimit(run) }
     }
     pickUpRuns(on: node)
@@ -115,6 +116,8 @@ extension BatchWorld {
     workers[run.node].remove(run)
     releaseSlots(of: run)
     noteEnd(of: run)
+    let isInterrupted = if case .cancelled = outcome { run.hasBegun } else { false }
+    if workers[run.node].enforcesLimits, !isInterrupted { checkers.grace.retained(run) }
     let began = run.beganAt ?? run.arrivedAt
     let end = AttemptEnd(
       index: run.index, outcome: outcome, startedMilliseconds: (began - run.arrivedAt).inMilliseconds,

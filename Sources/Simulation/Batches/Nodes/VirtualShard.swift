@@ -18,6 +18,8 @@ struct VirtualShard {
   /// Attempts without an end.
   var open: Set<Int>
   var told: [AttemptEnd] = []
+  /// Whether nobody has read it for the whole grace period.
+  var isPastGrace = false
   var starts: VirtualStartReporter
   /// The request on which they are told.
   private(set) var reader: Int?

@@ -119,6 +119,7 @@ struct VirtualWorker {
       coordinators: fault == .takesSides ? 0 : Set(runs.values.map(\.seat)).count, taskTypes: types, workerSlots: places
     )
     report.connectionsPerHost = toHost
+    if fault != .forgivesDeaths, fault != .trustsGossip { report.process = UInt64(life) }
     if let site { report.tags = [VirtualTask.siteTag: site] }
     report.repeatableTypes = [VirtualTask.repeatableType]
     return report

@@ -1,0 +1,38 @@
+import Batch
+import Clockwork
+
+/// What a node does with a shard that nobody reads, as `ShardRun` decides it.
+extension BatchWorld {
+  private static let grace = Duration.seconds(60)
+  private static let retention = Duration.seconds(3_600)
+
+  mutating func planLettingGo(of shard: UUIDv7, on node: Int) {
+    workers[node].shelf[shard]?.isPastGrace = false
+    plan(expiryOf: shard, on: node, after: Self.grace)
+  }
+
+  /// At the end of the grace period its tasks stop. A released version forgets the results then, too.
+  mutating func expire(_ shard: UUIDv7, on node: Int) {
+    guard let kept = workers[node].shelf[shard], !kept.isPastGrace, workers[node].enforcesLimits,
+      fault != .forgetsResults
+    else { return letGo(shard, on: node, isDone: false) }
+    workers[node].shelf[shard]?.isPastGrace = true
+    plan(expiryOf: shard, on: node, after: Self.retention)
+    guard !kept.open.isEmpty else { return }
+    let detached = Set(workers[node].shelf.filter { $0.value.owner == kept.owner && $0.value.reader == nil }.keys)
+    handBack(on: node) { detached.contains($0.shard) }
+    cancelRuns(on: node) { $0.shard == shard }
+  }
+
+  private mutating func plan(expiryOf shard: UUIDv7, on node: Int, after wait: Duration) {
+    guard let round = workers[node].shelf[shard]?.round else { return }
+    heap.plan(.letsGo(node, life: workers[node].life, shard, round: round), at: now + wait)
+  }
+
+  /// - Parameter isDone: its coordinator has said that it needs nothing of it any more.
+  mutating func letGo(_ shard: UUIDv7, on node: Int, isDone: Bool) {
+    guard let kept = workers[node].shelf.removeValue(forKey: shard) else { return }
+    if !isDone { workers[node].knowsSince = max(workers[node].knowsSince, kept.takenAt) }
+    cancelRuns(on: node) { $0.shard == shard }
+  }
+}

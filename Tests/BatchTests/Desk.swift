@@ -1,0 +1,97 @@
+import Clockwork
+import Messages
+
+@testable import Batch
+
+/// Feeds a dispatch machine by hand in virtual time. What it asks for comes as short words.
+struct Desk {
+  var machine = DispatchMachine(seed: 1)
+  var now = Instant.zero + .seconds(10)
+  /// Shards that were read last, and the latest number of each kind of question.
+  var shards: [Shard] = []
+  private(set) var cancellation = 0
+  private(set) var inquiry = 0
+  private(set) var ends: [Int: TaskState] = [:]
+  private(set) var beginWithin: Duration?
+  private(set) var wakeAt: Instant?
+  private var generator = SplitMix64(seed: 7)
+
+  mutating func id() -> UUIDv7 { UUIDv7(at: Timestamp(milliseconds: now.nanoseconds / 1_000_000), using: &generator) }
+
+  @discardableResult
+  mutating func take(_ input: DispatchMachine.Input) -> [String] {
+    if let wakeAt, wakeAt <= now { self.wakeAt = nil }
+    var effects: [DispatchMachine.Effect] = []
+    machine.handle(input, at: now, into: &effects)
+    return effects.compactMap { word(for: $0) }
+  }
+
+  private mutating func word(for effect: DispatchMachine.Effect) -> String? {
+    switch effect {
+    case .ended(let ends):
+      for end in ends { self.ends[end.index] = end.status }
+      return "ended \(ends.map { "\($0.index)" }.joined(separator: " "))"
+    case .read(let shard):
+      shards.append(shard)
+      return "read \(shard.entries.map { "\($0.index)" }.joined(separator: " ")) for \(shard.node)"
+    case .intend(_, _, let indexes): return "intend \(indexes.map { "\($0)" }.joined(separator: " "))"
+    case .takeBack(_, let indexes): return "take back \(indexes.map { "\($0)" }.joined(separator: " "))"
+    case .leaveOut(_, let indexes): return "leave out \(indexes.map { "\($0)" }.joined(separator: " "))"
+    case .post(let shard, _, let time):
+      beginWithin = time
+      return "post \(shard.entries.map { "\($0.index)" }.joined(separator: " "))"
+    case .attach(_, _, let count): return "attach after \(count)"
+    case .breakOff: return "break off"
+    case .cancel(let number, _, _, let wish):
+      cancellation = number
+      return "\(wish.handsBack ? "fetch" : "cancel") \(wish.indexes.map { "\($0.count)" } ?? "all")"
+    case .acknowledge: return "acknowledge"
+    case .forget(let wireID, _): return "forget \(wireID.text.suffix(1))"
+    case .ask(let node, let inquiry):
+      self.inquiry = inquiry
+      return "ask \(node)"
+    case .exceed(let epoch): return "exceed \(epoch)"
+    case .nodeForgotten(let name): return "\(name) is forgotten"
+    case .wake(let time):
+      wakeAt = time
+      return nil
+    case .stopped: return "stopped"
+    case .batchEnded: return "done"
+    case .attemptFailed, .nodeLost, .paused, .tell: return nil
+    }
+  }
+
+  mutating func node(_ name: String, capacity: Int = 100) -> [String] {
+    take(.node(NodeReport(name: name, capacity: capacity, taskTypes: ["echo"])))
+  }
+
+  mutating func batch(of count: Int, repeatable: Bool = true) -> [String] {
+    var table = TaskTable()
+    for _ in 0..<count { table.append(type: "echo", repeatable: repeatable) }
+    return take(.batchAdded(id(), table))
+  }
+
+  /// The latest shard's tasks have been read.
+  mutating func read(_ count: Int? = nil, lost: [Int] = []) -> [String] {
+    guard let shard = shards.last else { return [] }
+    return take(.read(shard.id, ShardReading(wireID: id(), lost: lost, count: count ?? shard.entries.count)))
+  }
+
+  mutating func hear(_ news: ShardNews) -> [String] { shards.last.map { take(.heard($0.id, news)) } ?? [] }
+
+  mutating func tell(_ indexes: Range<Int>) -> [String] {
+    hear(.results(indexes.map { AttemptEnd(index: $0, outcome: .ok([]), durationMilliseconds: 1) }))
+  }
+
+  /// Lets time pass, with all that it brings.
+  mutating func pass(_ duration: Duration) -> [String] {
+    let end = now + duration
+    var words: [String] = []
+    while let wakeAt, wakeAt <= end {
+      now = max(now, wakeAt)
+      words += take(.wake)
+    }
+    now = end
+    return words
+  }
+}
