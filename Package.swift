@@ -89,7 +89,7 @@ let package = Package(
       "Coordinator",
       [
         "Clockwork", "JSON", "HTTP", "Messages", "Batch", "Gate", "Loop", "Net", "Flags", "Gossip", "Role", "Pages",
-        "COpenSSL",
+        "Postgres", "COpenSSL",
       ]),
     machine("Simulation", ["Clockwork", "Swim", "Messages", "Gate", "Batch"]),
     .executableTarget(
@@ -140,7 +140,7 @@ let package = Package(
       of: "Coordinator",
       [
         "Coordinator", "Contract", "Messages", "Batch", "Flags", "Gossip", "Swim", "Net", "Loop", "JSON", "HTTP",
-        "Clockwork",
+        "Clockwork", "Postgres", "PostgresServer",
       ]),
     tests(of: "Simulation", ["Simulation", "Swim"]),
     tests(of: "Main", ["Main", "Flags", "Gossip", "JSON", "Loop", "Net", "HTTP", "Clockwork", "Simulation"]),

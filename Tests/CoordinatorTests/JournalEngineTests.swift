@@ -8,7 +8,7 @@ import Testing
 
 /// What every engine of the journal must do, and what the files do beside.
 @Suite struct JournalEngineTests {
-  enum Kind: CaseIterable, Sendable { case memory, files }
+  enum Kind: CaseIterable, Sendable { case memory, files, postgres }
 
   static let batch = UUIDv7("0197a000-0000-7000-8000-000000000001")!
   static let log = JournalLog(batch: batch, kind: .results)
@@ -23,12 +23,21 @@ import Testing
   static func run(
     _ kind: Kind, in path: String, _ story: @escaping @Sendable (TestEngine) async throws -> Void
   ) async throws {
+    guard kind != .postgres else {
+      return try await PostgresJournalTests.run { make, _ in
+        let member = try await make("data")
+        let test = try await member.win()
+        try await story(test)
+        await test.close()
+        await member.close()
+      }
+    }
     let loop = try EventLoop.start(name: "journal")
     defer { loop.stop() }
     try await loop.spawn { () async throws -> Void in
       let opening = kind == .files ? try JournalOpening(path) : nil
       let engine: any JournalEngine =
-        try opening.map { try FileEngine(folder: $0.folder, on: loop, log: .silent) } ?? MemoryEngine(on: loop)
+        try opening.map { try DurableEngine(folder: $0.folder, on: loop, log: .silent) } ?? MemoryEngine(on: loop)
       let test = TestEngine(engine, loop)
       try await story(test)
       await test.close()
@@ -119,7 +128,7 @@ import Testing
       engine.engine.append([2], to: other)
       await engine.makeDurable(other)
       // Memory is done at once with all.
-      #expect(told.count == (kind == .files ? 0 : 1))
+      #expect(told.count == (kind == .memory ? 1 : 0))
       await engine.makeDurable(Self.log)
       #expect(told.count == 1 && engine.engine.pendingBytes == 0)
       #expect(await engine.read(Self.log, from: 0, count: large.count) == large)

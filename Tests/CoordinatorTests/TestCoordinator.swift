@@ -31,7 +31,7 @@ final class TestCoordinator: @unchecked Sendable {
     self.loop = loop
     opening = try JournalOpening(folder)
     let engine: any JournalEngine =
-      inMemory ? try MemoryEngine(on: loop) : try FileEngine(folder: opening.folder, on: loop, log: .silent)
+      inMemory ? try MemoryEngine(on: loop) : try DurableEngine(folder: opening.folder, on: loop, log: .silent)
     let keep = Retention(age: .seconds(3_600), bytes: keepBytes)
     service = CoordinatorService(loop: loop, journal: Journal(engine), log: .silent, keep: keep, callbacks: callbacks)
     client = HTTPClient(loop: loop)

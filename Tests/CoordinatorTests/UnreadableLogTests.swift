@@ -148,7 +148,7 @@ import Testing
     defer { loop.stop() }
     try await loop.spawn { () async throws in
       let opening = try JournalOpening(folder.path)
-      let engine = try FileEngine(folder: opening.folder, on: loop, log: .silent)
+      let engine = try DurableEngine(folder: opening.folder, on: loop, log: .silent)
       let test = TestEngine(engine, loop)
       let (log, pipe) = (JournalEngineTests.log, JournalLog(batch: JournalEngineTests.log.batch, kind: .ended))
       engine.create(log)

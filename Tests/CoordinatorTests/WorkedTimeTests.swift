@@ -33,7 +33,7 @@ import Testing
     let loop = try EventLoop.start(name: "coordinator")
     defer { loop.stop() }
     try await loop.spawn { () async throws -> Void in
-      let engine = try FileEngine(folder: opening.folder, on: loop, log: .silent)
+      let engine = try DurableEngine(folder: opening.folder, on: loop, log: .silent)
       await CoordinatorService(loop: loop, journal: Journal(engine), log: .silent, keep: .standard).close()
     }.value
     #expect(opening.folder.worked.workedTime == 5_000_000)

@@ -228,7 +228,16 @@ extension Problem {
       detail: "Supply \(name) again: with --secret \(name), or as {\"secrets\":{\"\(name)\":\"…\"}} in the body.")
   }
 
-  static func secretsNotStored(_ cause: String) -> Problem {
-    Problem(status: 507, code: "no_space", title: "The secrets could not be stored", detail: "\(cause).")
+  static func secretsNotStored(_ failure: VaultFailure) -> Problem {
+    let title = "The secrets could not be stored"
+    return switch failure {
+    case .disk(let cause): Problem(status: 507, code: "no_space", title: title, detail: "\(cause).")
+    case .database(let cause): .noSpace(.failing(cause))
+    case .noKey:
+      Problem(
+        status: 409, code: "no_journal_key", title: title,
+        detail: "Secrets are encrypted in the database. Start every coordinator of the group with the same "
+          + "--journal-key-file; `openssl rand -base64 32 > FILE` creates one.")
+    }
   }
 }

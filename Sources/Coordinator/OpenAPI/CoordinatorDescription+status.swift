@@ -8,7 +8,9 @@ extension CoordinatorDescription {
         "tags":["process"],
         "responses":{"200":{
           "description":"As it is now.",
-          "content":{"application/json":{"schema":{"$ref":"#/components/schemas/Status"}}}
+          "content":{"application/json":{"schema":{"anyOf":[
+            {"$ref":"#/components/schemas/Status"},{"$ref":"#/components/schemas/StandbyStatus"}
+          ]}}}
         }}
       }},
       "/task-types":{"get":{
@@ -53,6 +55,7 @@ extension CoordinatorDescription {
           },
           "open":{"type":"boolean","description":"others reach its API, and it asks nobody for a token"},
           "draining":{"type":"boolean"},
+          "standby":{"const":false},
           "connections":{"type":"integer","minimum":0,"description":"to its API that are open"},
           "loop_lag_ms":{"type":"number","minimum":0},
           "rss_bytes":{"type":"integer","minimum":0}
@@ -63,6 +66,20 @@ extension CoordinatorDescription {
           "open":false,"connections":5,
           "loop_lag_ms":0.2,"rss_bytes":41943040
         }]
+      },
+      "StandbyStatus":{
+        "description":"A standby. Its other routes respond 307 to the active coordinator, or 503 while there is none.",
+        "type":"object",
+        "required":["name","role","version","standby","active"],
+        "properties":{
+          "name":{"type":"string"},
+          "role":{"const":"coordinator"},
+          "version":{"type":"string"},
+          "standby":{"const":true},
+          "active":{"type":["string","null"],"description":"the URL of the active coordinator"},
+          "journal_error":{"type":"string","description":"why this standby could not take over now"}
+        },
+        "examples":[{"name":"c2","role":"coordinator","version":"0.1.0","standby":true,"active":"http://host-1:7420"}]
       },
       "TaskType":{
         "description":"What a node says of it; the name and the nodes alone while none has answered.",

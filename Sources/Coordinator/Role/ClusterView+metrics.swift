@@ -42,6 +42,7 @@ extension ClusterView {
     metrics.histogram(
       "ignareo_journal_commit_duration_seconds", "How long the disk took to make a group of writes durable."
     ) { $0.sample(engine.commitTimes) }
+    metrics.gauge("ignareo_standby", "1 while the coordinator is a standby.", 0)
     metrics.gauge("ignareo_journal_failing", "1 while the journal cannot be written.", engine.trouble == nil ? 0 : 1)
     metrics.gauge("ignareo_unready", "Why no new batch is taken: 1 for each reason that holds.") {
       $0.sample(membership.nameConflict == nil ? 0 : 1, ["reason": "name_taken"])

@@ -81,6 +81,7 @@ final class ClusterView: @unchecked Sendable {
         $0.member("capacity", totals.capacity)
       }
       $0.member("draining", service.isDraining)
+      $0.member("standby", false)
       $0.member("open", service.isOpen)
       $0.member("connections", service.connectionCount)
       $0.member("loop_lag_ms", TaskResult.rounded(service.loop.lag.inMilliseconds))

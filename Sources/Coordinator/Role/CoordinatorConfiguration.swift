@@ -4,7 +4,7 @@ package import Role
 
 /// What a coordinator is told at its start.
 package struct CoordinatorConfiguration: Sendable {
-  package enum JournalKind: String, CaseIterable, Sendable { case files, memory }
+  package enum JournalKind: Sendable { case files, memory, postgres(DatabaseOptions) }
 
   package var cluster: ClusterOptions
   /// The folder of the journal and of the remembered peers.
@@ -31,15 +31,25 @@ package struct CoordinatorConfiguration: Sendable {
       guard !folder.isEmpty else { throw flags.error("data", "needs a folder") }
       dataFolder = folder
     }
-    if let kind = flags.text("journal") {
-      guard let kind = JournalKind(rawValue: kind) else { throw flags.error("journal", "must be files or memory") }
-      journal = kind
-    }
+    journal = try Self.journal(flags)
     if let text = flags.text("keep") { keep = try Retention(text) }
     if let path = flags.text("callback-secret-file") {
       callbackSecret = try CallbackSecret.reading(file: path, flag: "callback-secret-file")
       callbackSecretFile = path
     }
+  }
+
+  private static func journal(_ flags: ScannedFlags) throws(UsageError) -> JournalKind {
+    let text = flags.text("journal") ?? "files"
+    // Whatever has a colon or an equals sign may hold a password, which the error below would quote.
+    if text.contains(where: ":=".contains) { return .postgres(try DatabaseOptions(url: text, flags: flags)) }
+    guard text == "files" || text == "memory" else {
+      throw flags.error("journal", "must be files or memory, or a URL such as postgres://user@host/database")
+    }
+    if let flag = DatabaseOptions.declarations.first(where: { flags.isOnCommandLine($0.name) }) {
+      throw flags.error(flag.name, "needs --journal postgres://user@host/database")
+    }
+    return text == "files" ? .files : .memory
   }
 
   /// The cluster's flags and a coordinator's own.
@@ -48,8 +58,8 @@ package struct CoordinatorConfiguration: Sendable {
       Flag("data", .value("DIR"), "the folder for batches and results (default ignareo-data in the working folder)"),
       Flag("keep", .value("AGE,SIZE"), "how long ended batches are kept, and how much at most (default 7d,20GiB)"),
       Flag("callback-secret-file", .value("FILE"), "its first line signs the calls to batches' callback URLs"),
-      Flag("journal", .value("KIND"), "files, or memory: a restart then forgets all batches (default files)"),
-    ]
+      Flag("journal", .value("KIND"), "files (default), memory (lost at a restart), or postgres://… for failover"),
+    ] + DatabaseOptions.declarations
   }
 
   package static func parse(_ arguments: [String]) throws(UsageError) -> CoordinatorConfiguration {

@@ -14,15 +14,15 @@ package enum CoordinatorRole {
   package static func run(_ configuration: CoordinatorConfiguration) -> Int32 {
     RoleLifecycle.run(configuration.cluster, role: .coordinator) { lifecycle in
       if let path = configuration.callbackSecretFile { SecretFile.check(path, log: lifecycle.log) }
+      if case .postgres(let database) = configuration.journal {
+        return try await GroupMember.start(configuration, database, lifecycle)
+      }
       let opening = try open(configuration)
-      let engine = try engine(opening, configuration, lifecycle)
-      var keep = configuration.keep
-      if !engine.isDurable { keep.bytes = min(keep.bytes, configuration.cluster.memory) }
       let service = CoordinatorService(
-        loop: lifecycle.loop, journal: Journal(engine), log: lifecycle.log, keep: keep,
-        callbacks: CallbackRules(secret: configuration.callbackSecret), memory: configuration.cluster.memory,
-        calls: lifecycle.locks.calls, targets: lifecycle.targets,
-        secretsDirectory: opening == nil ? nil : "\(configuration.dataFolder)/secrets")
+        try engine(opening, configuration, lifecycle), configuration, lifecycle, folder: opening?.folder,
+        secrets: opening.map {
+          SecretFiles(directory: "\($0.folder.path)/secrets", on: lifecycle.loop, log: lifecycle.log)
+        })
       do {
         return try await start(service, opening, configuration, lifecycle)
       } catch {
@@ -35,7 +35,7 @@ package enum CoordinatorRole {
 
   /// Nil for a journal in memory.
   private static func open(_ configuration: CoordinatorConfiguration) throws(StartError) -> JournalOpening? {
-    guard configuration.journal == .files else { return nil }
+    guard case .files = configuration.journal else { return nil }
     do throws(JournalOpening.Refusal) {
       return try JournalOpening(configuration.dataFolder)
     } catch {
@@ -50,7 +50,7 @@ package enum CoordinatorRole {
       lifecycle.log.warning("batches_in_memory", ["why": "--journal memory: a restart forgets all batches"])
       return try MemoryEngine(on: lifecycle.loop)
     }
-    return try FileEngine(folder: opening.folder, on: lifecycle.loop, log: lifecycle.log)
+    return try DurableEngine(folder: opening.folder, on: lifecycle.loop, log: lifecycle.log)
   }
 
   private static func start(
@@ -91,5 +91,23 @@ package enum CoordinatorRole {
     do throws(JournalOpening.Refusal) { return try term.get() } catch {
       throw StartError(error.text, exitStatus: 1)
     }
+  }
+}
+
+extension CoordinatorService {
+  /// A service as the flags describe it.
+  ///
+  /// - Parameter folder: where the journal's files are; nil if it is in memory.
+  convenience init(
+    _ engine: any JournalEngine, _ configuration: CoordinatorConfiguration, _ lifecycle: RoleLifecycle,
+    folder: JournalFolder?, secrets: (any SecretVault)?
+  ) {
+    var keep = configuration.keep
+    if !engine.isDurable { keep.bytes = min(keep.bytes, configuration.cluster.memory) }
+    self.init(
+      loop: lifecycle.loop, journal: Journal(engine), log: lifecycle.log, keep: keep,
+      callbacks: CallbackRules(secret: configuration.callbackSecret), memory: configuration.cluster.memory,
+      calls: lifecycle.locks.calls, targets: lifecycle.targets)
+    dispatcher.secrets.vault = secrets
   }
 }

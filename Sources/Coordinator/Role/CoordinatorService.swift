@@ -24,6 +24,8 @@ final class CoordinatorService: @unchecked Sendable {
   private let serverLimits: HTTPServerLimits
   private var server: HTTPServer?
   private var drainTimer: LoopTimer?
+  /// Called when a node has refused this term, because another coordinator has taken over.
+  var onDeposed: () -> Void = {}
   /// Others reach its API, and it asks nobody who he is.
   var isOpen = false
 
@@ -133,15 +135,17 @@ final class CoordinatorService: @unchecked Sendable {
   }
 
   /// What has been written is sent, and what has come is in the journal.
-  private func finishWriting() async {
-    let deadline = loop.now + CoordinatorLimits.closeWait
+  private func finishWriting(within wait: Duration) async {
+    let deadline = loop.now + wait
     while server?.hasUnsentAnswers == true || dispatcher.keeper.isWriting, loop.now < deadline {
       do { try await loop.sleep(for: .milliseconds(10)) } catch { return }
     }
   }
 
   /// Breaks every exchange off and closes everything. The nodes cancel what no other process takes up soon.
-  func close() async {
+  ///
+  /// - Parameter wait: for responses and results that are being written.
+  func close(within wait: Duration = CoordinatorLimits.closeWait) async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       loop.execute { [self] in
         if dispatcher.runningBatches > 0 {
@@ -162,7 +166,7 @@ final class CoordinatorService: @unchecked Sendable {
       }
     }
     await loop.yield()
-    await finishWriting()
+    await finishWriting(within: wait)
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       loop.execute { [self] in
         server?.close()

@@ -26,7 +26,9 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
       throw StartError(error.text)
     }
     let engine: any JournalEngine =
-      if let opening { try FileEngine(folder: opening.folder, on: loop, log: log) } else { try MemoryEngine(on: loop) }
+      if let opening { try DurableEngine(folder: opening.folder, on: loop, log: log) } else {
+        try MemoryEngine(on: loop)
+      }
     // The command deletes the journal when the job has ended, and no sooner.
     var keep = Retention.forever
     if opening == nil { keep.bytes = memory }

@@ -2,11 +2,11 @@ import COpenSSL
 import Swim
 
 /// AES in Galois/Counter Mode (NIST SP 800-38D) over OpenSSL, with `EncryptionFrame`'s sizes of nonce and tag.
-enum AESGCM {
+package enum AESGCM {
   private static let tagBytes = EncryptionFrame.tagBytes
 
   /// The ciphertext with its tag behind it.
-  static func seal(_ plain: [UInt8], key: [UInt8], nonce: ArraySlice<UInt8>, associated: [UInt8]) -> [UInt8] {
+  package static func seal(_ plain: [UInt8], key: [UInt8], nonce: ArraySlice<UInt8>, associated: [UInt8]) -> [UInt8] {
     precondition(nonce.count == EncryptionFrame.nonceBytes)
     return withContext { context in
       var sealed = [UInt8](repeating: 0, count: plain.count + tagBytes)
@@ -26,7 +26,7 @@ enum AESGCM {
   }
 
   /// nil when key, nonce, associated data, ciphertext and tag do not belong together.
-  static func open(
+  package static func open(
     _ sealed: ArraySlice<UInt8>, key: [UInt8], nonce: ArraySlice<UInt8>, associated: [UInt8]
   ) -> [UInt8]? {
     precondition(nonce.count == EncryptionFrame.nonceBytes)

@@ -1,6 +1,7 @@
 import Clockwork
 import Flags
 package import Gossip
+package import HTTP
 import Loop
 package import Net
 import TLS
@@ -50,6 +51,13 @@ package final class MemberLocks: @unchecked Sendable {
   /// Whether somebody without a token or a certificate gets nothing.
   package var isLocked: Bool { door != nil }
   var speaksTLS: Bool { contents.tls != nil }
+
+  /// The URL under which clients reach this member. With TLS its host must be one that the certificate names.
+  package func url(of name: String, at authority: Authority) -> String {
+    guard speaksTLS else { return "http://\(authority)" }
+    let host = contents.hosts.contains(authority.host) ? authority.host : name
+    return "https://\(Authority(host: host, port: authority.port))"
+  }
 
   /// From before its first connection on.
   package func close(_ server: HTTPServer) {

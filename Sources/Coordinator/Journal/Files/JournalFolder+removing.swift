@@ -19,6 +19,13 @@ extension JournalFolder {
     }
   }
 
+  /// Only the first step of `remove`, without a sync. `endRemovals` does the rest.
+  func beginRemoval(_ id: UUIDv7) throws(JournalError) {
+    for path in [path(of: id), path(ofPool: id)] where rename(path, path + Self.removed) != 0 && errno != ENOENT {
+      throw JournalError("remove \(path)", errno)
+    }
+  }
+
   /// Ends removals that were broken off.
   func endRemovals() throws(JournalError) {
     for parent in [batches, pools] {
@@ -33,6 +40,11 @@ extension JournalFolder {
       }
     }
     guard rmdir(path) == 0 || errno == ENOENT else { throw JournalError("remove \(path)", errno) }
+  }
+
+  /// The batches and pools that have a directory.
+  var owners: [UUIDv7] {
+    get throws(JournalError) { try (Self.names(in: batches) + Self.names(in: pools)).compactMap { UUIDv7($0) } }
   }
 
   /// What a folder holds, in any order; nothing for one that is not there.

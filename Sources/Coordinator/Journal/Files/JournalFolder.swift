@@ -3,17 +3,6 @@ import Clockwork
 import Glibc
 import Loop
 
-/// What is to be written to one log.
-struct JournalWrite: Sendable {
-  let log: JournalLog
-  /// The log's, when this was handed over.
-  let generation: UInt64
-  let offset: Int
-  let parts: [ArraySlice<UInt8>]
-
-  var byteCount: Int { parts.reduce(0) { $0 + $1.count } }
-}
-
 /// The folder of a journal. Every call blocks.
 ///
 ///     DIR/lock              held as long as a coordinator uses the folder; its process number inside
@@ -40,7 +29,7 @@ struct JournalFolder: Sendable {
     folder(of: log) + (log.kind == .ended ? "/ended" : "/\(log.kind.rawValue).log")
   }
 
-  private func folder(of log: JournalLog) -> String {
+  func folder(of log: JournalLog) -> String {
     log.kind.isOfPool ? path(ofPool: log.batch) : path(of: log.batch)
   }
 
@@ -113,7 +102,7 @@ struct JournalFolder: Sendable {
 
   /// A batch gets its log of results with that of its tasks: else its first result would wait for the folders, too. If
   /// that fails, it does.
-  private func makeResults(of batch: UUIDv7) {
+  func makeResults(of batch: UUIDv7) {
     let path = path(of: JournalLog(batch: batch, kind: .results))
     let file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
     if file >= 0 { Glibc.close(file) }
@@ -134,9 +123,7 @@ struct JournalFolder: Sendable {
     try write(bytes[...], at: offset, to: file, path)
   }
 
-  private static func write(_ bytes: ArraySlice<UInt8>, at offset: Int, to file: Int32, _ path: String)
-    throws(JournalError)
-  {
+  static func write(_ bytes: ArraySlice<UInt8>, at offset: Int, to file: Int32, _ path: String) throws(JournalError) {
     var done = 0
     while done < bytes.count {
       let count = bytes.withUnsafeBytes {

@@ -1,6 +1,6 @@
 import Clockwork
 
-extension FileEngine {
+extension DurableEngine {
   struct Waiter {
     let end: Int
     let then: () -> Void

@@ -3,29 +3,22 @@ import Clockwork
 import Loop
 import Net
 
-/// Logs as files: `DIR/batches/ID/tasks.log` and so on, written in group commits by two threads and read by a third.
+/// Buffers logs and hands them to a store in group commits: what is appended during one commit forms the next.
 ///
-/// Logs with much to write have a thread of their own, so that the few bytes of a small batch do not wait until the
-/// disk has taken a large one's. What was appended waits in memory until it is written and synced; what comes
-/// meanwhile is the next group. Bytes that are not durable are kept in memory, so that after an error they are written
-/// again, whatever the kernel did with its copy ("Can applications recover from fsync failures?", Rebello et al.,
-/// 2020).
+/// Bytes stay in memory until they are durable, so that after an error they are written again, whatever the kernel did
+/// with its copy ("Can applications recover from fsync failures?", Rebello et al., 2020).
 /// Guarded by: the loop's thread; each entry asserts it.
-final class FileEngine: JournalEngine, @unchecked Sendable {
+final class DurableEngine: JournalEngine, @unchecked Sendable {
   /// Where a log is on its way to the disk.
   enum Place: Equatable {
     /// Nothing of it waits.
     case nowhere
     case inLine
     /// In a group of that lane.
-    case under(Lane.Kind)
+    case under(CommitLane)
   }
 
-  /// One thread that writes, and the group that it has in hand.
-  struct Lane {
-    enum Kind: Int, CaseIterable { case quick, bulk }
-
-    let thread: SideThread
+  private struct Lane {
     var isCommitting = false
     /// What its last group failed of.
     var trouble: JournalTrouble?
@@ -33,14 +26,13 @@ final class FileEngine: JournalEngine, @unchecked Sendable {
 
   private let loop: EventLoop
   private let log: Log
+  private let store: any JournalStore
   private let folder: JournalFolder
   /// By kind.
-  private var lanes: [Lane]
+  private var lanes = CommitLane.allCases.map { _ in Lane() }
   private let reader: SideThread
   /// Looks through what is in memory: that must not wait for a disk that hangs.
   private let looker: SideThread
-  /// Deleting many batches takes the disk long: results must not wait for it.
-  private let remover: SideThread
   private var tails: [JournalLog: Tail] = [:]
   /// Those with something that is not durable.
   private var line: [Tail] = []
@@ -48,37 +40,22 @@ final class FileEngine: JournalEngine, @unchecked Sendable {
   private var isCommitPlanned = false
   private var retry: LoopTimer?
   private var closing: (() -> Void)?
+  /// From `close` on, a failed commit is not retried.
+  private var isClosed = false
   private(set) var byteCount = 0
   private(set) var pendingBytes = 0
   private(set) var trouble: JournalTrouble?
   private(set) var commitTimes = DurationHistogram()
-  /// What was found of the disk without writing there.
-  private var diskTrouble: JournalTrouble?
-  private var diskTimer: LoopTimer?
   var onTrouble: () -> Void = {}
 
   let isDurable = true
 
-  init(folder: JournalFolder, on loop: EventLoop, log: Log) throws(LoopError) {
+  init(_ store: any JournalStore, on loop: EventLoop, log: Log) throws(LoopError) {
     loop.assertCurrent()
-    (self.folder, self.loop, self.log) = (folder, loop, log)
-    lanes = [Lane(thread: try SideThread("journal-quick")), Lane(thread: try SideThread("journal-bulk"))]
+    (self.store, folder, self.loop, self.log) = (store, store.directory, loop, log)
     reader = try SideThread("journal-read")
     looker = try SideThread("journal-look")
-    remover = try SideThread("journal-remove")
-    lookAtDisk()
-  }
-
-  private func lookAtDisk() {
-    diskTimer = loop.schedule(after: JournalLimits.diskLook) { [weak self] in
-      guard let self else { return }
-      reader.run(on: loop, { [folder] in folder.trouble }) { [weak self] trouble in
-        guard let self, closing == nil, diskTimer != nil else { return }
-        diskTrouble = trouble
-        tellTrouble()
-        lookAtDisk()
-      }
-    }
+    store.onTrouble = { [weak self] in self?.tellTrouble() }
   }
 
   /// Takes over logs that are on disk already, so many bytes long.
@@ -145,11 +122,11 @@ final class FileEngine: JournalEngine, @unchecked Sendable {
   }
 
   private func commit() {
-    for kind in Lane.Kind.allCases where !lanes[kind.rawValue].isCommitting { commit(kind) }
+    for kind in CommitLane.allCases where !lanes[kind.rawValue].isCommitting { commit(kind) }
     tellTrouble()
   }
 
-  private func commit(_ kind: Lane.Kind) {
+  private func commit(_ kind: CommitLane) {
     let group = takeGroup(of: kind)
     guard !group.isEmpty else {
       // What could not be written may have been dropped since: then nothing is left to try the disk with, and what
@@ -159,14 +136,14 @@ final class FileEngine: JournalEngine, @unchecked Sendable {
     }
     lanes[kind.rawValue].isCommitting = true
     let start = MonotonicClock.now
-    lanes[kind.rawValue].thread.run(on: loop, { [folder] in folder.write(group) }) { [self] failures in
+    store.commit(group, in: kind) { [self] failures in
       commitTimes.record(MonotonicClock.now - start)
       committed(kind, group, failures)
     }
   }
 
   /// The next of those in line that the lane is for, in their order.
-  private func takeGroup(of kind: Lane.Kind) -> [JournalWrite] {
+  private func takeGroup(of kind: CommitLane) -> [JournalWrite] {
     var writes: [JournalWrite] = []
     var bytes = 0
     var rest: [Tail] = []
@@ -177,7 +154,7 @@ final class FileEngine: JournalEngine, @unchecked Sendable {
         tail.place = .nowhere
         continue
       }
-      guard isOfLane, bytes < JournalLimits.groupBytes else {
+      guard isOfLane, bytes < store.groupBytes else {
         rest.append(tail)
         continue
       }
@@ -191,7 +168,7 @@ final class FileEngine: JournalEngine, @unchecked Sendable {
     return writes
   }
 
-  private func committed(_ kind: Lane.Kind, _ writes: [JournalWrite], _ failures: [JournalTrouble?]) {
+  private func committed(_ kind: CommitLane, _ writes: [JournalWrite], _ failures: [JournalTrouble?]) {
     lanes[kind.rawValue].isCommitting = false
     var ready: [Waiter] = []
     for (write, failure) in zip(writes, failures) {
@@ -206,7 +183,7 @@ final class FileEngine: JournalEngine, @unchecked Sendable {
     }
     let failure = failures.lazy.compactMap { $0 }.first
     lanes[kind.rawValue].trouble = failure
-    if failure != nil, closing == nil { retry = retry ?? planRetry() }
+    if failure != nil, !isClosed { retry = retry ?? planRetry() }
     // Those first: who hears of the trouble takes back what is not durable, and these are.
     for waiter in ready { waiter.then() }
     if retry == nil, failure == nil { commit() } else { tellTrouble() }
@@ -233,7 +210,7 @@ final class FileEngine: JournalEngine, @unchecked Sendable {
 
   /// All is well when no lane fails.
   private func tellTrouble() {
-    let new = lanes.lazy.compactMap(\.trouble).first ?? diskTrouble
+    let new = lanes.lazy.compactMap(\.trouble).first ?? store.trouble
     guard new != trouble else { return }
     trouble = new
     if let new {
@@ -256,9 +233,7 @@ final class FileEngine: JournalEngine, @unchecked Sendable {
     tail.waiters.removeAll { $0.end > offset }
     tail.cuts += 1
     // A write that is under way may go beyond it.
-    behindWrites { [folder] in
-      try? folder.cut(log, at: offset)
-    } then: { [weak self] in
+    store.truncate(log, at: offset) { [weak self] in
       tail.cuts -= 1
       self?.putInLine(tail)
       self?.planCommit()
@@ -276,18 +251,7 @@ final class FileEngine: JournalEngine, @unchecked Sendable {
       line.removeAll { $0 === tail }
       for waiter in tail.waiters { waiter.then() }
     }
-    let remove: @Sendable () -> Void = { [folder, log] in
-      do throws(JournalError) {
-        // Where not even the few bytes of that record fit, room counts more than the key.
-        if leavesEnd, (try? folder.empty(batch)) != nil { return }
-        try folder.remove(batch)
-      } catch {
-        log.error(
-          "removal_failed",
-          ["batch": batch.text, "cause": error.text, "effect": "the next start finds it: delete its folder before"])
-      }
-    }
-    behindWrites({}) { [self] in remover.run(on: loop, remove, then: then) }
+    store.drop(batch, leavesEnd: leavesEnd, then)
   }
 
   // MARK: Reading
@@ -315,9 +279,7 @@ final class FileEngine: JournalEngine, @unchecked Sendable {
     }
   }
 
-  func keep(workedTime: Int64) {
-    reader.run(on: loop, { [folder] in folder.keep(workedTime: workedTime) }) {}
-  }
+  func keep(workedTime: Int64) { store.keep(workedTime: workedTime) }
 
   func read<Found: Sendable>(
     _ log: JournalLog, from offset: Int, count: Int, look: @escaping @Sendable ([UInt8]?) -> Found,
@@ -353,9 +315,7 @@ final class FileEngine: JournalEngine, @unchecked Sendable {
   /// What was appended is handed to the disk once more, whether anybody asked for it or not.
   func close(_ then: @escaping () -> Void) {
     loop.assertCurrent()
-    closing = then
-    diskTimer?.cancel()
-    diskTimer = nil
+    (closing, isClosed) = (then, true)
     retry?.cancel()
     retry = nil
     commit()
@@ -366,16 +326,6 @@ final class FileEngine: JournalEngine, @unchecked Sendable {
     guard let closing, !isCommitting else { return }
     self.closing = nil
     // The process may end after `closing`: each thread must have done what it was given.
-    behindWrites({}) { [self] in
-      remover.run(on: loop, {}) { [self] in
-        reader.run(on: loop, {}) { [self] in looker.run(on: loop, {}, then: closing) }
-      }
-    }
-  }
-
-  /// Does something on the disk when no thread has a write in hand that was handed over before; in the order of calls.
-  private func behindWrites(_ body: @escaping @Sendable () -> Void, then: @escaping () -> Void) {
-    let (quick, bulk) = (lanes[Lane.Kind.quick.rawValue].thread, lanes[Lane.Kind.bulk.rawValue].thread)
-    quick.run(on: loop, {}) { [loop] in bulk.run(on: loop, body, then: then) }
+    store.close { [self] in reader.run(on: loop, {}) { [self] in looker.run(on: loop, {}, then: closing) } }
   }
 }

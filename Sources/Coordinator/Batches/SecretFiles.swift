@@ -1,0 +1,51 @@
+import Clockwork
+import Glibc
+import Loop
+import Messages
+
+/// One file for each batch's secrets, which only the owner can read.
+///
+/// Guarded by: the loop's thread.
+final class SecretFiles: SecretVault {
+  private let directory: String
+  private let loop: EventLoop
+  private let log: Log
+  /// Orders the writes and deletions of one file.
+  private lazy var disk = try? SideThread("secrets")
+
+  init(directory: String, on loop: EventLoop, log: Log) {
+    (self.directory, self.loop, self.log) = (directory, loop, log)
+  }
+
+  func write(_ json: [UInt8], for batch: UUIDv7, completion: @escaping (VaultFailure?) -> Void) {
+    guard let disk else { return completion(.disk("no thread is available to write them")) }
+    disk.run(
+      on: loop,
+      { [directory] in
+        mkdir(directory, 0o700)
+        do throws(LoopError) { _ = try FileReplacement.write(json, to: "\(directory)/\(batch.text)") } catch {
+          return .disk("\(error)")
+        }
+        return nil
+      }, then: completion)
+  }
+
+  func erase(_ batch: UUIDv7) {
+    let path = "\(directory)/\(batch.text)"
+    disk?.run(on: loop, { unlink(path) == 0 || errno == ENOENT }) { [log] isErased in
+      if !isErased { log.error("secrets_not_erased", ["path": path, "effect": "the next start tries again"]) }
+    }
+  }
+
+  func load(_ running: Set<UUIDv7>) -> [UUIDv7: [UInt8]] {
+    var found: [UUIDv7: [UInt8]] = [:]
+    for name in DirectoryListing.names(in: directory) {
+      guard let batch = UUIDv7(name), running.contains(batch) else {
+        unlink("\(directory)/\(name)")
+        continue
+      }
+      found[batch] = KernelFile.bytes(at: "\(directory)/\(name)", upTo: 8 * Secrets.maximumBytes)
+    }
+    return found
+  }
+}

@@ -1,0 +1,83 @@
+import Clockwork
+import Loop
+
+/// Stores logs as files: `DIR/batches/ID/tasks.log` and so on, with one writing thread for each lane.
+///
+/// Guarded by: the loop's thread.
+final class FileStore: JournalStore, @unchecked Sendable {
+  let directory: JournalFolder
+  let groupBytes = JournalLimits.groupBytes
+  private(set) var trouble: JournalTrouble?
+  var onTrouble: () -> Void = {}
+
+  private let loop: EventLoop
+  private let log: Log
+  private let quick: SideThread
+  private let bulk: SideThread
+  /// Deleting many batches takes long, and results must not wait for it.
+  private let remover: SideThread
+  private let monitor: SideThread
+  /// Nil once the store is closed.
+  private var monitorTimer: LoopTimer?
+
+  init(_ directory: JournalFolder, on loop: EventLoop, log: Log) throws(LoopError) {
+    (self.directory, self.loop, self.log) = (directory, loop, log)
+    (quick, bulk) = (try SideThread("journal-quick"), try SideThread("journal-bulk"))
+    (remover, monitor) = (try SideThread("journal-remove"), try SideThread("journal-monitor"))
+    monitorDisk()
+  }
+
+  private func monitorDisk() {
+    monitorTimer = loop.schedule(after: JournalLimits.diskLook) { [weak self] in
+      guard let self else { return }
+      monitor.run(on: loop, { [directory] in directory.trouble }) { [weak self] found in
+        guard let self, monitorTimer != nil else { return }
+        trouble = found
+        onTrouble()
+        monitorDisk()
+      }
+    }
+  }
+
+  func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalTrouble?]) -> Void) {
+    (lane == .quick ? quick : bulk).run(on: loop, { [directory] in directory.write(group) }, then: then)
+  }
+
+  func truncate(_ log: JournalLog, at offset: Int, _ then: @escaping () -> Void) {
+    afterWrites({ [directory] in try? directory.cut(log, at: offset) }, then: then)
+  }
+
+  func drop(_ owner: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void) {
+    let remove: @Sendable () -> Void = { [directory, log] in
+      do throws(JournalError) {
+        // If not even that record fits on the disk, free space matters more than the key.
+        if leavesEnd, (try? directory.empty(owner)) != nil { return }
+        try directory.remove(owner)
+      } catch {
+        log.error(
+          "removal_failed",
+          ["batch": owner.text, "cause": error.text, "effect": "the next start finds it: delete its directory first"])
+      }
+    }
+    afterWrites({}) { [self] in remover.run(on: loop, remove, then: then) }
+  }
+
+  func keep(workedTime: Int64) { monitor.run { [directory] in directory.keep(workedTime: workedTime) } }
+
+  func close(_ then: @escaping () -> Void) {
+    monitorTimer?.cancel()
+    monitorTimer = nil
+    afterWrites({}) { [self] in remover.run(on: loop, {}) { [self] in monitor.run(on: loop, {}, then: then) } }
+  }
+
+  /// Runs `body` once both lanes have finished the writes requested so far. Calls keep their order.
+  private func afterWrites(_ body: @escaping @Sendable () -> Void, then: @escaping () -> Void) {
+    quick.run(on: loop, {}) { [bulk, loop] in bulk.run(on: loop, body, then: then) }
+  }
+}
+
+extension DurableEngine {
+  convenience init(folder: JournalFolder, on loop: EventLoop, log: Log) throws(LoopError) {
+    try self.init(try FileStore(folder, on: loop, log: log), on: loop, log: log)
+  }
+}

@@ -1,0 +1,45 @@
+import Clockwork
+
+/// Makes logs durable: in files, or in PostgreSQL.
+///
+/// Guarded by: the loop's thread. Completions are called on it, never before the call returns. A store that has been
+/// deposed calls only those of commits, with a failure.
+protocol JournalStore: AnyObject {
+  /// Where committed bytes can be read.
+  var directory: JournalFolder { get }
+  /// The size of a group at which no further log joins it.
+  var groupBytes: Int { get }
+  /// Why commits fail or stall, as far as the store knows without being given one.
+  var trouble: JournalTrouble? { get }
+  /// Called when `trouble` may have changed.
+  var onTrouble: () -> Void { get set }
+
+  /// A lane has one group in flight at a time, and so has a log.
+  ///
+  /// - Parameter then: gets for each write why it failed, or nil if it is durable.
+  func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalTrouble?]) -> Void)
+  /// Takes effect after all commits that were requested before.
+  func truncate(_ log: JournalLog, at offset: Int, _ then: @escaping () -> Void)
+  /// Deletes the logs of a batch or a pool, after all commits that were requested before.
+  ///
+  /// - Parameter leavesEnd: keeps the `ended` log, marked as gone, for the batch's idempotency key.
+  func drop(_ owner: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void)
+  /// Remembers for how long coordinators have worked with the journal, in milliseconds.
+  func keep(workedTime: Int64)
+  /// Calls `then` when all earlier requests have ended.
+  func close(_ then: @escaping () -> Void)
+}
+
+/// Logs with much to write have their own lane, so that the few bytes of a small batch do not wait for a large one.
+enum CommitLane: Int, CaseIterable { case quick, bulk }
+
+/// Bytes to be written to one log.
+struct JournalWrite: Sendable {
+  let log: JournalLog
+  /// The log's generation when the write was requested.
+  var generation: UInt64 = 0
+  let offset: Int
+  let parts: [ArraySlice<UInt8>]
+
+  var byteCount: Int { parts.reduce(0) { $0 + $1.count } }
+}

@@ -1,0 +1,30 @@
+package import Flags
+import Glibc
+import Postgres
+
+/// Which journal in which database: `--journal postgres://…` and the flags that go with it.
+package struct DatabaseOptions: Sendable {
+  package static let declarations = [
+    Flag("journal-name", .value("NAME"), "coordinators with the same database and name form a group (default default)"),
+    Flag("journal-key-file", .value("FILE"), "the group's key for encrypting secrets in the database"),
+  ]
+
+  let url: PostgresURL
+  let name: String
+  let key: JournalKey?
+  let keyFile: String?
+
+  package init(url text: String, flags: ScannedFlags) throws(UsageError) {
+    let environment = getenv("PGPASSWORD").map { ["PGPASSWORD": String(cString: $0)] } ?? [:]
+    do throws(PostgresURL.Invalid) { url = try PostgresURL(text, environment: environment) } catch {
+      // Not `flags.error`, which would quote the password.
+      throw UsageError(origin: "flag --journal", why: error.text)
+    }
+    name = flags.text("journal-name") ?? "default"
+    guard (1...63).contains(name.utf8.count),
+      name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) })
+    else { throw flags.error("journal-name", "must have 1 to 63 letters, digits, hyphens, underscores or dots") }
+    keyFile = flags.text("journal-key-file")
+    key = if let keyFile { try JournalKey(file: keyFile, flag: "journal-key-file") } else { nil }
+  }
+}

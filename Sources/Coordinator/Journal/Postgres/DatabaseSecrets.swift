@@ -1,0 +1,46 @@
+import Clockwork
+import Loop
+
+/// Secrets as encrypted rows of `ignareo_secrets`. They never reach the cache.
+///
+/// Guarded by: the loop's thread.
+final class DatabaseSecrets: SecretVault {
+  private let writer: FencedWriter
+  private let key: JournalKey?
+  private let log: Log
+  /// The rows at the takeover, until they are loaded.
+  private var stored: [UUIDv7: ArraySlice<UInt8>]
+
+  init(stored: [UUIDv7: ArraySlice<UInt8>], key: JournalKey?, writer: FencedWriter, log: Log) {
+    (self.stored, self.key, self.writer, self.log) = (stored, key, writer, log)
+  }
+
+  func write(_ json: [UInt8], for batch: UUIDv7, completion: @escaping (VaultFailure?) -> Void) {
+    guard let key else { return completion(.noKey) }
+    writer.commit([.secrets(of: batch, encrypted: key.encrypt(json, for: batch))], mayFail: true) { result in
+      if case .failure(let failure) = result { completion(.database(failure.text)) } else { completion(nil) }
+    }
+  }
+
+  /// If the commit fails, the next takeover erases the row.
+  func erase(_ batch: UUIDv7) { writer.commit([.secrets(of: batch, encrypted: nil)]) { _ in } }
+
+  func load(_ running: Set<UUIDv7>) -> [UUIDv7: [UInt8]] {
+    var found: [UUIDv7: [UInt8]] = [:]
+    for (batch, encrypted) in exchange(&stored, with: [:]) {
+      guard running.contains(batch) else {
+        erase(batch)
+        continue
+      }
+      found[batch] = key?.decrypt(encrypted, for: batch)
+      guard found[batch] == nil else { continue }
+      log.error(
+        "secrets_unreadable",
+        [
+          "batch": batch.text, "cause": key == nil ? "no --journal-key-file" : "--journal-key-file has another key",
+          "effect": "the batch is paused until its secrets are supplied again",
+        ])
+    }
+    return found
+  }
+}

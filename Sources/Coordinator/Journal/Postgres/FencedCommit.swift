@@ -1,0 +1,120 @@
+import Batch
+import Clockwork
+import Postgres
+
+/// One transaction of a journal's owner. It takes effect only while the journal has the owner's token and no other
+/// commit came between, and it renews the lease.
+///
+/// Sending it twice changes nothing, so after any doubt it is sent again. That second write also waits for the
+/// synchronous replica, which a mere read of the outcome would not.
+struct FencedCommit {
+  enum Operation {
+    case change(JournalChange)
+    /// Nil erases them.
+    case secrets(of: UUIDv7, encrypted: [UInt8]?)
+    case term(JournalTerm)
+  }
+
+  enum Outcome: Equatable {
+    case durable
+    /// Another coordinator owns the journal, or the database has lost commits.
+    case deposed(reason: String)
+  }
+
+  let journal: Int
+  let token: String
+  /// The number of the last commit before this one.
+  let previous: Int
+  let operations: [Operation]
+  let workedTime: Int64
+
+  /// A mere renewal takes no number.
+  var seq: Int { previous + (operations.isEmpty ? 0 : 1) }
+
+  var changes: [JournalChange] { operations.compactMap { if case .change(let change) = $0 { change } else { nil } } }
+
+  /// The first statement locks the row if the fence holds. The others then find this condition true.
+  private static let fence = "FROM ignareo_journals WHERE id = $1 AND token = $2 AND seq = $3"
+
+  private func fenced(_ sql: String, _ parameters: PostgresValue...) -> PostgresStatement {
+    PostgresStatement(sql, [.integer(journal), .text(token), .integer(seq)] + parameters)
+  }
+
+  var statements: [PostgresStatement] {
+    var statements = [
+      fenced(
+        """
+        UPDATE ignareo_journals SET seq = $3, worked = $5, expires = clock_timestamp() + \(PostgresStatement.lease)
+        WHERE id = $1 AND token = $2 AND seq IN ($3, $4)
+        """, .integer(previous), .integer(Int(workedTime)))
+    ]
+    statements += insert(changes)
+    for operation in operations {
+      switch operation {
+      case .change: break
+      case .secrets(let batch, let encrypted): statements.append(store(encrypted, for: batch))
+      case .term(let term): statements.append(store(term))
+      }
+    }
+    let columns = "token, seq, address, \(PostgresStatement.synchronousCommit)"
+    return statements + [
+      PostgresStatement("SELECT \(columns) FROM ignareo_journals WHERE id = $1", [.integer(journal)])
+    ]
+  }
+
+  /// All bytes travel as one binary parameter, which the statement cuts into rows.
+  private func insert(_ changes: [JournalChange]) -> [PostgresStatement] {
+    guard !changes.isEmpty else { return [] }
+    func array(_ elements: [some CustomStringConvertible]) -> PostgresValue {
+      .text("{\(elements.map(\.description).joined(separator: ","))}")
+    }
+    let sizes = changes.map { $0.write?.byteCount ?? 0 }
+    let starts = sizes.dropLast().reduce(into: [1]) { $0.append($0[$0.count - 1] + $1) }
+    let rows = fenced(
+      """
+      INSERT INTO ignareo_changes SELECT id, seq, part, owner, kind, position, substr($9::bytea, start, size)
+      FROM (SELECT id, seq \(Self.fence)) AS head,
+        unnest($4::uuid[], $5::text[], $6::bigint[], $7::integer[], $8::integer[])
+        WITH ORDINALITY AS change (owner, kind, position, start, size, part)
+      ON CONFLICT DO NOTHING
+      """, array(changes.map(\.owner.text)), array(changes.map(\.kind)), array(changes.map { $0.write?.offset ?? 0 }),
+      array(starts), array(sizes), .bytes(changes.flatMap { $0.write?.parts ?? [] }))
+    guard changes.contains(where: { $0.write == nil }) else { return [rows] }
+    let garbage = fenced(
+      """
+      INSERT INTO ignareo_garbage SELECT journal, seq, owner, kind = 'expire' FROM ignareo_changes
+      WHERE (journal, seq) = (SELECT id, seq \(Self.fence)) AND kind IN ('drop', 'expire') ON CONFLICT DO NOTHING
+      """)
+    return [rows, garbage]
+  }
+
+  private func store(_ encrypted: [UInt8]?, for batch: UUIDv7) -> PostgresStatement {
+    guard let encrypted else {
+      return fenced(
+        "DELETE FROM ignareo_secrets WHERE journal = (SELECT id \(Self.fence)) AND batch = $4::uuid", .text(batch.text))
+    }
+    return fenced(
+      """
+      INSERT INTO ignareo_secrets SELECT id, $4::uuid, $5::bytea \(Self.fence)
+      ON CONFLICT (journal, batch) DO UPDATE SET encrypted = excluded.encrypted
+      """, .text(batch.text), .bytes([encrypted[...]]))
+  }
+
+  private func store(_ term: JournalTerm) -> PostgresStatement {
+    fenced(
+      "UPDATE ignareo_elections SET term = $4 WHERE (journal, number) = (SELECT id, election \(Self.fence))",
+      .text(term.text))
+  }
+
+  /// - Parameter rows: the result of `statements`.
+  func outcome(_ rows: [PostgresRow]) -> Outcome {
+    guard let row = rows.first, let stored = row.integer(1) else { return .deposed(reason: "the journal was deleted") }
+    if row.text(0) == token, stored == seq { return .durable }
+    guard stored >= previous else {
+      return .deposed(
+        reason: "the database has lost \(previous - stored) acknowledged commits, as happens when an asynchronous "
+          + "replica is promoted or a backup is restored")
+    }
+    return .deposed(reason: "the coordinator at \(row.text(2) ?? "another address") has taken over")
+  }
+}

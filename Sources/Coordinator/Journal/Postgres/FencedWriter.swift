@@ -1,0 +1,192 @@
+import Clockwork
+import Loop
+import Net
+import Postgres
+
+/// The owner's connection to its journal: sends requests as fenced commits, one at a time and in order, and keeps the
+/// lease alive between them.
+///
+/// Guarded by: the loop's thread.
+final class FencedWriter: @unchecked Sendable {
+  /// Gets the number of the commit, or why the request was not committed and will not be retried.
+  typealias Completion = (Result<Int, Failure>) -> Void
+
+  struct Failure: Error {
+    let text: String
+  }
+
+  private struct Request {
+    let operations: [FencedCommit.Operation]
+    /// A full database fails it, so that it does not hold up the drops that would free space.
+    let mayFail: Bool
+    let completion: Completion
+  }
+
+  /// Why commits stall or the lease is not sure to hold; nil while all is well.
+  private(set) var trouble: String?
+  var onTrouble: () -> Void = {}
+  /// Called once if the fence refuses a commit, with the reason.
+  var onDeposed: (String) -> Void = { _ in }
+  /// Stored with the next commit.
+  var workedTime: Int64
+  let token: String
+
+  private let client: PostgresClient
+  private let loop: EventLoop
+  private let journal: (id: Int, name: String)
+  private var seq: Int
+  private var queue = FIFO<Request>()
+  /// The requests of the commit that is in flight or waits for its retry; nil if there is no such commit.
+  private var inFlight: [Request]?
+  /// Why no more commits are sent; nil while they are.
+  private var end: String?
+  private var lastError: String?
+  private var nextSend: LoopTimer?
+  private var leaseTimer: LoopTimer?
+
+  /// - Parameter head: the result of a successful claim.
+  init(_ database: JournalDatabase, head: JournalHead, token: String, on loop: EventLoop) throws(PostgresError) {
+    client = try PostgresClient(database.url, on: loop)
+    (self.loop, self.token, journal) = (loop, token, (head.id, database.name))
+    (seq, workedTime) = (head.seq, head.workedTime)
+    watchLease(renewedAt: loop.now)
+    sendNext()
+  }
+
+  /// Identifies one candidacy. Election numbers do not: a promoted replica may issue one twice.
+  static func makeToken() -> String { String(UInt64.random(in: .min ... .max), radix: 36) }
+
+  var isOpen: Bool { end == nil }
+
+  func commit(_ operations: [FencedCommit.Operation], mayFail: Bool = false, _ completion: @escaping Completion) {
+    loop.assertCurrent()
+    queue.append(Request(operations: operations, mayFail: mayFail, completion: completion))
+    // At the end of the turn, so that both lanes share a commit.
+    guard inFlight == nil, queue.count == 1 else { return }
+    nextSend?.cancel()
+    loop.execute { [self] in if inFlight == nil { sendNext() } }
+  }
+
+  /// Returns once the operations are durable.
+  func commit(_ operations: [FencedCommit.Operation]) async throws(Failure) {
+    let result = await withUnsafeContinuation { continuation in
+      commit(operations, mayFail: true) { continuation.resume(returning: $0) }
+    }
+    _ = try result.get()
+  }
+
+  /// Fails all requests that are not committed yet, and gives up the lease so that a standby takes over at once.
+  func resign() async {
+    abandon("the coordinator is no longer active")
+    defer { client.close() }
+    let release = PostgresStatement(
+      "UPDATE ignareo_journals SET token = NULL, expires = '-infinity' WHERE id = $1 AND token = $2",
+      [.integer(journal.id), .text(token)])
+    // If this fails, the lease expires by itself.
+    _ = try? await client.execute([release], timeout: DatabaseLimits.closeWait)
+  }
+
+  // MARK: Sending
+
+  private func sendNext() {
+    guard end == nil else { return failQueued() }
+    nextSend?.cancel()
+    var (requests, operations, bytes) = ([Request](), [FencedCommit.Operation](), 0)
+    while bytes < DatabaseLimits.groupBytes, operations.count < DatabaseLimits.groupChanges,
+      let next = queue.popFirst()
+    {
+      requests.append(next)
+      operations += next.operations
+      for case .change(.write(let write)) in next.operations { bytes += write.byteCount }
+    }
+    inFlight = requests
+    send(FencedCommit(journal: journal.id, token: token, previous: seq, operations: operations, workedTime: workedTime))
+  }
+
+  private func send(_ commit: FencedCommit, failures: Int = 0, isInDoubt: Bool = false) {
+    let start = MonotonicClock.now
+    // A renewal keeps the short timeout: it must find a promoted replica before a standby does.
+    let doublings = commit.operations.isEmpty ? 0 : min(failures / 2, 8)
+    let timeout = min(DatabaseLimits.timeout * (1 << doublings), DatabaseLimits.longestTimeout)
+    client.execute((failures > 0 ? [.limitLockWait] : []) + commit.statements, timeout: timeout) { [self] result in
+      guard end == nil else { return }
+      switch result {
+      case .success(let result) where result.warnings.isEmpty: finish(commit, result.rows, sentAt: start)
+      // A cancelled wait for the synchronous replica succeeds with a warning.
+      case .success(let result): retry(commit, failures: failures + 1, cause: result.warnings[0])
+      case .failure(let error) where error.isDiskFull && !isInDoubt: refuse(error.advice)
+      case .failure(let error):
+        if error.isLockTimeout {
+          client.execute([.evictLockHolder(of: journal.name, token: token)], timeout: DatabaseLimits.timeout) { _ in }
+        }
+        retry(commit, failures: failures + 1, cause: error.advice)
+      }
+    }
+  }
+
+  private func finish(_ commit: FencedCommit, _ rows: [PostgresRow], sentAt start: Instant) {
+    if case .deposed(let reason) = commit.outcome(rows) {
+      abandon(reason)
+      return onDeposed(reason)
+    }
+    (seq, lastError) = (commit.seq, nil)
+    watchLease(renewedAt: start)
+    setTrouble(nil)
+    for request in inFlight.take() ?? [] { request.completion(.success(commit.seq)) }
+    guard inFlight == nil else { return }
+    guard queue.isEmpty else { return sendNext() }
+    nextSend = loop.schedule(after: DatabaseLimits.renewal) { [weak self] in self?.sendNext() }
+  }
+
+  /// A single cut connection is no trouble: it is retried at once.
+  private func retry(_ commit: FencedCommit, failures: Int, cause: String) {
+    lastError = cause
+    if failures > 1 { setTrouble(cause) }
+    nextSend = loop.schedule(after: failures > 1 ? DatabaseLimits.retry : .zero) { [weak self] in
+      self?.send(commit, failures: failures, isInDoubt: true)
+    }
+  }
+
+  /// The database has rolled the commit back.
+  private func refuse(_ cause: String) {
+    lastError = cause
+    let requests = inFlight ?? []
+    var rest = FIFO<Request>()
+    for request in requests where !request.mayFail { rest.append(request) }
+    while let next = queue.popFirst() { rest.append(next) }
+    (queue, inFlight) = (rest, [])
+    nextSend = loop.schedule(after: DatabaseLimits.retry) { [weak self] in self?.sendNext() }
+    for request in requests where request.mayFail { request.completion(.failure(Failure(text: cause))) }
+  }
+
+  // MARK: The lease
+
+  /// The database has started the lease no earlier than the commit was sent.
+  private func watchLease(renewedAt start: Instant) {
+    leaseTimer?.cancel()
+    leaseTimer = loop.schedule(at: start + (DatabaseLimits.lease - DatabaseLimits.leaseMargin)) { [weak self] in
+      self?.setTrouble(self?.lastError ?? "the database has not confirmed this coordinator's lease in time")
+    }
+  }
+
+  private func setTrouble(_ new: String?) {
+    guard new != trouble else { return }
+    trouble = new
+    onTrouble()
+  }
+
+  /// Fails all requests that are not committed yet, and sends no more.
+  func abandon(_ reason: String) {
+    guard end == nil else { return }
+    end = reason
+    nextSend?.cancel()
+    leaseTimer?.cancel()
+    setTrouble(reason)
+    for request in inFlight.take() ?? [] { request.completion(.failure(Failure(text: reason))) }
+    failQueued()
+  }
+
+  private func failQueued() {
+    while let end, let request = queue.popFirst() { request.completion(.failure(Failure(text: end))) }
+  }
+}

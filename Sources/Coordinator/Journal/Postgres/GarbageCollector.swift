@@ -1,0 +1,68 @@
+import Clockwork
+import Loop
+import Net
+import Postgres
+
+/// Deletes the rows of dropped batches and pools, a few at a time and on its own connection, so that commits do not
+/// wait for it. It needs no fence: a committed drop is final, and ids are never reused.
+///
+/// Guarded by: the loop's thread.
+final class GarbageCollector: @unchecked Sendable {
+  private let client: PostgresClient
+  private let loop: EventLoop
+  private let statements: [PostgresStatement]
+  private var isRunning = false
+  /// Whether a drop was committed after the running round began.
+  private var hasNewWork = false
+  private var isClosed = false
+
+  init(_ url: PostgresURL, journal: Int, on loop: EventLoop) throws(PostgresError) {
+    (client, self.loop) = (try PostgresClient(url, on: loop), loop)
+    let oldest = "SELECT * FROM ignareo_garbage WHERE journal = $1 ORDER BY seq LIMIT \(DatabaseLimits.deletedRows)"
+    let rowsOfDrop = """
+      FROM ignareo_changes c WHERE c.journal = g.journal AND c.owner = g.owner AND c.seq <= g.seq AND c.kind <> 'drop'
+        AND NOT (g.leaves_end AND c.kind IN ('ended', 'expire'))
+      """
+    statements = [
+      """
+      DELETE FROM ignareo_changes WHERE ctid = ANY (ARRAY (
+        SELECT found.row FROM (\(oldest)) AS g,
+          LATERAL (SELECT c.ctid AS row \(rowsOfDrop) LIMIT \(DatabaseLimits.deletedRows)) AS found
+        LIMIT \(DatabaseLimits.deletedRows)))
+      """,
+      """
+      DELETE FROM ignareo_garbage WHERE (journal, seq, owner, leaves_end) IN (
+        SELECT * FROM (\(oldest)) AS g WHERE NOT EXISTS (SELECT \(rowsOfDrop)))
+      """,
+      // The records of drops, once no cache can need them.
+      """
+      DELETE FROM ignareo_changes WHERE ctid = ANY (ARRAY (
+        SELECT ctid FROM ignareo_changes WHERE journal = $1 AND kind = 'drop' AND seq < least(
+          (SELECT seq - \(DatabaseLimits.horizon) FROM ignareo_journals WHERE id = $1),
+          (SELECT min(seq) FROM ignareo_garbage WHERE journal = $1))
+        LIMIT \(16 * DatabaseLimits.deletedRows)))
+      """,
+      "SELECT EXISTS (SELECT FROM ignareo_garbage WHERE journal = $1)",
+    ].map { PostgresStatement($0, [.integer(journal)]) }
+  }
+
+  /// Runs until all drops committed so far are collected.
+  func collect() {
+    hasNewWork = isRunning
+    guard !isRunning, !isClosed else { return }
+    isRunning = true
+    client.execute(statements, timeout: DatabaseLimits.longestTimeout) { [self] result in
+      // The writer reports a database that fails.
+      let hasMore = try? result.get().rows.first?.bool(0)
+      loop.schedule(after: hasMore == nil ? DatabaseLimits.timeout : .zero) { [self] in
+        isRunning = false
+        if hasMore != false || hasNewWork { collect() }
+      }
+    }
+  }
+
+  func close() {
+    isClosed = true
+    client.close()
+  }
+}

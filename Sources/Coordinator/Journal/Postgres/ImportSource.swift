@@ -1,0 +1,56 @@
+import Batch
+import Clockwork
+import Flags
+import Loop
+
+/// A data directory as the operations that recreate it in a database. Blocks.
+struct ImportSource {
+  let identity: String
+  let workedTime: Int64
+  let batchCount: Int
+  let poolCount: Int
+  private let folder: JournalFolder
+  private let owners: [UUIDv7]
+  /// The term and the secrets.
+  private var metadata: [FencedCommit.Operation]
+
+  init(_ opening: JournalOpening, key: JournalKey?, on loop: EventLoop) throws {
+    folder = opening.folder
+    // Truncates torn writes, as the start of a coordinator does.
+    let contents = opening.readBatches()
+    if let first = contents.unreadable.first { throw StartError("\(first.path) cannot be read: \(first.why)") }
+    let term = try opening.beginTerm(as: HostName.own ?? "coordinator")
+    (identity, workedTime, metadata) = (term.identity, contents.workedTime, [.term(term)])
+    (batchCount, poolCount) = (contents.batches.count, contents.pools.count)
+    owners = try folder.owners
+    let running = contents.batches.compactMap { if case .running = $0.found { $0.id } else { nil } }
+    for (batch, json) in SecretFiles(directory: "\(folder.path)/secrets", on: loop, log: .silent).load(Set(running)) {
+      guard let key else { throw StartError("batch \(batch.text) has secrets; pass the group's --journal-key-file") }
+      metadata.append(.secrets(of: batch, encrypted: key.encrypt(json, for: batch)))
+    }
+  }
+
+  /// Passes all operations to `commit`, in groups of bounded size.
+  ///
+  /// - Returns: the size of all logs.
+  func send(_ commit: ([FencedCommit.Operation]) async throws -> Void) async throws -> Int {
+    var (group, groupBytes, total) = (metadata, 0, 0)
+    for log in owners.lazy.flatMap({ owner in JournalLog.Kind.allCases.map { JournalLog(batch: owner, kind: $0) } }) {
+      let size = try folder.byteCount(of: log) ?? 0
+      for offset in stride(from: 0, to: size, by: DatabaseLimits.groupBytes) {
+        let count = min(DatabaseLimits.groupBytes, size - offset)
+        guard let bytes = folder.read(log, from: offset, count: count), bytes.count == count else {
+          throw StartError("cannot read \(folder.path(of: log))")
+        }
+        group.append(.change(.write(JournalWrite(log: log, offset: offset, parts: [bytes[...]]))))
+        groupBytes += count
+        guard groupBytes >= DatabaseLimits.groupBytes || group.count >= DatabaseLimits.groupChanges else { continue }
+        try await commit(group)
+        (group, groupBytes) = ([], 0)
+      }
+      total += size
+    }
+    try await commit(group)
+    return total
+  }
+}

@@ -1,0 +1,98 @@
+import Clockwork
+import Loop
+
+/// The local copy of a journal in PostgreSQL. A standby replays the database's changes into it. The active coordinator
+/// adds each commit once the database has it, and reads only from here.
+///
+/// Guarded by: the loop's thread.
+final class JournalCache: @unchecked Sendable {
+  var folder: JournalFolder { directory.folder }
+  /// Nil while the files belong to no known state of a journal.
+  private(set) var position: CachePosition?
+  /// The free space on the disk after the last changes.
+  private(set) var freeBytes = Int.max
+
+  private let directory: CacheDirectory
+  private let loop: EventLoop
+  private let log: Log
+  private let writer: SideThread
+  /// Syncs and deletes, for which commits must not wait.
+  private let janitor: SideThread
+  private var checkpointTimer: LoopTimer?
+
+  /// Blocks.
+  init(_ folder: JournalFolder, on loop: EventLoop, log: Log) throws(LoopError) {
+    (directory, self.loop, self.log) = (CacheDirectory(folder: folder), loop, log)
+    (writer, janitor) = (try SideThread("cache-write"), try SideThread("cache-sync"))
+    position = directory.position
+    janitor.run { try? folder.endRemovals() }
+  }
+
+  /// One call at a time. After a failure, the same changes must be applied again.
+  func apply(_ changes: [JournalChange], reaching next: CachePosition, _ then: @escaping (JournalError?) -> Void) {
+    writer.run(on: loop) { [directory] in
+      (Self.failure { () throws(JournalError) in try directory.apply(changes) }, directory.folder.freeBytes)
+    } then: { [self] failure, free in
+      freeBytes = free
+      if failure == nil, next != position {
+        position = next
+        planCheckpoint()
+      }
+      if changes.contains(where: { $0.write == nil }) { janitor.run { [folder] in try? folder.endRemovals() } }
+      then(failure)
+    }
+  }
+
+  func apply(_ changes: [JournalChange], reaching next: CachePosition) async throws(JournalError) {
+    let failure = await withUnsafeContinuation { continuation in
+      apply(changes, reaching: next) { continuation.resume(returning: $0) }
+    }
+    if let failure { throw failure }
+  }
+
+  /// Makes the next `reset` necessary, because the files are corrupt.
+  func invalidate() { position = nil }
+
+  /// - Parameter archive: a new directory to which the logs are moved; nil deletes them.
+  func reset(for head: JournalHead, archive: String?) async throws(JournalError) {
+    checkpointTimer?.cancel()
+    await writer.run(on: loop) {}
+    let failure = await janitor.run(on: loop) { [directory] in
+      Self.failure { () throws(JournalError) in try directory.reset(identity: head.identity, archive: archive) }
+    }
+    if let failure { throw failure }
+    position = CachePosition(startingAt: head)
+  }
+
+  /// Returns when no thread changes the files any more.
+  func settle() async {
+    await writer.run(on: loop) {}
+    await janitor.run(on: loop) { [folder] in try? folder.endRemovals() }
+  }
+
+  func keep(workedTime: Int64) { janitor.run { [folder] in folder.keep(workedTime: workedTime) } }
+
+  func close() async {
+    if checkpointTimer?.isPending == true { checkpoint() }
+    await settle()
+  }
+
+  private func planCheckpoint() {
+    guard checkpointTimer?.isPending != true else { return }
+    checkpointTimer = loop.schedule(after: DatabaseLimits.checkpoint) { [weak self] in self?.checkpoint() }
+  }
+
+  private func checkpoint() {
+    checkpointTimer?.cancel()
+    guard let position else { return }
+    janitor.run { [directory, log] in
+      guard let error = Self.failure({ () throws(JournalError) in try directory.checkpoint(position) }) else { return }
+      log.warning("cache_not_synced", ["cause": error.text, "effect": "the next start reads more from the database"])
+    }
+  }
+
+  private static func failure(_ body: () throws(JournalError) -> Void) -> JournalError? {
+    do throws(JournalError) { try body() } catch { return error }
+    return nil
+  }
+}

@@ -1,0 +1,168 @@
+import Batch
+import Clockwork
+import Loop
+import Net
+import Postgres
+
+/// A named journal in PostgreSQL, as seen by a coordinator that does not own it: setup, reading and the election.
+///
+/// Guarded by: the loop's thread.
+final class JournalDatabase: @unchecked Sendable {
+  /// A run of changes.
+  struct Page {
+    let changes: [JournalChange]
+    /// The position after them.
+    let end: CachePosition
+  }
+
+  let url: PostgresURL
+  let name: String
+  private let client: PostgresClient
+  private let loop: EventLoop
+
+  init(_ url: PostgresURL, name: String, on loop: EventLoop) throws(PostgresError) {
+    (self.url, self.name, self.loop) = (url, name, loop)
+    client = try PostgresClient(url, on: loop)
+  }
+
+  func close() { client.close() }
+
+  /// Runs the statements as one transaction, and returns the rows of the last.
+  @discardableResult func run(
+    _ statements: PostgresStatement..., timeout: Duration = DatabaseLimits.timeout
+  ) async throws(PostgresError) -> [PostgresRow] {
+    try await client.execute(statements, timeout: timeout).rows
+  }
+
+  // MARK: Setup
+
+  /// Creates or migrates the tables. Waits a while for a database that is not up yet.
+  func prepare() async throws(PostgresError) {
+    let deadline = loop.now + DatabaseLimits.startWait
+    while true {
+      do throws(PostgresError) { return try await migrate() } catch {
+        guard error.isTransientAtStart, loop.now < deadline, (try? await loop.sleep(for: DatabaseLimits.retry)) != nil
+        else { throw error }
+      }
+    }
+  }
+
+  private func migrate() async throws(PostgresError) {
+    let exists = try await run(JournalSchema.exists).first?.bool(0) == true
+    let stored = exists ? try await run(JournalSchema.storedVersion).first?.integer(0) ?? 0 : 0
+    guard stored <= JournalSchema.version else { throw .newerSchema(stored) }
+    guard stored < JournalSchema.version else { return }
+    _ = try await client.execute(JournalSchema.migration(from: stored), timeout: DatabaseLimits.longestTimeout)
+  }
+
+  /// Creates the journal unless it exists.
+  func create(identity: String) async throws(PostgresError) {
+    // The condition keeps the statement from waiting for a frozen owner's row lock.
+    try await run(
+      PostgresStatement(
+        """
+        INSERT INTO ignareo_journals (name, identity) SELECT $1::text, $2::text
+        WHERE NOT EXISTS (SELECT FROM ignareo_journals WHERE name = $1::text) ON CONFLICT DO NOTHING
+        """, [.text(name), .text(identity)]))
+  }
+
+  /// Whether the loss of the primary can lose acknowledged commits.
+  func lacksSynchronousReplica() async throws(PostgresError) -> Bool {
+    try await run(PostgresStatement("SELECT current_setting('synchronous_standby_names') = ''")).first?.bool(0) ?? true
+  }
+
+  // MARK: Reading
+
+  func head() async throws(PostgresError) -> JournalHead { try head(in: await run(JournalHead.query(name: name))) }
+
+  private func head(in rows: [PostgresRow]) throws(PostgresError) -> JournalHead {
+    guard let head = rows.first.flatMap(JournalHead.init) else {
+      throw .journal("the database has no journal named '\(name)' any more; a restart creates an empty one")
+    }
+    return head
+  }
+
+  /// The next changes after a position, up to the head's last commit.
+  func page(after position: CachePosition, of head: JournalHead) async throws(PostgresError) -> Page {
+    let query = PostgresStatement(
+      """
+      SELECT owner::text, kind, position, bytes, seq, part FROM (
+        SELECT *, sum(octet_length(bytes)) OVER (ORDER BY seq, part) - octet_length(bytes) AS before FROM (
+          SELECT * FROM ignareo_changes
+          WHERE journal = $1 AND (journal, seq, part) > ($1, $2::bigint, $3::integer) AND seq <= $4
+          ORDER BY journal, seq, part LIMIT \(DatabaseLimits.page.rows)) AS next) AS summed
+      WHERE before < \(DatabaseLimits.page.bytes) ORDER BY seq, part
+      """, [head.id, position.seq, position.part ?? Int(Int32.max), head.seq].map { .integer($0) })
+    let rows = try await run(query, timeout: DatabaseLimits.longestTimeout)
+    let changes = rows.compactMap(JournalChange.init)
+    guard changes.count == rows.count else { throw .journal("ignareo_changes has a row that this version cannot read") }
+    var end = position
+    let bytes = changes.reduce(0) { $0 + ($1.write?.byteCount ?? 0) }
+    if rows.count == DatabaseLimits.page.rows || bytes >= DatabaseLimits.page.bytes, let seq = rows.last?.integer(4) {
+      end.advance(to: seq, part: rows.last?.integer(5), by: head.author(of: seq))
+    } else {
+      end.advance(to: head.seq, by: head.author(of: head.seq))
+    }
+    return Page(changes: changes, end: end)
+  }
+
+  /// The term that was stored last; nil for a new journal.
+  func lastTerm(of head: JournalHead) async throws(PostgresError) -> JournalTerm? {
+    let sql = "SELECT term FROM ignareo_elections WHERE journal = $1 AND term IS NOT NULL ORDER BY number DESC LIMIT 1"
+    guard let text = try await run(PostgresStatement(sql, [.integer(head.id)])).first?.text(0) else { return nil }
+    guard let term = JournalTerm(text: text) else { throw .journal("this version cannot read the stored term") }
+    return term
+  }
+
+  /// By batch, its encrypted secrets.
+  func secrets(of head: JournalHead) async throws(PostgresError) -> [UUIDv7: ArraySlice<UInt8>] {
+    var secrets: [UUIDv7: ArraySlice<UInt8>] = [:]
+    var last = "00000000-0000-0000-0000-000000000000"
+    while true {
+      let rows = try await run(
+        PostgresStatement(
+          """
+          SELECT batch::text, encrypted FROM ignareo_secrets WHERE journal = $1 AND batch > $2::uuid
+          ORDER BY ignareo_secrets.batch LIMIT 64
+          """, [.integer(head.id), .text(last)]))
+      for row in rows { if let batch = row.text(0).flatMap({ UUIDv7($0) }) { secrets[batch] = row.bytes(1) } }
+      guard let next = rows.last?.text(0) else { return secrets }
+      last = next
+    }
+  }
+
+  // MARK: The election
+
+  /// Takes the lease if it has expired. After a failure, call it again with the same token: it may have succeeded.
+  ///
+  /// - Returns: the head afterwards, which has the winner's token.
+  func claim(token: String, address: String, keyID: String?) async throws(PostgresError) -> JournalHead {
+    let update = PostgresStatement(
+      """
+      WITH won AS (
+        UPDATE ignareo_journals SET token = $2, address = $3, key_id = coalesce($4, key_id),
+          election = election + CASE WHEN token = $2 THEN 0 ELSE 1 END,
+          expires = clock_timestamp() + \(PostgresStatement.lease)
+        WHERE name = $1 AND (expires < clock_timestamp() OR token = $2)
+          AND (SELECT max(version) FROM ignareo_schema) = \(JournalSchema.version)
+        RETURNING id, election, token, seq)
+      INSERT INTO ignareo_elections SELECT id, election, token, seq + 1 FROM won ON CONFLICT DO NOTHING
+      """, [.text(name), .text(token), .text(address), keyID.map { .text($0) } ?? .null])
+    let prune = PostgresStatement(
+      """
+      DELETE FROM ignareo_elections e USING ignareo_journals j
+      WHERE name = $1 AND j.token = $2 AND e.journal = id AND number <= election - \(DatabaseLimits.elections)
+        AND number < (SELECT max(number) FROM ignareo_elections WHERE journal = id AND term IS NOT NULL)
+      """, [.text(name), .text(token)])
+    let head: JournalHead
+    do throws(PostgresError) {
+      head = try self.head(in: await run(.limitLockWait, .awaitReplica, update, prune, JournalHead.query(name: name)))
+    } catch {
+      if error.isLockTimeout { _ = try? await run(.evictLockHolder(of: name, token: token)) }
+      throw error
+    }
+    // Nobody has won: a newer version may have migrated the tables since this coordinator started.
+    if head.token != token, !head.isLeased { try await migrate() }
+    return head
+  }
+}

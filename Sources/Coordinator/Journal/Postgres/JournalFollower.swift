@@ -1,0 +1,45 @@
+import Clockwork
+import Loop
+import Postgres
+
+/// Keeps a cache up to date with its journal.
+///
+/// Guarded by: the loop's thread.
+final class JournalFollower: @unchecked Sendable {
+  let cache: JournalCache
+  private let database: JournalDatabase
+  /// Gets a subdirectory for each cache that has diverged.
+  private let dataDirectory: String
+  private let log: Log
+  /// Whether this process has filled the cache from nothing, so that a rebuild would give the same files.
+  private(set) var hasRebuilt = false
+
+  init(_ database: JournalDatabase, _ cache: JournalCache, dataDirectory: String, log: Log) {
+    (self.database, self.cache, self.dataDirectory, self.log) = (database, cache, dataDirectory, log)
+  }
+
+  /// Replays one page of changes.
+  ///
+  /// - Returns: whether the cache has reached the head.
+  func advance(to head: JournalHead) async throws -> Bool {
+    let standing = cache.position?.standing(at: head) ?? .outdated
+    if standing == .outdated || standing == .diverged { try await reset(for: head, hasDiverged: standing == .diverged) }
+    guard let position = cache.position, position.standing(at: head) == .behind else { return true }
+    let page = try await database.page(after: position, of: head)
+    try await cache.apply(page.changes, reaching: page.end)
+    return page.end.standing(at: head) == .current
+  }
+
+  private func reset(for head: JournalHead, hasDiverged: Bool) async throws(JournalError) {
+    let archive = hasDiverged ? "\(dataDirectory)/diverged-\(WallClock.now.milliseconds)" : nil
+    try await cache.reset(for: head, archive: archive)
+    hasRebuilt = true
+    guard let archive else { return }
+    log.error(
+      "cache_diverged",
+      [
+        "cause": "the cache has commits that the database lacks: it was replaced, restored, or lost them in a failover",
+        "effect": "the cache is rebuilt, and its old content is kept as a data directory", "path": archive,
+      ])
+  }
+}

@@ -1,0 +1,53 @@
+import Postgres
+
+/// A journal's row in `ignareo_journals`, with its recent elections.
+struct JournalHead: Sendable {
+  struct Election: Sendable, Equatable {
+    let token: String
+    let firstSeq: Int
+  }
+
+  let id: Int
+  let identity: String
+  /// The token of the last elected coordinator; nil if it has resigned.
+  let token: String?
+  /// The number of the last commit.
+  let seq: Int
+  let isLeased: Bool
+  /// The URL of the last elected coordinator.
+  let address: String?
+  let workedTime: Int64
+  /// Identifies the key that encrypts the secrets.
+  let keyID: String?
+  /// Oldest first.
+  let elections: [Election]
+
+  static func query(name: String) -> PostgresStatement {
+    PostgresStatement(
+      """
+      SELECT id, identity, token, seq, expires > clock_timestamp(), address, worked, key_id,
+        (SELECT string_agg(e.token || ' ' || e.first_seq, ',' ORDER BY e.number)
+          FROM ignareo_elections e WHERE e.journal = id)
+      FROM ignareo_journals WHERE name = $1
+      """, [.text(name)])
+  }
+
+}
+
+extension JournalHead {
+  init?(_ row: PostgresRow) {
+    guard let id = row.integer(0), let identity = row.text(1), let seq = row.integer(3), let isLeased = row.bool(4),
+      let worked = row.integer(6)
+    else { return nil }
+    let elections = (row.text(8) ?? "").split(separator: ",").compactMap { election -> Election? in
+      let words = election.split(separator: " ")
+      return words.count == 2 ? Int(words[1]).map { Election(token: String(words[0]), firstSeq: $0) } : nil
+    }
+    self.init(
+      id: id, identity: identity, token: row.text(2), seq: seq, isLeased: isLeased, address: row.text(5),
+      workedTime: Int64(worked), keyID: row.text(7), elections: elections)
+  }
+
+  /// The token of the coordinator that made a commit; nil if it is too old to know.
+  func author(of seq: Int) -> String? { elections.last { $0.firstSeq <= seq }?.token }
+}

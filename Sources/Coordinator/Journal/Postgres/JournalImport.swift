@@ -1,0 +1,94 @@
+import Batch
+import Clockwork
+package import Flags
+package import Loop
+import Postgres
+
+/// Copies a data directory into PostgreSQL.
+///
+/// The copy is made under a name that no coordinator can use, and renamed at the end: an interrupted import leaves
+/// nothing that would be served, and is simply repeated.
+package enum JournalImport {
+  /// Call it on `loop`, which it blocks while it reads files.
+  package static func run(
+    directory: String, into options: DatabaseOptions, on loop: EventLoop
+  ) async throws(StartError) -> (batches: Int, pools: Int, bytes: Int) {
+    guard KernelFile.bytes(at: "\(directory)/format") != nil else {
+      throw StartError("\(directory) is not a data directory; pass the one that a coordinator had as --data")
+    }
+    do {
+      let opening = try JournalOpening(directory)
+      defer { opening.close() }
+      let source = try ImportSource(opening, key: options.key, on: loop)
+      let database = try JournalDatabase(options.url, name: "\(options.name) (import)", on: loop)
+      defer { database.close() }
+      try await database.prepare()
+      let bytes = try await copy(source, into: database, as: options, on: loop)
+      return (source.batchCount, source.poolCount, bytes)
+    } catch {
+      throw StartError(journal: error)
+    }
+  }
+
+  private static func copy(
+    _ source: ImportSource, into database: JournalDatabase, as options: DatabaseOptions, on loop: EventLoop
+  ) async throws -> Int {
+    let occupied = PostgresStatement(
+      "SELECT FROM ignareo_journals WHERE name = $1 AND \(isInUse)", [.text(options.name)])
+    guard try await database.run(occupied).isEmpty else { throw notEmpty(options.name) }
+    try await database.run(delete(database.name, if: "expires < clock_timestamp()"), timeout: DatabaseLimits.importWait)
+    try await database.create(identity: source.identity)
+    let token = FencedWriter.makeToken()
+    let head = try await database.claim(token: token, address: "an import", keyID: options.key?.id)
+    guard head.token == token, head.seq == 0 else {
+      throw StartError("another import into '\(options.name)' is running or has just ended; try again in 10 s")
+    }
+    let writer = try FencedWriter(database, head: head, token: token, on: loop)
+    writer.workedTime = source.workedTime
+    writer.onTrouble = { [weak writer] in
+      loop.schedule(after: DatabaseLimits.startWait) { if let trouble = writer?.trouble { writer?.abandon(trouble) } }
+    }
+    let bytes: Int
+    do { bytes = try await source.send { try await writer.commit($0) } } catch {
+      await writer.resign()
+      throw error
+    }
+    await writer.resign()
+    let rename = PostgresStatement(
+      "UPDATE ignareo_journals SET name = $2, address = NULL WHERE id = $1", [.integer(head.id), .text(options.name)])
+    do throws(PostgresError) {
+      try await database.run(.awaitReplica, delete(options.name, if: "NOT \(isInUse)"), rename)
+    } catch {
+      throw error.isUniqueViolation ? notEmpty(options.name) : StartError(journal: error)
+    }
+    return bytes
+  }
+
+  /// An SQL condition on `ignareo_journals`.
+  private static let isInUse =
+    "(expires > clock_timestamp() OR EXISTS (SELECT FROM ignareo_changes WHERE journal = id))"
+
+  private static func delete(_ name: String, if condition: String) -> PostgresStatement {
+    PostgresStatement("DELETE FROM ignareo_journals WHERE name = $1 AND \(condition)", [.text(name)])
+  }
+
+  private static func notEmpty(_ name: String) -> StartError {
+    StartError(
+      "the journal '\(name)' has data or an active coordinator; import under another --journal-name, or stop the "
+        + "coordinators of an empty journal first")
+  }
+}
+
+extension StartError {
+  /// The cause of a failure of the database or of a journal's files.
+  init(journal error: any Error) {
+    switch error {
+    case let error as StartError: self = error
+    case let error as PostgresError: self.init(error.advice)
+    case let error as JournalOpening.Refusal: self.init(error.text)
+    case let error as JournalError: self.init(error.text)
+    case let error as FencedWriter.Failure: self.init(error.text)
+    default: self.init("\(error)")
+    }
+  }
+}

@@ -1,0 +1,57 @@
+import COpenSSL
+import Clockwork
+import Flags
+import Glibc
+import Gossip
+import HTTP
+import Loop
+
+/// Encrypts secrets in the database with AES-256-GCM. The ciphertext is bound to its batch.
+struct JournalKey: Sendable {
+  private static let shortest = 32
+  private static let nonceBytes = 12
+
+  private let bytes: [UInt8]
+
+  init(material: [UInt8]) { bytes = Self.digest(material) }
+
+  /// - Throws: a usage error, which never holds the key.
+  init(file path: String, flag: String) throws(UsageError) {
+    guard var material = KernelFile.bytes(at: path, upTo: 4 << 10) else {
+      throw UsageError(origin: "flag --\(flag)", why: "\(path) cannot be read: \(LoopError.text(of: errno))")
+    }
+    let size = material.count
+    // An editor or a secret store may add or strip a line break.
+    while material.last == 0x0a || material.last == 0x0d { material.removeLast() }
+    guard size >= Self.shortest, !material.isEmpty else {
+      throw UsageError(
+        origin: "flag --\(flag)",
+        why: "\(path) has fewer than \(Self.shortest) bytes; `openssl rand -base64 32 > FILE` creates a key")
+    }
+    self.init(material: material)
+  }
+
+  /// Tells keys apart without revealing them.
+  var id: String { Base64.encode(Array(Self.digest(bytes).prefix(9))) }
+
+  /// The nonce, the ciphertext and the tag.
+  func encrypt(_ plain: [UInt8], for batch: UUIDv7) -> [UInt8] {
+    let nonce = (0..<Self.nonceBytes).map { _ in UInt8.random(in: .min ... .max) }
+    return nonce + AESGCM.seal(plain, key: bytes, nonce: nonce[...], associated: Array(batch.text.utf8))
+  }
+
+  /// Nil for the output of another key or batch.
+  func decrypt(_ encrypted: ArraySlice<UInt8>, for batch: UUIDv7) -> [UInt8]? {
+    guard encrypted.count >= Self.nonceBytes else { return nil }
+    return AESGCM.open(
+      encrypted.dropFirst(Self.nonceBytes), key: bytes, nonce: encrypted.prefix(Self.nonceBytes),
+      associated: Array(batch.text.utf8))
+  }
+
+  private static func digest(_ message: [UInt8]) -> [UInt8] {
+    var digest = [UInt8](repeating: 0, count: 32)
+    let status = EVP_Digest(message, message.count, &digest, nil, EVP_sha256(), nil)
+    precondition(status == 1, "OpenSSL refused SHA-256")
+    return digest
+  }
+}

@@ -1,0 +1,57 @@
+import Postgres
+
+/// The tables, and their version.
+enum JournalSchema {
+  static var version: Int { migrations.count }
+
+  /// Element N takes the tables from version N to N + 1. Never edit a released one.
+  private static let migrations = [
+    [
+      // One row for each group of coordinators. Every commit updates it, which is the fence.
+      """
+      CREATE TABLE ignareo_journals (
+        id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY, name text NOT NULL UNIQUE, identity text NOT NULL,
+        election bigint NOT NULL DEFAULT 0, token text, seq bigint NOT NULL DEFAULT 0,
+        expires timestamptz NOT NULL DEFAULT '-infinity', address text, worked bigint NOT NULL DEFAULT 0, key_id text)
+      """,
+      """
+      CREATE TABLE ignareo_elections (
+        journal integer NOT NULL REFERENCES ignareo_journals ON DELETE CASCADE, number bigint NOT NULL,
+        token text NOT NULL, first_seq bigint NOT NULL, term text, PRIMARY KEY (journal, number))
+      """,
+      """
+      CREATE TABLE ignareo_changes (
+        journal integer NOT NULL REFERENCES ignareo_journals ON DELETE CASCADE, seq bigint NOT NULL,
+        part integer NOT NULL, owner uuid NOT NULL, kind text NOT NULL, position bigint NOT NULL, bytes bytea NOT NULL,
+        PRIMARY KEY (journal, seq, part))
+      """,
+      // Compression would cost more CPU time than the rest of a commit.
+      "ALTER TABLE ignareo_changes ALTER bytes SET STORAGE EXTERNAL",
+      "CREATE INDEX ON ignareo_changes (journal, owner)",
+      "CREATE INDEX ON ignareo_changes (journal, seq) WHERE kind = 'drop'",
+      // Drops whose rows are still to be deleted.
+      """
+      CREATE TABLE ignareo_garbage (
+        journal integer NOT NULL REFERENCES ignareo_journals ON DELETE CASCADE, seq bigint NOT NULL,
+        owner uuid NOT NULL, leaves_end boolean NOT NULL, PRIMARY KEY (journal, seq, owner, leaves_end))
+      """,
+      """
+      CREATE TABLE ignareo_secrets (
+        journal integer NOT NULL REFERENCES ignareo_journals ON DELETE CASCADE, batch uuid NOT NULL,
+        encrypted bytea NOT NULL, PRIMARY KEY (journal, batch))
+      """,
+    ]
+  ]
+
+  /// Has one row with a boolean.
+  static let exists = PostgresStatement("SELECT to_regclass('ignareo_schema') IS NOT NULL")
+  static let storedVersion = PostgresStatement("SELECT max(version) FROM ignareo_schema")
+
+  /// One transaction. If two coordinators race, the loser's fails and changes nothing.
+  static func migration(from stored: Int) -> [PostgresStatement] {
+    let sql =
+      ["CREATE TABLE IF NOT EXISTS ignareo_schema (version integer PRIMARY KEY)"]
+      + (stored..<version).flatMap { ["INSERT INTO ignareo_schema VALUES (\($0 + 1))"] + migrations[$0] }
+    return sql.map { PostgresStatement($0) }
+  }
+}

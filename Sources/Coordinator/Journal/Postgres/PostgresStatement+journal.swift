@@ -1,0 +1,59 @@
+import Clockwork
+import Postgres
+
+/// Statements that the election and the commits share.
+extension PostgresStatement {
+  /// An SQL expression.
+  static let lease = "interval '\(Int(DatabaseLimits.lease.inMilliseconds)) milliseconds'"
+
+  static let limitLockWait = PostgresStatement("SELECT set_config('lock_timeout', '1s', true)")
+
+  /// An SQL expression that makes this transaction's commit wait for the disk and any synchronous replica, whatever the
+  /// server's default is.
+  static let synchronousCommit = """
+    CASE WHEN current_setting('synchronous_commit') IN ('off', 'local')
+      THEN set_config('synchronous_commit', 'on', true) END
+    """
+
+  static let awaitReplica = PostgresStatement("SELECT \(synchronousCommit)")
+
+  /// Ends the session that holds the lock on a journal's row, if the lease has expired or is the caller's own. A client
+  /// that is frozen or cut off in the middle of a transaction holds that lock past every server-side timeout.
+  static func evictLockHolder(of name: String, token: String) -> PostgresStatement {
+    PostgresStatement(
+      """
+      SELECT pg_terminate_backend(pid) FROM ignareo_journals JOIN pg_stat_activity ON backend_xid = xmax
+      WHERE name = $1 AND (expires < clock_timestamp() OR token = $2)
+      """, [.text(name), .text(token)])
+  }
+}
+
+extension PostgresError {
+  /// An error that the journal has found itself, and that no retry fixes. Class 55 is "object not in prerequisite
+  /// state".
+  static func journal(_ message: String) -> PostgresError { PostgresError(sqlState: "55000", message: message) }
+
+  static func newerSchema(_ version: Int) -> PostgresError {
+    .journal(
+      "the database has schema version \(version), which is newer than this program's \(JournalSchema.version); "
+        + "upgrade Ignareo, or use another database")
+  }
+
+  var isLockTimeout: Bool { sqlState == "55P03" }
+  var isUniqueViolation: Bool { sqlState == "23505" }
+  var isDiskFull: Bool { sqlState == "53100" }
+
+  /// The server is unreachable, starting up or busy, or another coordinator is creating the same tables.
+  var isTransientAtStart: Bool {
+    sqlState.map { ["57P03", "53300", "23505", "42P07", "42710", "40001"].contains($0) } ?? !isAuthentication
+  }
+
+  /// The message, with the fix where the server's own does not suggest one.
+  var advice: String {
+    switch sqlState {
+    case "42501": "\(message) (it needs CREATE on its schema, and all privileges on the tables named ignareo_*)"
+    case "53100": "the database is full: \(message), or purge ended batches"
+    default: message
+    }
+  }
+}

@@ -1,0 +1,111 @@
+import Clockwork
+import Loop
+import Postgres
+
+/// Stores logs in PostgreSQL, for as long as this coordinator holds the lease. A change is durable when the database
+/// has it, and is reported once the cache has it too.
+///
+/// Guarded by: the loop's thread.
+final class PostgresStore: JournalStore, @unchecked Sendable {
+  private struct Committed {
+    let seq: Int
+    let changes: [JournalChange]
+    /// Gets nil, or why the changes will never be readable.
+    let completion: (JournalTrouble?) -> Void
+  }
+
+  var directory: JournalFolder { cache.folder }
+  let groupBytes = DatabaseLimits.groupBytes
+  var trouble: JournalTrouble? { writer.trouble.map { .failing($0) } ?? cacheTrouble }
+  var onTrouble: () -> Void = {}
+
+  private let writer: FencedWriter
+  private let cache: JournalCache
+  private let collector: GarbageCollector
+  private let loop: EventLoop
+  /// Commits that the cache does not have yet.
+  private var unapplied: [Committed] = []
+  private var isApplying = false
+  private var cacheTrouble: JournalTrouble?
+
+  /// - Parameter cache: has every commit so far.
+  init(_ writer: FencedWriter, _ cache: JournalCache, _ collector: GarbageCollector, on loop: EventLoop) {
+    (self.writer, self.cache, self.collector, self.loop) = (writer, cache, collector, loop)
+    writer.onTrouble = { [weak self] in self?.onTrouble() }
+    // The previous owner may have left some.
+    collector.collect()
+  }
+
+  func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalTrouble?]) -> Void) {
+    let finish = { (failure: JournalTrouble?) in then(group.map { _ in failure }) }
+    guard cache.freeBytes > group.reduce(JournalLimits.spareBytes, { $0 + $1.byteCount }) else {
+      // An empty request measures the free space again.
+      return commit([], mayFail: true) { finish($0 ?? .full) }
+    }
+    commit(group.map { .write($0) }, mayFail: true, finish)
+  }
+
+  func truncate(_ log: JournalLog, at offset: Int, _ then: @escaping () -> Void) {
+    commit([.write(JournalWrite(log: log, offset: offset, parts: []))]) { if $0 == nil { then() } }
+  }
+
+  func drop(_ owner: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void) {
+    commit([.drop(owner, leavesEnd: leavesEnd)]) { [collector] failure in
+      guard failure == nil else { return }
+      collector.collect()
+      then()
+    }
+  }
+
+  func keep(workedTime: Int64) {
+    writer.workedTime = workedTime
+    if writer.isOpen { cache.keep(workedTime: workedTime) }
+  }
+
+  /// Waits for the database: resign to end that wait.
+  func close(_ then: @escaping () -> Void) {
+    collector.close()
+    commit([]) { _ in then() }
+  }
+
+  private func commit(
+    _ changes: [JournalChange], mayFail: Bool = false, _ completion: @escaping (JournalTrouble?) -> Void
+  ) {
+    writer.commit(changes.map { .change($0) }, mayFail: mayFail) { [self] result in
+      switch result {
+      case .failure(let failure): completion(.failing(failure.text))
+      case .success(let seq):
+        unapplied.append(Committed(seq: seq, changes: changes, completion: completion))
+        // After the other requests of the same commit: the cache's position covers whole commits.
+        loop.execute { [self] in if !isApplying { apply() } }
+      }
+    }
+  }
+
+  private func apply() {
+    isApplying = false
+    guard let last = unapplied.last else { return }
+    guard writer.isOpen, var position = cache.position else {
+      // The cache belongs to the standby now, which reads these commits from the database.
+      for commit in exchange(&unapplied, with: []) { commit.completion(trouble ?? .failing("the cache is invalid")) }
+      return
+    }
+    isApplying = true
+    if last.seq > position.seq { position.advance(to: last.seq, by: writer.token) }
+    let count = unapplied.count
+    cache.apply(unapplied.flatMap(\.changes), reaching: position) { [self] failure in
+      if failure?.trouble != cacheTrouble {
+        cacheTrouble = failure?.trouble
+        onTrouble()
+      }
+      guard failure == nil else {
+        loop.schedule(after: JournalLimits.retryInterval) { [self] in apply() }
+        return
+      }
+      let applied = Array(unapplied[..<count])
+      unapplied.removeFirst(count)
+      for commit in applied { commit.completion(nil) }
+      apply()
+    }
+  }
+}

@@ -1,0 +1,76 @@
+import Batch
+import Loop
+
+/// One period in which a coordinator of a group holds the lease: from its election to its resignation.
+///
+/// Guarded by: the loop's thread.
+final class ActiveTerm: @unchecked Sendable {
+  private let writer: FencedWriter
+  private let loop: EventLoop
+  private let log: Log
+  private var service: CoordinatorService?
+  private var view: ClusterView?
+  private var isOver = false
+  private var onOver: (() -> Void)?
+
+  init(_ writer: FencedWriter, on loop: EventLoop, log: Log) {
+    (self.writer, self.loop, self.log) = (writer, loop, log)
+    writer.onDeposed = { [weak self] reason in
+      log.error("deposed", ["cause": reason, "effect": "this coordinator stands by"])
+      self?.end()
+    }
+  }
+
+  /// Calls `start`, and waits until the coordinator is deposed or the task is cancelled. Then it closes the service and
+  /// releases the lease, also if `start` throws.
+  func run(_ start: () async throws -> Void) async throws {
+    do {
+      try await withTaskCancellationHandler {
+        try await start()
+        if !isOver { await withUnsafeContinuation { continuation in onOver = { continuation.resume() } } }
+      } onCancel: {
+        loop.execute { [self] in end() }
+      }
+    } catch {
+      await close()
+      throw error
+    }
+    await close()
+  }
+
+  /// The service is closed with the term.
+  func adopt(_ service: CoordinatorService) {
+    self.service = service
+    service.onDeposed = { [weak self] in self?.end() }
+  }
+
+  /// - Parameter cache: gets a copy of the term, for backups.
+  func serve(_ view: ClusterView, _ term: JournalTerm, cache: JournalFolder) {
+    self.view = view
+    let copy = TermFile(directory: cache.path).raiseEpoch(on: loop)
+    copy(term) { _ in }
+    service?.serve(view.surroundings, term: term) { [writer] term, then in
+      writer.commit([.term(term)]) { result in
+        if case .success = result { copy(term) { _ in then(nil) } }
+      }
+    }
+  }
+
+  private func end() {
+    isOver = true
+    // A takeover that waits for the database ends too.
+    if service == nil { writer.abandon("the coordinator is stopping") }
+    onOver.take()?()
+  }
+
+  private func close() async {
+    view?.close()
+    let deadline = loop.schedule(after: DatabaseLimits.closeWait) { [writer] in
+      writer.abandon("the database has not confirmed the last commits in time")
+    }
+    await service?.close(within: DatabaseLimits.closeWait / 4)
+    deadline.cancel()
+    await writer.resign()
+    (service, view) = (nil, nil)
+  }
+}

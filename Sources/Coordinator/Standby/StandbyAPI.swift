@@ -1,0 +1,71 @@
+import HTTP
+import JSON
+import Messages
+import Net
+
+/// The HTTP API of a standby: it reports on itself, and redirects everything else to the active coordinator.
+///
+/// Guarded by: the loop's thread, on which the server calls it.
+final class StandbyAPI: HTTPHandler, @unchecked Sendable {
+  /// Nil until the coordinator has joined its cluster.
+  var name: String?
+  /// The URL of the active coordinator.
+  var active: () -> String? = { nil }
+  /// Why this standby could not take over now.
+  var trouble: String?
+  private lazy var description = CoordinatorDescription.json()
+
+  func role(for request: HTTPRequestHead) -> AccessRole? {
+    guard let route = CoordinatorRoute(request.pathSegments) else { return .read }
+    return route.template.role(isSafe: request.isSafe)
+  }
+
+  func handle(_ exchange: HTTPExchange) {
+    let request = exchange.request
+    guard let route = CoordinatorRoute(request.pathSegments) else { return exchange.respond(.notFound(request.path)) }
+    let methods = route.template.methods
+    guard methods.contains(request.method) else {
+      return exchange.respond(.methodNotAllowed(request.method, request.path, allow: methods.joined(separator: ", ")))
+    }
+    if route == .alive { return exchange.respond(json: Array(#"{"status":"alive"}"#.utf8)) }
+    guard let name else { return exchange.respond(.starting) }
+    switch route {
+    case .status: exchange.respond(json: status(name))
+    case .metrics: exchange.respondMetrics(write)
+    case .openAPI: exchange.respond(json: description)
+    case .ready: exchange.respond(problem(status: 503))
+    default:
+      guard let active = active() else { return exchange.respond(problem(status: 503)) }
+      let query = request.target.drop { $0 != "?" }
+      exchange.respond(problem(status: 307), headers: ["Location": active + request.path + query])
+    }
+  }
+
+  private func problem(status: Int) -> Problem {
+    let detail =
+      active().map { "The active coordinator is at \($0)." }
+      ?? trouble.map { "It cannot take over: \($0)." } ?? "No coordinator is active yet; try again in a second."
+    return Problem(
+      status: status, code: "standby", title: "This coordinator is a standby", detail: detail,
+      retryAfter: status == 503 ? 1 : nil)
+  }
+
+  private func status(_ name: String) -> [UInt8] {
+    var writer = JSONWriter()
+    writer.object {
+      $0.member("name", name)
+      $0.member("role", "coordinator")
+      $0.member("version", Release.version)
+      $0.member("standby", true)
+      $0.key("active")
+      if let active = active() { $0.string(active) } else { $0.null() }
+      $0.member("journal_error", ifPresent: trouble)
+    }
+    return writer.bytes
+  }
+
+  private func write(into metrics: inout MetricsWriter) {
+    metrics.gauge("ignareo_standby", "1 while the coordinator is a standby.", 1)
+    metrics.gauge("ignareo_journal_failing", "1 while the journal cannot be written.", trouble == nil ? 0 : 1)
+  }
+}

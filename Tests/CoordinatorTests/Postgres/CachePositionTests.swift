@@ -1,0 +1,51 @@
+import Testing
+
+@testable import Coordinator
+
+@Suite struct CachePositionTests {
+  /// Coordinator a made commits 1 to 10, and c those after; b won an election and committed nothing.
+  static func head(seq: Int, identity: String = "journal", from first: Int = 0) -> JournalHead {
+    let elections = [("a", 1), ("b", 11), ("c", 11)].map { JournalHead.Election(token: $0, firstSeq: $1) }
+    return JournalHead(
+      id: 1, identity: identity, token: "c", seq: seq, isLeased: true, address: nil, workedTime: 0, keyID: nil,
+      elections: Array(elections[first...]))
+  }
+
+  static func position(_ seq: Int, part: Int? = nil, by author: String) -> CachePosition {
+    var position = CachePosition(startingAt: head(seq: 0))
+    position.advance(to: seq, part: part, by: author)
+    return position
+  }
+
+  @Test("a cache on the database's history continues")
+  func continues() {
+    #expect(Self.position(20, by: "c").standing(at: Self.head(seq: 20)) == .current)
+    #expect(Self.position(20, part: 3, by: "c").standing(at: Self.head(seq: 20)) == .behind)
+    #expect(Self.position(10, by: "a").standing(at: Self.head(seq: 20)) == .behind)
+  }
+
+  @Test("a cache with commits that the database never got has diverged, even after the database has passed it")
+  func diverges() {
+    #expect(Self.position(21, by: "c").standing(at: Self.head(seq: 20)) == .diverged)
+    #expect(Self.position(12, by: "a").standing(at: Self.head(seq: 20)) == .diverged)
+    #expect(Self.position(5, by: "a").standing(at: Self.head(seq: 20, identity: "other")) == .diverged)
+  }
+
+  @Test("a cache that may have missed drops is rebuilt, and the rebuild is not taken for such a one")
+  func outdated() {
+    let far = Self.head(seq: 2 * DatabaseLimits.horizon)
+    #expect(Self.position(20, by: "c").standing(at: far) == .outdated)
+    #expect(Self.position(5, by: "a").standing(at: Self.head(seq: 20, from: 1)) == .outdated)
+    var rebuilt = CachePosition(startingAt: far)
+    rebuilt.advance(to: 20, by: "c")
+    #expect(rebuilt.standing(at: far) == .behind)
+  }
+
+  @Test("a position survives its file, and a torn file is no position")
+  func text() {
+    for position in [Self.position(7, part: 2, by: "a"), CachePosition(startingAt: Self.head(seq: 9))] {
+      #expect(CachePosition(position.text) == position)
+      #expect(CachePosition(String(position.text.prefix(11))) == nil)
+    }
+  }
+}

@@ -1,0 +1,241 @@
+import Batch
+import Clockwork
+import Loop
+import Net
+import Postgres
+import PostgresServer
+import Testing
+
+@testable import Coordinator
+
+/// The promises of a journal in PostgreSQL, against a real server.
+@Suite struct PostgresJournalTests {
+  typealias Story = @Sendable (_ make: (String) async throws -> TestCandidate, _ loop: EventLoop) async throws -> Void
+
+  static let log = JournalEngineTests.log
+
+  /// - Parameter story: gets a function that opens the journal with the data directory of that name.
+  static func run(on server: PostgresServer? = nil, _ story: @escaping Story) async throws {
+    let (server, folder) = (try server ?? PostgresServer(), TemporaryFolder())
+    defer { folder.remove() }
+    let loop = try EventLoop.start(name: "journal")
+    defer { loop.stop() }
+    try await loop.spawn { () async throws -> Void in
+      try await story({ try await TestCandidate(server.url, in: "\(folder.path)/\($0)", on: loop) }, loop)
+    }.value
+    withExtendedLifetime(server) {}
+  }
+
+  @Test("a standby has every write, truncation and drop, whether it followed all along or starts empty")
+  func replay() async throws {
+    try await Self.run { make, loop in
+      let (active, warm) = (try await make("active"), try await make("warm"))
+      let engine = try await active.win()
+      var random = SplitMix64(seed: 1)
+      var expected: [JournalLog: [UInt8]] = [:]
+      var dropped: [JournalLog] = []
+      for round in 0..<150 {
+        if expected.count < 5 {
+          let id = UUIDv7(at: Timestamp(milliseconds: Int64(round)), using: &random)
+          let log = JournalLog(batch: id, kind: round % 2 == 0 ? .results : .items)
+          engine.engine.create(log)
+          expected[log] = []
+        }
+        let log = expected.keys.sorted { $0.batch < $1.batch }.randomElement(using: &random)!
+        switch Int.random(in: 0..<12, using: &random) {
+        case 0:
+          engine.engine.drop(log.batch) {}
+          expected[log] = nil
+          dropped.append(log)
+        case 1, 2:
+          let size = Int.random(in: 0...expected[log]!.count, using: &random)
+          engine.engine.cut(log, at: size) {}
+          expected[log]!.removeSubrange(size...)
+        case 3: try await warm.catchUp()
+        case let choice:
+          let bytes = [UInt8](repeating: UInt8(round), count: choice == 4 ? 2_500_000 : round + 1)
+          engine.engine.append(bytes, to: log)
+          expected[log]! += bytes
+          if choice % 2 == 0 { await engine.makeDurable(log) }
+        }
+      }
+      for log in expected.keys { await engine.makeDurable(log) }
+      await engine.close()
+      let cold = try await make("cold")
+      for standby in [active, warm, cold] {
+        try await standby.catchUp()
+        for (log, bytes) in expected { #expect((standby.cached(log) ?? []).elementsEqual(bytes) == true) }
+        for log in dropped { #expect(standby.cached(log) == nil) }
+        await standby.close()
+      }
+      #expect(dropped.count > 3)
+    }
+  }
+
+  @Test("after a takeover under load, the new owner has every acknowledged byte and the old one writes no more")
+  func fence() async throws {
+    try await Self.run { make, loop in
+      for round in 0..<10 {
+        let (old, new) = (try await make("a\(round)"), try await make("b\(round)"))
+        let log = JournalLog(batch: UUIDv7(at: Timestamp(milliseconds: Int64(round)), random: 1, 1), kind: .results)
+        let (engine, acknowledged) = (try await old.win(), Told())
+        engine.engine.create(log)
+        func write() {
+          engine.engine.append([UInt8(truncatingIfNeeded: acknowledged.count)], to: log)
+          engine.engine.makeDurable(log) {
+            acknowledged.count += 1
+            write()
+          }
+        }
+        write()
+        try await engine.until { acknowledged.count > round }
+        // The owner's commits renew the lease, so the test takes it without waiting for that.
+        try await new.database.run(
+          PostgresStatement("UPDATE ignareo_journals SET token = 'usurper', expires = '-infinity', address = 'new'"))
+        let successor = try await new.win()
+        try await engine.until { old.deposedBecause != nil }
+        #expect(old.deposedBecause?.contains("has taken over") == true && engine.engine.trouble != nil)
+        await engine.close()
+        try await new.catchUp()
+        let stored = new.cached(log) ?? []
+        #expect((acknowledged.count...acknowledged.count + 1).contains(stored.count))
+        #expect(stored == (0..<stored.count).map { UInt8(truncatingIfNeeded: $0) })
+        await successor.close()
+        for member in [old, new] { await member.close() }
+      }
+    }
+  }
+
+  @Test("an election among many has one winner")
+  func election() async throws {
+    try await Self.run { make, loop in
+      var members: [TestCandidate] = []
+      for number in 0..<6 { members.append(try await make("\(number)")) }
+      for _ in 0..<10 {
+        let steps = members.map { member in
+          loop.spawn { () async throws -> Bool in
+            if case .elected = try await member.candidate.step() { true } else { false }
+          }
+        }
+        var winners = 0
+        for step in steps where try await step.value { winners += 1 }
+        #expect(winners == 1)
+        try await members[0].expireLease()
+      }
+      for member in members { await member.close() }
+    }
+  }
+
+  @Test("a commit that is sent again takes effect once, and an old one never")
+  func repetition() async throws {
+    try await Self.run { make, loop in
+      let member = try await make("a")
+      let head = try await member.database.claim(token: "t", address: "a", keyID: nil)
+      let client = try PostgresClient(member.database.url, on: loop)
+      let commits = (0..<3).map { number in
+        let write = JournalWrite(log: Self.log, offset: number, parts: [[UInt8(number)]])
+        return FencedCommit(
+          journal: head.id, token: "t", previous: number, operations: [.change(.write(write))], workedTime: 0)
+      }
+      for (number, isDurable) in [(0, true), (0, true), (2, false), (1, true), (0, false), (2, true), (2, true)] {
+        let result = try await client.execute(commits[number].statements, timeout: .seconds(10))
+        #expect((commits[number].outcome(result.rows) == .durable) == isDurable)
+      }
+      try await member.catchUp()
+      #expect(member.cached(Self.log) == [0, 1, 2])
+      #expect(try await member.count("ignareo_changes") == 3)
+      client.close()
+      await member.close()
+    }
+  }
+
+  @Test("while the database is down nothing is acknowledged, and afterwards nothing is missing")
+  func outage() async throws {
+    let server = try PostgresServer()
+    try await Self.run(on: server) { make, loop in
+      let active = try await make("a")
+      let (engine, told) = (try await active.win(), Told())
+      engine.engine.create(Self.log)
+      engine.engine.append([1], to: Self.log)
+      await engine.makeDurable(Self.log)
+      try server.stop(crash: true)
+      engine.engine.append([2], to: Self.log)
+      engine.engine.makeDurable(Self.log) { told.count += 1 }
+      try await engine.until { engine.engine.trouble != nil }
+      #expect(told.count == 0)
+      try server.start()
+      try await engine.until { told.count == 1 && engine.engine.trouble == nil }
+      let standby = try await make("b")
+      try await standby.catchUp()
+      #expect(standby.cached(Self.log) == [1, 2])
+      await engine.close()
+      for member in [active, standby] { await member.close() }
+    }
+  }
+
+  @Test("a full database refuses writes with the cause, and still takes the drop that frees space")
+  func full() async throws {
+    let server = try PostgresServer()
+    try await Self.run(on: server) { make, loop in
+      let active = try await make("a")
+      let (engine, told) = (try await active.win(), Told())
+      let other = JournalLog(batch: UUIDv7(at: Timestamp(milliseconds: 1), random: 1, 1), kind: .results)
+      for log in [Self.log, other] { engine.engine.create(log) }
+      engine.engine.append([UInt8](repeating: 1, count: 3 << 20), to: other)
+      await engine.makeDurable(other)
+      try server.sql(
+        """
+        CREATE FUNCTION quota() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN
+          IF length(NEW.bytes) > 0 AND (SELECT sum(length(bytes)) FROM ignareo_changes) > 1000
+          THEN RAISE disk_full; END IF; RETURN NEW; END';
+        CREATE TRIGGER quota BEFORE INSERT ON ignareo_changes FOR EACH ROW EXECUTE FUNCTION quota()
+        """)
+      engine.engine.append([2], to: Self.log)
+      engine.engine.makeDurable(Self.log) { told.count += 1 }
+      try await engine.until { engine.engine.trouble != nil }
+      #expect(told.count == 0 && engine.engine.trouble?.text.contains("the database is full") == true)
+      engine.engine.drop(other.batch) {}
+      try await engine.until { told.count == 1 && engine.engine.trouble == nil }
+      #expect(try await active.count("ignareo_changes WHERE length(bytes) > 0") == 1)
+      await engine.close()
+      await active.close()
+    }
+  }
+
+  @Test("a cache with commits that the database has lost is kept aside, and rebuilt")
+  func divergence() async throws {
+    try await Self.run { make, loop in
+      let active = try await make("a")
+      let engine = try await active.win()
+      engine.engine.create(Self.log)
+      for byte: UInt8 in [1, 2] {
+        engine.engine.append([byte], to: Self.log)
+        await engine.makeDurable(Self.log)
+      }
+      try await active.database.run(
+        PostgresStatement("DELETE FROM ignareo_changes WHERE seq = 2"),
+        PostgresStatement("UPDATE ignareo_journals SET seq = 1"))
+      try await engine.until { active.deposedBecause != nil }
+      #expect(active.deposedBecause?.contains("has lost 1 acknowledged") == true)
+      await engine.close()
+      try await active.catchUp()
+      #expect(active.cached(Self.log) == [1])
+      let data = String(active.follower.cache.folder.path.dropLast("/cache".count))
+      let archive = try #require(DirectoryListing.names(in: data).first { $0.hasPrefix("diverged-") })
+      #expect(JournalFolder(path: "\(data)/\(archive)").read(Self.log, from: 0, count: 9) == [1, 2])
+      await active.close()
+    }
+  }
+
+  @Test("tables of a newer version are refused, at the start and at an election")
+  func newerSchema() async throws {
+    try await Self.run { make, loop in
+      let member = try await make("a")
+      try await member.database.run(PostgresStatement("INSERT INTO ignareo_schema VALUES (99)"))
+      await #expect(throws: PostgresError.newerSchema(99)) { try await member.database.prepare() }
+      await #expect(throws: PostgresError.newerSchema(99)) { _ = try await member.candidate.step() }
+      #expect(try await member.database.head().token == nil)
+      await member.close()
+    }
+  }
+}
