@@ -84,6 +84,7 @@ import Testing
       ),
       (["--profile", "moon"], "flag --profile: 'moon' is none of lan, wan, local"),
       (["--drain-timeout", "-1"], "flag --drain-timeout: '-1' is not a number of seconds, such as 30 or 0.5"),
+      (["--grace", "1m"], "flag --grace: '1m' is not a number of seconds, such as 30 or 0.5"),
       (["--drain-timeout", "nan"], "flag --drain-timeout: 'nan' is not a number of seconds, such as 30 or 0.5"),
       (
         ["--advertise", "host:80"],

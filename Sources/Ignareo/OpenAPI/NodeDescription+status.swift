@@ -57,7 +57,7 @@ extension NodeDescription {
           "messages":{
             "type":"integer","minimum":1,"description":"which words of coordinators it understands"
           },
-          "process":{"type":"integer","minimum":1,"description":"random, and different after each start"},
+          "process":{"type":"integer","minimum":1,"description":"changes with each start, and after a blocked loop"},
           "open":{"type":"boolean","description":"others reach its API, and it asks nobody for a token"},
           "connections":{"type":"integer","minimum":0,"description":"open, in and out"},
           "rss_bytes":{"type":"integer","minimum":0},

@@ -24,8 +24,7 @@ package final class NodeService: @unchecked Sendable {
   package var onSlowness: ((Bool) -> Void)?
   /// Others reach its API, and it asks nobody who he is.
   var isOpen = false
-  /// Lets a coordinator tell a node that was unreachable from one that was restarted.
-  private let process = Int.random(in: 1..<1 << 52)
+  private var process = ProcessIdentity()
   private var saysSlow = false
   private var lastSlow: Instant?
 
@@ -115,7 +114,7 @@ package final class NodeService: @unchecked Sendable {
     let load = load
     var told = load.told
     (told.version, told.connectionsPerHost) = (MessageVersion.current, connectionsPerHost)
-    (told.stores, told.process) = (runners[0].stores.names, process)
+    (told.stores, told.process) = (runners[0].stores.names, process.update(lag: loop.lag))
     (told.taskTypes, told.repeatableTypes) = (pool.types.names, pool.types.repeatableNames)
     var writer = JSONWriter()
     writer.object { object in
@@ -137,6 +136,7 @@ package final class NodeService: @unchecked Sendable {
   private func tick() {
     clock = loop.schedule(after: .seconds(1)) { [weak self] in
       guard let self else { return }
+      process.update(lag: loop.lag)
       pool.tick()
       watch.ask()
       api.tick()
