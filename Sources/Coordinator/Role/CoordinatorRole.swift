@@ -109,5 +109,6 @@ extension CoordinatorService {
       callbacks: CallbackRules(secret: configuration.callbackSecret), memory: configuration.cluster.memory,
       calls: lifecycle.locks.calls, targets: lifecycle.targets)
     dispatcher.secrets.vault = secrets
+    dispatcher.setGrace(configuration.cluster.grace)
   }
 }
