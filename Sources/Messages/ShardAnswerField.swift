@@ -8,6 +8,8 @@ package enum ShardAnswerField {
   package static let knowledge = "Ignareo-Knows-Ms"
   /// The latest epoch of the coordinator, with the refusal of an older one.
   package static let epoch = "Ignareo-Epoch"
+  /// With that refusal, the token of the process that has the epoch.
+  package static let term = "Ignareo-Term"
 
   /// The epoch of a refusal. Nodes of the first release say it in a sentence: "epoch 5 is older than 9."
   package static func epoch(_ headers: HTTPHeaders, detail: String?) -> Int? {

@@ -16,6 +16,8 @@ package struct ShardHeading: Sendable, Equatable {
   package let beginWithin: Duration?
   /// Which answers the coordinator understands.
   package let version: Int
+  /// The durable length of the batch's results log, by which a stale copy of the journal can be recognized.
+  package var durableBytes = 0
 
   private static let beginName = "begin_within_ms"
 
@@ -34,6 +36,7 @@ package struct ShardHeading: Sendable, Equatable {
     trace = query[TraceParent.field].flatMap { TraceParent($0) }
     beginWithin = query[Self.beginName] == nil ? nil : .milliseconds(try query.number(Self.beginName))
     version = max(1, try query.number(MessageVersion.name))
+    durableBytes = try query.number("durable_bytes")
     var done: [UUIDv7] = []
     for list in query.values("done") {
       for text in list.split(separator: ",") { done.append(try Query.identifier(String(text), of: "done")) }
@@ -50,6 +53,7 @@ package struct ShardHeading: Sendable, Equatable {
       items.append(Query.Item(name: Self.beginName, value: String(Int(beginWithin.inMilliseconds.rounded(.up)))))
     }
     if version > 1 { items.append(Query.Item(name: MessageVersion.name, value: String(version))) }
+    if durableBytes > 0 { items.append(Query.Item(name: "durable_bytes", value: String(durableBytes))) }
     if !done.isEmpty { items.append(Query.Item(name: "done", value: done.map(\.text).joined(separator: ","))) }
     return items
   }

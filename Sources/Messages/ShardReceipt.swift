@@ -12,25 +12,37 @@ package struct ShardReceipt: Sendable, Equatable {
 
   package let sender: ShardSender
   package let lines: [UUIDv7: Int]
+  /// By batch, as in `ShardHeading`.
+  package let durableBytes: [UUIDv7: Int]
 
-  package init(sender: ShardSender, lines: [UUIDv7: Int]) { (self.sender, self.lines) = (sender, lines) }
+  package init(sender: ShardSender, lines: [UUIDv7: Int], durableBytes: [UUIDv7: Int] = [:]) {
+    (self.sender, self.lines, self.durableBytes) = (sender, lines, durableBytes)
+  }
 
   package init(_ query: Query) throws(QueryFault) {
     sender = try ShardSender(query)
-    var lines: [UUIDv7: Int] = [:]
-    for text in query.values("durable") {
-      let parts = text.split(separator: ".", omittingEmptySubsequences: false)
-      guard parts.count == 2, let id = UUIDv7(String(parts[0])), let count = Int(parts[1]), count >= 0 else {
-        throw QueryFault(name: "durable", text: text, wanted: "a shard's id, a dot and a number of lines")
-      }
-      lines[id] = count
-    }
-    self.lines = lines
+    lines = try Self.counts("durable", in: query, wanted: "a shard's id, a dot and a number of lines")
+    durableBytes = try Self.counts("durable_bytes", in: query, wanted: "a batch's id, a dot and a number of bytes")
   }
 
   package var items: [Query.Item] {
-    sender.items
-      + lines.sorted { $0.key < $1.key }.map { Query.Item(name: "durable", value: "\($0.key.text).\($0.value)") }
+    sender.items + Self.items("durable", lines) + Self.items("durable_bytes", durableBytes)
+  }
+
+  private static func counts(_ name: String, in query: Query, wanted: String) throws(QueryFault) -> [UUIDv7: Int] {
+    var counts: [UUIDv7: Int] = [:]
+    for text in query.values(name) {
+      let parts = text.split(separator: ".", omittingEmptySubsequences: false)
+      guard parts.count == 2, let id = UUIDv7(String(parts[0])), let count = Int(parts[1]), count >= 0 else {
+        throw QueryFault(name: name, text: text, wanted: wanted)
+      }
+      counts[id] = count
+    }
+    return counts
+  }
+
+  private static func items(_ name: String, _ counts: [UUIDv7: Int]) -> [Query.Item] {
+    counts.sorted { $0.key < $1.key }.map { Query.Item(name: name, value: "\($0.key.text).\($0.value)") }
   }
 }
 

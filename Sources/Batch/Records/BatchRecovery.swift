@@ -197,6 +197,8 @@ package struct BatchRecovery: Sendable {
         return
       }
       change.merge(later)
+      // The record of the pause follows, and may be lost.
+      if later.doubt?.decision == .pending { isPaused = true }
     case .lost(let loss)?: losses.append(loss)
     case .paused(let index, let until)?:
       guard index < table.count else { return }

@@ -12,6 +12,8 @@ package struct BatchChange: Sendable, Equatable {
   package var limits: [String: TaskLimit] = [:]
   /// The batch pauses after so many consecutive responses that deny access; 0 never does.
   package var stopAfter: Int?
+  /// Only the journal has it. Released coordinators skip it there, as they do any member that they do not know.
+  package var doubt: BatchDoubt?
 
   package init(priority: Int8? = nil, limits: [String: TaskLimit] = [:]) {
     (self.priority, self.limits) = (priority, limits)
@@ -23,6 +25,7 @@ package struct BatchChange: Sendable, Equatable {
   package mutating func merge(_ later: BatchChange) {
     priority = later.priority ?? priority
     stopAfter = later.stopAfter ?? stopAfter
+    doubt = later.doubt ?? doubt
     limits.merge(later.limits) { $1 }
   }
 
@@ -43,6 +46,7 @@ package struct BatchChange: Sendable, Equatable {
           throw TaskFields.wrong("stop_after", "an integer from 0 to \(Self.stopAfterRange.upperBound)", value)
         }
         stopAfter = count
+      case "doubt": doubt = BatchDoubt(value)
       default: break
       }
     }
@@ -73,7 +77,10 @@ package struct BatchChange: Sendable, Equatable {
 
   package var bytes: [UInt8] {
     var writer = JSONWriter()
-    writer.object { write(into: &$0) }
+    writer.object { object in
+      write(into: &object)
+      if let doubt { object.object("doubt") { doubt.write(into: &$0) } }
+    }
     return writer.bytes
   }
 }

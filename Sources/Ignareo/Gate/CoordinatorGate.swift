@@ -53,6 +53,8 @@ final class CoordinatorGate {
     session.take(message, exchange)
   }
 
+  func probe(_ then: @escaping (_ isActive: Bool) -> Void) { session.probe(then) }
+
   func drain() { gate.update { $0.drain(at: $1, into: &$2) } }
 
   /// Drops what has expired.

@@ -18,6 +18,9 @@ final class LeaseSession {
   private var id = 0
   private var stream = LeaseStream<LeaseReport>()
   private var poll: (exchange: HTTPExchange, timer: LoopTimer)?
+  /// When a poll was last given a response; nil if the coordinator has closed its connection since.
+  private var respondedAt: Instant?
+  private var pendingProbe: (stamp: Int, timer: LoopTimer, waiting: [(Bool) -> Void])?
 
   init(_ gate: SharedGate, on loop: EventLoop) {
     (self.gate, self.loop) = (gate, loop)
@@ -40,10 +43,32 @@ final class LeaseSession {
       if message.stamp > 0 { gate.renew(from: .zero + .milliseconds(message.stamp), at: now, into: &effects) }
     }
     collectReports()
-    guard stream.isEmpty, message.overrides.isEmpty, message.orders.count < Self.manyOrders else {
+    if let probe = pendingProbe, message.stamp >= probe.stamp { endProbe(isActive: true) }
+    guard pendingProbe == nil, stream.isEmpty, message.overrides.isEmpty, message.orders.count < Self.manyOrders else {
       return respond(exchange)
     }
     poll = (exchange, loop.schedule(after: GateLimits.poll) { [weak self] in self?.endPoll() })
+  }
+
+  /// Finds out whether the coordinator still runs. An open connection does not show that, because it outlives a frozen
+  /// process and a lost machine, so the coordinator has to echo a new stamp.
+  func probe(_ then: @escaping (_ isActive: Bool) -> Void) {
+    guard pendingProbe == nil else {
+      pendingProbe?.waiting.append(then)
+      return
+    }
+    let stamp = Self.stamp
+    endPoll()
+    guard let respondedAt, case let end = respondedAt + ClaimRequest.probeTimeout, end > loop.now else {
+      return then(false)
+    }
+    pendingProbe = (stamp, loop.schedule(at: end) { [self] in endProbe(isActive: false) }, [then])
+  }
+
+  private func endProbe(isActive: Bool) {
+    guard let probe = pendingProbe.take() else { return }
+    probe.timer.cancel()
+    for then in probe.waiting { then(isActive) }
   }
 
   /// Stops waiting for a coordinator that is gone, so that the gate can forget its keys.
@@ -62,14 +87,16 @@ final class LeaseSession {
   private func endPoll() {
     guard let (exchange, timer) = poll.take() else { return }
     timer.cancel()
-    if exchange.isOpen { respond(exchange) }
+    if exchange.isOpen { respond(exchange) } else { respondedAt = nil }
   }
 
   private func respond(_ exchange: HTTPExchange) {
     var message = LeaseMessage(session: id)
     (message.received, message.offset) = (stream.received, stream.offset)
     message.reports = stream.nextItems()
-    message.stamp = max(1, Int(MonotonicClock.now.nanoseconds / 1_000_000))
+    (message.stamp, respondedAt) = (Self.stamp, loop.now)
     exchange.respond(json: message.bytes)
   }
+
+  private static var stamp: Int { max(1, Int(MonotonicClock.now.nanoseconds / 1_000_000)) }
 }

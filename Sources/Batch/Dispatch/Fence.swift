@@ -1,0 +1,255 @@
+package import Clockwork
+package import Messages
+
+/// Decides whether a coordinator may use the nodes, given that copies of its data may run elsewhere. A machine.
+///
+/// It inspects the nodes before it claims any. If one has seen newer data, or still hears from a twin, it claims none
+/// and has its batches paused. A claim erases that evidence, so none is made before the pause and the term are durable.
+/// Once a node has obeyed this process, a refusal from it means that there is a successor, which is never outbid.
+package struct Fence: Sendable {
+  private enum Phase: Sendable {
+    case inspecting(request: Int)
+    case backingOff(until: Instant)
+    case inspected(ClaimRecord)
+    case claiming(request: Int)
+  }
+
+  private struct Node: Sendable {
+    let keepsClaims: Bool
+    var phase = Phase.inspected(ClaimRecord())
+    /// As of its latest response.
+    var hearsTwin = false
+
+    var record: ClaimRecord? { if case .inspected(let record) = phase { record } else { nil } }
+  }
+
+  private enum Timer: Sendable {
+    case inspect(String)
+    case store
+    /// Only makes the machine look at the time.
+    case review
+  }
+
+  /// How long the first nodes' responses wait for the others'. Longer than a probe.
+  private static let checkWait = ClaimRequest.probeTimeout + .seconds(1)
+  private static let inspectionPause = Duration.milliseconds(500)
+  private static let storePause = Duration.seconds(1)
+  private static let obedientKept = 100_000
+
+  package private(set) var standing = Standing.checking
+  /// False while the batches may be another coordinator's, which sends their webhooks itself.
+  package private(set) var sendsWebhooks = false
+  /// The nodes in the cluster; nil if none is known. The shell keeps it current while `standing` is `checking`.
+  package var expectedNodes: [String]?
+  /// As it is stored, and as it has to be.
+  private var term: JournalTerm
+  private var nextTerm: JournalTerm
+  private var storing: JournalTerm?
+  /// By unfinished batch, the length of its results log when the process started.
+  private let durableBytes: [UUIDv7: Int]
+  /// Those that are not admitted.
+  private var nodes: [String: Node] = [:]
+  /// Outlives membership, because a process that was frozen takes its nodes for dead.
+  private var obedient: Set<String> = []
+  private var doubt: (isRequested: Bool, isDurable: Bool) = (false, false)
+  private var isWorkWanted = false
+  /// It has found a twin or newer data, so becoming active overrules another coordinator.
+  private var hasRival = false
+  private var checkEnds: Instant?
+  private let quietUntil: Instant
+  private var lastRequest = 0
+  private var timers = Timers<Timer>()
+
+  /// Feed it `wake` first.
+  package init(term: JournalTerm, durableBytes: [UUIDv7: Int], at now: Instant) {
+    (self.term, nextTerm, self.durableBytes, quietUntil) = (term, term, durableBytes, now + Self.checkWait)
+    nextTerm.isUnsaved = false
+    if term.isTransient { standing = .active } else { timers.set(quietUntil, .review) }
+  }
+
+  package var sender: ShardSender { ShardSender(name: term.identity, epoch: term.epoch, token: term.token) }
+
+  package mutating func handle(_ input: Input, at now: Instant, into effects: inout [Effect]) {
+    guard !standing.isDeposed else { return }
+    let before = (standing, sendsWebhooks)
+    fireTimers(at: now, into: &effects)
+    if term.isRestored { requestDoubt(.restored, into: &effects) }
+    take(input, at: now, into: &effects)
+    switch standing {
+    case .checking: check(at: now, into: &effects)
+    // A twin that has stopped may only be restarting, so this process does not take over by itself.
+    case .twin(let node): if twinWitness == nil { standing = .stale(node: node) }
+    case .stale: if let node = twinWitness { standing = .twin(node: node) }
+    case .active, .deposed: break
+    }
+    if standing == .active { claimNodes(into: &effects) }
+    if nextTerm != term, storing == nil, !standing.isDeposed {
+      storing = nextTerm
+      effects.append(.store(nextTerm))
+    }
+    sendsWebhooks = standing == .active || standing == .checking && !doubtsData(at: now)
+    if before != (standing, sendsWebhooks) { effects.append(.changed) }
+    if let due = timers.wake() { effects.append(.wake(at: due)) }
+  }
+
+  private mutating func take(_ input: Input, at now: Instant, into effects: inout [Effect]) {
+    switch input {
+    case .nodeSeen(let name, let keepsClaims):
+      guard nodes[name]?.keepsClaims != keepsClaims else { return }
+      nodes[name] = Node(keepsClaims: keepsClaims)
+      inspect(name, into: &effects)
+    case .nodeGone(let name): nodes[name] = nil
+    case .inspected(let name, let request, let record):
+      guard case .inspecting(request)? = nodes[name]?.phase else { return }
+      take(record, of: name, at: now)
+    case .claimed(let name, let request, let isGranted):
+      guard case .claiming(request)? = nodes[name]?.phase else { return }
+      if isGranted { admit(name, hasObeyed: true, into: &effects) } else { backOff(name, at: now) }
+    case .obeyed(let name): noteObedience(of: name)
+    case .refused(let name, let holder): takeRefusal(by: name, holder)
+    case .stored(let isDurable):
+      guard isDurable else { return timers.set(now + Self.storePause, .store) }
+      term = storing.take() ?? term
+    case .doubted: (doubt.isDurable, nextTerm.isRestored) = (true, false)
+    case .workWanted: wantWork(into: &effects)
+    case .wake: break
+    }
+  }
+
+  private mutating func fireTimers(at now: Instant, into effects: inout [Effect]) {
+    while let timer = timers.next(at: now) {
+      switch timer {
+      case .inspect(let name):
+        if case .backingOff(let due)? = nodes[name]?.phase, due <= now { inspect(name, into: &effects) }
+      case .store: storing = nil
+      case .review: break
+      }
+    }
+  }
+
+  // MARK: Inspecting
+
+  private mutating func inspect(_ name: String, into effects: inout [Effect]) {
+    guard nodes[name]?.keepsClaims == true else { return }
+    lastRequest += 1
+    nodes[name]?.phase = .inspecting(request: lastRequest)
+    effects.append(.inspect(name, request: lastRequest, probes: standing != .active && !term.isElected))
+  }
+
+  private mutating func take(_ record: ClaimRecord?, of name: String, at now: Instant) {
+    guard let record else { return backOff(name, at: now) }
+    let hearsTwin = record.isActive && record.holder?.token != term.token && standing != .active
+    nodes[name]?.phase = .inspected(record)
+    nodes[name]?.hearsTwin = hearsTwin
+    if hearsTwin { backOff(name, at: now) }
+  }
+
+  private mutating func backOff(_ name: String, at now: Instant) {
+    nodes[name]?.phase = .backingOff(until: now + Self.inspectionPause)
+    timers.set(now + Self.inspectionPause, .inspect(name))
+  }
+
+  /// Whether the record shows data that this process does not have.
+  private func isNewer(_ record: ClaimRecord) -> Bool {
+    guard !term.isTransient, let holder = record.holder, let token = holder.token, token != term.token,
+      holder.epoch >= nextTerm.horizon
+    else { return false }
+    return !term.descends(from: token) || record.durableBytes.contains { $1 > durableBytes[$0] ?? .max }
+  }
+
+  // MARK: Before the first claim
+
+  private var twinWitness: String? { nodes.filter(\.value.hearsTwin).keys.min() }
+
+  private func doubtsData(at now: Instant) -> Bool {
+    hasRival || now < quietUntil && (expectedNodes?.isEmpty == false || !nodes.isEmpty)
+  }
+
+  private mutating func check(at now: Instant, into effects: inout [Effect]) {
+    if let node = twinWitness { return hold(.twin(node: node), .twin, into: &effects) }
+    guard !nodes.isEmpty else { return }
+    if checkEnds == nil {
+      checkEnds = now + Self.checkWait
+      timers.set(now + Self.checkWait, .review)
+    }
+    let records = nodes.compactMapValues(\.record)
+    // A journal that has never been used has nothing to compare.
+    let isNew = term.earlier.isEmpty && durableBytes.isEmpty
+    let isComplete = records.count == nodes.count && expectedNodes?.allSatisfy { records[$0] != nil } ?? true
+    guard !records.isEmpty, isComplete || isNew || now >= checkEnds ?? now else { return }
+    if let node = records.filter({ isNewer($0.value) }).keys.min() {
+      guard isWorkWanted else { return hold(.stale(node: node), .stale, into: &effects) }
+      requestDoubt(.stale, into: &effects)
+      hasRival = true
+    }
+    let highest = records.values.compactMap(\.holder?.epoch).max() ?? 0
+    if hasRival { nextTerm.overrule(epoch: highest) } else { nextTerm.raise(above: highest) }
+    standing = .active
+  }
+
+  private mutating func hold(_ standing: Standing, _ cause: BatchDoubt.Cause, into effects: inout [Effect]) {
+    (self.standing, isWorkWanted, hasRival) = (standing, false, true)
+    requestDoubt(cause, into: &effects)
+  }
+
+  /// The twin may have come back, so the nodes are inspected again.
+  private mutating func wantWork(into effects: inout [Effect]) {
+    if standing == .checking { isWorkWanted = true }
+    guard case .stale = standing else { return }
+    (standing, isWorkWanted, checkEnds) = (.checking, true, nil)
+    for name in nodes.keys.sorted() { inspect(name, into: &effects) }
+  }
+
+  private mutating func requestDoubt(_ cause: BatchDoubt.Cause, into effects: inout [Effect]) {
+    guard !doubt.isRequested else { return }
+    doubt.isRequested = true
+    effects.append(.doubt(cause))
+  }
+
+  // MARK: Claiming
+
+  private mutating func claimNodes(into effects: inout [Effect]) {
+    let records = nodes.compactMapValues(\.record).sorted { $0.key < $1.key }
+    for (name, record) in records {
+      guard let holder = record.holder, holder.token != term.token else { continue }
+      if isNewer(record) {
+        guard holder.epoch < nextTerm.epoch else { return standing = .deposed(node: name) }
+        requestDoubt(.stale, into: &effects)
+      }
+      nextTerm.raise(above: holder.epoch)
+    }
+    guard nextTerm == term, doubt.isDurable == doubt.isRequested else { return }
+    for (name, record) in records {
+      guard nodes[name]?.keepsClaims == true else {
+        admit(name, hasObeyed: false, into: &effects)
+        continue
+      }
+      lastRequest += 1
+      nodes[name]?.phase = .claiming(request: lastRequest)
+      effects.append(.claim(name, request: lastRequest, ClaimRequest(sender: sender, revision: record.revision)))
+    }
+  }
+
+  private mutating func admit(_ name: String, hasObeyed: Bool, into effects: inout [Effect]) {
+    nodes[name] = nil
+    if hasObeyed { noteObedience(of: name) }
+    effects.append(.admit(name))
+  }
+
+  private mutating func noteObedience(of name: String) {
+    if obedient.count >= Self.obedientKept, !obedient.contains(name) { obedient = [] }
+    obedient.insert(name)
+  }
+
+  /// A released node cannot be inspected. If it refuses before it has ever obeyed, it remembers a process of this
+  /// journal from a time when the clock was ahead and no term was stored.
+  private mutating func takeRefusal(by name: String, _ holder: ClaimHolder) {
+    let isRival = holder.token.map { $0 != term.token && holder.epoch >= term.epoch } ?? (holder.epoch > term.epoch)
+    guard isRival else { return }
+    if holder.token != nil || obedient.contains(name) {
+      standing = .deposed(node: name)
+    } else {
+      nextTerm.raise(above: holder.epoch)
+    }
+  }
+}

@@ -1,0 +1,75 @@
+import Clockwork
+import Testing
+
+@testable import Messages
+
+@Suite struct ClaimTableTests {
+  private let first = ShardSender(name: "c", epoch: 5, token: 1)
+  private let batch = UUIDv7("0197a000-0000-7000-8000-000000000001")!
+
+  @Test("an older epoch is refused, and so is the same epoch from another process")
+  func successors() {
+    var table = ClaimTable(limit: 3)
+    table.note(first, live: [])
+    for sender in [ShardSender(name: "c", epoch: 4), ShardSender(name: "c", epoch: 5, token: 2)] {
+      #expect(table.successor(of: sender) == ClaimHolder(epoch: 5, token: 1))
+    }
+    for sender in [first, ShardSender(name: "c", epoch: 6), ShardSender(name: "d", epoch: 1, token: 2)] {
+      #expect(table.successor(of: sender) == nil)
+    }
+  }
+
+  @Test("a process that raises its epoch keeps its record, and its requests in flight are obeyed")
+  func raisedEpoch() {
+    var table = ClaimTable(limit: 3)
+    table.note(first, live: [])
+    table.note(durableBytes: 90, of: batch, from: first)
+    table.note(ShardSender(name: "c", epoch: 9, token: 1), live: [])
+    #expect(table.successor(of: first) == nil)
+    table.note(first, live: [])
+    table.note(durableBytes: 40, of: batch, from: first)
+    #expect(table["c"]?.epoch == 9 && table.record(of: "c").durableBytes == [batch: 90])
+  }
+
+  @Test("a claim fails if the holder has made progress since it was checked, and may be repeated once granted")
+  func conditionalClaim() {
+    var table = ClaimTable(limit: 3)
+    table.note(first, live: [])
+    func claim(epoch: Int, _ revision: Int) -> Bool {
+      table.claim(ClaimRequest(sender: ShardSender(name: "c", epoch: epoch, token: 2), revision: revision), live: [])
+    }
+    let checked = table.record(of: "c").revision
+    table.note(durableBytes: 90, of: batch, from: first)
+    let current = table.record(of: "c").revision
+    #expect(!claim(epoch: 6, checked) && !claim(epoch: 5, current))
+    #expect(claim(epoch: 6, current) && claim(epoch: 6, current))
+    #expect(table.successor(of: first) != nil && table.record(of: "c").durableBytes.isEmpty)
+  }
+
+  @Test("the record keeps the latest batches, fits its limit, and survives a round trip")
+  func bounded() {
+    var (table, generator) = (ClaimTable(limit: 3), SplitMix64(seed: 1))
+    table.note(first, live: [])
+    let batches = (0..<5_000).map { UUIDv7(at: Timestamp(milliseconds: $0), using: &generator) }
+    for batch in batches { table.note(durableBytes: .max, of: batch, from: first) }
+    let record = table.record(of: "c")
+    #expect(record.durableBytes.count <= 2 * ClaimTable.batchesKept)
+    #expect(batches.suffix(ClaimTable.batchesKept).allSatisfy { record.durableBytes[$0] != nil })
+    #expect(record.bytes.count < ClaimRecord.maxBytes && ClaimRecord(record.bytes) == record)
+  }
+
+  @Test("of too many identities, the one that was silent longest is forgotten, but none that has shards")
+  func forgetting() {
+    var table = ClaimTable(limit: 3)
+    func note(_ name: String, _ epoch: Int, live: Set<String> = []) {
+      table.note(ShardSender(name: name, epoch: epoch), live: live)
+    }
+    func epochs() -> [Int?] { ["a", "b", "c", "d", "e"].map { table[$0]?.epoch } }
+    for (name, epoch) in [("a", 5), ("b", 6), ("c", 7), ("b", 8)] { note(name, epoch) }
+    note("d", 1, live: ["a"])
+    #expect(epochs() == [5, 8, nil, 1, nil])
+    note("e", 2, live: ["a", "b", "d"])
+    note("a", 9)
+    #expect(epochs() == [9, 8, nil, 1, 2])
+  }
+}
