@@ -6,8 +6,11 @@
 ///   newer epoch in a field of its own.
 /// - 3: a node acknowledges each shard with a start report, and enforces limits under leases.
 /// - 4: a node fills in secrets, and knows `start_at`, `wait_until`, `auth.oauth2` and `save`.
+/// - 5: a node keeps claims, and knows a coordinator's process by its token.
 package enum MessageVersion {
-  package static let current = 4
+  package static let current = 5
+  /// The first version with `/claims`.
+  package static let claims = 5
   /// The first version with secrets, start times, OAuth 2 and stores.
   package static let jobs = 4
   /// The first version with start reports and leases.

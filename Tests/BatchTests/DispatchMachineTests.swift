@@ -178,6 +178,17 @@ import Testing
     KeptShard(id: id, batch: Logs.id, epoch: epoch, indexes: indexes, ended: 0, isAttached: false)
   }
 
+  @Test("a deposed machine neither sends nor cancels, and gives no task a result")
+  func deposed() {
+    var desk = Desk()
+    _ = desk.node("a")
+    _ = desk.batch(of: 2, repeatable: false)
+    #expect(desk.read() == ["intend 0 1"])
+    #expect(desk.take(.deposed) == [])
+    #expect(desk.take(.intended(desk.shards[0].id)) == [] && desk.take(.cancel(desk.shards[0].batch)) == [])
+    #expect(desk.batch(of: 1) == [] && desk.take(.nodeGone("a")) == [] && desk.pass(.seconds(600)) == [])
+  }
+
   @Test("nothing is sent before the nodes that are there have said what they hold")
   func takeover() {
     var desk = Desk()

@@ -107,7 +107,7 @@ private struct Bench {
   @Test(
     "with stale data, no node is claimed until work is wanted and both the pause and the term are durable",
     arguments: [(UInt64(1), 101), (9, 0)], [false, true])
-  func stale(evidence: (token: UInt64, bytes: Int), isElected: Bool) throws {
+  func stale(evidence: (token: UInt64, bytes: Int), isElected: Bool) {
     var own = second
     own.isElected = isElected
     var bench = Bench(own)
@@ -118,7 +118,7 @@ private struct Bench {
     #expect(bench.respond("a", epoch: 5_000, token: evidence.token, bytes: evidence.bytes) == ["store 5001"])
     #expect(bench.take(.stored(isDurable: true)) == [] && bench.take(.doubted) == ["claim a at 5001"])
     // The operator has decided, so a node that was away does not raise the question again.
-    var next = Bench(term(3, after: try #require(bench.stored)))
+    var next = Bench(term(3, after: bench.stored))
     #expect(next.see("a") + next.respond("a", epoch: 5_000, token: 9) == ["probe a", "claim a at 5002"])
   }
 

@@ -44,6 +44,7 @@ package struct DispatchMachine: Sendable {
   package var expectedNodes: [String]? = []
   /// There is no room for results.
   private(set) var isFull = false
+  private var isDeposed = false
   var timers = Timers<TimerKind>()
   /// For the scheduler, in their order, and what it asked for in the latest one.
   private var inputs: [Scheduler.Input] = []
@@ -54,6 +55,8 @@ package struct DispatchMachine: Sendable {
 
   /// Takes one input. Effects are appended in the order in which they are to be done.
   package mutating func handle(_ input: consuming Input, at now: Instant, into effects: inout [Effect]) {
+    if case .deposed = input { isDeposed = true }
+    guard !isDeposed else { return }
     fireTimers(at: now, into: &effects)
     // What comes now is held against what the scheduler knows.
     if !inputs.isEmpty { runScheduler(at: now, into: &effects) }
@@ -83,7 +86,7 @@ package struct DispatchMachine: Sendable {
     case .full(let isFull):
       self.isFull = isFull
       tell(.full(isFull))
-    case .wake: break
+    case .wake, .deposed: break
     }
     runScheduler(at: now, into: &effects)
     if let due = timers.wake(or: schedulerWakesAt) { effects.append(.wake(at: due)) }

@@ -52,3 +52,13 @@ extension Fence {
     case wake(at: Instant)
   }
 }
+
+extension DispatchMachine.Input {
+  /// Whether a client has submitted or resumed a batch, which the `Fence` must hear of.
+  package var wantsWork: Bool {
+    switch self {
+    case .batchAdded, .pause(_, false): true
+    default: false
+    }
+  }
+}

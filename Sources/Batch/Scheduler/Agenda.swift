@@ -48,6 +48,7 @@ struct Agenda: Sendable {
 enum SchedulerTimer: Sendable {
   case scheduled(BatchID, BatchSchedule.Kind)
   case cancelling(BatchID)
+  case abandoning(BatchID)
   case withheld(BatchID)
   case stragglers(BatchID)
   case key(KeyID)

@@ -47,6 +47,7 @@ struct Ledger: Sendable {
 
   /// Queues a task that was running or in backoff.
   mutating func requeue(_ index: Int, in batch: BatchID, atFront: Bool) {
+    if Abandonment.intercepts(index, in: batch, &self) { return }
     batches[batch].move(index, to: .queued)
     guard batches[batch].isSuspect(index) else { return enqueue(index, in: batch, atFront: atFront) }
     batches[batch].losses.enqueue(index)

@@ -62,6 +62,7 @@ package struct Scheduler: Sendable {
       guard let batch = find(id) else { return }
       guard ledger.batches[batch].isOpen else { return ledger.effects.append(.ignored(.closedBatch(id))) }
       BatchControl.addTasks(part, to: batch, &ledger)
+      abandon(batch)
     case .batchClosed(let id):
       guard let batch = find(id) else { return }
       ledger.batches[batch].close()
@@ -71,6 +72,8 @@ package struct Scheduler: Sendable {
     case .change(let id, let change):
       guard let batch = findActive(id) else { return }
       BatchControl.change(batch, change, &ledger)
+      if let doubt = change.doubt { ledger.batches[batch].abandonment = Abandonment(doubt) }
+      abandon(batch)
       ledger.endIfDone(batch)
     case .node(let report): update(report)
     case .nodeGone(let name): removeNode(name)
@@ -94,6 +97,7 @@ package struct Scheduler: Sendable {
       switch timer {
       case .scheduled(let batch, let kind): Deadlines.fire(kind, of: batch, &ledger)
       case .cancelling(let batch): if ledger.batches.contains(batch) { BatchControl.cancelSlice(of: batch, &ledger) }
+      case .abandoning(let batch): if ledger.batches.isActive(batch) { abandon(batch, isTimer: true) }
       case .withheld(let batch):
         guard ledger.batches.contains(batch) else { continue }
         ledger.batches[batch].setWithheld(false)
@@ -155,6 +159,12 @@ package struct Scheduler: Sendable {
     guard ledger.batches[batch].isPaused != isPaused else { return }
     ledger.batches[batch].setPaused(isPaused)
     if isPaused { recaller.batchPaused(batch, &ledger) } else { resume(batch) }
+  }
+
+  private mutating func abandon(_ batch: BatchID, isTimer: Bool = false) {
+    guard Abandonment.advance(batch, isTimer: isTimer, &ledger) else { return }
+    resume(batch)
+    ledger.endIfDone(batch)
   }
 
   private mutating func resume(_ batch: BatchID) {

@@ -75,6 +75,8 @@ package struct NodeReport: Sendable, Equatable {
   package var tags: [String: String] = [:]
   /// Whether it has a gate and acknowledges shards. Nodes of older releases do neither.
   package var enforcesLimits = false
+  /// Its `MessageVersion`.
+  package var version = 1
   /// Differs for each start of the node. Set only in a report that the node has just sent, because it proves that this
   /// process is alive.
   package var process: UInt64?

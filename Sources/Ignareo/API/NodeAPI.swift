@@ -125,6 +125,8 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     case (.shard(let id), "DELETE"): shards.cancel(id, exchange)
     case (.shard(let id), _): shards.attach(id, exchange)
     case (.leases, _): shards.pollLeases(exchange)
+    case (.claims, "POST"): shards.claims.claim(exchange)
+    case (.claims, _): shards.inspectClaim(exchange)
     case (.nodes, _): surroundings.nodes(exchange)
     case (.node(let name), _): surroundings.node(exchange, name)
     case (.nodeDrain(let name), _): surroundings.nodeDrain(exchange, name)

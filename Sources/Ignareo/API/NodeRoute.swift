@@ -7,6 +7,7 @@ enum NodeRoute: Equatable {
   case shards
   case shard(String)
   case leases
+  case claims
   case nodes
   case node(String)
   case nodeDrain(String)
@@ -29,6 +30,7 @@ enum NodeRoute: Equatable {
     case (1, "shards"): self = .shards
     case (2, "shards"): self = .shard(parts[1])
     case (1, "leases"): self = .leases
+    case (1, "claims"): self = .claims
     case (1, "nodes"): self = .nodes
     case (2, "nodes"): self = .node(parts[1])
     case (3, "nodes") where parts[2] == "drain": self = .nodeDrain(parts[1])
@@ -53,6 +55,7 @@ enum NodeRoute: Equatable {
     case .shards: .shards
     case .shard: .shard
     case .leases: .leases
+    case .claims: .claims
     case .nodes: .nodes
     case .node: .node
     case .nodeDrain: .nodeDrain
@@ -69,7 +72,7 @@ enum NodeRoute: Equatable {
 
   /// A route without what stands in it: what answers are counted by, and what `/openapi.json` describes.
   enum Template: Int, CaseIterable {
-    case tasks, task, taskTypes, socket, shards, shard, leases, nodes, node, nodeDrain, keys
+    case tasks, task, taskTypes, socket, shards, shard, leases, claims, nodes, node, nodeDrain, keys
     case status, drain, alive, ready, metrics, openAPI, login
 
     var path: String {
@@ -81,6 +84,7 @@ enum NodeRoute: Equatable {
       case .shards: "/shards"
       case .shard: "/shards/{id}"
       case .leases: "/leases"
+      case .claims: "/claims"
       case .nodes: "/nodes"
       case .node: "/nodes/{name}"
       case .nodeDrain: "/nodes/{name}/drain"
@@ -102,6 +106,7 @@ enum NodeRoute: Equatable {
       case .task: ["GET", "HEAD", "DELETE"]
       case .login: ["GET", "HEAD", "POST", "DELETE"]
       case .socket: ["GET"]
+      case .claims: ["GET", "POST"]
       case .drain, .nodeDrain, .leases: ["POST"]
       case .shard: ["GET", "DELETE"]
       case .taskTypes, .nodes, .node, .status, .alive, .ready, .metrics, .openAPI: ["GET", "HEAD"]

@@ -12,13 +12,14 @@ final class ShardEndpoints {
   private let pool: TaskPool
   private let load: () -> NodeLoad
   private let shelf: ShardShelf
-  private var epochs = CoordinatorEpochs()
+  let claims: CoordinatorClaims
   /// By coordinator: each one counts its own limits.
   private var gates: [String: CoordinatorGate] = [:]
 
   init(pool: TaskPool, bounds: ShardShelf.Bounds, load: @escaping () -> NodeLoad) {
     (self.pool, self.load) = (pool, load)
     shelf = ShardShelf(bounds, coalescer: Coalescer(interval: Limits.resultInterval, on: pool.loop))
+    claims = CoordinatorClaims { [shelf] in Set(shelf.shards.values.map(\.sender.name)) }
   }
 
   /// Once a second: a line of load on every exchange.
@@ -92,7 +93,8 @@ final class ShardEndpoints {
     } catch {
       return exchange.respond(error)
     }
-    note(heading.sender)
+    let batch = heading.batch.flatMap { UUIDv7($0) }
+    claims.note(heading.sender, durableBytes: batch.map { [$0: heading.durableBytes] } ?? [:])
     if let override = reader.override { apply(override, from: heading.sender) }
     let policy = gate(of: heading.sender).policy(for: heading)
     let shard = ShardRun(heading, lines: lines, policy: policy, pool: pool, shelf: shelf)
@@ -106,19 +108,7 @@ final class ShardEndpoints {
       throw TaskQuery.conflict(
         "The shard \(heading.id.text) comes too late: its coordinator was told that it is not here.")
     }
-    try admit(heading.sender)
-  }
-
-  private func admit(_ sender: ShardSender) throws(Problem) {
-    guard let newest = epochs[sender.name], sender.epoch < newest else { return }
-    var problem = TaskQuery.conflict(
-      "The coordinator '\(sender.name)' was replaced: epoch \(sender.epoch) is older than \(newest).")
-    problem.headers.add(ShardAnswerField.epoch, String(newest))
-    throw problem
-  }
-
-  private func note(_ sender: ShardSender) {
-    epochs.note(sender.epoch, of: sender.name, live: Set(shelf.shards.values.map(\.sender.name)))
+    try claims.admit(heading.sender)
   }
 
   private func room(tasks: Int, bytes: Int) throws(Problem) {
@@ -135,7 +125,8 @@ final class ShardEndpoints {
   func takeReceipt(_ exchange: HTTPExchange) {
     do throws(Problem) {
       let receipt = try TaskQuery.read { () throws(QueryFault) in try ShardReceipt(exchange.request.query) }
-      try admit(receipt.sender)
+      try claims.admit(receipt.sender)
+      claims.note(receipt.sender, durableBytes: receipt.durableBytes)
       for (id, count) in receipt.lines {
         if let shard = shelf[id], shard.sender.name == receipt.sender.name { shelf.release(shard, through: count) }
       }
@@ -145,7 +136,9 @@ final class ShardEndpoints {
     }
   }
 
-  // MARK: POST /leases
+  // MARK: GET /claims, POST /leases
+
+  func inspectClaim(_ exchange: HTTPExchange) { claims.inspect(exchange) { gates[$0] } }
 
   func pollLeases(_ exchange: HTTPExchange) {
     exchange.collectBody(upTo: LeaseMessage.maxBytes) { [self] result in
@@ -160,8 +153,8 @@ final class ShardEndpoints {
             status: 400, code: "bad_request", title: "The body is not a valid lease message",
             detail: "See LeaseMessage in /openapi.json.")
         }
-        try admit(sender)
-        note(sender)
+        try claims.admit(sender)
+        claims.note(sender)
         for override in message.overrides { apply(override, from: sender) }
         gate(of: sender).poll(message, exchange)
       } catch {
@@ -172,7 +165,7 @@ final class ShardEndpoints {
 
   private func gate(of sender: ShardSender) -> CoordinatorGate {
     if let gate = gates[sender.name] { return gate }
-    if gates.count >= Limits.coordinators { gates = gates.filter { epochs[$0.key] != nil } }
+    if gates.count >= Limits.coordinators { gates = gates.filter { claims.knows($0.key) } }
     let gate = CoordinatorGate(on: pool.loop)
     gates[sender.name] = gate
     return gate
@@ -204,8 +197,8 @@ final class ShardEndpoints {
   func attach(_ id: String, _ exchange: HTTPExchange) {
     do throws(Problem) {
       let wish = try TaskQuery.read { () throws(QueryFault) in try ShardResumption(exchange.request.query) }
-      try admit(wish.sender)
-      note(wish.sender)
+      try claims.admit(wish.sender)
+      claims.note(wish.sender)
       guard let id = UUIDv7(id), let shard = shelf[id], shard.sender.name == wish.sender.name else {
         return deny(id, exchange)
       }
@@ -249,6 +242,9 @@ final class ShardEndpoints {
     let choice: ShardCancellation
     do throws(Problem) {
       choice = try TaskQuery.read { () throws(QueryFault) in try ShardCancellation(exchange.request.query) }
+      // Released coordinators do not say who they are.
+      let sender = try TaskQuery.read { () throws(QueryFault) in try ShardSender(exchange.request.query) }
+      if sender.token != nil { try claims.admit(sender) }
     } catch {
       return exchange.respond(error)
     }

@@ -8,7 +8,11 @@ extension NodeDescription {
     seconds. A new `session` with `stamp` 0 makes it report every lease that it holds or wants. Leases expire 65 \#
     seconds after the latest `stamp` that the coordinator has echoed.",
       "tags":["shards"],
-      "parameters":[{"$ref":"#/components/parameters/coordinator"},{"$ref":"#/components/parameters/epoch"}],
+      "parameters":[
+        {"$ref":"#/components/parameters/coordinator"},
+        {"$ref":"#/components/parameters/epoch"},
+        {"$ref":"#/components/parameters/term"}
+      ],
       "requestBody":{"required":true,"content":{"application/json":{
         "schema":{"$ref":"#/components/schemas/LeaseMessage"},
         "example":{"session":7,"received":0,"offset":0,"stamp":0}

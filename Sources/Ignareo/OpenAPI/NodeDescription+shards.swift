@@ -34,6 +34,11 @@ extension NodeDescription {
         "parameters":[
           {"$ref":"#/components/parameters/coordinator"},
           {"$ref":"#/components/parameters/epoch"},
+          {"$ref":"#/components/parameters/term"},
+          {
+            "name":"durable_bytes","in":"query","schema":{"type":"array","items":{"type":"string"}},
+            "description":"`ID.N`: N bytes of that batch's results log are durable. May be given several times."
+          },
           {
             "name":"durable","in":"query",
             "description":"`ID.N`: the first N result lines of that shard. May be given several times.",
@@ -59,10 +64,15 @@ extension NodeDescription {
           {"name":"batch","in":"query","schema":{"type":"string"}},
           {"$ref":"#/components/parameters/coordinator"},
           {"$ref":"#/components/parameters/epoch"},
+          {"$ref":"#/components/parameters/term"},
           {"$ref":"#/components/parameters/messages"},
           {
             "name":"traceparent","in":"query","schema":{"type":"string"},
             "description":"the story that the tasks belong to, as W3C Trace Context writes it"
+          },
+          {
+            "name":"durable_bytes","in":"query","schema":{"$ref":"#/components/schemas/WholeNumber","default":0},
+            "description":"the durable length of the batch's results log, which `GET /claims` reports"
           },
           {
             "name":"begin_within_ms","in":"query",
@@ -119,6 +129,7 @@ extension NodeDescription {
             },
             {"$ref":"#/components/parameters/coordinator"},
             {"$ref":"#/components/parameters/epoch"},
+            {"$ref":"#/components/parameters/term"},
             {"$ref":"#/components/parameters/messages"}
           ],
           "responses":{
@@ -153,6 +164,9 @@ extension NodeDescription {
           "summary":"cancels tasks of a shard, whose results still come on its stream, or forgets one that has ended",
           "tags":["shards"],
           "parameters":[
+            {"$ref":"#/components/parameters/coordinator"},
+            {"$ref":"#/components/parameters/epoch"},
+            {"$ref":"#/components/parameters/term"},
             {
               "name":"index","in":"query","description":"of a task to cancel; none: all of them",
               "schema":{"type":"array","items":{"$ref":"#/components/schemas/WholeNumber"}}
@@ -181,7 +195,8 @@ extension NodeDescription {
                 "example":{"id":"0197a000-0000-7000-8000-000000000000","cancelled":12}
               }}
             },
-            "404":{"$ref":"#/components/responses/NotFound"}
+            "404":{"$ref":"#/components/responses/NotFound"},
+            "409":{"$ref":"#/components/responses/Conflict"}
           }
         }
       }

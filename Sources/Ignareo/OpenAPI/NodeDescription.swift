@@ -14,6 +14,7 @@ enum NodeDescription {
     document.add(socketSection)
     document.add(shardsSection)
     document.add(leasesSection)
+    document.add(claimsSection)
     document.add(statusSection)
     document.add(NodesReport.openAPISection)
     document.add(KeysView.openAPISection)

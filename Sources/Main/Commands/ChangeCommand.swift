@@ -62,13 +62,16 @@ extension ClusterClient {
   }
 
   /// - Parameter secrets: replace those of the same names first.
-  func setPaused(_ isPaused: Bool, _ batch: some CustomStringConvertible, secrets: Secrets = Secrets())
+  func setPaused(
+    _ isPaused: Bool, _ batch: some CustomStringConvertible, secrets: Secrets = Secrets(), resends: Bool = false
+  )
     async throws(Failure) -> JSONValue
   {
     try await change(
       batch,
       .object {
         $0.member("paused", isPaused)
+        if resends { $0.member("resend", true) }
         if !secrets.isEmpty { $0.member("secrets", secrets.json) }
       })
   }

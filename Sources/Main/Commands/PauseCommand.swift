@@ -7,13 +7,17 @@ extension Command {
     "pause", "sends nothing new of a batch until `ignareo resume`; what nodes have goes on", true)
   static let resume = pausing("resume", "goes on with a batch that was paused", false)
 
+  private static let resend = Flag(
+    "resend", .toggle, "for a batch from a backup: send its unfinished non-repeatable tasks, which may have run",
+    isFromEnvironment: false)
+
   private static func pausing(_ name: String, _ summary: String, _ isPaused: Bool) -> Command {
-    Command(name, "ID", summary, flags: ClusterClient.flags + (isPaused ? [] : [SecretFlag.flag])) { flags in
+    Command(name, "ID", summary, flags: ClusterClient.flags + (isPaused ? [] : [SecretFlag.flag, resend])) { flags in
       let id = try BatchID(flags)
       let secrets = isPaused ? Secrets() : try SecretFlag.secrets(flags)
-      let wantsJSON = flags.has("json")
+      let (wantsJSON, resends) = (flags.has("json"), !isPaused && flags.has("resend"))
       return try ClusterClient.run(flags) { client in
-        let answer = try await client.setPaused(isPaused, id, secrets: secrets)
+        let answer = try await client.setPaused(isPaused, id, secrets: secrets, resends: resends)
         Terminal.write(wantsJSON ? answer.line : BatchStatus(answer).map(BatchCommand.text) ?? answer.line)
         return .well
       }

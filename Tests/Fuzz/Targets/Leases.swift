@@ -1,6 +1,6 @@
 import Messages
 
-/// Lease messages and batch overrides: whatever parses is unchanged after being written and parsed again.
+/// Lease messages, batch overrides and claim records: whatever parses is unchanged after a round trip.
 @c(LLVMFuzzerTestOneInput)
 public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
@@ -9,6 +9,9 @@ public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   }
   if let override = BatchOverride(line: bytes[...]) {
     require(BatchOverride(line: override.line[...]) == override, "\(override) changes in a round trip")
+  }
+  if let record = ClaimRecord(bytes) {
+    require(ClaimRecord(record.bytes) == record, "\(record) changes in a round trip")
   }
   return 0
 }

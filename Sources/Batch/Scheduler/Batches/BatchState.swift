@@ -38,6 +38,7 @@ struct BatchState: Sendable {
   var stragglers = StragglerWatch()
   var losses = LossHistory()
   var denials = DenialStreak()
+  var abandonment: Abandonment?
   /// The one host of the lanes examined so far; see `targetsOneHost`.
   private var soleHost: (key: TaskKey?, lanes: Int)? = (nil, 0)
 
@@ -62,7 +63,7 @@ struct BatchState: Sendable {
   var isOpen: Bool { opening != nil }
   var isCancelled: Bool { cancelCursor != nil }
   /// Whether nothing new may be sent for now.
-  var isSuspended: Bool { isPaused || isWithheld }
+  var isSuspended: Bool { isPaused || isWithheld || abandonment?.isUnderWay(tasks: tasks.count) == true }
   var hasEnded: Bool { opening == nil && counts.ended == tasks.count }
   var hasOnlyDeniedTasksLeft: Bool {
     denials.withheldCount > 0 && !isCancelled && counts.ended + denials.withheldCount >= tasks.count

@@ -1,0 +1,65 @@
+internal import Clockwork
+internal import HTTP
+internal import Messages
+internal import Net
+
+/// `/claims`, and the check that every other request of a coordinator passes: only the latest process of an identity is
+/// obeyed.
+///
+/// Guarded by: the pool's loop.
+final class CoordinatorClaims {
+  private var table = ClaimTable(limit: Limits.coordinators)
+  private let live: () -> Set<String>
+
+  /// - Parameter live: the identities that have shards on this node.
+  init(live: @escaping () -> Set<String>) { self.live = live }
+
+  func knows(_ identity: String) -> Bool { table[identity] != nil }
+
+  func admit(_ sender: ShardSender) throws(Problem) {
+    guard let holder = table.successor(of: sender) else { return }
+    let cause =
+      sender.epoch < holder.epoch
+      ? "epoch \(sender.epoch) is older than \(holder.epoch)" : "another process has epoch \(holder.epoch)"
+    var problem = TaskQuery.conflict("The coordinator '\(sender.name)' was replaced: \(cause).")
+    problem.headers.add(ShardAnswerField.epoch, String(holder.epoch))
+    if let token = holder.token { problem.headers.add(ShardAnswerField.term, String(token, radix: 16)) }
+    throw problem
+  }
+
+  /// For a sender that was admitted.
+  func note(_ sender: ShardSender, durableBytes: [UUIDv7: Int] = [:]) {
+    table.note(sender, live: live())
+    for (batch, bytes) in durableBytes { table.note(durableBytes: bytes, of: batch, from: sender) }
+  }
+
+  /// `GET /claims`.
+  ///
+  /// - Parameter gate: that of an identity, if the node has one.
+  func inspect(_ exchange: HTTPExchange, gate: (String) -> CoordinatorGate?) {
+    let identity = exchange.request.query["coordinator"] ?? ""
+    let respond = { [self] (isActive: Bool) in
+      var record = table.record(of: identity)
+      record.isActive = isActive
+      if exchange.isOpen { exchange.respond(json: record.bytes) }
+    }
+    let probe = exchange.request.query["probe"] ?? "false"
+    guard probe == "true" || probe == "false" else {
+      return exchange.respond(TaskQuery.bad("probe", probe, "true or false"))
+    }
+    if probe == "true", let gate = gate(identity) { gate.probe(respond) } else { respond(false) }
+  }
+
+  /// `POST /claims`.
+  func claim(_ exchange: HTTPExchange) {
+    do throws(Problem) {
+      let request = try TaskQuery.read { () throws(QueryFault) in try ClaimRequest(exchange.request.query) }
+      guard table.claim(request, live: live()) else {
+        throw TaskQuery.conflict("The epoch is too low, or the record has changed since revision \(request.revision).")
+      }
+      exchange.respond(status: 204)
+    } catch {
+      exchange.respond(error)
+    }
+  }
+}
