@@ -50,8 +50,8 @@ def measure(rounds, quiet):
     ]
 
 
-def ignareo(tasks, program=None):
-    with Cluster(program=program) as cluster, tempfile.NamedTemporaryFile() as results:
+def ignareo(tasks, program=None, journal="files"):
+    with Cluster(program=program, journal=journal) as cluster, tempfile.NamedTemporaryFile() as results:
         before = cluster.processor_seconds
         start = time.monotonic()
         flags = ["-sS", "-X", "POST", "-T", tasks, "-H", "Content-Type: application/x-ndjson", "-o", results.name]
