@@ -6,7 +6,7 @@ struct ConnectionKeywords {
   static let encodingAdvice = "percent-encode any of @ / ? & % in the user name and password"
 
   /// Each supported keyword with its environment variable.
-  private static let variables = [
+  static let variables = [
     "host": "PGHOST", "port": "PGPORT", "user": "PGUSER", "password": "PGPASSWORD", "dbname": "PGDATABASE",
     "sslmode": "PGSSLMODE", "sslrootcert": "PGSSLROOTCERT", "channel_binding": "PGCHANNELBINDING",
     "connect_timeout": "PGCONNECT_TIMEOUT", "application_name": "PGAPPNAME", "target_session_attrs": nil,

@@ -49,6 +49,9 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     return "postgres://\(PercentEncoding.encoded(user))@\(hosts)/\(PercentEncoding.encoded(database))"
   }
 
+  /// The environment variables that `init` reads.
+  package static var variables: [String] { ConnectionKeywords.variables.values.compactMap(\.self) + ["USER"] }
+
   /// - Parameter environment: libpq's variables, such as `PGPASSWORD`, supply what the URL leaves out.
   package init(_ text: String, environment: [String: String]) throws(Invalid) {
     let keywords = try ConnectionKeywords(url: text, environment: environment)

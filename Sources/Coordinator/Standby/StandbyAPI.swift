@@ -35,6 +35,8 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
     case .openAPI: exchange.respond(json: description)
     case .ready: exchange.respond(problem(status: 503))
     default:
+      // Behind a TCP load balancer, the client's next connection may reach the active coordinator.
+      exchange.closeAfterResponse()
       guard let active = active() else { return exchange.respond(problem(status: 503)) }
       let query = request.target.drop { $0 != "?" }
       exchange.respond(problem(status: 307), headers: ["Location": active + request.path + query])

@@ -125,6 +125,9 @@ package final class HTTPExchange: @unchecked Sendable {
 
   // MARK: The answer
 
+  /// Sends `Connection: close` with the response. Call it before responding.
+  package func closeAfterResponse() { mustClose = true }
+
   /// Answers in one piece. Content-Length and Date are added here.
   package func respond(status: Int, headers: HTTPHeaders = [:], body: [UInt8] = []) {
     guard begin() else { return }

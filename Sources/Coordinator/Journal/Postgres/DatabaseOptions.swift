@@ -1,5 +1,4 @@
 package import Flags
-import Glibc
 import Postgres
 
 /// Which journal in which database: `--journal postgres://…` and the flags that go with it.
@@ -15,7 +14,8 @@ package struct DatabaseOptions: Sendable {
   let keyFile: String?
 
   package init(url text: String, flags: ScannedFlags) throws(UsageError) {
-    let environment = getenv("PGPASSWORD").map { ["PGPASSWORD": String(cString: $0)] } ?? [:]
+    var environment: [String: String] = [:]
+    for variable in PostgresURL.variables { environment[variable] = FlagScanner.environment(variable) }
     do throws(PostgresURL.Invalid) { url = try PostgresURL(text, environment: environment) } catch {
       // Not `flags.error`, which would quote the password.
       throw UsageError(origin: "flag --journal", why: error.text)

@@ -65,6 +65,7 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
   /// Waits for the database: resign to end that wait.
   func close(_ then: @escaping () -> Void) {
     collector.close()
+    writer.onTrouble = {}
     commit([]) { _ in then() }
   }
 
