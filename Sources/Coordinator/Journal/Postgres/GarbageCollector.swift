@@ -51,7 +51,8 @@ final class GarbageCollector: @unchecked Sendable {
     hasNewWork = isRunning
     guard !isRunning, !isClosed else { return }
     isRunning = true
-    client.execute(statements, timeout: DatabaseLimits.longestTimeout) { [self] result in
+    // A session that timed out may still wait for a synchronous replica. Others must not pile up behind its locks.
+    client.execute([.limitLockWait] + statements, timeout: DatabaseLimits.longestTimeout) { [self] result in
       // The writer reports a database that fails.
       let hasMore = try? result.get().rows.first?.bool(0)
       loop.schedule(after: hasMore == nil ? DatabaseLimits.timeout : .zero) { [self] in

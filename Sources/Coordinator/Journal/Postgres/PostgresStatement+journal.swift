@@ -45,7 +45,7 @@ extension PostgresError {
 
   /// The server is unreachable, starting up or busy, or another coordinator is creating the same tables.
   var isTransientAtStart: Bool {
-    sqlState.map { ["57P03", "53300", "23505", "42P07", "42710", "40001"].contains($0) } ?? !isAuthentication
+    sqlState.map { ["57P03", "53300", "23505", "42P07", "42710", "40001", "40P01"].contains($0) } ?? !isAuthentication
   }
 
   /// The message, with the fix where the server's own does not suggest one.
