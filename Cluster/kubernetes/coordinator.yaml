@@ -18,7 +18,7 @@ metadata:
   name: coordinator
 spec:
   serviceName: coordinator
-  # Batches belong to the coordinator that took them: a second one would be a second folder of them.
+  # A second one would have its own volume and its own batches; for a standby, see coordinator-failover.yaml.
   replicas: 1
   selector:
     matchLabels: {app: ignareo, role: coordinator}
