@@ -25,7 +25,9 @@ struct Command: Sendable {
   static let all: [Command] = [
     .runJob, .node, .coordinator, .up, .submit, .add, .close, .batches, .batch, .results, .errors, .report, .why,
     .retry, .pause,
-    .resume, .change, .cancel, .top, .pools, .pool, .nodes, .drain, .tasks, .keygen, .keys, .certs, .token, .doctor,
+    .resume, .change, .cancel, .top, .pools, .pool, .nodes, .drain, .importJournal, .tasks, .keygen,
+    .keys, .certs,
+    .token, .doctor,
     .simulate, .completion, .version, .help,
   ]
 

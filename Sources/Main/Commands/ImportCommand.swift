@@ -1,0 +1,33 @@
+import Coordinator
+import Flags
+import Gossip
+import JSON
+
+extension Command {
+  static let importJournal = Command(
+    "import", "DIR", "copies a coordinator's data directory into PostgreSQL",
+    details: """
+      DIR is the --data of a stopped coordinator, or what `ignareo restore` made. The journal in the database must be \
+      new or empty. An interrupted import leaves nothing that a coordinator would serve: repeat it.
+      Afterwards, start the coordinators with the same --journal, --journal-name and --journal-key-file, and start \
+      none on DIR again: both would run its unfinished tasks.
+
+      Example:
+        PGPASSWORD=… ignareo import ignareo-data --journal postgres://ignareo@database/ignareo
+      """,
+    flags: [
+      Flag("journal", .value("URL"), "the database: postgres://USER@HOST/NAME; the password comes from PGPASSWORD")
+    ] + DatabaseOptions.declarations + [Flag("json", .toggle, "print what was imported as JSON")]
+  ) { flags in
+    let directory = try flags.operand("DIR")
+    guard let url = flags.text("journal") else {
+      throw UsageError("flag --journal: is missing; name the database, as in postgres://ignareo@database/ignareo")
+    }
+    let options = try DatabaseOptions(url: url, flags: flags)
+    let (batches, pools, bytes) = try runOnLoop { loop in
+      try await JournalImport.run(directory: directory, into: options, on: loop)
+    }
+    JournalTotals(batches: batches, pools: pools, bytes: bytes).report("imported", asJSON: flags.has("json"))
+    return .well
+  }
+}
