@@ -35,13 +35,13 @@ class Request:
 class Site:
     """`script(request)`, which may be async, returns a status or (status, body) or (status, body, headers)."""
 
-    def __init__(self, script=lambda _: (200, "ok")):
+    def __init__(self, script=lambda _: (200, "ok"), host="127.0.0.1"):
         self.script, self.requests = script, []
         self.changed = threading.Condition()
         self.loop = asyncio.new_event_loop()
         self.gate = asyncio.Event()
-        self.server = self.loop.run_until_complete(asyncio.start_server(self.serve, "127.0.0.1", 0, backlog=4096))
-        self.url = f"http://127.0.0.1:{self.server.sockets[0].getsockname()[1]}"
+        self.server = self.loop.run_until_complete(asyncio.start_server(self.serve, host, 0, backlog=4096))
+        self.url = f"http://{host}:{self.server.sockets[0].getsockname()[1]}"
         threading.Thread(target=self.loop.run_forever, daemon=True).start()
 
     def open_gate(self):

@@ -6,7 +6,7 @@ enum Layout {
     "Scenarios", "Interop", "Fuzz", "Browser", "Jobs", "Standins", "run", "fuzz", "simulate", "upgrade", "soak",
     "manifests",
     "pages", "api",
-    "api.released", "package",
+    "api.released", "package", "Failover", "failovers",
   ]
   /// Test targets that test the whole and no single target.
   static let whole: Set = ["TidyTests", "InteropTests", "ClusterTests"]
