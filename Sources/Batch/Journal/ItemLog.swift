@@ -1,0 +1,56 @@
+import Clockwork
+
+/// Items that are offered to a pool together: all of them are accepted, or none.
+package struct ItemOffer {
+  fileprivate var items: [ArraySlice<UInt8>]
+  fileprivate let use: Pool.Use
+  let origin: ItemOrigin?
+  let count: Int
+
+  /// - Parameter use: how the pool's items are used, unless that is decided already.
+  package init(_ items: [ArraySlice<UInt8>], _ use: Pool.Use, from origin: ItemOrigin?) {
+    (self.items, self.use, self.origin, count) = (items, use, origin, items.count)
+  }
+}
+
+/// Writes the item log of a pool.
+struct ItemLog: IntakeLog {
+  /// What an item costs a turn in addition to its bytes.
+  private static let overheadBytes = 256
+  static let capacity = PoolLimits.items
+  static var closing: JournalRecord { .poolClosed }
+
+  var writer: LogWriter
+  private(set) var manifest: PoolManifest
+  /// Where the record begins with which an offer decided the pool's use.
+  private var decidedAt: Int?
+
+  init(_ manifest: PoolManifest, total: Int) {
+    (self.manifest, writer) = (manifest, LogWriter(LogID(manifest.id, .items), total: total))
+  }
+
+  mutating func write(
+    _ offer: inout ItemOffer, from start: Int, _ limits: JournalMachine.Limits, into output: inout JournalOutput
+  ) -> Int? {
+    if manifest.use == .undecided, offer.use != .undecided {
+      (manifest.use, decidedAt) = (offer.use, writer.mark.offset)
+      writer.append(.pool(manifest.bytes[...]))
+    }
+    var (end, bytes) = (start, 0)
+    while end < offer.count, bytes < limits.itemBytesPerTurn {
+      let record = JournalRecord.item(number: UInt32(writer.total), bytes: offer.items[end])
+      writer.appendNumbered { record.write(into: &$0) }
+      output.append(writer.takeFullChunk())
+      bytes += offer.items[end].count + Self.overheadBytes
+      end += 1
+    }
+    guard end == offer.count else { return end }
+    writer.append(.itemsAccepted(total: writer.total, origin: (offer.origin?.bytes ?? [])[...]))
+    offer.items = []
+    return nil
+  }
+
+  mutating func didTruncate(to mark: LogWriter.Mark) {
+    if let offset = decidedAt, offset >= mark.offset { (manifest.use, decidedAt) = (.undecided, nil) }
+  }
+}

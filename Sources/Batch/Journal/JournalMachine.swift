@@ -1,0 +1,205 @@
+package import Clockwork
+
+/// Decides what is written to the journal, and what may happen once it is durable. The order of its effects is its
+/// promise:
+/// - Tasks and items are published, scheduled and acknowledged only when they are durable, and a batch only when the
+///   pools that it names are.
+/// - A request is refused for a failing store only when nothing of it is left there.
+/// - A non-repeatable task is sent only when the intent to send it is durable.
+/// - Results are published only when they are durable, in their order of arrival, with consecutive `seq`s.
+/// - A batch's end is written only when its results, their delivery to a pool and the uses of its items are durable.
+package struct JournalMachine {
+  private struct PendingBatch {
+    var submission: Submission
+    let request: Request
+    /// Pools whose commit it waits for.
+    var pools: Int
+  }
+
+  private let limits: Limits
+  private var submissions: [UUIDv7: PendingBatch] = [:]
+  private var batches: [UUIDv7: JournaledBatch] = [:]
+  private var pools: [UUIDv7: Intake<ItemLog>] = [:]
+  /// By pool and batch, the last `seq` that an earlier coordinator delivered.
+  private var delivered: [UUIDv7: [UUIDv7: Int]] = [:]
+  private var output = JournalOutput()
+
+  package init(limits: Limits = Limits()) { self.limits = limits }
+
+  // MARK: Queries
+
+  /// Of a batch or a pool; closed for one that has ended or was removed.
+  package func intakeState(of id: UUIDv7) -> IntakeState { batches[id]?.intakeState ?? pools[id]?.state ?? .closed }
+
+  /// The tasks of a batch or the items of a pool, including those that are not durable yet.
+  package func offered(to id: UUIDv7) -> Int { batches[id]?.offered ?? pools[id]?.offered ?? 0 }
+
+  package func use(ofPool id: UUIDv7) -> Pool.Use? { pools[id]?.log.manifest.use }
+
+  /// Whether no offer to the pool is under way.
+  package func isIdle(pool id: UUIDv7) -> Bool { pools[id]?.isIdle ?? true }
+
+  /// Whether nothing waits for the store.
+  package var isIdle: Bool { output.isIdle }
+
+  /// Results that have arrived and are not appended yet, and the bytes of their values.
+  package var queued: (results: Int, bytes: Int) { output.queued }
+
+  // MARK: Inputs
+
+  /// Takes one input, and appends its effects in the order in which they are to be performed.
+  ///
+  /// - Parameter time: the wall clock, by which the `start_at` of added tasks becomes a delay.
+  package mutating func handle(_ input: consuming Input, at time: Timestamp, into effects: inout [Effect]) {
+    swap(&effects, &output.effects)
+    defer { swap(&effects, &output.effects) }
+    switch consume input {
+    case .submit(let submission, let request): submit(submission, request)
+    case .addTasks(let id, let offer, let added, let request):
+      batches[id]?.add(offer, request, at: added, into: &output) ?? output.emit(.acknowledge(request, .closed))
+    case .addItems(let id, let offer, let request):
+      pools[id]?.add(offer, count: offer.count, request, into: &output) ?? output.emit(.acknowledge(request, .closed))
+    case .close(let id, let request):
+      batches[id]?.close(request, into: &output) ?? pools[id]?.close(request, into: &output) ?? acknowledge(request)
+    case .cancel(let id, let request): batches[id]?.cancel(request, into: &output) ?? acknowledge(request)
+    case .change(let id, let change, let isPaused, let request):
+      batches[id]?.change(change, isPaused: isPaused, request, into: &output) ?? acknowledge(request)
+    case .createPool(let manifest): createPool(manifest)
+    case .removePool(let id, let request): removePool(id, request)
+    case .poolRestored(let recovery): restore(recovery)
+    case .batchRestored(let batch): restore(batch)
+    case .intend(let shard, let wireID, let indexes):
+      batches[shard.batch]?.append(.sent(shard: wireID, node: shard.node, indexes: indexes), into: &output)
+      batches[shard.batch]?.commit(then: .send(shard.id), into: &output)
+    case .record(let id, let record, let commits):
+      batches[id]?.append(record, into: &output)
+      if commits { batches[id]?.commit(then: nil, into: &output) }
+    case .results(let id, let group): batches[id]?.add(group, into: &output)
+    case .barrier(let id, let request):
+      batches[id]?.commitAfterResults(then: .acknowledge(request), into: &output) ?? acknowledge(request)
+    case .batchEnded(let id, let progress):
+      batches[id]?.commitAfterResults(then: .conclude(progress), into: &output)
+      batches[id]?.flush(into: &output)
+    case .itemsSettled(let id, let settlements): append(settlements, to: id)
+    case .committed(let commit):
+      for (_, step) in output.takeSteps(through: commit) { take(step, of: commit.log.owner, at: time) }
+    case .erased(let erasure): output.complete(erasure)
+    case .resume(let id): batches[id]?.resume(into: &output) ?? pools[id]?.resume(into: &output)
+    case .flush(let id): batches[id]?.flush(into: &output)
+    case .encoded(let encoded): batches[encoded.chunk.log.owner]?.take(encoded, into: &output)
+    case .delivered(let id, let seq): batches[id]?.delivered(through: seq, into: &output)
+    case .concluded(let id, let outcome): batches[id]?.end(outcome, into: &output)
+    case .storeFailed: rollBack()
+    }
+  }
+
+  private mutating func take(_ step: JournalOutput.Step, of id: UUIDv7, at time: Timestamp) {
+    switch step {
+    case .acknowledge(let request): acknowledge(request)
+    case .poolKept(let batch):
+      submissions[batch]?.pools -= 1
+      writeAcceptanceIfDue(of: batch)
+    case .accept: accept(id)
+    case .settleOffer: batches[id]?.settleOffer(at: time, into: &output) ?? settleItems(of: id)
+    case .send(let shard): output.emit(.schedule(.intended(shard)))
+    case .publish(let results): batches[id]?.publish(results, into: &output)
+    case .conclude(let progress): batches[id]?.conclude(progress, into: &output)
+    case .prerequisiteKept(let batch): batches[batch]?.prerequisiteKept(into: &output)
+    case .end(let outcome):
+      batches[id] = nil
+      output.emit(.publish(id, .end(outcome)))
+    }
+  }
+
+  private mutating func acknowledge(_ request: Request) { output.emit(.acknowledge(request, nil)) }
+
+  private mutating func rollBack() {
+    for (id, pending) in exchange(&submissions, with: [:]).sorted(by: { $0.key < $1.key }) {
+      output.abandonCommits(of: LogID(id, .tasks))
+      output.emit(.drop(id, output.erasure(for: [pending.request], .storeFailed)))
+    }
+    for id in batches.keys.sorted() { batches[id]?.rollBack(into: &output) }
+    for id in pools.keys.sorted() { pools[id]?.rollBack(into: &output) }
+  }
+
+  // MARK: New and restored batches
+
+  private mutating func submit(_ submission: Submission, _ request: Request) {
+    let id = submission.manifest.id
+    let named = submission.manifest.pools.filter { pools[$0] != nil }
+    submissions[id] = PendingBatch(submission: submission, request: request, pools: named.count)
+    for pool in named { pools[pool]?.commit(then: .poolKept(id), into: &output) }
+    writeAcceptanceIfDue(of: id)
+  }
+
+  private mutating func writeAcceptanceIfDue(of id: UUIDv7) {
+    guard submissions[id]?.pools == 0, let manifest = submissions[id]?.submission.manifest else { return }
+    output.append(submissions[id]?.submission.log.accept(manifest))
+    output.commit(LogID(id, .tasks), then: .accept)
+  }
+
+  private mutating func accept(_ id: UUIDv7) {
+    guard var pending = submissions.removeValue(forKey: id) else { return }
+    let (manifest, log, change) = (pending.submission.manifest, pending.submission.log, pending.submission.change)
+    var batch = JournaledBatch(manifest, log, delivers: resultsPool(of: manifest) != nil, limits)
+    // Not before: recovery takes a result log without an accepted batch for corruption.
+    if !change.isEmpty {
+      batch.append(.changed(change.bytes[...]), into: &output)
+      batch.commit(then: nil, into: &output)
+    }
+    batches[id] = batch
+    output.emit(.publish(id, .batch(manifest, total: log.writer.total)))
+    pending.submission.table.anchor(at: manifest.createdAt)
+    output.emit(.schedule(.batchAdded(id, pending.submission.table, change)))
+    acknowledge(pending.request)
+  }
+
+  private mutating func restore(_ batch: RestoredBatch) {
+    guard let manifest = batch.recovery.manifest else { return }
+    let through = resultsPool(of: manifest).map { delivered[$0]?.removeValue(forKey: batch.id) ?? 0 }
+    batches[batch.id] = JournaledBatch(manifest, batch.recovery, delivered: through, limits)
+    output.emit(.schedule(.restored(batch)))
+    batches[batch.id]?.deliver(into: &output)
+  }
+
+  private func resultsPool(of manifest: BatchManifest) -> UUIDv7? {
+    manifest.resultsTo.flatMap { pools[$0.pool] == nil ? nil : $0.pool }
+  }
+
+  // MARK: Pools
+
+  private mutating func createPool(_ manifest: PoolManifest) {
+    for kind in [LogID.Kind.items, .uses] { output.emit(.create(LogID(manifest.id, kind))) }
+    var log = ItemLog(manifest, total: 0)
+    log.writer.append(.pool(manifest.bytes[...]))
+    pools[manifest.id] = Intake(log, .open, limits)
+  }
+
+  private mutating func restore(_ recovery: PoolRecovery) {
+    guard let manifest = recovery.manifest else { return }
+    pools[manifest.id] = Intake(ItemLog(manifest, total: recovery.count), recovery.isClosed ? .closed : .open, limits)
+    if !recovery.resultsThrough.isEmpty { delivered[manifest.id] = recovery.resultsThrough }
+    if !recovery.unwritten.isEmpty { append(recovery.unwritten, to: manifest.id) }
+  }
+
+  private mutating func removePool(_ id: UUIDv7, _ request: Request) {
+    output.abandonCommits(of: LogID(id, .items))
+    delivered[id] = nil
+    for offer in pools.removeValue(forKey: id)?.requests ?? [] { output.emit(.acknowledge(offer, .closed)) }
+    output.emit(.drop(id, output.erasure(for: [request], nil)))
+  }
+
+  private mutating func settleItems(of id: UUIDv7) {
+    guard let entry = pools[id]?.settle() else { return }
+    output.emit(.publish(id, entry.offer.map { .items(count: $0.count, $0.origin) } ?? .poolClosed))
+    for request in entry.requests { acknowledge(request) }
+  }
+
+  /// They need no commit while their batch runs: its result log says the same.
+  private mutating func append(_ settlements: [ItemSettlement], to pool: UUIDv7) {
+    guard pools[pool] != nil else { return }
+    var writer = LogWriter(LogID(pool, .uses))
+    writer.append(.itemsSettled(settlements))
+    output.append(writer.takeChunk())
+  }
+}

@@ -1,0 +1,22 @@
+package import Clockwork
+
+/// The records of what the dispatch machine reports.
+extension JournalRecord {
+  package init(_ failed: FailedAttempt, _ note: AttemptNote) {
+    self = .attempt(index: failed.index, attempts: UInt16(clamping: failed.attemptsCounted), detail: note.bytes[...])
+  }
+
+  package init(_ pause: KeyPause, until: Timestamp) {
+    let (index, until) = (UInt32(pause.index), until.milliseconds)
+    self =
+      pause.interval.map { .paced(index: index, until: until, interval: UInt32($0.inMilliseconds)) }
+      ?? .paused(index: index, until: until)
+  }
+
+  package init(_ loss: NodeLossReport, at time: Timestamp) {
+    self = .lost(
+      LossRecord(
+        node: loss.node, life: loss.life, at: time.milliseconds, trialSize: UInt32(clamping: loss.trialSize),
+        indexes: loss.indexes))
+  }
+}

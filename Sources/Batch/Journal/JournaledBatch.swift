@@ -1,0 +1,214 @@
+import Clockwork
+
+/// A batch in the `JournalMachine`, from its acceptance until its end is durable.
+struct JournaledBatch {
+  private enum Stage {
+    case running
+    /// All results are published; some are not in their pool yet.
+    case delivering(BatchProgress)
+    case concluding
+    /// So many logs must become durable before the end is written.
+    case ending(BatchOutcome, prerequisites: Int)
+  }
+
+  /// How far the values of its results have got into the `results_to` pool.
+  private struct Delivery {
+    var through: Int
+    var isUnderWay = false
+  }
+
+  private var manifest: BatchManifest
+  /// Nil for a batch that was not submitted open.
+  private var intake: Intake<TaskLog>?
+  private var results: ResultLog
+  /// Durable tasks, and the last durable `seq`.
+  private var total: Int
+  private var published = 0
+  private var delivery: Delivery?
+  /// A cancellation waits for earlier offers, so that the scheduler gives their tasks results too.
+  private var isCancelWaiting = false
+  private var stage = Stage.running
+
+  /// - Parameter delivers: whether its `results_to` pool exists.
+  init(_ manifest: BatchManifest, _ log: TaskLog, delivers: Bool, _ limits: JournalMachine.Limits) {
+    (self.manifest, total, results) = (manifest, log.writer.total, ResultLog(manifest, limits))
+    intake = manifest.isOpen ? Intake(log, .open, limits) : nil
+    delivery = delivers ? Delivery(through: 0) : nil
+  }
+
+  /// - Parameter delivered: the last `seq` that its `results_to` pool has; nil without such a pool.
+  init(
+    _ manifest: BatchManifest, _ recovery: borrowing BatchRecovery, delivered: Int?, _ limits: JournalMachine.Limits
+  ) {
+    (self.manifest, total, published) = (manifest, recovery.table.count, recovery.resultCount)
+    results = ResultLog(manifest, recovery, limits)
+    let state: IntakeState = recovery.isCancelled ? .cancelled : recovery.isClosed ? .closed : .open
+    if manifest.isOpen { intake = Intake(TaskLog(manifest.id, recovery), state, limits) }
+    delivery = delivered.map { Delivery(through: $0) }
+  }
+
+  private var id: UUIDv7 { manifest.id }
+  var intakeState: IntakeState { intake?.state ?? .closed }
+  var offered: Int { intake?.offered ?? total }
+
+  // MARK: Tasks
+
+  mutating func add(
+    _ offer: consuming TaskOffer, _ request: JournalMachine.Request, at time: Timestamp,
+    into output: inout JournalOutput
+  ) {
+    guard intakeState == .open else { return output.emit(.acknowledge(request, .closed)) }
+    manifest.hasIDs = manifest.hasIDs || offer.hasIDs
+    var accepted = manifest
+    (accepted.addition, accepted.addedAt) = (offer.addition, time)
+    offer.manifest = accepted.bytes
+    let count = offer.count
+    intake?.add(offer, count: count, request, into: &output)
+  }
+
+  mutating func close(_ request: JournalMachine.Request, into output: inout JournalOutput) {
+    guard intake != nil else { return output.emit(.acknowledge(request, nil)) }
+    if intakeState == .open { output.emit(.intakeStopped(id)) }
+    intake?.close(request, into: &output)
+  }
+
+  mutating func resume(into output: inout JournalOutput) { intake?.resume(into: &output) }
+
+  mutating func settleOffer(at time: Timestamp, into output: inout JournalOutput) {
+    guard var entry = intake?.settle() else { return }
+    if let offer = entry.offer.take() {
+      schedule(offer, from: entry.first, at: time, into: &output)
+    } else {
+      output.emit(.schedule(.batchClosed(id)))
+    }
+    for request in entry.requests { output.emit(.acknowledge(request, nil)) }
+    cancelIfDue(into: &output)
+  }
+
+  private mutating func schedule(
+    _ offer: consuming TaskOffer, from first: Int, at time: Timestamp, into output: inout JournalOutput
+  ) {
+    total = first + offer.count
+    let refused = ResultGroup(
+      offer.refusals.sorted { $0.key < $1.key }.map {
+        TaskEnd(batch: id, index: first + $0.key, status: .error, detail: $0.value)
+      })
+    let tasks = JournalMachine.PublishedTasks(
+      indexes: first..<total, hasIDs: offer.hasIDs, addition: offer.addition, taken: offer.taken,
+      refused: refused.counts)
+    output.emit(.publish(id, .tasks(tasks)))
+    offer.table.anchor(at: time)
+    output.emit(.schedule(.tasksAdded(id, offer.table)))
+    // After the scheduler has the tasks: these results may use up the last items, which closes the batch.
+    if !refused.ends.isEmpty { add(refused, into: &output) }
+  }
+
+  mutating func rollBack(into output: inout JournalOutput) {
+    intake?.rollBack(into: &output)
+    cancelIfDue(into: &output)
+  }
+
+  // MARK: Control
+
+  /// Takes effect at once, also while the store cannot write; only the acknowledgement waits for the commit.
+  mutating func cancel(_ request: JournalMachine.Request, into output: inout JournalOutput) {
+    results.append(.cancelled, into: &output)
+    if intake != nil { output.emit(.intakeStopped(id)) }
+    intake?.cancel()
+    isCancelWaiting = true
+    cancelIfDue(into: &output)
+    results.commit(then: .acknowledge(request), into: &output)
+  }
+
+  private mutating func cancelIfDue(into output: inout JournalOutput) {
+    guard isCancelWaiting, intake?.isIdle != false else { return }
+    isCancelWaiting = false
+    output.emit(.schedule(.cancel(id)))
+  }
+
+  /// Takes effect at once, like a cancellation.
+  mutating func change(
+    _ change: BatchChange, isPaused: Bool?, _ request: JournalMachine.Request, into output: inout JournalOutput
+  ) {
+    if !change.isEmpty {
+      results.append(.changed(change.bytes[...]), into: &output)
+      output.emit(.schedule(.change(id, change)))
+    }
+    if let isPaused {
+      results.append(.suspended(isPaused), into: &output)
+      output.emit(.schedule(.pause(id, isPaused)))
+    }
+    results.commit(then: .acknowledge(request), into: &output)
+  }
+
+  mutating func append(_ record: JournalRecord, into output: inout JournalOutput) {
+    results.append(record, into: &output)
+  }
+
+  mutating func commit(then step: JournalOutput.Step?, into output: inout JournalOutput) {
+    results.commit(then: step, into: &output)
+  }
+
+  // MARK: Results
+
+  mutating func add(_ group: ResultGroup, into output: inout JournalOutput) {
+    results.add(group, of: total, into: &output)
+  }
+
+  mutating func flush(into output: inout JournalOutput) { results.flush(into: &output) }
+
+  mutating func take(_ encoded: ResultRecords.Encoded, into output: inout JournalOutput) {
+    results.take(encoded, into: &output)
+  }
+
+  mutating func commitAfterResults(then step: JournalOutput.Step, into output: inout JournalOutput) {
+    results.commitAfterResults(then: step, into: &output)
+  }
+
+  mutating func publish(_ group: JournalMachine.PublishedResults, into output: inout JournalOutput) {
+    published = group.through
+    output.emit(.publish(id, .results(group)))
+    deliver(into: &output)
+  }
+
+  mutating func delivered(through seq: Int, into output: inout JournalOutput) {
+    if delivery != nil { delivery = Delivery(through: seq) }
+    deliver(into: &output)
+  }
+
+  /// One delivery at a time, and only of durable results: the pool's log names the last `seq` that it has.
+  mutating func deliver(into output: inout JournalOutput) {
+    if let delivery, delivery.isUnderWay || delivery.through < published {
+      if !delivery.isUnderWay { output.emit(.deliver(id, after: delivery.through, through: published)) }
+      self.delivery?.isUnderWay = true
+    } else if case .delivering(let progress) = stage {
+      stage = .concluding
+      output.emit(.conclude(id, progress))
+    }
+  }
+
+  // MARK: The end
+
+  mutating func conclude(_ progress: BatchProgress, into output: inout JournalOutput) {
+    stage = .delivering(progress)
+    deliver(into: &output)
+  }
+
+  /// Recovery does not read the logs of an ended batch, so its pools must have on record which items it used.
+  mutating func end(_ outcome: BatchOutcome, into output: inout JournalOutput) {
+    let pools = manifest.joining?.sources.map(\.pool) ?? []
+    stage = .ending(outcome, prerequisites: pools.count + 1)
+    for pool in pools { output.commit(LogID(pool, .uses), then: .prerequisiteKept(id)) }
+    results.commit(then: .prerequisiteKept(id), into: &output)
+  }
+
+  mutating func prerequisiteKept(into output: inout JournalOutput) {
+    guard case .ending(let outcome, let left) = stage else { return }
+    stage = .ending(outcome, prerequisites: left - 1)
+    guard left == 1 else { return }
+    let log = LogID(id, .ended)
+    output.emit(.create(log))
+    output.append(LogChunk(log: log, bytes: EndedBatch.record(manifest, outcome)))
+    output.commit(log, then: .end(outcome))
+  }
+}

@@ -1,0 +1,117 @@
+package import Clockwork
+
+/// Results of one batch that arrived together.
+package struct ResultGroup: Sendable {
+  package private(set) var ends: [TaskEnd]
+  package private(set) var counts = TaskCounts()
+  /// Of their values and errors.
+  package private(set) var byteCount = 0
+
+  package init(_ ends: [TaskEnd]) {
+    self.ends = ends
+    for end in ends {
+      counts.count(end.status)
+      byteCount += end.detail.byteCount
+    }
+  }
+
+  mutating func append(_ later: ResultGroup) {
+    ends += later.ends
+    counts.add(later.counts)
+    byteCount += later.byteCount
+  }
+}
+
+/// The `id` and `meta` of a task, as JSON, which its result repeats. Each is empty if the task has none.
+package struct TaskEcho: Sendable {
+  private let id: [UInt8]
+  private let meta: [UInt8]
+
+  package init(id: [UInt8] = [], meta: [UInt8] = []) { (self.id, self.meta) = (id, meta) }
+
+  package var count: Int { id.count + meta.count }
+
+  fileprivate func write(_ end: TaskEnd, seq: Int, created: Timestamp, into bytes: inout [UInt8]) {
+    TaskResult.write(end, seq: seq, id: id[...], meta: meta[...], created: created, into: &bytes)
+  }
+}
+
+/// One result as its reader sees it.
+package struct ResultLine: Sendable {
+  package let seq: Int
+  package let status: TaskState
+  /// NDJSON, line break included.
+  package let bytes: ArraySlice<UInt8>
+
+  package init(seq: Int, status: TaskState, bytes: ArraySlice<UInt8>) {
+    (self.seq, self.status, self.bytes) = (seq, status, bytes)
+  }
+}
+
+/// The results that come next in a batch's log, numbered. Any thread can encode them, since large values and large
+/// groups take too long for the event loop.
+package struct ResultRecords: Sendable {
+  package struct Encoded: Sendable {
+    let chunk: LogChunk
+    /// Slices of the chunk.
+    package let lines: [ResultLine]
+  }
+
+  package let batch: UUIDv7
+  package let group: ResultGroup
+  let nodes: [UInt16?]
+  let firstSeq: Int
+  let created: Timestamp
+  let usesItems: Bool
+
+  /// - Parameter echoes: one for each result; empty if the batch has none.
+  package func encode(_ echoes: [TaskEcho]) -> Encoded {
+    let ends = group.ends
+    // With capacity for all of it: an array that grows copies its contents.
+    var records = RecordWriter()
+    records.bytes.reserveCapacity(echoes.reduce(group.byteCount) { $0 + $1.count } + envelopeBytes)
+    var (offsets, ranges) = ([SparsePlaces.Place](), [Range<Int>]())
+    ranges.reserveCapacity(ends.count)
+    for (position, end) in ends.enumerated() {
+      let seq = firstSeq + position
+      offsets.sample(seq, at: records.bytes.count)
+      JournalRecord.ResultRecord(
+        seq: UInt32(seq), index: UInt32(end.index), status: end.status, node: nodes[position],
+        attempts: UInt16(clamping: end.attempts), durationMicroseconds: end.durationMicroseconds,
+        itemsEnd: usesItems ? ItemsEnd(end) : .used, line: []
+      ).write(into: &records) { bytes in
+        let start = bytes.count
+        if echoes.isEmpty {
+          TaskResult.write(end, seq: seq, id: nil, created: created, into: &bytes)
+        } else {
+          echoes[position].write(end, seq: seq, created: created, into: &bytes)
+        }
+        ranges.append(start..<bytes.count)
+      }
+    }
+    return Encoded(
+      chunk: LogChunk(
+        log: LogID(batch, .results), bytes: records.bytes, total: firstSeq + ends.count - 1, offsets: offsets,
+        indexes: ends.map { UInt32($0.index) }),
+      lines: ends.indices.map {
+        ResultLine(seq: firstSeq + $0, status: ends[$0].status, bytes: records.bytes[ranges[$0]])
+      })
+  }
+
+  /// What the records hold in addition to values and echoes.
+  private var envelopeBytes: Int { group.ends.reduce(0) { $0 + 256 + ($1.node?.utf8.count ?? 0) } }
+}
+
+extension TaskEnd {
+  package var durationMicroseconds: UInt64 { UInt64(max(0, min(durationMilliseconds * 1_000, 1e15))) }
+}
+
+extension TaskEnd.Detail {
+  fileprivate var byteCount: Int {
+    switch self {
+    case .none: 0
+    case .value(let bytes), .error(let bytes): bytes.count
+    case .failure(_, let message): message.utf8.count
+    }
+  }
+}
