@@ -51,10 +51,8 @@ enum CoordinatorLimits {
   /// Results with more bytes are written beside the loop, and so are further ones in one turn.
   static let resultBytesAtOnce = 1 << 20
   static let resultsWrittenInTurn = 32
-  /// A steady trickle of results is committed at this interval, or as soon as a batch has so many or so many bytes.
+  /// A steady trickle of results is committed at this interval.
   static let commitInterval: Duration = .milliseconds(100)
-  static let coalescedResults = 256
-  static let coalescedBytes = 512 << 10
   /// Memory for the ids of dispatched tasks, and for results that followers read next.
   static let cachedIDBytes = 16 << 20
   static let recentResultBytes = 8 << 20

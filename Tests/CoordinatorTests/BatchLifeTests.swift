@@ -172,8 +172,10 @@ import Testing
     }
   }
 
-  @Test("results beyond the bound drop ended batches first, then nothing is sent until there is room")
-  func fullJournal() async throws {
+  /// The results of a batch that is a second old are coalesced, and must count while they wait for their commit.
+  @Test(
+    "results beyond the bound drop ended batches first, then nothing is sent until there is room", arguments: [0, 1])
+  func fullJournal(delay: Int) async throws {
     let value = String(repeating: "v", count: 100_000)
     try await TestCoordinator.run(journalBytes: 450_000) { coordinator in
       try coordinator.node("n1", capacity: 1) { shard in
@@ -182,7 +184,7 @@ import Testing
         }
         shard.end()
       }
-      let tasks = Array(repeating: #"{"task":"echo"}"#, count: 20).joined(separator: ",")
+      let tasks = Array(repeating: #"{"task":"echo","delay_s":\#(delay)}"#, count: 20).joined(separator: ",")
       let early = try await coordinator.submit(#"[{"task":"echo"}]"#)
       _ = try await coordinator.done(early)
       let path = try await coordinator.submit("[\(tasks)]")

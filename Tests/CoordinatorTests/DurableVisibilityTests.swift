@@ -50,9 +50,8 @@ struct DurableVisibilityTests {
       table.append(spec)
       let answers = Answers()
       // Both go in one group.
-      second.journal.appendCancelled()
-      second.journal.makeResultsDurable {}
-      first.intake?.add(BatchIntake.Call([spec], table, hasIDs: false, addition: nil) { answers.take($0) })
+      second.journal.append(.cancelled, commits: true)
+      first.intake?.add(TaskOffer([spec], table)) { answers.take($0) }
       try await coordinator.until { !answers.problems.isEmpty && book.journal.engine.trouble != nil }
       #expect(answers.problems == [nil] && first.total == 1)
       rmdir("\(folder.path)\(other)/results.log")
@@ -72,14 +71,13 @@ struct DurableVisibilityTests {
       var table = TaskTable()
       table.append(spec)
       let answers = Answers()
-      batch.intake?.add(
-        BatchIntake.Call([spec], table, hasIDs: false, addition: nil) { problem in
-          answers.take(problem)
-          answers.size = Self.size(log)
-        })
+      batch.intake?.add(TaskOffer([spec], table)) { problem in
+        answers.take(problem)
+        answers.size = Self.size(log)
+      }
       // The write is on its way, or done and not yet told.
       try await coordinator.until { Self.size(log) > before }
-      batch.intake?.giveUp(.noSpace(.full))
+      coordinator.journal.writer.refusePending(.full)
       try await coordinator.until { !answers.problems.isEmpty }
       if answers.problems == [507] { #expect(answers.size == before && batch.total == 0) }
     }
@@ -93,7 +91,7 @@ struct DurableVisibilityTests {
       let ofPool = Answers()
       pool.intake.close { ofPool.take($0) }
       pool.intake.close { ofPool.take($0) }
-      pool.intake.giveUp(.noSpace(.full))
+      coordinator.journal.writer.refusePending(.full)
       try await coordinator.until { ofPool.problems.count == 2 }
       #expect(ofPool.problems[0] == ofPool.problems[1] && pool.intake.isClosed == (ofPool.problems[0] == nil))
       let path = try await coordinator.submit("[]", query: "?open=true")
@@ -101,7 +99,7 @@ struct DurableVisibilityTests {
       let ofBatch = Answers()
       batch.intake?.close { ofBatch.take($0) }
       batch.intake?.close { ofBatch.take($0) }
-      batch.intake?.giveUp(.noSpace(.full))
+      coordinator.journal.writer.refusePending(.full)
       try await coordinator.until { ofBatch.problems.count == 2 }
       #expect(ofBatch.problems[0] == ofBatch.problems[1] && batch.isOpen == (ofBatch.problems[0] != nil))
     }

@@ -293,11 +293,11 @@ import Testing
           let task = try TaskSpec(parsing: Array(#"{"task":"\#(type)"}"#.utf8)[...])
           var table = TaskTable()
           table.append(task)
-          intake.add(BatchIntake.Call([task], table, hasIDs: false, addition: nil) { refusals.add($0?.status) })
+          intake.add(TaskOffer([task], table)) { refusals.add($0?.status) }
         }
         intake.close { refusals.add($0?.status) }
         #expect(!batch.isOpen && refusals.statuses.isEmpty, "nothing is durable yet")
-        intake.giveUp(.noSpace(.full))
+        coordinator.journal.writer.refusePending(.full)
         try await coordinator.until { refusals.statuses.count == 3 }
         #expect(refusals.statuses == [507, 507, 507] && batch.isOpen && batch.total == 0)
         #expect(try await coordinator.send("POST", "\(path)/tasks", body: #"[{"task":"echo"}]"#).status == 202)
@@ -322,7 +322,7 @@ import Testing
       let task = try TaskSpec(parsing: Array(#"{"task":"echo"}"#.utf8)[...])
       var table = TaskTable()
       table.append(task)
-      batch.intake?.add(BatchIntake.Call([task], table, hasIDs: false, addition: nil) { #expect($0 == nil) })
+      batch.intake?.add(TaskOffer([task], table)) { #expect($0 == nil) }
       coordinator.service.dispatcher.cancel(batch) {}
       let done = try await coordinator.done(path)
       #expect(done["state"]?.string == "cancelled" && done["cancelled"]?.int == 1 && done["total"]?.int == 1, "\(done)")

@@ -222,9 +222,9 @@ import Testing
         let pool = try book.open("p")
         let told = Answered()
         let items = (0..<3).map { Array(String($0).utf8)[...] }
-        pool.intake.add(PoolIntake.Call(items, .lent(2), from: nil) { told.statuses.append($0?.status) })
+        pool.intake.add(ItemOffer(items, .lent(2), from: nil)) { told.statuses.append($0?.status) }
         pool.intake.close { told.statuses.append($0?.status) }
-        pool.intake.giveUp(.noSpace(.full))
+        coordinator.journal.writer.refusePending(.full)
         try await coordinator.until { told.statuses.count == 2 }
         #expect(told.statuses == [507, 507] && !pool.intake.isClosed && pool.use == .undecided)
         try await PoolTests.bring(coordinator, "p", ["7"])
@@ -246,11 +246,10 @@ import Testing
   func noRoomForTasks() async throws {
     try await TestCoordinator.run { coordinator in
       let path = try await PoolTests.take(coordinator, ["p"], args: #""{{p}}""#)
-      let batch = try #require(coordinator.service.dispatcher.book.all.first { _ in true })
       try await PoolTests.bring(coordinator, "p", (0..<5).map(String.init))
       // The round that makes them has begun by then, or begins: what it wrote is taken back either way.
       for _ in 0..<20 {
-        batch.intake?.giveUp(.noSpace(.full))
+        coordinator.journal.writer.refusePending(.full)
         await coordinator.loop.yield()
       }
       _ = try await coordinator.wait(for: path) { $0["total"]?.int == 5 }

@@ -282,10 +282,10 @@ import Testing
         }
         let path = try await coordinator.submit(#"[{"task":"echo","attempts":3}]"#)
         _ = try await coordinator.wait(for: path) { $0["retried"]?.int == 1 }
+        let batch = try #require(coordinator.service.dispatcher.book.all.first { _ in true })
         // The note of it must be durable before the end: a later result carries it there.
         await withUnsafeContinuation { continuation in
-          let batch = coordinator.service.dispatcher.book.all.first { _ in true }
-          batch?.journal.makeResultsDurable { continuation.resume() }
+          coordinator.service.dispatcher.keeper.mark(batch) { continuation.resume() }
         }
         return path
       },

@@ -123,7 +123,7 @@ import Testing
       let text = #"{"task":"echo","args":"\#(String(repeating: "x", count: 10_000))"}"#
       let task = try TaskSpec(parsing: Array(text.utf8)[...])
       for _ in 0..<500 { journal.appendTask(task) }
-      journal.accept(BatchManifest(id: journal.id, createdAt: Timestamp(milliseconds: 1)))
+      journal.makeTasksDurable {}
       journal.forgetIndex()
       var found: [Int] = []
       // The index is forgotten while the second read is under way.

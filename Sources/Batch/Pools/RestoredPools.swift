@@ -28,9 +28,6 @@ package struct RestoredPools: Sendable {
   /// The oldest first.
   package var all: [PoolRecovery] { byID.sorted { $0.key < $1.key }.map(\.value) }
 
-  /// Up to which `seq` the values of a batch's results are in a pool.
-  package func resultsThrough(of batch: UUIDv7, in pool: UUIDv7) -> Int { byID[pool]?.resultsThrough[batch] ?? 0 }
-
   /// What the batch's tasks without a result hold.
   package func uses(of batch: borrowing BatchRecovery) -> [(index: Int, items: [ItemUse])] {
     guard let sources = batch.manifest?.joining?.sources else { return [] }

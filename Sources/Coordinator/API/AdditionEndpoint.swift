@@ -53,12 +53,6 @@ final class AdditionEndpoint {
     }
   }
 
-  /// The disk is full, or well again: those who wait for it are told.
-  func journalChanged() {
-    guard let trouble else { return }
-    for batch in Array(dispatcher.book.all) { batch.intake?.giveUp(trouble) }
-  }
-
   fileprivate var trouble: Problem? { journal.engine.trouble.map { .noSpace($0) } }
 
   fileprivate var isFull: Bool { !dispatcher.book.makeRoom() }
@@ -152,16 +146,15 @@ private final class Addition: TaskTaker {
   func accept(_ digest: BodyDigest) {
     if let problem = obstacle { return refuse(problem) }
     let addition = options.idempotencyKey.map { BatchManifest.Addition(key: $0, digest: digest.kept) }
-    let tasks = gathering.tasks
-    gathering.tasks = []
-    intake.add(
-      BatchIntake.Call(tasks, draft.takeTable(), hasIDs: draft.hasIDs, addition: addition) { [self] problem in
-        if let problem { return refuse(problem) }
-        leave()
-        let location: HTTPHeaders = ["Location": "/batches/\(batch.id.text)"]
-        exchange.respond(
-          status: 202, headers: location, json: BatchDocument.bytes(of: batch, endpoint.dispatcher))
-      })
+    var offer = TaskOffer(gathering.tasks, draft.takeTable())
+    (offer.hasIDs, offer.addition, gathering.tasks) = (draft.hasIDs, addition, [])
+    intake.add(offer) { [self] problem in
+      if let problem { return refuse(problem) }
+      leave()
+      let location: HTTPHeaders = ["Location": "/batches/\(batch.id.text)"]
+      exchange.respond(
+        status: 202, headers: location, json: BatchDocument.bytes(of: batch, endpoint.dispatcher))
+    }
   }
 
   func refuse(_ problem: Problem) {

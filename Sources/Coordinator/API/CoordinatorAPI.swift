@@ -58,8 +58,8 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
 
   /// The journal got into trouble, or out of it.
   func journalChanged() {
-    submissions.journalChanged()
-    additions.journalChanged()
+    let journal = pools.book.journal
+    if let trouble = journal.engine.trouble { journal.writer.refusePending(trouble) }
     pools.book.journalChanged()
   }
 

@@ -31,7 +31,7 @@ enum PoolDocument {
         $0.member("damaged", true)
         $0.member("damage", damage)
       }
-      $0.member("created_at", pool.manifest.createdAt.rfc3339)
+      $0.member("created_at", pool.createdAt.rfc3339)
       $0.member("batches", book.batches(of: pool).map(\.text))
       let feeding = book.batches(feeding: pool)
       if !feeding.isEmpty { $0.member("results_of", feeding.map(\.text)) }

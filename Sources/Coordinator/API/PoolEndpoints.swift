@@ -140,13 +140,12 @@ private final class ItemCall: TaskTaker {
     let items = draft.takeItems()
     // Who brings the first ones says how they are used.
     let use = use ?? (items.isEmpty ? .undecided : .once)
-    pool.intake.add(
-      PoolIntake.Call(items, use, from: origin) { [self] problem in
-        if let problem { return refuse(problem) }
-        endpoint.room.held -= draft.bytes
-        exchange.respond(
-          status: 202, headers: ["Location": "/pools/\(name)"], json: PoolDocument.bytes(of: pool, endpoint.book))
-      })
+    pool.intake.add(ItemOffer(items, use, from: origin)) { [self] problem in
+      if let problem { return refuse(problem) }
+      endpoint.room.held -= draft.bytes
+      exchange.respond(
+        status: 202, headers: ["Location": "/pools/\(name)"], json: PoolDocument.bytes(of: pool, endpoint.book))
+    }
   }
 
   func refuse(_ problem: Problem) {

@@ -16,11 +16,12 @@ final class SubmissionEndpoint {
   private let pools: PoolBook
   private var random = SystemRandomNumberGenerator()
   /// Submissions that wait for the disk.
-  private var acceptances: [UUIDv7: Acceptance] = [:]
+  private var drafts: [UUIDv7: (draft: BatchDraft, since: Instant)] = [:]
   private var latest: (time: Timestamp, id: UUIDv7)?
 
   init(dispatcher: Dispatcher, journal: Journal, callbacks: Callbacks, pools: PoolBook) {
     (self.dispatcher, self.journal, self.callbacks, self.pools) = (dispatcher, journal, callbacks, pools)
+    journal.writer.onAccepted = { [weak self] in self?.begin($0) }
   }
 
   func take(_ exchange: HTTPExchange) throws(Problem) {
@@ -113,23 +114,20 @@ final class SubmissionEndpoint {
 
   // MARK: For a submission
 
-  /// The disk is full, or well again: those who wait for it are told.
-  func journalChanged() {
-    guard journal.engine.trouble != nil else { return }
-    for (id, acceptance) in acceptances {
-      acceptances[id] = nil
-      acceptance.give()
-    }
-  }
-
   /// Who is told that nothing was kept may send it again: so not before it is gone from the disk.
   func refuse(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ draft: BatchDraft, _ problem: Problem) {
+    forget(draft)
+    journal.drop(draft.id) { [self] in respond(exchange, options, problem) }
+  }
+
+  private func forget(_ draft: BatchDraft) {
     dispatcher.book.retries.forget(draft.id)
     dispatcher.secrets.erase(draft.id)
-    journal.drop(draft.id) { [dispatcher] in
-      if let key = options.idempotencyKey { dispatcher.book.release(key: key) }
-      exchange.respond(problem)
-    }
+  }
+
+  private func respond(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ problem: Problem) {
+    if let key = options.idempotencyKey { dispatcher.book.release(key: key) }
+    exchange.respond(problem)
   }
 
   /// The secrets are durable first, so that no accepted batch lacks them.
@@ -177,50 +175,33 @@ final class SubmissionEndpoint {
       pools.release(claimed)
       return refuse(exchange, options, draft, error)
     }
-    let release = { [pools, claimed, fed] in
+    drafts[draft.id] = (draft, dispatcher.loop.now)
+    let request = journal.writer.request { [self, claimed, fed] refusal in
+      drafts[draft.id] = nil
+      let batch = refusal == nil ? dispatcher.book[draft.id] : nil
+      if let batch { pools.begin(batch) }
       pools.release(claimed)
       if let fed { pools.endClaim(toFeed: fed) }
+      if let batch { return answer(exchange, options, batch, status: 202) }
+      forget(draft)
+      respond(exchange, options, .noSpace(journal.writer.lastTrouble))
     }
-    let waiting = Acceptance { [self] in
-      guard let trouble = journal.engine.trouble else { return }
-      release()
-      refuse(exchange, options, draft, .noSpace(trouble))
-    }
-    acceptances[draft.id] = waiting
-    // A batch that is there must never name a pool that is not.
-    pools.keep(claimed) { [self, manifest] in
-      guard acceptances[draft.id] != nil else { return }
-      draft.journal.accept(manifest)
-      begin(draft, manifest) { [self] batch in
-        release()
-        answer(exchange, options, batch, status: 202)
-      }
-    }
+    let (log, table) = (draft.journal.takeDraft(), draft.tasks.takeTable(isOpen: manifest.isOpen))
+    journal.writer.feed(.submit(JournalMachine.Submission(manifest, log, table, change: draft.change), request))
   }
 
-  /// Once it is durable.
-  private func begin(_ draft: BatchDraft, _ manifest: BatchManifest, _ then: @escaping (BatchRecord) -> Void) {
-    let instant = dispatcher.loop.now
-    draft.journal.makeTasksDurable { [self, manifest] in
-      // It was refused meanwhile, for want of room, and is dropped.
-      guard acceptances.removeValue(forKey: draft.id) != nil else { return }
-      let batch = BatchRecord(manifest, journal: draft.journal, instant: instant)
-      if !draft.change.isEmpty {
-        batch.change = draft.change
-        batch.journal.append(draft.change)
-        batch.journal.makeResultsDurable {}
-      }
-      if let trace = manifest.trace {
-        dispatcher.log.info("batch_traced", ["batch": batch.id.text, "trace": trace.trace])
-      }
-      dispatcher.book.add(batch)
-      dispatcher.book.bindKey(of: manifest)
-      callbacks.watch(batch)
-      if manifest.isOpen { batch.intake = BatchIntake(batch, dispatcher) }
-      dispatcher.add(batch, draft.tasks.takeTable(isOpen: manifest.isOpen))
-      pools.begin(batch)
-      then(batch)
+  /// The batch is durable, and the scheduler is about to get it.
+  private func begin(_ manifest: BatchManifest) {
+    guard let (draft, instant) = drafts[manifest.id] else { return }
+    let batch = BatchRecord(manifest, journal: draft.journal, instant: instant)
+    batch.change = draft.change
+    if let trace = manifest.trace {
+      dispatcher.log.info("batch_traced", ["batch": batch.id.text, "trace": trace.trace])
     }
+    dispatcher.book.add(batch)
+    dispatcher.book.bindKey(of: manifest)
+    callbacks.watch(batch)
+    if manifest.isOpen { batch.intake = BatchIntake(batch, dispatcher) }
   }
 
   private func answer(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ batch: BatchRecord, status: Int) {
@@ -245,12 +226,6 @@ final class SubmissionEndpoint {
         answer(exchange, options, batch, status: 200)
       }
     }
-  }
-
-  /// A submission that is read and not yet durable.
-  private struct Acceptance {
-    /// Refuses it.
-    let give: () -> Void
   }
 }
 

@@ -25,6 +25,8 @@ final class BatchRecord {
   private(set) var resultCount: Int
   /// By status, of the durable results that this process wrote.
   var summary = ResultSummary(by: [])
+  /// The same of each group that is encoded and not durable yet, oldest first.
+  private var unseenSummaries = FIFO<ResultSummary>()
   /// When tasks were last added, if any were after its creation.
   private(set) var grewAt: Instant?
   /// Nil while it runs.
@@ -142,7 +144,8 @@ final class BatchRecord {
     let source = failing.add(note.error, of: failed.index, on: failed.node, at: note.endedAt, now: failed.endedAt)
     figures.note(failed, source)
     attempts.add(note, of: failed.index)
-    journal.appendAttempt(of: failed.index, counted: failed.attemptsCounted, detail: note.bytes)
+    // A coordinator that is killed before the next commit makes the attempt again, and reports one fewer.
+    journal.append(JournalRecord(failed, note), commits: false)
     return source
   }
 
@@ -154,16 +157,12 @@ final class BatchRecord {
   func note(_ pause: KeyPause) {
     let until = timestamp(of: pause.until)
     if let key = pause.key { pauses.add(key, until: until, interval: pause.interval) }
-    journal.appendPaused(pause.index, until: until, interval: pause.interval)
+    journal.append(JournalRecord(pause, until: until), commits: false)
   }
 
   /// Durable at once: a task that takes its nodes down may bring the coordinator trouble next.
   func note(_ loss: NodeLossReport) {
-    journal.appendLost(
-      JournalRecord.LossRecord(
-        node: loss.node, life: loss.life, at: timestamp(of: loss.at).milliseconds,
-        trialSize: UInt32(clamping: loss.trialSize), indexes: loss.indexes))
-    journal.makeResultsDurable {}
+    journal.append(JournalRecord(loss, at: timestamp(of: loss.at)), commits: true)
   }
 
   /// The same of a coordinator before this one.
@@ -182,18 +181,15 @@ final class BatchRecord {
   }
 
   /// Tasks have ended, and nobody may see it yet.
-  ///
-  /// - Returns: what `publish` takes.
-  func hide(_ ends: [TaskEnd]) -> TaskCounts {
-    var counts = TaskCounts()
-    for end in ends { counts.count(end.status) }
-    unseen.add(counts)
-    return counts
-  }
+  func hide(_ counts: TaskCounts) { unseen.add(counts) }
+
+  /// A group of results is encoded, and will be published after the earlier ones.
+  func hide(_ summary: ResultSummary) { unseenSummaries.append(summary) }
 
   /// More results have become durable, the last of them `count`; these were hidden.
   func publish(_ count: Int, _ hidden: TaskCounts, at now: Instant) {
     unseen.subtract(hidden)
+    if let group = unseenSummaries.popFirst() { summary.add(group) }
     rate.count(count - resultCount, at: now)
     resultCount = count
     tellFollowers()

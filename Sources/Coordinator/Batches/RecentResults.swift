@@ -1,3 +1,4 @@
+import Batch
 import Clockwork
 
 /// The newest durable results of batches that are being followed. A reader that keeps up gets them as they were

@@ -5,19 +5,13 @@ import Messages
 
 /// Batches, as the API and the journal know them.
 extension Dispatcher {
-  /// A batch whose tasks are durable.
-  func add(_ batch: BatchRecord, _ table: consuming TaskTable) {
-    table.anchor(at: batch.createdAt)
-    feed(.batchAdded(batch.id, table, batch.change))
-  }
-
   /// A batch from the journal: it waits until the nodes have been asked.
   func restore(_ batch: BatchRecord, _ recovery: consuming BatchRecovery) {
     batch.last.counts = recovery.table.counts
     (batch.last.waitingFor, batch.last.isPaused) = (.capacity, recovery.isPaused)
     let losses = recovery.losses.map { batch.noted($0) }
-    feed(
-      .restored(
+    writer.feed(
+      .batchRestored(
         RestoredBatch(id: batch.id, recovery: recovery, acceptedAt: batch.createdInstant, losses: losses)))
     guard case let missing = missingSecrets(of: batch), !missing.isEmpty else { return }
     recordStop(of: batch, "the secrets \(missing.joined(separator: ", ")) are not stored; supply them again and resume")
@@ -32,28 +26,9 @@ extension Dispatcher {
   /// The batch is paused, and not by its submitter.
   func recordStop(of batch: BatchRecord, _ reason: String) {
     log.warning("batch_stopped", ["batch": batch.id.text, "reason": Redactor().text(reason)])
-    batch.journal.append(isPaused: true)
-    batch.journal.makeResultsDurable {}
+    batch.journal.append(.suspended(true), commits: true)
     (batch.last.isPaused, batch.stopReason) = (true, Redactor().text(reason))
     batch.marks.add(Mark(at: loop.now, kind: .paused))
-    batch.tellFollowers()
-  }
-
-  /// More tasks of an open batch, which are durable.
-  ///
-  /// - Parameter refused: results of those that are never sent.
-  func add(_ part: consuming TaskTable, to batch: BatchRecord, refused: [TaskEnd] = []) {
-    batch.grow(by: part.count)
-    part.anchor(at: WallClock.now)
-    // First: with their results the last of its items may be used up, which closes the batch.
-    feed(.tasksAdded(batch.id, part))
-    if !refused.isEmpty { keeper.store(refused, of: batch) }
-    batch.tellFollowers()
-  }
-
-  /// An open batch whose closing is durable.
-  func close(_ batch: BatchRecord) {
-    feed(.batchClosed(batch.id))
     batch.tellFollowers()
   }
 
@@ -61,10 +36,7 @@ extension Dispatcher {
   ///   - batch: one that runs.
   ///   - then: called once a coordinator that is started again will know of it.
   func cancel(_ batch: BatchRecord, _ then: @escaping () -> Void) {
-    batch.journal.appendCancelled()
-    let cancelled = { [self] in feed(.cancel(batch.id)) }
-    if let intake = batch.intake { intake.cancel(cancelled) } else { cancelled() }
-    batch.journal.makeResultsDurable(then)
+    writer.feed(.cancel(batch.id, writer.request { _ in then() }))
   }
 
   /// Gives a batch that runs new terms.
@@ -74,20 +46,16 @@ extension Dispatcher {
   ///   - then: called once a coordinator that is started again will know of it.
   func change(_ batch: BatchRecord, isPaused: Bool?, _ change: BatchChange, _ then: @escaping () -> Void) {
     if !change.isEmpty {
-      batch.journal.append(change)
       batch.change.merge(change)
       if !change.limits.isEmpty { batch.marks.add(Mark(at: loop.now, kind: .limitChanged)) }
       changeCount += 1
       if let override = override(of: batch.id) { leases.send(override) }
-      feed(.change(batch.id, change))
     }
     if let isPaused {
-      batch.journal.append(isPaused: isPaused)
       (batch.last.isPaused, batch.stopReason) = (isPaused, nil)
       batch.marks.add(Mark(at: loop.now, kind: isPaused ? .paused : .resumed))
-      feed(.pause(batch.id, isPaused))
     }
-    batch.journal.makeResultsDurable(then)
+    writer.feed(.change(batch.id, change, isPaused: isPaused, writer.request { _ in then() }))
     batch.tellFollowers()
   }
 

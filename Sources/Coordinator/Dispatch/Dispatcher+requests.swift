@@ -33,15 +33,11 @@ extension Dispatcher {
   }
 
   func intend(_ shard: Shard, _ wireID: UUIDv7, _ indexes: [UInt32]) {
-    guard let journal = book[shard.batch]?.journal else { return }
-    journal.appendSent(indexes, shard: wireID, node: shard.node)
-    journal.makeResultsDurable { [weak self] in self?.feed(.intended(shard.id)) }
+    writer.feed(.intend(shard, wireID: wireID, indexes))
   }
 
   func takeBack(_ indexes: [UInt32], of batch: UUIDv7) {
-    guard let journal = book[batch]?.journal else { return }
-    journal.appendReturned(indexes)
-    journal.makeResultsDurable {}
+    writer.feed(.record(batch, .returned(indexes: indexes), commits: true))
   }
 
   // MARK: Its exchange

@@ -73,12 +73,13 @@ final class Dispatcher: @unchecked Sendable {
     readingBudget = TurnBudget(of: CoordinatorLimits.resultBytesInTurn, on: loop)
     acknowledgements = Acknowledgements(client: control, calls: calls)
     machine = DispatchMachine(seed: random.next())
-    keeper = ResultKeeper(loop: loop, log: log) { book.worked.now }
+    keeper = ResultKeeper(loop: loop, log: log, writer: book.journal.writer) { book.worked.now }
     secrets = SecretStore(directory: secretsDirectory, on: loop, log: log)
     keeper.onEnded = { [secrets] in
       secrets.erase($0.id)
       book.noteEnded($0)
     }
+    writer.onEffect = { [weak self] in self?.perform(journaled: $0) }
     keeper.onStored = { [weak self] in self?.checkRoom() }
   }
 

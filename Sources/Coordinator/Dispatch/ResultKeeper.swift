@@ -2,24 +2,17 @@ import Batch
 import Clockwork
 import Loop
 
-/// Writes results and ends of batches into their journals and shows them once they are durable, those of one batch in
-/// the order in which they came.
+/// Performs the journal machine's effects for results: encodes them, shows them to readers, and counts them.
 ///
-/// Few short ones are written at once. What is more than that is written beside the loop, which nodes, submitters and
+/// A few short ones are encoded at once. More than that are encoded off the event loop, which nodes, submitters and
 /// readers need meanwhile.
 /// Guarded by: the loop's thread.
 final class ResultKeeper {
-  private enum Entry {
-    /// And what of them is hidden until they are durable.
-    case results([TaskEnd], TaskCounts)
-    case mark(() -> Void)
-    case ended(BatchProgress)
-  }
-
   private let loop: EventLoop
   private let log: Log
-  /// Nil where no thread is to be had: then the loop writes all that is short.
-  private let writer = try? SideThread("results")
+  private let writer: JournalWriter
+  /// Nil where no thread is to be had: then the loop encodes all that is short.
+  private let encoder = try? SideThread("results")
   /// Told after each step that may have filled the room for results.
   var onStored: () -> Void = {}
   /// Told of each batch whose end is durable.
@@ -30,189 +23,47 @@ final class ResultKeeper {
   private(set) var keys = KeyTally()
   /// Batches whose end is on its way to the disk.
   private(set) var ending = 0
-  /// What waits for a postponed commit, for a read of task ids, or for results that are being written off the loop.
-  private var waiting: [UUIDv7: FIFO<Entry>] = [:]
-  /// How much waits of batches whose next commit is postponed.
-  private var postponed: [UUIDv7: (results: Int, bytes: Int)] = [:]
   private let coalescer: Coalescer
   let ids = TaskIDCache()
   private(set) var recent = RecentResults()
-  /// Results that the loop writes in a turn.
+  /// Results that the loop encodes in a turn.
   private let budget: TurnBudget
-  /// Of values that have come and are not in the journal yet.
-  private(set) var waitingBytes = 0
-  /// Whether results have come that are not in the journal yet.
-  var isWriting: Bool { !waiting.isEmpty }
 
   /// - Parameter worked: how long coordinators have worked with the journal.
-  init(loop: EventLoop, log: Log, worked: @escaping () -> Int64) {
-    (self.loop, self.log, self.worked) = (loop, log, worked)
+  init(loop: EventLoop, log: Log, writer: JournalWriter, worked: @escaping () -> Int64) {
+    (self.loop, self.log, self.writer, self.worked) = (loop, log, writer, worked)
     tally = ResultTally(since: loop.now)
     coalescer = Coalescer(interval: CoordinatorLimits.commitInterval, on: loop)
     budget = TurnBudget(of: CoordinatorLimits.resultsWrittenInTurn, on: loop)
+    writer.onResultsAppended = { [weak self] in self?.onStored() }
   }
+
+  /// Of values that have come and are not in the journal yet.
+  var waitingBytes: Int { writer.machine.queued.bytes }
+  /// Whether results have come that are not in the journal yet.
+  var isWriting: Bool { writer.machine.queued.results > 0 }
+
+  // MARK: Inputs
 
   func store(_ ends: [TaskEnd], of batch: BatchRecord) {
-    let bytes = ResultRecords.byteCount(of: ends)
-    waitingBytes += bytes
-    let entry = Entry.results(ends, batch.hide(ends))
-    let waits = postpone(ends.count, bytes: bytes, of: batch)
-    take(entry, of: batch)
-    if !waits { flush(batch) }
-    // They fill the room before they are in the journal.
-    if waitingBytes > CoordinatorLimits.resultBytesAtOnce { onStored() }
+    let group = ResultGroup(ends)
+    batch.hide(group.counts)
+    writer.feed(.results(batch.id, group))
+    // Results count against `--keep` while they wait.
+    if isWriting { onStored() }
   }
 
-  /// Lets few results wait for more: a commit costs far more than a result. A batch's last ones never wait.
-  private func postpone(_ results: Int, bytes: Int, of batch: BatchRecord) -> Bool {
-    guard let before = postponed[batch.id] ?? (waiting[batch.id] == nil ? (0, 0) : nil),
-      before.results + results < CoordinatorLimits.coalescedResults,
-      before.bytes + bytes < CoordinatorLimits.coalescedBytes, batch.resultCount + batch.unseen.total < batch.total,
-      coalescer.postpone(
-        for: batch, workSince: batch.grewAt ?? batch.createdInstant, flush: { [weak self] in self?.flush(batch) })
-    else { return false }
-    postponed[batch.id] = (before.results + results, before.bytes + bytes)
-    if waiting[batch.id] == nil { waiting[batch.id] = FIFO() }
-    return true
-  }
-
-  /// Commits now what was postponed.
-  func flush(_ batch: BatchRecord) {
-    if postponed.removeValue(forKey: batch.id) != nil { goOn(with: batch) }
-  }
-
-  /// A reader has stopped following the batch.
-  func unfollowed(_ batch: BatchRecord) {
-    if !batch.isFollowed { recent.forget(batch.id) }
-  }
+  /// Commits now what waits for more results.
+  func flush(_ batch: BatchRecord) { writer.feed(.flush(batch.id)) }
 
   /// Calls `then` once all that came before of the batch is durable.
-  func mark(_ batch: BatchRecord, _ then: @escaping () -> Void) { take(.mark(then), of: batch) }
+  func mark(_ batch: BatchRecord, _ then: @escaping () -> Void) {
+    writer.feed(.barrier(batch.id, writer.request { _ in then() }))
+  }
 
   func end(_ batch: BatchRecord, _ progress: BatchProgress) {
     ending += 1
-    take(.ended(progress), of: batch)
-    flush(batch)
-  }
-
-  private func take(_ entry: Entry, of batch: BatchRecord) {
-    if waiting[batch.id] != nil {
-      waiting[batch.id]?.append(entry)
-    } else {
-      perform(entry, of: batch)
-    }
-  }
-
-  /// - Returns: whether that is done; else `goOn` follows, and what comes meanwhile waits.
-  @discardableResult private func perform(_ entry: Entry, of batch: BatchRecord) -> Bool {
-    switch entry {
-    case .results(let ends, let hidden):
-      let known = batch.hasIDs ? ids.take(ends, of: batch.id) : []
-      if let known, !mustBeWrittenBeside(ends) {
-        append(ends, hidden, known, to: batch)
-        return true
-      }
-      if waiting[batch.id] == nil { waiting[batch.id] = FIFO() }
-      if let known { appendBeside(ends, hidden, known, to: batch) } else { appendNamed(ends, hidden, to: batch) }
-      return false
-    case .mark(let then): batch.journal.makeResultsDurable(then)
-    case .ended(let progress): finish(batch, progress)
-    }
-    return true
-  }
-
-  private func mustBeWrittenBeside(_ ends: [TaskEnd]) -> Bool {
-    if ResultRecords.byteCount(of: ends) > CoordinatorLimits.resultBytesAtOnce { return true }
-    return writer != nil && !budget.take(ends.count)
-  }
-
-  /// Goes on with what waits, one by one: what comes of the first may bring more, which must not overtake the others.
-  private func goOn(with batch: BatchRecord) {
-    while let entry = nextEntry(of: batch) {
-      guard perform(entry, of: batch) else { return }
-    }
-    waiting[batch.id] = nil
-  }
-
-  /// Consecutive results are written together.
-  private func nextEntry(of batch: BatchRecord) -> Entry? {
-    guard case .results(var ends, var hidden)? = waiting[batch.id]?.first else { return waiting[batch.id]?.popFirst() }
-    _ = waiting[batch.id]?.popFirst()
-    var bytes = ResultRecords.byteCount(of: ends)
-    while ends.count < CoordinatorLimits.resultsPerTurn, case .results(let more, let counts)? = waiting[batch.id]?.first
-    {
-      bytes += ResultRecords.byteCount(of: more)
-      // Long ones are written by themselves.
-      guard bytes <= CoordinatorLimits.resultBytesAtOnce else { break }
-      _ = waiting[batch.id]?.popFirst()
-      ends += more
-      hidden.add(counts)
-    }
-    return .results(ends, hidden)
-  }
-
-  /// Without the names that a submitter gave its tasks he could not tell results apart: they wait until those can be
-  /// read.
-  private func appendNamed(_ ends: [TaskEnd], _ hidden: TaskCounts, to batch: BatchRecord) {
-    let indexes = ends.map(\.index)
-    batch.journal.readTasks(indexes, make: { TaskIDCache.ids(indexes, in: $0) }) { [self] read in
-      guard case .success(let ids) = read else {
-        loop.schedule(after: CoordinatorLimits.readRetry) { [self] in appendNamed(ends, hidden, to: batch) }
-        return
-      }
-      if mustBeWrittenBeside(ends) { return appendBeside(ends, hidden, ids, to: batch) }
-      append(ends, hidden, ids, to: batch)
-      goOn(with: batch)
-    }
-  }
-
-  private func appendBeside(
-    _ ends: [TaskEnd], _ hidden: TaskCounts, _ ids: [TaskEcho], to batch: BatchRecord
-  ) {
-    let records = ResultRecords(ends, ids, of: batch)
-    let then = { [self] (written: ResultRecords.Written) in
-      append(written, ends, hidden, to: batch)
-      goOn(with: batch)
-    }
-    // Long ones by themselves: short ones are not to wait for them.
-    let bytes = ResultRecords.byteCount(of: ends)
-    if let writer, bytes <= CoordinatorLimits.resultBytesAtOnce {
-      writer.run(on: loop, { records.write() }, then: then)
-    } else {
-      SideThread.compute(bytes, on: loop, { records.write() }, then: then)
-    }
-  }
-
-  private func append(_ ends: [TaskEnd], _ hidden: TaskCounts, _ ids: [TaskEcho], to batch: BatchRecord) {
-    append(ResultRecords(ends, ids, of: batch).write(), ends, hidden, to: batch)
-  }
-
-  private func append(
-    _ written: ResultRecords.Written, _ ends: [TaskEnd], _ hidden: TaskCounts, to batch: BatchRecord
-  ) {
-    batch.journal.append(written, of: ends)
-    waitingBytes -= ResultRecords.byteCount(of: ends)
-    let settled = batch.feeder == nil ? [] : ends.map { (index: $0.index, end: ItemsEnd($0)) }
-    count(ends, hidden, of: batch)
-    let count = batch.journal.resultCount
-    batch.journal.makeResultsDurable { [self, settled] in
-      tally.count(hidden, at: loop.now)
-      batch.summary.add(written.summary)
-      if batch.isFollowed { recent.add(written.lines, bytes: written.bytes.count, of: batch.id) }
-      batch.publish(count, hidden, at: loop.now)
-      if !settled.isEmpty { batch.feeder?.ended(settled) }
-    }
-    onStored()
-  }
-
-  private func count(_ ends: [TaskEnd], _ counts: TaskCounts, of batch: BatchRecord) {
-    let now = loop.now
-    tally.noteWaits(of: ends)
-    keys.note(ends, at: now)
-    batch.note(ends, counts, at: now) { end, source in
-      tally.note(source, at: now)
-      if end.attempts > 0, let key = end.target.subject { keys.noteFailure(at: key, status: source.httpStatus, now) }
-    }
+    writer.feed(.batchEnded(batch.id, progress))
   }
 
   /// An attempt that is not its task's last.
@@ -222,37 +73,94 @@ final class ResultKeeper {
     tally.noteRetry(source, at: loop.now)
   }
 
-  private func finish(_ batch: BatchRecord, _ progress: BatchProgress) {
-    batch.journal.makeResultsDurable { [self] in
-      // Of a batch that has ended its own logs are not read again: its pools must know what it used, and have what it
-      // gave.
-      let deliver = { [self] in
-        if let delivery = batch.delivery {
-          delivery.finish { [self] in close(batch, progress) }
-        } else {
-          close(batch, progress)
-        }
-      }
-      if let feeder = batch.feeder { feeder.keepUses(deliver) } else { deliver() }
+  /// A reader has stopped following the batch.
+  func unfollowed(_ batch: BatchRecord) {
+    if !batch.isFollowed { recent.forget(batch.id) }
+  }
+
+  // MARK: Effects
+
+  func coalesce(_ batch: BatchRecord) {
+    let waits = coalescer.postpone(for: batch, workSince: batch.grewAt ?? batch.createdInstant) {
+      [weak self, id = batch.id] in self?.writer.feed(.flush(id))
+    }
+    if !waits { flush(batch) }
+  }
+
+  func encode(_ records: ResultRecords, of batch: BatchRecord) {
+    guard let echoes = batch.hasIDs ? ids.take(records.group.ends, of: batch.id) : [] else {
+      return readEchoes(for: records, of: batch)
+    }
+    encode(records, echoes, of: batch)
+  }
+
+  /// Without the ids of its tasks a submitter could not tell results apart, so they wait until those can be read.
+  private func readEchoes(for records: ResultRecords, of batch: BatchRecord) {
+    let indexes = records.group.ends.map(\.index)
+    batch.journal.readTasks(indexes, make: { TaskIDCache.ids(indexes, in: $0) }) { [self] read in
+      if case .success(let echoes) = read { return encode(records, echoes, of: batch) }
+      loop.schedule(after: CoordinatorLimits.readRetry) { [self] in readEchoes(for: records, of: batch) }
     }
   }
 
-  private func close(_ batch: BatchRecord, _ progress: BatchProgress) {
-    let (now, worked) = (WallClock.now, worked())
-    let outcome = batch.kept(progress, at: now, worked: worked)
-    batch.journal.end(batch.manifest, outcome) { [self] in
-      ending -= 1
-      ids.forget(batch.id)
-      batch.finish(progress, at: now, worked: worked)
-      onEnded(batch)
-      let counts = progress.counts
-      tally.noteEnd(counts, at: loop.now)
-      log.info(
-        "batch_ended",
-        [
-          "batch": batch.id.text, "ok": "\(counts.ok)", "error": "\(counts.error)",
-          "cancelled": "\(counts.cancelled)", "unknown": "\(counts.unknown)",
-        ])
+  private func encode(_ records: ResultRecords, _ echoes: [TaskEcho], of batch: BatchRecord) {
+    let work: @Sendable () -> (ResultRecords.Encoded, ResultSummary) = {
+      let encoded = records.encode(echoes)
+      return (encoded, ResultSummary(encoded.lines, of: records.group.ends))
     }
+    let then = { [self] (done: (ResultRecords.Encoded, ResultSummary)) in
+      count(records.group, of: batch)
+      batch.hide(done.1)
+      writer.feed(.encoded(done.0))
+    }
+    if records.group.byteCount > CoordinatorLimits.resultBytesAtOnce {
+      // Not on the encoder's thread, where short results would wait for these.
+      SideThread.compute(records.group.byteCount, on: loop, work, then: then)
+    } else if let encoder, !budget.take(records.group.ends.count) {
+      encoder.run(on: loop, work, then: then)
+    } else {
+      then(work())
+    }
+  }
+
+  private func count(_ group: ResultGroup, of batch: BatchRecord) {
+    let now = loop.now
+    tally.noteWaits(of: group.ends)
+    keys.note(group.ends, at: now)
+    batch.note(group.ends, group.counts, at: now) { end, source in
+      tally.note(source, at: now)
+      if end.attempts > 0, let key = end.target.subject { keys.noteFailure(at: key, status: source.httpStatus, now) }
+    }
+  }
+
+  func publish(_ results: JournalMachine.PublishedResults, of batch: BatchRecord) {
+    tally.count(results.counts, at: loop.now)
+    if batch.isFollowed { recent.add(results.lines, bytes: results.byteCount, of: batch.id) }
+    batch.publish(results.through, results.counts, at: loop.now)
+    if !results.itemsEnds.isEmpty { batch.feeder?.ended(results.itemsEnds) }
+  }
+
+  func conclude(_ batch: BatchRecord, _ progress: BatchProgress) {
+    batch.feeder?.endRest()
+    let conclude = { [self] in
+      writer.feed(.concluded(batch.id, batch.kept(progress, at: WallClock.now, worked: worked())))
+    }
+    if let delivery = batch.delivery { delivery.finish(conclude) } else { conclude() }
+  }
+
+  func publish(_ outcome: BatchOutcome, of batch: BatchRecord) {
+    ending -= 1
+    ids.forget(batch.id)
+    batch.journal.ended()
+    batch.finish(outcome.progress, at: outcome.finishedAt, worked: outcome.workedAt)
+    onEnded(batch)
+    let counts = outcome.progress.counts
+    tally.noteEnd(counts, at: loop.now)
+    log.info(
+      "batch_ended",
+      [
+        "batch": batch.id.text, "ok": "\(counts.ok)", "error": "\(counts.error)",
+        "cancelled": "\(counts.cancelled)", "unknown": "\(counts.unknown)",
+      ])
   }
 }

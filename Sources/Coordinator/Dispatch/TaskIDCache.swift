@@ -1,14 +1,6 @@
 import Batch
 import Clockwork
 
-/// The `id` and `meta` of a task, as JSON, which its result repeats. Each is empty if the task has none.
-struct TaskEcho: Sendable {
-  var id: [UInt8] = []
-  var meta: [UInt8] = []
-
-  var count: Int { id.count + meta.count }
-}
-
 /// The echoes of dispatched tasks. Without it, each result that arrives out of order costs a read of the task log.
 ///
 /// Guarded by: the loop's thread.

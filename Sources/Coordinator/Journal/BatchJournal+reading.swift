@@ -18,7 +18,6 @@ extension BatchJournal {
     let wanted = indexes.sorted()
     withIndex { [self] index in
       guard case .success = index else { return then(.failure(UnreadableLog())) }
-      flushTasks()
       let fetch = RecordFetch(engine, tasks, wanted, in: taskPlaces, from: nextTask) { record in
         guard case .task(let task) = record else { return nil }
         return Int(task.index)
@@ -40,7 +39,6 @@ extension BatchJournal {
     guard seq < min(last, resultCount) else { return then(.success([])) }
     withIndex { [self] index in
       guard case .success(let index) = index else { return then(.failure(UnreadableLog())) }
-      flushResults()
       let place = index.places.spans(of: [seq + 1], from: nextResult, to: .max)[0].lowerBound
       let fetch = ResultFetch(engine, results, from: place, after: seq, through: last, bytes: bytes)
       fetch.start { [self] found in
@@ -87,7 +85,6 @@ extension BatchJournal {
   ) {
     withIndex { [self] index in
       guard case .success(let index) = index else { return then(.failure(UnreadableLog())) }
-      flushResults()
       let wanted = range.compactMap { task in
         task < index.seqs.count && index.seqs[task] > 0 ? Int(index.seqs[task]) : nil
       }

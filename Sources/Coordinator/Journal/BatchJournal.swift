@@ -2,12 +2,12 @@ import Batch
 import Clockwork
 import JSON
 
-/// One batch in the journal. Tasks are numbered from 0 by their index, results from 1 by their `seq`.
+/// The index of one batch's logs. Tasks are numbered from 0 by their index, results from 1 by their `seq`.
 ///
 /// Memory holds four bytes a task (the `seq` of its result) and a place for each 8 KiB of a log; of a batch that has
 /// ended, nothing until it is read.
 /// Guarded by: the loop's thread.
-final class BatchJournal {
+final class BatchJournal: LogIndex {
   let id: UUIDv7
   let engine: any JournalEngine
   let tasks: JournalLog
@@ -35,19 +35,9 @@ final class BatchJournal {
   var nextTask: SparsePlaces.Place?
   var nextResult: SparsePlaces.Place?
   var index: ResultIndex
-  private var lanes: [TaskTraits: UInt32] = [:]
-  private var nodes: [String: UInt16] = [:]
-  private var nextNode: UInt16 = 0
-  /// The last ones that were looked up: mostly the next ones, too.
-  private var lastLane: (lane: TaskTraits, number: UInt32)?
-  private var lastNode: (name: String, number: UInt16)?
-  private var lanesWritten: UInt32 = 0
-  /// What was appended and is not handed to the engine yet: in pieces, for a record is small.
-  @exclusivity(unchecked) private var taskWriter = RecordWriter()
-  private var resultWriter = RecordWriter()
-  /// Where the engine's logs end; nil when the engine is to be asked.
-  private var taskEnd: Int?
-  private var resultEnd: Int?
+  /// Until the submission is complete, its tasks go to the engine from here; afterwards the journal machine writes.
+  @exclusivity(unchecked) private var draft: TaskLog
+  weak var writer: JournalWriter?
 
   /// What a reader needs to find results.
   enum ResultIndex {
@@ -57,7 +47,7 @@ final class BatchJournal {
   }
 
   init(_ id: UUIDv7, _ engine: any JournalEngine) {
-    (self.id, self.engine) = (id, engine)
+    (self.id, self.engine, draft) = (id, engine, TaskLog(id))
     tasks = JournalLog(batch: id, kind: .tasks)
     results = JournalLog(batch: id, kind: .results)
     index = .known(seqs: [], places: SparsePlaces())
@@ -67,20 +57,17 @@ final class BatchJournal {
 
   /// One that the engine has.
   init(_ id: UUIDv7, _ engine: any JournalEngine, _ recovery: consuming BatchRecovery) {
-    (self.id, self.engine) = (id, engine)
+    (self.id, self.engine, draft) = (id, engine, TaskLog(id))
     tasks = JournalLog(batch: id, kind: .tasks)
     results = JournalLog(batch: id, kind: .results)
     taskCount = recovery.table.count
     resultCount = recovery.resultCount
     taskPlaces = recovery.taskPlaces
-    lanesWritten = recovery.lanesWritten
-    for (number, name) in recovery.nodeNames { nodes[name] = number }
-    nextNode = recovery.nextNode
     index = .known(seqs: recovery.seqs, places: recovery.resultPlaces)
   }
 
   init(_ id: UUIDv7, _ engine: any JournalEngine, ended outcome: BatchOutcome) {
-    (self.id, self.engine) = (id, engine)
+    (self.id, self.engine, draft) = (id, engine, TaskLog(id))
     tasks = JournalLog(batch: id, kind: .tasks)
     results = JournalLog(batch: id, kind: .results)
     taskCount = outcome.progress.counts.total
@@ -89,167 +76,57 @@ final class BatchJournal {
     isChecked = false
   }
 
-  // MARK: Appending
+  // MARK: While it is submitted
 
-  /// - Parameter isRefused: it is never sent, for it could not be made of its items.
-  func appendTask(_ spec: TaskSpec, isRefused: Bool = false) {
-    let number: UInt32
-    if let lastLane, lastLane.lane == spec.traits {
-      number = lastLane.number
-    } else {
-      number = lanes[spec.traits] ?? add(spec.traits)
-      lastLane = (spec.traits, number)
+  func appendTask(_ spec: TaskSpec) {
+    if let chunk = draft.append(spec) { append(chunk) }
+  }
+
+  /// For backpressure.
+  func makeTasksDurable(_ then: @escaping () -> Void) {
+    if let chunk = draft.takeChunk() { append(chunk) }
+    engine.makeDurable(tasks, then)
+  }
+
+  private func append(_ chunk: LogChunk) { appended(chunk, at: engine.append(chunk.bytes, to: tasks)) }
+
+  func takeDraft() -> TaskLog { exchange(&draft, with: TaskLog(id)) }
+
+  /// Bytes that wait for the disk.
+  var pendingBytes: Int { engine.pendingBytes(of: tasks) + engine.pendingBytes(of: results) }
+
+  // MARK: While it runs
+
+  /// Appends a record to the result log. If it does not commit, it becomes durable with the next result or intent.
+  func append(_ record: JournalRecord, commits: Bool) { writer?.feed(.record(id, record, commits: commits)) }
+
+  func appended(_ chunk: LogChunk, at offset: Int) {
+    if chunk.log.kind == .tasks {
+      taskCount = chunk.total
+      taskPlaces.note(chunk, at: offset)
     }
-    taskPlaces.note(taskCount, at: end(of: tasks, &taskEnd) + taskWriter.bytes.count)
-    JournalRecord.task(
-      JournalRecord.TaskRecord(
-        index: UInt32(taskCount), lane: number, attempts: UInt16(clamping: spec.attempts),
-        isRepeatable: spec.isRepeatable, followsType: spec.followsType, isRefused: isRefused,
-        concernsCoordinator: spec.concernsCoordinator, forbidsHedging: spec.forbidsHedging,
-        id: spec.id?.bytes ?? [], bytes: spec.bytes)
-    ).write(into: &taskWriter)
-    taskCount += 1
-    if taskWriter.bytes.count >= JournalLimits.pieceBytes { flushTasks() }
-  }
-
-  private func add(_ lane: TaskTraits) -> UInt32 {
-    // What is forgotten is written once more.
-    if lanes.count >= JournalLimits.lanesRemembered { lanes = [:] }
-    lanesWritten += 1
-    lanes[lane] = lanesWritten
-    JournalRecord.lane(number: lanesWritten, lane).write(into: &taskWriter)
-    return lanesWritten
-  }
-
-  /// Appends what tasks took from pools, the first of them with this index.
-  func appendTaken(_ tasks: some Collection<[ItemUse]>, first: Int) {
-    guard let width = tasks.first?.count else { return }
-    JournalRecord.taken(first: UInt32(first), width: width, items: tasks.flatMap(\.self)).write(into: &taskWriter)
-  }
-
-  /// All tasks so far are the batch's.
-  func accept(_ manifest: BatchManifest) {
-    JournalRecord.accepted(total: taskCount, manifest: manifest.bytes[...]).write(into: &taskWriter)
-    flushTasks()
-  }
-
-  /// An open batch takes no more.
-  func appendClosed() {
-    JournalRecord.closed.write(into: &taskWriter)
-    flushTasks()
-  }
-
-  /// Where the log of tasks stands.
-  struct TaskMark {
-    let count: Int
-    fileprivate let offset: Int
-  }
-
-  func markTasks() -> TaskMark {
-    flushTasks()
-    return TaskMark(count: taskCount, offset: engine.end(of: tasks))
-  }
-
-  /// Takes back what was appended to the log of tasks since; calls `then` once no later coordinator can find it.
-  func cutTasks(to mark: TaskMark, _ then: @escaping () -> Void) {
-    flushTasks()
-    guard engine.end(of: tasks) > mark.offset else { return then() }
-    taskCount = mark.count
-    taskPlaces.cut(at: mark.offset)
-    nextTask = nil
-    // Some of them may have been written behind the mark.
-    lanes = [:]
-    lastLane = nil
-    taskEnd = nil
-    engine.cut(tasks, at: mark.offset, then)
-  }
-
-  /// Appends the results of tasks that have none.
-  func append(_ written: ResultRecords.Written, of ends: [TaskEnd]) {
-    flushResults()
-    noteResults(of: ends, at: written.places)
-    engine.append(written.bytes, to: results)
-    resultEnd = nil
-  }
-
-  /// The number of the node that gave a result, whose name stands in the log from here on.
-  func nodeNumber(of end: TaskEnd) -> UInt16? { end.node.map(number) }
-
-  /// They come next in the log, each at its place behind what is there.
-  private func noteResults(of ends: [TaskEnd], at offsets: [Int]) {
+    guard !chunk.indexes.isEmpty else { return }
     guard case .known(var seqs, var places) = index else { preconditionFailure("a result for a batch that has ended") }
+    // So that the arrays have one owner and are not copied.
     index = .unknown(waiting: [])
     if seqs.count < taskCount { seqs += Array(repeating: 0, count: taskCount - seqs.count) }
-    let start = end(of: results, &resultEnd)
-    for (end, offset) in zip(ends, offsets) {
-      precondition(seqs[end.index] == 0, "a second result for task \(end.index)")
-      resultCount += 1
-      seqs[end.index] = UInt32(resultCount)
-      places.note(resultCount, at: start + offset)
+    for (task, seq) in zip(chunk.indexes, (chunk.total - chunk.indexes.count + 1)...) {
+      precondition(seqs[Int(task)] == 0, "a second result for task \(task)")
+      seqs[Int(task)] = UInt32(seq)
     }
-    index = .known(seqs: seqs, places: places)
+    places.note(chunk, at: offset)
+    (index, resultCount) = (.known(seqs: seqs, places: places), chunk.total)
   }
 
-  private func number(ofNode name: String) -> UInt16 {
-    if let lastNode, lastNode.name == name { return lastNode.number }
-    let number = nodes[name] ?? add(node: name)
-    lastNode = (name, number)
-    return number
+  func truncated(at offset: Int, total: Int) {
+    (taskCount, nextTask) = (total, nil)
+    taskPlaces.cut(at: offset)
   }
 
-  private func add(node name: String) -> UInt16 {
-    // Names beyond that are told in the results themselves; only the counts of a restarted coordinator lack them.
-    guard nextNode < UInt16.max else { return .max }
-    let number = nextNode
-    nextNode += 1
-    nodes[name] = number
-    JournalRecord.node(number: number, name: name).write(into: &resultWriter)
-    return number
-  }
+  // MARK: After its end
 
-  /// Appends an attempt that was not its task's last. It is durable with the next result or intent of the batch, not
-  /// by itself: a coordinator that is killed before that makes the attempt again and tells of one less.
-  ///
-  /// - Parameters:
-  ///   - counted: attempts of the task that count now.
-  ///   - detail: JSON.
-  func appendAttempt(of index: Int, counted: Int, detail: [UInt8]) {
-    JournalRecord.attempt(index: index, attempts: UInt16(clamping: counted), detail: detail[...])
-      .write(into: &resultWriter)
-  }
-
-  /// Appends that these tasks, which are not repeatable, go to a node.
-  func appendSent(_ indexes: [UInt32], shard: UUIDv7, node: String) {
-    JournalRecord.sent(shard: shard, node: node, indexes: indexes).write(into: &resultWriter)
-  }
-
-  /// Appends that tasks which were sent have surely not begun.
-  func appendReturned(_ indexes: [UInt32]) { JournalRecord.returned(indexes: indexes).write(into: &resultWriter) }
-
-  /// Appends that a node went down with tasks.
-  func appendLost(_ loss: JournalRecord.LossRecord) { JournalRecord.lost(loss).write(into: &resultWriter) }
-
-  func appendPaused(_ index: Int, until: Timestamp, interval: Duration?) {
-    let (index, until) = (UInt32(index), until.milliseconds)
-    let paced = interval.map { JournalRecord.paced(index: index, until: until, interval: UInt32($0.inMilliseconds)) }
-    (paced ?? .paused(index: index, until: until)).write(into: &resultWriter)
-  }
-
-  func append(isPaused: Bool) { JournalRecord.suspended(isPaused).write(into: &resultWriter) }
-  func append(_ change: BatchChange) { JournalRecord.changed(change.bytes[...]).write(into: &resultWriter) }
-  func appendCancelled() { JournalRecord.cancelled.write(into: &resultWriter) }
-
-  /// Appends how the batch ended, and lets go of what only a running one needs.
-  func end(_ manifest: BatchManifest, _ outcome: BatchOutcome, _ then: @escaping () -> Void) {
+  func ended() {
     hasEnded = true
-    flushResults()
-    let log = JournalLog(batch: id, kind: .ended)
-    engine.makeDurable(results) { [self] in
-      engine.create(log)
-      engine.append(EndedBatch.record(manifest, outcome), to: log)
-      engine.makeDurable(log, then)
-    }
-    (lanes, nodes, lastLane, lastNode) = ([:], [:], nil, nil)
     onIndexed(self)
   }
 
@@ -269,36 +146,4 @@ final class BatchJournal {
     forgetIndex()
     return true
   }
-
-  // MARK: Durability
-
-  func makeTasksDurable(_ then: @escaping () -> Void) {
-    flushTasks()
-    engine.makeDurable(tasks, then)
-  }
-
-  func makeResultsDurable(_ then: @escaping () -> Void) {
-    flushResults()
-    engine.makeDurable(results, then)
-  }
-
-  func flushTasks() { flush(&taskWriter, to: tasks, &taskEnd) }
-  func flushResults() { flush(&resultWriter, to: results, &resultEnd) }
-
-  private func end(of log: JournalLog, _ known: inout Int?) -> Int {
-    if let known { return known }
-    let end = engine.end(of: log)
-    known = end
-    return end
-  }
-
-  private func flush(_ writer: inout RecordWriter, to log: JournalLog, _ end: inout Int?) {
-    guard !writer.bytes.isEmpty else { return }
-    engine.append(writer.bytes, to: log)
-    end = nil
-    writer.bytes.removeAll(keepingCapacity: writer.bytes.count < 2 * JournalLimits.pieceBytes)
-  }
-
-  /// Bytes that wait for the disk.
-  var pendingBytes: Int { engine.pendingBytes(of: tasks) + engine.pendingBytes(of: results) }
 }

@@ -9,7 +9,9 @@ import Messages
 /// Guarded by: the loop's thread.
 final class Journal {
   let engine: any JournalEngine
+  let writer: JournalWriter
   private var batches: [UUIDv7: BatchJournal] = [:]
+  private var pools: [UUIDv7: PoolJournal] = [:]
   /// Ended batches that hold their index, and how many tasks they have together.
   private var indexed: [BatchJournal] = []
   private var indexedTasks = 0
@@ -21,7 +23,27 @@ final class Journal {
   /// The same of its tasks, and the first of those.
   var onLostTasks: (UUIDv7, _ count: Int, _ first: Int) -> Void = { _, _, _ in }
 
-  init(_ engine: any JournalEngine) { self.engine = engine }
+  init(_ engine: any JournalEngine) {
+    (self.engine, writer) = (engine, JournalWriter(engine))
+    writer.index = { [weak self] in self?.batches[$0] ?? self?.pools[$0] }
+    writer.onDropped = { [weak self] in self?.forget($0) }
+  }
+
+  func createPool(_ manifest: PoolManifest) -> PoolJournal {
+    defer { writer.feed(.createPool(manifest)) }
+    return hold(PoolJournal(manifest.id, engine))
+  }
+
+  /// Takes over a pool whose logs the engine has already.
+  func restorePool(_ id: UUIDv7, _ recovery: PoolRecovery) -> PoolJournal {
+    defer { writer.feed(.poolRestored(recovery)) }
+    return hold(PoolJournal(id, engine, places: recovery.places))
+  }
+
+  private func hold(_ pool: PoolJournal) -> PoolJournal {
+    pools[pool.id] = pool
+    return pool
+  }
 
   /// Begins a batch that is not there yet.
   func begin(_ batch: UUIDv7) -> BatchJournal { hold(BatchJournal(batch, engine)) }
@@ -38,6 +60,7 @@ final class Journal {
   }
 
   private func hold(_ journal: BatchJournal) -> BatchJournal {
+    journal.writer = writer
     journal.onIndexed = { [weak self] in self?.noteIndexed($0) }
     journal.onLostResults = { [weak self] in self?.onLostResults($0, $1) }
     journal.onLostTasks = { [weak self] in self?.onLostTasks($0, $1, $2) }
@@ -66,6 +89,7 @@ final class Journal {
   }
 
   private func forget(_ batch: UUIDv7) {
+    pools[batch] = nil
     guard batches.removeValue(forKey: batch) != nil else { return }
     if let place = indexed.firstIndex(where: { $0.id == batch }) {
       indexedTasks -= indexed.remove(at: place).taskCount
@@ -91,9 +115,10 @@ final class Journal {
 
   func readEnded(_ batch: UUIDv7, _ then: @escaping (KeptBatch?) -> Void) { engine.readEnded(batch, then) }
 
-  /// What all batches hold.
+  /// What all batches hold, including results that wait to be appended.
   var byteCount: Int {
-    engine.byteCount + shelved.bytes + (batches.count + shelved.batches) * CoordinatorLimits.batchBytes
+    engine.byteCount + writer.machine.queued.bytes + shelved.bytes + (batches.count + shelved.batches)
+      * CoordinatorLimits.batchBytes
   }
 }
 
@@ -151,13 +176,7 @@ struct JournalTask: Sendable {
   var sentBytes: ArraySlice<UInt8> { concernsCoordinator ? TaskSpec.forNodes(bytes) : bytes }
 }
 
-/// One result as its reader sees it.
-struct ResultLine: Sendable {
-  let seq: Int
-  let status: TaskState
-  /// NDJSON, line break included.
-  let bytes: ArraySlice<UInt8>
-
+extension ResultLine {
   /// In the place of one whose record is damaged.
   static func lost(_ seq: Int, of task: Int, in batch: UUIDv7) -> ResultLine {
     let end = TaskEnd(

@@ -28,10 +28,6 @@ enum JournalLimits {
   static let readBytes = 256 << 10
   /// So many bytes that are in memory are looked through on the loop, more of them beside it.
   static let lookedAtOnce = 8 << 10
-  /// Records go to the engine in pieces of so many bytes.
-  static let pieceBytes = 64 << 10
-  /// Different kinds of tasks of one batch whose numbers are remembered while it is submitted.
-  static let lanesRemembered = 100_000
   /// Tasks of ended batches whose results are found without reading their log first: four bytes each.
   static let indexedTasks = 4_000_000
 }

@@ -20,10 +20,8 @@ extension PoolBook {
     guard let manifest = recovery.manifest else { return }
     let damage = recovery.damage.isEmpty ? nil : recovery.damage.joined(separator: "; ")
     if let damage { log.error("pool_damaged", ["pool": manifest.name, "what": damage]) }
-    let kept = PoolJournal(manifest.id, journal.engine, recovery)
-    let pool = PoolRecord(manifest, kept, isClosed: recovery.isClosed, damage: damage, self)
+    let pool = PoolRecord(manifest, journal.restorePool(manifest.id, recovery), damage: damage, journal.writer)
     (pool.wasFed, pool.wasTaken) = (!recovery.resultsThrough.isEmpty, taken.contains(manifest.id))
-    if !recovery.unwritten.isEmpty { kept.append(recovery.unwritten) }
     keys[manifest.name] = AdditionKeys(recovery.additions)
     hold(pool, recovery.pool())
   }

@@ -37,6 +37,8 @@ final class PoolBook: @unchecked Sendable {
     (self.dispatcher, self.journal, self.log) = (dispatcher, journal, log)
     dispatcher.onFed = { [unowned self] in planRefill() }
     dispatcher.book.dropUsedUp = { [unowned self] in dropUsedUp(since: nil) }
+    journal.writer.onItemsAdded = { [weak self] in self?.added($1, to: $0, $2) }
+    journal.writer.onPoolClosed = { [weak self] in self?.feed(.poolClosed($0)) }
   }
 
   var loop: EventLoop { dispatcher.loop }
@@ -58,8 +60,7 @@ final class PoolBook: @unchecked Sendable {
     guard byName.count < CoordinatorLimits.pools else { throw .tooManyPools }
     let manifest = PoolManifest(
       id: UUIDv7(at: WallClock.now, using: &random), name: name, createdAt: WallClock.now, use: .undecided)
-    let pool = PoolRecord(manifest, PoolJournal(manifest.id, journal.engine), self)
-    pool.journal.append(manifest)
+    let pool = PoolRecord(manifest, journal.createPool(manifest), journal.writer)
     hold(pool, Pool())
     return pool
   }
@@ -76,7 +77,7 @@ final class PoolBook: @unchecked Sendable {
     byID[pool.id] = nil
     keys[pool.name] = nil
     feed(.poolRemoved(pool.id))
-    journal.engine.drop(pool.id, then)
+    journal.writer.feed(.removePool(pool.id, journal.writer.request { _ in then() }))
   }
 
   /// Items of all pools: those that are free, and those that tasks hold.
@@ -101,13 +102,12 @@ final class PoolBook: @unchecked Sendable {
   }
 
   /// Items of a call are durable.
-  func added(_ count: Int, to pool: PoolRecord, _ origin: ItemOrigin?) {
+  private func added(_ count: Int, to id: UUIDv7, _ origin: ItemOrigin?) {
+    guard let pool = byID[id] else { return }
     if case .call(let addition)? = origin { keys[pool.name, default: AdditionKeys([])].bind(addition) }
     if state(of: pool).use != pool.use { feed(.use(pool.id, pool.use)) }
     feed(.itemsAdded(pool.id, count))
   }
-
-  func closed(_ pool: PoolRecord) { feed(.poolClosed(pool.id)) }
 
   func use(ofKey key: String, _ name: String) -> AdditionKeys.Use? { keys[name]?[key] }
   func reserve(key: String, _ name: String) { keys[name, default: AdditionKeys([])].reserve(key) }
@@ -136,12 +136,6 @@ final class PoolBook: @unchecked Sendable {
 
   func release(_ pools: [PoolRecord]) {
     for pool in pools { pool.claims -= 1 }
-  }
-
-  /// Calls `then` once these pools are there for good.
-  func keep(_ pools: [PoolRecord], _ then: @escaping () -> Void) {
-    guard let first = pools.first else { return then() }
-    first.journal.makeItemsDurable { [self] in keep(Array(pools.dropFirst()), then) }
   }
 
   /// A batch begins, or goes on: of one with a template the tasks are made, and of one that feeds a pool the results
@@ -201,7 +195,7 @@ final class PoolBook: @unchecked Sendable {
   private func perform(_ effect: PoolMachine.Effect) {
     switch effect {
     case .make(let batch, let tasks): feeders[batch]?.add(tasks)
-    case .settled(let pool, let settlements): byID[pool]?.journal.append(settlements)
+    case .settled(let pool, let settlements): journal.writer.feed(.itemsSettled(pool, settlements))
     case .exhausted(let batch, _): feeders[batch]?.close()
     case .ignored: break
     }
@@ -251,13 +245,10 @@ final class PoolBook: @unchecked Sendable {
     }
   }
 
-  /// The disk is full, or well again: those who wait for it are told.
+  /// Feeders continue when the journal can be written again.
   func journalChanged() {
-    guard let trouble = journal.engine.trouble else {
-      for feeder in feeders.values where feeder.hasWork { queue(feeder) }
-      return
-    }
-    for pool in Array(byName.values) { pool.intake.giveUp(.noSpace(trouble)) }
+    guard journal.engine.trouble == nil else { return }
+    for feeder in feeders.values where feeder.hasWork { queue(feeder) }
   }
 
   /// Makes no more tasks: what is in the pools stays there.

@@ -87,7 +87,7 @@ final class PoolFeeder: @unchecked Sendable {
   }
 
   /// Nobody waits for them any more.
-  private func endRest() {
+  func endRest() {
     restTimer?.cancel()
     restTimer = nil
     let ends = resting.flatMap(\.ends)
@@ -95,16 +95,8 @@ final class PoolFeeder: @unchecked Sendable {
     if !ends.isEmpty { book.feed(.ended(batch.id, ends)) }
   }
 
-  /// Calls `then` once the pools know for good what became of the items.
-  func keepUses(_ then: @escaping () -> Void) {
-    endRest()
-    var left = sources.compactMap(\.self)
-    func next() {
-      guard let source = left.popLast() else { return then() }
-      source.journal.makeUsesDurable { next() }
-    }
-    next()
-  }
+  /// Tasks from this index on are durable, and hold these items.
+  func made(_ tasks: [[ItemUse]], first: Int) { book.feed(.made(batch.id, first: first, tasks)) }
 
   func end() { book.ended(self) }
 
@@ -196,15 +188,13 @@ final class PoolFeeder: @unchecked Sendable {
     let made = Array(part.prefix(making.tasks.count))
     takes.removeFirst(made.count)
     underWay = made.count
-    batch.intake?.add(
-      BatchIntake.Call(
-        making.tasks, making.table, hasIDs: making.hasIDs, taken: made, refusals: making.refusals,
-        willAdd: { [self] first in book.feed(.made(batch.id, first: first, made)) }
-      ) { [self] problem in
-        underWay = 0
-        if problem != nil { wasRefused(made) }
-        done(problem == nil)
-      })
+    var offer = TaskOffer(making.tasks, making.table)
+    (offer.hasIDs, offer.taken, offer.refusals) = (making.hasIDs, made, making.refusals)
+    batch.intake?.add(offer) { [self] problem in
+      underWay = 0
+      if problem != nil { wasRefused(made) }
+      done(problem == nil)
+    }
   }
 
   private func wasRefused(_ tasks: [[ItemUse]]) {

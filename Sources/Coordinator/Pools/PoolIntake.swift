@@ -1,104 +1,34 @@
 import Batch
 import Clockwork
-import Loop
 import Net
 
-/// What comes to a pool: calls with items, from any number of sources, and its closing.
-///
-/// Guarded by: the loop's thread.
-final class PoolIntake: @unchecked Sendable {
-  /// One call's items, or the closing.
-  ///
-  /// Guarded by: the loop's thread.
-  final class Call: JournalCall, @unchecked Sendable {
-    fileprivate var items: [ArraySlice<UInt8>]
-    fileprivate let use: Pool.Use
-    fileprivate let origin: ItemOrigin?
-    let isClosing: Bool
-    fileprivate let count: Int
-    /// Where the journal stood before it; nil until it is written.
-    fileprivate var mark: PoolJournal.Mark?
-    var answer: (Problem?) -> Void
+/// Passes items for a pool, and its closing, to the journal machine.
+struct PoolIntake {
+  let id: UUIDv7
+  let name: String
+  let writer: JournalWriter
 
-    /// - Parameters:
-    ///   - use: how the items are used, if nobody has said so before.
-    ///   - answer: told once it is durable, or why nothing of it was kept.
-    init(
-      _ items: [ArraySlice<UInt8>], _ use: Pool.Use, from origin: ItemOrigin?,
-      _ answer: @escaping (Problem?) -> Void
-    ) {
-      (self.items, self.use, self.origin, count) = (items, use, origin, items.count)
-      (isClosing, self.answer) = (false, answer)
-    }
-
-    fileprivate init(closing answer: @escaping (Problem?) -> Void) {
-      (items, use, origin, count, isClosing, self.answer) = ([], .undecided, nil, 0, true, answer)
-    }
-  }
-
-  private unowned let pool: PoolRecord
-  private unowned let book: PoolBook
-  private(set) var isClosed: Bool
-  private lazy var calls = CallQueue<Call>(
-    on: book.loop,
-    CallQueue.Steps(
-      begin: { [unowned self] in begin($0) },
-      write: { [unowned self] in write($0, from: $1) },
-      makeDurable: { [unowned self] in pool.journal.makeItemsDurable($0) },
-      settle: { [unowned self] in
-        if $0.isClosing { book.closed(pool) } else { book.added($0.count, to: pool, $0.origin) }
-      },
-      takeBack: { [unowned self] call, then in
-        if let mark = call.mark { pool.journal.cut(to: mark, then) } else { then() }
-      }))
-
-  init(_ pool: PoolRecord, _ book: PoolBook, isClosed: Bool) {
-    (self.pool, self.book, self.isClosed) = (pool, book, isClosed)
-  }
-
+  var isClosed: Bool { writer.machine.intakeState(of: id) != .open }
   /// Whether nothing is on its way.
-  var isIdle: Bool { calls.isEmpty }
+  var isIdle: Bool { writer.machine.isIdle(pool: id) }
 
-  func add(_ call: Call) {
-    guard !isClosed else { return call.answer(.closedPool(pool.name)) }
-    guard pool.journal.count + calls.waiting.reduce(call.count, { $0 + $1.count }) <= PoolLimits.items else {
-      return call.answer(.poolFull)
-    }
-    calls.append(call)
+  /// - Parameter answer: told once the items are durable, or why none of them was kept.
+  func add(_ offer: ItemOffer, _ answer: @escaping (Problem?) -> Void) {
+    writer.feed(.addItems(id, offer, request(answer)))
   }
 
   /// Closes it for good; `answer` is told once that is durable.
-  func close(_ answer: @escaping (Problem?) -> Void) {
-    guard !calls.join(closing: answer) else { return }
-    guard !isClosed else { return answer(nil) }
-    isClosed = true
-    calls.append(Call(closing: answer))
-  }
+  func close(_ answer: @escaping (Problem?) -> Void) { writer.feed(.close(id, request(answer))) }
 
-  private func begin(_ call: Call) {
-    call.mark = pool.journal.mark()
-    if pool.use == .undecided { pool.decide(call.use) }
-  }
-
-  private func write(_ call: Call, from start: Int) -> Int? {
-    var (end, bytes) = (start, 0)
-    while end < call.count, bytes < JournalLimits.commitBytes {
-      bytes += call.items[end].count + CoordinatorLimits.gatheredTaskBytes
-      pool.journal.append(item: call.items[end])
-      end += 1
+  private func request(_ answer: @escaping (Problem?) -> Void) -> JournalMachine.Request {
+    writer.request { [name, unowned writer] refusal in
+      switch refusal {
+      case nil: answer(nil)
+      case .closed?: answer(.closedPool(name))
+      case .full?: answer(.poolFull)
+      case .storeFailed?: answer(.noSpace(writer.lastTrouble))
+      }
     }
-    guard end == call.count else { return end }
-    if call.isClosing { pool.journal.appendClosed() } else { pool.journal.accept(call.origin) }
-    call.items = []
-    return nil
-  }
-
-  /// Takes back all that is not durable: there is no room for it.
-  func giveUp(_ problem: Problem) {
-    if calls.isClosing { isClosed = false }
-    calls.giveUp(problem)
-    // Who brings the first items says anew how they are used.
-    if pool.journal.count == 0 { pool.decide(.undecided) }
   }
 }
 

@@ -5,9 +5,10 @@ import Clockwork
 ///
 /// Guarded by: the loop's thread.
 final class PoolRecord {
-  private(set) var manifest: PoolManifest
+  /// Its `use` may have been decided since.
+  private let manifest: PoolManifest
   let journal: PoolJournal
-  private(set) var intake: PoolIntake!
+  let intake: PoolIntake
   /// Batches that are being submitted and will take from it.
   var claims = 0
   /// Those of them that will put their results into it.
@@ -23,21 +24,14 @@ final class PoolRecord {
   /// What of its logs was lost, for people; nil for nothing.
   let damage: String?
 
-  init(
-    _ manifest: PoolManifest, _ journal: PoolJournal, isClosed: Bool = false, damage: String? = nil, _ book: PoolBook
-  ) {
+  init(_ manifest: PoolManifest, _ journal: PoolJournal, damage: String? = nil, _ writer: JournalWriter) {
     (self.manifest, self.journal, self.damage) = (manifest, journal, damage)
-    intake = PoolIntake(self, book, isClosed: isClosed)
+    intake = PoolIntake(id: manifest.id, name: manifest.name, writer: writer)
   }
 
   var id: UUIDv7 { manifest.id }
   var name: String { manifest.name }
-  var use: Pool.Use { manifest.use }
+  var createdAt: Timestamp { manifest.createdAt }
+  var use: Pool.Use { intake.writer.machine.use(ofPool: id) ?? manifest.use }
   var isLent: Bool { if case .lent = use { true } else { false } }
-
-  /// Says how its items are used, before the first of them is written.
-  func decide(_ use: Pool.Use) {
-    manifest.use = use
-    if use != .undecided { journal.append(manifest) }
-  }
 }

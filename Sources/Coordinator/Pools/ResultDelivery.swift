@@ -4,44 +4,26 @@ import JSON
 import Loop
 import Net
 
-/// Puts the value of each of a batch's tasks that is ok into a pool, once, as the results become durable.
+/// Puts the value of each of a batch's tasks that is ok into a pool, when the journal machine asks for that.
 ///
 /// The record that makes items the pool's says up to which result they go: a coordinator that is started again goes on
 /// behind it.
 /// Guarded by: the loop's thread.
-final class ResultDelivery: BatchFollower, @unchecked Sendable {
+final class ResultDelivery: @unchecked Sendable {
   /// Until it ends, which lets go of this.
   private unowned let batch: BatchRecord
   private unowned let book: PoolBook
   let pool: PoolRecord
-  /// Results up to this `seq` are dealt with.
-  private var seq: Int
-  private var isBusy = false
-  /// The batch has all its results: told once they are in the pool for good.
-  private var onEnd: (() -> Void)?
 
-  init(of batch: BatchRecord, to pool: PoolRecord, after seq: Int, _ book: PoolBook) {
-    (self.batch, self.pool, self.seq, self.book) = (batch, pool, seq, book)
+  init(of batch: BatchRecord, to pool: PoolRecord, _ book: PoolBook) {
+    (self.batch, self.pool, self.book) = (batch, pool, book)
   }
 
-  func batchMoved(_ batch: BatchRecord) { goOn() }
-
-  /// Delivers what is left, closes the pool unless another batch still feeds it, and calls `then`.
-  func finish(_ then: @escaping () -> Void) {
-    onEnd = then
-    goOn()
-  }
-
-  func goOn() {
-    guard !isBusy else { return }
-    guard seq < batch.resultCount else {
-      if let onEnd { end(onEnd) }
-      return
-    }
-    isBusy = true
-    let last = batch.resultCount
+  /// Delivers the first of these results.
+  func deliver(after seq: Int, through last: Int) {
+    let retry = { [self] in retryLater { [self] in deliver(after: seq, through: last) } }
     batch.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.deliveredBytes) { [self] read in
-      guard case .success(let lines) = read else { return rest() }
+      guard case .success(let lines) = read else { return retry() }
       let end = lines.last?.seq ?? last
       // They were durable: what is gone is damaged. A coordinator that starts again runs those tasks anew.
       let lost = end - seq - lines.count
@@ -52,7 +34,7 @@ final class ResultDelivery: BatchFollower, @unchecked Sendable {
       let good = lines.filter { $0.status == .ok }
       // A single value may have 64 MiB.
       SideThread.compute(good.reduce(0) { $0 + $1.bytes.count }, on: book.loop, { Self.values(of: good) }) {
-        [self] in deliver($0, through: end)
+        [self] in offer($0, through: end, retry)
       }
     }
   }
@@ -61,7 +43,7 @@ final class ResultDelivery: BatchFollower, @unchecked Sendable {
     lines.compactMap { line in JSONValue(trusted: line.bytes.dropLast())["value"].map { Array($0.bytes)[...] } }
   }
 
-  private func deliver(_ values: [ArraySlice<UInt8>], through last: Int) {
+  private func offer(_ values: [ArraySlice<UInt8>], through last: Int, _ retry: @escaping () -> Void) {
     guard !values.isEmpty else { return delivered(through: last) }
     guard !pool.intake.isClosed else {
       // Nobody closes a pool that is fed, but for a coordinator that ended in between.
@@ -69,44 +51,32 @@ final class ResultDelivery: BatchFollower, @unchecked Sendable {
       return delivered(through: batch.resultCount)
     }
     pool.wasFed = true
-    pool.intake.add(
-      PoolIntake.Call(values, .once, from: .results(of: batch.id, through: last)) { [self] problem in
-        // Without room it is tried again when there is.
-        if problem == nil { delivered(through: last) } else { rest() }
-      })
-  }
-
-  /// Others get their turn in between.
-  private func delivered(through last: Int) {
-    seq = last
-    book.loop.execute { [self] in
-      isBusy = false
-      goOn()
+    pool.intake.add(ItemOffer(values, .once, from: .results(of: batch.id, through: last))) { [self] problem in
+      if problem == nil { delivered(through: last) } else { retry() }
     }
   }
 
-  private func rest() {
-    book.loop.schedule(after: CoordinatorLimits.feedRetry) { [self] in
-      isBusy = false
-      goOn()
-    }
+  private func delivered(through last: Int) { book.journal.writer.feed(.delivered(batch.id, through: last)) }
+
+  private func retryLater(_ step: @escaping () -> Void) {
+    book.loop.schedule(after: CoordinatorLimits.feedRetry) { step() }
   }
 
-  private func end(_ then: @escaping () -> Void) {
-    isBusy = true
+  /// All results are delivered. Closes the pool unless another batch still feeds it, and calls `then`.
+  func finish(_ then: @escaping () -> Void) {
     // A batch without a good result has fed it, too: the next one shall find it so, also with another coordinator.
     if !pool.wasFed {
-      pool.intake.add(PoolIntake.Call([], .once, from: .results(of: batch.id, through: seq)) { _ in })
+      pool.intake.add(ItemOffer([], .once, from: .results(of: batch.id, through: batch.resultCount))) { _ in }
       pool.wasFed = true
     }
     guard book.batches(feeding: pool).allSatisfy({ $0 == batch.id }), pool.feedersToCome == 0 else {
       pool.closesWhenUnfed = true
-      book.end(self, of: batch)
+      book.endDelivery(of: batch)
       return then()
     }
     pool.intake.close { [self] problem in
-      guard problem == nil else { return rest() }
-      book.end(self, of: batch)
+      guard problem == nil else { return retryLater { [self] in finish(then) } }
+      book.endDelivery(of: batch)
       then()
     }
   }
@@ -164,7 +134,7 @@ extension PoolBook {
     return false
   }
 
-  /// Begins to deliver, or goes on behind what an earlier coordinator has delivered.
+  /// Lets the journal machine deliver the batch's results, if it names a pool for them.
   func deliverResults(of batch: BatchRecord) {
     guard let target = batch.manifest.resultsTo else { return }
     guard let pool = self[target.name], pool.id == target.pool else {
@@ -173,17 +143,12 @@ extension PoolBook {
         ["batch": batch.id.text, "pool": target.name, "effect": "its results are kept with the batch alone"])
       return
     }
-    let seq = found?.resultsThrough(of: batch.id, in: pool.id) ?? 0
-    let delivery = ResultDelivery(of: batch, to: pool, after: seq, self)
+    let delivery = ResultDelivery(of: batch, to: pool, self)
     deliveries[batch.id] = delivery
     batch.delivery = delivery
-    batch.follow(delivery)
-    // What an earlier coordinator left is not to wait until something happens.
-    loop.execute { delivery.goOn() }
   }
 
-  fileprivate func end(_ delivery: ResultDelivery, of batch: BatchRecord) {
-    batch.unfollow(delivery)
+  fileprivate func endDelivery(of batch: BatchRecord) {
     batch.delivery = nil
     deliveries[batch.id] = nil
   }

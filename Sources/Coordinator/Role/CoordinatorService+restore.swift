@@ -84,7 +84,7 @@ extension CoordinatorService {
       dispatcher.book.add(record)
       dispatcher.book.bindKey(of: manifest)
       callbacks.watch(record)
-      if manifest.isOpen { record.intake = BatchIntake(record, dispatcher, recovery) }
+      if manifest.isOpen { record.intake = BatchIntake(record, dispatcher, additions: recovery.additions) }
       dispatcher.restore(record, recovery)
       pools.restore(record, recovery)
     }
