@@ -36,6 +36,14 @@ package struct TaskSpec: Sendable {
     try self.init(TaskFields(value), defaults: defaults)
   }
 
+  /// A task that is known by its traits alone, as simulated ones are.
+  package init(_ traits: TaskTraits, attempts: Int, isRepeatable: Bool, followsType: Bool) {
+    (self.traits, self.attempts, self.isRepeatable, self.followsType) = (traits, attempts, isRepeatable, followsType)
+    (type, limit, priority) = (traits.constraint.type, traits.limit, Int(traits.priority))
+    (id, key, hasEcho, forbidsHedging, concernsCoordinator) = (nil, nil, false, false, false)
+    bytes = JSONValue.object { $0.member("task", traits.constraint.type) }.bytes
+  }
+
   private init(_ fields: borrowing TaskFields, defaults: TaskFields?) throws(TaskSpecError) {
     guard let type = fields.task ?? defaults?.task else {
       throw TaskSpecError(

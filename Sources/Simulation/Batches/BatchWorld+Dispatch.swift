@@ -44,26 +44,16 @@ extension BatchWorld {
     case .ended(let ends): if let first = ends.first { store(ends, of: first.batch) }
     case .attemptFailed(let attempt, let shard):
       let note = AttemptNote(attempt, toldBy: fault == .hearsTwice ? nil : shard) { _ in wallClock }
-      let attempts = UInt16(clamping: attempt.attemptsCounted)
-      append(.attempt(index: attempt.index, attempts: attempts, detail: note.bytes[...]), of: attempt.batch)
+      record(.record(attempt.batch, JournalRecord(attempt, note), commits: false))
     case .stopped: preconditionFailure("no simulated task stops its batch")
-    case .nodeLost(let loss):
-      let record = JournalRecord.LossRecord(
-        node: loss.node, life: loss.life, at: wallClock.milliseconds, trialSize: UInt32(clamping: loss.trialSize),
-        indexes: loss.indexes)
-      append(.lost(record), of: loss.batch)
+    case .nodeLost(let loss): record(.record(loss.batch, JournalRecord(loss, at: wallClock), commits: true))
     case .paused(let pause):
       let left = coordinator.map { pause.until - $0.clock.shown(at: now) } ?? .zero
-      let until = wallClock.milliseconds + Int64(left.inMilliseconds)
-      let index = UInt32(pause.index)
-      let paced = pause.interval.map {
-        JournalRecord.paced(index: index, until: until, interval: UInt32($0.inMilliseconds))
-      }
-      append(paced ?? .paused(index: index, until: until), of: pause.batch)
+      let until = Timestamp(milliseconds: wallClock.milliseconds + Int64(left.inMilliseconds))
+      record(.record(pause.batch, JournalRecord(pause, until: until), commits: false))
       guard let key = pause.key else { return }
-      coordinator?.batches[pause.batch]?.pauses.add(
-        key, until: Timestamp(milliseconds: until), interval: pause.interval)
-      guard paced == nil else { return }
+      coordinator?.batches[pause.batch]?.pauses.add(key, until: until, interval: pause.interval)
+      guard pause.interval == nil else { return }
       let end = coordinator?.clock.worldTime(of: pause.until) ?? now
       checkers.retryAfters.asked(key, until: end, during: seats[present].life)
     case .batchEnded(let id, let progress): end(id, progress)
@@ -71,10 +61,9 @@ extension BatchWorld {
     case .tell(let story): tell(story)
     case .read(let shard): read(shard)
     case .intend(let shard, let wireID, let indexes):
-      append(.sent(shard: wireID, node: shard.node, indexes: indexes), of: shard.batch)
-      if fault == .sendsAtOnce { return feed(.intended(shard.id)) }
-      makeDurable(VirtualDisk.Log(batch: shard.batch, kind: .results), .intended(shard.id))
-    case .takeBack(let batch, let indexes): append(.returned(indexes: indexes), of: batch)
+      record(.intend(shard, wireID: wireID, indexes))
+      if fault == .sendsAtOnce { feed(.intended(shard.id)) }
+    case .takeBack(let batch, let indexes): record(.record(batch, .returned(indexes: indexes), commits: true))
     // The request is made of the shard's entries when it goes out.
     case .leaveOut: break
     case .post(let shard, let wireID, let time):
@@ -91,10 +80,6 @@ extension BatchWorld {
       if coordinator?.machine.knows(id) == false { excuse(id) }
     case .cancel, .acknowledge, .forget, .ask, .exceed, .nodeForgotten: tellNode(effect)
     }
-  }
-
-  private mutating func append(_ record: JournalRecord, of batch: UUIDv7) {
-    coordinator?.journal.append(record, to: VirtualDisk.Log(batch: batch, kind: .results))
   }
 
   private mutating func wake(at time: Instant) {
@@ -158,8 +143,9 @@ extension BatchWorld {
     case .cancel(let cancellation, let shard, let wireID, let wish):
       heap.plan(.cancels(number(shard.node), life: life, number: cancellation, wireID, wish), at: now + delay())
     case .acknowledge(let shard, let wireID):
-      makeDurable(
-        VirtualDisk.Log(batch: shard.batch, kind: .results), .acknowledged(wireID, node: number(shard.node)))
+      guard let request = coordinator?.request(of: .node(number(shard.node), shard: wireID)) else { return }
+      // After this turn, whose results the machine has yet to report.
+      record(.barrier(shard.batch, request), after: .zero)
     case .forget(let wireID, let name): tellToForget(wireID, number(name))
     default: break
     }

@@ -5,7 +5,7 @@ import Clockwork
 extension BatchWorld {
   mutating func stopCoordinator(losesPower: Bool) {
     guard let old = coordinator else { return }
-    seats[present].disk.breakOff(old.journal.group, using: &generator)
+    seats[present].disk.breakOff(old.store.group, using: &generator)
     if losesPower { seats[present].disk.losePower(using: &generator) }
     coordinator = nil
     endOwnMembership()
@@ -45,7 +45,7 @@ extension BatchWorld {
     for (key, left, interval) in batch.pauses.pacesLeft(at: wallClock) {
       feed(.keyPaced(key, left: left, interval: interval))
     }
-    let log = disk.bytes(of: VirtualDisk.Log(batch: batch.manifest.id, kind: .results)) ?? []
+    let log = disk.bytes(of: LogID(batch.manifest.id, .results)) ?? []
     for case .paused(let index, let until) in JournalRecord.all(in: log) {
       guard let key = batches[batch.number].tasks[Int(index)].traits.key else { continue }
       let end = coordinator.clock.shown(at: now) + .milliseconds(until - wallClock.milliseconds)
@@ -66,7 +66,7 @@ extension BatchWorld {
   ///
   /// - Returns: what its logs say; nil for one that has ended, or was never accepted.
   private mutating func restore(_ id: UUIDv7) -> BatchRecovery? {
-    func log(_ kind: VirtualDisk.Kind) -> VirtualDisk.Log { VirtualDisk.Log(batch: id, kind: kind) }
+    func log(_ kind: LogID.Kind) -> LogID { LogID(id, kind) }
     if restoreEnded(id) { return nil }
     var recovery = BatchRecovery(noteLimit: 100)
     guard let tasks = disk.bytes(of: log(.tasks)) else {
@@ -85,16 +85,13 @@ extension BatchWorld {
       trace.line(now, "batch \(number(of: manifest)): \(recovery.damage.joined(separator: "; "))")
     }
     var batch = VirtualCoordinator.Batch(
-      manifest: manifest, number: number(of: manifest), total: recovery.table.count, isClosed: !recovery.isOpen,
-      lanes: recovery.lanesWritten, seqs: recovery.seqs)
-    batch.resultCount = recovery.resultCount
+      manifest: manifest, number: number(of: manifest), total: recovery.table.count, isClosed: !recovery.isOpen)
     batch.published = recovery.resultCount
     (batch.retriedBefore, batch.pauses) = (recovery.retried, recovery.keyPauses)
-    for (number, name) in recovery.nodeNames { batch.nodeNumbers[name] = number }
     for result in JournalRecord.results(in: results) { batch.lines[Int(result.seq)] = Array(result.line) }
     batch.ended = BatchProgress()
     batch.ended?.counts = recovery.table.counts
-    adopt(batch)
+    coordinator?.adopt(batch)
     checkers.losses.inherited(batch.number)
     // What was not promised is made anew.
     let made = batches[batch.number].tasks.count
@@ -102,7 +99,7 @@ extension BatchWorld {
     checkers.pauses.set(batch.number, recovery.isPaused)
     batches[batch.number].pausePromised = recovery.isPaused
     if batches[batch.number].pauseWanted != recovery.isPaused { heap.plan(.pause(batch.number), at: now) }
-    feed(.restored(restored(id, manifest, recovery)))
+    record(.batchRestored(restored(id, manifest, recovery)))
     return recovery
   }
 
@@ -142,14 +139,14 @@ extension BatchWorld {
 
   /// Cuts a torn tail off and makes the rest durable: what is read may be no more than the memory of a process that was
   /// killed, and readers are about to be shown it.
-  mutating func take(_ log: VirtualDisk.Log, _ end: Int) {
+  mutating func take(_ log: LogID, _ end: Int) {
     disk.cut(log, at: end)
     if fault != .trustsTheCache { disk.sync(log) }
-    coordinator?.journal.adopt(log, bytes: end)
+    coordinator?.store.open(log, bytes: end)
   }
 
   private mutating func restoreEnded(_ id: UUIDv7) -> Bool {
-    let log = VirtualDisk.Log(batch: id, kind: .ended)
+    let log = LogID(id, .ended)
     var found: (BatchManifest, BatchOutcome)?
     var scanner = RecordScanner()
     func take(_ offset: Int, _ payload: ArraySlice<UInt8>) -> Bool {
@@ -157,28 +154,19 @@ extension BatchWorld {
       return found == nil
     }
     if scanner.take(disk.bytes(of: log) ?? [], take) { _ = scanner.finish(take) }
-    guard let (manifest, outcome) = found, disk.bytes(of: VirtualDisk.Log(batch: id, kind: .tasks)) != nil else {
+    guard let (manifest, outcome) = found, disk.bytes(of: LogID(id, .tasks)) != nil else {
       return false
     }
     if fault != .trustsTheCache { disk.sync(log) }
     let total = outcome.progress.counts.total
     var batch = VirtualCoordinator.Batch(
-      manifest: manifest, number: number(of: manifest), total: total, isClosed: true, lanes: 0,
-      seqs: Array(repeating: 0, count: total))
-    batch.resultCount = outcome.resultCount
+      manifest: manifest, number: number(of: manifest), total: total, isClosed: true)
     batch.published = outcome.resultCount
-    let results = disk.bytes(of: VirtualDisk.Log(batch: id, kind: .results)) ?? []
+    let results = disk.bytes(of: LogID(id, .results)) ?? []
     for result in JournalRecord.results(in: results) { batch.lines[Int(result.seq)] = Array(result.line) }
     (batch.outcome, batch.pauses) = (outcome.progress, outcome.pauses)
-    adopt(batch)
+    coordinator?.adopt(batch)
     return true
-  }
-
-  private mutating func adopt(_ batch: VirtualCoordinator.Batch) {
-    let id = batch.manifest.id
-    coordinator?.batches[id] = batch
-    coordinator?.order.append(id)
-    if let key = batch.manifest.idempotencyKey { coordinator?.keys[key] = id }
   }
 
   func number(of manifest: BatchManifest) -> Int { manifest.idempotencyKey.flatMap { Int($0.dropFirst()) } ?? 0 }

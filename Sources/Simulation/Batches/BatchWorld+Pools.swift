@@ -40,51 +40,22 @@ extension BatchWorld {
   mutating func bring(to number: Int) {
     guard !pools[number].isDone else { return }
     heap.plan(.bring(number), at: now + generator.jitter(upTo: Self.patience))
-    guard coordinator != nil, coordinator?.journal.isInTrouble == false else { return }
-    let pool = open(number)
-    guard !pool.isBusy else { return }
-    let log = VirtualDisk.Log(batch: pool.id, kind: .items)
-    coordinator?.pools[number]?.isBusy = true
-    guard pool.count < pools[number].total else {
-      if !pool.isClosed { coordinator?.journal.append(.poolClosed, to: log) }
-      return makeDurable(log, .poolClosed(number))
-    }
-    let end = Int.random(in: pool.count + 1...pools[number].total, using: &generator)
-    for item in pool.count..<end {
-      coordinator?.journal.append(.item(number: UInt32(item), bytes: Array("\(item)".utf8)[...]), to: log)
-    }
-    coordinator?.journal.append(.itemsAccepted(total: end, origin: []), to: log)
-    makeDurable(log, .brought(number, through: end))
+    guard let coordinator, !coordinator.store.isInTrouble else { return }
+    let id = open(number)
+    let (first, total) = (coordinator.journal.offered(to: id), pools[number].total)
+    guard first < total else { return record(.close(id, coordinator.request(of: .poolCloser(number)))) }
+    let items = (first..<Int.random(in: first + 1...total, using: &generator)).map { Array("\($0)".utf8)[...] }
+    record(.addItems(id, ItemOffer(items, pools[number].use, from: nil), coordinator.request(of: .source)))
   }
 
-  private mutating func open(_ number: Int) -> VirtualPool.Kept {
-    if let pool = coordinator?.pools[number] { return pool }
-    let pool = VirtualPool.Kept(id: UUIDv7(at: wallClock, using: &generator))
-    let manifest = PoolManifest(id: pool.id, name: pools[number].name, createdAt: wallClock, use: pools[number].use)
-    for kind in [VirtualDisk.Kind.items, .uses] {
-      coordinator?.journal.create(VirtualDisk.Log(batch: pool.id, kind: kind))
-    }
-    coordinator?.journal.append(.pool(manifest.bytes[...]), to: VirtualDisk.Log(batch: pool.id, kind: .items))
-    coordinator?.pools[number] = pool
-    feedPools(.poolAdded(pool.id, Pool(pools[number].use)))
-    return pool
-  }
-
-  mutating func brought(_ number: Int, through end: Int) {
-    guard var pool = coordinator?.pools[number] else { return }
-    let new = end - pool.count
-    (pool.isBusy, pool.isKept, pool.count) = (false, true, end)
-    coordinator?.pools[number] = pool
-    feedPools(.itemsAdded(pool.id, new))
-  }
-
-  mutating func poolClosed(_ number: Int) {
-    guard var pool = coordinator?.pools[number] else { return }
-    (pool.isBusy, pool.isKept, pool.isClosed) = (false, true, true)
-    coordinator?.pools[number] = pool
-    feedPools(.poolClosed(pool.id))
-    pools[number].isDone = true
-    watchTheEnd()
+  /// The pool's id; it is created if the coordinator does not have it.
+  mutating func open(_ number: Int) -> UUIDv7 {
+    if let id = coordinator?.pools[number] { return id }
+    let id = UUIDv7(at: wallClock, using: &generator)
+    coordinator?.pools[number] = id
+    record(.createPool(PoolManifest(id: id, name: pools[number].name, createdAt: wallClock, use: pools[number].use)))
+    feedPools(.poolAdded(id, Pool(pools[number].use)))
+    return id
   }
 
   // MARK: The machine
@@ -108,8 +79,7 @@ extension BatchWorld {
     case .make(let id, let tasks):
       coordinator?.batches[id]?.takes += tasks
       makeTasks(of: id)
-    case .settled(let pool, let settlements):
-      coordinator?.journal.append(.itemsSettled(settlements), to: VirtualDisk.Log(batch: pool, kind: .uses))
+    case .settled(let pool, let settlements): record(.itemsSettled(pool, settlements))
     case .exhausted(let id, _):
       coordinator?.batches[id]?.isExhausted = true
       makeTasks(of: id)
@@ -119,13 +89,12 @@ extension BatchWorld {
 
   /// What the scheduler took leaves room for more.
   mutating func refill() {
-    guard let order = coordinator?.order, coordinator?.journal.isInTrouble == false else { return }
+    guard let order = coordinator?.order, coordinator?.store.isInTrouble == false else { return }
     for id in order {
       guard let coordinator, let batch = coordinator.batches[id], batch.manifest.joining != nil, batch.outcome == nil
       else { continue }
       if coordinator.joiner.isTaking(id), let waiting = coordinator.machine.scheduler.waitingTasks(of: id) {
-        let underWay = coordinator.additions[id]?.count ?? 0
-        feedPools(.room(id, max(0, Self.tasksWaiting - waiting - batch.takes.count - underWay)))
+        feedPools(.room(id, max(0, Self.tasksWaiting - waiting - batch.takes.count - batch.underWay)))
       }
       makeTasks(of: id)
     }
@@ -135,41 +104,45 @@ extension BatchWorld {
 
   /// Makes some tasks of what was taken for them; closes the batch when nothing more can come.
   mutating func makeTasks(of id: UUIDv7) {
-    guard let coordinator, !coordinator.journal.isInTrouble, coordinator.additions[id] == nil,
-      let batch = coordinator.batches[id], !batch.isClosed, !batch.isStopped
+    guard let coordinator, !coordinator.store.isInTrouble, coordinator.journal.intakeState(of: id) == .open,
+      let batch = coordinator.batches[id], batch.underWay == 0
     else { return }
-    let (log, number) = (VirtualDisk.Log(batch: id, kind: .tasks), batch.number)
     guard !batch.takes.isEmpty else {
-      guard batch.isExhausted else { return }
-      self.coordinator?.batches[id]?.isStopped = true
-      self.coordinator?.journal.append(.closed, to: log)
-      return makeDurable(log, .closed(id))
+      if batch.isExhausted { record(.close(id, coordinator.request(of: .closer(id)))) }
+      return
     }
     let count = Int.random(in: 1...batch.takes.count, using: &generator)
-    self.coordinator?.batches[id]?.takes.removeFirst(count)
-    batches[number].tasks += (0..<count).map { _ in Workload.joinedTask(using: &generator) }
-    var manifest = batch.manifest
-    manifest.addedAt = wallClock
-    let part = batch.total..<batch.total + count
-    let addition = write(part, of: number, manifest, lanes: batch.lanes, taken: Array(batch.takes[..<count]))
-    self.coordinator?.additions[id] = addition
-    makeDurable(log, .added(id))
+    coordinator.batches[id]?.takes.removeFirst(count)
+    coordinator.batches[id]?.underWay = count
+    batches[batch.number].tasks += (0..<count).map { _ in Workload.joinedTask(using: &generator) }
+    offer(batch.total..<batch.total + count, to: id, taken: Array(batch.takes[..<count]))
+  }
+
+  /// Tasks that were refused are made again, of the same items.
+  mutating func made(_ taken: [[ItemUse]], for id: UUIDv7, isKept: Bool) {
+    guard let coordinator, let number = coordinator.batches[id]?.number else { return }
+    coordinator.batches[id]?.underWay = 0
+    if !isKept {
+      batches[number].tasks.removeLast(taken.count)
+      coordinator.batches[id]?.takes.insert(contentsOf: taken, at: 0)
+      if coordinator.journal.intakeState(of: id) != .open { stopTaking(for: id) }
+    }
+    makeTasks(of: id)
   }
 
   /// Before the scheduler gets them.
-  mutating func noteTaken(_ addition: VirtualCoordinator.Draft, by id: UUIDv7) {
-    guard !addition.taken.isEmpty, let first = coordinator?.batches[id]?.total else { return }
-    let sources = batches[addition.number].sources.map { pools[$0] }
-    for (place, uses) in addition.taken.enumerated() {
-      checkers.pools.made(BatchTask(batch: addition.number, index: first + place), of: uses, from: sources)
+  mutating func noteTaken(_ tasks: JournalMachine.PublishedTasks, by id: UUIDv7) {
+    guard !tasks.taken.isEmpty, let number = coordinator?.batches[id]?.number else { return }
+    let sources = batches[number].sources.map { pools[$0] }
+    for (index, uses) in zip(tasks.indexes, tasks.taken) {
+      checkers.pools.made(BatchTask(batch: number, index: index), of: uses, from: sources)
     }
-    feedPools(.made(id, first: first, addition.taken))
+    feedPools(.made(id, first: tasks.indexes.lowerBound, tasks.taken))
   }
 
   /// Nothing more is made for the batch: what is no task yet goes back.
   mutating func stopTaking(for id: UUIDv7) {
     guard let batch = coordinator?.batches[id], batch.manifest.joining != nil else { return }
-    coordinator?.batches[id]?.isStopped = true
     coordinator?.batches[id]?.takes = []
     feedPools(.stopped(id))
     if !batch.takes.isEmpty { feedPools(.unmade(id, batch.takes)) }
@@ -194,19 +167,15 @@ extension BatchWorld {
       guard let manifest = recovery.manifest, let number = pools.firstIndex(where: { $0.name == manifest.name }) else {
         continue
       }
-      coordinator?.pools[number] = VirtualPool.Kept(
-        id: manifest.id, count: recovery.count, isClosed: recovery.isClosed, isKept: true)
-      if !recovery.unwritten.isEmpty {
-        coordinator?.journal.append(
-          .itemsSettled(recovery.unwritten), to: VirtualDisk.Log(batch: manifest.id, kind: .uses))
-      }
+      coordinator?.pools[number] = manifest.id
+      record(.poolRestored(recovery))
       feedPools(.poolAdded(manifest.id, recovery.pool()))
     }
     for (id, recovery) in joined { restoreTaking(for: id, recovery, restored) }
   }
 
   private mutating func recoverPool(_ id: UUIDv7) -> PoolRecovery? {
-    let (items, uses) = (VirtualDisk.Log(batch: id, kind: .items), VirtualDisk.Log(batch: id, kind: .uses))
+    let (items, uses) = (LogID(id, .items), LogID(id, .uses))
     var recovery = PoolRecovery()
     _ = scan(disk.bytes(of: items) ?? [], { recovery.takeItem($1, at: $0) }, { recovery.endItems($0) })
     guard recovery.manifest != nil else {

@@ -43,7 +43,8 @@ extension BatchWorld {
       batches[batch].seat
     case .lease(let event): seat(ofLife: event.life)
     case .bring(let pool): pools[pool].seat
-    case .cancelAnswered(_, let life), .wake(let life, _), .committed(let life), .retryDisk(let life),
+    case .cancelAnswered(_, let life), .wake(let life, _), .journal(let life, _), .committed(let life),
+      .retryDisk(let life),
       .told(let life, _), .asked(_, let life, _), .cancels(_, let life, _, _, _), .poll(_, let life),
       .report(_, let life, _, _):
       seat(ofLife: life)

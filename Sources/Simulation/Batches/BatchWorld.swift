@@ -20,6 +20,7 @@ struct BatchWorld {
     case wake(life: Int, at: Instant)
     case committed(life: Int)
     case retryDisk(life: Int)
+    case journal(life: Int, JournalMachine.Input)
     /// Something short that it asked for has an answer.
     case told(life: Int, DispatchMachine.Input)
     // Requests for shards.
@@ -163,7 +164,7 @@ struct BatchWorld {
     case .lease(let event): happen(event)
     case .reachesHost(let run): reachHost(run)
     case .leavesHost(let run): leaveHost(run)
-    case .wake, .committed, .retryDisk, .told: happenAtCoordinator(event)
+    case .wake, .committed, .retryDisk, .journal, .told: happenAtCoordinator(event)
     case .arrives, .heard, .fails, .garbles, .silence: happenOnTheWay(event)
     case .asked, .cancels, .forgets, .letsGo, .handsBack, .loop, .poll, .report, .wakesUp, .leave, .comesBack:
       happenAtNode(event)
@@ -178,6 +179,7 @@ struct BatchWorld {
       feed(.wake)
     case .committed(let life): if isLife(life) { committed() }
     case .retryDisk(let life): if isLife(life) { retryDisk() }
+    case .journal(let life, let input): if isLife(life) { record(input) }
     case .told(let life, let input): if isLife(life) { feed(input) }
     default: preconditionFailure("\(event) is not for the coordinator")
     }
@@ -257,11 +259,11 @@ struct BatchWorld {
   private mutating func checkTheEnd(of seat: Seat) {
     guard let coordinator = seat.coordinator else { return }
     for pool in pools where seatOfLife[coordinator.life - 1] == pool.seat {
-      checkers.pools.check(pool, coordinator.pools[pool.number].flatMap { coordinator.joiner[$0.id] }, at: now)
+      checkers.pools.check(pool, coordinator.pools[pool.number].flatMap { coordinator.joiner[$0] }, at: now)
     }
     for id in coordinator.order {
       guard let batch = coordinator.batches[id], let outcome = batch.outcome else { continue }
-      let log = seat.disk.bytes(of: VirtualDisk.Log(batch: id, kind: .results)) ?? []
+      let log = seat.disk.bytes(of: LogID(id, .results)) ?? []
       checkers.results.check(batch.number, total: batch.total, log: log, outcome: outcome)
       figures.hedged += outcome.hedged
       figures.unknown += outcome.counts.unknown

@@ -1,26 +1,18 @@
 import Batch
 import Clockwork
 
-/// A coordinator's process: the production dispatch machine and the journal's memory, and around them what
-/// `ResultKeeper` and `BatchBook` do.
+/// A coordinator's process: the production machines, and what its API shows.
 ///
 /// A class, for the world looks at it after each event, and would copy all of it for that.
 final class VirtualCoordinator {
-  /// As `BatchRecord` and `BatchJournal` keep it.
+  /// As clients see it.
   struct Batch {
     let manifest: BatchManifest
     /// Of the submitter's batches.
     let number: Int
     var total: Int
-    /// An open one takes no more.
+    /// An open one takes no more, and that is durable.
     var isClosed: Bool
-    /// The greatest number of a lane in its log.
-    var lanes: UInt32
-    /// By index: the `seq` of its result, 0 for none.
-    var seqs: [UInt32]
-    var resultCount = 0
-    var nodeNumbers: [String: UInt16] = [:]
-    var nodeCounts: [String: Int] = [:]
     /// Result lines by `seq`.
     var lines: [Int: [UInt8]] = [:]
     /// Results that readers may see.
@@ -35,14 +27,16 @@ final class VirtualCoordinator {
     var takes: [[ItemUse]] = []
     /// Its pools give nothing more.
     var isExhausted = false
-    /// Nothing more is made for it.
-    var isStopped = false
+    /// Tasks that were made of items and are not durable yet.
+    var underWay = 0
 
-    mutating func grow(by count: Int, lanes: UInt32) {
+    mutating func grow(by count: Int) {
       total += count
-      seqs += Array(repeating: 0, count: count)
       ended?.counts.grow(by: count)
-      self.lanes = lanes
+    }
+
+    mutating func add(_ line: ResultLine) {
+      (lines[line.seq], published) = (Array(line.bytes), max(published, line.seq))
     }
   }
 
@@ -52,15 +46,19 @@ final class VirtualCoordinator {
     var silences = 0
   }
 
-  /// Tasks that are not durable yet: those of a submission, or more for an open batch.
-  struct Draft {
-    let number: Int
-    let manifest: BatchManifest
-    let count: Int
-    let table: TaskTable
-    let lanes: UInt32
-    /// What each task took from pools.
-    let taken: [[ItemUse]]
+  /// Who waits for an acknowledgement of the journal machine.
+  enum Client {
+    case submitter(Int, UUIDv7)
+    case closer(UUIDv7)
+    case canceller(Int)
+    case pauser(Int, Bool)
+    /// Has offered tasks that it made of these items.
+    case feeder(UUIDv7, [[ItemUse]])
+    case poolCloser(Int)
+    /// May forget the shard then.
+    case node(Int, shard: UUIDv7)
+    /// Continues from what the coordinator has, whatever the response.
+    case source
   }
 
   let life: Int
@@ -68,18 +66,23 @@ final class VirtualCoordinator {
   var clock: VirtualClock
   var machine: DispatchMachine
   var broker: VirtualBroker
-  var journal = VirtualJournal()
+  var journal: JournalMachine
+  /// Empty unless they are being performed.
+  var journalEffects: [JournalMachine.Effect] = []
+  var clients: [JournalMachine.Request: Client] = [:]
+  private var lastRequest = 0
+  var store = VirtualStore()
   var batches: [UUIDv7: Batch] = [:]
   /// Ascending.
   var order: [UUIDv7] = []
   var keys: [String: UUIDv7] = [:]
-  var drafts: [UUIDv7: Draft] = [:]
-  var additions: [UUIDv7: Draft] = [:]
+  /// The numbers of the submissions that are under way.
+  var drafts: Set<Int> = []
   var latestID: UUIDv7?
   var joiner = PoolMachine()
   var poolInputs: [PoolMachine.Input] = []
   /// By the number that their submitters have for them.
-  var pools: [Int: VirtualPool.Kept] = [:]
+  var pools: [Int: UUIDv7] = [:]
 
   var inputs: [DispatchMachine.Input] = []
   var isFeeding = false
@@ -100,6 +103,22 @@ final class VirtualCoordinator {
     (self.life, beganAt, self.clock) = (life, now, clock)
     machine = DispatchMachine(seed: seed)
     broker = VirtualBroker(life: life)
+    // Small enough for simulated batches to reach them.
+    var limits = JournalMachine.Limits()
+    (limits.tasksPerTurn, limits.itemBytesPerTurn, limits.coalescedResults, limits.groupResults) = (16, 4_000, 16, 32)
+    journal = JournalMachine(limits: limits)
+  }
+
+  func request(of client: Client) -> JournalMachine.Request {
+    lastRequest += 1
+    clients[JournalMachine.Request(lastRequest)] = client
+    return JournalMachine.Request(lastRequest)
+  }
+
+  func adopt(_ batch: Batch) {
+    batches[batch.manifest.id] = batch
+    order.append(batch.manifest.id)
+    if let key = batch.manifest.idempotencyKey { keys[key] = batch.manifest.id }
   }
 
   /// As the API shows it.

@@ -4,22 +4,8 @@ import Clockwork
 /// The disk under a coordinator. What was synced survives everything; what was only written survives the process, but a
 /// loss of power leaves of it nothing, a torn part, or bytes that were never written.
 struct VirtualDisk {
-  enum Kind: Int, CaseIterable { case tasks, results, ended, items, uses }
-
-  struct Log: Hashable, Comparable {
-    /// Or the pool.
-    let batch: UUIDv7
-    let kind: Kind
-
-    var isOfPool: Bool { kind == .items || kind == .uses }
-
-    static func < (left: Log, right: Log) -> Bool {
-      (left.batch, left.kind.rawValue) < (right.batch, right.kind.rawValue)
-    }
-  }
-
   struct Write {
-    let log: Log
+    let log: LogID
     let offset: Int
     let bytes: [UInt8]
   }
@@ -29,16 +15,16 @@ struct VirtualDisk {
     var synced = 0
   }
 
-  private var files: [Log: File] = [:]
+  private var files: [LogID: File] = [:]
   var isFull = false
   /// By which nodes know whose shards they have, whatever the coordinator is called.
   var identity: Int?
 
   /// Ascending: the oldest first.
-  var batches: [UUIDv7] { Set(files.keys.filter { !$0.isOfPool }.map(\.batch)).sorted() }
-  var pools: [UUIDv7] { Set(files.keys.filter(\.isOfPool).map(\.batch)).sorted() }
+  var batches: [UUIDv7] { Set(files.keys.filter { !$0.isOfPool }.map(\.owner)).sorted() }
+  var pools: [UUIDv7] { Set(files.keys.filter(\.isOfPool).map(\.owner)).sorted() }
 
-  func bytes(of log: Log) -> [UInt8]? { files[log]?.bytes }
+  func bytes(of log: LogID) -> [UInt8]? { files[log]?.bytes }
 
   mutating func write(_ write: Write) {
     var file = files[write.log] ?? File()
@@ -48,12 +34,12 @@ struct VirtualDisk {
     files[write.log] = file
   }
 
-  mutating func sync(_ log: Log) {
+  mutating func sync(_ log: LogID) {
     let end = files[log]?.bytes.count ?? 0
     files[log]?.synced = end
   }
 
-  mutating func cut(_ log: Log, at offset: Int) {
+  mutating func cut(_ log: LogID, at offset: Int) {
     guard var file = files[log], offset < file.bytes.count else { return }
     file.bytes.removeSubrange(offset...)
     file.synced = min(file.synced, offset)
@@ -61,7 +47,7 @@ struct VirtualDisk {
   }
 
   mutating func remove(_ batch: UUIDv7) {
-    for kind in Kind.allCases { files[Log(batch: batch, kind: kind)] = nil }
+    for kind in LogID.Kind.allCases { files[LogID(batch, kind)] = nil }
   }
 
   /// The process ends in the middle of a group: of each write some part has reached the file.
@@ -103,4 +89,8 @@ struct VirtualDisk {
     default: break
     }
   }
+}
+
+extension LogID {
+  fileprivate var isOfPool: Bool { kind == .items || kind == .uses }
 }

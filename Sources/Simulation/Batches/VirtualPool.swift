@@ -1,5 +1,4 @@
 import Batch
-import Clockwork
 
 /// A pool that somebody fills, in several calls, and then closes.
 struct VirtualPool {
@@ -12,16 +11,4 @@ struct VirtualPool {
   var isDone = false
 
   var name: String { "p\(number)" }
-
-  /// What a coordinator's process knows of it.
-  struct Kept {
-    let id: UUIDv7
-    /// Durable items.
-    var count = 0
-    var isClosed = false
-    /// It is there for good: a batch may name it.
-    var isKept = false
-    /// A call is on its way to the disk.
-    var isBusy = false
-  }
 }

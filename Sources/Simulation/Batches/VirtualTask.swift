@@ -53,6 +53,10 @@ struct VirtualTask {
       host: route.first.map { HostAddress(key: TaskKey(Self.name(ofHost: $0).utf8), port: 80) },
       delay: delay, deadline: deadline)
   }
+
+  func spec(_ traits: TaskTraits) -> TaskSpec {
+    TaskSpec(traits, attempts: attempts, isRepeatable: isRepeatable && !followsType, followsType: followsType)
+  }
 }
 
 /// A batch that a submitter has in mind, and what it knows of its fate.

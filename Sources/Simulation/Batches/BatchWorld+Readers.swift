@@ -1,0 +1,86 @@
+import Batch
+import Clockwork
+import Messages
+
+/// Results on their way to the journal machine, and what it publishes.
+extension BatchWorld {
+  mutating func store(_ ends: [TaskEnd], of id: UUIDv7) {
+    guard let number = coordinator?.batches[id]?.number, let life = coordinator?.life else { return }
+    for end in ends {
+      checkers.attempts.ended(end, of: number, at: now)
+      checkers.losses.ended(end, of: number, at: now)
+      checkers.takeovers.ended(end, of: number, during: life, runs: runs(end, of: number), at: now)
+      if end.status == .unknown, case .failure(.deadline, _) = end.detail { figures.overdue += 1 }
+    }
+    record(.results(id, ResultGroup(fault == .storesTwice ? ends + ends.filter { $0.index % 10 == 9 } : ends)))
+  }
+
+  /// Whether the node of its last attempt can be reached and has run the task since before this coordinator began.
+  private func runs(_ end: TaskEnd, of batch: Int) -> Bool {
+    guard end.status == .unknown, let began = coordinator?.beganAt,
+      let node = workers.first(where: { $0.name == end.node }), node.isReachable
+    else { return false }
+    return node.runs.values.contains { $0.batch == batch && $0.index == end.index && $0.arrivedAt < began }
+  }
+
+  mutating func publish(_ publication: JournalMachine.Publication, of id: UUIDv7) {
+    switch publication {
+    case .batch(let manifest, let total):
+      coordinator?.adopt(
+        VirtualCoordinator.Batch(
+          manifest: manifest, number: number(of: manifest), total: total, isClosed: !manifest.isOpen))
+      trace.line(now, "batch \(number(of: manifest)) is accepted with \(total) tasks")
+    case .tasks(let tasks):
+      noteTaken(tasks, by: id)
+      coordinator?.batches[id]?.grow(by: tasks.indexes.count)
+    case .results(let results):
+      show(results.lines, of: id)
+      if !results.itemsEnds.isEmpty { feedPools(.ended(id, results.itemsEnds)) }
+    case .end(let outcome): finished(id, outcome.progress)
+    case .items(let count, _): feedPools(.itemsAdded(id, count))
+    case .poolClosed: feedPools(.poolClosed(id))
+    }
+  }
+
+  mutating func show(_ lines: [ResultLine], of id: UUIDv7) {
+    for line in lines { coordinator?.batches[id]?.add(line) }
+    if let batch = coordinator?.batches[id] { read(batch) }
+  }
+
+  /// Readers follow at once.
+  mutating func read(_ batch: VirtualCoordinator.Batch) {
+    let lines = checkers.readers.read(batch, at: now)
+    figures.results += lines.count
+    for line in lines { trace.fold(line) }
+  }
+
+  // MARK: The end of a batch
+
+  /// After the last result.
+  mutating func end(_ id: UUIDv7, _ progress: BatchProgress) {
+    guard let retried = coordinator?.batches[id]?.retriedBefore else { return }
+    coordinator?.batches[id]?.ended = progress
+    record(.batchEnded(id, progress.adding(retried: retried)))
+  }
+
+  mutating func conclude(_ id: UUIDv7, _ progress: BatchProgress) {
+    guard let batch = coordinator?.batches[id] else { return }
+    let outcome = BatchOutcome(
+      progress: progress, finishedAt: wallClock, resultCount: batch.published, nodeCounts: [:], durations: Histogram(),
+      pauses: fault == .forgetsRetryAfter ? KeptPauses() : batch.pauses)
+    record(.concluded(id, outcome))
+  }
+
+  private mutating func finished(_ id: UUIDv7, _ progress: BatchProgress) {
+    guard let batch = coordinator?.batches[id] else { return }
+    coordinator?.batches[id]?.outcome = progress
+    if batch.manifest.joining != nil { feedPools(.batchEnded(id)) }
+    checkers.readers.ended(id)
+    let counts = progress.counts
+    trace.line(
+      now,
+      "batch \(batch.number) has ended: \(counts.ok) ok, \(counts.error) error, \(counts.cancelled) cancelled, "
+        + "\(counts.unknown) unknown")
+    watchTheEnd()
+  }
+}

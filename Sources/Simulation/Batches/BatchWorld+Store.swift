@@ -1,0 +1,101 @@
+import Batch
+import Clockwork
+
+/// The journal machine's shell, and the group commits of its store.
+extension BatchWorld {
+  /// The longest that results wait for more.
+  private static let commitInterval = Duration.milliseconds(20)
+
+  /// Hands an input to the machine. If an effect has caused it, the new effects wait for the earlier ones.
+  mutating func record(_ input: JournalMachine.Input) {
+    guard let coordinator else { return }
+    let isPerforming = !coordinator.journalEffects.isEmpty
+    coordinator.journal.handle(input, at: wallClock, into: &coordinator.journalEffects)
+    guard !isPerforming else { return }
+    var next = 0
+    while next < coordinator.journalEffects.count {
+      perform(journaled: coordinator.journalEffects[next], coordinator)
+      next += 1
+    }
+    coordinator.journalEffects = []
+  }
+
+  /// Hands it over after a while, if the process still runs then.
+  mutating func record(_ input: JournalMachine.Input, after delay: Duration) {
+    if let coordinator { heap.plan(.journal(life: coordinator.life, input), at: now + delay) }
+  }
+
+  private mutating func perform(journaled effect: JournalMachine.Effect, _ coordinator: VirtualCoordinator) {
+    switch effect {
+    case .create(let log): coordinator.store.open(log)
+    case .append(let chunk): coordinator.store.append(chunk)
+    case .commit(let commit): if coordinator.store.commit(commit) { record(.committed(commit)) }
+    case .truncate(let log, let bytes, _, let erasure):
+      disk.cut(log, at: coordinator.store.truncate(log, bytes: bytes))
+      record(.erased(erasure), after: delay())
+    case .drop(let id, let erasure):
+      coordinator.store.drop(id)
+      disk.remove(id)
+      record(.erased(erasure), after: delay())
+    case .yield(let id): record(.resume(id), after: delay())
+    case .coalesce(let id):
+      record(.flush(id), after: generator.happens(0.5) ? .zero : generator.jitter(upTo: Self.commitInterval))
+    case .encode(let records):
+      let encoded = records.encode([])
+      if fault == .showsAtOnce { show(encoded.lines, of: records.batch) }
+      if generator.happens(0.25) { record(.encoded(encoded), after: delay()) } else { record(.encoded(encoded)) }
+    case .deliver: preconditionFailure("no simulated batch has a pool for its results")
+    case .conclude(let id, let progress): conclude(id, progress)
+    case .intakeStopped(let id): stopTaking(for: id)
+    case .publish(let id, let publication): publish(publication, of: id)
+    case .schedule(.tasksAdded) where fault == .losesAddition: break
+    case .schedule(.pause) where fault == .ignoresPauses: break
+    case .schedule(let input): feed(input)
+    case .acknowledge(let request, let refusal):
+      if let client = coordinator.clients.removeValue(forKey: request) { respond(to: client, refusal) }
+    }
+  }
+
+  // MARK: Group commits
+
+  /// At the end of the coordinator's turn, so that what the turn brings goes in one group.
+  mutating func commitIfAsked() {
+    guard let store = coordinator?.store, store.isAsked, !store.isInTrouble else { return }
+    commit()
+  }
+
+  private mutating func commit() {
+    guard let coordinator, !coordinator.store.isCommitting, coordinator.store.beginGroup() else { return }
+    checkers.idleness.sent("the journal writes", at: now)
+    heap.plan(.committed(life: coordinator.life), at: now + generator.duration(in: sync))
+  }
+
+  /// What could not be written may have been refused since: then nothing is left to try the disk with.
+  mutating func retryDisk() {
+    commit()
+    guard let coordinator, !coordinator.store.isCommitting, coordinator.store.isInTrouble else { return }
+    _ = coordinator.store.endGroup(failed: false)
+    trace.line(now, "the journal has nothing to write and takes more")
+    feed(.full(false))
+  }
+
+  mutating func committed() {
+    guard let coordinator else { return }
+    let (wasInTrouble, isFull) = (coordinator.store.isInTrouble, disk.isFull)
+    if isFull {
+      seats[present].disk.breakOff(coordinator.store.group, using: &generator)
+      heap.plan(.retryDisk(life: coordinator.life), at: now + VirtualStore.retryInterval)
+    } else {
+      for write in coordinator.store.group {
+        disk.write(write)
+        disk.sync(write.log)
+        trace.fold(write.bytes)
+      }
+    }
+    for commit in coordinator.store.endGroup(failed: isFull) { record(.committed(commit)) }
+    guard isFull != wasInTrouble else { return }
+    trace.line(now, isFull ? "the journal is in trouble" : "the journal is well")
+    feed(.full(isFull))
+    if isFull { record(.storeFailed) }
+  }
+}
