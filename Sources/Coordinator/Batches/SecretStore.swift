@@ -37,7 +37,8 @@ final class SecretStore {
   /// Reads the secrets of these batches, and erases all others. May block, so call it only while starting.
   func restore(_ running: Set<UUIDv7>) {
     for (batch, json) in vault?.load(running) ?? [:] {
-      secrets[batch] = (try? JSONValue.parse(json)).flatMap { try? Secrets(json: $0) }
+      // Unreadable ones get an entry too, so that they are erased with their batch.
+      secrets[batch] = (try? JSONValue.parse(json)).flatMap { try? Secrets(json: $0) } ?? Secrets()
     }
   }
 }

@@ -7,7 +7,8 @@ protocol SecretVault: AnyObject {
   /// - Parameter completion: gets why the secrets are not durable.
   func write(_ json: [UInt8], for batch: UUIDv7, completion: @escaping (VaultFailure?) -> Void)
   func erase(_ batch: UUIDv7)
-  /// Returns the secrets of these batches, and erases all others. May block, so call it only while starting.
+  /// Returns the secrets of these batches, without bytes if they are unreadable, and erases all others. May block, so
+  /// call it only while starting.
   func load(_ running: Set<UUIDv7>) -> [UUIDv7: [UInt8]]
 }
 

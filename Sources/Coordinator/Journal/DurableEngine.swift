@@ -158,7 +158,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
         rest.append(tail)
         continue
       }
-      let parts = tail.bytes.slices(from: tail.durable, count: JournalLimits.partBytes)
+      let parts = tail.bytes.slices(from: tail.durable, count: min(JournalLimits.partBytes, store.groupBytes))
       let write = JournalWrite(log: tail.log, generation: tail.generation, offset: tail.durable, parts: parts)
       bytes += write.byteCount
       tail.place = .under(kind)
@@ -325,6 +325,8 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   private func finishClosing() {
     guard let closing, !isCommitting else { return }
     self.closing = nil
+    // A coordinator that stands by again lives on, and these closures hold all of its former service.
+    for tail in tails.values { tail.waiters = [] }
     // The process may end after `closing`: each thread must have done what it was given.
     store.close { [self] in reader.run(on: loop, {}) { [self] in looker.run(on: loop, {}, then: closing) } }
   }

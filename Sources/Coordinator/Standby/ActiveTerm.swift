@@ -1,4 +1,5 @@
 import Batch
+import Clockwork
 import Loop
 
 /// One period in which a coordinator of a group holds the lease: from its election to its resignation.
@@ -10,15 +11,35 @@ final class ActiveTerm: @unchecked Sendable {
   private let log: Log
   private var service: CoordinatorService?
   private var view: ClusterView?
+  private var watchdog: LoopTimer?
   private var isOver = false
   private var onOver: (() -> Void)?
 
   init(_ writer: FencedWriter, on loop: EventLoop, log: Log) {
     (self.writer, self.loop, self.log) = (writer, loop, log)
-    writer.onDeposed = { [weak self] reason in
-      log.error("deposed", ["cause": reason, "effect": "this coordinator stands by"])
-      self?.end()
+    writer.onDeposed = { [weak self] in self?.stepDown($0) }
+  }
+
+  /// Checks once a second whether this coordinator only keeps clients or a standby waiting.
+  ///
+  /// - Parameter mayYield: whether another coordinator may do better with its disk.
+  func watch(_ store: PostgresStore, mayYield: @escaping () -> Bool) {
+    watchdog = loop.schedule(after: DatabaseLimits.renewal) { [weak self] in
+      guard let self else { return }
+      // While it reaches nodes it stays: their tasks keep running, and they depose it once it has a successor.
+      if loop.now > writer.leaseEnd + DatabaseLimits.lease, service?.dispatcher.expectedNodes() == nil {
+        return stepDown("it reaches neither the database nor a node")
+      }
+      if let since = store.cacheStalledSince, loop.now - since > DatabaseLimits.lease, mayYield() {
+        return stepDown("the disk that holds --data is full, failing or not responding")
+      }
+      watch(store, mayYield: mayYield)
     }
+  }
+
+  private func stepDown(_ reason: String) {
+    log.error("deposed", ["cause": reason, "effect": "this coordinator stands by"])
+    end()
   }
 
   /// Calls `start`, and waits until the coordinator is deposed or the task is cancelled. Then it closes the service and
@@ -64,6 +85,7 @@ final class ActiveTerm: @unchecked Sendable {
   }
 
   private func close() async {
+    watchdog?.cancel()
     view?.close()
     let deadline = loop.schedule(after: DatabaseLimits.closeWait) { [writer] in
       writer.abandon("the database has not confirmed the last commits in time")

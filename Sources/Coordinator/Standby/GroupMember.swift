@@ -24,6 +24,8 @@ final class GroupMember: @unchecked Sendable {
   private var server: HTTPServer?
   /// Set once the coordinator is active, or knows that it has to stand by.
   private var hasSettled = false
+  /// When it last gave up the lease because of its disk.
+  private var yieldedAt: Instant?
 
   private var loop: EventLoop { lifecycle.loop }
   private var log: Log { lifecycle.log }
@@ -146,6 +148,15 @@ final class GroupMember: @unchecked Sendable {
 
   // MARK: Serving
 
+  /// Not often, because the other coordinator may be of another group, or no healthier.
+  private func mayYield(in membership: Membership) -> Bool {
+    guard yieldedAt.map({ loop.now - $0 > DatabaseLimits.yieldInterval }) ?? true,
+      membership.members.contains(where: { $0.meta.role == .coordinator && $0.isAlive && $0.name != membership.name })
+    else { return false }
+    yieldedAt = loop.now
+    return true
+  }
+
   /// Returns when the coordinator is deposed or the task is cancelled, with the lease released.
   private func serve(after head: JournalHead, token: String, _ membership: Membership, at http: SocketAddress)
     async throws
@@ -161,6 +172,7 @@ final class GroupMember: @unchecked Sendable {
         try DurableEngine(store, on: loop, log: log), configuration, lifecycle, folder: opening.folder,
         secrets: succession.secrets)
       term.adopt(service)
+      term.watch(store) { [self] in mayYield(in: membership) }
       server.take()?.close()
       _ = try service.listen(http, names: configuration.cluster.ownNames, lockedBy: lifecycle.locks)
       service.isOpen = lifecycle.isOpen(at: http)

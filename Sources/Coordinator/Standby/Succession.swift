@@ -15,36 +15,55 @@ struct Succession {
     after head: JournalHead, _ database: JournalDatabase, _ follower: JournalFollower, _ opening: JournalOpening,
     writer: FencedWriter, key: JournalKey?, on loop: EventLoop, log: Log
   ) async throws {
-    var read = try await Self.read(head, follower, opening, on: loop)
-    if read.contents.hasCorruption, !follower.hasRebuilt {
+    var isInDoubt = head.hasUnhandledLoss
+    let inventory = try await Self.catchUp(to: head, follower, on: loop)
+    let verdict = follower.hasRebuilt ? .matches : try await inventory.verify(with: database, at: head)
+    var recovered = verdict == .matches ? try await Self.recover(opening, inventory, head, on: loop) : nil
+    if recovered?.contents.hasCorruption == true, !follower.hasRebuilt { recovered = nil }
+    let result: Recovered
+    if let recovered {
+      result = recovered
+    } else {
       log.warning("cache_corrupt", ["path": opening.folder.path, "effect": "it is rebuilt from the database"])
-      follower.cache.invalidate()
-      read = try await Self.read(head, follower, opening, on: loop)
+      if verdict == .hasExtraBytes { isInDoubt = true }
+      try await follower.reset(for: head, hasDiverged: verdict == .hasExtraBytes)
+      result = try await Self.recover(opening, Self.catchUp(to: head, follower, on: loop), head, on: loop)
     }
-    contents = read.contents
+    contents = result.contents
     secrets = DatabaseSecrets(stored: try await database.secrets(of: head), key: key, writer: writer, log: log)
     var term = JournalTerm(
       identity: head.identity, after: try await database.lastTerm(of: head), now: WallClock.now,
       token: .random(in: .min ... .max))
     term.isElected = true
+    // A database that has lost commits is like a restored backup: tasks may have run without a record.
+    if isInDoubt { term.isRestored = true }
     self.term = term
-    // Truncations need no commit: every coordinator makes the same ones, and the next write replaces the tail.
-    try await writer.commit([.term(term)] + read.removed.map { .change(.drop($0, leavesEnd: false)) })
+    try await writer.commit([.term(term)] + result.changes.map { .change($0) })
   }
 
-  /// - Returns: also the batches and pools that recovery has removed, because they were never acknowledged.
-  private static func read(
-    _ head: JournalHead, _ follower: JournalFollower, _ opening: JournalOpening, on loop: EventLoop
-  ) async throws -> (contents: JournalOpening.Contents, removed: Set<UUIDv7>) {
+  /// The changes are recovery's removal of what was never acknowledged.
+  private typealias Recovered = (contents: JournalOpening.Contents, changes: [JournalChange])
+
+  private static func catchUp(
+    to head: JournalHead, _ follower: JournalFollower, on loop: EventLoop
+  ) async throws -> CacheInventory {
     while try await !follower.advance(to: head) { try Task.checkCancellation() }
     await follower.cache.settle()
-    return try await BlockingCall.run("journal-open", on: loop) {
-      Result {
-        opening.folder.keep(workedTime: head.workedTime)
-        let before = Set(try opening.folder.owners)
-        return (opening.readBatches(), before.subtracting(try opening.folder.owners))
-      }
-    }.get()
+    let folder = follower.cache.folder
+    return try await BlockingCall.run("journal-open", on: loop) { Result { try CacheInventory(folder) } }.get()
+  }
+
+  private static func recover(
+    _ opening: JournalOpening, _ inventory: CacheInventory, _ head: JournalHead, on loop: EventLoop
+  ) async throws -> Recovered {
+    let contents = try await BlockingCall.run("journal-open", on: loop) {
+      opening.folder.keep(workedTime: head.workedTime)
+      return opening.readBatches()
+    }
+    let changes = try await BlockingCall.run("journal-open", on: loop) {
+      Result { try inventory.changes(in: opening.folder) }
+    }
+    return (contents, try changes.get())
   }
 }
 

@@ -43,13 +43,3 @@ enum KeyOperand {
     return try Keyring.reading(file: path, origin: "KEY")
   }
 }
-
-/// Takes a word of this process's command line out of what process lists show.
-enum CommandLineWiper {
-  static func wipe(_ word: String) {
-    for place in 1..<max(1, Int(CommandLine.argc)) {
-      guard let argument = CommandLine.unsafeArgv[place], String(cString: argument) == word else { continue }
-      memset(argument, Int32(UInt8(ascii: "x")), strlen(argument))
-    }
-  }
-}

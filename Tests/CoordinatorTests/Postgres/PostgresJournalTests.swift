@@ -135,7 +135,8 @@ import Testing
       let commits = (0..<3).map { number in
         let write = JournalWrite(log: Self.log, offset: number, parts: [[UInt8(number)]])
         return FencedCommit(
-          journal: head.id, token: "t", previous: number, operations: [.change(.write(write))], workedTime: 0)
+          journal: head.id, token: "t", previous: number, seq: number + 1, operations: [.change(.write(write))],
+          workedTime: 0)
       }
       for (number, isDurable) in [(0, true), (0, true), (2, false), (1, true), (0, false), (2, true), (2, true)] {
         let result = try await client.execute(commits[number].statements, timeout: .seconds(10))
@@ -216,14 +217,68 @@ import Testing
         PostgresStatement("DELETE FROM ignareo_changes WHERE seq = 2"),
         PostgresStatement("UPDATE ignareo_journals SET seq = 1"))
       try await engine.until { active.deposedBecause != nil }
-      #expect(active.deposedBecause?.contains("has lost 1 acknowledged") == true)
+      #expect(active.deposedBecause?.contains("has lost acknowledged") == true)
       await engine.close()
       try await active.catchUp()
       #expect(active.cached(Self.log) == [1])
+      // Writer and follower have both noticed it.
+      let head = try await active.database.head()
+      #expect(head.losses == 1 && head.hasUnhandledLoss)
       let data = String(active.follower.cache.folder.path.dropLast("/cache".count))
       let archive = try #require(DirectoryListing.names(in: data).first { $0.hasPrefix("diverged-") })
       #expect(JournalFolder(path: "\(data)/\(archive)").read(Self.log, from: 0, count: 9) == [1, 2])
       await active.close()
+    }
+  }
+
+  @Test("warnings that come with every write do not stop the journal")
+  func warnings() async throws {
+    let server = try PostgresServer()
+    try await Self.run(on: server) { make, loop in
+      let active = try await make("a")
+      let engine = try await active.win()
+      try server.sql(
+        """
+        CREATE FUNCTION nag() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RAISE WARNING $$vacuum$$; RETURN NEW; END';
+        CREATE TRIGGER nag BEFORE UPDATE ON ignareo_journals FOR EACH ROW EXECUTE FUNCTION nag()
+        """)
+      let told = Told()
+      engine.engine.create(Self.log)
+      engine.engine.append([1], to: Self.log)
+      engine.engine.makeDurable(Self.log) { told.count += 1 }
+      try await engine.until { told.count == 1 }
+      #expect(try await active.count("ignareo_changes") == 1)
+      await engine.close()
+      await active.close()
+    }
+  }
+
+  @Test("a cache that has lost or gained bytes is rebuilt, and the database is not cut to match", arguments: [0, 2, 9])
+  func tamperedCache(length: Int) async throws {
+    try await Self.run { make, loop in
+      let (old, standby) = (try await make("a"), try await make("b"))
+      let (engine, log) = (try await old.win(), JournalLog(batch: Self.log.batch, kind: .tasks))
+      var record = RecordWriter()
+      let manifest = BatchManifest(
+        id: log.batch, name: nil, createdAt: WallClock.now, hasIDs: false, idempotencyKey: nil, digest: nil,
+        callbackURL: nil)
+      JournalRecord.accepted(total: 0, manifest: manifest.bytes[...]).write(into: &record)
+      engine.engine.create(log)
+      engine.engine.append(record.bytes, to: log)
+      await engine.makeDurable(log)
+      await engine.close()
+      await old.close()
+      try await standby.catchUp()
+      await standby.close()
+      let restarted = try await make("b")
+      try restarted.follower.cache.folder.cut(log, at: length == 9 ? record.bytes.count + 9 : length)
+      let successor = try await restarted.win()
+      let succession = try await restarted.succeed()
+      #expect(succession.contents.batches.map(\.id) == [log.batch] && restarted.cached(log) == record.bytes)
+      #expect(succession.term.isRestored == (length == 9))
+      #expect(try await restarted.count("ignareo_changes") == 1)
+      await successor.close()
+      await restarted.close()
     }
   }
 

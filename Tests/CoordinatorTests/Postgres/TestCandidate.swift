@@ -46,6 +46,13 @@ final class TestCandidate: @unchecked Sendable {
     throw TestCoordinator.Missed(text: "the lease")
   }
 
+  /// Call it after `win`.
+  func succeed() async throws -> Succession {
+    guard let writer else { throw TestCoordinator.Missed(text: "the lease") }
+    return try await Succession(
+      after: database.head(), database, follower, opening, writer: writer, key: nil, on: loop, log: .silent)
+  }
+
   func catchUp() async throws {
     let head = try await database.head()
     while try await !follower.advance(to: head) {}

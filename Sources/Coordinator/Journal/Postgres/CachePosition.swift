@@ -19,8 +19,11 @@ struct CachePosition: Sendable, Equatable {
   /// The token of the author of commit `seq`. The promotion of an asynchronous replica reuses numbers.
   private(set) var author: String?
 
+  /// The journal's count of losses when this history was last known to be its own.
+  var losses: Int
+
   /// The position of an empty cache.
-  init(startingAt head: JournalHead) { (identity, base) = (head.identity, head.seq) }
+  init(startingAt head: JournalHead) { (identity, base, losses) = (head.identity, head.seq, head.losses) }
 
   mutating func advance(to seq: Int, part: Int? = nil, by author: String?) {
     (self.seq, self.part, self.author) = (seq, part, author)
@@ -36,19 +39,19 @@ struct CachePosition: Sendable, Equatable {
       }
     }
     guard identity == head.identity, max(seq, base) >= head.seq - DatabaseLimits.horizon else { return .outdated }
-    return seq == head.seq && part == nil ? .current : .behind
+    return seq == head.seq && part == nil && losses == head.losses ? .current : .behind
   }
 
   // MARK: In a file
 
-  var text: String { "\(identity)\n\(base) \(seq) \(part ?? -1) \(author ?? "-")\n" }
+  var text: String { "\(identity)\n\(base) \(seq) \(part ?? -1) \(author ?? "-") \(losses)\n" }
 
   init?(_ text: String) {
     let lines = text.split(separator: "\n")
-    guard lines.count == 2, case let words = lines[1].split(separator: " "), words.count == 4,
-      let base = Int(words[0]), let seq = Int(words[1]), let part = Int(words[2])
+    guard lines.count == 2, case let words = lines[1].split(separator: " "), words.count == 5,
+      let base = Int(words[0]), let seq = Int(words[1]), let part = Int(words[2]), let losses = Int(words[4])
     else { return nil }
-    (identity, self.base, self.seq) = (String(lines[0]), base, seq)
+    (identity, self.base, self.seq, self.losses) = (String(lines[0]), base, seq, losses)
     (self.part, author) = (part < 0 ? nil : part, words[3] == "-" ? nil : String(words[3]))
   }
 }

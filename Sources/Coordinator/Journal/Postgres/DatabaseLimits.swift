@@ -10,6 +10,8 @@ enum DatabaseLimits {
   static let poll: Duration = .milliseconds(200)
   /// After an outage of the database, a standby leaves the owner this long to renew an expired lease.
   static let renewalChance: Duration = .seconds(3)
+  /// The owner hands the lease to another coordinator at most this often because its own disk fails.
+  static let yieldInterval: Duration = .seconds(60)
   /// The timeout of a request. It doubles with each retry of a commit, so that a slow database makes progress.
   static let timeout: Duration = .seconds(3)
   static let longestTimeout: Duration = .seconds(24)
@@ -22,6 +24,8 @@ enum DatabaseLimits {
   static let importWait: Duration = .seconds(3_600)
   /// All logs share one sequence of commits, so a small batch waits for at most about this many bytes.
   static let groupBytes = 1 << 20
+  /// Groups shrink as far as this while commits are slow: each must finish well within the lease.
+  static let smallestGroupBytes = 32 << 10
   /// The most changes in one commit, unless a single request has more.
   static let groupChanges = 1_000
   /// A standby reads pages of about this size.

@@ -20,6 +20,8 @@ package struct DatabaseOptions: Sendable {
       // Not `flags.error`, which would quote the password.
       throw UsageError(origin: "flag --journal", why: error.text)
     }
+    // It may hold a password.
+    CommandLineWiper.wipe(text)
     name = flags.text("journal-name") ?? "default"
     guard (1...63).contains(name.utf8.count),
       name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) })

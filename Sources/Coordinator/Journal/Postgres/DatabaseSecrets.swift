@@ -32,8 +32,9 @@ final class DatabaseSecrets: SecretVault {
         erase(batch)
         continue
       }
-      found[batch] = key?.decrypt(encrypted, for: batch)
-      guard found[batch] == nil else { continue }
+      let json = key?.decrypt(encrypted, for: batch)
+      found[batch] = json ?? []
+      guard json == nil else { continue }
       log.error(
         "secrets_unreadable",
         [

@@ -17,19 +17,19 @@ struct FencedCommit {
 
   enum Outcome: Equatable {
     case durable
-    /// Another coordinator owns the journal, or the database has lost commits.
     case deposed(reason: String)
+    /// The database lacks commits that it has acknowledged.
+    case commitsLost
   }
 
   let journal: Int
   let token: String
   /// The number of the last commit before this one.
   let previous: Int
+  /// Greater than `previous`, except for a mere renewal.
+  let seq: Int
   let operations: [Operation]
   let workedTime: Int64
-
-  /// A mere renewal takes no number.
-  var seq: Int { previous + (operations.isEmpty ? 0 : 1) }
 
   var changes: [JournalChange] { operations.compactMap { if case .change(let change) = $0 { change } else { nil } } }
 
@@ -65,9 +65,6 @@ struct FencedCommit {
   /// All bytes travel as one binary parameter, which the statement cuts into rows.
   private func insert(_ changes: [JournalChange]) -> [PostgresStatement] {
     guard !changes.isEmpty else { return [] }
-    func array(_ elements: [some CustomStringConvertible]) -> PostgresValue {
-      .text("{\(elements.map(\.description).joined(separator: ","))}")
-    }
     let sizes = changes.map { $0.write?.byteCount ?? 0 }
     let starts = sizes.dropLast().reduce(into: [1]) { $0.append($0[$0.count - 1] + $1) }
     let rows = fenced(
@@ -77,8 +74,9 @@ struct FencedCommit {
         unnest($4::uuid[], $5::text[], $6::bigint[], $7::integer[], $8::integer[])
         WITH ORDINALITY AS change (owner, kind, position, start, size, part)
       ON CONFLICT DO NOTHING
-      """, array(changes.map(\.owner.text)), array(changes.map(\.kind)), array(changes.map { $0.write?.offset ?? 0 }),
-      array(starts), array(sizes), .bytes(changes.flatMap { $0.write?.parts ?? [] }))
+      """, .array(changes.map(\.owner.text)), .array(changes.map(\.kind)),
+      .array(changes.map { $0.write?.offset ?? 0 }),
+      .array(starts), .array(sizes), .bytes(changes.flatMap { $0.write?.parts ?? [] }))
     guard changes.contains(where: { $0.write == nil }) else { return [rows] }
     let garbage = fenced(
       """
@@ -101,20 +99,22 @@ struct FencedCommit {
   }
 
   private func store(_ term: JournalTerm) -> PostgresStatement {
+    // From here on the term itself says whether the batches are still to be paused.
     fenced(
-      "UPDATE ignareo_elections SET term = $4 WHERE (journal, number) = (SELECT id, election \(Self.fence))",
-      .text(term.text))
+      """
+      WITH head AS (
+        UPDATE ignareo_journals SET handled_losses = losses WHERE id = $1 AND token = $2 AND seq = $3
+        RETURNING id, election)
+      UPDATE ignareo_elections SET term = $4 FROM head WHERE journal = id AND number = election
+      """, .text(term.text))
   }
 
   /// - Parameter rows: the result of `statements`.
   func outcome(_ rows: [PostgresRow]) -> Outcome {
     guard let row = rows.first, let stored = row.integer(1) else { return .deposed(reason: "the journal was deleted") }
     if row.text(0) == token, stored == seq { return .durable }
-    guard stored >= previous else {
-      return .deposed(
-        reason: "the database has lost \(previous - stored) acknowledged commits, as happens when an asynchronous "
-          + "replica is promoted or a backup is restored")
-    }
+    guard stored >= previous else { return .commitsLost }
+    guard row.text(0) != nil else { return .deposed(reason: "the lease was revoked") }
     return .deposed(reason: "the coordinator at \(row.text(2) ?? "another address") has taken over")
   }
 }

@@ -30,11 +30,17 @@ final class FencedWriter: @unchecked Sendable {
   /// Stored with the next commit.
   var workedTime: Int64
   let token: String
+  /// The size at which a commit takes no further request.
+  private(set) var groupBytes = DatabaseLimits.groupBytes
+  /// Until when no other coordinator can be elected.
+  private(set) var leaseEnd: Instant
 
   private let client: PostgresClient
   private let loop: EventLoop
-  private let journal: (id: Int, name: String)
+  private let journal: (id: Int, name: String, losses: Int)
   private var seq: Int
+  /// The highest number that was sent. A refused commit's number is not reused: a copy of it may still be in transit.
+  private var usedSeq: Int
   private var queue = FIFO<Request>()
   /// The requests of the commit that is in flight or waits for its retry; nil if there is no such commit.
   private var inFlight: [Request]?
@@ -47,8 +53,8 @@ final class FencedWriter: @unchecked Sendable {
   /// - Parameter head: the result of a successful claim.
   init(_ database: JournalDatabase, head: JournalHead, token: String, on loop: EventLoop) throws(PostgresError) {
     client = try PostgresClient(database.url, on: loop)
-    (self.loop, self.token, journal) = (loop, token, (head.id, database.name))
-    (seq, workedTime) = (head.seq, head.workedTime)
+    (self.loop, self.token, journal) = (loop, token, (head.id, database.name, head.losses))
+    (seq, usedSeq, workedTime, leaseEnd) = (head.seq, head.seq, head.workedTime, loop.now)
     watchLease(renewedAt: loop.now)
     sendNext()
   }
@@ -92,7 +98,7 @@ final class FencedWriter: @unchecked Sendable {
     guard end == nil else { return failQueued() }
     nextSend?.cancel()
     var (requests, operations, bytes) = ([Request](), [FencedCommit.Operation](), 0)
-    while bytes < DatabaseLimits.groupBytes, operations.count < DatabaseLimits.groupChanges,
+    while bytes < groupBytes, operations.count < DatabaseLimits.groupChanges,
       let next = queue.popFirst()
     {
       requests.append(next)
@@ -100,21 +106,29 @@ final class FencedWriter: @unchecked Sendable {
       for case .change(.write(let write)) in next.operations { bytes += write.byteCount }
     }
     inFlight = requests
-    send(FencedCommit(journal: journal.id, token: token, previous: seq, operations: operations, workedTime: workedTime))
+    if !operations.isEmpty { usedSeq += 1 }
+    send(
+      FencedCommit(
+        journal: journal.id, token: token, previous: seq, seq: operations.isEmpty ? seq : usedSeq,
+        operations: operations, workedTime: workedTime))
   }
 
-  private func send(_ commit: FencedCommit, failures: Int = 0, isInDoubt: Bool = false) {
+  private func send(_ commit: FencedCommit, failures: Int = 0) {
     let start = MonotonicClock.now
     // A renewal keeps the short timeout: it must find a promoted replica before a standby does.
     let doublings = commit.operations.isEmpty ? 0 : min(failures / 2, 8)
     let timeout = min(DatabaseLimits.timeout * (1 << doublings), DatabaseLimits.longestTimeout)
     client.execute((failures > 0 ? [.limitLockWait] : []) + commit.statements, timeout: timeout) { [self] result in
       guard end == nil else { return }
+      if !commit.operations.isEmpty { adaptGroups(to: MonotonicClock.now - start) }
       switch result {
-      case .success(let result) where result.warnings.isEmpty: finish(commit, result.rows, sentAt: start)
-      // A cancelled wait for the synchronous replica succeeds with a warning.
-      case .success(let result): retry(commit, failures: failures + 1, cause: result.warnings[0])
-      case .failure(let error) where error.isDiskFull && !isInDoubt: refuse(error.advice)
+      case .success(let result):
+        // A cancelled wait for the synchronous replica succeeds with a warning, in the server's language. Other
+        // warnings come with every write, and must not stop the journal.
+        let doubt = result.warnings.first { failures == 0 || $0.contains("synchronous replication") }
+        if let doubt { return retry(commit, failures: failures + 1, cause: doubt) }
+        finish(commit, result.rows, sentAt: start)
+      case .failure(let error) where error.isDiskFull: refuse(error.advice)
       case .failure(let error):
         if error.isLockTimeout {
           client.execute([.evictLockHolder(of: journal.name, token: token)], timeout: DatabaseLimits.timeout) { _ in }
@@ -124,17 +138,32 @@ final class FencedWriter: @unchecked Sendable {
     }
   }
 
+  private func adaptGroups(to duration: Duration) {
+    let next = duration > DatabaseLimits.renewal ? groupBytes / 4 : groupBytes + groupBytes / 4
+    groupBytes = max(DatabaseLimits.smallestGroupBytes, min(next, DatabaseLimits.groupBytes))
+  }
+
+  private func depose(_ reason: String) {
+    abandon(reason)
+    onDeposed(reason)
+  }
+
   private func finish(_ commit: FencedCommit, _ rows: [PostgresRow], sentAt start: Instant) {
-    if case .deposed(let reason) = commit.outcome(rows) {
-      abandon(reason)
-      return onDeposed(reason)
+    switch commit.outcome(rows) {
+    case .durable: break
+    case .deposed(let reason): return depose(reason)
+    case .commitsLost:
+      // Before the lease is released. If this fails, the follower reports it when it finds the cache ahead.
+      client.execute([.reportLoss(of: journal.id, after: journal.losses)], timeout: DatabaseLimits.closeWait) { _ in }
+      return depose(
+        "the database has lost acknowledged commits: an asynchronous replica was promoted, or a dump restored")
     }
     (seq, lastError) = (commit.seq, nil)
     watchLease(renewedAt: start)
-    setTrouble(nil)
+    if MonotonicClock.now < leaseEnd { setTrouble(nil) }
     for request in inFlight.take() ?? [] { request.completion(.success(commit.seq)) }
     guard inFlight == nil else { return }
-    guard queue.isEmpty else { return sendNext() }
+    guard queue.isEmpty, trouble == nil else { return sendNext() }
     nextSend = loop.schedule(after: DatabaseLimits.renewal) { [weak self] in self?.sendNext() }
   }
 
@@ -143,7 +172,7 @@ final class FencedWriter: @unchecked Sendable {
     lastError = cause
     if failures > 1 { setTrouble(cause) }
     nextSend = loop.schedule(after: failures > 1 ? DatabaseLimits.retry : .zero) { [weak self] in
-      self?.send(commit, failures: failures, isInDoubt: true)
+      self?.send(commit, failures: failures)
     }
   }
 
@@ -164,7 +193,8 @@ final class FencedWriter: @unchecked Sendable {
   /// The database has started the lease no earlier than the commit was sent.
   private func watchLease(renewedAt start: Instant) {
     leaseTimer?.cancel()
-    leaseTimer = loop.schedule(at: start + (DatabaseLimits.lease - DatabaseLimits.leaseMargin)) { [weak self] in
+    leaseEnd = start + (DatabaseLimits.lease - DatabaseLimits.leaseMargin)
+    leaseTimer = loop.schedule(at: leaseEnd) { [weak self] in
       self?.setTrouble(self?.lastError ?? "the database has not confirmed this coordinator's lease in time")
     }
   }

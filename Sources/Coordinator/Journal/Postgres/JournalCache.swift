@@ -19,6 +19,8 @@ final class JournalCache: @unchecked Sendable {
   /// Syncs and deletes, for which commits must not wait.
   private let janitor: SideThread
   private var checkpointTimer: LoopTimer?
+  /// The kernel may have dropped what it could not write, and a later sync would succeed without it.
+  private var hasFailedSync = false
 
   /// Blocks.
   init(_ folder: JournalFolder, on loop: EventLoop, log: Log) throws(LoopError) {
@@ -50,12 +52,10 @@ final class JournalCache: @unchecked Sendable {
     if let failure { throw failure }
   }
 
-  /// Makes the next `reset` necessary, because the files are corrupt.
-  func invalidate() { position = nil }
-
   /// - Parameter archive: a new directory to which the logs are moved; nil deletes them.
   func reset(for head: JournalHead, archive: String?) async throws(JournalError) {
     checkpointTimer?.cancel()
+    (position, hasFailedSync) = (nil, false)
     await writer.run(on: loop) {}
     let failure = await janitor.run(on: loop) { [directory] in
       Self.failure { () throws(JournalError) in try directory.reset(identity: head.identity, archive: archive) }
@@ -84,9 +84,12 @@ final class JournalCache: @unchecked Sendable {
 
   private func checkpoint() {
     checkpointTimer?.cancel()
-    guard let position else { return }
-    janitor.run { [directory, log] in
-      guard let error = Self.failure({ () throws(JournalError) in try directory.checkpoint(position) }) else { return }
+    guard let position, !hasFailedSync else { return }
+    janitor.run(on: loop) { [directory] in
+      Self.failure { () throws(JournalError) in try directory.checkpoint(position) }
+    } then: { [self] error in
+      guard let error else { return }
+      hasFailedSync = true
       log.warning("cache_not_synced", ["cause": error.text, "effect": "the next start reads more from the database"])
     }
   }

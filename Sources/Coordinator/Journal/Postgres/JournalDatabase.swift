@@ -97,6 +97,7 @@ final class JournalDatabase: @unchecked Sendable {
     let changes = rows.compactMap(JournalChange.init)
     guard changes.count == rows.count else { throw .journal("ignareo_changes has a row that this version cannot read") }
     var end = position
+    end.losses = head.losses
     let bytes = changes.reduce(0) { $0 + ($1.write?.byteCount ?? 0) }
     if rows.count == DatabaseLimits.page.rows || bytes >= DatabaseLimits.page.bytes, let seq = rows.last?.integer(4) {
       end.advance(to: seq, part: rows.last?.integer(5), by: head.author(of: seq))
@@ -104,6 +105,18 @@ final class JournalDatabase: @unchecked Sendable {
       end.advance(to: head.seq, by: head.author(of: head.seq))
     }
     return Page(changes: changes, end: end)
+  }
+
+  /// The length of each log, or 0 if it has no rows.
+  func lengths(of logs: ArraySlice<JournalLog>, in head: JournalHead) async throws(PostgresError) -> [Int] {
+    let query = PostgresStatement(
+      """
+      SELECT (
+        SELECT position + octet_length(bytes) FROM ignareo_changes c
+        WHERE journal = $1 AND c.owner = log.owner AND c.kind = log.kind ORDER BY seq DESC, part DESC LIMIT 1)
+      FROM unnest($2::uuid[], $3::text[]) WITH ORDINALITY AS log (owner, kind, number) ORDER BY number
+      """, [.integer(head.id), .array(logs.map(\.batch.text)), .array(logs.map(\.kind.rawValue))])
+    return try await run(query, timeout: DatabaseLimits.longestTimeout).map { $0.integer(0) ?? 0 }
   }
 
   /// The term that was stored last; nil for a new journal.
@@ -140,7 +153,9 @@ final class JournalDatabase: @unchecked Sendable {
     let update = PostgresStatement(
       """
       WITH won AS (
-        UPDATE ignareo_journals SET token = $2, address = $3, key_id = coalesce($4, key_id),
+        UPDATE ignareo_journals SET token = $2, address = $3,
+          key_id = CASE WHEN $4::text IS NULL OR EXISTS (SELECT FROM ignareo_secrets WHERE journal = id)
+            THEN key_id ELSE $4 END,
           election = election + CASE WHEN token = $2 THEN 0 ELSE 1 END,
           expires = clock_timestamp() + \(PostgresStatement.lease)
         WHERE name = $1 AND (expires < clock_timestamp() OR token = $2)

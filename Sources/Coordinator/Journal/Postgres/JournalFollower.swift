@@ -23,6 +23,9 @@ final class JournalFollower: @unchecked Sendable {
   /// - Returns: whether the cache has reached the head.
   func advance(to head: JournalHead) async throws -> Bool {
     let standing = cache.position?.standing(at: head) ?? .outdated
+    if standing == .diverged, let position = cache.position, position.identity == head.identity {
+      try await database.run(.limitLockWait, .reportLoss(of: head.id, after: position.losses))
+    }
     if standing == .outdated || standing == .diverged { try await reset(for: head, hasDiverged: standing == .diverged) }
     guard let position = cache.position, position.standing(at: head) == .behind else { return true }
     let page = try await database.page(after: position, of: head)
@@ -30,7 +33,8 @@ final class JournalFollower: @unchecked Sendable {
     return page.end.standing(at: head) == .current
   }
 
-  private func reset(for head: JournalHead, hasDiverged: Bool) async throws(JournalError) {
+  /// Empties the cache. One that has diverged is archived.
+  func reset(for head: JournalHead, hasDiverged: Bool) async throws(JournalError) {
     let archive = hasDiverged ? "\(dataDirectory)/diverged-\(WallClock.now.milliseconds)" : nil
     try await cache.reset(for: head, archive: archive)
     hasRebuilt = true

@@ -19,6 +19,10 @@ struct JournalHead: Sendable {
   let workedTime: Int64
   /// Identifies the key that encrypts the secrets.
   let keyID: String?
+  /// How often the database was found to have lost acknowledged commits.
+  var losses = 0
+  /// Whether no coordinator has paused the batches since the last such loss.
+  var hasUnhandledLoss = false
   /// Oldest first.
   let elections: [Election]
 
@@ -27,7 +31,8 @@ struct JournalHead: Sendable {
       """
       SELECT id, identity, token, seq, expires > clock_timestamp(), address, worked, key_id,
         (SELECT string_agg(e.token || ' ' || e.first_seq, ',' ORDER BY e.number)
-          FROM ignareo_elections e WHERE e.journal = id)
+          FROM ignareo_elections e WHERE e.journal = id),
+        losses, losses > handled_losses
       FROM ignareo_journals WHERE name = $1
       """, [.text(name)])
   }
@@ -45,7 +50,8 @@ extension JournalHead {
     }
     self.init(
       id: id, identity: identity, token: row.text(2), seq: seq, isLeased: isLeased, address: row.text(5),
-      workedTime: Int64(worked), keyID: row.text(7), elections: elections)
+      workedTime: Int64(worked), keyID: row.text(7), losses: row.integer(9) ?? 0,
+      hasUnhandledLoss: row.bool(10) ?? false, elections: elections)
   }
 
   /// The token of the coordinator that made a commit; nil if it is too old to know.

@@ -12,7 +12,8 @@ enum JournalSchema {
       CREATE TABLE ignareo_journals (
         id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY, name text NOT NULL UNIQUE, identity text NOT NULL,
         election bigint NOT NULL DEFAULT 0, token text, seq bigint NOT NULL DEFAULT 0,
-        expires timestamptz NOT NULL DEFAULT '-infinity', address text, worked bigint NOT NULL DEFAULT 0, key_id text)
+        expires timestamptz NOT NULL DEFAULT '-infinity', address text, worked bigint NOT NULL DEFAULT 0, key_id text,
+        losses integer NOT NULL DEFAULT 0, handled_losses integer NOT NULL DEFAULT 0)
       """,
       """
       CREATE TABLE ignareo_elections (
@@ -27,7 +28,7 @@ enum JournalSchema {
       """,
       // Compression would cost more CPU time than the rest of a commit.
       "ALTER TABLE ignareo_changes ALTER bytes SET STORAGE EXTERNAL",
-      "CREATE INDEX ON ignareo_changes (journal, owner)",
+      "CREATE INDEX ON ignareo_changes (journal, owner, kind, seq, part)",
       "CREATE INDEX ON ignareo_changes (journal, seq) WHERE kind = 'drop'",
       // Drops whose rows are still to be deleted.
       """

@@ -8,14 +8,24 @@ extension PostgresStatement {
 
   static let limitLockWait = PostgresStatement("SELECT set_config('lock_timeout', '1s', true)")
 
-  /// An SQL expression that makes this transaction's commit wait for the disk and any synchronous replica, whatever the
-  /// server's default is.
+  /// SQL columns that make this transaction's commit wait for the disk and any synchronous replica, and warn if that
+  /// wait is cancelled, whatever the server's defaults are.
   static let synchronousCommit = """
     CASE WHEN current_setting('synchronous_commit') IN ('off', 'local')
-      THEN set_config('synchronous_commit', 'on', true) END
+      THEN set_config('synchronous_commit', 'on', true) END, set_config('client_min_messages', 'warning', true)
     """
 
   static let awaitReplica = PostgresStatement("SELECT \(synchronousCommit)")
+
+  /// Records that the database has lost commits, and deposes the owner: the next one pauses all batches. Several
+  /// coordinators may notice the same loss, which counts once.
+  ///
+  /// - Parameter known: the count of losses that the lost commits knew.
+  static func reportLoss(of journal: Int, after known: Int) -> PostgresStatement {
+    PostgresStatement(
+      "UPDATE ignareo_journals SET losses = $2 + 1, token = NULL WHERE id = $1 AND losses <= $2",
+      [.integer(journal), .integer(known)])
+  }
 
   /// Ends the session that holds the lock on a journal's row, if the lease has expired or is the caller's own. A client
   /// that is frozen or cut off in the middle of a transaction holds that lock past every server-side timeout.
@@ -25,6 +35,13 @@ extension PostgresStatement {
       SELECT pg_terminate_backend(pid) FROM ignareo_journals JOIN pg_stat_activity ON backend_xid = xmax
       WHERE name = $1 AND (expires < clock_timestamp() OR token = $2)
       """, [.text(name), .text(token)])
+  }
+}
+
+extension PostgresValue {
+  /// - Parameter elements: none may need quoting.
+  static func array(_ elements: [some CustomStringConvertible]) -> PostgresValue {
+    .text("{\(elements.map(\.description).joined(separator: ","))}")
   }
 }
 
@@ -52,7 +69,7 @@ extension PostgresError {
   var advice: String {
     switch sqlState {
     case "42501": "\(message) (it needs CREATE on its schema, and all privileges on the tables named ignareo_*)"
-    case "53100": "the database is full: \(message), or purge ended batches"
+    case "53100": "the database is full: \(message)"
     default: message
     }
   }

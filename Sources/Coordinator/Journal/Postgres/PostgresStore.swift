@@ -15,9 +15,11 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
   }
 
   var directory: JournalFolder { cache.folder }
-  let groupBytes = DatabaseLimits.groupBytes
+  var groupBytes: Int { writer.groupBytes }
   var trouble: JournalTrouble? { writer.trouble.map { .failing($0) } ?? cacheTrouble }
   var onTrouble: () -> Void = {}
+  /// Since when the cache's disk has been full, failing or busy with one write; nil while it keeps up.
+  var cacheStalledSince: Instant? { fullSince ?? applyingSince }
 
   private let writer: FencedWriter
   private let cache: JournalCache
@@ -26,6 +28,8 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
   /// Commits that the cache does not have yet.
   private var unapplied: [Committed] = []
   private var isApplying = false
+  private var applyingSince: Instant?
+  private var fullSince: Instant?
   private var cacheTrouble: JournalTrouble?
 
   /// - Parameter cache: has every commit so far.
@@ -39,9 +43,11 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
   func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalTrouble?]) -> Void) {
     let finish = { (failure: JournalTrouble?) in then(group.map { _ in failure }) }
     guard cache.freeBytes > group.reduce(JournalLimits.spareBytes, { $0 + $1.byteCount }) else {
+      fullSince = fullSince ?? loop.now
       // An empty request measures the free space again.
       return commit([], mayFail: true) { finish($0 ?? .full) }
     }
+    fullSince = nil
     commit(group.map { .write($0) }, mayFail: true, finish)
   }
 
@@ -91,7 +97,7 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
       for commit in exchange(&unapplied, with: []) { commit.completion(trouble ?? .failing("the cache is invalid")) }
       return
     }
-    isApplying = true
+    (isApplying, applyingSince) = (true, applyingSince ?? loop.now)
     if last.seq > position.seq { position.advance(to: last.seq, by: writer.token) }
     let count = unapplied.count
     cache.apply(unapplied.flatMap(\.changes), reaching: position) { [self] failure in
@@ -103,6 +109,8 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
         loop.schedule(after: JournalLimits.retryInterval) { [self] in apply() }
         return
       }
+      applyingSince = nil
+      if cache.freeBytes > JournalLimits.spareBytes + JournalLimits.groupBytes { fullSince = nil }
       let applied = Array(unapplied[..<count])
       unapplied.removeFirst(count)
       for commit in applied { commit.completion(nil) }

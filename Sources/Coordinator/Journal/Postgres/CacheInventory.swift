@@ -1,0 +1,53 @@
+import Clockwork
+import Postgres
+
+/// The lengths of a cache's logs. A cache's position says only what was replayed into it. Its files may have lost bytes
+/// since, or hold commits beyond that position which the database has lost.
+struct CacheInventory: Sendable {
+  enum Verdict { case matches, lacksBytes, hasExtraBytes }
+
+  private static let logsPerQuery = 5_000
+
+  /// Of an ended batch only the `ended` log, whose others recovery does not touch.
+  private var lengths: [JournalLog: Int] = [:]
+
+  /// Blocks.
+  init(_ folder: JournalFolder) throws(JournalError) {
+    for owner in try folder.owners {
+      let ended = JournalLog(batch: owner, kind: .ended)
+      if let length = try folder.byteCount(of: ended), length > 0 {
+        lengths[ended] = length
+        continue
+      }
+      for log in JournalLog.Kind.allCases.map({ JournalLog(batch: owner, kind: $0) }) {
+        lengths[log] = try folder.byteCount(of: log) ?? 0
+      }
+    }
+  }
+
+  func verify(with database: JournalDatabase, at head: JournalHead) async throws(PostgresError) -> Verdict {
+    let logs = Array(lengths.keys)
+    var verdict = Verdict.matches
+    for start in stride(from: 0, to: logs.count, by: Self.logsPerQuery) {
+      let part = logs[start...].prefix(Self.logsPerQuery)
+      for (log, stored) in zip(part, try await database.lengths(of: part, in: head)) {
+        let cached = lengths[log] ?? 0
+        if cached < stored { verdict = .lacksBytes }
+        // The mark of an expired batch is appended in the cache alone.
+        if cached > stored, log.kind != .ended || stored == 0 { return .hasExtraBytes }
+      }
+    }
+    return verdict
+  }
+
+  /// The truncations and drops that have happened in the directory since. Blocks.
+  func changes(in folder: JournalFolder) throws(JournalError) -> [JournalChange] {
+    let removed = Set(lengths.keys.map(\.batch)).subtracting(try folder.owners)
+    var changes = removed.map { JournalChange.drop($0, leavesEnd: false) }
+    for (log, before) in lengths where before > 0 && !removed.contains(log.batch) {
+      guard let now = try folder.byteCount(of: log), now < before else { continue }
+      changes.append(.write(JournalWrite(log: log, offset: now, parts: [])))
+    }
+    return changes
+  }
+}
