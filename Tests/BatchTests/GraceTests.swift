@@ -68,6 +68,16 @@ import Testing
     }
   }
 
+  @Test("non-repeatable tasks are in transit from their dispatch until their node has acknowledged them")
+  func transit() {
+    var desk = running(repeatable: [true])
+    #expect(desk.batch(of: 1) == ["read 0 for a"] && !desk.machine.hasTasksInTransit)
+    _ = desk.batch(of: 1, repeatable: false) + desk.read()
+    #expect(desk.take(.full(true)) == [] && desk.machine.hasTasksInTransit)
+    #expect(desk.take(.intended(desk.shards[2].id)) == ["post 0"] && desk.machine.hasTasksInTransit)
+    #expect(desk.hear(.taken(after: nil)) == [] && !desk.machine.hasTasksInTransit)
+  }
+
   @Test("an unreachable node gets no tasks, and batches do not count on its task types")
   func noNewTasks() {
     var desk = running(repeatable: [false])

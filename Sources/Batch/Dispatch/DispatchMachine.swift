@@ -104,6 +104,12 @@ package struct DispatchMachine: Sendable {
   /// Batches that have not ended.
   package var runningBatches: Int { scheduler.batchCount + takeover.count }
 
+  /// Whether the journal may list non-repeatable tasks as sent that their node has not acknowledged. A successor could
+  /// not tell whether they ran.
+  package var hasTasksInTransit: Bool {
+    !isDeposed && ways.values.contains { ($0.isUnsent || $0.sentAt != nil) && !$0.shard.unrepeatable.isEmpty }
+  }
+
   // MARK: The scheduler
 
   /// Tells the scheduler something, behind what it was told before.
