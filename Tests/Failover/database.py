@@ -49,7 +49,8 @@ class Database:
         self.run("initdb", "--no-sync", "--no-locale", "-E", "UTF8", "-U", "postgres", "--wal-segsize=1", "data")
         # Only processes crash here, never the machine, so fsync would prove nothing.
         settings = "fsync = off\nshared_buffers = 16MB\ndynamic_shared_memory_type = mmap\nwal_keep_size = 64MB\n"
-        (self.directory / "data/postgresql.conf").write_text(settings + "password_encryption = scram-sha-256\n")
+        settings += "password_encryption = scram-sha-256\nwal_retrieve_retry_interval = 200ms\n"
+        (self.directory / "data/postgresql.conf").write_text(settings)
         rules = "local all all trust\nhost replication all samenet trust\nhost all all samenet scram-sha-256\n"
         (self.directory / "data/pg_hba.conf").write_text(rules)
         self.start()

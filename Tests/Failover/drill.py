@@ -48,10 +48,10 @@ class Clients:
             self.send(coordinator, name)
 
     def send(self, coordinator, name):
-        sent_at = time.monotonic()
+        sent_at = time.time()
         response = coordinator.call("/batches", {"tasks": posts(self.site, name, 1)}, key=name, timeout=5)
         if response.status in (200, 202):
-            self.acknowledged.append((name, response.json["id"], coordinator, sent_at, time.monotonic()))
+            self.acknowledged.append((name, response.json["id"], coordinator, sent_at, time.time()))
         else:
             with self.lock:
                 self.in_doubt.append(name)
@@ -68,10 +68,16 @@ class Clients:
                         return
 
     def wait_for_service(self, since, failed=None):
-        """Returns the seconds until a coordinator other than `failed` acknowledged a submission sent after `since`."""
+        """Returns the seconds until a coordinator other than `failed` had acknowledged a submission sent after `since`,
+        and the server had received its POST."""
 
         def times():
-            return [at for *_, by, sent_at, at in self.acknowledged if sent_at > since and by is not failed]
+            arrivals = {request.path.split("/")[1]: request.at for request in self.site.requests[-200:]}
+            return [
+                max(at, arrivals[name])
+                for name, _, by, sent_at, at in self.acknowledged
+                if sent_at > since and by is not failed and name in arrivals
+            ]
 
         return min(wait_until(times, "service resumes")) - since
 
@@ -107,6 +113,8 @@ class Drill:
         self.coordinators = [group.coordinator(name, machine=network.add(name)) for name in ("a", "b")]
         for name in ("node-1", "node-2"):
             group.node(name, network.add(name))
+        # The first member had nobody to join, and forgets its peers with its disk.
+        self.coordinators[0].command += ["--join", group.members[-1].gossip]
         self.finished = {}
 
     @staticmethod
@@ -155,7 +163,7 @@ class Drill:
         assert not twice, f"POSTs were sent twice: {twice}"
 
     def kill(self, active, how=signal.SIGKILL):
-        begun = time.monotonic()
+        begun = time.time()
         active.stop(how)
         outage = self.clients.wait_for_service(begun, active)
         if random.random() < 0.3:
@@ -168,7 +176,7 @@ class Drill:
 
     def freeze(self, active):
         active.process.send_signal(signal.SIGSTOP)
-        outage = self.clients.wait_for_service(time.monotonic(), active)
+        outage = self.clients.wait_for_service(time.time(), active)
         time.sleep(random.uniform(0, 0.5))
         active.process.send_signal(signal.SIGCONT)
         return outage
@@ -179,7 +187,7 @@ class Drill:
             self.network.cut(active.machine)
         else:
             self.network.cut_path(active.machine, self.primary.machine)
-        outage = self.clients.wait_for_service(time.monotonic(), active)
+        outage = self.clients.wait_for_service(time.time(), active)
         time.sleep(random.uniform(0, 2))
         if is_total:
             self.network.heal(active.machine)
@@ -191,7 +199,7 @@ class Drill:
         """Of the database; the outage counts from its new start. Sometimes the lease expires meanwhile."""
         self.primary.stop(random.choice(["fast", "immediate"]))
         time.sleep(random.choice([0, 0, 7]))
-        begun = time.monotonic()
+        begun = time.time()
         self.primary.start()
         return self.clients.wait_for_service(begun)
 
@@ -199,7 +207,7 @@ class Drill:
         """The new primary commits nothing until the old one is its synchronous replica, which the outage includes."""
         old, new = self.primary, self.replica
         self.network.cut(old.machine)
-        begun = time.monotonic()
+        begun = time.time()
         new.promote()
         old.stop()
         self.network.heal(old.machine)
