@@ -24,7 +24,9 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} takes no batch: {{ $labels.reason }}"
-          action: "`no_space`, `journal_failing`: free the disk of --data. `name_taken`: give it another --name."
+          action: >-
+            `no_space`, `journal_failing`: free the disk of --data. `name_taken`: give it another --name.
+            `deposed`, `twin_active`: another coordinator has a copy of its data; stop this one.
 
       - alert: IgnareoTasksWithoutNode
         expr: sum by (instance, reason) (ignareo_batch_tasks_waiting{job="ignareo", reason=~"task_type|where"}) > 0

@@ -3,7 +3,7 @@ package import HTTP
 /// Which process of which coordinator asks: a node refuses those of an older epoch of the same name.
 package struct ShardSender: Sendable, Equatable {
   package let name: String
-  package var epoch: Int
+  package let epoch: Int
   /// Tells two processes with the same epoch apart. Released coordinators have none.
   package let token: UInt64?
 

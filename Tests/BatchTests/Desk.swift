@@ -50,7 +50,6 @@ struct Desk {
     case .ask(let node, let inquiry):
       self.inquiry = inquiry
       return "ask \(node)"
-    case .exceed(let epoch): return "exceed \(epoch)"
     case .nodeForgotten(let name): return "\(name) is forgotten"
     case .wake(let time):
       wakeAt = time

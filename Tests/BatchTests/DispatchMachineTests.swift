@@ -200,7 +200,7 @@ import Testing
     #expect(desk.node("b") == ["ask b"])
     // Under a later epoch than this process could know of.
     let words = desk.take(.kept(by: "b", inquiry: desk.inquiry, [Self.kept(shard, epoch: 9, [1])]))
-    #expect(words.prefix(2) == ["exceed 9", "attach after 0"])
+    #expect(words.first == "attach after 0")
     #expect(Set(desk.shards.flatMap(\.entries).map(\.index)) == [0, 2])
   }
 
@@ -232,7 +232,7 @@ import Testing
     let stray = UUIDv7("0197a000-0000-7000-8000-000000000019")!
     let words = desk.take(
       .kept(by: "a", inquiry: desk.inquiry, [Self.kept(own, epoch: 8, [0, 2]), Self.kept(stray, epoch: 2, [0])]))
-    #expect(words == ["exceed 2", "forget 9"])
+    #expect(words == ["forget 9"])
   }
 
   @Test("when no node is seen for a minute, what may have acted is given up, and the rest waits for one")

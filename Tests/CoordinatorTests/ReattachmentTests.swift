@@ -198,23 +198,6 @@ import Testing
     }
   }
 
-  @Test("a coordinator that was replaced takes nothing up, and sends what it still has under a later epoch")
-  func replaced() async throws {
-    try await TestCoordinator.run { coordinator in
-      var shards = 0
-      let node = try coordinator.node("n1") { shard in
-        shards += 1
-        if shards == 1 { shard.begin() } else { shard.completeAll() }
-      }
-      (node.attachRefusal, node.refusalDetail) = (409, "epoch 5 is older than 9999999999999.")
-      let path = try await coordinator.submit(tasks(2, type: "echo"))
-      try await coordinator.until { node.begun.count == 2 }
-      node.shards[0].cut()
-      #expect(try await coordinator.done(path)["ok"]?.int == 2)
-      #expect(node.epochs.last == 10_000_000_000_000)
-    }
-  }
-
   @Test("a node that has left and does not take its shard up at once is not asked again")
   func left() async throws {
     try await TestCoordinator.run { coordinator in

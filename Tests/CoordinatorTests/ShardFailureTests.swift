@@ -99,13 +99,13 @@ import Testing
     }
   }
 
-  @Test("a node that knows a later epoch gets one that is later still")
+  @Test("a released node that has never obeyed and knows a later epoch, from a clock that was ahead, gets a higher one")
   func staleEpoch() async throws {
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1")
       (node.refusal, node.refusalDetail) = (409, "The coordinator was replaced: epoch 5 is older than 9999999999999.")
       let path = try await coordinator.submit(tasks(1))
-      try await coordinator.until { node.refusals > 0 }
+      try await coordinator.until { node.epochs.last == 10_000_000_000_000 }
       node.refusal = nil
       #expect(try await coordinator.done(path)["ok"]?.int == 1)
       #expect(node.epochs.last == 10_000_000_000_000, "\(node.epochs)")

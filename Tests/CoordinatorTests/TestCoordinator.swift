@@ -46,7 +46,7 @@ final class TestCoordinator: @unchecked Sendable {
         keys: { $0.respond(json: Array(#"{"ok":true,"keys":[],"members":[]}"#.utf8)) },
         taskTypes: { $0.respond(json: TaskTypeList(nodes: [:]).bytes) },
         unready: { [unowned self] in unready }),
-      term: .transient(identity: "c1", now: WallClock.now, token: 1), raiseEpoch: { $1(nil) })
+      term: try opening.termFile.advance(identity: "c1"), raiseEpoch: opening.termFile.raiseEpoch(on: loop))
   }
 
   /// Runs a test's story on the loop of a fresh coordinator.

@@ -92,8 +92,6 @@ extension DispatchMachine {
     case forget(wireID: UUIDv7, node: String)
     /// The node is to say which shards of this coordinator it keeps: `Input.kept` or `notAsked`.
     case ask(String, inquiry: Int)
-    /// A node knows shards of a later epoch than ours may be.
-    case exceed(epoch: Int)
     /// Nothing is under way any more with a node that has left or is unreachable.
     case nodeForgotten(String)
 

@@ -32,8 +32,6 @@ extension DispatchMachine {
   ) {
     guard takeover.isCurrent(inquiry, of: node) else { return }
     let earlier = takeover.fromBefore(shards)
-    // The node would refuse whom it takes for the earlier one.
-    if let latest = earlier.map(\.epoch).max() { effects.append(.exceed(epoch: latest)) }
     for stray in takeover.take(earlier, of: node) { effects.append(.forget(wireID: stray.id, node: node)) }
     giveOutIfReady(into: &effects)
   }

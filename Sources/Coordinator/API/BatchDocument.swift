@@ -30,7 +30,9 @@ enum BatchDocument {
       $0.member("state", state(of: batch))
       $0.member("open", batch.isOpen)
       if progress.isPaused, batch.outcome == nil { $0.member("paused", true) }
-      if batch.outcome == nil { $0.member("stop_reason", ifPresent: batch.stopReason) }
+      let doubt = batch.change.doubt.flatMap { $0.decision == .pending ? $0 : nil }
+      if batch.outcome == nil { $0.member("stop_reason", ifPresent: doubt?.stopReason ?? batch.stopReason) }
+      $0.member("in_doubt", ifPresent: doubt?.cause.rawValue)
       if !batch.manifest.secretNames.isEmpty { $0.member("secret_names", batch.manifest.secretNames) }
       if batch.outcome == nil { batch.change.write(into: &$0) }
       $0.member("total", batch.total)
@@ -114,7 +116,7 @@ enum BatchDocument {
     {
       writer.member("last_in_line", last)
     }
-    if let held = dispatcher.fullBecause {
+    if let held = dispatcher.fencing.standing.detail ?? dispatcher.fullBecause {
       writer.member("detail", held)
     } else if let refusal = batch.refusal {
       writer.member("detail", refusal)

@@ -9,6 +9,8 @@ import Net
 /// What `PATCH /batches/{id}` asks for.
 struct ChangeDocument: Equatable {
   private(set) var isPaused: Bool?
+  /// On resuming a batch in doubt, its unfinished non-repeatable tasks are sent.
+  private(set) var resends = false
   let change: BatchChange
   private(set) var secrets = Secrets()
 
@@ -22,7 +24,7 @@ struct ChangeDocument: Equatable {
         "A change is an object with paused, priority or limits, such as {\"priority\":5}, not \(value.kind.article).",
         pointer: "")
     }
-    let known = ["paused", "priority", "limits", "stop_after", "secrets"]
+    let known = ["paused", "priority", "limits", "stop_after", "secrets", "resend"]
     if let other = members.first(where: { !known.contains($0.key.string) }) {
       throw .badRequest(
         "\(other.key.string) is not known here; of a running batch \(known.joined(separator: ", ")) can be changed.",
@@ -31,6 +33,12 @@ struct ChangeDocument: Equatable {
     if let paused = value["paused"] {
       guard let flag = paused.bool else { throw .badRequest("paused must be true or false.", pointer: "/paused") }
       isPaused = flag
+    }
+    if let resend = value["resend"] {
+      guard let flag = resend.bool, isPaused == false else {
+        throw .badRequest("resend must be true or false, and goes with \"paused\":false.", pointer: "/resend")
+      }
+      resends = flag
     }
     if let given = value["secrets"] { secrets = try SubmissionOptions.checked(secrets: given) }
     do throws(TaskSpecError) { change = try BatchChange(value) } catch {
@@ -97,7 +105,12 @@ extension BatchEndpoints {
       isAnswered = true
       exchange.respond(dispatcher.book.journal.engine.trouble.map { .noSpace($0) } ?? .unkeptChange)
     }
-    dispatcher.change(batch, isPaused: document.isPaused, document.change) { [dispatcher] in
+    var change = document.change
+    if document.isPaused == false, batch.change.doubt?.decision == .pending {
+      change.doubt = batch.change.doubt
+      change.doubt?.decision = document.resends ? .resend : .abandon
+    }
+    dispatcher.change(batch, isPaused: document.isPaused, change) { [dispatcher] in
       timer.cancel()
       if !isAnswered { exchange.respond(json: BatchDocument.bytes(of: batch, dispatcher)) }
     }

@@ -87,6 +87,16 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     if batch.manifest.owner != caller.name { throw .othersBatch(caller) }
   }
 
+  /// While another coordinator is in charge, this one is not ready, and its batches and pools are read-only.
+  private func checkStanding(_ exchange: HTTPExchange, _ route: CoordinatorRoute) throws(Problem) {
+    guard let refusal = batches.dispatcher.fencing.standing.refusal else { return }
+    switch route {
+    case .ready: throw refusal
+    case .login, .keys, .nodeDrain: break
+    default: if !exchange.request.isSafe { throw refusal }
+    }
+  }
+
   func handle(_ exchange: HTTPExchange) {
     let request = exchange.request
     guard let route = CoordinatorRoute(request.pathSegments) else { return exchange.respond(.notFound(request.path)) }
@@ -115,6 +125,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
   private func serve(_ exchange: HTTPExchange, _ route: CoordinatorRoute, _ surroundings: Surroundings) {
     do throws(Problem) {
       try checkOwner(exchange, route)
+      try checkStanding(exchange, route)
       try answer(exchange, route, surroundings)
     } catch { exchange.respond(error) }
   }

@@ -118,7 +118,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     guard !hasNext else { return true }
     if wasOver || !follows {
       finish()
-    } else if dispatcher.isDraining, dispatcher.lacksNodes(batch) {
+    } else if dispatcher.isFenced || dispatcher.isDraining && dispatcher.lacksNodes(batch) {
       // The process ends now, and its batch has not: an answer that breaks off says so.
       end()
       exchange.abort()

@@ -221,6 +221,8 @@ final class BatchRecord {
   func finish(_ progress: BatchProgress, at time: Timestamp, worked: Int64) {
     feeder?.end()
     (intake, feeder, pauses) = (nil, nil, KeptPauses())
+    // A retry inherits the changes, but not this one.
+    change.doubt = nil
     figures.end()
     errors?.seal()
     failing = FailingAttempts()

@@ -44,6 +44,10 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   private var calling: [String: Int] = [:]
   private(set) var callsUnderWay = 0
   private var isClosed = false
+  /// While false, calls wait: the batches may be another coordinator's.
+  var mayCall = false {
+    didSet { callNext() }
+  }
   /// For the metrics.
   private(set) var deliveredTotal = 0
   private(set) var failedTotal = 0
@@ -121,7 +125,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   }
 
   private func callNext() {
-    while callsUnderWay < rules.atOnce,
+    while mayCall, callsUnderWay < rules.atOnce,
       let place = queue.firstIndex(where: { calling[$0.url.authority, default: 0] < rules.atOnceToOne })
     {
       call(queue.remove(at: place))

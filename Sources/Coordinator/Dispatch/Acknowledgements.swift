@@ -2,6 +2,7 @@ import Clockwork
 import Gossip
 import HTTP
 import Loop
+import Messages
 import Net
 
 /// Tells nodes which shards' results are durable here, so that they need not keep them: with the next shard that a node
@@ -16,6 +17,7 @@ final class Acknowledgements: @unchecked Sendable {
     var isSending = false
   }
 
+  var sender = ShardSender(name: "", epoch: 0)
   private let client: HTTPClient
   private let calls: MemberCalls
   private let patience: Duration
@@ -74,7 +76,7 @@ final class Acknowledgements: @unchecked Sendable {
     nodes[node]?.ids.removeFirst()
     nodes[node]?.isSending = true
     _ = client.start(
-      ShardRequest(node: node, authority: waiting.authority, calls: calls).forget(id), onHead: { _ in },
+      ShardRequest(node: node, authority: waiting.authority, calls: calls).forget(id, from: sender), onHead: { _ in },
       onBody: { _ in },
       onEnd: { [weak self] result in
         guard let self, nodes[node]?.authority == waiting.authority else { return }

@@ -58,7 +58,7 @@ extension Dispatcher {
     let request = ask(shard.node, at: authority).post(
       preamble.isEmpty ? body.bytes : preamble + body.bytes, id: wireID, batch: shard.batch, done: done,
       trace: book[shard.batch]?.manifest.trace,
-      beginWithin: beginWithin, from: sender)
+      beginWithin: beginWithin, durableBytes: durableBytes(of: shard.batch), from: sender)
     begin(request, at: ResultReceipts.Cursor(shard: shard, wireID: wireID), since: body.chosen) { [weak self] answer in
       switch answer {
       case .refused, .unsent: self?.acknowledgements.add(done, of: shard.node, at: authority)
@@ -81,13 +81,14 @@ extension Dispatcher {
     _ request: HTTPClientRequest, at cursor: ResultReceipts.Cursor, since chosen: Instant? = nil,
     _ onAnswer: @escaping (ShardAnswer) -> Void
   ) {
-    let id = cursor.shard.id
+    let (id, node) = (cursor.shard.id, cursor.shard.node)
     var cursor = cursor
     let exchange = ShardExchange(on: loop, readingBudget, resultReader) { [weak self] news in
       guard let self else { return }
       if case .taken = news, let chosen { dispatchTimes.record(loop.now - chosen) }
+      if case .taken = news { fencing.feed(.obeyed(by: node)) }
       if case .over(let answer) = news {
-        if let epoch = exchanges.removeValue(forKey: id)?.refusedEpoch { exceed(epoch) }
+        if let holder = exchanges.removeValue(forKey: id)?.holder { fencing.feed(.refused(by: node, holder)) }
         onAnswer(answer)
       }
       receipts.note(news, at: &cursor)
@@ -97,9 +98,10 @@ extension Dispatcher {
     exchange.start(request, on: client)
   }
 
-  /// A node knows shards of this name of that epoch, which is not ours.
-  func exceed(_ epoch: Int) {
-    if epoch >= sender.epoch { sender.exceed(epoch, WallClock.now) }
+  /// Of the batch's results log. No successor on intact data finds fewer.
+  private func durableBytes(of batch: UUIDv7) -> Int {
+    let (engine, log) = (book.journal.engine, JournalLog(batch: batch, kind: .results))
+    return engine.end(of: log) - engine.pendingBytes(of: log)
   }
 
   // MARK: What is short
@@ -108,7 +110,8 @@ extension Dispatcher {
     guard let authority = authorities[shard.node] else { return feed(.cancelAnswered(number, isTaken: false)) }
     var status = 0
     _ = control.start(
-      ask(shard.node, at: authority).cancel(wireID, wish), onHead: { status = $0.status }, onBody: { _ in },
+      ask(shard.node, at: authority).cancel(wireID, wish, from: sender), onHead: { status = $0.status },
+      onBody: { _ in },
       onEnd: { [weak self] _ in self?.feed(.cancelAnswered(number, isTaken: (200...299).contains(status))) })
   }
 
@@ -131,9 +134,10 @@ extension Dispatcher {
       guard let batch = book[id] else { return then() }
       keeper.mark(batch, then)
       keeper.flush(batch)
-    } send: { [weak self] node, lines in
+    } send: { [weak self] node, lines, batches in
       guard let self, let authority = authorities[node] else { return }
-      let request = ask(node, at: authority).confirm(ShardReceipt(sender: sender, lines: lines))
+      let lengths = Dictionary(uniqueKeysWithValues: batches.map { ($0, durableBytes(of: $0)) })
+      let request = ask(node, at: authority).confirm(ShardReceipt(sender: sender, lines: lines, durableBytes: lengths))
       _ = control.start(request, onHead: { _ in }, onBody: { _ in }, onEnd: { _ in })
     }
   }
@@ -142,7 +146,7 @@ extension Dispatcher {
   func tellToForget(_ wireID: UUIDv7, _ node: String) {
     guard let authority = authorities[node] else { return }
     _ = control.start(
-      ask(node, at: authority).forget(wireID), onHead: { _ in }, onBody: { _ in }, onEnd: { _ in })
+      ask(node, at: authority).forget(wireID, from: sender), onHead: { _ in }, onBody: { _ in }, onEnd: { _ in })
   }
 
   // MARK: What nodes hold
@@ -151,10 +155,19 @@ extension Dispatcher {
     guard let authority = authorities[node] else { return }
     keptShards(of: node, at: authority) { [weak self] answer in
       switch answer {
-      case .success(let shards): self?.feed(.kept(by: node, inquiry: inquiry, shards))
+      case .success(let shards): self?.take(shards, keptBy: node, inquiry)
       case .failure(let error): self?.feed(.notAsked(node, inquiry: inquiry, why: error.message))
       }
     }
+  }
+
+  /// A node with shards of a higher epoch would refuse to resume them, so it is asked again once that is settled.
+  private func take(_ shards: [KeptShard], keptBy node: String, _ inquiry: Int) {
+    guard let epoch = shards.map(\.epoch).max(), epoch > sender.epoch else {
+      return feed(.kept(by: node, inquiry: inquiry, shards))
+    }
+    fencing.feed(.refused(by: node, ClaimHolder(epoch: epoch, token: nil)))
+    feed(.notAsked(node, inquiry: inquiry, why: "it holds shards of the higher epoch \(epoch)"))
   }
 
   /// Asks a node which shards of this coordinator it holds; the answer comes once, within a few seconds.

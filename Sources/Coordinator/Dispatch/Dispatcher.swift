@@ -25,8 +25,9 @@ final class Dispatcher: @unchecked Sendable {
   private(set) lazy var receipts = makeReceipts()
   private(set) lazy var leases = LeaseBroker(
     on: loop, client: control, calls: calls, log: log,
-    sender: { [weak self] in self?.sender.name.isEmpty == false ? self?.sender : nil },
-    expectedNodes: { [weak self] in self?.expectedNodes() })
+    sender: { [weak self] in self?.sender }, expectedNodes: { [weak self] in self?.expectedNodes() },
+    onRefused: { [weak self] in self?.fencing.feed(.refused(by: $0, $1)) })
+  private(set) lazy var fencing = Fencing(self)
   /// Counts the changes to batches, which orders their overrides.
   var changeCount = 0
   /// For what all exchanges bring together.
@@ -38,7 +39,7 @@ final class Dispatcher: @unchecked Sendable {
   private var timer: LoopTimer?
   var random = SystemRandomNumberGenerator()
   /// Who sends the shards.
-  var sender = ShardSender(name: "", epoch: 0)
+  var sender: ShardSender { fencing.sender }
   /// Where the nodes' APIs are, by name.
   private(set) var authorities: [String: Authority] = [:]
   /// Requests for shards that are under way.
@@ -90,34 +91,48 @@ final class Dispatcher: @unchecked Sendable {
   func setGrace(_ grace: Duration) { machine.grace = grace }
 
   /// Says who sends the shards, once the cluster is joined.
-  func begin(as name: String, epoch: Int) {
-    sender = ShardSender(name: name, epoch: epoch)
+  func begin(_ term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
+    fencing.begin(term, raiseEpoch: raiseEpoch)
     feed(.joined)
+  }
+
+  /// Whether another coordinator is in charge of the batches.
+  var isFenced: Bool { fencing.standing.refusal != nil }
+
+  /// Ends all contact with the nodes, for good.
+  func depose() {
+    feed(.deposed)
+    authorities = [:]
+    close()
   }
 
   // MARK: Nodes
 
-  /// What the scheduler needs to know of a node. Also opens the node's lease channel.
+  /// What the scheduler needs to know of a node.
   func report(
     of node: String, at authority: Authority, _ load: MemberLoad, _ availability: NodeReport.Availability,
     tags: [String: String]
   ) -> NodeReport {
-    leases.nodeSeen(node, at: authority, version: load.version)
     var report = NodeReport(
       name: node, availability: availability, capacity: load.capacity, load: load.running + load.queued,
       coordinators: load.coordinators, taskTypes: load.taskTypes, workerSlots: load.places)
-    (report.enforcesLimits, report.connectionsPerHost) = (leases.enforcesLimits(node), load.connectionsPerHost)
+    (report.version, report.connectionsPerHost) = (load.version, load.connectionsPerHost)
+    report.enforcesLimits = load.version >= MessageVersion.leases
     (report.repeatableTypes, report.tags) = (load.repeatableTypes, tags.merging(NodeTag.features(of: load)) { $1 })
     return report
   }
 
   func nodeSeen(_ report: NodeReport, at authority: Authority) {
+    guard fencing.admits(report, at: authority) else { return }
+    acknowledgements.sender = sender
+    leases.nodeSeen(report.name, at: authority, version: report.version)
     if authorities[report.name] == nil || machine.awaitsReturn(of: report.name) { mark(.nodeJoined, report.name) }
     authorities[report.name] = authority
     feed(.node(report))
   }
 
   func nodeLeft(_ report: NodeReport, at authority: Authority) {
+    guard fencing.isAdmitted(report.name) else { return nodeGone(report.name) }
     mark(.nodeLeft, report.name)
     authorities[report.name] = authority
     feed(.nodeLeft(report))
@@ -127,6 +142,7 @@ final class Dispatcher: @unchecked Sendable {
 
   /// Gossip has declared it dead. Its address is kept until the machine stops waiting for it.
   func nodeUnreachable(_ name: String) {
+    guard fencing.isAdmitted(name) else { return nodeGone(name) }
     mark(.nodeDied, name)
     leases.nodeGone(name)
     feed(.nodeUnreachable(name))
@@ -145,6 +161,7 @@ final class Dispatcher: @unchecked Sendable {
     acknowledgements.forget(name)
     leases.nodeGone(name)
     receipts.forget(name)
+    fencing.forget(name)
   }
 
   // MARK: What others ask
@@ -154,6 +171,7 @@ final class Dispatcher: @unchecked Sendable {
 
   /// Those of them in which something may happen: an open one may have nothing to do, and without nodes none has.
   var busyBatches: Int {
+    guard fencing.standing.detail == nil else { return 0 }
     let nodes = expectedNodes()
     // One that has joined and not said yet what it runs may have the type that a batch waits for.
     let knowsAll = nodes?.allSatisfy { authorities[$0] != nil } ?? true
@@ -186,6 +204,7 @@ final class Dispatcher: @unchecked Sendable {
     loop.assertCurrent()
     timer?.cancel()
     roomTimer?.cancel()
+    fencing.close()
     acknowledgements.close()
     leases.close()
     for exchange in exchanges.values { exchange.drop() }
@@ -197,6 +216,7 @@ final class Dispatcher: @unchecked Sendable {
   /// Hands an input to the machine and does what it asks for. An effect may bring the next input: that waits its turn.
   func feed(_ input: DispatchMachine.Input) {
     loop.assertCurrent()
+    if input.wantsWork { fencing.feed(.workWanted) }
     inputs.append(input)
     guard !isFeeding else { return }
     isFeeding = true
@@ -244,7 +264,6 @@ final class Dispatcher: @unchecked Sendable {
     case .acknowledge(let shard, let wireID): acknowledge(shard, wireID)
     case .forget(let wireID, let node): tellToForget(wireID, node)
     case .ask(let node, let inquiry): ask(node, inquiry)
-    case .exceed(let epoch): exceed(epoch)
     case .nodeForgotten(let name): forget(name)
     case .tell(let story): tell(story)
     case .wake(let moment):

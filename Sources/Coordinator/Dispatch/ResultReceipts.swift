@@ -24,13 +24,13 @@ final class ResultReceipts: @unchecked Sendable {
 
   private let loop: EventLoop
   private let whenDurable: (_ batch: UUIDv7, @escaping () -> Void) -> Void
-  private let send: (_ node: String, _ lines: [UUIDv7: Int]) -> Void
+  private let send: (_ node: String, _ lines: [UUIDv7: Int], _ batches: Set<UUIDv7>) -> Void
   private var drafts: [String: Draft] = [:]
 
   /// - Parameter whenDurable: calls back once all that was received of a batch is durable.
   init(
     on loop: EventLoop, whenDurable: @escaping (UUIDv7, @escaping () -> Void) -> Void,
-    send: @escaping (String, [UUIDv7: Int]) -> Void
+    send: @escaping (String, [UUIDv7: Int], Set<UUIDv7>) -> Void
   ) {
     (self.loop, self.whenDurable, self.send) = (loop, whenDurable, send)
   }
@@ -61,7 +61,7 @@ final class ResultReceipts: @unchecked Sendable {
     for batch in draft.batches {
       whenDurable(batch) { [send] in
         left -= 1
-        if left == 0 { send(node, draft.lines) }
+        if left == 0 { send(node, draft.lines, draft.batches) }
       }
     }
   }

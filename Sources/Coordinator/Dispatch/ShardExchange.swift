@@ -158,6 +158,6 @@ final class ShardExchange: @unchecked Sendable {
 
   private var refusalText: String { "it answered \(status)" + (detail.map { ": \($0)" } ?? "") }
 
-  /// The node's newest epoch of this coordinator, where it refused an older one.
-  var refusedEpoch: Int? { status == 409 ? ShardAnswerField.epoch(headers, detail: detail) : nil }
+  /// The process that the node obeys, if it has refused this one.
+  var holder: ClaimHolder? { ClaimHolder(status: status, headers: headers, body: refusal) }
 }

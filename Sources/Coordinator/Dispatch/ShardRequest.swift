@@ -19,10 +19,11 @@ struct ShardRequest {
   ///   - trace: the story that the batch belongs to.
   func post(
     _ body: [UInt8], id: UUIDv7, batch: UUIDv7, done: [UUIDv7], trace: TraceParent? = nil,
-    beginWithin: Duration? = nil, from sender: ShardSender
+    beginWithin: Duration? = nil, durableBytes: Int, from sender: ShardSender
   ) -> HTTPClientRequest {
-    let heading = ShardHeading(
+    var heading = ShardHeading(
       id: id, batch: batch.text, sender: sender, done: done, trace: trace, beginWithin: beginWithin)
+    heading.durableBytes = durableBytes
     var request = request("/shards", heading.items, method: "POST")
     request.headers.add("Content-Type", "application/x-ndjson")
     request.body = .bytes(body)
@@ -49,11 +50,27 @@ struct ShardRequest {
   }
 
   /// Forgets a shard of which nothing is wanted any more.
-  func forget(_ id: UUIDv7) -> HTTPClientRequest { cancel(id, ShardCancellation(keeps: false)) }
+  func forget(_ id: UUIDv7, from sender: ShardSender) -> HTTPClientRequest {
+    cancel(id, ShardCancellation(keeps: false), from: sender)
+  }
 
-  func cancel(_ id: UUIDv7, _ wish: ShardCancellation) -> HTTPClientRequest {
-    var request = request("/shards/\(id.text)", wish.items, method: "DELETE")
+  func cancel(_ id: UUIDv7, _ wish: ShardCancellation, from sender: ShardSender) -> HTTPClientRequest {
+    var request = request("/shards/\(id.text)", wish.items + sender.items, method: "DELETE")
     request.timeout = CoordinatorLimits.nodeAnswer
+    return request
+  }
+
+  /// Reads what the node has seen from an identity.
+  func inspect(_ identity: String, probes: Bool) -> HTTPClientRequest {
+    var request = request(
+      "/claims", [Query.Item(name: "coordinator", value: identity), Query.Item(name: "probe", value: "\(probes)")])
+    (request.timeout, request.maxBodyBytes) = (CoordinatorLimits.nodeAnswer, ClaimRecord.maxBytes)
+    return request
+  }
+
+  func claim(_ claim: ClaimRequest) -> HTTPClientRequest {
+    var request = request("/claims", claim.items, method: "POST")
+    (request.timeout, request.isIdempotent) = (CoordinatorLimits.nodeAnswer, true)
     return request
   }
 
@@ -67,12 +84,5 @@ struct ShardRequest {
     request.timeout = nil
     request.idleTimeout = CoordinatorLimits.exchangeSilence
     return request
-  }
-}
-
-extension ShardSender {
-  /// A node knows a later epoch than ours: the clock was ahead when an earlier process of this name began.
-  mutating func exceed(_ other: Int, _ now: Timestamp) {
-    epoch = max(epoch, Int(now.milliseconds), min(other, 1 << 60) + 1)
   }
 }

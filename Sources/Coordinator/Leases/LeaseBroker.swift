@@ -28,6 +28,7 @@ final class LeaseBroker {
   private let log: Log
   private let sender: () -> ShardSender?
   private let expectedNodes: () -> [String]?
+  private let onRefused: (_ node: String, ClaimHolder) -> Void
   private var table = LeaseTable()
   private var links: [Int: Link] = [:]
   /// The latest link of each node name.
@@ -41,10 +42,10 @@ final class LeaseBroker {
 
   init(
     on loop: EventLoop, client: HTTPClient, calls: MemberCalls, log: Log, sender: @escaping () -> ShardSender?,
-    expectedNodes: @escaping () -> [String]?
+    expectedNodes: @escaping () -> [String]?, onRefused: @escaping (String, ClaimHolder) -> Void
   ) {
     (self.loop, self.client, self.calls, self.log) = (loop, client, calls, log)
-    (self.sender, self.expectedNodes) = (sender, expectedNodes)
+    (self.sender, self.expectedNodes, self.onRefused) = (sender, expectedNodes, onRefused)
   }
 
   func nodeSeen(_ name: String, at authority: Authority, version: Int) {
@@ -119,6 +120,7 @@ final class LeaseBroker {
       update { $0.nodeEnded(number, at: $1, into: &$2) }
       noteAdopted(link.name)
       reopen(number)
+    case .replaced(let holder): onRefused(link.name, holder)
     case .failing(let cause):
       guard link.isMember else { return }
       log.warning(

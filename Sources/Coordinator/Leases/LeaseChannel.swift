@@ -16,6 +16,8 @@ final class LeaseChannel: @unchecked Sendable {
     case reset
     /// Nothing listens at the node's address any more.
     case refused
+    /// The node obeys another process.
+    case replaced(by: ClaimHolder)
     /// Polls keep failing. Reported once until one succeeds.
     case failing(String)
   }
@@ -41,7 +43,7 @@ final class LeaseChannel: @unchecked Sendable {
   private var refusals = 0
   private var timer: LoopTimer?
 
-  /// - Parameter makeRequest: nil while the coordinator has no identity yet.
+  /// - Parameter makeRequest: nil once the coordinator is gone.
   init(
     client: HTTPClient, on loop: EventLoop, makeRequest: @escaping () -> HTTPClientRequest?,
     onEvent: @escaping (Event) -> Void
@@ -85,10 +87,7 @@ final class LeaseChannel: @unchecked Sendable {
   private func poll() {
     let hasNews = stream.hasNews || !overrides.isEmpty || failures > 0
     guard polls.count < (hasNews ? 2 : 1) else { return }
-    guard var request = makeRequest() else {
-      failures = 1
-      return pollSoon()
-    }
+    guard var request = makeRequest() else { return }
     var message = LeaseMessage(session: session)
     (message.received, message.offset, message.stamp) = (stream.received, stream.offset, stamp)
     (message.orders, message.overrides) = (stream.nextItems(), Array(overrides.values.prefix(4)))
@@ -96,9 +95,9 @@ final class LeaseChannel: @unchecked Sendable {
     (request.body, request.isIdempotent) = (.bytes(message.bytes), true)
     (request.timeout, request.maxBodyBytes) = (GateLimits.poll * 2, LeaseMessage.maxBytes)
     lastPoll += 1
-    var (status, body) = (0, [UInt8]())
+    var (status, headers, body) = (0, HTTPHeaders(), [UInt8]())
     polls[lastPoll] = client.start(
-      request, onHead: { status = $0.status }, onBody: { body += $0 },
+      request, onHead: { (status, headers) = ($0.status, $0.headers) }, onBody: { body += $0 },
       onEnd: { [weak self, number = lastPoll, sent = message.overrides] result in
         guard let self, polls.removeValue(forKey: number) != nil else { return }
         if case .failure(let error) = result {
@@ -108,6 +107,7 @@ final class LeaseChannel: @unchecked Sendable {
           take(response)
         } else {
           fail("its response with status \(status) is not a lease message", isRefused: false)
+          if let holder = ClaimHolder(status: status, headers: headers, body: body) { onEvent(.replaced(by: holder)) }
         }
         pollSoon()
       })

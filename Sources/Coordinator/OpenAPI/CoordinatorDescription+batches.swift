@@ -180,6 +180,11 @@ extension CoordinatorDescription {
                 "type":"object","minProperties":1,"additionalProperties":false,
                 "properties":{
                   "paused":{"type":"boolean"},
+                  "resend":{
+                    "type":"boolean","default":false,
+                    "description":"With `paused` false, for a batch that is `in_doubt`: sends its unfinished \#
+    non-repeatable tasks, which may have run already. Otherwise they end `unknown`."
+                  },
                   "stop_after":{"$ref":"#/components/schemas/StopAfter"},
                   "secrets":{"$ref":"#/components/schemas/Secrets"},
                   "priority":{"type":"integer","minimum":-100,"maximum":100},

@@ -49,6 +49,10 @@ extension CoordinatorDescription {
           "open":{"type":"boolean","description":"whether more tasks may come"},
           "paused":{"const":true,"description":"nothing new of it is sent"},
           "stop_reason":{"type":"string","description":"why the coordinator paused it"},
+          "in_doubt":{
+            "enum":["restored","stale","twin"],
+            "description":"paused because another coordinator may have run its unfinished tasks; see `resend` of PATCH"
+          },
           "stop_after":{"$ref":"#/components/schemas/StopAfter"},
           "secret_names":{"type":"array","items":{"type":"string"},"description":"a retry must supply these again"},
           "priority":{"type":"integer","minimum":-100,"maximum":100,"description":"where it was changed: of all tasks"},

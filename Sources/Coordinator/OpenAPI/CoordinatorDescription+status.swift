@@ -55,6 +55,12 @@ extension CoordinatorDescription {
           },
           "open":{"type":"boolean","description":"others reach its API, and it asks nobody for a token"},
           "draining":{"type":"boolean"},
+          "epoch":{"type":"integer","minimum":0,"description":"nodes obey the highest among copies of the same data"},
+          "standing":{
+            "enum":["checking","active","stale","twin_active","deposed"],
+            "description":"Only an `active` coordinator uses nodes. It is `checking` until the first node responds."
+          },
+          "standing_detail":{"type":"string","description":"why it uses no node, and what the operator can do"},
           "standby":{"const":false},
           "connections":{"type":"integer","minimum":0,"description":"to its API that are open"},
           "loop_lag_ms":{"type":"number","minimum":0},

@@ -50,6 +50,9 @@ extension ClusterView {
         $0.sample(engine.trouble?.code == trouble.code ? 1 : 0, ["reason": trouble.code])
       }
       $0.sample(service.isDraining ? 1 : 0, ["reason": "draining"])
+      for standing in [Fence.Standing.deposed(node: ""), .twin(node: "")] {
+        $0.sample(service.dispatcher.fencing.standing.name == standing.name ? 1 : 0, ["reason": standing.name])
+      }
     }
     metrics.gauge("ignareo_journal_pending_bytes", "Bytes that wait for the disk.", engine.pendingBytes)
     let pools = service.pools.totals

@@ -81,6 +81,10 @@ final class ClusterView: @unchecked Sendable {
         $0.member("capacity", totals.capacity)
       }
       $0.member("draining", service.isDraining)
+      let fencing = service.dispatcher.fencing
+      $0.member("epoch", fencing.sender.epoch)
+      $0.member("standing", fencing.standing.name)
+      $0.member("standing_detail", ifPresent: fencing.standing.detail)
       $0.member("standby", false)
       $0.member("open", service.isOpen)
       $0.member("connections", service.connectionCount)

@@ -85,6 +85,9 @@ extension CoordinatorService {
       dispatcher.book.bindKey(of: manifest)
       callbacks.watch(record)
       if manifest.isOpen { record.intake = BatchIntake(record, dispatcher, additions: recovery.additions) }
+      // A corrupt tail that was cut off is reported as such, and does not make the data a stale copy.
+      let cut = contents.cuts.first { $0.path.hasSuffix("\(batch.id.text)/results.log") }
+      dispatcher.fencing.inherit(batch.id, resultBytes: batch.bytes[.results, default: 0] + (cut?.bytes ?? 0))
       dispatcher.restore(record, recovery)
       pools.restore(record, recovery)
     }

@@ -90,9 +90,20 @@ final class CoordinatorService: @unchecked Sendable {
 
   /// Opens the API and begins to dispatch. Call it after `restore`.
   func serve(_ surroundings: CoordinatorAPI.Surroundings, term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
-    dispatcher.begin(as: term.identity, epoch: term.epoch)
+    dispatcher.fencing.onChanged = { [weak self] in self?.standingChanged() }
+    dispatcher.begin(term, raiseEpoch: raiseEpoch)
     api.serve(surroundings)
     watchRetention()
+  }
+
+  private func standingChanged() {
+    callbacks.mayCall = dispatcher.fencing.sendsWebhooks
+    guard dispatcher.isFenced else { return }
+    for batch in Array(dispatcher.book.all) { batch.tellFollowers() }
+    guard dispatcher.fencing.standing.isDeposed else { return }
+    pools.drain()
+    dispatcher.depose()
+    onDeposed()
   }
 
   private func watchRetention(hasMore: Bool = false) {

@@ -78,7 +78,7 @@ extension BatchWorld {
     case .breakOff(let id):
       if let number = coordinator?.requests[id] { close(number) }
       if coordinator?.machine.knows(id) == false { excuse(id) }
-    case .cancel, .acknowledge, .forget, .ask, .exceed, .nodeForgotten: tellNode(effect)
+    case .cancel, .acknowledge, .forget, .ask, .nodeForgotten: tellNode(effect)
     }
   }
 

@@ -43,7 +43,7 @@ struct TermFile: Sendable {
 
   func raiseEpoch(on loop: EventLoop) -> RaiseEpoch {
     { term, then in
-      // Used on the loop only.
+      // Guarded by: the loop's thread.
       nonisolated(unsafe) let then = then
       loop.spawn {
         do throws(LoopError) { then(try await BlockingCall.run("journal-term", on: loop) { store(term) }) } catch {

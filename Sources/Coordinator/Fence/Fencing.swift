@@ -1,0 +1,157 @@
+import Batch
+import Clockwork
+import HTTP
+import Loop
+import Messages
+import Net
+
+/// The shell of the `Fence`. It keeps a node from the dispatcher until the machine admits it.
+///
+/// Guarded by: the loop's thread.
+final class Fencing: @unchecked Sendable {
+  /// Called when `standing` or `sendsWebhooks` has changed.
+  var onChanged: () -> Void = {}
+  private unowned let dispatcher: Dispatcher
+  /// Nil before `begin` and after `close`.
+  private var raiseEpoch: RaiseEpoch?
+  private var machine: Fence?
+  /// By batch that an earlier process left unfinished, the length of its results log.
+  private var inherited: [UUIDv7: Int] = [:]
+  /// The latest report of each node that is not admitted.
+  private var waiting: [String: (report: NodeReport, authority: Authority)] = [:]
+  private var admitted: Set<String> = []
+  private var inputs = FIFO<Fence.Input>()
+  private var isFeeding = false
+  private var timer: LoopTimer?
+  private var loggedStanding = Fence.Standing.checking
+  private var storeFailure: String?
+
+  init(_ dispatcher: Dispatcher) { self.dispatcher = dispatcher }
+
+  var standing: Fence.Standing { machine?.standing ?? .checking }
+  var sendsWebhooks: Bool { machine?.sendsWebhooks ?? false }
+  var sender: ShardSender { machine?.sender ?? ShardSender(name: "", epoch: 0) }
+
+  func inherit(_ batch: UUIDv7, resultBytes: Int) { inherited[batch] = resultBytes }
+
+  func begin(_ term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
+    (machine, self.raiseEpoch) = (Fence(term: term, durableBytes: inherited, at: dispatcher.loop.now), raiseEpoch)
+    feed(.wake)
+    for node in waiting.values { feed(Self.seen(node.report)) }
+  }
+
+  func close() {
+    (raiseEpoch, onChanged) = (nil, {})
+    timer?.cancel()
+  }
+
+  // MARK: Nodes
+
+  /// If not, the dispatcher gets the node's latest report again once it is admitted.
+  func admits(_ report: NodeReport, at authority: Authority) -> Bool {
+    if isAdmitted(report.name) { return true }
+    let before = waiting.updateValue((report, authority), forKey: report.name)
+    if before?.report.version != report.version { feed(Self.seen(report)) }
+    return false
+  }
+
+  func isAdmitted(_ node: String) -> Bool { admitted.contains(node) }
+
+  func forget(_ node: String) {
+    waiting[node] = nil
+    admitted.remove(node)
+    feed(.nodeGone(node))
+  }
+
+  private static func seen(_ report: NodeReport) -> Fence.Input {
+    .nodeSeen(report.name, keepsClaims: report.version >= MessageVersion.claims)
+  }
+
+  // MARK: The machine
+
+  func feed(_ input: Fence.Input) {
+    guard raiseEpoch != nil else { return }
+    inputs.append(input)
+    guard !isFeeding else { return }
+    isFeeding = true
+    defer { isFeeding = false }
+    while let input = inputs.popFirst() {
+      var effects: [Fence.Effect] = []
+      if standing == .checking { machine?.expectedNodes = dispatcher.expectedNodes() }
+      machine?.handle(input, at: dispatcher.loop.now, into: &effects)
+      for effect in effects { perform(effect) }
+    }
+  }
+
+  private func perform(_ effect: Fence.Effect) {
+    switch effect {
+    case .inspect(let node, let request, let probes):
+      send({ $0.inspect(sender.name, probes: probes) }, to: node) { status, body in
+        .inspected(node, request: request, status == 200 ? ClaimRecord(body) : nil)
+      }
+    case .claim(let node, let request, let claim):
+      send({ $0.claim(claim) }, to: node) { status, _ in .claimed(node, request: request, isGranted: status == 204) }
+    case .admit(let name):
+      guard let node = waiting.removeValue(forKey: name) else { return }
+      admitted.insert(name)
+      dispatcher.nodeSeen(node.report, at: node.authority)
+    case .doubt(let cause): pauseInherited(cause)
+    case .store(let term): raiseEpoch?(term) { [weak self] in self?.noteStored(failure: $0) }
+    case .changed: noteChange()
+    case .wake(let due):
+      timer?.cancel()
+      timer = dispatcher.loop.schedule(at: due) { [weak self] in self?.feed(.wake) }
+    }
+  }
+
+  /// - Parameter input: gets the status 0 if there was no complete response.
+  private func send(
+    _ request: (ShardRequest) -> HTTPClientRequest, to node: String,
+    _ input: @escaping (_ status: Int, _ body: [UInt8]) -> Fence.Input
+  ) {
+    guard let authority = waiting[node]?.authority else { return }
+    var (status, body) = (0, [UInt8]())
+    _ = dispatcher.control.start(
+      request(ShardRequest(node: node, authority: authority, calls: dispatcher.calls)),
+      onHead: { status = $0.status }, onBody: { body += $0 },
+      onEnd: { [weak self] result in
+        if case .failure = result { status = 0 }
+        self?.feed(input(status, body))
+      })
+  }
+
+  private func pauseInherited(_ cause: BatchDoubt.Cause) {
+    let batches = inherited.keys.sorted().compactMap { dispatcher.book[$0] }.filter { $0.outcome == nil }
+    guard !batches.isEmpty else { return feed(.doubted) }
+    dispatcher.log.warning(
+      "batches_in_doubt", ["batches": "\(batches.count)", "cause": cause.text, "way_out": BatchDoubt.choices])
+    var left = batches.count
+    for batch in batches {
+      var change = BatchChange()
+      if batch.change.doubt?.decision != .pending {
+        change.doubt = BatchDoubt(cause, tasks: batch.total, takesFromPools: batch.manifest.joining != nil)
+      }
+      dispatcher.change(batch, isPaused: true, change) { [weak self] in
+        left -= 1
+        if left == 0 { self?.feed(.doubted) }
+      }
+    }
+  }
+
+  private func noteStored(failure: String?) {
+    if let failure, failure != storeFailure {
+      dispatcher.log.error("term_not_stored", ["cause": failure, "effect": "no node is claimed until it is"])
+    }
+    storeFailure = failure
+    feed(.stored(isDurable: failure == nil))
+  }
+
+  private func noteChange() {
+    if standing.isDeposed { admitted = [] }
+    let before = exchange(&loggedStanding, with: standing)
+    if before != standing, let event = standing.logEvent, let detail = standing.detail {
+      dispatcher.log.error(event, ["epoch": "\(sender.epoch)", "detail": detail])
+    }
+    onChanged()
+  }
+}
