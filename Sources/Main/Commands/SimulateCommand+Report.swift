@@ -111,6 +111,19 @@ extension BatchReport: PrintableReport {
   }
 }
 
+extension FailoverReport: PrintableReport {
+  func write(into writer: inout JSONWriter) {
+    writer.member("seed", seed)
+    writer.member("nodes", nodes)
+    writer.member("tasks", figures.tasks)
+    writer.member("arrivals", figures.arrivals)
+    writer.member("coordinators", figures.processes)
+    writer.member("deposed", figures.deposed)
+    writer.member("twins", figures.twins)
+    writer.member("stale", figures.stale)
+  }
+}
+
 extension Report: PrintableReport {
   /// The names are those that `Benchmarks/suite/gossip_scale.py` reads.
   func write(into writer: inout JSONWriter) {

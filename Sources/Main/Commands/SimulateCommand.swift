@@ -3,10 +3,11 @@ import Simulation
 
 extension Command {
   static let simulate = Command(
-    "simulate", "membership | batch", "the production machines in a virtual world, checked at every step",
+    "simulate", "membership | batch | failover", "the production machines in a virtual world, checked at every step",
     details: """
       membership: the machine of gossip, on many members. batch: the scheduler and the journal of a coordinator, with \
-      its nodes, its disk and its submitters. The same seed, size and scenario give the same run, to the byte.
+      its nodes, its disk and its submitters. failover: two coordinators on copies of one data directory, with chaos \
+      drawn from the seed. The same seed, size and scenario give the same run, to the byte.
       Scenarios of membership: \(Scenario.names.joined(separator: ", ")).
       Scenarios of batch: \(BatchScenario.names.joined(separator: ", ")), \(DispatchScaling.scenario).
       \(DispatchScaling.scenario) has no faults and no checkers: it measures what a coordinator's scheduler and \
@@ -25,7 +26,9 @@ extension Command {
       Flag("runs", .value("N"), "so many runs, each with the next seed and a report of its own (default 1)"),
       Flag(
         "members", .value("N"), "membership: how many, 2 to 10000 (default 5); each holds all, so memory grows as N²"),
-      Flag("nodes", .value("N"), "batch: how many, 1 to 100 (default 5); 1 to 1000 for \(DispatchScaling.scenario)"),
+      Flag(
+        "nodes", .value("N"),
+        "batch: how many, 1 to 100 (default 5); 1 to 1000 for \(DispatchScaling.scenario); 1 to 20 for failover"),
       Flag(
         "beside", .value("MICROSECONDS"),
         "\(DispatchScaling.scenario): what a coordinator does for each task besides (default 0)"),
@@ -37,7 +40,7 @@ extension Command {
   ) { flags in
     try flags.expectOperands(atMost: 1)
     guard let machine = flags.operands.first else {
-      throw UsageError("which machine? membership or batch: ignareo simulate batch")
+      throw UsageError("which machine? membership, batch or failover: ignareo simulate batch")
     }
     switch machine {
     case "membership": return try SimulateCommand.eachRun(flags) { try SimulateCommand.showMembership(flags, run: $0) }
@@ -47,7 +50,12 @@ extension Command {
       return try SimulateCommand.eachRun(flags) {
         try SimulateCommand.show(SimulateCommand.batch(flags, run: $0), flags)
       }
-    default: throw UsageError(origin: "'\(Table.printable(machine))'", why: "no machine; membership and batch are")
+    case "failover":
+      return try SimulateCommand.eachRun(flags) {
+        try SimulateCommand.show(SimulateCommand.failover(flags, run: $0), flags)
+      }
+    default:
+      throw UsageError(origin: "'\(Table.printable(machine))'", why: "no machine; membership, batch and failover are")
     }
   }
 }
@@ -120,6 +128,14 @@ enum SimulateCommand {
       throw flags.error("scenario", "'\(Table.printable(name))' is none of \(names)")
     }
     return BatchSimulation.run(seed: seed, nodes: nodes, scenario: scenario)
+  }
+
+  static func failover(_ flags: ScannedFlags, run: UInt64) throws -> FailoverReport {
+    try refuse(["members", "lifeguard"], of: "membership", flags)
+    try refuse(["beside"], of: "batch", flags)
+    guard flags.text("scenario") ?? "chaos" == "chaos" else { throw flags.error("scenario", "failover has only chaos") }
+    let nodes = try flags.integer("nodes", in: FailoverSimulation.sizes) ?? 5
+    return FailoverSimulation.run(seed: try (seed(flags) ?? anySeed) &+ run, nodes: nodes)
   }
 
   static func refuse(_ names: [String], of machine: String, _ flags: ScannedFlags) throws(UsageError) {

@@ -1,0 +1,158 @@
+import Batch
+import Clockwork
+import Messages
+
+/// The faults and the operator. Episodes follow each other, and each begins when one coordinator has all nodes.
+///
+/// Files cannot fence a coordinator from a node that its successor cannot reach, or that has restarted and forgotten
+/// both. So no node is cut off, and nodes restart only where the manual promises that it is safe.
+extension FailoverWorld {
+  enum Step {
+    case settle(deadline: Instant)
+    case restart(timesLeft: Int)
+    case restartNode
+    case freeze
+    case thaw(Int)
+    /// Decides which of two coordinators stays.
+    case choose(Int, Int)
+    case backUp(isRestored: Bool)
+    case tryBackup(DataDirectory)
+    case endTrial(Int)
+    case restore(DataDirectory)
+  }
+
+  private static let patience = Duration.seconds(300)
+
+  mutating func perform(_ step: Step) {
+    switch step {
+    case .settle(let deadline): settle(by: deadline)
+    case .restart(let timesLeft): restart(timesLeft: timesLeft)
+    case .restartNode:
+      restart(node: Int.random(in: nodes.indices, using: &generator))
+      awaitSettling()
+    case .freeze: freeze()
+    case .thaw(let number):
+      trace.line(now, "-- c\(number) thaws")
+      for event in processes[number].backlog.take() ?? [] { deliver(event, to: processes[number]) }
+    case .choose(let first, let second): choose(processes[first], processes[second])
+    case .backUp(let isRestored):
+      trace.line(now, "-- backup")
+      let data = processes[primary].data
+      heap.plan(
+        .step(isRestored ? .restore(data) : .tryBackup(data)), at: time(upTo: generator.happens(0.3) ? 1 : 4_000))
+    case .tryBackup(let data):
+      let trial = start(on: data)
+      trial.isTrial = true
+      heap.plan(.step(.endTrial(trial.number)), at: time(upTo: 8_000))
+    case .endTrial(let number):
+      processes[number].isAlive = false
+      awaitSettling()
+    case .restore(let data): restore(data)
+    }
+  }
+
+  // MARK: Between episodes
+
+  mutating func awaitSettling() {
+    heap.plan(.step(.settle(deadline: now + Self.patience)), at: now + .milliseconds(500))
+  }
+
+  private mutating func settle(by deadline: Instant) {
+    let process = processes[primary]
+    resumeDoubted(on: process)
+    if case .stale = process.fence.standing, process.batches.isEmpty { submit(to: process) }
+    let token = process.sender.token
+    let isInCharge = process.admitted.count == nodes.count && nodes.allSatisfy { $0.claims["c"]?.token == token }
+    if isInCharge, episodesLeft > 0 { return beginEpisode() }
+    if isInCharge, process.batches.isEmpty { return isOver = true }
+    guard now < deadline else {
+      fail("liveness", "\(process.name) is \(process.fence.standing) and has \(process.batches.count) batches left")
+      return isOver = true
+    }
+    heap.plan(.step(.settle(deadline: deadline)), at: now + .milliseconds(500))
+  }
+
+  private mutating func beginEpisode() {
+    episodesLeft -= 1
+    submit(to: processes[primary])
+    let steps: [Step] = [
+      .restart(timesLeft: Int.random(in: 0...2, using: &generator)), .restartNode, .freeze, .freeze,
+      .backUp(isRestored: false), .backUp(isRestored: true),
+    ]
+    heap.plan(.step(steps.randomElement(using: &generator)!), at: time(upTo: 2_000))
+  }
+
+  private mutating func submit(to process: FailoverProcess) {
+    let id = UUIDv7(at: wallClock, using: &generator)
+    var (log, table) = (TaskLog(id), TaskTable())
+    let traits = TaskTraits(NodeConstraint(type: FailoverNode.taskType))
+    for index in 0..<Int.random(in: 1...12 * nodes.count, using: &generator) {
+      let spec = TaskSpec(traits, attempts: 1, isRepeatable: generator.happens(0.2), followsType: false)
+      if !spec.isRepeatable { arrivals[TaskID(batch: id, index: index)] = 0 }
+      if let chunk = log.append(spec) { process.data.logs[chunk.log, default: .init()].bytes += chunk.bytes }
+      table.append(spec)
+      figures.tasks += 1
+    }
+    trace.line(now, "-- \(table.count) tasks are submitted to \(process.name) as \(id.text)")
+    let submission = JournalMachine.Submission(BatchManifest(id: id, createdAt: wallClock), log, table)
+    deliver(.journal(.submit(submission, Self.otherRequest)), to: process)
+  }
+
+  private mutating func resumeDoubted(on process: FailoverProcess) {
+    for (id, batch) in process.batches.sorted(by: { $0.key < $1.key }) where batch.doubt?.decision == .pending {
+      trace.line(now, "-- \(id.text) is resumed on \(process.name)")
+      var change = BatchChange()
+      change.doubt = batch.doubt
+      change.doubt?.decision = fault == .resends ? .resend : .abandon
+      process.batches[id]?.doubt = change.doubt
+      deliver(.journal(.change(id, change, isPaused: false, Self.otherRequest)), to: process)
+    }
+  }
+
+  // MARK: Episodes
+
+  /// The next process may be killed before it has claimed all nodes.
+  private mutating func restart(timesLeft: Int) {
+    let old = processes[primary]
+    trace.line(now, "-- \(old.name) is killed")
+    old.isAlive = false
+    if generator.happens(0.5) { old.data.losePower() }
+    let next = start(on: old.data)
+    (next.hasIntactData, primary) = (true, next.number)
+    guard timesLeft > 0 else { return awaitSettling() }
+    heap.plan(.step(.restart(timesLeft: timesLeft - 1)), at: time(upTo: 600))
+  }
+
+  /// The first process wakes up before, while or after the second one claims the nodes.
+  private mutating func freeze() {
+    let (first, isElected) = (processes[primary], generator.happens(0.25))
+    trace.line(now, "-- \(first.name) freezes, and a successor starts from \(isElected ? "a database" : "a snapshot")")
+    (first.backlog, first.hasLostStore) = ([], isElected)
+    let second = start(on: first.data, isElected: isElected)
+    second.hasIntactData = isElected
+    let thaw = time(upTo: [300, 2_500, 2_500, 6_000].randomElement(using: &generator)!)
+    heap.plan(.step(.thaw(first.number)), at: thaw)
+    heap.plan(.step(.choose(first.number, second.number)), at: thaw + .seconds(6))
+  }
+
+  private mutating func choose(_ first: FailoverProcess, _ second: FailoverProcess) {
+    let active = [second, first].filter { $0.fence.standing == .active }
+    if active.count != 1 { fail("one coordinator", "\(active.count) of \(first.name) and \(second.name) are active") }
+    primary = (active.first ?? second).number
+    for process in [first, second] where process.number != primary { process.isAlive = false }
+    awaitSettling()
+  }
+
+  /// A plain copy relies on what the nodes remember. What `ignareo restore` has written does not.
+  private mutating func restore(_ backup: DataDirectory) {
+    var data = backup
+    trace.line(now, "-- \(processes[primary].name) is lost with its disk")
+    processes[primary].isAlive = false
+    if generator.happens(0.4) {
+      data.term?.isRestored = true
+      if generator.happens(0.5) { for node in nodes.indices { restart(node: node) } }
+    }
+    primary = start(on: data).number
+    awaitSettling()
+  }
+}

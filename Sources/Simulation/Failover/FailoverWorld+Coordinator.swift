@@ -1,0 +1,206 @@
+import Batch
+import Clockwork
+import Messages
+
+/// The shells of a coordinator's machines.
+extension FailoverWorld {
+  private static let pause = JournalMachine.Request(1)
+  static let otherRequest = JournalMachine.Request(0)
+
+  /// Each machine's clock is wrong by up to an hour.
+  @discardableResult
+  mutating func start(on directory: DataDirectory, isElected: Bool = false) -> FailoverProcess {
+    var data = directory
+    data.sync()
+    let skew = generator.happens(0.3) ? Int64.random(in: -3_600_000...3_600_000, using: &generator) : 0
+    var term = JournalTerm(
+      identity: "c", after: data.term, now: Timestamp(milliseconds: wallClock.milliseconds + skew),
+      token: generator.next())
+    data.term = term
+    term.isElected = isElected
+    let found = data.unfinished.compactMap { id in data.recover(id).map { (id: id, recovery: $0) } }
+    let lengths = found.map { ($0.id, data.logs[LogID($0.id, .results)]?.durable ?? 0) }
+    let process = FailoverProcess(
+      number: processes.count, data: data,
+      fence: Fence(term: term, durableBytes: Dictionary(uniqueKeysWithValues: lengths), at: now),
+      latencies: nodes.indices.map { _ in generator.duration(in: .microseconds(100) ... .milliseconds(80)) },
+      seed: generator.next())
+    processes.append(process)
+    figures.processes += 1
+    trace.line(now, "\(process.name) starts with \(found.count) batches")
+    (process.fence.expectedNodes, process.dispatch.expectedNodes) = (nodes.map(\.name), nodes.map(\.name))
+    for (id, recovery) in found {
+      process.batches[id] = .init(total: recovery.table.count, doubt: recovery.change.doubt, isInherited: true)
+      let batch = RestoredBatch(id: id, recovery: recovery, acceptedAt: now, losses: [])
+      deliver(.journal(.batchRestored(batch)), to: process)
+    }
+    for event in [.fence(.wake), .dispatch(.joined), .tick] as [FailoverProcess.Event] { plan(event, process, at: now) }
+    return process
+  }
+
+  mutating func plan(_ event: FailoverProcess.Event, _ process: FailoverProcess, at time: Instant) {
+    heap.plan(.coordinator(process.number, event), at: time)
+  }
+
+  /// An effect may bring the next event, which waits its turn.
+  mutating func deliver(_ event: FailoverProcess.Event, to process: FailoverProcess) {
+    guard process.isAlive else { return }
+    guard process.backlog == nil else {
+      process.backlog?.append(event)
+      return
+    }
+    process.inbox.append(event)
+    guard !process.isRunning else { return }
+    process.isRunning = true
+    while !process.inbox.isEmpty { handle(process.inbox.removeFirst(), process) }
+    process.isRunning = false
+  }
+
+  private mutating func handle(_ event: FailoverProcess.Event, _ process: FailoverProcess) {
+    switch event {
+    case .fence(.refused(_, let holder)) where fault == .ignoresDeposed: process.bid = holder.epoch + 1
+    case .fence(let input):
+      var effects: [Fence.Effect] = []
+      process.fence.handle(input, at: now, into: &effects)
+      for effect in effects { perform(effect, process) }
+    case .dispatch(let input):
+      if input.wantsWork { deliver(.fence(.workWanted), to: process) }
+      var effects: [DispatchMachine.Effect] = []
+      process.dispatch.handle(input, at: now, into: &effects)
+      for effect in effects { perform(effect, process) }
+    case .journal(let input):
+      var effects: [JournalMachine.Effect] = []
+      process.journal.handle(input, at: wallClock, into: &effects)
+      for effect in effects { perform(effect, process) }
+    case .heard(let shard, let exchange, let news):
+      if process.exchanges[shard] == exchange { handle(.dispatch(.heard(shard, news)), process) }
+    case .synced(let commit, let bytes):
+      guard !process.hasLostStore else { return }
+      let durable = max(bytes, process.data.logs[commit.log]?.durable ?? 0)
+      process.data.logs[commit.log]?.durable = durable
+      handle(.journal(.committed(commit)), process)
+    case .termStored(let term):
+      guard !process.hasLostStore else { return }
+      process.data.term = term
+      handle(.fence(.stored(isDurable: true)), process)
+    case .tick: tick(process)
+    }
+  }
+
+  private mutating func tick(_ process: FailoverProcess) {
+    guard !process.fence.standing.isDeposed else { return }
+    plan(.tick, process, at: now + .seconds(1))
+    for node in nodes.indices {
+      if process.admitted.contains(node) {
+        send(.poll(process.sender), to: node, process)
+      } else {
+        plan(.fence(.nodeSeen(nodes[node].name, keepsClaims: true)), process, at: now + process.latencies[node] * 2)
+      }
+    }
+  }
+
+  // MARK: The fence
+
+  private mutating func perform(_ effect: Fence.Effect, _ process: FailoverProcess) {
+    switch effect {
+    case .inspect(let node, let request, let probes): send(.inspect(request, probes: probes), to: number(node), process)
+    case .claim(let node, let request, let claim): send(.claim(request, claim), to: number(node), process)
+    case .admit(let node):
+      process.admitted.insert(number(node))
+      deliver(.dispatch(.node(nodes[number(node)].report)), to: process)
+    case .doubt(let cause): pauseInherited(cause, process)
+    case .store(let term): plan(.termStored(term), process, at: time(upTo: 30))
+    case .wake(let due): plan(.fence(.wake), process, at: due)
+    case .changed:
+      trace.line(now, "\(process.name) is \(process.fence.standing)")
+      guard process.fence.standing.isDeposed else { return }
+      figures.deposed += 1
+      handle(.dispatch(.deposed), process)
+    }
+  }
+
+  private mutating func pauseInherited(_ cause: BatchDoubt.Cause, _ process: FailoverProcess) {
+    trace.line(now, "\(process.name) pauses its batches: \(cause)")
+    if cause == .twin { figures.twins += 1 } else if cause == .stale { figures.stale += 1 }
+    if process.hasIntactData { fail("intact", "\(process.name) doubts its intact data: \(cause)") }
+    for (id, batch) in process.batches.sorted(by: { $0.key < $1.key }) where batch.isInherited {
+      var change = BatchChange()
+      change.doubt = BatchDoubt(cause, tasks: batch.total, takesFromPools: false)
+      process.batches[id]?.doubt = change.doubt
+      process.pausing += 1
+      deliver(.journal(.change(id, change, isPaused: true, Self.pause)), to: process)
+    }
+    if process.pausing == 0 { deliver(.fence(.doubted), to: process) }
+  }
+
+  // MARK: The dispatch machine
+
+  private mutating func perform(_ effect: DispatchMachine.Effect, _ process: FailoverProcess) {
+    switch effect {
+    case .ended(let ends):
+      if let batch = ends.first?.batch { deliver(.journal(.results(batch, ResultGroup(ends))), to: process) }
+    case .batchEnded(let id, let progress): deliver(.journal(.batchEnded(id, progress)), to: process)
+    case .read(let shard):
+      let reading = ShardReading(wireID: UUIDv7(at: wallClock, using: &generator), count: shard.entries.count)
+      deliver(.dispatch(.read(shard.id, reading)), to: process)
+    case .intend(let shard, let id, let indexes): deliver(.journal(.intend(shard, wireID: id, indexes)), to: process)
+    case .takeBack(let batch, let indexes):
+      deliver(.journal(.record(batch, .returned(indexes: indexes), commits: true)), to: process)
+    case .post(let shard, let id, _):
+      trace.line(now, "\(process.name) sends \(shard.entries.map(\.index)) to \(shard.node)")
+      let log = process.data.logs[LogID(shard.batch, .results)] ?? DataDirectory.Log()
+      let durable = fault == .overstatesProgress ? log.bytes.count : log.durable
+      send(.post(shard, id, open(shard, process), durableBytes: durable), to: number(shard.node), process)
+    case .attach(let shard, let id, let count):
+      send(.attach(id, open(shard, process), after: count), to: number(shard.node), process)
+    case .breakOff(let shard): process.exchanges[shard] = nil
+    case .cancel(let number, _, _, _): deliver(.dispatch(.cancelAnswered(number, isTaken: true)), to: process)
+    case .acknowledge(let shard, let id): acknowledge(id, of: shard, process)
+    case .forget(let id, let node): send(.forget(id, process.sender), to: number(node), process)
+    case .ask(let node, let inquiry): send(.list(inquiry), to: number(node), process)
+    case .wake(let due): plan(.dispatch(.wake), process, at: due)
+    default: break
+    }
+  }
+
+  private func open(_ shard: Shard, _ process: FailoverProcess) -> FailoverNode.Exchange {
+    process.lastExchange += 1
+    process.exchanges[shard.id] = process.lastExchange
+    return FailoverNode.Exchange(
+      process: process.number, sender: process.sender, shard: shard.id, number: process.lastExchange)
+  }
+
+  /// Late enough for the shard's results to be durable.
+  private mutating func acknowledge(_ id: UUIDv7, of shard: Shard, _ process: FailoverProcess) {
+    let node = number(shard.node)
+    let event = Event.node(node, life: nodes[node].life, from: process.number, .forget(id, process.sender))
+    heap.plan(event, at: now + .milliseconds(200))
+  }
+
+  private func number(_ node: String) -> Int { nodes.firstIndex { $0.name == node } ?? 0 }
+
+  // MARK: The journal machine
+
+  private mutating func perform(_ effect: JournalMachine.Effect, _ process: FailoverProcess) {
+    switch effect {
+    case .append(let chunk): process.data.logs[chunk.log, default: .init()].bytes += chunk.bytes
+    case .commit(let commit):
+      plan(.synced(commit, bytes: process.data.logs[commit.log]?.bytes.count ?? 0), process, at: time(upTo: 30))
+    case .yield(let id): deliver(.journal(.resume(id)), to: process)
+    case .coalesce(let id): deliver(.journal(.flush(id)), to: process)
+    case .encode(let records): deliver(.journal(.encoded(records.encode([]))), to: process)
+    case .conclude(let id, let progress):
+      let outcome = BatchOutcome(
+        progress: progress, finishedAt: wallClock, resultCount: progress.counts.total, nodeCounts: [:],
+        durations: Histogram())
+      deliver(.journal(.concluded(id, outcome)), to: process)
+    case .schedule(let input): deliver(.dispatch(input), to: process)
+    case .publish(let id, .batch(_, let total)): process.batches[id] = .init(total: total, isInherited: false)
+    case .publish(let id, .end): process.batches[id] = nil
+    case .acknowledge(Self.pause, _):
+      process.pausing -= 1
+      if process.pausing == 0 { deliver(.fence(.doubted), to: process) }
+    default: break
+    }
+  }
+}

@@ -1,0 +1,163 @@
+import Batch
+import Clockwork
+import Messages
+
+/// A node that runs every task at once, and whose claims are the production table.
+struct FailoverNode {
+  struct Exchange {
+    let process: Int
+    let sender: ShardSender
+    let shard: ShardID
+    let number: Int
+  }
+
+  enum Request {
+    case inspect(Int, probes: Bool)
+    case claim(Int, ClaimRequest)
+    case poll(ShardSender)
+    case list(Int)
+    case post(Shard, UUIDv7, Exchange, durableBytes: Int)
+    case attach(UUIDv7, Exchange, after: Int)
+    case forget(UUIDv7, ShardSender)
+  }
+
+  struct Kept {
+    let batch: UUIDv7
+    let epoch: Int
+    let indexes: [Int]
+    var reader: Exchange
+    var ends: [AttemptEnd] = []
+  }
+
+  static let taskType = "http"
+
+  let name: String
+  let capacity: Int
+  var life = 0
+  var claims = ClaimTable(limit: 1)
+  var shards: [UUIDv7: Kept] = [:]
+
+  var report: NodeReport { NodeReport(name: name, capacity: capacity, taskTypes: [Self.taskType]) }
+}
+
+extension FailoverWorld {
+  mutating func send(_ request: FailoverNode.Request, to node: Int, _ process: FailoverProcess) {
+    heap.plan(.node(node, life: nodes[node].life, from: process.number, request), at: now + process.latencies[node])
+  }
+
+  private mutating func respond(_ event: FailoverProcess.Event, to process: FailoverProcess, from node: Int) {
+    plan(event, process, at: now + process.latencies[node])
+  }
+
+  private mutating func say(_ news: ShardNews, on exchange: FailoverNode.Exchange, from node: Int) {
+    respond(.heard(exchange.shard, exchange: exchange.number, news), to: processes[exchange.process], from: node)
+  }
+
+  mutating func serve(_ request: FailoverNode.Request, of process: FailoverProcess, on node: Int, _ life: Int) {
+    let name = nodes[node].name
+    if case .inspect(let number, let probes) = request { return inspect(node, number, probes: probes, for: process) }
+    if process.isTrial { fail("trial", "\(process.name) disturbs \(name) beside a healthy coordinator") }
+    switch request {
+    case .inspect: break
+    case .claim(let number, let claim):
+      let isGranted = nodes[node].claims.claim(claim, live: [])
+      trace.line(now, "\(name) \(isGranted ? "grants" : "denies") the claim of \(process.name)")
+      respond(
+        .fence(.claimed(name, request: number, isGranted: isGranted && !isLost(process))), to: process, from: node)
+    case .poll(let sender): _ = obeys(sender, process, node)
+    case .list(let inquiry):
+      let kept = nodes[node].shards.sorted { $0.key < $1.key }.map {
+        KeptShard(id: $0, batch: $1.batch, epoch: $1.epoch, indexes: $1.indexes, ended: $1.ends.count, isAttached: true)
+      }
+      respond(.dispatch(.kept(by: name, inquiry: inquiry, kept)), to: process, from: node)
+    case .post(let shard, let id, let exchange, let durableBytes):
+      guard admits(exchange, node, life) else { return }
+      if fault != .forgetsProgress {
+        nodes[node].claims.note(durableBytes: durableBytes, of: shard.batch, from: exchange.sender)
+      }
+      run(shard, id, exchange, on: node)
+    case .attach(let id, let exchange, let count):
+      if admits(exchange, node, life) { attach(id, exchange, after: count, on: node) }
+    case .forget(let id, let sender):
+      if nodes[node].claims.successor(of: sender) == nil { nodes[node].shards[id] = nil }
+    }
+  }
+
+  private mutating func isLost(_ process: FailoverProcess) -> Bool {
+    guard process.lossesLeft > 0, generator.happens(0.1) else { return false }
+    process.lossesLeft -= 1
+    return true
+  }
+
+  /// A dead holder has closed its connections. A frozen one makes the probe wait.
+  private mutating func inspect(_ node: Int, _ number: Int, probes: Bool, for process: FailoverProcess) {
+    var record = nodes[node].claims.record(of: process.sender.name)
+    var due = now + process.latencies[node]
+    let holder = processes.first { $0.sender.token == record.holder?.token }
+    if probes, fault != .missesTwin, let holder, holder.isAlive, !holder.fence.standing.isDeposed {
+      record.isActive = holder.backlog == nil
+      due = due + (record.isActive ? holder.latencies[node] * 2 : generator.jitter(upTo: ClaimRequest.probeTimeout))
+    }
+    plan(.fence(.inspected(nodes[node].name, request: number, isLost(process) ? nil : record)), process, at: due)
+  }
+
+  private mutating func obeys(_ sender: ShardSender, _ process: FailoverProcess, _ node: Int) -> Bool {
+    guard let holder = nodes[node].claims.successor(of: sender) else {
+      nodes[node].claims.note(sender, live: [])
+      return true
+    }
+    respond(.fence(.refused(by: nodes[node].name, holder)), to: process, from: node)
+    return false
+  }
+
+  private mutating func admits(_ exchange: FailoverNode.Exchange, _ node: Int, _ life: Int) -> Bool {
+    guard nodes[node].life == life else {
+      say(.over(.broken(why: "reset", isRefused: false)), on: exchange, from: node)
+      return false
+    }
+    if obeys(exchange.sender, processes[exchange.process], node) { return true }
+    say(.over(.refused(status: 409, why: "replaced", retryAfter: nil, knowledge: nil)), on: exchange, from: node)
+    return false
+  }
+
+  // MARK: Shards
+
+  private mutating func run(_ shard: Shard, _ id: UUIDv7, _ exchange: FailoverNode.Exchange, on node: Int) {
+    let indexes = shard.entries.map { Int($0.index) }
+    nodes[node].shards[id] = .init(batch: shard.batch, epoch: exchange.sender.epoch, indexes: indexes, reader: exchange)
+    say(.taken(after: nil), on: exchange, from: node)
+    for index in indexes {
+      heap.plan(.arrives(TaskID(batch: shard.batch, index: index)), at: time(upTo: 50))
+      let end = time(upTo: 900) + .milliseconds(50)
+      heap.plan(.taskEnds(node: node, life: nodes[node].life, shard: id, index: index), at: end)
+    }
+  }
+
+  private mutating func attach(_ id: UUIDv7, _ exchange: FailoverNode.Exchange, after count: Int, on node: Int) {
+    guard let kept = nodes[node].shards[id] else {
+      return say(.over(.refused(status: 404, why: "gone", retryAfter: nil, knowledge: nil)), on: exchange, from: node)
+    }
+    say(.over(.broken(why: "another request took its place", isRefused: false)), on: kept.reader, from: node)
+    nodes[node].shards[id]?.reader = exchange
+    say(.taken(after: nil), on: exchange, from: node)
+    if count < kept.ends.count { say(.results(Array(kept.ends[count...])), on: exchange, from: node) }
+    if kept.ends.count == kept.indexes.count { say(.over(.whole), on: exchange, from: node) }
+  }
+
+  mutating func endTask(_ index: Int, of id: UUIDv7, on node: Int) {
+    let end = AttemptEnd(index: index, outcome: .ok(Array("1".utf8)[...]), durationMilliseconds: 500)
+    nodes[node].shards[id]?.ends.append(end)
+    guard let kept = nodes[node].shards[id] else { return }
+    say(.results([end]), on: kept.reader, from: node)
+    if kept.ends.count == kept.indexes.count { say(.over(.whole), on: kept.reader, from: node) }
+  }
+
+  /// The new process has the same address, and knows no coordinator.
+  mutating func restart(node: Int) {
+    trace.line(now, "-- \(nodes[node].name) restarts")
+    for (_, kept) in nodes[node].shards.sorted(by: { $0.key < $1.key }) {
+      say(.over(.broken(why: "reset", isRefused: false)), on: kept.reader, from: node)
+    }
+    nodes[node] = FailoverNode(name: nodes[node].name, capacity: nodes[node].capacity, life: nodes[node].life + 1)
+  }
+}

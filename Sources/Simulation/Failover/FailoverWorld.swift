@@ -1,0 +1,81 @@
+import Batch
+import Clockwork
+import Messages
+
+/// The virtual world of `FailoverSimulation`.
+struct FailoverWorld {
+  indirect enum Event {
+    case coordinator(Int, FailoverProcess.Event)
+    case node(Int, life: Int, from: Int, FailoverNode.Request)
+    /// A task's request reaches the host.
+    case arrives(TaskID)
+    case taskEnds(node: Int, life: Int, shard: UUIDv7, index: Int)
+    case step(Step)
+  }
+
+  struct TaskID: Hashable {
+    let batch: UUIDv7
+    let index: Int
+  }
+
+  let seed: UInt64
+  let fault: PlantedFailoverFault?
+  var generator: SplitMix64
+  var heap = EventHeap<Event>()
+  var now = Instant.zero
+  var trace = Trace(isKept: true)
+  var figures = FailoverFigures()
+  var nodes: [FailoverNode]
+  /// Every one that was ever started.
+  var processes: [FailoverProcess] = []
+  /// The one that clients use.
+  var primary = 0
+  var episodesLeft = 4
+  var isOver = false
+  /// By non-repeatable task, the requests that the host has got.
+  var arrivals: [TaskID: Int] = [:]
+  private var failures: [Finding] = []
+  private var firstFailure: Int?
+
+  init(seed: UInt64, nodes count: Int, fault: PlantedFailoverFault?) {
+    var generator = SplitMix64(seed: seed)
+    nodes = (0..<count).map { FailoverNode(name: "n\($0)", capacity: Int.random(in: 1...4, using: &generator)) }
+    (self.seed, self.fault, self.generator) = (seed, fault, generator)
+  }
+
+  mutating func run() -> FailoverReport {
+    start(on: DataDirectory())
+    awaitSettling()
+    while !isOver, let (time, event) = heap.pop() {
+      now = time
+      switch event {
+      case .coordinator(let number, let event): deliver(event, to: processes[number])
+      case .node(let node, let life, let number, let request): serve(request, of: processes[number], on: node, life)
+      case .arrives(let task): arrive(task)
+      case .taskEnds(let node, let life, let shard, let index):
+        if nodes[node].life == life { endTask(index, of: shard, on: node) }
+      case .step(let step): perform(step)
+      }
+    }
+    return FailoverReport(
+      seed: seed, nodes: nodes.count, failures: failures, trace: trace.lines, firstFailure: firstFailure,
+      digest: trace.digest, figures: figures)
+  }
+
+  /// The host knows nothing of coordinators.
+  private mutating func arrive(_ task: TaskID) {
+    figures.arrivals += 1
+    guard let before = arrivals[task] else { return }
+    arrivals[task] = before + 1
+    if before > 0 { fail("repeats", "non-repeatable task \(task.index) of \(task.batch.text) reaches the host again") }
+  }
+
+  mutating func fail(_ checker: String, _ text: String) {
+    if failures.isEmpty { firstFailure = trace.lines.count }
+    failures.append(Finding(checker: checker, text: "\(text) at \(now.text)"))
+  }
+
+  mutating func time(upTo milliseconds: Int) -> Instant { now + generator.jitter(upTo: .milliseconds(milliseconds)) }
+
+  var wallClock: Timestamp { Timestamp(milliseconds: 1_800_000_000_000 + now.nanoseconds / 1_000_000) }
+}
