@@ -24,11 +24,8 @@ struct Command: Sendable {
   /// In the order of the help page.
   static let all: [Command] = [
     .runJob, .node, .coordinator, .up, .submit, .add, .close, .batches, .batch, .results, .errors, .report, .why,
-    .retry, .pause,
-    .resume, .change, .cancel, .top, .pools, .pool, .nodes, .drain, .importJournal, .tasks, .keygen,
-    .keys, .certs,
-    .token, .doctor,
-    .simulate, .completion, .version, .help,
+    .retry, .pause, .resume, .change, .cancel, .top, .pools, .pool, .nodes, .drain, .backup, .restore, .importJournal,
+    .tasks, .keygen, .keys, .certs, .token, .doctor, .simulate, .completion, .version, .help,
   ]
 
   /// - Throws: `UsageError` that names the nearest command.

@@ -32,6 +32,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
   private let results: ResultEndpoints
   private let pools: PoolEndpoints
   private let hosts: HostListing
+  private let backups: BackupEndpoint
   let feed: DashboardFeed
   /// `GET /openapi.json`, made when it is first asked for: a coordinator starts sooner without it.
   private lazy var description = CoordinatorDescription.json()
@@ -39,13 +40,17 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
   private var surroundings: Surroundings?
   private(set) var isDraining = false
 
-  init(dispatcher: Dispatcher, journal: Journal, callbacks: Callbacks, pools book: PoolBook, memory: Int) {
+  init(
+    dispatcher: Dispatcher, journal: Journal, callbacks: Callbacks, pools book: PoolBook, memory: Int,
+    folder: JournalFolder?
+  ) {
     let room = CallRoom(memory: memory)
     batches = BatchEndpoints(dispatcher: dispatcher)
     submissions = SubmissionEndpoint(dispatcher: dispatcher, journal: journal, callbacks: callbacks, pools: book)
     additions = AdditionEndpoint(dispatcher: dispatcher, journal: journal, room: room)
     results = ResultEndpoints(dispatcher: dispatcher)
     pools = PoolEndpoints(book, journal: journal, room: room)
+    backups = BackupEndpoint(folder: folder, pools: book)
     let names = KeyNames(dispatcher.book)
     hosts = HostListing(dispatcher, names)
     feed = DashboardFeed(dispatcher, names)
@@ -61,6 +66,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     let journal = pools.book.journal
     if let trouble = journal.engine.trouble { journal.writer.refusePending(trouble) }
     pools.book.journalChanged()
+    backups.journalChanged()
   }
 
   /// New batches are refused from here on.
@@ -171,6 +177,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     case (.node(let name), _): surroundings.node(exchange, name)
     case (.nodeDrain(let name), _): surroundings.nodeDrain(exchange, name)
     case (.keys, _): surroundings.keys(exchange)
+    case (.backup, _): try backups.start(exchange)
     case (.taskTypes, _): surroundings.taskTypes(exchange)
     case (.status, _): exchange.respond(json: surroundings.status())
     case (.metrics, _): exchange.respondMetrics(surroundings.metrics)

@@ -14,6 +14,8 @@ extension CoordinatorRoute.Template {
     case .batches, .batch, .tasks, .close, .retry, .poolItems, .poolClose: isSafe ? .read : .submit
     // Pools are nobody's own: who deletes one takes it from all.
     case .pool, .nodeDrain, .keys: isSafe ? .read : .operate
+    // It has the credentials of every task.
+    case .backup: .operate
     }
   }
 }

@@ -32,6 +32,7 @@ enum CoordinatorRoute: Equatable {
   case node(String)
   case nodeDrain(String)
   case keys
+  case backup
   case taskTypes
   case status
   case metrics
@@ -67,6 +68,7 @@ enum CoordinatorRoute: Equatable {
     case (2, "nodes"): self = .node(parts[1])
     case (3, "nodes") where parts[2] == "drain": self = .nodeDrain(parts[1])
     case (1, "keys"): self = .keys
+    case (1, "backup"): self = .backup
     case (1, "task-types"): self = .taskTypes
     case (1, "status"): self = .status
     case (1, "metrics"): self = .metrics
@@ -114,6 +116,7 @@ enum CoordinatorRoute: Equatable {
     case .node: .node
     case .nodeDrain: .nodeDrain
     case .keys: .keys
+    case .backup: .backup
     case .taskTypes: .taskTypes
     case .status: .status
     case .metrics: .metrics
@@ -128,7 +131,7 @@ enum CoordinatorRoute: Equatable {
   enum Template: CaseIterable {
     case dashboard, asset, clusterEvents, hosts, activity, report
     case batches, batch, tasks, close, results, summary, errors, retry, events, task, pools, pool, poolItems, poolClose
-    case nodes, node, nodeDrain, keys, taskTypes, status, metrics, alive, ready, openAPI, login
+    case nodes, node, nodeDrain, keys, backup, taskTypes, status, metrics, alive, ready, openAPI, login
 
     var path: String {
       switch self {
@@ -156,6 +159,7 @@ enum CoordinatorRoute: Equatable {
       case .node: "/nodes/{name}"
       case .nodeDrain: "/nodes/{name}/drain"
       case .keys: "/keys"
+      case .backup: "/backup"
       case .taskTypes: "/task-types"
       case .status: "/status"
       case .metrics: "/metrics"
@@ -175,7 +179,7 @@ enum CoordinatorRoute: Equatable {
       case .close, .retry, .poolItems, .poolClose, .nodeDrain: ["POST"]
       case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .task,
         .pools, .nodes, .node,
-        .taskTypes, .status, .metrics, .alive, .ready, .openAPI:
+        .backup, .taskTypes, .status, .metrics, .alive, .ready, .openAPI:
         ["GET", "HEAD"]
       }
     }

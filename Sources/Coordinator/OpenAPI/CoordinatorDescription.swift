@@ -14,6 +14,7 @@ enum CoordinatorDescription {
     document.add(failuresSection)
     document.add(poolsSection)
     document.add(statusSection)
+    document.add(backupSection)
     document.add(submissionSchemas)
     document.add(batchSchemas)
     document.add(OpenAPIDocument.taskSection)

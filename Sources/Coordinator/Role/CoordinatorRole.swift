@@ -107,7 +107,7 @@ extension CoordinatorService {
     self.init(
       loop: lifecycle.loop, journal: Journal(engine), log: lifecycle.log, keep: keep,
       callbacks: CallbackRules(secret: configuration.callbackSecret), memory: configuration.cluster.memory,
-      calls: lifecycle.locks.calls, targets: lifecycle.targets)
+      calls: lifecycle.locks.calls, targets: lifecycle.targets, folder: folder)
     dispatcher.secrets.vault = secrets
     dispatcher.setGrace(configuration.cluster.grace)
   }

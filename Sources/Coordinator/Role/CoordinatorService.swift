@@ -32,7 +32,7 @@ final class CoordinatorService: @unchecked Sendable {
   init(
     loop: EventLoop, journal: Journal, log: Log, keep: Retention, callbacks rules: CallbackRules = CallbackRules(),
     memory: Int = .max, calls: MemberCalls = MemberCalls(), targets: TargetGuard? = nil,
-    secretsDirectory: String? = nil, isEmbedded: Bool = false
+    secretsDirectory: String? = nil, folder: JournalFolder? = nil, isEmbedded: Bool = false
   ) {
     loop.assertCurrent()
     (self.loop, self.log, self.journal) = (loop, log, journal)
@@ -47,7 +47,8 @@ final class CoordinatorService: @unchecked Sendable {
     callbacks = Callbacks(dispatcher: dispatcher, rules: rules, targets: targets, log: log)
     dispatcher.book.onRemoved = { [weak callbacks] in callbacks?.forget($0) }
     pools = PoolBook(dispatcher: dispatcher, journal: journal, log: log)
-    api = CoordinatorAPI(dispatcher: dispatcher, journal: journal, callbacks: callbacks, pools: pools, memory: memory)
+    api = CoordinatorAPI(
+      dispatcher: dispatcher, journal: journal, callbacks: callbacks, pools: pools, memory: memory, folder: folder)
     serverLimits = HTTPServerLimits(memory: memory)
     journal.onLostResults = { [weak dispatcher, log] id, count in
       dispatcher?.book[id]?.noteLostResults(count)

@@ -1,0 +1,70 @@
+import Clockwork
+
+/// A backup is a plain tar archive (POSIX ustar) of a data directory, with regular files only. Its last member,
+/// `checksum`, has the CRC-32C of all bytes before that member's header.
+package enum BackupFormat {
+  static let blockBytes = 512
+  static let checksumName = "checksum"
+  /// The files at the top of the directory that are copied; not `secrets`, `peers` or the locks.
+  package static let metadataNames = ["format", "identity", "term", "worked"]
+  /// Makes a coordinator start with its batches paused, also if the archive was extracted with `tar`.
+  package static let markerName = "restored"
+
+  private static let sizeField = 124..<136
+  private static let timeField = 136..<148
+  private static let sumField = 148..<156
+
+  struct Header: Equatable {
+    let name: String
+    let size: Int
+    /// Unix seconds.
+    let time: Int
+  }
+
+  /// Only names that a coordinator writes, so that none can leave the directory.
+  static func isMember(_ name: String) -> Bool {
+    let parts = name.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
+    guard parts.count == 3 else { return metadataNames.contains(name) || name == markerName }
+    let logs = ["batches": ["tasks.log", "results.log", "ended"], "pools": ["items.log", "uses.log"]]
+    return UUIDv7(parts[1])?.text == parts[1] && logs[parts[0]]?.contains(parts[2]) == true
+  }
+
+  static func padding(after size: Int) -> Int { (blockBytes - size % blockBytes) % blockBytes }
+
+  static func checksumText(_ checksum: UInt32) -> [UInt8] { Array("crc32c \(checksum)\n".utf8) }
+
+  static func bytes(of header: Header) -> [UInt8] {
+    var block = [UInt8](repeating: 0, count: blockBytes)
+    func put(_ bytes: some Collection<UInt8>, at offset: Int) {
+      block.replaceSubrange(offset..<offset + bytes.count, with: bytes)
+    }
+    put(header.name.utf8.prefix(100), at: 0)
+    for (offset, value) in [(100, 0o600), (108, 0), (116, 0)] { put(field(value, width: 8), at: offset) }
+    put(field(header.size, width: sizeField.count), at: sizeField.lowerBound)
+    put(field(header.time, width: timeField.count), at: timeField.lowerBound)
+    put("        0".utf8, at: sumField.lowerBound)
+    put("ustar\u{0}00".utf8, at: 257)
+    put(field(block.reduce(0) { $0 + Int($1) }, width: sumField.count - 1), at: sumField.lowerBound)
+    return block
+  }
+
+  /// Nil unless it is, to the byte, a header that `bytes(of:)` writes: links, devices and extended names are not.
+  static func header(in block: [UInt8]) -> Header? {
+    guard let size = number(block[sizeField]), let time = number(block[timeField]) else { return nil }
+    let name = String(decoding: block.prefix(100).prefix { $0 != 0 }, as: UTF8.self)
+    let header = Header(name: name, size: size, time: time)
+    return bytes(of: header) == block ? header : nil
+  }
+
+  /// Octal, or GNU tar's base 256 for what does not fit, such as a size from 8 GiB.
+  private static func field(_ value: Int, width: Int) -> [UInt8] {
+    let digits = Array(String(value, radix: 8).utf8)
+    guard digits.count >= width else { return repeatElement(0x30, count: width - 1 - digits.count) + digits + [0] }
+    return [0x80] + (0..<width - 1).reversed().map { UInt8(truncatingIfNeeded: value >> (8 * $0)) }
+  }
+
+  private static func number(_ field: ArraySlice<UInt8>) -> Int? {
+    guard field.first != 0x80 else { return field.suffix(7).reduce(0) { $0 << 8 | Int($1) } }
+    return UInt(String(decoding: field.dropLast(), as: UTF8.self), radix: 8).map { Int($0) }
+  }
+}

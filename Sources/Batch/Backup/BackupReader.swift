@@ -1,0 +1,104 @@
+/// Reads an archive in `BackupFormat`, in pieces of any size. Its contents are verified only once `finish` returns.
+package struct BackupReader: Sendable {
+  package enum Event: Equatable, Sendable {
+    /// A relative path that stays within the data directory.
+    case member(String)
+    case data(ArraySlice<UInt8>)
+  }
+
+  package enum Failure: Error, Equatable, CustomStringConvertible {
+    case notABackup
+    case corrupt(offset: Int)
+    case foreignMember(offset: Int)
+    case wrongChecksum
+    case truncated(offset: Int)
+
+    package var description: String {
+      switch self {
+      case .notABackup: "it is not a backup that `ignareo backup` wrote; if it is compressed, decompress it first"
+      case .corrupt(let offset): "it is corrupt: the header at byte \(offset) is invalid"
+      case .foreignMember(let offset): "the member at byte \(offset) is not a file of this version's data directory"
+      case .wrongChecksum: "it is corrupt: its checksum does not match"
+      case .truncated(let offset): "it is truncated after \(offset) bytes"
+      }
+    }
+  }
+
+  private enum State {
+    case header
+    case data(left: Int, padding: Int)
+    case padding(left: Int)
+    /// Nothing is left to choose: the checksum's member and the end of the archive.
+    case trailer(expected: ArraySlice<UInt8>)
+  }
+
+  private var state = State.header
+  private var block: [UInt8] = []
+  /// Of all bytes before `block`.
+  private var checksum: UInt32 = 0
+  private var byteCount = 0
+
+  package init() {}
+
+  package mutating func read(_ bytes: ArraySlice<UInt8>) throws(Failure) -> [Event] {
+    var events: [Event] = []
+    var rest = bytes
+    while !rest.isEmpty {
+      switch state {
+      case .header:
+        block += take(BackupFormat.blockBytes - block.count, of: &rest)
+        if block.count == BackupFormat.blockBytes, let name = try readHeader() { events.append(.member(name)) }
+      case .data(let left, let padding):
+        let data = take(left, of: &rest)
+        sum(data)
+        events.append(.data(data))
+        state = data.count < left ? .data(left: left - data.count, padding: padding) : Self.skipping(padding)
+      case .padding(let left):
+        let padding = take(left, of: &rest)
+        sum(padding)
+        state = Self.skipping(left - padding.count)
+      case .trailer(let expected):
+        guard expected.starts(with: rest) else { throw .wrongChecksum }
+        state = .trailer(expected: expected.dropFirst(take(rest.count, of: &rest).count))
+      }
+    }
+    return events
+  }
+
+  package func finish() throws(Failure) {
+    if case .trailer(let expected) = state, expected.isEmpty { return }
+    throw byteCount < BackupFormat.blockBytes ? .notABackup : .truncated(offset: byteCount)
+  }
+
+  /// - Returns: nil for the checksum's.
+  private mutating func readHeader() throws(Failure) -> String? {
+    let (bytes, offset) = (exchange(&block, with: []), byteCount - BackupFormat.blockBytes)
+    guard let header = BackupFormat.header(in: bytes) else {
+      throw offset == 0 ? .notABackup : .corrupt(offset: offset)
+    }
+    let padding = BackupFormat.padding(after: header.size)
+    guard header.name != BackupFormat.checksumName else {
+      let text = BackupFormat.checksumText(checksum)
+      guard header.size == text.count else { throw .wrongChecksum }
+      state = .trailer(expected: (text + repeatElement(0, count: padding + 2 * BackupFormat.blockBytes))[...])
+      return nil
+    }
+    guard BackupFormat.isMember(header.name) else { throw .foreignMember(offset: offset) }
+    sum(bytes[...])
+    state = header.size == 0 ? .header : .data(left: header.size, padding: padding)
+    return header.name
+  }
+
+  private static func skipping(_ padding: Int) -> State { padding == 0 ? .header : .padding(left: padding) }
+
+  private mutating func take(_ count: Int, of rest: inout ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    let taken = rest.prefix(count)
+    rest = rest.dropFirst(taken.count)
+    byteCount += taken.count
+    return taken
+  }
+
+  private mutating func sum(_ bytes: ArraySlice<UInt8>) {
+    checksum = bytes.withUnsafeBytes { [checksum] in CRC32C.checksum($0, before: checksum) }
+  }
+}

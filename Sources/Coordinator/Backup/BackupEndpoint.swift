@@ -1,0 +1,77 @@
+import Clockwork
+import HTTP
+import Loop
+import Net
+
+/// `GET /backup`: streams an archive of the journal, no faster than the client reads it.
+///
+/// Guarded by: the loop's thread.
+final class BackupEndpoint {
+  /// Each has a thread and a few megabytes.
+  private static let mostAtOnce = 4
+
+  /// Nil for a journal in memory.
+  private let folder: JournalFolder?
+  private let pools: PoolBook
+  private var exchanges: [ObjectIdentifier: HTTPExchange] = [:]
+
+  init(folder: JournalFolder?, pools: PoolBook) { (self.folder, self.pools) = (folder, pools) }
+
+  func start(_ exchange: HTTPExchange) throws(Problem) {
+    guard let folder else { throw .nothingToBackUp }
+    guard exchanges.count < Self.mostAtOnce, let thread = try? SideThread("backup") else { throw .manyBackups }
+    let headers: HTTPHeaders = [
+      "Content-Type": "application/x-tar", "Cache-Control": "no-store",
+      "Content-Disposition": "attachment; filename=\"ignareo-backup.tar\"",
+    ]
+    guard !exchange.request.methodIs("HEAD") else { return exchange.respond(status: 200, headers: headers) }
+    exchange.startStream(status: 200, headers: headers)
+    exchanges[ObjectIdentifier(exchange)] = exchange
+    exchange.onAbort { [self] in exchanges[ObjectIdentifier(exchange)] = nil }
+    let snapshot = JournalSnapshot(pools.dispatcher.book, pools)
+    send(BackupSource(snapshot, in: folder, at: WallClock.now), to: exchange, on: thread)
+  }
+
+  /// When writes fail, additions that were not acknowledged are truncated, and their bytes may be in a snapshot.
+  func journalChanged() {
+    guard let trouble = pools.journal.engine.trouble else { return }
+    for exchange in Array(exchanges.values) { fail(exchange, trouble.text) }
+  }
+
+  private func send(_ source: BackupSource, to exchange: HTTPExchange, on thread: SideThread, sent: Int = 0) {
+    guard exchanges[ObjectIdentifier(exchange)] != nil else { return }
+    thread.run(on: exchange.loop) {
+      Result { () throws(JournalError) in try source.next() }
+    } then: { [self] result in
+      guard exchanges[ObjectIdentifier(exchange)] != nil else { return }
+      switch result {
+      case .success(let piece?):
+        exchange.write(piece)
+        exchange.onDrain { [self] in send(source, to: exchange, on: thread, sent: sent + piece.count) }
+      case .success(nil):
+        exchanges[ObjectIdentifier(exchange)] = nil
+        exchange.finish()
+        pools.log.info("backup_sent", ["bytes": "\(sent)", "to": "\(exchange.peer)"])
+      case .failure(let error): fail(exchange, error.text)
+      }
+    }
+  }
+
+  private func fail(_ exchange: HTTPExchange, _ cause: String) {
+    exchanges[ObjectIdentifier(exchange)] = nil
+    pools.log.warning(
+      "backup_failed", ["cause": cause, "effect": "the client gets a truncated archive, and refuses it"])
+    exchange.abort()
+  }
+}
+
+extension Problem {
+  fileprivate static let nothingToBackUp = Problem(
+    status: 409, code: "journal_in_memory", title: "There is nothing to back up",
+    detail:
+      "This coordinator runs with --journal memory and stores nothing; start it without that flag to keep batches.")
+
+  fileprivate static let manyBackups = Problem(
+    status: 503, code: "busy", title: "Too many backups are running", detail: "Try again when one has finished.",
+    retryAfter: 10)
+}

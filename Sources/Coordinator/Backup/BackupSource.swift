@@ -1,0 +1,118 @@
+import Batch
+import Clockwork
+import Glibc
+
+/// Makes the archive of a snapshot from the journal's files, piece by piece. Blocks.
+///
+/// Guarded by: the backup's side thread, which alone uses it once it is made.
+final class BackupSource: @unchecked Sendable {
+  private static let pieceBytes = 1 << 20
+  private static let metadataBytes = 1 << 20
+
+  /// An open descriptor keeps its bytes readable when retention deletes the file.
+  private final class OpenLog {
+    let path: String
+    let descriptor: Int32
+    var length: Int
+
+    /// Nil if there is no such file.
+    init?(_ path: String) throws(JournalError) {
+      let descriptor = open(path, O_RDONLY | O_CLOEXEC)
+      if descriptor < 0, errno == ENOENT { return nil }
+      guard descriptor >= 0 else { throw JournalError("open \(path)", errno) }
+      (self.path, self.descriptor, length) = (path, descriptor, lseek(descriptor, 0, SEEK_END))
+    }
+
+    deinit { close(descriptor) }
+  }
+
+  private let folder: JournalFolder
+  private var writer: BackupWriter
+  private var entries: ArraySlice<JournalSnapshot.Entry>
+  /// Batches that only the disk has; nil until the directory is listed.
+  private var shelved: [UUIDv7]?
+  /// Of the batch or pool that is being copied; the first is the writer's current member.
+  private var logs: [OpenLog] = []
+  private var isFinished = false
+
+  init(_ snapshot: JournalSnapshot, in folder: JournalFolder, at time: Timestamp) {
+    (self.folder, entries) = (folder, snapshot.entries[...])
+    writer = BackupWriter(time: Int(time.milliseconds / 1_000))
+  }
+
+  /// Nil at the end.
+  func next() throws(JournalError) -> [UInt8]? {
+    if shelved == nil { try begin() }
+    while !isFinished, writer.pendingBytes < Self.pieceBytes {
+      if let log = logs.first {
+        try copyPiece(of: log)
+      } else if let entry = entries.popFirst() {
+        logs = try openLogs(of: entry)
+      } else if let id = shelved?.popLast() {
+        logs = try openEndedLogs(of: id)
+      } else {
+        writer.finish()
+        isFinished = true
+      }
+    }
+    return writer.pendingBytes == 0 ? nil : writer.takeOutput()
+  }
+
+  private func begin() throws(JournalError) {
+    let known = Set(entries.map(\.id))
+    shelved = try JournalFolder.names(in: folder.batches).compactMap { UUIDv7($0) }.filter { !known.contains($0) }
+    writer.addMember(BackupFormat.markerName, [])
+    for name in BackupFormat.metadataNames {
+      guard let file = try OpenLog("\(folder.path)/\(name)") else {
+        if name == "format" { throw JournalError("open \(folder.path)/format", ENOENT) }
+        continue
+      }
+      let count = min(file.length, Self.metadataBytes)
+      writer.addMember(name, try JournalFolder.read(file.descriptor, from: 0, count: count))
+    }
+  }
+
+  private func copyPiece(of log: OpenLog) throws(JournalError) {
+    if writer.missingBytes == 0 {
+      writer.beginMember(
+        String(decoding: log.path.utf8.dropFirst(folder.path.utf8.count + 1), as: UTF8.self), size: log.length)
+    }
+    let count = min(writer.missingBytes, Self.pieceBytes)
+    let bytes = try JournalFolder.read(log.descriptor, from: log.length - writer.missingBytes, count: count)
+    guard bytes.count == count else { throw JournalError("read \(log.length) bytes of \(log.path)", ENODATA) }
+    writer.append(bytes)
+    if writer.missingBytes == 0 { logs.removeFirst() }
+  }
+
+  private func openLogs(of entry: JournalSnapshot.Entry) throws(JournalError) -> [OpenLog] {
+    var logs: [OpenLog] = []
+    for kind in JournalLog.Kind.allCases {
+      guard let length = entry.lengths[kind] else { continue }
+      let path = folder.path(of: JournalLog(batch: entry.id, kind: kind))
+      guard let log = try OpenLog(path) else {
+        // Only an ended batch is dropped, and what it leaves for its idempotency key belongs in the backup.
+        let rest = entry.isRequired ? [] : try openEndedLogs(of: entry.id)
+        if entry.isRequired || rest.isEmpty && exists(entry.id) { throw JournalError("open \(path)", ENOENT) }
+        return rest
+      }
+      log.length = length
+      logs.append(log)
+    }
+    return logs
+  }
+
+  /// Nothing for a batch that has not ended: it was submitted after the snapshot, or never accepted.
+  private func openEndedLogs(of id: UUIDv7) throws(JournalError) -> [OpenLog] {
+    func open(_ kind: JournalLog.Kind) throws(JournalError) -> OpenLog? {
+      try OpenLog(folder.path(of: JournalLog(batch: id, kind: kind)))
+    }
+    // Before the others, because they are complete only once this one exists.
+    guard try open(.ended)?.length ?? 0 > 0 else { return [] }
+    let logs = [try open(.tasks), try open(.results)]
+    // Again after them: a removal renames the directory, or marks this log before it deletes the others.
+    guard let ended = try open(.ended) else { return [] }
+    return logs.compactMap(\.self) + [ended]
+  }
+
+  private func exists(_ id: UUIDv7) -> Bool { access(folder.path(of: id), F_OK) == 0 }
+}

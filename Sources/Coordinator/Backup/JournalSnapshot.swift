@@ -1,0 +1,35 @@
+import Batch
+import Clockwork
+
+/// The durable length of every log in memory at one instant of the loop. A crash at that instant could have left
+/// exactly these bytes, so a coordinator recovers from them. Logs that are not in memory are immutable until dropped.
+struct JournalSnapshot: Sendable {
+  struct Entry: Sendable {
+    let id: UUIDv7
+    let lengths: [JournalLog.Kind: Int]
+    /// A pool, or a running batch that uses one. They record each other's progress, so none may be left out.
+    let isRequired: Bool
+  }
+
+  /// The required ones first, which leaves retention the least time to drop them.
+  let entries: [Entry]
+
+  init(_ entries: [Entry]) { self.entries = entries.filter(\.isRequired) + entries.filter { !$0.isRequired } }
+
+  init(_ book: BatchBook, _ pools: PoolBook) {
+    let engine = book.journal.engine
+    func entry(_ id: UUIDv7, _ kinds: [JournalLog.Kind], isRequired: Bool) -> Entry {
+      var lengths: [JournalLog.Kind: Int] = [:]
+      for kind in kinds {
+        let log = JournalLog(batch: id, kind: kind)
+        let durable = engine.end(of: log) - engine.pendingBytes(of: log)
+        if durable > 0 { lengths[kind] = durable }
+      }
+      return Entry(id: id, lengths: lengths, isRequired: isRequired)
+    }
+    let batches = book.all.map { batch in
+      entry(batch.id, [.tasks, .results, .ended], isRequired: batch.outcome == nil && !batch.manifest.pools.isEmpty)
+    }
+    self.init(pools.all.map { entry($0.id, [.items, .uses], isRequired: true) } + batches)
+  }
+}

@@ -1,0 +1,73 @@
+import Batch
+import Flags
+import Glibc
+import Loop
+
+extension Command {
+  static let backup = Command(
+    "backup", "FILE|-", "saves all batches and pools of a running coordinator as one consistent file",
+    details: """
+      The coordinator keeps working meanwhile. On a secured cluster this needs the role operate.
+      FILE is a tar archive with a checksum. It appears only when it is complete, and only you can read it: it has \
+      all tasks and results unredacted, but no value of --secret. `ignareo restore` makes a data directory of it.
+      """,
+    flags: ClusterClient.flags
+  ) { flags in
+    let path = try flags.operand("FILE")
+    let wantsJSON = flags.has("json")
+    if wantsJSON, path == "-" { throw flags.error("json", "and the backup cannot share standard output") }
+    Signals.block([SIGINT, SIGTERM])
+    return try ClusterClient.runUntilSignal(flags) { client in
+      try await BackupCommand.save(to: path, client).totals.report("backed up", asJSON: wantsJSON)
+      return .well
+    }
+  }
+}
+
+enum BackupCommand {
+  /// Another snapshot has other bytes, so one that breaks off starts over.
+  private static let attempts = 3
+  private static let brokeOff = "backup_broke_off"
+
+  static func save(to path: String, _ client: ClusterClient) async throws(Failure) -> BackupContents {
+    var attempt = 1
+    while true {
+      let file = try BackupFile(path)
+      do throws(Failure) {
+        let contents = try await download(to: file, client)
+        try file.commit()
+        return contents
+      } catch {
+        if Task.isCancelled { throw Failure("interrupted; no backup was saved", status: .interrupted) }
+        if error.code == "not_found" {
+          throw Failure("\(client.base) has no backups: it is a node, or a coordinator of an older release")
+        }
+        guard error.code == brokeOff else { throw error }
+        guard attempt < attempts, !file.isStandardOutput else {
+          throw Failure("\(error)\nThe coordinator logs its own errors as backup_failed.", status: .unreachable)
+        }
+        Terminal.say("\(error); starting over")
+        attempt += 1
+      }
+    }
+  }
+
+  private static func download(to file: BackupFile, _ client: ClusterClient) async throws(Failure) -> BackupContents {
+    var contents = BackupContents()
+    var failure: Failure?
+    var hasBegun = false
+    do throws(Failure) {
+      try await client.follow("/backup", silence: ClusterClient.answerTimeout) { piece in
+        hasBegun = true
+        do {
+          _ = try contents.read(piece)
+          try file.write(piece)
+        } catch { failure = error as? Failure ?? Failure("the response is not usable: \(error)", code: brokeOff) }
+        return failure == nil
+      }
+    } catch { throw hasBegun ? Failure(error.text, code: brokeOff) : error }
+    if let failure { throw failure }
+    do { try contents.finish() } catch { throw Failure("the response is not usable: \(error)", code: brokeOff) }
+    return contents
+  }
+}

@@ -1,0 +1,57 @@
+import Batch
+import Flags
+import Glibc
+import Loop
+
+extension Command {
+  static let restore = Command(
+    "restore", "FILE|-", "makes a coordinator's data directory of a backup",
+    details: """
+      FILE was written by `ignareo backup`; a truncated or corrupt one is refused. No coordinator needs to run.
+      A coordinator starts the directory with its batches paused, because their tasks may have run since the backup. \
+      `ignareo resume ID` continues one: its unfinished non-repeatable tasks end unknown, unless --resend sends them.
+
+      Example:
+        ignareo restore backup.tar --data restored
+        ignareo coordinator --data restored
+      """,
+    flags: [Flag("data", .value("DIR"), "the directory to create; it must be new or empty")]
+  ) { flags in
+    let file = try flags.operand("FILE")
+    guard let path = flags.text("data"), !path.isEmpty else {
+      throw UsageError("flag --data: is missing; name the directory to create")
+    }
+    let input = try InputFile(file)
+    Signals.block([SIGINT, SIGTERM])
+    return try runOnLoop { loop in
+      let restoring = loop.spawn { try await RestoreCommand.extract(input, into: path, on: loop) }
+      let signals = try Signals([SIGINT, SIGTERM], on: loop) { _ in restoring.cancel() }
+      defer { signals.close() }
+      try await restoring.value.totals.report("restored")
+      Terminal.say("`ignareo coordinator --data \(Table.printable(path))` starts with the unfinished batches paused")
+      return .well
+    }
+  }
+}
+
+enum RestoreCommand {
+  static func extract(_ input: InputFile, into path: String, on loop: EventLoop) async throws -> BackupContents {
+    let directory = try RestoredDirectory(path)
+    var contents = BackupContents()
+    do {
+      while case let piece = try await input.next(on: loop), !piece.isEmpty {
+        for event in try contents.read(piece) { try directory.apply(event) }
+        // Reading a file never suspends, and the loop has to see a signal.
+        try await loop.sleep(for: .zero)
+      }
+      try contents.finish()
+      try directory.commit()
+      return contents
+    } catch {
+      directory.discard()
+      if Task.isCancelled { throw Failure("interrupted; nothing was restored", status: .interrupted) }
+      let cause = error is BackupReader.Failure ? "\(Table.printable(input.name)): \(error)" : "\(error)"
+      throw Failure("\(cause); nothing was restored")
+    }
+  }
+}
