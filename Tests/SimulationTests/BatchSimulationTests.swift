@@ -17,6 +17,20 @@ struct BatchSimulationTests {
     }
   }
 
+  @Test("a disk that fills up again and again refuses offers of tasks and items, and loses nothing")
+  func refusedOffers() throws {
+    let rounds = stride(from: 1, to: 13, by: 2).map { (second: Int) in
+      let power = second % 4 == 3 ? "at \(second).6s power\nat \(second).7s start\n" : ""
+      return "at \(second)s submit 60\nat \(second)s join 60\nat \(second).3s full\n\(power)at \(second + 1)s room\n"
+    }
+    let scenario = try BatchScenario(name: "flapping disk", text: "sync 20ms 80ms\n\(rounds.joined())until 14s")
+    let reports = (UInt64(1)...4).map { BatchSimulation.run(seed: $0, nodes: 3, scenario: scenario) }
+    for report in reports { #expect(report.passed, "\(report.text)") }
+    for log in ["tasks", "items"] {
+      #expect(reports.contains { $0.trace.contains { $0.hasSuffix("cut off a log of \(log)") } })
+    }
+  }
+
   @Test("the same seed gives the same trace, to the byte on the disk")
   func repeats() throws {
     let scenario = try #require(BatchScenario.named("chaos", seed: 5))

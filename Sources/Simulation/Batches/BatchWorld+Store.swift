@@ -31,6 +31,7 @@ extension BatchWorld {
     case .append(let chunk): coordinator.store.append(chunk)
     case .commit(let commit): if coordinator.store.commit(commit) { record(.committed(commit)) }
     case .truncate(let log, let bytes, _, let erasure):
+      trace.line(now, "refused offers are cut off a log of \(log.kind)")
       disk.cut(log, at: coordinator.store.truncate(log, bytes: bytes))
       record(.erased(erasure), after: delay())
     case .drop(let id, let erasure):
