@@ -79,6 +79,8 @@ enum CoordinatorLimits {
   static let acknowledgementsAtOnce = 64
   static let acknowledgeWithin: Duration = .seconds(2)
   static let acknowledgementsWaiting = 1_024
+  /// How long a coordinator that closes waits for nodes to acknowledge shards of non-repeatable tasks.
+  static let transitWait: Duration = .milliseconds(500)
   /// A node's answer to what is short.
   static let nodeAnswer: Duration = .seconds(10)
   /// A node's list of the shards that it holds.

@@ -158,6 +158,7 @@ final class CoordinatorService: @unchecked Sendable {
   ///
   /// - Parameter wait: for responses and results that are being written.
   func close(within wait: Duration = CoordinatorLimits.closeWait) async {
+    await dispatcher.finishSending(within: wait)
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       loop.execute { [self] in
         if dispatcher.runningBatches > 0 {
