@@ -56,10 +56,8 @@ struct Succession {
   private static func recover(
     _ opening: JournalOpening, _ inventory: CacheInventory, _ head: JournalHead, on loop: EventLoop
   ) async throws -> Recovered {
-    let contents = try await BlockingCall.run("journal-open", on: loop) {
-      opening.folder.keep(workedTime: head.workedTime)
-      return opening.readBatches()
-    }
+    var contents = try await BlockingCall.run("journal-open", on: loop) { opening.readBatches() }
+    contents.workedTime = head.workedTime
     let changes = try await BlockingCall.run("journal-open", on: loop) {
       Result { try inventory.changes(in: opening.folder) }
     }

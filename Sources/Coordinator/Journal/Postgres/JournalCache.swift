@@ -16,8 +16,10 @@ final class JournalCache: @unchecked Sendable {
   private let loop: EventLoop
   private let log: Log
   private let writer: SideThread
-  /// Syncs and deletes, for which commits must not wait.
+  /// Deletes, for which commits must not wait.
   private let janitor: SideThread
+  /// A sync also waits for other processes' writes to the disk, and a takeover must not.
+  private let syncer: SideThread
   private var checkpointTimer: LoopTimer?
   /// The kernel may have dropped what it could not write, and a later sync would succeed without it.
   private var hasFailedSync = false
@@ -25,7 +27,8 @@ final class JournalCache: @unchecked Sendable {
   /// Blocks.
   init(_ folder: JournalFolder, on loop: EventLoop, log: Log) throws(LoopError) {
     (directory, self.loop, self.log) = (CacheDirectory(folder: folder), loop, log)
-    (writer, janitor) = (try SideThread("cache-write"), try SideThread("cache-sync"))
+    (writer, janitor) = (try SideThread("cache-write"), try SideThread("cache-remove"))
+    syncer = try SideThread("cache-sync")
     position = directory.position
     janitor.run { try? folder.endRemovals() }
   }
@@ -56,7 +59,7 @@ final class JournalCache: @unchecked Sendable {
   func reset(for head: JournalHead, archive: String?) async throws(JournalError) {
     checkpointTimer?.cancel()
     (position, hasFailedSync) = (nil, false)
-    await writer.run(on: loop) {}
+    for thread in [writer, syncer] { await thread.run(on: loop) {} }
     let failure = await janitor.run(on: loop) { [directory] in
       Self.failure { () throws(JournalError) in try directory.reset(identity: head.identity, archive: archive) }
     }
@@ -64,7 +67,7 @@ final class JournalCache: @unchecked Sendable {
     position = CachePosition(startingAt: head)
   }
 
-  /// Returns when no thread changes the files any more.
+  /// Returns when no thread changes the logs any more.
   func settle() async {
     await writer.run(on: loop) {}
     await janitor.run(on: loop) { [folder] in try? folder.endRemovals() }
@@ -75,6 +78,7 @@ final class JournalCache: @unchecked Sendable {
   func close() async {
     if checkpointTimer?.isPending == true { checkpoint() }
     await settle()
+    await syncer.run(on: loop) {}
   }
 
   private func planCheckpoint() {
@@ -85,7 +89,7 @@ final class JournalCache: @unchecked Sendable {
   private func checkpoint() {
     checkpointTimer?.cancel()
     guard let position, !hasFailedSync else { return }
-    janitor.run(on: loop) { [directory] in
+    syncer.run(on: loop) { [directory] in
       Self.failure { () throws(JournalError) in try directory.checkpoint(position) }
     } then: { [self] error in
       guard let error else { return }
