@@ -1,0 +1,114 @@
+import Batch
+import Clockwork
+import Glibc
+import HTTP
+import JSON
+import Loop
+import Testing
+
+@testable import Coordinator
+
+@Suite(.timeLimit(.minutes(2))) struct FencingTests {
+  /// Task 0 is repeatable, 1 is as repeatable as its type, and the others are not.
+  private static func mixed(_ count: Int) -> String {
+    let others = String(repeating: #",{"task":"echo","repeatable":false}"#, count: count - 2)
+    return #"[{"task":"echo"},{"task":"worker"}\#(others)]"#
+  }
+
+  /// Leaves a directory as `ignareo restore` does, with one batch that has not begun.
+  private static func restore(_ tasks: String, in folder: String, query: String = "") async throws -> String {
+    let path = try await TestCoordinator.run(in: folder) { try await $0.submit(tasks, query: query) }
+    close(open("\(folder)/restored", O_WRONLY | O_CREAT, 0o600))
+    return path
+  }
+
+  @Test("a restored batch stays paused across restarts, and resuming it sends only what may be repeated")
+  func restored() async throws {
+    let folder = TemporaryFolder()
+    defer { folder.remove() }
+    let path = try await Self.restore(Self.mixed(12_000), in: folder.path)
+    for resumes in [false, true] {
+      try await TestCoordinator.run(in: folder.path) { coordinator in
+        let batch = try await coordinator.get(path).json
+        #expect(batch["paused"]?.bool == true && batch["in_doubt"]?.string == "restored")
+        #expect(batch["stop_reason"]?.string?.contains("--resend") == true)
+        try await coordinator.until { access("\(folder.path)/restored", F_OK) != 0 }
+        guard resumes else { return }
+        let resumed = try await coordinator.send("PATCH", path, body: #"{"paused":false}"#).json
+        #expect(resumed["in_doubt"] == nil && resumed["stop_reason"] == nil)
+      }
+    }
+    // No node had the type of task 1, so the decision has to outlive a restart too.
+    try await TestCoordinator.run(in: folder.path) { coordinator in
+      let node = try coordinator.node("n1")
+      let done = try await coordinator.done(path)
+      #expect(done["ok"]?.int == 1 && done["unknown"]?.int == 11_999 && node.begun == [0], "\(done)")
+    }
+  }
+
+  @Test("with resend, a restored batch sends all its tasks")
+  func resend() async throws {
+    let folder = TemporaryFolder()
+    defer { folder.remove() }
+    let path = try await Self.restore(Self.mixed(4), in: folder.path)
+    try await TestCoordinator.run(in: folder.path) { coordinator in
+      let node = try coordinator.node("n1")
+      #expect(try await coordinator.done(coordinator.submit(Self.mixed(3)))["ok"]?.int == 3 && node.begun.count == 3)
+      #expect(try await coordinator.send("PATCH", path, body: #"{"resend":true}"#).status == 400)
+      #expect(try await coordinator.send("PATCH", path, body: #"{"paused":false,"resend":true}"#).status == 200)
+      #expect(try await coordinator.done(path)["ok"]?.int == 4)
+    }
+  }
+
+  @Test("tasks that are added to a restored batch, and its retry, are not in doubt")
+  func laterTasks() async throws {
+    let folder = TemporaryFolder()
+    defer { folder.remove() }
+    let path = try await Self.restore(Self.mixed(3), in: folder.path, query: "?open=true")
+    try await TestCoordinator.run(in: folder.path) { coordinator in
+      let node = try coordinator.node("n1")
+      _ = try await coordinator.send("POST", "\(path)/tasks", body: #"{"tasks":[{"task":"worker"}]}"#)
+      _ = try await coordinator.send("PATCH", path, body: #"{"paused":false}"#)
+      _ = try await coordinator.send("POST", "\(path)/close")
+      #expect(try await coordinator.done(path)["unknown"]?.int == 2 && node.begun.sorted() == [0, 3])
+      let retry = try await coordinator.send("POST", "\(path)/retry?status=unknown")
+      #expect(try await coordinator.done(#require(retry.headers["Location"], "\(retry.text)"))["ok"]?.int == 2)
+    }
+  }
+
+  @Test("a coordinator that a node has obeyed and now refuses is deposed: it is read-only and not ready")
+  func deposed() async throws {
+    try await TestCoordinator.run { coordinator in
+      let node = try coordinator.node("n1") { $0.begin() }
+      (node.attachRefusal, node.refusalDetail) = (409, "epoch 5 is older than 9999999999999.")
+      let path = try await coordinator.submit(Self.mixed(3))
+      try await coordinator.until { node.begun.count == 3 }
+      #expect(coordinator.service.callbacks.mayCall)
+      node.shards[0].cut()
+      try await coordinator.until { coordinator.service.dispatcher.isFenced }
+      for (method, target) in [("GET", "/readyz"), ("POST", "/batches"), ("DELETE", path), ("POST", "/pools/p/close")] {
+        let response = try await coordinator.send(method, target)
+        #expect(response.status == 503 && response.text.contains("urn:ignareo:problem:deposed"), "\(method) \(target)")
+      }
+      // The successor decides what has become of the tasks.
+      let batch = try await coordinator.get(path).json
+      #expect(batch["unknown"]?.int == 0 && batch["state"]?.string == "running")
+      #expect(Set(node.epochs).count == 1 && !coordinator.service.callbacks.mayCall)
+      #expect(coordinator.service.dispatcher.busyBatches == 0)
+    }
+  }
+
+  @Test("the stored epoch rises with each start although the clock is behind, and a corrupt file stops no start")
+  func termFile() throws {
+    let folder = TemporaryFolder()
+    defer { folder.remove() }
+    let file = TermFile(directory: folder.path)
+    let ahead = JournalTerm(identity: "c", after: nil, now: Timestamp(milliseconds: 9_000_000_000_000), token: 1)
+    _ = try FileReplacement.write(Array(ahead.text.utf8), to: "\(folder.path)/term")
+    let next = try file.advance(identity: "c")
+    #expect(try next.epoch == ahead.epoch + 1 && next.earlier.map(\.token) == [1] && file.load() == next)
+    _ = try FileReplacement.write([0xff, 0], to: "\(folder.path)/term")
+    #expect(try file.advance(identity: "c").earlier.isEmpty)
+    #expect(try TermFile(directory: "\(folder.path)/missing").advance(identity: "c").isUnsaved)
+  }
+}
