@@ -119,7 +119,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     if wasOver || !follows {
       finish()
     } else if dispatcher.isFenced || dispatcher.isDraining && dispatcher.lacksNodes(batch) {
-      // The process ends now, and its batch has not: an answer that breaks off says so.
+      // The batch has not ended and will not continue here. An aborted response tells the client so.
       end()
       exchange.abort()
     }
