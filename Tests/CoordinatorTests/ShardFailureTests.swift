@@ -20,7 +20,7 @@ import Testing
 
   @Test("a node that drops its exchange in the middle costs repeatable tasks nothing, and others end unknown")
   func dropped() async throws {
-    try await TestCoordinator.run { coordinator in
+    @Sendable func addDroppingNode(to coordinator: TestCoordinator) throws {
       var drops = 0
       try coordinator.node("n1") { shard in
         drops += 1
@@ -28,11 +28,17 @@ import Testing
         shard.complete(shard.tasks[0])
         shard.drop()
       }
+    }
+    try await TestCoordinator.run { coordinator in
+      try addDroppingNode(to: coordinator)
       let repeatable = try await coordinator.submit(tasks(10))
       let done = try await coordinator.done(repeatable)
       #expect(done["ok"]?.int == 10 && done["retried"]?.int == 9)
       try await expectOneResultEach(coordinator, repeatable, 10)
-      drops = 0
+    }
+    // A node's measured speed would split these tasks into several shards.
+    try await TestCoordinator.run { coordinator in
+      try addDroppingNode(to: coordinator)
       let once = try await coordinator.submit(tasks(10, type: "worker"))
       let result = try await coordinator.done(once)
       #expect(result["ok"]?.int == 1 && result["unknown"]?.int == 9)
