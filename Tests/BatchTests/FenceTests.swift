@@ -104,6 +104,34 @@ private struct Bench {
     #expect(bench.see("a") + bench.respond("a", token: 1) == ["probe a", "claim a at 1099"])
   }
 
+  @Test("imported data looks for its original at every election, until it has been active")
+  func imported() throws {
+    func elected(_ token: UInt64, after previous: JournalTerm) throws -> JournalTerm {
+      var next = term(token, after: try #require(JournalTerm(text: previous.text)))
+      next.isElected = true
+      return next
+    }
+    var source = term(1)
+    source.isImported = true
+    let first = try elected(2, after: source)
+    var trial = Bench(first)
+    #expect(trial.see("a") + trial.respond("a", token: 1, isActive: true) == ["probe a", "doubt twin"])
+    var later = Bench(try elected(3, after: first))
+    #expect(later.see("a") + later.respond("a", token: 1) == ["probe a", "store 1002"])
+    var standby = Bench(try elected(4, after: try #require(later.stored)))
+    #expect(standby.see("a") == ["inspect a"])
+  }
+
+  @Test("a restored backup without nodes sends no webhook")
+  func restoredAlone() {
+    var own = second
+    own.isRestored = true
+    var bench = Bench(own, nodes: [])
+    #expect(bench.take(.wake) == ["doubt restored"])
+    bench.take(.doubted, after: .seconds(600))
+    #expect(!bench.fence.sendsWebhooks)
+  }
+
   @Test(
     "with stale data, no node is claimed until work is wanted and both the pause and the term are durable",
     arguments: [(UInt64(1), 101), (9, 0)], [false, true])

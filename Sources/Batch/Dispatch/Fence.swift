@@ -133,7 +133,8 @@ package struct Fence: Sendable {
     guard nodes[name]?.keepsClaims == true else { return }
     lastRequest += 1
     nodes[name]?.phase = .inspecting(request: lastRequest)
-    effects.append(.inspect(name, request: lastRequest, probes: standing != .active && !term.isElected))
+    let mayHaveTwin = !term.isElected || term.isImported
+    effects.append(.inspect(name, request: lastRequest, probes: standing != .active && mayHaveTwin))
   }
 
   private mutating func take(_ record: ClaimRecord?, of name: String, at now: Instant) {
@@ -162,7 +163,7 @@ package struct Fence: Sendable {
   private var twinWitness: String? { nodes.filter(\.value.hearsTwin).keys.min() }
 
   private func doubtsData(at now: Instant) -> Bool {
-    hasRival || now < quietUntil && (expectedNodes?.isEmpty == false || !nodes.isEmpty)
+    hasRival || doubt.isRequested || now < quietUntil && (expectedNodes?.isEmpty == false || !nodes.isEmpty)
   }
 
   private mutating func check(at now: Instant, into effects: inout [Effect]) {
@@ -184,7 +185,7 @@ package struct Fence: Sendable {
     }
     let highest = records.values.compactMap(\.holder?.epoch).max() ?? 0
     if hasRival { nextTerm.overrule(epoch: highest) } else { nextTerm.raise(above: highest) }
-    standing = .active
+    (standing, nextTerm.isImported) = (.active, false)
   }
 
   private mutating func hold(_ standing: Standing, _ cause: BatchDoubt.Cause, into effects: inout [Effect]) {

@@ -24,6 +24,8 @@ package struct JournalTerm: Sendable, Equatable {
   package private(set) var horizon = 0
   /// The data comes from a backup, and its unfinished batches have not been paused yet.
   package var isRestored = false
+  /// The data was copied into a database and has not been active there yet. Its original may still run elsewhere.
+  package var isImported = false
   /// A database has elected this coordinator, so it need not look for a twin. Not stored.
   package var isElected = false
   /// Storing the term has failed, and must succeed before a node is claimed. Not stored.
@@ -36,7 +38,7 @@ package struct JournalTerm: Sendable, Equatable {
     (self.identity, self.token) = (identity, token)
     epoch = max((previous?.epoch ?? 0) + 1, Int(now.milliseconds))
     guard let previous else { return }
-    (horizon, isRestored) = (previous.horizon, previous.isRestored)
+    (horizon, isRestored, isImported) = (previous.horizon, previous.isRestored, previous.isImported)
     earlier = previous.earlier + [Earlier(epoch: previous.epoch, token: previous.token)]
     guard earlier.count > Self.earlierKept else { return }
     earlier.removeFirst(earlier.count - Self.earlierKept)
@@ -70,6 +72,7 @@ package struct JournalTerm: Sendable, Equatable {
       Self.write(epoch, token, into: &object)
       object.member("horizon", horizon)
       if isRestored { object.member("restored", true) }
+      if isImported { object.member("imported", true) }
       object.array("earlier") { list in
         for term in earlier { list.object { Self.write(term.epoch, term.token, into: &$0) } }
       }
@@ -84,6 +87,7 @@ package struct JournalTerm: Sendable, Equatable {
     earlier = list.suffix(Self.earlierKept).compactMap(Self.read)
     horizon = value["horizon"]?.int ?? 0
     isRestored = value["restored"]?.bool ?? false
+    isImported = value["imported"]?.bool ?? false
   }
 
   private static func write(_ epoch: Int, _ token: UInt64, into object: inout JSONWriter) {

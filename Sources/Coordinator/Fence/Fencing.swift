@@ -128,9 +128,9 @@ final class Fencing: @unchecked Sendable {
     var left = batches.count
     for batch in batches {
       var change = BatchChange()
-      if batch.change.doubt?.decision != .pending {
-        change.doubt = BatchDoubt(cause, tasks: batch.total, takesFromPools: batch.manifest.joining != nil)
-      }
+      let doubt = BatchDoubt(cause, tasks: batch.total, takesFromPools: batch.manifest.joining != nil)
+      // Tasks that were added during an earlier doubt are in doubt now too.
+      if batch.change.doubt.map({ $0.decision != .pending || $0.bound < doubt.bound }) ?? true { change.doubt = doubt }
       dispatcher.change(batch, isPaused: true, change) { [weak self] in
         left -= 1
         if left == 0 { self?.feed(.doubted) }

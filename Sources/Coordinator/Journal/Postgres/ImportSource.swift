@@ -19,7 +19,8 @@ struct ImportSource {
     // Truncates torn writes, as the start of a coordinator does.
     let contents = opening.readBatches()
     if let first = contents.unreadable.first { throw StartError("\(first.path) cannot be read: \(first.why)") }
-    let term = try opening.beginTerm(as: HostName.own ?? "coordinator")
+    var term = try opening.beginTerm(as: HostName.own ?? "coordinator")
+    term.isImported = true
     (identity, workedTime, metadata) = (term.identity, contents.workedTime, [.term(term)])
     (batchCount, poolCount) = (contents.batches.count, contents.pools.count)
     owners = try folder.owners
