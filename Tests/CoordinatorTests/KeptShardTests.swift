@@ -68,13 +68,15 @@ import Testing
       }
       defer { script.close() }
       let acknowledgements = Acknowledgements(client: coordinator.client, patience: .milliseconds(1))
+      acknowledgements.sender = ShardSender(name: "c1", epoch: 7, token: 10)
       let ids = (0..<5).map { _ in WallClock.newIdentifier() }
       acknowledgements.add(ids, of: "n", at: script.authority)
       #expect(acknowledgements.take(for: "other") == [])
       try await coordinator.until { acknowledgements.isIdle }
       // A request that changes nothing the second time may have been made twice.
-      #expect(Set(script.targets) == Set(ids.prefix(3).map { "DELETE /shards/\($0.text)" }))
-      #expect(Array(script.targets.prefix(3)) == ids.prefix(3).map { "DELETE /shards/\($0.text)" })
+      let expected = ids.prefix(3).map { "DELETE /shards/\($0.text)?coordinator=c1&epoch=7&term=a" }
+      #expect(Set(script.targets) == Set(expected))
+      #expect(Array(script.targets.prefix(3)) == expected)
       let many = (0..<2_000).map { _ in WallClock.newIdentifier() }
       let patient = Acknowledgements(client: coordinator.client)
       patient.add(many, of: "n", at: script.authority)
