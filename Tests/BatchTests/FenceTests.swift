@@ -107,7 +107,8 @@ private struct Bench {
   @Test("imported data looks for its original at every election, until it has been active")
   func imported() throws {
     func elected(_ token: UInt64, after previous: JournalTerm) throws -> JournalTerm {
-      var next = term(token, after: try #require(JournalTerm(text: previous.text)))
+      let stored = try #require(JournalTerm(text: previous.text))
+      var next = term(token, after: stored)
       next.isElected = true
       return next
     }
