@@ -33,7 +33,9 @@ final class TestCoordinator: @unchecked Sendable {
     let engine: any JournalEngine =
       inMemory ? try MemoryEngine(on: loop) : try DurableEngine(folder: opening.folder, on: loop, log: .silent)
     let keep = Retention(age: .seconds(3_600), bytes: keepBytes)
-    service = CoordinatorService(loop: loop, journal: Journal(engine), log: .silent, keep: keep, callbacks: callbacks)
+    service = CoordinatorService(
+      loop: loop, journal: Journal(engine), log: .silent, keep: keep, callbacks: callbacks,
+      folder: inMemory ? nil : opening.folder)
     client = HTTPClient(loop: loop)
     address = try service.listen(SocketAddress(ip: "127.0.0.1", port: 0)!)
     service.restore(opening.readBatches())

@@ -20,7 +20,7 @@ import Testing
     #expect(Command.add.places == [.column(of: "batches"), .files])
     #expect(Command.pool.places == [.column(of: "pools"), .words(["add", "close", "drop"]), .files])
     #expect(Command.keys.places == [.words(["list", "install", "use", "remove"]), .nothing])
-    #expect(Command.simulate.places == [.words(["membership", "batch"])])
+    #expect(Command.simulate.places == [.words(["membership", "batch", "failover"])])
     #expect(Command.completion.places == [.words(["bash", "zsh", "fish"])])
     #expect(Command.version.places.isEmpty)
   }

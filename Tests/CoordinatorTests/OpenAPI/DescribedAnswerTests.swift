@@ -30,7 +30,7 @@ struct DescribedAnswerTests {
 
   @Test("each answer that a path of its own has is really given")
   func given() async throws {
-    let seen = try await TestCoordinator.run { coordinator async throws in
+    var seen = try await TestCoordinator.run { coordinator async throws in
       let asker = Asker(coordinator)
       try await asker.askOfBatches()
       try await asker.askOfOpenBatches()
@@ -38,8 +38,15 @@ struct DescribedAnswerTests {
       try await asker.askOfPools()
       try await asker.askOfProcess()
       try await asker.askOfDashboard()
+      try await asker.askForBackup(is: 200)
       return asker.seen
     }
+    seen.formUnion(
+      try await TestCoordinator.run(inMemory: true) { coordinator async throws in
+        let asker = Asker(coordinator)
+        try await asker.askForBackup(is: 409)
+        return asker.seen
+      })
     // Told elsewhere: the cluster's members, its keys, and the process in ClusterViewTests and with the node, a full
     // disk in FullDiskTests, where a browser goes on in DoorkeeperTests.
     let elsewhere: Set = [
@@ -264,6 +271,10 @@ private final class Asker: @unchecked Sendable {
     _ = try await reader.frame { _ in true }
     reader.close()
     seen.insert("GET /events 200")
+  }
+
+  func askForBackup(is status: Int) async throws {
+    for method in ["GET", "HEAD"] { try await ask(method, "/backup", is: status) }
   }
 
   func askOfProcess() async throws {
