@@ -1,9 +1,11 @@
 """A throwaway PostgreSQL server, its replica and pgbouncer."""
 
+import contextlib
 import os
 import pathlib
 import random
 import shutil
+import signal
 import socket
 import subprocess
 import tempfile
@@ -11,8 +13,11 @@ import tempfile
 from machine import LOOPBACK, wait_until
 
 PASSWORD = "correct-horse"
-# Debian keeps the server's programs out of PATH, in a directory per version.
-PROGRAMS = max(pathlib.Path("/usr/lib/postgresql").glob("*/bin"), key=lambda path: float(path.parent.name))
+# Debian keeps the server's programs out of PATH, in a directory per version. POSTGRES_BIN selects another installation.
+PROGRAMS = pathlib.Path(
+    os.environ.get("POSTGRES_BIN")
+    or max(pathlib.Path("/usr/lib/postgresql").glob("*/bin"), key=lambda path: float(path.parent.name))
+)
 # PostgreSQL refuses to run as root.
 AS_OWNER = ["setpriv", "--reuid=postgres", "--regid=postgres", "--clear-groups"] if os.geteuid() == 0 else []
 # Not TMPDIR, which `postgres` may be unable to enter. On a disk, deleting a server's many files can take 20 s.
@@ -78,6 +83,26 @@ class Database:
     def sql(self, statements, name="ignareo"):
         """As the superuser. Returns a line per row, with `|` between columns."""
         return self.run("psql", *self.superuser, "-XqAt", "-v", "ON_ERROR_STOP=1", name, stdin=statements)
+
+    @contextlib.contextmanager
+    def transaction(self, statement, name):
+        """Keeps the statement's locks until the block ends."""
+        command = [*AS_OWNER, PROGRAMS / "psql", *map(str, self.superuser), "-XqAt", name]
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+        with subprocess.Popen(command, cwd=self.directory, text=True, **pipes) as session:
+            print(f"BEGIN; {statement}; SELECT 'done';", file=session.stdin, flush=True)
+            assert session.stdout.readline() == "done\n"
+            yield
+
+    @contextlib.contextmanager
+    def frozen_postmaster(self):
+        """Open sessions keep working, and new connections get no response."""
+        process = int((self.directory / "data/postmaster.pid").read_text().split()[0])
+        os.kill(process, signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            os.kill(process, signal.SIGCONT)
 
     def dump(self, name):
         return self.run("pg_dump", *self.superuser, name)

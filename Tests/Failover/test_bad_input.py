@@ -1,12 +1,14 @@
 """Each way in which the database can fail a coordinator gives its cause, and loses nothing."""
 
 import concurrent.futures
+import contextlib
+import pathlib
 import signal
 
 import pytest
-from database import PASSWORD, Database, url
+from database import PASSWORD, Database, free_port, url
 from group import assert_ran_once, posts
-from harness import TIMEOUT_S, Site, ignareo
+from harness import TIMEOUT_S, Site, finish, ignareo, start, write
 from machine import wait_until
 from proxy import Proxy
 
@@ -20,6 +22,15 @@ def refusal(journal, password=PASSWORD):
     assert (done.returncode in (1, 2), done.stdout) == (True, ""), done
     assert password not in done.stderr
     return done.stderr
+
+
+def threads(member):
+    names = set()
+    for path in pathlib.Path(f"/proc/{member.process.pid}/task").glob("*/comm"):
+        # The thread may end meanwhile.
+        with contextlib.suppress(OSError):
+            names.add(path.read_text().strip())
+    return names
 
 
 def test_a_wrong_password(group):
@@ -132,5 +143,70 @@ def test_a_frozen_lock_holder(group, server, name):
         assert submission.result().status not in (200, 202)
     old.wait_until_standby()
     assert "deposed" in old.log
+    assert "journal-look" in threads(new)
+    wait_until(lambda: not {"journal-look", "result-lines"} & threads(old), "the former service is freed")
     assert new.results(earlier) == seen
     assert_ran_once(site, "order", 10, new.final_results(orders))
+
+
+@contextlib.contextmanager
+def missing_replica(server):
+    server.sql("ALTER SYSTEM SET synchronous_standby_names = 'absent'; SELECT pg_reload_conf()")
+    try:
+        yield
+    finally:
+        server.sql("ALTER SYSTEM RESET synchronous_standby_names; SELECT pg_reload_conf()")
+
+
+@pytest.mark.parametrize("cause", ["synchronous replica that", "ignareo_journals is locked"])
+def test_an_obstacle_to_all_commits_is_named_and_causes_no_takeover(group, server, name, cause):
+    active, standby = group.coordinator("a"), group.coordinator("b")
+    batch = active.submit(ECHO)
+    group.node()
+    seen = active.final_results(batch)
+    obstacle = missing_replica(server) if "replica" in cause else server.transaction("LOCK ignareo_journals", name)
+    with obstacle:
+        blocked = "SELECT clock_timestamp() - min(query_start) > '6.5 s' FROM pg_stat_activity WHERE wait_event IN "
+        wait_until(lambda: server.sql(blocked + "('SyncRep', 'relation')") == "t", "the lease has expired")
+        wait_until(lambda: cause in active.call("/readyz").text, "/readyz gives the cause")
+        wait_until(lambda: cause in standby.log, "the standby logs the cause")
+    active.wait_until_active()
+    standby.wait_until_standby()
+    assert active.results(batch) == seen
+    assert server.sql("SELECT election FROM ignareo_journals", name) == "1"
+
+
+def test_a_takeover_that_waits_for_a_frozen_postmaster_says_so(group, server):
+    old, new = group.coordinator("a"), group.coordinator("b")
+    with server.frozen_postmaster():
+        old.stop(signal.SIGTERM)
+        wait_until(lambda: "standby_failing" in new.log, "the standby logs the cause")
+    new.wait_until_active()
+
+
+def test_a_standby_reports_a_wrong_key_as_soon_as_the_group_has_one(group):
+    first = group.coordinator("a", has_key=False)
+    second = group.coordinator("b")
+    wrong = group.coordinator("c", "--journal-key-file", write("wrong.key", ["x" * 40]), has_key=False)
+    first.stop(signal.SIGTERM)
+    wait_until(lambda: second.is_active() or wrong.is_active(), "one has taken over")
+    active, standby = (second, wrong) if second.is_active() else (wrong, second)
+    wait_until(lambda: "journal_key_differs" in standby.log, "the standby reports its key")
+    assert "journal_key_differs" not in active.log
+    assert "journal_key_differs" in group.coordinator("d", has_key=False).log
+
+
+def test_a_start_says_that_it_waits_for_the_database(group):
+    addresses = ["--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0"]
+    port = free_port()
+    process = start("coordinator", "--journal", f"postgres://ignareo@127.0.0.1:{port}/x", "--data", "a", *addresses)
+    line = process.stderr.readline()
+    process.kill()
+    finish(process)
+    assert "database_awaited" in line
+    assert f"127.0.0.1:{port}" in line
+
+
+def test_an_import_of_a_backup_points_to_restore(group):
+    done = ignareo("import", write("backup.tar", ["x"]), "--journal", group.journal)
+    assert (done.returncode, "ignareo restore backup.tar" in done.stderr) == (1, True), done.stderr

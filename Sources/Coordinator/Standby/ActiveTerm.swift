@@ -20,20 +20,14 @@ final class ActiveTerm: @unchecked Sendable {
     writer.onDeposed = { [weak self] in self?.stepDown($0) }
   }
 
-  /// Checks once a second whether this coordinator only keeps clients or a standby waiting.
-  ///
-  /// - Parameter mayYield: whether another coordinator may do better with its disk.
-  func watch(_ store: PostgresStore, mayYield: @escaping () -> Bool) {
+  /// Asks `check` once a second whether to step down.
+  func watch(_ store: PostgresStore, check: @escaping (StepDownPolicy.Health) -> StepDownPolicy.Reason?) {
     watchdog = loop.schedule(after: DatabaseLimits.renewal) { [weak self] in
       guard let self else { return }
-      // While it reaches nodes it stays: their tasks keep running, and they depose it once it has a successor.
-      if loop.now > writer.leaseEnd + DatabaseLimits.lease, service?.dispatcher.expectedNodes() == nil {
-        return stepDown("it reaches neither the database nor a node")
-      }
-      if let since = store.cacheStalledSince, loop.now - since > DatabaseLimits.lease, mayYield() {
-        return stepDown("the disk that holds --data is full, failing or not responding")
-      }
-      watch(store, mayYield: mayYield)
+      let health = StepDownPolicy.Health(
+        leaseEnd: writer.leaseEnd, isObstructed: writer.obstacle != nil,
+        reachesNode: service?.dispatcher.expectedNodes() != nil, cacheStalledSince: store.cacheStalledSince)
+      if let reason = check(health) { stepDown(reason.rawValue) } else { watch(store, check: check) }
     }
   }
 

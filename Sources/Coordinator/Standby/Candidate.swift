@@ -15,14 +15,15 @@ final class Candidate: @unchecked Sendable {
 
   /// The URL of the active coordinator; nil if there is none, or the database cannot be asked.
   private(set) var active: String?
+  /// The journal's row when it was last read.
+  private(set) var head: JournalHead?
   private let database: JournalDatabase
   private let follower: JournalFollower
   private let address: String
   private let keyID: String?
   private let loop: EventLoop
   private var token = FencedWriter.makeToken()
-  /// An outage of the database lets a healthy owner's lease expire. The owner has until then to renew it.
-  private var patientUntil: Instant?
+  private var policy = ClaimPolicy()
 
   /// - Parameter address: this coordinator's URL.
   init(_ database: JournalDatabase, _ follower: JournalFollower, address: String, keyID: String?, on loop: EventLoop) {
@@ -30,23 +31,41 @@ final class Candidate: @unchecked Sendable {
   }
 
   func step() async throws -> Progress {
+    do { return try await followOrClaim() } catch let error as PostgresError where error.isLockTimeout {
+      try await checkForObstacle()
+      throw error
+    }
+  }
+
+  private func followOrClaim() async throws -> Progress {
     let head: JournalHead
     do throws(PostgresError) { head = try await database.head() } catch {
-      (active, patientUntil) = (nil, loop.now + DatabaseLimits.renewalChance)
+      active = nil
+      policy.recordOutage(at: loop.now)
       throw error
     }
     note(head)
     // Before the claim, so that the standby with the warmest cache wins.
     guard try await follower.advance(to: head) else { return .catchingUp }
-    let isFree = !head.isLeased && (head.token == nil || patientUntil.map { loop.now >= $0 } ?? true)
-    // A claim whose response was lost may have succeeded.
-    guard isFree || head.token == token else { return .waiting }
+    if !head.isLeased { try await checkForObstacle() }
+    guard policy.mayClaim(head, as: token, at: loop.now) else { return .waiting }
     let claimed = try await database.claim(token: token, address: address, keyID: keyID)
     note(claimed)
     guard claimed.token == token else { return .waiting }
     return .elected(claimed, token: exchange(&token, with: FencedWriter.makeToken()))
   }
 
-  /// A lease with this coordinator's own address belongs to a process that has died.
-  private func note(_ head: JournalHead) { active = head.isLeased && head.address != address ? head.address : nil }
+  private func checkForObstacle() async throws(PostgresError) {
+    guard let obstacle = await database.obstacle() else { return }
+    // The table lock may itself be waiting for a frozen owner.
+    await database.evictLockHolder(token: token)
+    policy.recordOutage(at: loop.now)
+    throw .journal(obstacle.text)
+  }
+
+  private func note(_ head: JournalHead) {
+    self.head = head
+    // A lease with this coordinator's own address belongs to a process that has died.
+    active = head.isLeased && head.address != address ? head.address : nil
+  }
 }

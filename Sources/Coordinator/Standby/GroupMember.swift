@@ -24,8 +24,9 @@ final class GroupMember: @unchecked Sendable {
   private var server: HTTPServer?
   /// Set once the coordinator is active, or knows that it has to stand by.
   private var hasSettled = false
-  /// When it last gave up the lease because of its disk.
-  private var yieldedAt: Instant?
+  private var stepDown = StepDownPolicy()
+  /// The journal's key when it was last compared with this coordinator's.
+  private var comparedKeyID: String?
 
   private var loop: EventLoop { lifecycle.loop }
   private var log: Log { lifecycle.log }
@@ -51,7 +52,10 @@ final class GroupMember: @unchecked Sendable {
 
   private func start() async throws -> RoleLifecycle.Running {
     let http = try await lifecycle.listen { address throws(LoopError) in try listen(address) }
-    try await database.prepare()
+    try await database.prepare { cause in
+      let seconds = Int(DatabaseLimits.startWait.inSeconds)
+      log.warning("database_awaited", ["cause": cause, "effect": "it keeps trying for \(seconds) s, and then exits"])
+    }
     try await database.create(identity: "\(options.name)-\(FencedWriter.makeToken())")
     try await checkSetup()
     let membership = try await Membership.start(
@@ -86,14 +90,6 @@ final class GroupMember: @unchecked Sendable {
           "way_out": "set synchronous_standby_names, unless the database's storage is replicated",
         ])
     }
-    if let stored = try await database.head().keyID, stored != options.key?.id {
-      log.warning(
-        "journal_key_differs",
-        [
-          "effect": "after a takeover, batches with secrets are paused",
-          "way_out": "give every coordinator of the group the same --journal-key-file",
-        ])
-    }
     if try !JournalFolder(path: configuration.dataFolder).owners.isEmpty {
       log.warning(
         "data_not_served",
@@ -102,6 +98,18 @@ final class GroupMember: @unchecked Sendable {
           "way_out": "`ignareo import` copies them into the database; delete them afterwards",
         ])
     }
+  }
+
+  /// After every poll, because a coordinator that starts at the same time stores its key only when it is elected.
+  private func compareKey(with stored: String?) {
+    guard exchange(&comparedKeyID, with: stored) != stored, stored != nil, stored != options.key?.id else { return }
+    log.error(
+      "journal_key_differs",
+      [
+        "cause": options.keyFile.map { "\($0) is not the group's key" } ?? "no --journal-key-file",
+        "effect": "when this coordinator is active, batches with secrets are paused",
+        "way_out": "give every coordinator of the group the same --journal-key-file",
+      ])
   }
 
   @discardableResult private func listen(_ address: SocketAddress) throws(LoopError) -> SocketAddress {
@@ -122,7 +130,9 @@ final class GroupMember: @unchecked Sendable {
       var pause = DatabaseLimits.poll
       do {
         if server == nil { try listen(http) }
-        switch try await candidate.step() {
+        let progress = try await candidate.step()
+        compareKey(with: candidate.head?.keyID)
+        switch progress {
         case .catchingUp: pause = .zero
         case .waiting: hasSettled = true
         case .elected(let head, let token):
@@ -135,9 +145,8 @@ final class GroupMember: @unchecked Sendable {
       } catch is CancellationError {
         break
       } catch {
-        let cause = StartError(journal: error).text
-        if cause != api.trouble { log.warning("standby_failing", ["cause": cause, "effect": "it keeps trying"]) }
-        (api.trouble, hasSettled, pause) = (cause, true, DatabaseLimits.retry)
+        report(StartError(journal: error).text)
+        pause = DatabaseLimits.retry
       }
       if let active = candidate.active, active != known { log.info("standing_by", ["active": active]) }
       known = candidate.active
@@ -146,22 +155,21 @@ final class GroupMember: @unchecked Sendable {
     }
   }
 
-  // MARK: Serving
-
-  /// Not often, because the other coordinator may be of another group, or no healthier.
-  private func mayYield(in membership: Membership) -> Bool {
-    guard yieldedAt.map({ loop.now - $0 > DatabaseLimits.yieldInterval }) ?? true,
-      membership.members.contains(where: { $0.meta.role == .coordinator && $0.isAlive && $0.name != membership.name })
-    else { return false }
-    yieldedAt = loop.now
-    return true
+  private func report(_ cause: String) {
+    if cause != api.trouble { log.warning("standby_failing", ["cause": cause, "effect": "it keeps trying"]) }
+    (api.trouble, hasSettled) = (cause, true)
   }
+
+  // MARK: Serving
 
   /// Returns when the coordinator is deposed or the task is cancelled, with the lease released.
   private func serve(after head: JournalHead, token: String, _ membership: Membership, at http: SocketAddress)
     async throws
   {
     let writer = try FencedWriter(database, head: head, token: token, on: loop)
+    // Until the store reports it. The writer needs a new connection, which a frozen postmaster never accepts.
+    writer.onTrouble = { [self, weak writer] in if writer?.isOpen == true, let cause = writer?.trouble { report(cause) }
+    }
     let term = ActiveTerm(writer, on: loop, log: log)
     try await term.run { [self] in
       let succession = try await Succession(
@@ -172,7 +180,12 @@ final class GroupMember: @unchecked Sendable {
         try DurableEngine(store, on: loop, log: log), configuration, lifecycle, folder: opening.folder,
         secrets: succession.secrets)
       term.adopt(service)
-      term.watch(store) { [self] in mayYield(in: membership) }
+      term.watch(store) { [self] health in
+        let hasPeer = membership.members.contains {
+          $0.meta.role == .coordinator && $0.isAlive && $0.name != membership.name
+        }
+        return stepDown.check(health, hasPeer: hasPeer, at: loop.now)
+      }
       server.take()?.close()
       _ = try service.listen(http, names: configuration.cluster.ownNames, lockedBy: lifecycle.locks)
       service.isOpen = lifecycle.isOpen(at: http)

@@ -25,7 +25,9 @@ extension Command {
     }
     let options = try DatabaseOptions(url: url, flags: flags)
     let (batches, pools, bytes) = try runOnLoop { loop in
-      try await JournalImport.run(directory: directory, into: options, on: loop)
+      try await JournalImport.run(directory: directory, into: options, on: loop) {
+        Terminal.say("waiting for the database: \($0)")
+      }
     }
     JournalTotals(batches: batches, pools: pools, bytes: bytes).report("imported", asJSON: flags.has("json"))
     return .well

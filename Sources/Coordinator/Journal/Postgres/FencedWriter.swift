@@ -30,14 +30,15 @@ final class FencedWriter: @unchecked Sendable {
   /// Stored with the next commit.
   var workedTime: Int64
   let token: String
-  /// The size at which a commit takes no further request.
-  private(set) var groupBytes = DatabaseLimits.groupBytes
+  /// Why the last attempt failed, if another coordinator's would have failed too.
+  private(set) var obstacle: DatabaseObstacle?
   /// Until when no other coordinator can be elected.
   private(set) var leaseEnd: Instant
 
   private let client: PostgresClient
   private let loop: EventLoop
   private let journal: (id: Int, name: String, losses: Int)
+  private var pacing = CommitPacing()
   private var seq: Int
   /// The highest number that was sent. A refused commit's number is not reused: a copy of it may still be in transit.
   private var usedSeq: Int
@@ -63,6 +64,7 @@ final class FencedWriter: @unchecked Sendable {
   static func makeToken() -> String { String(UInt64.random(in: .min ... .max), radix: 36) }
 
   var isOpen: Bool { end == nil }
+  var groupBytes: Int { pacing.groupBytes }
 
   func commit(_ operations: [FencedCommit.Operation], mayFail: Bool = false, _ completion: @escaping Completion) {
     loop.assertCurrent()
@@ -94,11 +96,11 @@ final class FencedWriter: @unchecked Sendable {
 
   // MARK: Sending
 
-  private func sendNext() {
+  private func sendNext(onlyRenewal: Bool = false) {
     guard end == nil else { return failQueued() }
     nextSend?.cancel()
     var (requests, operations, bytes) = ([Request](), [FencedCommit.Operation](), 0)
-    while bytes < groupBytes, operations.count < DatabaseLimits.groupChanges,
+    while !onlyRenewal, bytes < groupBytes, operations.count < DatabaseLimits.groupChanges,
       let next = queue.popFirst()
     {
       requests.append(next)
@@ -106,6 +108,7 @@ final class FencedWriter: @unchecked Sendable {
       for case .change(.write(let write)) in next.operations { bytes += write.byteCount }
     }
     inFlight = requests
+    pacing.beginCommit()
     if !operations.isEmpty { usedSeq += 1 }
     send(
       FencedCommit(
@@ -113,34 +116,33 @@ final class FencedWriter: @unchecked Sendable {
         operations: operations, workedTime: workedTime))
   }
 
-  private func send(_ commit: FencedCommit, failures: Int = 0) {
+  private func send(_ commit: FencedCommit) {
     let start = MonotonicClock.now
-    // A renewal keeps the short timeout: it must find a promoted replica before a standby does.
-    let doublings = commit.operations.isEmpty ? 0 : min(failures / 2, 8)
-    let timeout = min(DatabaseLimits.timeout * (1 << doublings), DatabaseLimits.longestTimeout)
-    client.execute((failures > 0 ? [.limitLockWait] : []) + commit.statements, timeout: timeout) { [self] result in
+    let statements = (pacing.failures > 0 ? [.limitLockWait] : []) + commit.statements
+    client.execute(statements, timeout: pacing.timeout(isRenewal: commit.operations.isEmpty)) { [self] result in
       guard end == nil else { return }
-      if !commit.operations.isEmpty { adaptGroups(to: MonotonicClock.now - start) }
+      if !commit.operations.isEmpty { pacing.record(duration: MonotonicClock.now - start) }
+      if case .failure(let error) = result, error.isLockTimeout { return unblock(commit, after: error) }
+      obstacle = nil
       switch result {
       case .success(let result):
-        // A cancelled wait for the synchronous replica succeeds with a warning, in the server's language. Other
-        // warnings come with every write, and must not stop the journal.
-        let doubt = result.warnings.first { failures == 0 || $0.contains("synchronous replication") }
-        if let doubt { return retry(commit, failures: failures + 1, cause: doubt) }
+        if let doubt = pacing.doubt(in: result.warnings) { return retry(commit, cause: doubt) }
         finish(commit, result.rows, sentAt: start)
       case .failure(let error) where error.isDiskFull: refuse(error.advice)
-      case .failure(let error):
-        if error.isLockTimeout {
-          client.execute([.evictLockHolder(of: journal.name, token: token)], timeout: DatabaseLimits.timeout) { _ in }
-        }
-        retry(commit, failures: failures + 1, cause: error.advice)
+      case .failure(let error): retry(commit, cause: error.advice)
       }
     }
   }
 
-  private func adaptGroups(to duration: Duration) {
-    let next = duration > DatabaseLimits.renewal ? groupBytes / 4 : groupBytes + groupBytes / 4
-    groupBytes = max(DatabaseLimits.smallestGroupBytes, min(next, DatabaseLimits.groupBytes))
+  /// A commit that waits for the replica keeps the row lock, so its retry ends here as well.
+  private func unblock(_ commit: FencedCommit, after error: PostgresError) {
+    client.execute([DatabaseObstacle.query], timeout: DatabaseLimits.timeout) { [self] result in
+      guard end == nil else { return }
+      obstacle = DatabaseObstacle((try? result.get().rows) ?? [])
+      let eviction = PostgresStatement.evictLockHolder(of: journal.name, token: token)
+      client.execute([.limitLockWait, eviction], timeout: DatabaseLimits.timeout) { _ in }
+      retry(commit, cause: obstacle?.text ?? error.advice)
+    }
   }
 
   private func depose(_ reason: String) {
@@ -167,13 +169,11 @@ final class FencedWriter: @unchecked Sendable {
     nextSend = loop.schedule(after: DatabaseLimits.renewal) { [weak self] in self?.sendNext() }
   }
 
-  /// A single cut connection is no trouble: it is retried at once.
-  private func retry(_ commit: FencedCommit, failures: Int, cause: String) {
+  private func retry(_ commit: FencedCommit, cause: String) {
     lastError = cause
-    if failures > 1 { setTrouble(cause) }
-    nextSend = loop.schedule(after: failures > 1 ? DatabaseLimits.retry : .zero) { [weak self] in
-      self?.send(commit, failures: failures)
-    }
+    pacing.recordFailure()
+    if pacing.isFailing { setTrouble(cause) }
+    nextSend = loop.schedule(after: pacing.retryDelay) { [weak self] in self?.send(commit) }
   }
 
   /// The database has rolled the commit back.
@@ -184,7 +184,8 @@ final class FencedWriter: @unchecked Sendable {
     for request in requests where !request.mayFail { rest.append(request) }
     while let next = queue.popFirst() { rest.append(next) }
     (queue, inFlight) = (rest, [])
-    nextSend = loop.schedule(after: DatabaseLimits.retry) { [weak self] in self?.sendNext() }
+    // A drop may be refused for as long as the database is full, and the lease must not expire meanwhile.
+    nextSend = loop.schedule(after: DatabaseLimits.retry) { [weak self] in self?.sendNext(onlyRenewal: true) }
     for request in requests where request.mayFail { request.completion(.failure(Failure(text: cause))) }
   }
 

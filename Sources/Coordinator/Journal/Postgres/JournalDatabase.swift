@@ -37,12 +37,16 @@ final class JournalDatabase: @unchecked Sendable {
   // MARK: Setup
 
   /// Creates or migrates the tables. Waits a while for a database that is not up yet.
-  func prepare() async throws(PostgresError) {
+  ///
+  /// - Parameter onWait: gets the cause, once.
+  func prepare(onWait: (String) -> Void = { _ in }) async throws(PostgresError) {
     let deadline = loop.now + DatabaseLimits.startWait
+    var hasWaited = false
     while true {
       do throws(PostgresError) { return try await migrate() } catch {
-        guard error.isTransientAtStart, loop.now < deadline, (try? await loop.sleep(for: DatabaseLimits.retry)) != nil
-        else { throw error }
+        guard error.isTransientAtStart, loop.now < deadline else { throw await explain(error) }
+        if !exchange(&hasWaited, with: true) { onWait(error.advice) }
+        guard (try? await loop.sleep(for: DatabaseLimits.retry)) != nil else { throw error }
       }
     }
   }
@@ -58,12 +62,21 @@ final class JournalDatabase: @unchecked Sendable {
   /// Creates the journal unless it exists.
   func create(identity: String) async throws(PostgresError) {
     // The condition keeps the statement from waiting for a frozen owner's row lock.
-    try await run(
-      PostgresStatement(
-        """
-        INSERT INTO ignareo_journals (name, identity) SELECT $1::text, $2::text
-        WHERE NOT EXISTS (SELECT FROM ignareo_journals WHERE name = $1::text) ON CONFLICT DO NOTHING
-        """, [.text(name), .text(identity)]))
+    let insert = PostgresStatement(
+      """
+      INSERT INTO ignareo_journals (name, identity) SELECT $1::text, $2::text
+      WHERE NOT EXISTS (SELECT FROM ignareo_journals WHERE name = $1::text) ON CONFLICT DO NOTHING
+      """, [.text(name), .text(identity)])
+    do throws(PostgresError) { try await run(insert) } catch { throw await explain(error) }
+  }
+
+  /// Nil also if the database cannot be asked.
+  func obstacle() async -> DatabaseObstacle? { DatabaseObstacle((try? await run(DatabaseObstacle.query)) ?? []) }
+
+  /// Replaces a timeout with its cause, if the database knows one.
+  private func explain(_ error: PostgresError) async -> PostgresError {
+    guard error.sqlState == nil, !error.isAuthentication, let obstacle = await obstacle() else { return error }
+    return .journal(obstacle.text)
   }
 
   /// Whether the loss of the primary can lose acknowledged commits.
@@ -73,7 +86,10 @@ final class JournalDatabase: @unchecked Sendable {
 
   // MARK: Reading
 
-  func head() async throws(PostgresError) -> JournalHead { try head(in: await run(JournalHead.query(name: name))) }
+  /// Limits its wait for a table lock: the session of a request that timed out would stay, and others pile up after it.
+  func head() async throws(PostgresError) -> JournalHead {
+    try head(in: await run(.limitLockWait, JournalHead.query(name: name)))
+  }
 
   private func head(in rows: [PostgresRow]) throws(PostgresError) -> JournalHead {
     guard let head = rows.first.flatMap(JournalHead.init) else {
@@ -93,7 +109,7 @@ final class JournalDatabase: @unchecked Sendable {
           ORDER BY journal, seq, part LIMIT \(DatabaseLimits.page.rows)) AS next) AS summed
       WHERE before < \(DatabaseLimits.page.bytes) ORDER BY seq, part
       """, [head.id, position.seq, position.part ?? Int(Int32.max), head.seq].map { .integer($0) })
-    let rows = try await run(query, timeout: DatabaseLimits.longestTimeout)
+    let rows = try await run(.limitLockWait, query, timeout: DatabaseLimits.longestTimeout)
     let changes = rows.compactMap(JournalChange.init)
     guard changes.count == rows.count else { throw .journal("ignareo_changes has a row that this version cannot read") }
     var end = position
@@ -173,11 +189,15 @@ final class JournalDatabase: @unchecked Sendable {
     do throws(PostgresError) {
       head = try self.head(in: await run(.limitLockWait, .awaitReplica, update, prune, JournalHead.query(name: name)))
     } catch {
-      if error.isLockTimeout { _ = try? await run(.evictLockHolder(of: name, token: token)) }
+      if error.isLockTimeout { await evictLockHolder(token: token) }
       throw error
     }
     // Nobody has won: a newer version may have migrated the tables since this coordinator started.
     if head.token != token, !head.isLeased { try await migrate() }
     return head
+  }
+
+  func evictLockHolder(token: String) async {
+    _ = try? await run(.limitLockWait, .evictLockHolder(of: name, token: token))
   }
 }

@@ -1,6 +1,7 @@
 import Batch
 import Clockwork
 package import Flags
+import Glibc
 package import Loop
 import Postgres
 
@@ -10,9 +11,17 @@ import Postgres
 /// nothing that would be served, and is simply repeated.
 package enum JournalImport {
   /// Call it on `loop`, which it blocks while it reads files.
+  ///
+  /// - Parameter onWait: gets the reason why it waits for the database.
   package static func run(
-    directory: String, into options: DatabaseOptions, on loop: EventLoop
+    directory: String, into options: DatabaseOptions, on loop: EventLoop, onWait: (String) -> Void = { _ in }
   ) async throws(StartError) -> (batches: Int, pools: Int, bytes: Int) {
+    var facts = stat()
+    if stat(directory, &facts) == 0, facts.st_mode & S_IFMT == S_IFREG {
+      throw StartError(
+        "\(directory) is a file, not a data directory; if it is a backup, run "
+          + "`ignareo restore \(directory) --data DIR` first, and import DIR")
+    }
     guard KernelFile.bytes(at: "\(directory)/format") != nil else {
       throw StartError("\(directory) is not a data directory; pass the one that a coordinator had as --data")
     }
@@ -22,7 +31,7 @@ package enum JournalImport {
       let source = try ImportSource(opening, key: options.key, on: loop)
       let database = try JournalDatabase(options.url, name: "\(options.name) (import)", on: loop)
       defer { database.close() }
-      try await database.prepare()
+      try await database.prepare(onWait: onWait)
       let bytes = try await copy(source, into: database, as: options, on: loop)
       return (source.batchCount, source.poolCount, bytes)
     } catch {

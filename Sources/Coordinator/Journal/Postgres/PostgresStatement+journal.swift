@@ -29,11 +29,15 @@ extension PostgresStatement {
 
   /// Ends the session that holds the lock on a journal's row, if the lease has expired or is the caller's own. A client
   /// that is frozen or cut off in the middle of a transaction holds that lock past every server-side timeout.
+  ///
+  /// A session that waits for a table lock or the replica is spared: it continues by itself, and ending the latter
+  /// would make a commit visible that the replica lacks.
   static func evictLockHolder(of name: String, token: String) -> PostgresStatement {
     PostgresStatement(
       """
       SELECT pg_terminate_backend(pid) FROM ignareo_journals JOIN pg_stat_activity ON backend_xid = xmax
       WHERE name = $1 AND (expires < clock_timestamp() OR token = $2)
+        AND coalesce(wait_event, '') NOT IN ('relation', 'SyncRep')
       """, [.text(name), .text(token)])
   }
 }

@@ -1,0 +1,41 @@
+import Postgres
+
+/// Why a database that responds lets no coordinator commit. A takeover would not help, and the owner is not to blame.
+enum DatabaseObstacle: Equatable {
+  case tableLock(table: String, mode: String, process: String)
+  case missingReplica
+
+  /// Reads only the catalog, so no obstacle delays it. A lock that is still awaited blocks later statements too. Only
+  /// sessions of the same role show what they wait for.
+  static let query = PostgresStatement(
+    """
+    SELECT relname::text, mode, pid::text FROM pg_locks JOIN pg_class ON pg_class.oid = relation
+    WHERE database = (SELECT oid FROM pg_database WHERE datname = current_database()) AND locktype = 'relation'
+      AND relname ~ '^ignareo_(journals|elections|changes|garbage|secrets|schema)$' AND pg_table_is_visible(relation)
+      AND mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')
+    UNION ALL
+    SELECT NULL, NULL, NULL FROM pg_stat_activity
+    WHERE datname = current_database() AND wait_event = 'SyncRep' AND strpos(query, 'ignareo_') > 0
+      AND query_start < clock_timestamp() - interval '2 seconds'
+    ORDER BY 1, 3 LIMIT 1
+    """)
+
+  /// - Parameter rows: the result of `query`.
+  init?(_ rows: [PostgresRow]) {
+    guard let row = rows.first else { return nil }
+    self =
+      row.text(0).map { .tableLock(table: $0, mode: row.text(1) ?? "", process: row.text(2) ?? "unknown") }
+      ?? .missingReplica
+  }
+
+  var text: String {
+    switch self {
+    case .tableLock(let table, let mode, let process):
+      "the table \(table) is locked (\(mode)) by PostgreSQL process \(process), as by LOCK TABLE or VACUUM FULL; "
+        + "wait for it, or end it with pg_terminate_backend"
+    case .missingReplica:
+      "commits wait for a synchronous replica that does not confirm them; start it, or remove it from "
+        + "synchronous_standby_names"
+    }
+  }
+}

@@ -1,0 +1,76 @@
+import Clockwork
+import Loop
+import Testing
+
+@testable import Coordinator
+
+@Suite struct StandbyPolicyTests {
+  private let start = MonotonicClock.now
+
+  private func at(_ seconds: Int) -> Instant { start + .seconds(seconds) }
+
+  private func head(_ token: String?, isLeased: Bool) -> JournalHead {
+    JournalHead(
+      id: 1, identity: "j", token: token, seq: 0, isLeased: isLeased, address: nil, workedTime: 0, keyID: nil,
+      elections: [])
+  }
+
+  @Test("a standby claims an expired lease, but after an outage the owner has the first chance")
+  func claim() {
+    var policy = ClaimPolicy()
+    #expect(!policy.mayClaim(head("owner", isLeased: true), as: "own", at: at(0)))
+    #expect(policy.mayClaim(head("owner", isLeased: false), as: "own", at: at(0)))
+    policy.recordOutage(at: at(10))
+    #expect(!policy.mayClaim(head("owner", isLeased: false), as: "own", at: at(12)))
+    #expect(policy.mayClaim(head("owner", isLeased: false), as: "own", at: at(14)))
+    #expect(policy.mayClaim(head(nil, isLeased: false), as: "own", at: at(10)), "the owner has resigned")
+    #expect(policy.mayClaim(head("own", isLeased: true), as: "own", at: at(10)), "its claim's response was lost")
+  }
+
+  @Test("only a coordinator that reaches neither the database nor a node steps down for its network")
+  func isolated() {
+    var policy = StepDownPolicy()
+    let alone = StepDownPolicy.Health(leaseEnd: at(0), reachesNode: false)
+    #expect(policy.check(alone, hasPeer: false, at: at(5)) == nil)
+    #expect(policy.check(alone, hasPeer: false, at: at(7)) == .isolated)
+    #expect(policy.check(.init(leaseEnd: at(0)), hasPeer: true, at: at(600)) == nil)
+    let obstructed = StepDownPolicy.Health(leaseEnd: at(0), isObstructed: true, reachesNode: false)
+    #expect(policy.check(obstructed, hasPeer: true, at: at(600)) == nil)
+  }
+
+  @Test("a coordinator whose disk fails for 6 s yields to another one, at most once a minute")
+  func disk() {
+    var policy = StepDownPolicy()
+    let stalled = StepDownPolicy.Health(leaseEnd: at(1_000), cacheStalledSince: at(0))
+    #expect(policy.check(stalled, hasPeer: true, at: at(5)) == nil)
+    #expect(policy.check(stalled, hasPeer: false, at: at(7)) == nil)
+    let yields = (8..<180).filter { policy.check(stalled, hasPeer: true, at: at($0)) == .disk }
+    #expect(yields.count == 3 && yields.first == 8)
+    #expect(policy.check(.init(leaseEnd: at(1_000)), hasPeer: true, at: at(500)) == nil)
+  }
+
+  @Test("a failing commit gets more time and a pause, but a renewal stays well within the lease")
+  func retries() {
+    var pacing = CommitPacing()
+    let first = pacing.timeout(isRenewal: false)
+    #expect(pacing.doubt(in: ["any warning"]) != nil)
+    pacing.recordFailure()
+    #expect(!pacing.isFailing && pacing.retryDelay == .zero && pacing.doubt(in: ["any warning"]) == nil)
+    for _ in 0..<1_000 { pacing.recordFailure() }
+    #expect(pacing.isFailing && pacing.retryDelay > .zero)
+    #expect(pacing.timeout(isRenewal: false) == DatabaseLimits.longestTimeout)
+    #expect(pacing.timeout(isRenewal: true) <= DatabaseLimits.lease / 2)
+    #expect(pacing.doubt(in: ["canceling wait for synchronous replication due to user request"]) != nil)
+    pacing.beginCommit()
+    #expect(!pacing.isFailing && pacing.timeout(isRenewal: false) == first)
+  }
+
+  @Test("groups shrink while commits are slow, and grow again")
+  func groups() {
+    var pacing = CommitPacing()
+    for _ in 0..<10 { pacing.record(duration: .seconds(2)) }
+    #expect(pacing.groupBytes == DatabaseLimits.smallestGroupBytes)
+    for _ in 0..<100 { pacing.record(duration: .milliseconds(5)) }
+    #expect(pacing.groupBytes == DatabaseLimits.groupBytes)
+  }
+}
