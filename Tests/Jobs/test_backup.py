@@ -4,6 +4,7 @@ import io
 import json
 import os
 import pathlib
+import shutil
 import tarfile
 import threading
 import urllib.request
@@ -193,3 +194,26 @@ def test_only_an_operator_gets_a_backup(cluster):
     refused = ignareo(*words, env={"IGNAREO_TOKEN": pathlib.Path("ca/submit.token").read_text().strip()})
     assert (refused.returncode, "operate" in refused.stderr) == (1, True)
     assert ignareo(*words).returncode == 0
+
+
+def test_a_backup_names_the_batches_that_it_cannot_read(cluster):
+    cluster = cluster()
+    whole, lost = (finished(cluster, [{"task": "echo"}]) for _ in range(2))
+    corrupt = submit(cluster, [{"task": "none"}])
+    cluster.coordinator.kill()
+    cluster.coordinator.wait()
+    log = pathlib.Path("data/batches", corrupt, "tasks.log")
+    log.write_bytes(b"x" * log.stat().st_size)
+    log.with_name("results.log").write_bytes(b"x" * 100)
+    cluster.restart_coordinator()
+    shutil.rmtree(f"data/batches/{lost}")
+
+    done = ignareo("backup", "backup.tar", "--coordinator", cluster.url)
+    assert done.returncode == 1, done.stderr
+    assert [batch in done.stderr for batch in (whole, lost, corrupt)] == [False, True, True], done.stderr
+    assert "incomplete" in ignareo("restore", "backup.tar", "--data", "restored").stderr
+    assert os.listdir("restored/batches") == [whole]
+
+    shutil.rmtree(log.parent)
+    cluster.restart_coordinator()
+    assert backup(cluster)["batches"] == 1

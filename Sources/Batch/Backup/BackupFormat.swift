@@ -9,6 +9,8 @@ package enum BackupFormat {
   package static let metadataNames = ["format", "identity", "term", "worked"]
   /// Makes a coordinator start with its batches paused, also if the archive was extracted with `tar`.
   package static let markerName = "restored"
+  /// Only in an incomplete backup: a line for each directory that the coordinator could not read.
+  package static let omittedName = "omitted"
 
   private static let sizeField = 124..<136
   private static let timeField = 136..<148
@@ -24,7 +26,7 @@ package enum BackupFormat {
   /// Only names that a coordinator writes, so that none can leave the directory.
   static func isMember(_ name: String) -> Bool {
     let parts = name.split(separator: "/", omittingEmptySubsequences: false).map(String.init)
-    guard parts.count == 3 else { return metadataNames.contains(name) || name == markerName }
+    guard parts.count == 3 else { return metadataNames.contains(name) || name == markerName || name == omittedName }
     let logs = ["batches": ["tasks.log", "results.log", "ended"], "pools": ["items.log", "uses.log"]]
     return UUIDv7(parts[1])?.text == parts[1] && logs[parts[0]]?.contains(parts[2]) == true
   }

@@ -49,12 +49,24 @@ final class BackupEndpoint {
         exchange.write(piece)
         exchange.onDrain { [self] in send(source, to: exchange, on: thread, sent: sent + piece.count) }
       case .success(nil):
-        exchanges[ObjectIdentifier(exchange)] = nil
-        exchange.finish()
-        pools.log.info("backup_sent", ["bytes": "\(sent)", "to": "\(exchange.peer)"])
+        thread.run(on: exchange.loop, { source.missingBatches }) { [self] missing in
+          let lost = missing.filter(pools.dispatcher.book.isThere)
+          thread.run(on: exchange.loop, { source.finish(lost: lost) }) { [self] end in
+            finish(exchange, with: end.bytes, after: sent, omitted: end.omitted)
+          }
+        }
       case .failure(let error): fail(exchange, error.text)
       }
     }
+  }
+
+  private func finish(_ exchange: HTTPExchange, with end: [UInt8], after sent: Int, omitted: [String]) {
+    guard exchanges.removeValue(forKey: ObjectIdentifier(exchange)) != nil else { return }
+    exchange.write(end)
+    exchange.finish()
+    pools.log.info("backup_sent", ["bytes": "\(sent + end.count)", "to": "\(exchange.peer)"])
+    guard let first = omitted.first else { return }
+    pools.log.error("backup_incomplete", ["omitted": "\(omitted.count)", "first": first])
   }
 
   private func fail(_ exchange: HTTPExchange, _ cause: String) {

@@ -27,35 +27,65 @@ final class BackupSource: @unchecked Sendable {
   }
 
   private let folder: JournalFolder
+  private let snapshot: JournalSnapshot
   private var writer: BackupWriter
   private var entries: ArraySlice<JournalSnapshot.Entry>
   /// Batches that only the disk has; nil until the directory is listed.
   private var shelved: [UUIDv7]?
   /// Of the batch or pool that is being copied; the first is the writer's current member.
   private var logs: [OpenLog] = []
-  private var isFinished = false
+  /// Batches whose tasks are in the archive.
+  private var copied: Set<UUIDv7> = []
 
   init(_ snapshot: JournalSnapshot, in folder: JournalFolder, at time: Timestamp) {
-    (self.folder, entries) = (folder, snapshot.entries[...])
+    (self.folder, self.snapshot, entries) = (folder, snapshot, snapshot.entries[...])
     writer = BackupWriter(time: Int(time.milliseconds / 1_000))
   }
 
-  /// Nil at the end.
+  /// Nil once all logs are copied.
   func next() throws(JournalError) -> [UInt8]? {
     if shelved == nil { try begin() }
-    while !isFinished, writer.pendingBytes < Self.pieceBytes {
+    while writer.pendingBytes < Self.pieceBytes {
       if let log = logs.first {
         try copyPiece(of: log)
       } else if let entry = entries.popFirst() {
-        logs = try openLogs(of: entry)
+        enqueue(try openLogs(of: entry), of: entry.id)
       } else if let id = shelved?.popLast() {
-        logs = try openEndedLogs(of: id)
+        enqueue(try openEndedLogs(of: id), of: id)
       } else {
-        writer.finish()
-        isFinished = true
+        break
       }
     }
     return writer.pendingBytes == 0 ? nil : writer.takeOutput()
+  }
+
+  /// Batches of the snapshot that the disk lacked. Only the loop knows whether retention has deleted them.
+  var missingBatches: [UUIDv7] {
+    (snapshot.entries.filter { $0.lengths[.tasks] != nil }.map(\.id) + snapshot.shelved).filter { !copied.contains($0) }
+  }
+
+  /// The end of the archive, which names what it lacks.
+  ///
+  /// - Parameter lost: those of `missingBatches` that the coordinator still lists.
+  func finish(lost: [UUIDv7]) -> (bytes: [UInt8], omitted: [String]) {
+    let unserved = (snapshot.unreadablePaths + snapshot.withheldPools.map { folder.path(ofPool: $0) }).filter { path in
+      let id = path.split(separator: "/").last.flatMap { UUIDv7(String($0)) }
+      // An operator who deletes the directory has given it up.
+      return path != folder.path && id.map(copied.contains) != true && access(path, F_OK) == 0
+    }
+    let omitted = Set(unserved + lost.map { folder.path(of: $0) }).map(memberName).sorted()
+    if !omitted.isEmpty { writer.addMember(BackupFormat.omittedName, omitted.flatMap { Array("\($0)\n".utf8) }) }
+    writer.finish()
+    return (writer.takeOutput(), omitted)
+  }
+
+  private func enqueue(_ logs: [OpenLog], of id: UUIDv7) {
+    self.logs = logs
+    if logs.first?.path == folder.path(of: JournalLog(batch: id, kind: .tasks)) { copied.insert(id) }
+  }
+
+  private func memberName(_ path: String) -> String {
+    String(decoding: path.utf8.dropFirst(folder.path.utf8.count + 1), as: UTF8.self)
   }
 
   private func begin() throws(JournalError) {
@@ -73,10 +103,7 @@ final class BackupSource: @unchecked Sendable {
   }
 
   private func copyPiece(of log: OpenLog) throws(JournalError) {
-    if writer.missingBytes == 0 {
-      writer.beginMember(
-        String(decoding: log.path.utf8.dropFirst(folder.path.utf8.count + 1), as: UTF8.self), size: log.length)
-    }
+    if writer.missingBytes == 0 { writer.beginMember(memberName(log.path), size: log.length) }
     let count = min(writer.missingBytes, Self.pieceBytes)
     let bytes = try JournalFolder.read(log.descriptor, from: log.length - writer.missingBytes, count: count)
     guard bytes.count == count else { throw JournalError("read \(log.length) bytes of \(log.path)", ENODATA) }

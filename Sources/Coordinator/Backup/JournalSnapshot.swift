@@ -13,8 +13,11 @@ struct JournalSnapshot: Sendable {
 
   /// The required ones first, which leaves retention the least time to drop them.
   let entries: [Entry]
-
-  init(_ entries: [Entry]) { self.entries = entries.filter(\.isRequired) + entries.filter { !$0.isRequired } }
+  /// Ended batches that only the disk has.
+  let shelved: [UUIDv7: ShelvedBatch].Keys
+  /// What the start could not read, and the pools that it withheld for that reason.
+  let unreadablePaths: [String]
+  let withheldPools: [UUIDv7]
 
   init(_ book: BatchBook, _ pools: PoolBook) {
     let engine = book.journal.engine
@@ -30,6 +33,9 @@ struct JournalSnapshot: Sendable {
     let batches = book.all.map { batch in
       entry(batch.id, [.tasks, .results, .ended], isRequired: batch.outcome == nil && !batch.manifest.pools.isEmpty)
     }
-    self.init(pools.all.map { entry($0.id, [.items, .uses], isRequired: true) } + batches)
+    entries =
+      pools.all.map { entry($0.id, [.items, .uses], isRequired: true) } + batches.filter(\.isRequired)
+      + batches.filter { !$0.isRequired }
+    (shelved, unreadablePaths, withheldPools) = (book.shelvedIDs, book.unreadablePaths, book.withheldPools)
   }
 }

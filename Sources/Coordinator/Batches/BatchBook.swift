@@ -57,6 +57,10 @@ final class BatchBook {
   private(set) var activity = ActivityRoom(CoordinatorLimits.activityBytes)
   /// Keys whose batches are gone, and until when they are remembered: in that order, more or less.
   private var goneKeys = FIFO<(until: Int64, key: String, batch: UUIDv7)>()
+  /// The directories of batches and pools that the start could not read.
+  var unreadablePaths: [String] = []
+  /// Pools that are not served, because a batch that may take from them is unreadable.
+  var withheldPools: [UUIDv7] = []
   /// Drops something else that nobody needs any more; false when there is nothing.
   var dropUsedUp: () -> Bool = { false }
   /// Told of each batch that is no longer kept.
@@ -117,11 +121,12 @@ final class BatchBook {
     if place < swept { swept += 1 }
   }
 
-  private func isThere(_ id: UUIDv7) -> Bool { batches[id] != nil || shelf[id] != nil }
+  func isThere(_ id: UUIDv7) -> Bool { batches[id] != nil || shelf[id] != nil }
 
   // MARK: Ended batches
 
   func isShelved(_ id: UUIDv7) -> Bool { shelf[id] != nil }
+  var shelvedIDs: [UUIDv7: ShelvedBatch].Keys { shelf.keys }
 
   /// Newest first: up to so many ids, of this state where one is given, and those that were looked at beside.
   func list(before id: UUIDv7?, state: String?, upTo count: Int, looks: Int) -> (ids: [UUIDv7], last: UUIDv7?) {

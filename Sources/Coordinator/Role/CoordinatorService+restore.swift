@@ -7,6 +7,7 @@ extension CoordinatorService {
   func restore(_ contents: JournalOpening.Contents) {
     loop.assertCurrent()
     dispatcher.book.worked = WorkedTime(before: contents.workedTime, on: loop)
+    dispatcher.book.unreadablePaths = contents.unreadable.map(\.path)
     for left in contents.unreadable {
       let (path, why, effect) = (left.path, left.why, "it is left as it is and not served")
       switch left.kind {

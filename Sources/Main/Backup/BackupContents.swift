@@ -2,18 +2,40 @@ import Batch
 
 /// Verifies a backup as it passes, and counts what it holds.
 struct BackupContents {
+  /// Of the list of what a backup lacks.
+  private static let shownBytes = 1 << 10
+
   private var reader = BackupReader()
   private(set) var totals = JournalTotals()
+  private var member = ""
+  private var omitted = (count: 0, lines: [UInt8]())
 
   mutating func read(_ piece: [UInt8]) throws(BackupReader.Failure) -> [BackupReader.Event] {
     let events = try reader.read(piece[...])
-    for case .member(let name) in events {
-      if name.hasSuffix("/tasks.log") { totals.batches += 1 }
-      if name.hasSuffix("/items.log") { totals.pools += 1 }
+    for event in events {
+      switch event {
+      case .member(let name):
+        member = name
+        if name.hasSuffix("/tasks.log") { totals.batches += 1 }
+        if name.hasSuffix("/items.log") { totals.pools += 1 }
+      case .data(let bytes) where member == BackupFormat.omittedName:
+        omitted.count += bytes.count { $0 == 0x0a }
+        omitted.lines += bytes.prefix(Self.shownBytes - omitted.lines.count)
+      case .data: break
+      }
     }
     totals.bytes += piece.count
     return events
   }
 
   func finish() throws(BackupReader.Failure) { try reader.finish() }
+
+  /// Nil for a complete backup.
+  var omission: String? {
+    guard omitted.count > 0 else { return nil }
+    let lines = omitted.lines.split(separator: 0x0a, omittingEmptySubsequences: false).dropLast()
+    let names = lines.map { Table.printable(String(decoding: $0, as: UTF8.self)) }
+    let more = omitted.count > names.count ? ["and \(omitted.count - names.count) more"] : []
+    return "the backup is incomplete: the coordinator could not read \((names + more).joined(separator: ", "))"
+  }
 }

@@ -68,7 +68,8 @@ final class RestoredDirectory {
   /// Leaves the directory as it was found.
   func discard() {
     try? closeMember()
-    for name in ["batches", "pools", BackupFormat.markerName] + BackupFormat.metadataNames.reversed() {
+    let names = ["batches", "pools", BackupFormat.markerName, BackupFormat.omittedName]
+    for name in names + BackupFormat.metadataNames.reversed() {
       ScratchDirectory.remove("\(path)/\(name)")
     }
     if wasCreated { rmdir(path) }

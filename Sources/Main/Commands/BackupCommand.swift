@@ -10,6 +10,7 @@ extension Command {
       The coordinator keeps working meanwhile. On a secured cluster this needs the role operate.
       FILE is a tar archive with a checksum. It appears only when it is complete, and only you can read it: it has \
       all tasks and results unredacted, but no value of --secret. `ignareo restore` makes a data directory of it.
+      If the coordinator cannot read a batch or a pool, all else is saved, and the exit status is 1.
       """,
     flags: ClusterClient.flags
   ) { flags in
@@ -18,8 +19,11 @@ extension Command {
     if wantsJSON, path == "-" { throw flags.error("json", "and the backup cannot share standard output") }
     Signals.block([SIGINT, SIGTERM])
     return try ClusterClient.runUntilSignal(flags) { client in
-      try await BackupCommand.save(to: path, client).totals.report("backed up", asJSON: wantsJSON)
-      return .well
+      let contents = try await BackupCommand.save(to: path, client)
+      contents.totals.report("backed up", asJSON: wantsJSON)
+      guard let omission = contents.omission else { return .well }
+      throw Failure(
+        "\(omission)\nAll else is saved. Put these back into --data from a copy, or delete them, and restart it.")
     }
   }
 }

@@ -27,7 +27,9 @@ extension Command {
       let restoring = loop.spawn { try await RestoreCommand.extract(input, into: path, on: loop) }
       let signals = try Signals([SIGINT, SIGTERM], on: loop) { _ in restoring.cancel() }
       defer { signals.close() }
-      try await restoring.value.totals.report("restored")
+      let contents = try await restoring.value
+      contents.totals.report("restored")
+      if let omission = contents.omission { Terminal.say(omission) }
       Terminal.say("`ignareo coordinator --data \(Table.printable(path))` starts with the unfinished batches paused")
       return .well
     }
