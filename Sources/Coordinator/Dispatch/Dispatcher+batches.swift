@@ -68,6 +68,8 @@ extension Dispatcher {
   func progress(of batch: BatchRecord) -> BatchProgress {
     if let outcome = batch.outcome { return outcome.progress }
     var progress = (machine.scheduler.progress(of: batch.id) ?? batch.last).adding(retried: batch.retriedBefore)
+    // The scheduler gets a restored batch only once a node has responded.
+    if progress.isPaused, progress.waitingFor == .capacity { progress.waitingFor = .paused }
     progress.counts.hide(batch.unseen)
     return progress
   }

@@ -5,6 +5,8 @@ struct BatchStatus {
   var id = ""
   var name: String?
   var state = ""
+  var isPaused = false
+  var isInDoubt = false
   var total = 0
   var ok = 0
   var error = 0
@@ -47,6 +49,9 @@ struct BatchStatus {
     let p50, p90, p99, max: Double
   }
 
+  /// The API's `state` is `running` until a batch ends.
+  var shownState: String { state != "running" || !isPaused ? state : isInDoubt ? "in doubt" : "paused" }
+
   /// Nil for what is no batch: an object with an id and a state.
   init?(_ value: JSONValue) {
     guard let id = value["id"]?.string, let state = value["state"]?.string else { return nil }
@@ -55,6 +60,7 @@ struct BatchStatus {
     (total, ok, error) = (count("total"), count("ok"), count("error"))
     (cancelled, unknown, running) = (count("cancelled"), count("unknown"), count("running"))
     (queued, retried, hedged) = (count("queued"), count("retried"), count("hedged"))
+    (isPaused, isInDoubt) = (value["paused"]?.bool ?? false, value["in_doubt"]?.string != nil)
     name = value["name"]?.string
     ratePerSecond = value["rate_per_s"]?.double
     secondsLeft = value["eta_s"]?.double

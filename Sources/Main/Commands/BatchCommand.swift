@@ -34,7 +34,7 @@ enum BatchCommand {
     }
     add("batch", batch.id)
     add("name", batch.name)
-    add("state", batch.state)
+    add("state", batch.shownState)
     add("stopped", batch.stopReason)
     add("damaged", batch.damage)
     add("created", batch.createdAt)

@@ -62,7 +62,11 @@ enum WhyCommand {
       return ["It waits for nothing: \(ended) have ended\(failed)."]
     }
     var lines = ["\(Quantity.count(batch.running)) running, \(Quantity.count(batch.queued)) queued."]
-    if let reason = answer["waiting_for"]?.string { lines.append(sentence(reason, answer)) }
+    if batch.isPaused {
+      lines.append(batch.stopReason.map { "It is paused: \($0)." } ?? sentence("paused", answer))
+    } else if let reason = answer["waiting_for"]?.string {
+      lines.append(sentence(reason, answer))
+    }
     let waiting = answer["waiting"]?.members ?? []
     if waiting.count > 1 {
       let parts = waiting.map { "\(Quantity.count($0.value.int ?? 0)) \($0.key.string)" }
