@@ -25,7 +25,7 @@ struct Command: Sendable {
   static let all: [Command] = [
     .runJob, .node, .coordinator, .up, .submit, .add, .close, .batches, .batch, .results, .errors, .report, .why,
     .retry, .pause, .resume, .change, .cancel, .top, .pools, .pool, .nodes, .drain, .backup, .restore, .importJournal,
-    .tasks, .keygen, .keys, .certs, .token, .doctor, .simulate, .completion, .version, .help,
+    .takeover, .tasks, .keygen, .keys, .certs, .token, .doctor, .simulate, .completion, .version, .help,
   ]
 
   /// - Throws: `UsageError` that names the nearest command.

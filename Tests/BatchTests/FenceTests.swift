@@ -15,10 +15,12 @@ private struct Bench {
   var fence: Fence
   var now = Instant.zero
   var stored: JournalTerm?
+  var holdsTasks = false
+  var unclaimed: [String] = []
   private var requests: [String: Int] = [:]
 
-  init(_ term: JournalTerm, nodes: [String] = ["a"]) {
-    fence = Fence(term: term, durableBytes: [batch: 100], at: now)
+  init(_ term: JournalTerm, nodes: [String] = ["a"], inherited: DataDoubt = DataDoubt()) {
+    fence = Fence(term: term, durableBytes: [batch: 100], inherited: inherited, at: now)
     fence.expectedNodes = nodes
   }
 
@@ -43,11 +45,17 @@ private struct Bench {
     case .store(let term):
       stored = term
       return "store \(term.epoch)"
-    case .changed, .wake: return nil
+    case .skip(let node): return "skip \(node)"
+    case .holdTasks: holdsTasks = true
+    case .releaseTasks(let nodes): (holdsTasks, unclaimed) = (false, nodes)
+    case .changed, .wake: break
     }
+    return nil
   }
 
-  mutating func see(_ node: String) -> [String] { take(.nodeSeen(node, keepsClaims: true)) }
+  mutating func see(_ node: String, process: UInt64 = 1) -> [String] {
+    take(.nodeSeen(node, keepsClaims: true, process: process))
+  }
 
   mutating func respond(_ node: String, epoch: Int = 1_000, token: UInt64?, bytes: Int = 100, isActive: Bool = false)
     -> [String]
@@ -98,6 +106,61 @@ private struct Bench {
     #expect(bench.take(.wake, after: .seconds(3)) == ["claim a at 1001"])
   }
 
+  /// Has claimed `a`, and not heard from `b`.
+  private func halfClaimed(_ term: JournalTerm) -> Bench {
+    var bench = Bench(term, nodes: ["a", "b"])
+    _ = bench.see("a") + bench.respond("a", token: 1) + bench.take(.wake, after: .seconds(3))
+    #expect(bench.grant("a") == ["admit a"])
+    return bench
+  }
+
+  @Test("no task is sent while a live node is unclaimed, and its newer data pauses the batches first")
+  func lateNode() {
+    var bench = halfClaimed(second)
+    #expect(bench.take(.wake, after: .seconds(15)) == [] && bench.holdsTasks)
+    #expect(bench.see("b") + bench.respond("b", token: 1, bytes: 150) == ["inspect b", "doubt stale"])
+    #expect(bench.take(.doubted) == ["claim b at 1001"] && bench.holdsTasks)
+    #expect(bench.grant("b") == ["admit b"] && !bench.holdsTasks && bench.unclaimed == [])
+  }
+
+  @Test("the wait for claims ends when the node is declared dead, or after 20 s, and a database makes it needless")
+  func deadNode() {
+    var (dead, silent, elected) = (halfClaimed(second), halfClaimed(second), second)
+    dead.fence.expectedNodes = ["a"]
+    #expect(dead.take(.wake, after: .milliseconds(250)) == [] && !dead.holdsTasks && dead.unclaimed == [])
+    #expect(silent.take(.wake, after: .seconds(20)) == [] && !silent.holdsTasks && silent.unclaimed == ["b"])
+    elected.isElected = true
+    #expect(!halfClaimed(elected).holdsTasks)
+  }
+
+  @Test("webhooks and pools stay in doubt across restarts, and only an explicit choice frees the pools")
+  func dataDoubt() throws {
+    let all = DataDoubt(lastBatch: batch, lastPool: batch)
+    var own = second
+    own.isRestored = true
+    var first = Bench(own, inherited: all)
+    _ = first.take(.wake) + first.take(.stored(isDurable: true)) + first.take(.doubted)
+    var next = Bench(term(3, after: JournalTerm(text: try #require(first.stored).text)))
+    #expect(next.take(.wake) == [] && next.fence.dataDoubt == all)
+    next.take(.takeOver(reusesItems: false))
+    #expect(next.stored?.doubt == DataDoubt(lastPool: batch))
+    _ = next.take(.stored(isDurable: true)) + next.take(.takeOver(reusesItems: true))
+    #expect(next.stored?.doubt == DataDoubt())
+  }
+
+  @Test("a node that has worked for a trial copy deposes nobody, and is used once it restarts", arguments: ["a", "b"])
+  func trialNode(name: String) {
+    var bench = Bench.active()
+    bench.take(.nodeGone(name))
+    _ = bench.see(name, process: 2)
+    #expect(bench.respond(name, epoch: 2_000, token: 3) == ["skip \(name)"] && bench.fence.standing == .active)
+    #expect(bench.take(.wake, after: .seconds(1)) + bench.respond(name, epoch: 2_000, token: 3) == ["inspect \(name)"])
+    #expect(
+      bench.see(name, process: 3) + bench.respond(name, epoch: 0, token: nil).suffix(1) == [
+        "inspect \(name)", "claim \(name) at 1001",
+      ])
+  }
+
   @Test("a crash loop that outlasts the history does not make the data look stale")
   func crashLoop() {
     var bench = Bench((2...100).reduce(term(1)) { term($1, after: $0) })
@@ -134,7 +197,7 @@ private struct Bench {
   }
 
   @Test(
-    "with stale data, no node is claimed until work is wanted and both the pause and the term are durable",
+    "with stale data, no node is claimed until an operator takes over and both the pause and the term are durable",
     arguments: [(UInt64(1), 101), (9, 0)], [false, true])
   func stale(evidence: (token: UInt64, bytes: Int), isElected: Bool) {
     var own = second
@@ -143,7 +206,7 @@ private struct Bench {
     #expect(bench.see("a") == [isElected ? "inspect a" : "probe a"])
     #expect(bench.respond("a", token: evidence.token, bytes: evidence.bytes) == ["doubt stale"])
     #expect(bench.take(.wake, after: .seconds(600)) == [] && bench.fence.standing == .stale(node: "a"))
-    #expect(!bench.fence.sendsWebhooks && bench.take(.workWanted).count == 1)
+    #expect(!bench.fence.sendsWebhooks && bench.take(.takeOver(reusesItems: false)).count == 1)
     #expect(bench.respond("a", epoch: 5_000, token: evidence.token, bytes: evidence.bytes) == ["store 5001"])
     #expect(bench.take(.stored(isDurable: true)) == [] && bench.take(.doubted) == ["claim a at 5001"])
     // The operator has decided, so a node that was away does not raise the question again.
@@ -151,15 +214,20 @@ private struct Bench {
     #expect(next.see("a") + next.respond("a", epoch: 5_000, token: 9) == ["probe a", "claim a at 5002"])
   }
 
-  @Test("a twin is left alone, also when work is wanted and while it restarts")
+  @Test("a twin is left alone, also on a takeover and while it restarts")
   func twin() {
     var bench = Bench(second)
-    _ = bench.see("a") + bench.take(.workWanted)
+    _ = bench.see("a") + bench.take(.takeOver(reusesItems: false))
     #expect(bench.respond("a", token: 1, isActive: true) == ["doubt twin"])
-    #expect(bench.take(.doubted) + bench.take(.workWanted) == [] && bench.fence.standing == .twin(node: "a"))
+    #expect(
+      bench.take(.doubted) + bench.take(.takeOver(reusesItems: false)) == [] && bench.fence.standing == .twin(node: "a")
+    )
     #expect(bench.take(.wake, after: .seconds(1)) + bench.respond("a", token: 1) == ["probe a"])
     #expect(bench.fence.standing == .stale(node: "a"))
-    #expect(bench.take(.workWanted) + bench.respond("a", epoch: 2_000, token: 7, isActive: true) == ["probe a"])
+    #expect(
+      bench.take(.takeOver(reusesItems: false)) + bench.respond("a", epoch: 2_000, token: 7, isActive: true) == [
+        "probe a"
+      ])
     #expect(bench.fence.standing == .twin(node: "a"))
   }
 
@@ -177,14 +245,18 @@ private struct Bench {
     bench.take(.nodeGone("a"))
     #expect(bench.take(.refused(by: "a", ClaimHolder(epoch: 2_000, token: token))) == [])
     #expect(bench.fence.standing == .deposed(node: "a") && !bench.fence.sendsWebhooks)
-    #expect(bench.see("b") + bench.take(.workWanted) == [])
+    #expect(bench.see("b") + bench.take(.takeOver(reusesItems: false)) == [])
   }
 
   @Test("a node that returns with a successor's claim deposes too")
   func returningNode() {
     var bench = Bench.active()
-    #expect(bench.see("b") + bench.respond("b", epoch: 2_000, token: 3) == ["inspect b"])
-    #expect(bench.fence.standing == .deposed(node: "b"))
+    _ = bench.take(.nodeRestarted("a", process: 2)) + bench.take(.nodeGone("a"))
+    #expect(bench.see("a", process: 2) + bench.respond("a", epoch: 2_000, token: 3) == ["inspect a"])
+    #expect(bench.fence.standing == .deposed(node: "a"))
+    var starting = halfClaimed(second)
+    _ = starting.see("b") + starting.respond("b", epoch: 2_000, token: 3)
+    #expect(starting.fence.standing == .deposed(node: "b") && starting.holdsTasks)
   }
 
   @Test("an epoch from before the clock was set back is exceeded, through the store")

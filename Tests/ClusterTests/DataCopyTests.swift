@@ -151,6 +151,26 @@ import Testing
     }
   }
 
+  @Test("an old copy refuses submissions and is not ready until `takeover`, which leaves its batch paused")
+  func takeover() async throws {
+    try await Scene.run { scene, first in
+      try await scene.snapshot(first, as: "old")
+      first.program.send(SIGCONT)
+      try await scene.awaitPosts(20)
+      try await scene.kill(first)
+      let old = try await scene.coordinator(on: "old")
+      try await scene.expect(old, standing: "stale", logs: "data_stale")
+      let tasks = #"{"tasks":[{"task":"echo"}]}"#
+      let refused = try await scene.send("POST", "/batches", tasks, to: old)
+      #expect(refused.status == 503 && refused.json["detail"]?.string?.contains("ignareo takeover") == true)
+      #expect(try await scene.send("GET", "/readyz", to: old).status == 503)
+      #expect(try await Program(["takeover", "--coordinator", old.url]).exitStatus() == 0)
+      try await scene.expect(old, standing: "active", logs: "batches_in_doubt")
+      #expect(try await scene.send("POST", "/batches", tasks, to: old).status == 202)
+      #expect(try await scene.send("GET", "/batches/\(scene.batch)", to: old).json["in_doubt"]?.string == "stale")
+    }
+  }
+
   @Test("`resume --resend` sends the unsent POSTs of restored data")
   func resend() async throws {
     try await Scene.run { scene, first in

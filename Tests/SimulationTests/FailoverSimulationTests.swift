@@ -16,6 +16,17 @@ import Testing
     #expect(reports.count { $0.figures.stale > 0 } > 20)
   }
 
+  @Test(
+    "a coordinator that thaws while its successor has one node left to claim repeats no task",
+    arguments: [
+      3_001_146, 3_000_713, 3_006_646, 3_007_690, 3_014_315, 2_012_620, 2_021_437, 4_001_899, 4_009_097, 4_011_636,
+      4_013_364,
+    ] as [UInt64])
+  func lateClaim(seed: UInt64) {
+    let report = FailoverSimulation.run(seed: seed, nodes: Int(seed / 1_000_000))
+    #expect(report.passed, "\(report.text)")
+  }
+
   @Test("the same seed gives the same run")
   func determinism() {
     #expect(run(7).digest == run(7).digest && run(7).digest != run(11).digest)
@@ -27,10 +38,12 @@ import Testing
   func planted(_ fault: PlantedFailoverFault) {
     let checker =
       switch fault {
-      case .ignoresDeposed, .forgetsProgress, .resends: "repeats"
+      case .ignoresDeposed, .forgetsProgress, .resends, .sendsBeforeClaims: "repeats"
       case .missesTwin: "trial"
       case .overstatesProgress: "intact"
       }
-    #expect((1...300).contains { run($0, fault: fault).failures.contains { $0.checker == checker } })
+    // Only one seed in thousands delays a claim for long enough.
+    let seeds: [UInt64] = fault == .sendsBeforeClaims ? [3_001_146, 3_006_646] : Array(1...300)
+    #expect(seeds.contains { run($0, fault: fault).failures.contains { $0.checker == checker } })
   }
 }

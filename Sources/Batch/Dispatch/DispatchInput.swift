@@ -49,6 +49,8 @@ extension DispatchMachine {
 
     /// Whether there is no room for results: then nothing new is sent.
     case full(Bool)
+    /// Whether the `Fence` still waits for claims: then nothing new is sent either.
+    case held(Bool)
     /// Another coordinator has the batches now. No later input has an effect.
     case deposed
     /// A moment asked for by `Effect.wake` has come.

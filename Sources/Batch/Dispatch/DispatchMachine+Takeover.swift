@@ -60,7 +60,7 @@ extension DispatchMachine {
     let batches = takeover.giveOut(id)
     guard !batches.isEmpty else { return }
     tell(.full(true))
-    defer { tell(.full(isFull)) }
+    defer { tell(.full(sendsNothing)) }
     for batch in batches {
       if !batch.ends.isEmpty { effects.append(.ended(batch.ends)) }
       tell(.batchAdded(batch.id, batch.table))

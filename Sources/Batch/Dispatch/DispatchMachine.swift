@@ -43,7 +43,8 @@ package struct DispatchMachine: Sendable {
   /// while `takeover` holds batches.
   package var expectedNodes: [String]? = []
   /// There is no room for results.
-  private(set) var isFull = false
+  private var isFull = false
+  private var isHeld = false
   private var isDeposed = false
   var timers = Timers<TimerKind>()
   /// For the scheduler, in their order, and what it asked for in the latest one.
@@ -85,7 +86,10 @@ package struct DispatchMachine: Sendable {
     case .cancelAnswered(let number, let isTaken): cancelAnswered(number, isTaken, at: now, into: &effects)
     case .full(let isFull):
       self.isFull = isFull
-      tell(.full(isFull))
+      tell(.full(sendsNothing))
+    case .held(let isHeld):
+      self.isHeld = isHeld
+      tell(.full(sendsNothing))
     case .wake, .deposed: break
     }
     runScheduler(at: now, into: &effects)
@@ -98,8 +102,10 @@ package struct DispatchMachine: Sendable {
     tell(.full(true))
     tell(.batchAdded(id, table))
     tell(.change(id, change))
-    tell(.full(isFull))
+    tell(.full(sendsNothing))
   }
+
+  var sendsNothing: Bool { isFull || isHeld }
 
   /// Batches that have not ended.
   package var runningBatches: Int { scheduler.batchCount + takeover.count }

@@ -5,6 +5,7 @@ package import Messages
 ///
 /// It inspects the nodes before it claims any. If one has seen newer data, or still hears from a twin, it claims none
 /// and has its batches paused. A claim erases that evidence, so none is made before the pause and the term are durable.
+/// No task is sent until the live nodes are claimed: see `ClaimBarrier`.
 /// Once a node has obeyed this process, a refusal from it means that there is a successor, which is never outbid.
 package struct Fence: Sendable {
   private enum Phase: Sendable {
@@ -16,6 +17,8 @@ package struct Fence: Sendable {
 
   private struct Node: Sendable {
     let keepsClaims: Bool
+    let process: UInt64?
+    var isSkipped = false
     var phase = Phase.inspected(ClaimRecord())
     /// As of its latest response.
     var hearsTwin = false
@@ -30,6 +33,10 @@ package struct Fence: Sendable {
     case review
   }
 
+  private struct Choice: Sendable {
+    let reusesItems: Bool
+  }
+
   /// How long the first nodes' responses wait for the others'. Longer than a probe.
   private static let checkWait = ClaimRequest.probeTimeout + .seconds(1)
   private static let inspectionPause = Duration.milliseconds(500)
@@ -39,7 +46,7 @@ package struct Fence: Sendable {
   package private(set) var standing = Standing.checking
   /// False while the batches may be another coordinator's, which sends their webhooks itself.
   package private(set) var sendsWebhooks = false
-  /// The nodes in the cluster; nil if none is known. The shell keeps it current while `standing` is `checking`.
+  /// The nodes in the cluster; nil if none is known. The shell keeps it current while `watchesNodes`.
   package var expectedNodes: [String]?
   /// As it is stored, and as it has to be.
   private var term: JournalTerm
@@ -47,12 +54,18 @@ package struct Fence: Sendable {
   private var storing: JournalTerm?
   /// By unfinished batch, the length of its results log when the process started.
   private let durableBytes: [UUIDv7: Int]
+  /// The webhooks and pools that existed then.
+  private let inherited: DataDoubt
+  private var barrier: ClaimBarrier
+  private var nextReview: Instant?
   /// Those that are not admitted.
   private var nodes: [String: Node] = [:]
-  /// Outlives membership, because a process that was frozen takes its nodes for dead.
-  private var obedient: Set<String> = []
+  /// By node, the process that has obeyed, if known. It outlives membership, because a coordinator that was frozen
+  /// takes its nodes for dead.
+  private var obedient: [String: UInt64?] = [:]
   private var doubt: (isRequested: Bool, isDurable: Bool) = (false, false)
-  private var isWorkWanted = false
+  /// The operator has asked to take over, and the nodes are being inspected.
+  private var choice: Choice?
   /// It has found a twin or newer data, so becoming active overrules another coordinator.
   private var hasRival = false
   private var checkEnds: Instant?
@@ -61,17 +74,21 @@ package struct Fence: Sendable {
   private var timers = Timers<Timer>()
 
   /// Feed it `wake` first.
-  package init(term: JournalTerm, durableBytes: [UUIDv7: Int], at now: Instant) {
+  package init(term: JournalTerm, durableBytes: [UUIDv7: Int], inherited: DataDoubt = DataDoubt(), at now: Instant) {
     (self.term, nextTerm, self.durableBytes, quietUntil) = (term, term, durableBytes, now + Self.checkWait)
+    self.inherited = inherited
+    barrier = ClaimBarrier(isNeeded: term.mayHaveTwin && !durableBytes.isEmpty)
     nextTerm.isUnsaved = false
     if term.isTransient { standing = .active } else { timers.set(quietUntil, .review) }
   }
 
   package var sender: ShardSender { ShardSender(name: term.identity, epoch: term.epoch, token: term.token) }
+  package var dataDoubt: DataDoubt { nextTerm.doubt }
+  package var watchesNodes: Bool { standing == .checking || barrier.isClosed }
 
   package mutating func handle(_ input: Input, at now: Instant, into effects: inout [Effect]) {
     guard !standing.isDeposed else { return }
-    let before = (standing, sendsWebhooks)
+    let before = (standing, sendsWebhooks, dataDoubt)
     fireTimers(at: now, into: &effects)
     if term.isRestored { requestDoubt(.restored, into: &effects) }
     take(input, at: now, into: &effects)
@@ -82,21 +99,25 @@ package struct Fence: Sendable {
     case .stale: if let node = twinWitness { standing = .twin(node: node) }
     case .active, .deposed: break
     }
-    if standing == .active { claimNodes(into: &effects) }
+    if standing == .active {
+      if barrier.close(at: now) { effects.append(.holdTasks) }
+      claimNodes(at: now, into: &effects)
+    }
+    if standing == .active, barrier.isClosed { reviewBarrier(at: now, into: &effects) }
     if nextTerm != term, storing == nil, !standing.isDeposed {
       storing = nextTerm
       effects.append(.store(nextTerm))
     }
     sendsWebhooks = standing == .active || standing == .checking && !doubtsData(at: now)
-    if before != (standing, sendsWebhooks) { effects.append(.changed) }
+    if before != (standing, sendsWebhooks, dataDoubt) { effects.append(.changed) }
     if let due = timers.wake() { effects.append(.wake(at: due)) }
   }
 
   private mutating func take(_ input: Input, at now: Instant, into effects: inout [Effect]) {
     switch input {
-    case .nodeSeen(let name, let keepsClaims):
-      guard nodes[name]?.keepsClaims != keepsClaims else { return }
-      nodes[name] = Node(keepsClaims: keepsClaims)
+    case .nodeSeen(let name, let keepsClaims, let process):
+      guard nodes[name]?.keepsClaims != keepsClaims || nodes[name]?.process != process else { return }
+      nodes[name] = Node(keepsClaims: keepsClaims, process: process)
       inspect(name, into: &effects)
     case .nodeGone(let name): nodes[name] = nil
     case .inspected(let name, let request, let record):
@@ -105,13 +126,14 @@ package struct Fence: Sendable {
     case .claimed(let name, let request, let isGranted):
       guard case .claiming(request)? = nodes[name]?.phase else { return }
       if isGranted { admit(name, hasObeyed: true, into: &effects) } else { backOff(name, at: now) }
-    case .obeyed(let name): noteObedience(of: name)
+    case .obeyed(let name): if obedient[name] == nil { noteObedience(of: name, process: nil) }
+    case .nodeRestarted(let name, let process): if obedient[name] != nil { noteObedience(of: name, process: process) }
     case .refused(let name, let holder): takeRefusal(by: name, holder)
     case .stored(let isDurable):
       guard isDurable else { return timers.set(now + Self.storePause, .store) }
       term = storing.take() ?? term
     case .doubted: (doubt.isDurable, nextTerm.isRestored) = (true, false)
-    case .workWanted: wantWork(into: &effects)
+    case .takeOver(let reusesItems): takeOver(reusesItems: reusesItems, into: &effects)
     case .wake: break
     }
   }
@@ -133,8 +155,7 @@ package struct Fence: Sendable {
     guard nodes[name]?.keepsClaims == true else { return }
     lastRequest += 1
     nodes[name]?.phase = .inspecting(request: lastRequest)
-    let mayHaveTwin = !term.isElected || term.isImported
-    effects.append(.inspect(name, request: lastRequest, probes: standing != .active && mayHaveTwin))
+    effects.append(.inspect(name, request: lastRequest, probes: standing != .active && term.mayHaveTwin))
   }
 
   private mutating func take(_ record: ClaimRecord?, of name: String, at now: Instant) {
@@ -179,48 +200,63 @@ package struct Fence: Sendable {
     let isComplete = records.count == nodes.count && expectedNodes?.allSatisfy { records[$0] != nil } ?? true
     guard !records.isEmpty, isComplete || isNew || now >= checkEnds ?? now else { return }
     if let node = records.filter({ isNewer($0.value) }).keys.min() {
-      guard isWorkWanted else { return hold(.stale(node: node), .stale, into: &effects) }
+      guard choice != nil else { return hold(.stale(node: node), .stale, into: &effects) }
       requestDoubt(.stale, into: &effects)
       hasRival = true
     }
     let highest = records.values.compactMap(\.holder?.epoch).max() ?? 0
     if hasRival { nextTerm.overrule(epoch: highest) } else { nextTerm.raise(above: highest) }
     (standing, nextTerm.isImported) = (.active, false)
+    if let choice = choice.take() { endDoubt(choice) }
   }
 
   private mutating func hold(_ standing: Standing, _ cause: BatchDoubt.Cause, into effects: inout [Effect]) {
-    (self.standing, isWorkWanted, hasRival) = (standing, false, true)
+    (self.standing, choice, hasRival) = (standing, nil, true)
+    nextTerm.doubt.widen(to: inherited)
     requestDoubt(cause, into: &effects)
   }
 
   /// The twin may have come back, so the nodes are inspected again.
-  private mutating func wantWork(into effects: inout [Effect]) {
-    if standing == .checking { isWorkWanted = true }
+  private mutating func takeOver(reusesItems: Bool, into effects: inout [Effect]) {
+    if case .twin = standing { return }
+    let choice = Choice(reusesItems: reusesItems || self.choice?.reusesItems == true)
+    endDoubt(choice)
+    if standing != .active { self.choice = choice }
     guard case .stale = standing else { return }
-    (standing, isWorkWanted, checkEnds) = (.checking, true, nil)
+    (standing, checkEnds) = (.checking, nil)
     for name in nodes.keys.sorted() { inspect(name, into: &effects) }
+  }
+
+  private mutating func endDoubt(_ choice: Choice) {
+    nextTerm.doubt.lastBatch = nil
+    if choice.reusesItems { nextTerm.doubt.lastPool = nil }
   }
 
   private mutating func requestDoubt(_ cause: BatchDoubt.Cause, into effects: inout [Effect]) {
     guard !doubt.isRequested else { return }
     doubt.isRequested = true
+    nextTerm.doubt.widen(to: inherited)
     effects.append(.doubt(cause))
   }
 
   // MARK: Claiming
 
-  private mutating func claimNodes(into effects: inout [Effect]) {
+  private mutating func claimNodes(at now: Instant, into effects: inout [Effect]) {
     let records = nodes.compactMapValues(\.record).sorted { $0.key < $1.key }
     for (name, record) in records {
       guard let holder = record.holder, holder.token != term.token else { continue }
       if isNewer(record) {
-        guard holder.epoch < nextTerm.epoch else { return standing = .deposed(node: name) }
+        guard holder.epoch < nextTerm.epoch else {
+          if barrier.isClosed || hasObeyed(name) { return standing = .deposed(node: name) }
+          skip(name, at: now, into: &effects)
+          continue
+        }
         requestDoubt(.stale, into: &effects)
       }
       nextTerm.raise(above: holder.epoch)
     }
     guard nextTerm == term, doubt.isDurable == doubt.isRequested else { return }
-    for (name, record) in records {
+    for (name, record) in records where nodes[name]?.record != nil {
       guard nodes[name]?.keepsClaims == true else {
         admit(name, hasObeyed: false, into: &effects)
         continue
@@ -231,15 +267,38 @@ package struct Fence: Sendable {
     }
   }
 
+  private func hasObeyed(_ name: String) -> Bool {
+    guard let process = obedient[name] else { return false }
+    return process == nil || process == nodes[name]?.process
+  }
+
+  /// The node may have worked for a copy that was only tried. A real successor claims the other nodes too, and their
+  /// refusals depose this process. The node is inspected again, because a restart frees it.
+  private mutating func skip(_ name: String, at now: Instant, into effects: inout [Effect]) {
+    if nodes[name]?.isSkipped == false { effects.append(.skip(name)) }
+    nodes[name]?.isSkipped = true
+    backOff(name, at: now)
+  }
+
+  private mutating func reviewBarrier(at now: Instant, into effects: inout [Effect]) {
+    if let unclaimed = barrier.open(alive: expectedNodes ?? [], waiting: nodes.keys, at: now) {
+      return effects.append(.releaseTasks(unclaimed: unclaimed))
+    }
+    guard nextReview ?? now <= now else { return }
+    nextReview = now + ClaimBarrier.reviewInterval
+    timers.set(now + ClaimBarrier.reviewInterval, .review)
+  }
+
   private mutating func admit(_ name: String, hasObeyed: Bool, into effects: inout [Effect]) {
-    nodes[name] = nil
-    if hasObeyed { noteObedience(of: name) }
+    let process = nodes.removeValue(forKey: name)?.process
+    if hasObeyed { noteObedience(of: name, process: process) }
+    barrier.noteClaim(of: name)
     effects.append(.admit(name))
   }
 
-  private mutating func noteObedience(of name: String) {
-    if obedient.count >= Self.obedientKept, !obedient.contains(name) { obedient = [] }
-    obedient.insert(name)
+  private mutating func noteObedience(of name: String, process: UInt64?) {
+    if obedient.count >= Self.obedientKept, obedient[name] == nil { obedient = [:] }
+    obedient.updateValue(process, forKey: name)
   }
 
   /// A released node cannot be inspected. If it refuses before it has ever obeyed, it remembers a process of this
@@ -247,7 +306,7 @@ package struct Fence: Sendable {
   private mutating func takeRefusal(by name: String, _ holder: ClaimHolder) {
     let isRival = holder.token.map { $0 != term.token && holder.epoch >= term.epoch } ?? (holder.epoch > term.epoch)
     guard isRival else { return }
-    if holder.token != nil || obedient.contains(name) {
+    if holder.token != nil || obedient[name] != nil {
       standing = .deposed(node: name)
     } else {
       nextTerm.raise(above: holder.epoch)

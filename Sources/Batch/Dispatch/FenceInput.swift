@@ -6,7 +6,7 @@ extension Fence {
     /// It waits for what the nodes have seen from its identity.
     case checking
     case active
-    /// That node has seen newer data. It claims no node until an operator wants work done.
+    /// That node has seen newer data. It claims no node until an operator takes over.
     case stale(node: String)
     /// Another process with its identity responds to that node.
     case twin(node: String)
@@ -18,7 +18,7 @@ extension Fence {
 
   package enum Input: Sendable {
     /// A node that is not admitted yet. Those of a released version keep no claims.
-    case nodeSeen(String, keepsClaims: Bool)
+    case nodeSeen(String, keepsClaims: Bool, process: UInt64? = nil)
     case nodeGone(String)
     /// The response to `Effect.inspect`; nil if there was none.
     case inspected(String, request: Int, ClaimRecord?)
@@ -26,14 +26,16 @@ extension Fence {
     case claimed(String, request: Int, isGranted: Bool)
     /// A node has taken a request of this process.
     case obeyed(by: String)
+    /// An admitted node has a new process.
+    case nodeRestarted(String, process: UInt64?)
     /// A node has refused a request, or holds shards of a higher epoch.
     case refused(by: String, ClaimHolder)
     /// The outcome of `Effect.store`.
     case stored(isDurable: Bool)
     /// What `Effect.doubt` asked for is durable.
     case doubted
-    /// A batch was submitted or resumed.
-    case workWanted
+    /// An operator has chosen this copy of the data. With `reusesItems`, its pools are no longer in doubt either.
+    case takeOver(reusesItems: Bool)
     case wake
   }
 
@@ -44,21 +46,17 @@ extension Fence {
     case claim(String, request: Int, ClaimRequest)
     /// The node may get shards, leases and cancellations.
     case admit(String)
+    /// Send no task until `releaseTasks`. Shards that the nodes hold are still resumed.
+    case holdTasks
+    /// `unclaimed` is empty unless the wait has timed out.
+    case releaseTasks(unclaimed: [String])
+    /// The node obeys a copy of the data and has never obeyed this process, so it is not used.
+    case skip(String)
     /// Pause the batches that were unfinished when the process started.
     case doubt(BatchDoubt.Cause)
     case store(JournalTerm)
-    /// `standing` or `sendsWebhooks` has changed.
+    /// `standing`, `sendsWebhooks` or `dataDoubt` has changed.
     case changed
     case wake(at: Instant)
-  }
-}
-
-extension DispatchMachine.Input {
-  /// Whether a client has submitted or resumed a batch, which the `Fence` must hear of.
-  package var wantsWork: Bool {
-    switch self {
-    case .batchAdded, .pause(_, false): true
-    default: false
-    }
   }
 }

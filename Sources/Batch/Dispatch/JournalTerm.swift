@@ -26,6 +26,8 @@ package struct JournalTerm: Sendable, Equatable {
   package var isRestored = false
   /// The data was copied into a database and has not been active there yet. Its original may still run elsewhere.
   package var isImported = false
+  /// Lasts until an operator takes over.
+  package var doubt = DataDoubt()
   /// A database has elected this coordinator, so it need not look for a twin. Not stored.
   package var isElected = false
   /// Storing the term has failed, and must succeed before a node is claimed. Not stored.
@@ -39,6 +41,7 @@ package struct JournalTerm: Sendable, Equatable {
     epoch = max((previous?.epoch ?? 0) + 1, Int(now.milliseconds))
     guard let previous else { return }
     (horizon, isRestored, isImported) = (previous.horizon, previous.isRestored, previous.isImported)
+    doubt = previous.doubt
     earlier = previous.earlier + [Earlier(epoch: previous.epoch, token: previous.token)]
     guard earlier.count > Self.earlierKept else { return }
     earlier.removeFirst(earlier.count - Self.earlierKept)
@@ -51,6 +54,9 @@ package struct JournalTerm: Sendable, Equatable {
     term.isTransient = true
     return term
   }
+
+  /// Whether another process can still commit to a copy of the data.
+  var mayHaveTwin: Bool { !isElected || isImported }
 
   /// Whether this term, or one that led to it, has the token.
   func descends(from token: UInt64) -> Bool { token == self.token || earlier.contains { $0.token == token } }
@@ -73,6 +79,7 @@ package struct JournalTerm: Sendable, Equatable {
       object.member("horizon", horizon)
       if isRestored { object.member("restored", true) }
       if isImported { object.member("imported", true) }
+      doubt.write(into: &object)
       object.array("earlier") { list in
         for term in earlier { list.object { Self.write(term.epoch, term.token, into: &$0) } }
       }
@@ -88,6 +95,7 @@ package struct JournalTerm: Sendable, Equatable {
     horizon = value["horizon"]?.int ?? 0
     isRestored = value["restored"]?.bool ?? false
     isImported = value["imported"]?.bool ?? false
+    doubt = DataDoubt(term: value)
   }
 
   private static func write(_ epoch: Int, _ token: UInt64, into object: inout JSONWriter) {

@@ -116,7 +116,7 @@ enum BatchDocument {
     {
       writer.member("last_in_line", last)
     }
-    if let held = dispatcher.fencing.standing.detail ?? dispatcher.fullBecause {
+    if let held = dispatcher.fencing.waitDetail ?? dispatcher.fullBecause {
       writer.member("detail", held)
     } else if let refusal = batch.refusal {
       writer.member("detail", refusal)

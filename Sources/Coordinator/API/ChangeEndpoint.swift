@@ -114,6 +114,7 @@ extension BatchEndpoints {
       timer.cancel()
       if !isAnswered { exchange.respond(json: BatchDocument.bytes(of: batch, dispatcher)) }
     }
+    if change.doubt != nil { dispatcher.fencing.feed(.takeOver(reusesItems: false)) }
   }
 }
 

@@ -95,10 +95,13 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
 
   /// While another coordinator is in charge, this one is not ready, and its batches and pools are read-only.
   private func checkStanding(_ exchange: HTTPExchange, _ route: CoordinatorRoute) throws(Problem) {
-    guard let refusal = batches.dispatcher.fencing.standing.refusal else { return }
-    switch route {
-    case .ready: throw refusal
-    case .login, .keys, .nodeDrain: break
+    let fencing = batches.dispatcher.fencing
+    guard let refusal = fencing.refusal else { return }
+    switch (route, fencing.standing) {
+    case (.ready, _): throw refusal
+    case (.login, _), (.keys, _), (.nodeDrain, _): break
+    // The operator's choices.
+    case (.takeover, .stale), (.batch, .stale): break
     default: if !exchange.request.isSafe { throw refusal }
     }
   }
@@ -178,6 +181,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     case (.nodeDrain(let name), _): surroundings.nodeDrain(exchange, name)
     case (.keys, _): surroundings.keys(exchange)
     case (.backup, _): try backups.start(exchange)
+    case (.takeover, _): try takeOver(exchange)
     case (.taskTypes, _): surroundings.taskTypes(exchange)
     case (.status, _): exchange.respond(json: surroundings.status())
     case (.metrics, _): exchange.respondMetrics(surroundings.metrics)
@@ -189,6 +193,12 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
       if let problem = surroundings.unready() { throw problem }
       exchange.respond(json: Array(#"{"status":"ready"}"#.utf8))
     }
+  }
+
+  private func takeOver(_ exchange: HTTPExchange) throws(Problem) {
+    let fencing = batches.dispatcher.fencing
+    fencing.feed(.takeOver(reusesItems: try RequestQuery(exchange).flag("reuse_items")))
+    exchange.respond(status: 202, json: Array(#"{"standing":"\#(fencing.standing.name)"}"#.utf8))
   }
 
   private static let alive = Array(#"{"status":"alive"}"#.utf8)

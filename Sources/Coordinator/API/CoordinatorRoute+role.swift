@@ -16,6 +16,7 @@ extension CoordinatorRoute.Template {
     case .pool, .nodeDrain, .keys: isSafe ? .read : .operate
     // It has the credentials of every task.
     case .backup: .operate
+    case .takeover: .operate
     }
   }
 }

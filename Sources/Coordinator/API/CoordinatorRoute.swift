@@ -33,6 +33,7 @@ enum CoordinatorRoute: Equatable {
   case nodeDrain(String)
   case keys
   case backup
+  case takeover
   case taskTypes
   case status
   case metrics
@@ -69,6 +70,7 @@ enum CoordinatorRoute: Equatable {
     case (3, "nodes") where parts[2] == "drain": self = .nodeDrain(parts[1])
     case (1, "keys"): self = .keys
     case (1, "backup"): self = .backup
+    case (1, "takeover"): self = .takeover
     case (1, "task-types"): self = .taskTypes
     case (1, "status"): self = .status
     case (1, "metrics"): self = .metrics
@@ -117,6 +119,7 @@ enum CoordinatorRoute: Equatable {
     case .nodeDrain: .nodeDrain
     case .keys: .keys
     case .backup: .backup
+    case .takeover: .takeover
     case .taskTypes: .taskTypes
     case .status: .status
     case .metrics: .metrics
@@ -131,7 +134,7 @@ enum CoordinatorRoute: Equatable {
   enum Template: CaseIterable {
     case dashboard, asset, clusterEvents, hosts, activity, report
     case batches, batch, tasks, close, results, summary, errors, retry, events, task, pools, pool, poolItems, poolClose
-    case nodes, node, nodeDrain, keys, backup, taskTypes, status, metrics, alive, ready, openAPI, login
+    case nodes, node, nodeDrain, keys, backup, takeover, taskTypes, status, metrics, alive, ready, openAPI, login
 
     var path: String {
       switch self {
@@ -160,6 +163,7 @@ enum CoordinatorRoute: Equatable {
       case .nodeDrain: "/nodes/{name}/drain"
       case .keys: "/keys"
       case .backup: "/backup"
+      case .takeover: "/takeover"
       case .taskTypes: "/task-types"
       case .status: "/status"
       case .metrics: "/metrics"
@@ -176,7 +180,7 @@ enum CoordinatorRoute: Equatable {
       case .batch: ["GET", "HEAD", "PATCH", "DELETE"]
       case .pool: ["GET", "HEAD", "DELETE"]
       case .login: ["GET", "HEAD", "POST", "DELETE"]
-      case .close, .retry, .poolItems, .poolClose, .nodeDrain: ["POST"]
+      case .close, .retry, .poolItems, .poolClose, .nodeDrain, .takeover: ["POST"]
       case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .task,
         .pools, .nodes, .node,
         .backup, .taskTypes, .status, .metrics, .alive, .ready, .openAPI:

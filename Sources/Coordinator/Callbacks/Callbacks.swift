@@ -48,6 +48,8 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   var mayCall = false {
     didSet { callNext() }
   }
+  /// Of those that were watched.
+  private(set) var newestBatch: UUIDv7?
   /// For the metrics.
   private(set) var deliveredTotal = 0
   private(set) var failedTotal = 0
@@ -68,6 +70,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   func watch(_ batch: BatchRecord) {
     dispatcher.loop.assertCurrent()
     guard batch.callback?.isPending == true, !isClosed else { return }
+    newestBatch = max(newestBatch ?? batch.id, batch.id)
     if batch.outcome == nil { batch.follow(self) } else { begin(batch) }
   }
 
@@ -125,8 +128,11 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   }
 
   private func callNext() {
+    let doubt = dispatcher.fencing.dataDoubt
     while mayCall, callsUnderWay < rules.atOnce,
-      let place = queue.firstIndex(where: { calling[$0.url.authority, default: 0] < rules.atOnceToOne })
+      let place = queue.firstIndex(where: {
+        !doubt.covers(batch: $0.batch.id) && calling[$0.url.authority, default: 0] < rules.atOnceToOne
+      })
     {
       call(queue.remove(at: place))
     }

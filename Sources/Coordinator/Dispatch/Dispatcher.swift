@@ -97,7 +97,7 @@ final class Dispatcher: @unchecked Sendable {
   }
 
   /// Whether another coordinator is in charge of the batches.
-  var isFenced: Bool { fencing.standing.refusal != nil }
+  var isFenced: Bool { fencing.standing.isFenced }
 
   /// Ends all contact with the nodes, for good.
   func depose() {
@@ -171,7 +171,7 @@ final class Dispatcher: @unchecked Sendable {
 
   /// Those of them in which something may happen: an open one may have nothing to do, and without nodes none has.
   var busyBatches: Int {
-    guard fencing.standing.detail == nil else { return 0 }
+    guard !isFenced else { return 0 }
     let nodes = expectedNodes()
     // One that has joined and not said yet what it runs may have the type that a batch waits for.
     let knowsAll = nodes?.allSatisfy { authorities[$0] != nil } ?? true
@@ -216,7 +216,6 @@ final class Dispatcher: @unchecked Sendable {
   /// Hands an input to the machine and does what it asks for. An effect may bring the next input: that waits its turn.
   func feed(_ input: DispatchMachine.Input) {
     loop.assertCurrent()
-    if input.wantsWork { fencing.feed(.workWanted) }
     inputs.append(input)
     guard !isFeeding else { return }
     isFeeding = true

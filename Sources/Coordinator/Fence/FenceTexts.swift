@@ -24,31 +24,54 @@ extension Fence.Standing {
   }
 
   /// The cause and the choices; nil if nothing is wrong.
-  var detail: String? {
+  ///
+  /// - Parameter isElected: the coordinator belongs to a PostgreSQL group.
+  func detail(isElected: Bool) -> String? {
     switch self {
     case .checking, .active: nil
     case .stale(let node):
       "Node \(node) has worked for another copy of this coordinator's data, which may be newer, so this coordinator "
         + "has paused its batches and uses no node. Stop it and start the one with the newest data. If that is lost, "
-        + "resume or submit a batch here, which takes the nodes over."
+        + "run `ignareo takeover` or resume a batch in doubt here, which takes the nodes over."
     case .twin(let node):
       "Another coordinator with a copy of the same data is active on node \(node), so this one has paused its batches "
-        + "and uses no node. Use the other one, or stop it and then resume the batches here."
+        + "and uses no node. Use the other one, or stop it and then run `ignareo takeover` here."
+    case .deposed(let node) where isElected:
+      "This coordinator was deposed: node \(node) obeys a newer one. It sends no more tasks or webhooks, and becomes a "
+        + "standby by itself."
     case .deposed(let node):
       "This coordinator was deposed: node \(node) obeys a newer one with a copy of the same data. It sends no more "
         + "tasks or webhooks, and its data is stale. Stop it and use the newer one."
     }
   }
 
-  /// The response to writes and to `/readyz` while another coordinator is in charge.
-  var refusal: Problem? {
+  /// Whether another coordinator is in charge, or may be.
+  var isFenced: Bool { self != .checking && self != .active }
+
+  /// The response to writes and to `/readyz` while `isFenced`.
+  func refusal(isElected: Bool) -> Problem? {
     let title: String
     switch self {
-    case .checking, .active, .stale: return nil
+    case .checking, .active: return nil
+    case .stale: title = "The coordinator's data may be out of date"
     case .twin: title = "Another copy of this coordinator is active"
     case .deposed: title = "The coordinator was deposed"
     }
-    return Problem(status: 503, code: name, title: title, detail: detail ?? title, retryAfter: 10)
+    return Problem(status: 503, code: name, title: title, detail: detail(isElected: isElected) ?? title, retryAfter: 10)
+  }
+}
+
+extension DataDoubt {
+  static let webhookChoices = "`ignareo takeover` sends them, and so does resuming a batch in doubt"
+  static let poolChoices = "`ignareo takeover --reuse-items` allows that; or delete the pool and add the unused items"
+}
+
+extension Problem {
+  static func poolInDoubt(_ name: String) -> Problem {
+    Problem(
+      status: 409, code: "pool_in_doubt", title: "The pool's items may have been used",
+      detail: "The pool \(name) comes from a copy of the data, so a new batch could use its items a second time. "
+        + "\(DataDoubt.poolChoices).")
   }
 }
 

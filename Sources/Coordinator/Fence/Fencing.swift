@@ -9,7 +9,7 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class Fencing: @unchecked Sendable {
-  /// Called when `standing` or `sendsWebhooks` has changed.
+  /// Called when `standing`, `sendsWebhooks` or `dataDoubt` has changed.
   var onChanged: () -> Void = {}
   private unowned let dispatcher: Dispatcher
   /// Nil before `begin` and after `close`.
@@ -17,26 +17,42 @@ final class Fencing: @unchecked Sendable {
   private var machine: Fence?
   /// By batch that an earlier process left unfinished, the length of its results log.
   private var inherited: [UUIDv7: Int] = [:]
+  /// The webhooks and pools that an earlier process left. Set it before `begin`.
+  var inheritedData = DataDoubt()
+  private var isElected = false
+  private var holdsTasks = false
   /// The latest report of each node that is not admitted.
   private var waiting: [String: (report: NodeReport, authority: Authority)] = [:]
-  private var admitted: Set<String> = []
+  /// By node, its process if known.
+  private var admitted: [String: UInt64?] = [:]
   private var inputs = FIFO<Fence.Input>()
   private var isFeeding = false
   private var timer: LoopTimer?
   private var loggedStanding = Fence.Standing.checking
+  private var loggedDoubt = DataDoubt()
   private var storeFailure: String?
 
   init(_ dispatcher: Dispatcher) { self.dispatcher = dispatcher }
 
   var standing: Fence.Standing { machine?.standing ?? .checking }
   var sendsWebhooks: Bool { machine?.sendsWebhooks ?? false }
+  var dataDoubt: DataDoubt { machine?.dataDoubt ?? DataDoubt() }
+  var standingDetail: String? { standing.detail(isElected: isElected) }
+  var refusal: Problem? { standing.refusal(isElected: isElected) }
+  /// Why no task is sent, if that is because of fencing.
+  var waitDetail: String? {
+    standingDetail
+      ?? (holdsTasks ? "the coordinator has restarted, and sends tasks once it has claimed all nodes" : nil)
+  }
   var sender: ShardSender { machine?.sender ?? ShardSender(name: "", epoch: 0) }
 
   func inherit(_ batch: UUIDv7, resultBytes: Int) { inherited[batch] = resultBytes }
 
   func begin(_ term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
-    (machine, self.raiseEpoch) = (Fence(term: term, durableBytes: inherited, at: dispatcher.loop.now), raiseEpoch)
+    machine = Fence(term: term, durableBytes: inherited, inherited: inheritedData, at: dispatcher.loop.now)
+    (self.raiseEpoch, isElected) = (raiseEpoch, term.isElected)
     feed(.wake)
+    logDoubt()
     for node in waiting.values { feed(Self.seen(node.report)) }
   }
 
@@ -49,22 +65,27 @@ final class Fencing: @unchecked Sendable {
 
   /// If not, the dispatcher gets the node's latest report again once it is admitted.
   func admits(_ report: NodeReport, at authority: Authority) -> Bool {
-    if isAdmitted(report.name) { return true }
+    if let process = admitted[report.name] {
+      guard process != report.process else { return true }
+      admitted.updateValue(report.process, forKey: report.name)
+      feed(.nodeRestarted(report.name, process: report.process))
+      return true
+    }
     let before = waiting.updateValue((report, authority), forKey: report.name)
-    if before?.report.version != report.version { feed(Self.seen(report)) }
+    if before?.report.version != report.version || before?.report.process != report.process { feed(Self.seen(report)) }
     return false
   }
 
-  func isAdmitted(_ node: String) -> Bool { admitted.contains(node) }
+  func isAdmitted(_ node: String) -> Bool { admitted[node] != nil }
 
   func forget(_ node: String) {
     waiting[node] = nil
-    admitted.remove(node)
+    admitted.removeValue(forKey: node)
     feed(.nodeGone(node))
   }
 
   private static func seen(_ report: NodeReport) -> Fence.Input {
-    .nodeSeen(report.name, keepsClaims: report.version >= MessageVersion.claims)
+    .nodeSeen(report.name, keepsClaims: report.version >= MessageVersion.claims, process: report.process)
   }
 
   // MARK: The machine
@@ -77,7 +98,7 @@ final class Fencing: @unchecked Sendable {
     defer { isFeeding = false }
     while let input = inputs.popFirst() {
       var effects: [Fence.Effect] = []
-      if standing == .checking { machine?.expectedNodes = dispatcher.expectedNodes() }
+      if machine?.watchesNodes == true { machine?.expectedNodes = dispatcher.expectedNodes() }
       machine?.handle(input, at: dispatcher.loop.now, into: &effects)
       for effect in effects { perform(effect) }
     }
@@ -93,8 +114,18 @@ final class Fencing: @unchecked Sendable {
       send({ $0.claim(claim) }, to: node) { status, _ in .claimed(node, request: request, isGranted: status == 204) }
     case .admit(let name):
       guard let node = waiting.removeValue(forKey: name) else { return }
-      admitted.insert(name)
+      admitted.updateValue(node.report.process, forKey: name)
       dispatcher.nodeSeen(node.report, at: node.authority)
+    case .holdTasks: hold(true)
+    case .releaseTasks(let unclaimed):
+      if let first = unclaimed.first {
+        let effect = "tasks are sent anyway; a coordinator on a copy of the data could still use these nodes"
+        dispatcher.log.warning("nodes_unclaimed", ["nodes": "\(unclaimed.count)", "first": first, "effect": effect])
+      }
+      hold(false)
+    case .skip(let node):
+      let cause = "it obeys a coordinator with a copy of this data"
+      dispatcher.log.warning("node_skipped", ["node": node, "cause": cause, "way_out": "restart the node"])
     case .doubt(let cause): pauseInherited(cause)
     case .store(let term): raiseEpoch?(term) { [weak self] in self?.noteStored(failure: $0) }
     case .changed: noteChange()
@@ -102,6 +133,11 @@ final class Fencing: @unchecked Sendable {
       timer?.cancel()
       timer = dispatcher.loop.schedule(at: due) { [weak self] in self?.feed(.wake) }
     }
+  }
+
+  private func hold(_ holdsTasks: Bool) {
+    self.holdsTasks = holdsTasks
+    dispatcher.feed(.held(holdsTasks))
   }
 
   /// - Parameter input: gets the status 0 if there was no complete response.
@@ -121,7 +157,11 @@ final class Fencing: @unchecked Sendable {
   }
 
   private func pauseInherited(_ cause: BatchDoubt.Cause) {
-    let batches = inherited.keys.sorted().compactMap { dispatcher.book[$0] }.filter { $0.outcome == nil }
+    // A batch that was submitted since the start may have taken items that the other coordinator has used.
+    let batches = dispatcher.book.all.filter { batch in
+      let pools = batch.manifest.joining?.sources ?? []
+      return batch.outcome == nil && (inherited[batch.id] != nil || pools.contains { dataDoubt.covers(pool: $0.pool) })
+    }.sorted { $0.id < $1.id }
     guard !batches.isEmpty else { return feed(.doubted) }
     dispatcher.log.warning(
       "batches_in_doubt", ["batches": "\(batches.count)", "cause": cause.text, "way_out": BatchDoubt.choices])
@@ -147,11 +187,23 @@ final class Fencing: @unchecked Sendable {
   }
 
   private func noteChange() {
-    if standing.isDeposed { admitted = [] }
+    if standing.isDeposed { admitted = [:] }
     let before = exchange(&loggedStanding, with: standing)
-    if before != standing, let event = standing.logEvent, let detail = standing.detail {
+    if before != standing, let event = standing.logEvent, let detail = standingDetail {
       dispatcher.log.error(event, ["epoch": "\(sender.epoch)", "detail": detail])
     }
+    logDoubt()
     onChanged()
+  }
+
+  private func logDoubt() {
+    let (before, doubt) = (exchange(&loggedDoubt, with: dataDoubt), dataDoubt)
+    if before.lastBatch == nil, doubt.lastBatch != nil {
+      dispatcher.log.warning("webhooks_in_doubt", ["effect": "they are held", "way_out": DataDoubt.webhookChoices])
+    }
+    if before.lastPool == nil, doubt.lastPool != nil {
+      let effect = "no new batch takes from them"
+      dispatcher.log.warning("pools_in_doubt", ["effect": effect, "way_out": DataDoubt.poolChoices])
+    }
   }
 }

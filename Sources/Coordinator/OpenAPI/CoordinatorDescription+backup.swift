@@ -14,6 +14,27 @@ extension CoordinatorDescription {
           "409":{"$ref":"#/components/responses/Conflict"},
           "503":{"$ref":"#/components/responses/Unavailable"}
         }
+      }},
+      "/takeover":{"post":{
+        "operationId":"post_takeover",
+        "summary":"chooses this copy of the data: it claims the nodes and sends held webhooks; needs the role operate",
+        "description":"Batches in doubt stay paused. A coordinator that finds an active twin does not take over.",
+        "tags":["process"],
+        "parameters":[{
+          "name":"reuse_items","in":"query","schema":{"type":"boolean","default":false},
+          "description":"lets new batches take from pools in doubt, whose items may have been used"
+        }],
+        "responses":{
+          "202":{
+            "description":"Accepted. `standing` in `GET /status` has the outcome.",
+            "content":{"application/json":{
+              "schema":{"type":"object","required":["standing"],"properties":{"standing":{"type":"string"}}},
+              "example":{"standing":"checking"}
+            }}
+          },
+          "400":{"$ref":"#/components/responses/BadRequest"},
+          "503":{"$ref":"#/components/responses/Unavailable"}
+        }
       }}
     }}
     """#

@@ -52,6 +52,9 @@ final class PoolBook: @unchecked Sendable {
 
   func state(of pool: PoolRecord) -> Pool { machine[pool.id] ?? Pool() }
 
+  /// Whether it has, or may still get, items that are for one use.
+  func hasUnusedItems(_ pool: PoolRecord) -> Bool { !pool.isLent && !state(of: pool).isExhausted }
+
   func batches(of pool: PoolRecord) -> [UUIDv7] { machine.batches(of: pool.id) }
 
   /// The pool of this name, made where there is none.
@@ -123,6 +126,9 @@ final class PoolBook: @unchecked Sendable {
   func claim(_ names: [String]) throws(Problem) -> [PoolRecord] {
     guard !names.allSatisfy({ byName[$0]?.isLent == true }) else {
       throw .takesOnlyLent(names)
+    }
+    for pool in names.compactMap({ byName[$0] }) where hasUnusedItems(pool) {
+      if dispatcher.fencing.dataDoubt.covers(pool: pool.id) { throw .poolInDoubt(pool.name) }
     }
     var pools: [PoolRecord] = []
     for name in names {

@@ -84,7 +84,7 @@ final class ClusterView: @unchecked Sendable {
       let fencing = service.dispatcher.fencing
       $0.member("epoch", fencing.sender.epoch)
       $0.member("standing", fencing.standing.name)
-      $0.member("standing_detail", ifPresent: fencing.standing.detail)
+      $0.member("standing_detail", ifPresent: fencing.standingDetail)
       $0.member("standby", false)
       $0.member("open", service.isOpen)
       $0.member("connections", service.connectionCount)

@@ -92,6 +92,8 @@ final class CoordinatorService: @unchecked Sendable {
   /// Opens the API and begins to dispatch. Call it after `restore`.
   func serve(_ surroundings: CoordinatorAPI.Surroundings, term: JournalTerm, raiseEpoch: @escaping RaiseEpoch) {
     dispatcher.fencing.onChanged = { [weak self] in self?.standingChanged() }
+    dispatcher.fencing.inheritedData = DataDoubt(
+      lastBatch: callbacks.newestBatch, lastPool: pools.all.filter { pools.hasUnusedItems($0) }.map(\.id).max())
     dispatcher.begin(term, raiseEpoch: raiseEpoch)
     api.serve(surroundings)
     watchRetention()

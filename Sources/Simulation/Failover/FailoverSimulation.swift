@@ -25,6 +25,8 @@ package enum PlantedFailoverFault: Sendable, Hashable, CaseIterable {
   case overstatesProgress
   /// A resumed batch sends its tasks although the operator did not ask for that.
   case resends
+  /// A successor sends tasks before it has claimed all nodes.
+  case sendsBeforeClaims
 }
 
 package struct FailoverFigures: Sendable, Equatable {

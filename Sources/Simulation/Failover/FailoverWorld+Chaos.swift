@@ -60,7 +60,10 @@ extension FailoverWorld {
   private mutating func settle(by deadline: Instant) {
     let process = processes[primary]
     resumeDoubted(on: process)
-    if case .stale = process.fence.standing, process.batches.isEmpty { submit(to: process) }
+    if case .stale = process.fence.standing, process.batches.isEmpty {
+      deliver(.fence(.takeOver(reusesItems: false)), to: process)
+      submit(to: process)
+    }
     let token = process.sender.token
     let isInCharge = process.admitted.count == nodes.count && nodes.allSatisfy { $0.claims["c"]?.token == token }
     if isInCharge, episodesLeft > 0 { return beginEpisode() }
@@ -105,6 +108,7 @@ extension FailoverWorld {
       change.doubt = batch.doubt
       change.doubt?.decision = fault == .resends ? .resend : .abandon
       process.batches[id]?.doubt = change.doubt
+      deliver(.fence(.takeOver(reusesItems: false)), to: process)
       deliver(.journal(.change(id, change, isPaused: false, Self.otherRequest)), to: process)
     }
   }

@@ -64,7 +64,6 @@ extension FailoverWorld {
       process.fence.handle(input, at: now, into: &effects)
       for effect in effects { perform(effect, process) }
     case .dispatch(let input):
-      if input.wantsWork { deliver(.fence(.workWanted), to: process) }
       var effects: [DispatchMachine.Effect] = []
       process.dispatch.handle(input, at: now, into: &effects)
       for effect in effects { perform(effect, process) }
@@ -108,6 +107,9 @@ extension FailoverWorld {
     case .admit(let node):
       process.admitted.insert(number(node))
       deliver(.dispatch(.node(nodes[number(node)].report)), to: process)
+    case .holdTasks: if fault != .sendsBeforeClaims { deliver(.dispatch(.held(true)), to: process) }
+    case .releaseTasks: deliver(.dispatch(.held(false)), to: process)
+    case .skip(let node): trace.line(now, "\(process.name) skips \(node)")
     case .doubt(let cause): pauseInherited(cause, process)
     case .store(let term): plan(.termStored(term), process, at: time(upTo: 30))
     case .wake(let due): plan(.fence(.wake), process, at: due)

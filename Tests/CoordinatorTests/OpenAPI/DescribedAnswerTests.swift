@@ -278,6 +278,8 @@ private final class Asker: @unchecked Sendable {
   }
 
   func askOfProcess() async throws {
+    try await ask("POST", "/takeover?reuse_items=true", is: 202)
+    try await ask("POST", "/takeover?reuse_items=perhaps", is: 400)
     try await ask("GET", "/nodes?order=trouble&limit=1", is: 200)
     for path in ["/nodes", "/keys", "/task-types", "/healthz", "/readyz", "/metrics", "/openapi.json", "/login"] {
       for method in ["GET", "HEAD"] { try await ask(method, path, is: 200) }

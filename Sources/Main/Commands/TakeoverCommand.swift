@@ -1,0 +1,26 @@
+import Flags
+import JSON
+
+extension Command {
+  private static let reuseItems = Flag(
+    "reuse-items", .toggle, "let new batches take from its pools, whose items may have been used",
+    isFromEnvironment: false)
+
+  static let takeover = Command(
+    "takeover", "", "puts a coordinator with stale or restored data in charge of the nodes",
+    details: """
+      Use it only if the newest data is lost. The coordinator claims the nodes and sends the webhooks that it has held.
+      Its batches in doubt stay paused until `ignareo resume`. It does not take over while a twin is active.
+      """, flags: ClusterClient.flags + [reuseItems]
+  ) { flags in
+    try flags.expectOperands(atMost: 0)
+    let (wantsJSON, query) = (flags.has("json"), flags.has("reuse-items") ? "?reuse_items=true" : "")
+    return try ClusterClient.run(flags) { client in
+      let answer = try await client.ask("/takeover\(query)", method: "POST")
+      let isActive = answer["standing"]?.string == "active"
+      let text = isActive ? "the coordinator is active" : "the coordinator takes over once it has checked the nodes"
+      Terminal.write(wantsJSON ? answer.line : "\(text)\n")
+      return .well
+    }
+  }
+}
