@@ -12,6 +12,7 @@ import JSON
 public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   guard let form = bytes.first else { return 0 }
+  checkTerm(bytes)
   var (tasks, results) = halves(Array(bytes.dropFirst()))
   if form & 1 == 0 { (tasks, results) = (framed(tasks), framed(results)) }
   let whole = scan(tasks, .whole)
@@ -25,6 +26,15 @@ public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
 }
 
 private let mostTasks = 2_000
+
+/// The same input as the journal's `term` file.
+private func checkTerm(_ bytes: [UInt8]) {
+  guard let term = JournalTerm(text: String(decoding: bytes, as: UTF8.self)) else { return }
+  require(JournalTerm(text: term.text) == term, "a term reads otherwise once written")
+  let next = JournalTerm(identity: term.identity, after: term, now: Timestamp(milliseconds: 0), token: 1)
+  require(next.epoch > term.epoch && next.descends(from: term.token), "the next term does not follow")
+  require(next.earlier.count <= JournalTerm.earlierKept && next.doubt == term.doubt, "the next term's history")
+}
 
 /// Two bytes say where the second log begins.
 private func halves(_ bytes: [UInt8]) -> ([UInt8], [UInt8]) {
