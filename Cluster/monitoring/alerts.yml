@@ -27,6 +27,7 @@ groups:
           action: >-
             `no_space`, `journal_failing`: free the disk of --data. `name_taken`: give it another --name.
             `deposed`, `twin_active`: another coordinator has a copy of its data; stop this one.
+            `stale`: start the coordinator with the newest data, or run `ignareo takeover`.
 
       - alert: IgnareoTasksWithoutNode
         expr: sum by (instance, reason) (ignareo_batch_tasks_waiting{job="ignareo", reason=~"task_type|where"}) > 0
