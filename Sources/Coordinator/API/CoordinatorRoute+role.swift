@@ -13,10 +13,9 @@ extension CoordinatorRoute.Template {
       .read
     case .batches, .batch, .tasks, .close, .retry, .poolItems, .poolClose: isSafe ? .read : .submit
     // Pools are nobody's own: who deletes one takes it from all.
-    case .pool, .nodeDrain, .keys: isSafe ? .read : .operate
+    case .pool, .nodeDrain, .keys, .takeover: isSafe ? .read : .operate
     // It has the credentials of every task.
     case .backup: .operate
-    case .takeover: .operate
     }
   }
 }
