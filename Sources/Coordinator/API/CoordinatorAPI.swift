@@ -61,6 +61,9 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     feed.begin(surroundings.report)
   }
 
+  /// The surroundings hold the service, which holds this API.
+  func close() { surroundings = nil }
+
   /// The journal got into trouble, or out of it.
   func journalChanged() {
     let journal = pools.book.journal

@@ -230,6 +230,9 @@ final class BatchRecord {
     tellFollowers()
   }
 
+  /// For a closed service: each of these holds the batch, directly or through the dispatcher.
+  func detach() { (intake, feeder, delivery, followers) = (nil, nil, nil, [:]) }
+
   // MARK: Followers
 
   var isFollowed: Bool { !followers.isEmpty }

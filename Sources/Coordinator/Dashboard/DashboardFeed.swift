@@ -42,6 +42,8 @@ final class DashboardFeed: @unchecked Sendable {
     timer?.cancel()
     for viewer in viewers.values { viewer.exchange.finish() }
     viewers = [:]
+    // It holds the service, which holds this feed.
+    report = { NodesReport(members: [], loads: [:]) }
   }
 
   func add(_ exchange: HTTPExchange) {

@@ -99,7 +99,7 @@ final class ResultKeeper {
     let indexes = records.group.ends.map(\.index)
     batch.journal.readTasks(indexes, make: { TaskIDCache.ids(indexes, in: $0) }) { [self] read in
       if case .success(let echoes) = read { return encode(records, echoes, of: batch) }
-      loop.schedule(after: CoordinatorLimits.readRetry) { [self] in readEchoes(for: records, of: batch) }
+      loop.schedule(after: CoordinatorLimits.readRetry) { [weak self] in self?.readEchoes(for: records, of: batch) }
     }
   }
 

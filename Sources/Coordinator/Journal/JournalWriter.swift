@@ -65,6 +65,9 @@ final class JournalWriter {
     feed(.storeFailed)
   }
 
+  /// For a closed engine, which completes none of them.
+  func dropRequests() { completions = [:] }
+
   private func perform(_ effect: JournalMachine.Effect) {
     switch effect {
     case .create(let log): engine.create(JournalLog(log))

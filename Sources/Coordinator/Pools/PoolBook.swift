@@ -271,4 +271,10 @@ final class PoolBook: @unchecked Sendable {
     dispatcher.onFed = {}
     dispatcher.book.dropUsedUp = { false }
   }
+
+  /// For a closed journal. Feeders and deliveries hold this object, so that a read which ends late still finds it.
+  func detachBatches() {
+    isDraining = true
+    (feeders, deliveries, line) = ([:], [:], [])
+  }
 }

@@ -12,7 +12,7 @@ import Net
 final class PoolFeeder: @unchecked Sendable {
   /// Until it ends, which lets go of this.
   private let batch: BatchRecord
-  private unowned let book: PoolBook
+  private let book: PoolBook
   /// Nil for what no coordinator of this version accepted.
   private let template: TaskTemplate?
   /// In the template's order; nil for a pool whose log cannot be read.

@@ -11,8 +11,8 @@ import Net
 /// Guarded by: the loop's thread.
 final class ResultDelivery: @unchecked Sendable {
   /// Until it ends, which lets go of this.
-  private unowned let batch: BatchRecord
-  private unowned let book: PoolBook
+  private let batch: BatchRecord
+  private let book: PoolBook
   let pool: PoolRecord
 
   init(of batch: BatchRecord, to pool: PoolRecord, _ book: PoolBook) {
@@ -59,7 +59,7 @@ final class ResultDelivery: @unchecked Sendable {
   private func delivered(through last: Int) { book.journal.writer.feed(.delivered(batch.id, through: last)) }
 
   private func retryLater(_ step: @escaping () -> Void) {
-    book.loop.schedule(after: CoordinatorLimits.feedRetry) { step() }
+    book.loop.schedule(after: CoordinatorLimits.feedRetry) { [self] in if batch.delivery === self { step() } }
   }
 
   /// All results are delivered. Closes the pool unless another batch still feeds it, and calls `then`.

@@ -188,11 +188,19 @@ final class CoordinatorService: @unchecked Sendable {
         client.close()
         shardClient.close()
         journal.engine.close { [self] in
-          // What it would tell of holds the journal, and the journal its threads.
-          journal.engine.onTrouble = {}
+          breakCycles()
           continuation.resume()
         }
       }
     }
+  }
+
+  /// A coordinator that returns to standby lives on, and must not keep the memory and threads of its former service.
+  private func breakCycles() {
+    journal.engine.onTrouble = {}
+    journal.writer.dropRequests()
+    api.close()
+    pools.detachBatches()
+    for batch in dispatcher.book.all { batch.detach() }
   }
 }
