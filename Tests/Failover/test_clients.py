@@ -31,6 +31,7 @@ def test_run_and_python_ride_through_a_takeover(group, package, how):
     first, second = group.coordinator("first"), group.coordinator("second")
     group.node()
     second.wait_until_standby()
+    assert first.call("/status").json["journal_id"] == second.call("/status").json["journal_id"]
     urls = f"{first.http},{second.http}"
     tasks = write("tasks.ndjson", map(json.dumps, posts(site, "run", 20)))
     job = start("run", tasks, "--limit", "none", "--coordinator", urls)

@@ -110,6 +110,25 @@ def test_a_lost_response_makes_no_second_batch(cluster, count, size):
     assert (totals(cluster), proxy.lose) == ([count], [])
 
 
+def test_a_lost_response_is_not_resent_to_an_unrelated_coordinator(cluster):
+    cluster = cluster(nodes=0)
+    other = "http://" + cluster.member("coordinator", "--data", "other")[1]["http"]
+    proxy = Proxy(cluster.url)
+    proxy.lose = [("POST /batches", 502)]
+    done = ignareo("submit", echoes(3), "--detach", "--coordinator", f"{proxy.url},{other}")
+    assert done.returncode == 0 and f"{other} is skipped" in done.stderr, done.stderr
+    assert (totals(cluster), json.loads(cluster.call("/batches", base=other)[1])["batches"]) == ([3], [])
+
+
+def test_a_lost_response_is_resent_to_another_url_of_the_same_journal(cluster):
+    cluster = cluster(nodes=0)
+    proxy = Proxy(cluster.url)
+    proxy.lose = [("POST /batches", 502)] * 2
+    done = ignareo("submit", echoes(3), "--detach", "--coordinator", f"{proxy.url},{cluster.url}")
+    assert done.returncode == 0, done.stderr
+    assert (totals(cluster), len(proxy.lose)) == ([3], 1)
+
+
 def test_a_lost_response_adds_and_retries_nothing_twice(cluster):
     cluster = cluster()
     proxy = Proxy(cluster.url)

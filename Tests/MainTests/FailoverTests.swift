@@ -35,6 +35,18 @@ import Testing
     #expect(tried == ["http://a", "http://c", "http://b", "http://x"])
   }
 
+  @Test("after a lost response, a request goes only to the same URL or the same journal")
+  func resends() {
+    let (first, second) = (Self.url("http://a"), Self.url("http://b"))
+    var (known, unknown) = (ResendGuard(), ResendGuard())
+    #expect(known.allows(second, journal: "other"))
+    known.recordLostResponse(from: first, journal: "group")
+    #expect(known.allows(second, journal: "group") && known.allows(first, journal: nil))
+    #expect(!known.allows(second, journal: "other") && !known.allows(second, journal: nil))
+    unknown.recordLostResponse(from: first, journal: nil)
+    #expect(unknown.allows(first, journal: nil) && !unknown.allows(second, journal: nil))
+  }
+
   @Test("an endless chain of redirects ends")
   func chain() {
     var round = FailoverRound([Self.url("http://a")], first: Self.url("http://a"))

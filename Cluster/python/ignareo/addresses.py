@@ -45,7 +45,8 @@ class Address:
 class Coordinator:
     """Where the coordinator and its standbys are, and how one speaks to them.
 
-    Guarded by: nothing. All threads share it; only `preferred` changes, and a stale value costs one attempt.
+    Guarded by: nothing. All threads share it; only `preferred` and `journals` change, and a stale value costs one
+    attempt.
     """
 
     def __init__(
@@ -64,6 +65,8 @@ class Coordinator:
         self.listed = list(dict.fromkeys(self._address(text.strip().rstrip("/")) for text in texts or [""]))
         self.url = ",".join(address.url for address in self.listed)
         self.preferred = self.listed[0]
+        self.journals: dict[Address, str] = {}
+        """The `journal_id` of each coordinator that has reported one."""
         has_tls = any(address.is_https for address in self.listed)
         self._context = ssl.create_default_context(cafile=self._ca) if has_tls else None
 

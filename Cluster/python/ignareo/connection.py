@@ -70,6 +70,13 @@ class Stopped(Exception):
     """The cluster was closed while a call waited for its next try."""
 
 
+def may_have_arrived(error: Exception) -> bool:
+    if isinstance(error, Refusal):
+        # A proxy's error, not the coordinator's own.
+        return error.status in (502, 503, 504) and not str(error.problem.get("type")).startswith("urn:ignareo:")
+    return not isinstance(error, ConnectionRefusedError)
+
+
 class Line:
     """One connection to the active coordinator, opened again when it breaks or another one takes over.
 
@@ -96,16 +103,24 @@ class Line:
         """
         deadline = time.monotonic() + patience
         pause = 0.0
+        # Where a response was first lost.
+        origin: Address | None = None
         while True:
             causes: dict[Address, Exception] = {}
             order = Round(self._coordinator)
             for address in order:
+                is_sent = False
                 try:
+                    if key and len(self._coordinator.listed) > 1:
+                        self._check_journal(address, origin)
+                    is_sent = True
                     document = self._exchange(address, method, path, body, key)
                 except (OSError, http.client.HTTPException, Refusal) as error:
                     if isinstance(error, Refusal) and not error.passes:
                         self._coordinator.preferred = address
                         raise
+                    if is_sent and may_have_arrived(error):
+                        origin = origin or address
                     # Also after a response: a load balancer chooses its coordinator for each connection.
                     self.close()
                     causes[address] = cause = error
@@ -121,6 +136,18 @@ class Line:
             if self._stopped.wait(pause):
                 raise Stopped
             pause = random.uniform(0.5, 1) * min(LONGEST_PAUSE_S, max(0.1, pause * 3))
+
+    def _check_journal(self, address: Address, origin: Address | None) -> None:
+        """Only coordinators of one journal share idempotency keys. Each is asked before its first attempt, because
+        after a lost response it may be gone."""
+        journals = self._coordinator.journals
+        if address not in journals:
+            status = self._exchange(address, "GET", "/status", b"", None)
+            if "journal_id" in status:
+                journals[address] = status["journal_id"]
+        if origin and origin != address and (origin not in journals or journals[origin] != journals.get(address)):
+            detail = f"it does not share the journal of {origin.url}, which may have accepted the request"
+            raise Refusal(503, {"detail": detail})
 
     def _exchange(self, address: Address, method: str, path: str, body: bytes, key: str | None) -> dict[str, Any]:
         headers = dict(self._coordinator.headers)

@@ -85,6 +85,33 @@ def test_a_map_continues_at_the_next_coordinator(url, standby):
     assert (newest(url)["total"], first.breaks < 1_000_000) == (600, True)
 
 
+def test_a_lost_response_is_not_resent_to_an_unrelated_coordinator(url):
+    posts = []
+
+    class Unrelated(Redirector):
+        def do_GET(self):
+            body = b'{"journal_id":"another"}'
+            self.send_response(200)
+            self.send_header("Content-Length", str(len(body)))
+            self.end_headers()
+            self.wfile.write(body)
+
+        def do_POST(self):
+            posts.append(self.path)
+            self.do_GET()
+
+    first = Breaker(url)
+    first.only, first.breaks = b"POST /batches", 1
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Unrelated) as other:
+        threading.Thread(target=other.serve_forever, args=(0.01,), daemon=True).start()
+        line = connection.Line(Coordinator([first.url, f"127.0.0.1:{other.server_port}"]))
+        batch = line.call("POST", "/batches", b'{"task":"echo"}\n', key="lost", patience=WAIT_S)
+        line.close()
+        other.shutdown()
+    first.listener.close()
+    assert (posts, batch["total"], first.breaks < 0) == ([], 1, True)
+
+
 def test_results_of_an_ended_batch_outlast_a_proxys_errors(url):
     proxy = Breaker(url)
     proxy.last_words, proxy.only, proxy.breaks = b"HTTP/1.1 503 No\r\nContent-Length: 0\r\n\r\n", b"/results", 8

@@ -7,7 +7,7 @@ extension CoordinatorDescription {
         "tags":["process"],
         "responses":{
           "200":{
-            "description":"A tar archive for `ignareo restore`. It is complete only if it ends with `checksum`.",
+            "description":"A tar archive for `ignareo restore`. It ends with `checksum`; `omitted` lists any gaps.",
             "headers":{"Content-Disposition":{"schema":{"type":"string"},"description":"names it"}},
             "content":{"application/x-tar":{"schema":{"type":"string"}}}
           },

@@ -62,6 +62,7 @@ extension CoordinatorDescription {
           },
           "standing_detail":{"type":"string","description":"why it uses no node, and what the operator can do"},
           "standby":{"const":false},
+          "journal_id":{"type":"string","description":"equal for coordinators that share idempotency keys"},
           "connections":{"type":"integer","minimum":0,"description":"to its API that are open"},
           "loop_lag_ms":{"type":"number","minimum":0},
           "rss_bytes":{"type":"integer","minimum":0}
@@ -82,6 +83,7 @@ extension CoordinatorDescription {
           "role":{"const":"coordinator"},
           "version":{"type":"string"},
           "standby":{"const":true},
+          "journal_id":{"type":"string","description":"equal for coordinators that share idempotency keys"},
           "active":{"type":["string","null"],"description":"the URL of the active coordinator"},
           "journal_error":{"type":"string","description":"why this standby could not take over now"}
         },

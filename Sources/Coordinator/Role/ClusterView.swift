@@ -20,9 +20,12 @@ final class ClusterView: @unchecked Sendable {
   private(set) var lags = DurationHistogram()
   private var timer: LoopTimer?
   private let startedAt: Instant
+  private let journalID: String
 
-  init(service: CoordinatorService, membership: Membership) {
-    (self.service, self.membership) = (service, membership)
+  /// - Parameter journalID: a group's. With files it is random, because a copy has the identity of the original and not
+  ///   its later idempotency keys.
+  init(service: CoordinatorService, membership: Membership, journalID: String = FencedWriter.makeToken()) {
+    (self.service, self.membership, self.journalID) = (service, membership, journalID)
     board = LoadBoard(
       membership: membership, client: service.client, calls: service.dispatcher.calls, mode: .follow)
     nodes = NodesView(membership: membership, board: board)
@@ -86,6 +89,7 @@ final class ClusterView: @unchecked Sendable {
       $0.member("standing", fencing.standing.name)
       $0.member("standing_detail", ifPresent: fencing.standingDetail)
       $0.member("standby", false)
+      $0.member("journal_id", journalID)
       $0.member("open", service.isOpen)
       $0.member("connections", service.connectionCount)
       $0.member("loop_lag_ms", TaskResult.rounded(service.loop.lag.inMilliseconds))

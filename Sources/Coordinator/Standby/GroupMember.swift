@@ -132,6 +132,7 @@ final class GroupMember: @unchecked Sendable {
         if server == nil { try listen(http) }
         let progress = try await candidate.step()
         compareKey(with: candidate.head?.keyID)
+        api.journalID = candidate.head?.groupID
         switch progress {
         case .catchingUp: pause = .zero
         case .waiting: hasSettled = true
@@ -190,7 +191,8 @@ final class GroupMember: @unchecked Sendable {
       _ = try service.listen(http, names: configuration.cluster.ownNames, lockedBy: lifecycle.locks)
       service.isOpen = lifecycle.isOpen(at: http)
       service.restore(succession.contents)
-      term.serve(ClusterView(service: service, membership: membership), succession.term, cache: opening.folder)
+      let view = ClusterView(service: service, membership: membership, journalID: head.groupID)
+      term.serve(view, succession.term, cache: opening.folder)
       log.info("active", ["journal": options.name, "epoch": "\(succession.term.epoch)"])
       (api.trouble, hasSettled) = (nil, true)
     }

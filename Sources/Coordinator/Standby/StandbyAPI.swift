@@ -9,6 +9,8 @@ import Net
 final class StandbyAPI: HTTPHandler, @unchecked Sendable {
   /// Nil until the coordinator has joined its cluster.
   var name: String?
+  /// Nil until the journal has been read.
+  var journalID: String?
   /// The URL of the active coordinator.
   var active: () -> String? = { nil }
   /// Why this standby could not take over now.
@@ -59,6 +61,7 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
       $0.member("role", "coordinator")
       $0.member("version", Release.version)
       $0.member("standby", true)
+      $0.member("journal_id", ifPresent: journalID)
       $0.key("active")
       if let active = active() { $0.string(active) } else { $0.null() }
       $0.member("journal_error", ifPresent: trouble)

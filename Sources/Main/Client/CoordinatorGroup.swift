@@ -14,6 +14,8 @@ final class CoordinatorGroup: @unchecked Sendable {
   private(set) var exists = false
   /// Shared, so that requests which fail one after the other do not each wait the whole time.
   private var outageStart: Instant?
+  /// The `journal_id` of each coordinator that has reported one.
+  var journals: [CoordinatorURL: String] = [:]
   /// Shows that the command is waiting. A command that draws on the terminal replaces it.
   var notify: (String) -> Void = { Terminal.say($0) }
 

@@ -7,6 +7,7 @@ import Net
 /// Takes one request to the active coordinator: tries each URL, follows a standby's redirect, and waits out a takeover.
 ///
 /// It resends requests that may have arrived, so one that creates something must have an `Idempotency-Key`.
+/// Among several URLs, such a request is resent only to coordinators that share their keys.
 struct Failover {
   typealias Response = CoordinatorCall.Response
 
@@ -18,6 +19,7 @@ struct Failover {
   private let client: ClusterClient
   private var request: HTTPClientRequest
   private var round: FailoverRound
+  private var resends = ResendGuard()
   /// Why each coordinator of this round did not serve it.
   private var causes: [String] = []
   private var advice: String?
@@ -39,9 +41,16 @@ struct Failover {
     var patience: Patience?
     while true {
       while let url = round.next() {
+        guard try await maySend(to: url) else { continue }
         switch try await attempt(CoordinatorCall(request, at: url, client)) {
         case .success(let response): if try isFinal(response, from: url) { return response }
-        case .failure(let error): try record(error, at: url)
+        case .failure(let error):
+          if !error.isRefused { resends.recordLostResponse(from: url, journal: client.group.journals[url]) }
+          if error.code == .timeout || error.code == .closed {
+            mayHaveArrived = mayHaveArrived || !error.surelyNoEffect
+            if mayHaveArrived, request.method != "GET" { isWorthWaiting = true }
+          }
+          try record(error, at: url)
         }
         guard !Task.isCancelled else { throw Failure("interrupted", status: .interrupted) }
         guard rewind() else { throw notResent }
@@ -55,6 +64,29 @@ struct Failover {
       try await patience?.wait(after: unavailable)
       (round, causes, advice) = (FailoverRound(client.group.listed, first: client.group.preferred), [], nil)
     }
+  }
+
+  /// Asks for the coordinator's journal before the first attempt, because after a lost response it may be gone.
+  private mutating func maySend(to url: CoordinatorURL) async throws(Failure) -> Bool {
+    guard request.headers["Idempotency-Key"] != nil, client.group.listed.count > 1 else { return true }
+    if client.group.journals[url] == nil {
+      let outcome = await CoordinatorCall(client.request("/status"), at: url, client).fetch()
+      guard !Task.isCancelled else { throw Failure("interrupted", status: .interrupted) }
+      switch outcome {
+      case .failure(let error):
+        try record(error, at: url)
+        return false
+      case .success(let response) where (502...504).contains(response.status):
+        isWorthWaiting = true
+        causes.append("\(url) responds with \(response.status)")
+        return false
+      case .success(let response):
+        client.group.journals[url] = (try? JSONValue.parse(response.body))?["journal_id"]?.string
+      }
+    }
+    guard let origin = resends.origin, !resends.allows(url, journal: client.group.journals[url]) else { return true }
+    causes.append("\(url) is skipped: it does not share the journal of \(origin), which may have accepted the request")
+    return false
   }
 
   /// - Throws: the coordinator's refusal.
@@ -76,6 +108,7 @@ struct Failover {
       throw refusal
     }
     (isWorthWaiting, mayHaveArrived) = (true, mayHaveArrived || isProxy)
+    if isProxy { resends.recordLostResponse(from: url, journal: client.group.journals[url]) }
     causes.append(isProxy ? "the proxy at \(url) responds with \(response.status)" : "\(url): \(refusal)")
     return false
   }
@@ -102,10 +135,7 @@ struct Failover {
     case .badURL, .badRequest, .tooLarge, .headTooLarge, .tooManyRedirects, .forbidden: throw Failure(error.message)
     case .tls where client.access.authorities == nil:
       advice = advice ?? "Pass the cluster's CA: --ca FILE, or --secure DIR with the cluster's directory."
-    case .timeout, .closed:
-      mayHaveArrived = mayHaveArrived || !error.surelyNoEffect
-      if mayHaveArrived, request.method != "GET" { isWorthWaiting = true }
-    case .dns, .connect, .tls, .protocolError, .cancelled: break
+    case .timeout, .closed, .dns, .connect, .tls, .protocolError, .cancelled: break
     }
     causes.append("the coordinator at \(url) cannot be reached: \(error.message)")
   }

@@ -54,6 +54,9 @@ extension JournalHead {
       hasUnhandledLoss: row.bool(10) ?? false, elections: elections)
   }
 
+  /// Tells clients which coordinators share idempotency keys. Two imports of one directory have the same identity.
+  var groupID: String { "\(identity)/\(id)" }
+
   /// The token of the coordinator that made a commit; nil if it is too old to know.
   func author(of seq: Int) -> String? { elections.last { $0.firstSeq <= seq }?.token }
 }
