@@ -203,6 +203,29 @@ import Testing
     }
   }
 
+  @Test("a database without space for the record of a drop takes it from the reserve, which is then refilled")
+  func reserve() async throws {
+    let server = try PostgresServer()
+    try await Self.run(on: server) { make, _ in
+      let active = try await make("a")
+      let (engine, told) = (try await active.win(), Told())
+      engine.engine.create(Self.log)
+      engine.engine.append([1], to: Self.log)
+      await engine.makeDurable(Self.log)
+      try server.sql(
+        """
+        CREATE FUNCTION quota() RETURNS trigger LANGUAGE plpgsql AS $$BEGIN
+          IF pg_relation_size('ignareo_reserve') > 0 THEN RAISE disk_full; END IF; RETURN NEW; END$$;
+        CREATE TRIGGER quota BEFORE INSERT ON ignareo_changes FOR EACH ROW EXECUTE FUNCTION quota()
+        """)
+      engine.engine.drop(Self.log.batch) { told.count += 1 }
+      try await engine.until { told.count == 1 }
+      await engine.close()
+      #expect(try await active.count("ignareo_reserve") ?? 0 > 0)
+      await active.close()
+    }
+  }
+
   @Test("a cache with commits that the database has lost is kept aside, and rebuilt")
   func divergence() async throws {
     try await Self.run { make, loop in

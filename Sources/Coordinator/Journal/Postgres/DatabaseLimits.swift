@@ -16,6 +16,8 @@ enum DatabaseLimits {
   static let timeout: Duration = .seconds(3)
   static let longestTimeout: Duration = .seconds(24)
   static let retry: Duration = .milliseconds(250)
+  /// After the reserved space did not help a full database, it is not released again for this long.
+  static let reserveInterval: Duration = .seconds(10)
   /// A starting coordinator waits this long for a database that it cannot reach.
   static let startWait: Duration = .seconds(10)
   /// A stopping coordinator waits this long for its last commits. Nodes keep the results that it could not commit.

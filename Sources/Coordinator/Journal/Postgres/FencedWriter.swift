@@ -48,6 +48,10 @@ final class FencedWriter: @unchecked Sendable {
   /// Why no more commits are sent; nil while they are.
   private var end: String?
   private var lastError: String?
+  /// Why a request that must not fail is stuck in a full database. Renewals succeed meanwhile.
+  private var fullCause: String?
+  private var isReserveReleased = false
+  private var reserveFailedAt: Instant?
   private var nextSend: LoopTimer?
   private var leaseTimer: LoopTimer?
 
@@ -96,11 +100,11 @@ final class FencedWriter: @unchecked Sendable {
 
   // MARK: Sending
 
-  private func sendNext(onlyRenewal: Bool = false) {
+  private func sendNext(mostRequests: Int = .max) {
     guard end == nil else { return failQueued() }
     nextSend?.cancel()
     var (requests, operations, bytes) = ([Request](), [FencedCommit.Operation](), 0)
-    while !onlyRenewal, bytes < groupBytes, operations.count < DatabaseLimits.groupChanges,
+    while requests.count < mostRequests, bytes < groupBytes, operations.count < DatabaseLimits.groupChanges,
       let next = queue.popFirst()
     {
       requests.append(next)
@@ -162,7 +166,9 @@ final class FencedWriter: @unchecked Sendable {
     }
     (seq, lastError) = (commit.seq, nil)
     watchLease(renewedAt: start)
-    if MonotonicClock.now < leaseEnd { setTrouble(nil) }
+    refillReserve()
+    if !commit.operations.isEmpty { fullCause = nil }
+    if MonotonicClock.now < leaseEnd { setTrouble(fullCause) }
     for request in inFlight.take() ?? [] { request.completion(.success(commit.seq)) }
     guard inFlight == nil else { return }
     guard queue.isEmpty, trouble == nil else { return sendNext() }
@@ -182,11 +188,30 @@ final class FencedWriter: @unchecked Sendable {
     let requests = inFlight ?? []
     var rest = FIFO<Request>()
     for request in requests where !request.mayFail { rest.append(request) }
+    let kept = rest.count
     while let next = queue.popFirst() { rest.append(next) }
     (queue, inFlight) = (rest, [])
-    // A drop may be refused for as long as the database is full, and the lease must not expire meanwhile.
-    nextSend = loop.schedule(after: DatabaseLimits.retry) { [weak self] in self?.sendNext(onlyRenewal: true) }
+    if isReserveReleased { reserveFailedAt = loop.now }
+    refillReserve()
+    if kept > 0, reserveFailedAt.map({ loop.now - $0 > DatabaseLimits.reserveInterval }) ?? true {
+      isReserveReleased = true
+      client.execute([.limitLockWait, JournalSchema.releaseReserve], timeout: DatabaseLimits.timeout) { _ in }
+      nextSend = loop.schedule(after: .zero) { [weak self] in self?.sendNext(mostRequests: kept) }
+    } else {
+      // A renewal comes first, or the lease would expire while a drop is refused.
+      nextSend = loop.schedule(after: DatabaseLimits.retry) { [weak self] in self?.sendNext(mostRequests: 0) }
+      if kept > 0 {
+        fullCause = cause
+        setTrouble(cause)
+      }
+    }
     for request in requests where request.mayFail { request.completion(.failure(Failure(text: cause))) }
+  }
+
+  /// Before the next commit, which would use up the space.
+  private func refillReserve() {
+    guard exchange(&isReserveReleased, with: false) else { return }
+    client.execute([.limitLockWait, JournalSchema.fillReserve], timeout: DatabaseLimits.timeout) { _ in }
   }
 
   // MARK: The lease

@@ -41,8 +41,18 @@ enum JournalSchema {
         journal integer NOT NULL REFERENCES ignareo_journals ON DELETE CASCADE, batch uuid NOT NULL,
         encrypted bytea NOT NULL, PRIMARY KEY (journal, batch))
       """,
+      // Disk space for recording a drop in a full database. A refill that fails still keeps the pages that it got,
+      // unless a vacuum returns them. The type needs no TOAST index, for which TRUNCATE would need space.
+      "CREATE TABLE ignareo_reserve (filler name) WITH (fillfactor = 10, vacuum_truncate = false)",
+      fillReserve.sql,
     ]
   ]
+
+  /// About 1 MiB.
+  static let fillReserve = PostgresStatement(
+    "INSERT INTO ignareo_reserve SELECT '' FROM generate_series(1, 1024) WHERE NOT EXISTS (SELECT FROM ignareo_reserve)"
+  )
+  static let releaseReserve = PostgresStatement("TRUNCATE ignareo_reserve")
 
   /// Has one row with a boolean.
   static let exists = PostgresStatement("SELECT to_regclass('ignareo_schema') IS NOT NULL")
