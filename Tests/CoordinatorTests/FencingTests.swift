@@ -83,8 +83,11 @@ import Testing
       (node.attachRefusal, node.refusalDetail) = (409, "epoch 5 is older than 9999999999999.")
       let path = try await coordinator.submit(Self.mixed(3))
       try await coordinator.until { node.begun.count == 3 }
+      // Only a result shows that the response has arrived, from which the coordinator knows that the node obeyed.
+      node.shards[0].complete(node.shards[0].tasks[0])
+      try await coordinator.until { coordinator.service.dispatcher.book.all.contains { $0.journal.resultCount == 1 } }
       #expect(coordinator.service.callbacks.mayCall)
-      node.shards[0].cut()
+      for shard in node.shards { shard.cut() }
       try await coordinator.until { coordinator.service.dispatcher.isFenced }
       for (method, target) in [("GET", "/readyz"), ("POST", "/batches"), ("DELETE", path), ("POST", "/pools/p/close")] {
         let response = try await coordinator.send(method, target)
