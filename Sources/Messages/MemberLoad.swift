@@ -26,6 +26,8 @@ package struct MemberLoad: Equatable, Sendable {
   package var stores: [String] = []
   /// Differs for each start of the node; nil for older releases.
   package var process: Int?
+  /// The id of its `ShardHistory`; nil for older releases.
+  package var shardHistory: UInt64?
 
   package init(
     capacity: Int, running: Int, queued: Int = 0, coordinators: Int = 0, done: Int = 0, failed: Int = 0,
@@ -61,6 +63,7 @@ package struct MemberLoad: Equatable, Sendable {
       taskTypes: status["task_types"]?.elements?.compactMap(\.string) ?? [])
     version = status[MessageVersion.name]?.int ?? 1
     process = status["process"]?.int
+    shardHistory = status["shard_history"]?.string.flatMap { UInt64($0, radix: 16) }
     repeatableTypes = status["repeatable_types"]?.elements?.compactMap(\.string) ?? []
     stores = status["stores"]?.elements?.compactMap(\.string) ?? []
     connectionsPerHost = status["connections_per_host"]?.int.map { max(1, Self.sane($0)) }
@@ -75,6 +78,7 @@ package struct MemberLoad: Equatable, Sendable {
     writeLoad(into: &object)
     object.member(MessageVersion.name, version)
     object.member("process", ifPresent: process)
+    object.member("shard_history", ifPresent: shardHistory.map { String($0, radix: 16) })
     object.member("task_types", taskTypes)
     object.member("repeatable_types", repeatableTypes)
     if !stores.isEmpty { object.member("stores", stores) }

@@ -6,6 +6,8 @@ package enum ShardAnswerField {
   package static let after = "Ignareo-After"
   /// For so many milliseconds the node knows every shard that it took, with the answer that it does not know this one.
   package static let knowledge = "Ignareo-Knows-Ms"
+  /// With that response, the id of the node's `ShardHistory`, if it proves that the node never took the shard.
+  package static let neverTaken = "Ignareo-Never-Taken"
   /// The latest epoch of the coordinator, with the refusal of an older one.
   package static let epoch = "Ignareo-Epoch"
   /// With that refusal, the token of the process that has the epoch.

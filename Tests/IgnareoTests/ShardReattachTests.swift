@@ -186,6 +186,28 @@ struct ShardReattachTests {
     }
   }
 
+  @Test("a node proves that it never took a shard, but not for one that it dropped after an acknowledgement")
+  func proof() async throws {
+    try await withNode { node async throws in
+      func proof(_ id: String) async throws -> String? {
+        let response = try await node.ask("GET", "/shards/\(id)?coordinator=c&epoch=2")
+        #expect(response.status == 404)
+        return response.headers["Ignareo-Never-Taken"]
+      }
+      let missing = WallClock.newIdentifier().text
+      let taken = Shard(node, [#"{"index":0,"task":"echo"}"#])
+      try await eventually(node.loop, "the end") { taken.end != nil }
+      #expect(try await node.ask("DELETE", "/shards/\(taken.id)").status == 200)
+      #expect(try await proof(taken.id) == nil)
+      #expect(try await proof(missing) != nil)
+      // The old coordinator must learn that it is deposed, or it would send the tasks to another node.
+      let late = try await node.ask(
+        "POST", "/shards?id=\(missing)&coordinator=c&epoch=1", #"{"index":0,"task":"echo"}"#,
+        type: "application/x-ndjson")
+      #expect(late.status == 409 && late.headers["Ignareo-Epoch"] == "2")
+    }
+  }
+
   /// For how many milliseconds a node has known every shard that it took.
   private func known(_ node: NodeBench) async throws -> Int {
     let answer = try await node.ask("GET", "/shards/\(WallClock.newIdentifier().text)?coordinator=c&epoch=1")

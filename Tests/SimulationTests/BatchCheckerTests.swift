@@ -87,6 +87,18 @@ struct BatchCheckerTests {
   @Test("grace: nodes forget their results while the coordinator reboots")
   func retention() throws { try expect("grace", .forgetsResults, in: "reboot", nodes: 1) }
 
+  @Test("grace: a node does not prove that a shard never reached it")
+  func undelivered() throws {
+    let text = "sync 20ms 60ms\nat 0.1s submit 200\nat 0.5s kill\nat 0.6s start\nat 1.2s kill\nat 1.3s start\nuntil 9s"
+    try expect("grace", .provesNothing) { _ in try BatchScenario(name: "unsent", text: text) }
+  }
+
+  @Test("repeats: a restarted node proves that it never took what its previous process ran")
+  func falseProof() throws {
+    let text = "at 0.1s submit 200\nat 0.5s kill\nat 0.6s crash 0\nat 0.7s restart 0\nat 1s start\nuntil 9s"
+    try expect("repeats", .reusesHistoryID, nodes: 1) { _ in try BatchScenario(name: "both restart", text: text) }
+  }
+
   @Test("wishes: the scheduler hears of no tags")
   func wishes() throws { try expect("wishes", .ignoresWishes, in: "calm", nodes: 5) }
 

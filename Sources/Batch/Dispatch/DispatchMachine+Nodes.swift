@@ -7,6 +7,10 @@ extension DispatchMachine {
     if nodes[report.name] == nil {
       nodes[report.name] = KnownNode(report: report)
     } else {
+      // An intent names the process that was known then, so its shard must not go to another.
+      if nodes[report.name]?.report.shardHistory != report.shardHistory {
+        withdrawUnsent(from: report.name, into: &effects)
+      }
       nodes[report.name]?.report = report
       nodes[report.name]?.leavesBy = nil
     }

@@ -33,8 +33,8 @@ extension DispatchMachine {
       tell(.attempts(id, rest))
       entries.removeSubrange(reading.count...)
     }
-    let sent = Shard(id: id, node: shard.node, batch: shard.batch, entries: entries)
-    ways[id]?.shard = sent
+    ways[id]?.shard.entries = entries
+    ways[id]?.shard.history = nodes[shard.node]?.report.shardHistory
     ways[id]?.wireID = reading.wireID
     guard leaveOut(id, into: &effects), let sent = ways[id]?.shard else { return }
     let intents = sent.unrepeatable
@@ -66,8 +66,7 @@ extension DispatchMachine {
       return false
     }
     guard !left.isEmpty else { return true }
-    ways[id]?.shard = Shard(
-      id: id, node: way.shard.node, batch: batch, entries: entries.filter { !way.leftOut.contains($0.index) })
+    ways[id]?.shard.entries = entries.filter { !way.leftOut.contains($0.index) }
     effects.append(.leaveOut(id, left.map(\.index)))
     let intents = left.filter { !$0.isRepeatable }.map(\.index)
     if case .intending = way.phase, !intents.isEmpty { effects.append(.takeBack(batch, intents)) }
@@ -137,20 +136,27 @@ extension DispatchMachine {
     case .unsent(let why, let isRefused):
       if isPosting { return end(id, .notSent, why, into: &effects) }
       interrupt(id, why, isRefused: isRefused, at: now, into: &effects)
-    case .refused(_, let why, let retryAfter, _) where isPosting:
+    case .refused(_, let why, let retryAfter, _, _) where isPosting:
       // Whatever else than results it answers, it took nothing.
       end(id, retryAfter.map { .refused(retryAfter: $0) } ?? .notSent, why, into: &effects)
-    case .refused(let status, let why, _, _) where status >= 500 || status == 429:
+    case .refused(let status, let why, _, _, _) where status >= 500 || status == 429:
       interrupt(id, why, isRefused: false, at: now, into: &effects)
-    case .refused(404, _, _, let knowledge):
+    case .refused(404, _, _, _, let history?) where history == recipient(of: way):
+      end(id, .notSent, "it never got the shard", into: &effects)
+    case .refused(404, _, _, let knowledge, _):
       // A node that does not know the shard was started anew, or forgot it, and what its tasks did is not known; unless
       // it knows all that it took since before this was sent: it was never read, and never will be.
       if let sentAt = way.sentAt, let knowledge, knowledge * DispatchLimits.clockAgreement > now - sentAt {
         return end(id, .notSent, "it never got the shard", into: &effects)
       }
       end(id, .died, "it does not know the shard any more", into: &effects)
-    case .refused(_, let why, _, _): end(id, .broken, why, into: &effects)
+    case .refused(_, let why, _, _, _): end(id, .broken, why, into: &effects)
     }
+  }
+
+  /// The `ShardHistory` that has the shard if any has. That of another process with the node's name proves nothing.
+  private func recipient(of way: ShardWay) -> UInt64? {
+    way.shard.history ?? way.wireID.flatMap { intents.history(of: $0, in: way.shard.batch) }
   }
 
   // MARK: Taking it up again

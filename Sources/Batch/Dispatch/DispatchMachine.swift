@@ -33,6 +33,7 @@ package struct DispatchMachine: Sendable {
   package internal(set) var scheduler: Scheduler
   var nodes: [String: KnownNode] = [:]
   var ways: [ShardID: ShardWay] = [:]
+  private(set) var intents = InheritedIntents()
   var abandoned = AbandonedShards()
   /// How long non-repeatable tasks wait for an unreachable node.
   package var grace = DispatchLimits.defaultGrace
@@ -68,8 +69,12 @@ package struct DispatchMachine: Sendable {
     case .batchClosed(let id): if !takeover.close(id) { tell(.batchClosed(id)) }
     case .cancel(let id): cancelBatch(id, into: &effects)
     case .pause(let id, let isPaused): if !takeover.pause(id, isPaused) { tell(.pause(id, isPaused)) }
-    case .change(let id, let change): if !takeover.change(id, change) { tell(.change(id, change)) }
-    case .restored(let batch): takeover.add(batch)
+    case .change(let id, let change):
+      if change.doubt != nil { intents.remove(id) }
+      if !takeover.change(id, change) { tell(.change(id, change)) }
+    case .restored(let batch):
+      intents.add(batch)
+      takeover.add(batch)
     case .keyPaused(let key, let left): tell(.keyPaused(key, left: left))
     case .keyPaced(let key, let left, let interval): tell(.keyPaced(key, left: left, interval: interval))
     case .joined: beginTakeover(at: now, into: &effects)
@@ -110,8 +115,8 @@ package struct DispatchMachine: Sendable {
   /// Batches that have not ended.
   package var runningBatches: Int { scheduler.batchCount + takeover.count }
 
-  /// Whether the journal may list non-repeatable tasks as sent that their node has not acknowledged. A successor could
-  /// not tell whether they ran.
+  /// Whether the journal may list non-repeatable tasks as sent that their node has not acknowledged. A successor can
+  /// tell whether they ran only if the node keeps a `ShardHistory`.
   package var hasTasksInTransit: Bool {
     !isDeposed && ways.values.contains { ($0.isUnsent || $0.sentAt != nil) && !$0.shard.unrepeatable.isEmpty }
   }
@@ -176,7 +181,9 @@ package struct DispatchMachine: Sendable {
     case .stopped(let id, let reason): effects.append(.stopped(id, reason: reason))
     case .nodeLost(let loss): effects.append(.nodeLost(loss))
     case .paused(let pause): effects.append(.paused(pause))
-    case .batchEnded(let id, let progress): effects.append(.batchEnded(id, progress))
+    case .batchEnded(let id, let progress):
+      intents.remove(id)
+      effects.append(.batchEnded(id, progress))
     case .wake(let due): schedulerWakesAt = due
     case .ignored(let why): effects.append(.tell(.ignored(why)))
     }

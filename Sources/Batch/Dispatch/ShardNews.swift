@@ -27,7 +27,8 @@ package enum ShardAnswer: Sendable {
   /// Nothing can have come to the node.
   case unsent(why: String, isRefused: Bool)
   /// Another answer than results. `knowledge`: for so long the node knows every shard that it took.
-  case refused(status: Int, why: String, retryAfter: Duration?, knowledge: Duration?)
+  /// `neverTakenBy`: the `ShardHistory` which proves that the node never took this one.
+  case refused(status: Int, why: String, retryAfter: Duration?, knowledge: Duration?, neverTakenBy: UInt64? = nil)
 }
 
 /// What the journal gave of a shard's tasks.

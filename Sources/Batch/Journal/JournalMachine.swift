@@ -69,7 +69,8 @@ package struct JournalMachine {
     case .poolRestored(let recovery): restore(recovery)
     case .batchRestored(let batch): restore(batch)
     case .intend(let shard, let wireID, let indexes):
-      batches[shard.batch]?.append(.sent(shard: wireID, node: shard.node, indexes: indexes), into: &output)
+      let intent = JournalRecord.sent(shard: wireID, node: shard.node, indexes: indexes, history: shard.history)
+      batches[shard.batch]?.append(intent, into: &output)
       batches[shard.batch]?.commit(then: .send(shard.id), into: &output)
     case .record(let id, let record, let commits):
       batches[id]?.append(record, into: &output)

@@ -26,7 +26,7 @@ extension BatchRecovery {
       }
       return shard.indexes.isEmpty ? nil : shard
     }
-    ends += settleSent(batch, &table, hasAnswered)
+    ends += settleSent(batch, &table, listed: Set(kept.map(\.wireID)), hasAnswered)
     return (table, ends)
   }
 
@@ -60,14 +60,15 @@ extension BatchRecovery {
   }
 
   /// Tasks that may not run twice and went to a node: it holds them, it may hold them, or nobody knows what they did.
+  /// A shard that its node does not list is requested all the same if the node may prove that it never arrived.
   private func settleSent(
-    _ batch: UUIDv7, _ table: inout TaskTable, _ hasAnswered: (String) -> Bool
+    _ batch: UUIDv7, _ table: inout TaskTable, listed: Set<UUIDv7>, _ hasAnswered: (String) -> Bool
   ) -> [TaskEnd] {
     let heldTasks = Set(table.adopted.flatMap(\.indexes))
     var ends: [TaskEnd] = []
     var unseen: [Sent: [UInt32]] = [:]
     for (index, sent) in sent.sorted(by: { $0.key < $1.key }) where !heldTasks.contains(index) {
-      guard hasAnswered(sent.node) else {
+      guard hasAnswered(sent.node), sent.history == nil || listed.contains(sent.shard) else {
         unseen[sent, default: []].append(index)
         continue
       }

@@ -11,6 +11,8 @@ package struct BatchRecovery: Sendable {
   package struct Sent: Hashable, Sendable {
     package let shard: UUIDv7
     package let node: String
+    /// The `ShardHistory` that can prove that the shard never arrived. Nil also if the log may lack a later intent.
+    package internal(set) var history: UInt64?
   }
 
   package struct Note: Sendable {
@@ -184,9 +186,9 @@ package struct BatchRecovery: Sendable {
     case .result(let result)?: add(result, at: offset)
     case .attempt(let index, let attempts, let detail)?:
       if index < table.count, seqs[index] == 0 { addAttempt(of: index, counted: attempts, Array(detail)) }
-    case .sent(let shard, let node, let indexes)?:
+    case .sent(let shard, let node, let indexes, let history)?:
       for index in indexes where Int(index) < table.count && seqs[Int(index)] == 0 {
-        sent[index] = Sent(shard: shard, node: node)
+        sent[index] = Sent(shard: shard, node: node, history: history)
       }
     case .returned(let indexes)?: for index in indexes { sent[index] = nil }
     case .cancelled?: isCancelled = true
@@ -197,6 +199,7 @@ package struct BatchRecovery: Sendable {
         return
       }
       change.merge(later)
+      if later.doubt != nil { distrustIntents() }
       // The record of the pause follows, and may be lost.
       if later.doubt?.decision == .pending { isPaused = true }
     case .lost(let loss)?: losses.append(loss)
@@ -265,6 +268,12 @@ package struct BatchRecovery: Sendable {
   package mutating func endResults(_ scanner: RecordScanner) {
     note(scanner, in: "results.log")
     if strays > 0 { damage.append("\(strays) records mean nothing in their place") }
+    if strays > 0 || !scanner.damage.isEmpty { distrustIntents() }
+  }
+
+  /// The tasks may have been sent again since, by another coordinator or under a record that is lost.
+  private mutating func distrustIntents() {
+    sent = sent.mapValues { Sent(shard: $0.shard, node: $0.node) }
   }
 
   private mutating func note(_ scanner: RecordScanner, in log: String) {

@@ -26,8 +26,9 @@ package enum JournalRecord {
   case result(ResultRecord)
   /// An attempt that was not its task's last. `attempts` is how many of the task's count now.
   case attempt(index: Int, attempts: UInt16, detail: ArraySlice<UInt8>)
-  /// These tasks may act from here on, for they are not repeatable and go to a node.
-  case sent(shard: UUIDv7, node: String, indexes: [UInt32])
+  /// These tasks may act from here on, for they are not repeatable and go to a node. The id of that node's
+  /// `ShardHistory` is appended if it has one, and older releases ignore it.
+  case sent(shard: UUIDv7, node: String, indexes: [UInt32], history: UInt64? = nil)
   /// These surely did not.
   case returned(indexes: [UInt32])
   /// The submitter cancelled the batch.
@@ -160,7 +161,8 @@ package enum JournalRecord {
       self = .attempt(index: Int(reader.uint32()), attempts: reader.uint16(), detail: reader.rest)
     case .sent:
       guard let shard = UUIDv7(high: reader.uint64(), low: reader.uint64()) else { return nil }
-      self = .sent(shard: shard, node: reader.text(), indexes: Self.indexes(&reader))
+      let (node, indexes) = (reader.text(), Self.indexes(&reader))
+      self = .sent(shard: shard, node: node, indexes: indexes, history: reader.rest.isEmpty ? nil : reader.uint64())
     case .returned: self = .returned(indexes: Self.indexes(&reader))
     case .cancelled: self = .cancelled
     case .suspended: self = .suspended(reader.uint8() != 0)
@@ -236,12 +238,13 @@ package enum JournalRecord {
         $0.uint16(attempts)
         $0.raw(detail)
       }
-    case .sent(let shard, let node, let indexes):
+    case .sent(let shard, let node, let indexes, let history):
       writer.record(.sent) {
         $0.uint64(shard.high)
         $0.uint64(shard.low)
         $0.text(node)
         $0.indexes(indexes)
+        if let history { $0.uint64(history) }
       }
     case .returned(let indexes): writer.record(.returned) { $0.indexes(indexes) }
     case .cancelled: writer.record(.cancelled) { _ in }

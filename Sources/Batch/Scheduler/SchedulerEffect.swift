@@ -65,7 +65,9 @@ package struct Shard: Sendable {
   package let id: ShardID
   package let node: String
   package let batch: UUIDv7
-  package let entries: [Entry]
+  package var entries: [Entry]
+  /// The `ShardHistory` of the node process that it goes to. The dispatch machine sets it, for the journal.
+  var history: UInt64?
 
   package init(id: ShardID, node: String, batch: UUIDv7, entries: [Entry]) {
     self.id = id

@@ -80,6 +80,8 @@ package struct NodeReport: Sendable, Equatable {
   /// Differs for each start of the node. Set only in a report that the node has just sent, because it proves that this
   /// process is alive.
   package var process: UInt64?
+  /// The id of its `ShardHistory`. Nodes of older releases have none.
+  package var shardHistory: UInt64?
 
   package init(
     name: String, availability: Availability = .open, capacity: Int, load: Int = 0,

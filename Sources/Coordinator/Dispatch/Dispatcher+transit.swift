@@ -4,7 +4,7 @@ import Loop
 
 extension Dispatcher {
   /// Dispatches nothing new, and lets non-repeatable tasks that are journaled as sent reach their nodes. The next
-  /// coordinator would otherwise have to end them as unknown.
+  /// coordinator would otherwise have to end those for nodes of older releases as unknown.
   func finishSending(within wait: Duration) async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       loop.execute { [self] in

@@ -117,7 +117,7 @@ final class Dispatcher: @unchecked Sendable {
       name: node, availability: availability, capacity: load.capacity, load: load.running + load.queued,
       coordinators: load.coordinators, taskTypes: load.taskTypes, workerSlots: load.places)
     (report.version, report.connectionsPerHost) = (load.version, load.connectionsPerHost)
-    report.enforcesLimits = load.version >= MessageVersion.leases
+    (report.enforcesLimits, report.shardHistory) = (load.version >= MessageVersion.leases, load.shardHistory)
     (report.repeatableTypes, report.tags) = (load.repeatableTypes, tags.merging(NodeTag.features(of: load)) { $1 })
     return report
   }

@@ -143,7 +143,9 @@ final class ShardExchange: @unchecked Sendable {
   private func answer(_ result: Result<HTTPClientTiming, HTTPClientError>) -> ShardAnswer {
     if status != 0, status != 200 {
       // Also when the rest of its answer never comes.
-      return .refused(status: status, why: refusalText, retryAfter: retryAfter, knowledge: knowledge)
+      return .refused(
+        status: status, why: refusalText, retryAfter: retryAfter, knowledge: knowledge,
+        neverTakenBy: headers[ShardAnswerField.neverTaken].flatMap { UInt64($0, radix: 16) })
     }
     switch result {
     case .success where sawEnd: return .whole

@@ -88,6 +88,8 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
   /// Whether the exchange of some shard broke whose coordinator may still come back.
   var coordinators: Int { shards.coordinators }
 
+  var shardHistory: UInt64 { shards.historyID }
+
   var awaitsCoordinators: Bool { shards.isWaitedFor }
 
   /// Ends every stream of tasks, and lets every socket end once all is told that is owed to it.

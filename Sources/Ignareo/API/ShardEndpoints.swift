@@ -37,6 +37,8 @@ final class ShardEndpoints {
     Set(shelf.shards.values.lazy.filter { !$0.hasEnded }.map(\.sender.name)).count
   }
 
+  var historyID: UInt64 { shelf.history.id }
+
   func releaseLeases() { for gate in gates.values { gate.drain() } }
 
   func abandonAll() {
@@ -103,12 +105,13 @@ final class ShardEndpoints {
   }
 
   private func admit(_ heading: ShardHeading) throws(Problem) {
+    // First, so that a replaced coordinator learns that it is, and does not send a denied shard's tasks elsewhere.
+    try claims.admit(heading.sender)
     if shelf[heading.id] != nil { throw TaskQuery.conflict("The shard \(heading.id.text) is here already.") }
     if shelf.isDenied(heading.id) {
       throw TaskQuery.conflict(
         "The shard \(heading.id.text) comes too late: its coordinator was told that it is not here.")
     }
-    try claims.admit(heading.sender)
   }
 
   private func room(tasks: Int, bytes: Int) throws(Problem) {
@@ -212,12 +215,17 @@ final class ShardEndpoints {
   }
 
   /// The shard is not here, and does not come any more. If it was sent within the time that the answer names, no task
-  /// of it was begun.
+  /// of it was begun. The same holds if it was sent to the history that the response names.
   private func deny(_ id: String, _ exchange: HTTPExchange) {
-    if let id = UUIDv7(id), shelf[id] == nil { shelf.deny(id) }
     let known = MonotonicClock.now - shelf.knowsSince
-    exchange.respond(
-      .notFound(exchange.request.path), headers: [ShardAnswerField.knowledge: String(Int(known.inMilliseconds))])
+    var headers: HTTPHeaders = [ShardAnswerField.knowledge: String(Int(known.inMilliseconds))]
+    if let id = UUIDv7(id), shelf[id] == nil {
+      shelf.deny(id)
+      if let proof = shelf.history.proof(ofMissing: id) {
+        headers.add(ShardAnswerField.neverTaken, String(proof, radix: 16))
+      }
+    }
+    exchange.respond(.notFound(exchange.request.path), headers: headers)
   }
 
   // MARK: DELETE /shards/{id}

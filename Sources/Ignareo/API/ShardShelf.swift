@@ -36,6 +36,7 @@ final class ShardShelf {
   /// and must not begin any more.
   private var denied: Set<UUIDv7> = []
   private var deniedInOrder = FIFO<UUIDv7>()
+  private(set) var history = ShardHistory(id: .random(in: .min ... .max))
 
   /// Shared by all shards, so that their coordinator wakes once for all of them. Nil: results never wait.
   let coalescer: Coalescer?
@@ -49,6 +50,7 @@ final class ShardShelf {
 
   func add(_ shard: ShardRun) {
     shards[shard.id] = shard
+    history.record(shard.id)
     activeBytes += shard.weight
   }
 

@@ -153,6 +153,9 @@ extension NodeDescription {
                 "description":"If the shard was sent within so many milliseconds, and its coordinator has not let it \#
     go, then it was never taken: none of its tasks was begun.",
                 "schema":{"type":"integer","minimum":0}
+              },"Ignareo-Never-Taken":{
+                "description":"The shard_history of /status, if this process has certainly never taken the shard.",
+                "schema":{"type":"string"}
               }},
               "content":{"application/problem+json":{"schema":{"$ref":"#/components/schemas/Problem"}}}
             },

@@ -58,6 +58,9 @@ extension NodeDescription {
             "type":"integer","minimum":1,"description":"which words of coordinators it understands"
           },
           "process":{"type":"integer","minimum":1,"description":"changes with each start, and after a blocked loop"},
+          "shard_history":{
+            "type":"string","description":"hexadecimal; changes with each start. See Ignareo-Never-Taken"
+          },
           "open":{"type":"boolean","description":"others reach its API, and it asks nobody for a token"},
           "connections":{"type":"integer","minimum":0,"description":"open, in and out"},
           "rss_bytes":{"type":"integer","minimum":0},

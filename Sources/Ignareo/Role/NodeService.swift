@@ -115,6 +115,7 @@ package final class NodeService: @unchecked Sendable {
     var told = load.told
     (told.version, told.connectionsPerHost) = (MessageVersion.current, connectionsPerHost)
     (told.stores, told.process) = (runners[0].stores.names, process.update(lag: loop.lag))
+    told.shardHistory = api.shardHistory
     (told.taskTypes, told.repeatableTypes) = (pool.types.names, pool.types.repeatableNames)
     var writer = JSONWriter()
     writer.object { object in

@@ -89,6 +89,7 @@ extension BatchWorld {
   mutating func die(_ node: Int) {
     for run in workers[node].sortedRuns { noteEnd(of: run) }
     workers[node].die()
+    if fault == .reusesHistoryID { workers[node].history = ShardHistory(id: 1) }
     checkers.grace.processEnded(on: node)
   }
 

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Messages
 
 /// A coordinator's beginning and end.
 extension BatchWorld {
@@ -93,6 +94,11 @@ extension BatchWorld {
     batch.ended?.counts = recovery.table.counts
     coordinator?.adopt(batch)
     checkers.losses.inherited(batch.number)
+    for (index, sent) in recovery.sent {
+      let node = workers.first { $0.name == sent.node && $0.history.id == sent.history }
+      guard let node, !node.taken.contains(sent.shard) else { continue }
+      checkers.grace.undelivered(Int(index), of: batch.number, to: node.number)
+    }
     // What was not promised is made anew.
     let made = batches[batch.number].tasks.count
     if manifest.joining != nil { batches[batch.number].tasks.removeLast(made - batch.total) }

@@ -51,10 +51,12 @@ extension BatchWorld {
     }
   }
 
-  private mutating func refuse(_ number: Int, _ status: Int, retryAfter: Duration? = nil, knowledge: Duration? = nil) {
-    say(
-      .over(.refused(status: status, why: "it answered \(status)", retryAfter: retryAfter, knowledge: knowledge)),
-      on: number)
+  private mutating func refuse(
+    _ number: Int, _ status: Int, retryAfter: Duration? = nil, knowledge: Duration? = nil, proof: UInt64? = nil
+  ) {
+    let answer = ShardAnswer.refused(
+      status: status, why: "it answered \(status)", retryAfter: retryAfter, knowledge: knowledge, neverTakenBy: proof)
+    say(.over(answer), on: number)
   }
 
   private mutating func take(_ shard: Shard, _ number: Int, _ request: VirtualRequest) {
@@ -70,6 +72,8 @@ extension BatchWorld {
       isRepeatable: shard.entries.allSatisfy { tasks[Int($0.index)].isRepeatable }, at: now)
     kept.setReader(request.isOpen ? number : nil)
     workers[node].shelf[request.wireID] = kept
+    workers[node].history.record(request.wireID)
+    workers[node].taken.insert(request.wireID)
     say(.taken(after: nil), on: number)
     take(shard, request.wireID, on: node)
     withStartReporter(of: request.wireID, on: node) { $0.begin(at: $1) }
@@ -85,7 +89,9 @@ extension BatchWorld {
     guard let kept = workers[node].shelf[id], kept.owner == identity(ofLife: request.life) else {
       workers[node].denied.insert(id)
       if fault == .forgivesDeaths { return refuse(number, 400) }
-      return refuse(number, 404, knowledge: now - workers[node].knowsSince)
+      let proves = workers[node].enforcesLimits && fault != .provesNothing
+      let proof = proves ? workers[node].history.proof(ofMissing: id) : nil
+      return refuse(number, 404, knowledge: now - workers[node].knowsSince, proof: proof)
     }
     guard count <= kept.told.count else { return refuse(number, 400) }
     if let former = kept.reader { fail(former, .broken(why: "another request took its place", isRefused: false)) }

@@ -24,6 +24,10 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   case trustsGossip
   /// A node forgets results at the end of the grace period.
   case forgetsResults
+  /// A node does not prove that it never took a shard.
+  case provesNothing
+  /// A node's new process passes its empty history off as that of the previous one.
+  case reusesHistoryID
   /// A node that drains says of what it has not begun that it may have acted.
   case drainsInDoubt
   /// The scheduler hears of no tags that tasks want.

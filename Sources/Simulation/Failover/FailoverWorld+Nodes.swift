@@ -36,8 +36,14 @@ struct FailoverNode {
   var life = 0
   var claims = ClaimTable(limit: 1)
   var shards: [UUIDv7: Kept] = [:]
+  /// Small, so that ids are evicted.
+  var history = ShardHistory(id: 0, limit: 8)
 
-  var report: NodeReport { NodeReport(name: name, capacity: capacity, taskTypes: [Self.taskType]) }
+  var report: NodeReport {
+    var report = NodeReport(name: name, capacity: capacity, taskTypes: [Self.taskType])
+    report.shardHistory = history.id
+    return report
+  }
 }
 
 extension FailoverWorld {
@@ -125,6 +131,7 @@ extension FailoverWorld {
   private mutating func run(_ shard: Shard, _ id: UUIDv7, _ exchange: FailoverNode.Exchange, on node: Int) {
     let indexes = shard.entries.map { Int($0.index) }
     nodes[node].shards[id] = .init(batch: shard.batch, epoch: exchange.sender.epoch, indexes: indexes, reader: exchange)
+    nodes[node].history.record(id)
     say(.taken(after: nil), on: exchange, from: node)
     for index in indexes {
       heap.plan(.arrives(TaskID(batch: shard.batch, index: index)), at: time(upTo: 50))
@@ -135,7 +142,9 @@ extension FailoverWorld {
 
   private mutating func attach(_ id: UUIDv7, _ exchange: FailoverNode.Exchange, after count: Int, on node: Int) {
     guard let kept = nodes[node].shards[id] else {
-      return say(.over(.refused(status: 404, why: "gone", retryAfter: nil, knowledge: nil)), on: exchange, from: node)
+      let proof = nodes[node].history.proof(ofMissing: id)
+      let answer = ShardAnswer.refused(status: 404, why: "gone", retryAfter: nil, knowledge: nil, neverTakenBy: proof)
+      return say(.over(answer), on: exchange, from: node)
     }
     say(.over(.broken(why: "another request took its place", isRefused: false)), on: kept.reader, from: node)
     nodes[node].shards[id]?.reader = exchange
@@ -159,5 +168,6 @@ extension FailoverWorld {
       say(.over(.broken(why: "reset", isRefused: false)), on: kept.reader, from: node)
     }
     nodes[node] = FailoverNode(name: nodes[node].name, capacity: nodes[node].capacity, life: nodes[node].life + 1)
+    nodes[node].history = ShardHistory(id: UInt64(nodes[node].life), limit: 8)
   }
 }

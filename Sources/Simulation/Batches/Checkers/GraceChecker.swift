@@ -3,7 +3,8 @@ import Clockwork
 import Messages
 
 /// Short outages cost only time:
-/// - An outage shorter than the grace period leaves no task unknown that a living node has received.
+/// - An outage shorter than the grace period leaves no task unknown that a living node has received, or that
+///   a coordinator had journaled as sent to it when it crashed.
 /// - However long a coordinator is down, a task that has finished on a living node gets its result.
 /// - No task is rejected unless a node's process has ended.
 struct GraceChecker {
@@ -63,6 +64,11 @@ struct GraceChecker {
 
   mutating func received(_ run: VirtualRun) {
     deliveries[BatchTask(batch: run.batch, index: run.index)] = Delivery(node: run.node, at: run.arrivedAt)
+  }
+
+  /// A coordinator starts with the task journaled as sent to a process that lives and has not got it.
+  mutating func undelivered(_ index: Int, of batch: Int, to node: Int) {
+    deliveries[BatchTask(batch: batch, index: index)] = Delivery(node: node, at: .zero)
   }
 
   /// The attempt has ended without being cancelled while it ran, on a node that retains results.

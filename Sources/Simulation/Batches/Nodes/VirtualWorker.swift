@@ -42,6 +42,9 @@ struct VirtualWorker {
   var knowsSince = Instant.zero
   /// Shards that a coordinator was told to be unknown: they must not begin any more.
   var denied: Set<UUIDv7> = []
+  var history = ShardHistory(id: 1)
+  /// Every shard that this process has taken, for the checkers.
+  var taken: Set<UUIDv7> = []
   /// By the identity of the coordinator.
   var gates: [Int: VirtualGate] = [:]
   var slots: VirtualSlots
@@ -108,6 +111,7 @@ struct VirtualWorker {
     (epochs, shelf, denied) = ([:], [:], [])
     (stalledUntil, firstLoopStalledUntil) = (.zero, .zero)
     life += 1
+    (history, taken) = (ShardHistory(id: UInt64(life)), [])
   }
 
   /// What it says to a coordinator.
@@ -119,6 +123,7 @@ struct VirtualWorker {
       coordinators: fault == .takesSides ? 0 : Set(runs.values.map(\.seat)).count, taskTypes: types, workerSlots: places
     )
     report.connectionsPerHost = toHost
+    if enforcesLimits { report.shardHistory = history.id }
     if fault != .forgivesDeaths, fault != .trustsGossip { report.process = UInt64(life) }
     if let site { report.tags = [VirtualTask.siteTag: site] }
     report.repeatableTypes = [VirtualTask.repeatableType]

@@ -1,0 +1,113 @@
+import Clockwork
+import JSON
+import Messages
+import Testing
+
+@testable import Batch
+
+/// A non-repeatable task that an earlier coordinator journaled as sent runs only if its node proves that it never came.
+@Suite struct UndeliveredShardTests {
+  private typealias Logs = BatchRecoveryTests
+  private static let history: UInt64 = 7
+  private static let intent = JournalRecord.sent(shard: Logs.shard, node: "b", indexes: [1], history: history)
+  private static let later = UUIDv7("0197a000-0000-7000-8000-000000000003")!
+  private static let resent = ["take back 1", "read 1 for b"]
+
+  private static func report(history: UInt64) -> DispatchMachine.Input {
+    var report = NodeReport(name: "b", capacity: 100, taskTypes: ["order"])
+    report.shardHistory = history
+    return .node(report)
+  }
+
+  private static func doubt(_ decision: BatchDoubt.Decision) -> BatchChange {
+    var change = BatchChange()
+    change.doubt = BatchDoubt(.stale, tasks: 2, takesFromPools: false)
+    change.doubt?.decision = decision
+    return change
+  }
+
+  /// Only task 1 has no result. Node `b` has listed its shards.
+  private static func restart(
+    _ records: [JournalRecord] = [intent], corrupting corrupt: Int? = nil, kept: [KeptShard] = []
+  ) -> Desk {
+    var (desk, logs) = (Desk(), Logs.logs(total: 2, results: [0], also: records))
+    if let corrupt { logs.results[2 + corrupt][RecordFrame.headBytes + 1] ^= 1 }
+    let recovery = Logs.recover(logs.tasks.flatMap { $0 }, logs.results.flatMap { $0 })
+    desk.take(.restored(RestoredBatch(id: Logs.id, recovery: recovery, acceptedAt: desk.now, losses: [])))
+    desk.machine.expectedNodes = ["b"]
+    desk.take(.joined)
+    desk.take(report(history: history))
+    desk.take(.kept(by: "b", inquiry: desk.inquiry, kept))
+    return desk
+  }
+
+  /// The node responds 404 to each request for a shard.
+  private static func deny(_ desk: inout Desk, proof: UInt64?) -> [String] {
+    let answer = ShardAnswer.refused(
+      status: 404, why: "", retryAfter: nil, knowledge: .seconds(3_600), neverTakenBy: proof)
+    return Array(desk.machine.ways.keys).flatMap { desk.take(.heard($0, .over(answer))) } + desk.pass(.seconds(5))
+  }
+
+  @Test("with the proof, the task is sent once more as its first attempt, after a new intent")
+  func proven() {
+    var desk = Self.restart()
+    #expect(desk.shards.isEmpty && desk.ends.isEmpty)
+    #expect(Self.deny(&desk, proof: Self.history) == Self.resent)
+    #expect(desk.read() == ["intend 1"] && desk.shards[0].entries.map(\.attempt) == [1])
+    #expect(desk.machine.ways[desk.shards[0].id]?.shard.history == Self.history)
+  }
+
+  @Test("without a proof, or with that of another process, it is unknown", arguments: [nil, 8] as [UInt64?])
+  func unproven(proof: UInt64?) {
+    var desk = Self.restart()
+    #expect(Self.deny(&desk, proof: proof) == ["ended 1", "done"] && desk.ends[1] == .unknown)
+  }
+
+  @Test("an intent that names no history, as released members cause, is unknown")
+  func released() {
+    #expect(Self.restart([.sent(shard: Logs.shard, node: "b", indexes: [1])]).ends[1] == .unknown)
+  }
+
+  @Test("a task that is missing from a shard that the node holds is unknown")
+  func listed() {
+    let shard = KeptShard(id: Logs.shard, batch: Logs.id, epoch: 1, indexes: [], ended: 0, isAttached: false)
+    #expect(Self.restart(kept: [shard]).ends[1] == .unknown)
+  }
+
+  @Test("a doubt that arises before the response voids the proof, even if the operator asks to resend")
+  func doubtNow() {
+    var desk = Self.restart()
+    desk.take(.change(Logs.id, Self.doubt(.resend)))
+    #expect(Self.deny(&desk, proof: Self.history) == ["ended 1", "done"] && desk.ends[1] == .unknown)
+  }
+
+  @Test("a journaled doubt voids the proof for earlier intents only")
+  func doubtBefore() {
+    let doubt = JournalRecord.changed(Self.doubt(.resend).bytes[...])
+    #expect(Self.restart([Self.intent, doubt]).ends[1] == .unknown)
+    var desk = Self.restart([doubt, Self.intent])
+    #expect(Self.deny(&desk, proof: Self.history) == Self.resent)
+  }
+
+  @Test("a corrupt log voids the proof, because the lost record may be a later intent")
+  func corruption() {
+    let again = JournalRecord.sent(shard: Self.later, node: "a", indexes: [1], history: 9)
+    #expect(Self.restart([Self.intent, again, .suspended(false)], corrupting: 1).ends[1] == .unknown)
+  }
+
+  @Test("after a second crash, only a proof for the latest intent counts")
+  func secondCrash() {
+    let again = JournalRecord.sent(shard: Self.later, node: "b", indexes: [1], history: 9)
+    var desk = Self.restart([Self.intent, .returned(indexes: [1]), again])
+    #expect(desk.machine.ways.values.map(\.wireID) == [Self.later])
+    #expect(Self.deny(&desk, proof: Self.history) == ["ended 1", "done"] && desk.ends[1] == .unknown)
+  }
+
+  @Test("a shard is not sent to another process than its intent names")
+  func replacedNode() {
+    var desk = Self.restart([])
+    #expect(desk.read() == ["intend 1"])
+    #expect(desk.take(Self.report(history: 8)).starts(with: ["break off", "take back 1"]))
+    #expect(!desk.take(.intended(desk.shards[0].id)).contains("post 1"))
+  }
+}

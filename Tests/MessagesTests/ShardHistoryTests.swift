@@ -1,0 +1,32 @@
+import Clockwork
+import Messages
+import Testing
+
+@Suite struct ShardHistoryTests {
+  private static func ids(_ count: Int) -> [UUIDv7] {
+    var generator = SplitMix64(seed: 1)
+    return (0..<count).map { UUIDv7(at: Timestamp(milliseconds: Int64($0)), using: &generator) }
+  }
+
+  @Test("a shard that was never taken is proven missing, also among later ones, until a later one is evicted")
+  func missing() {
+    var (history, ids) = (ShardHistory(id: 7, limit: 2), Self.ids(6))
+    let missing = ids.remove(at: 1)
+    for id in ids[..<3] { history.record(id) }
+    #expect(history.proof(ofMissing: missing) == 7)
+    history.record(ids[3])
+    #expect(history.proof(ofMissing: missing) == nil && history.proof(ofMissing: ids[4]) == 7)
+  }
+
+  @Test(
+    "no shard that was taken is ever proven missing, in whatever order the ids come",
+    arguments: 1...10 as ClosedRange<UInt64>)
+  func taken(seed: UInt64) {
+    var (history, generator) = (ShardHistory(id: 7, limit: 5), SplitMix64(seed: seed))
+    let ids = (Self.ids(40) + Self.ids(10)).shuffled(using: &generator)
+    for (offset, id) in ids.enumerated() {
+      history.record(id)
+      #expect(ids[...offset].allSatisfy { history.proof(ofMissing: $0) == nil })
+    }
+  }
+}
