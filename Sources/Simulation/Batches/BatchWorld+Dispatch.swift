@@ -72,7 +72,11 @@ extension BatchWorld {
       heap.plan(.handsBack(node, wireID), at: now + latency.upperBound + time)
     case .attach(let shard, let wireID, let count):
       if let batch = numbers[shard.batch], let coordinator {
-        checkers.takeovers.took(shard, of: batch, during: coordinator.life)
+        // A node hands nothing over to a coordinator that it does not recognize as the shard's owner.
+        let owner = workers.first { $0.name == shard.node }?.shelf[wireID]?.owner
+        if owner == nil || owner == identity(ofLife: coordinator.life) {
+          checkers.takeovers.took(shard, of: batch, during: coordinator.life)
+        }
       }
       request(.attach(after: count), for: shard, wireID)
     case .breakOff(let id):
