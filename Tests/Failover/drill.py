@@ -17,7 +17,7 @@ import threading
 import time
 
 from database import Database, url
-from group import NETWORK_ERRORS, Group, assert_ran_at_most_once, posts
+from group import NETWORK_ERRORS, Group, assert_ran_once, posts
 from harness import Site
 from machine import Network, wait_until
 
@@ -139,15 +139,15 @@ class Drill:
         active = self.active()
         results = active.final_results(batch)
         clients.stop(active)
-        unsent = assert_ran_at_most_once(self.site, name, ORDERS, results)
+        assert_ran_once(self.site, name, ORDERS, results)
         changed = [line for line in clients.seen if json.loads(line) not in results]
         assert not changed, f"a result that a client saw has changed: {changed[0]}"
         self.finished[batch] = results
         for small, batch, *_ in clients.acknowledged:
-            unsent += assert_ran_at_most_once(self.site, small, 1, active.final_results(batch))
+            assert_ran_once(self.site, small, 1, active.final_results(batch))
         for member in self.group.members:
             assert member.process.poll() is None, f"{member.name} has exited with {member.process.returncode}"
-        return {"fault": fault, "outage_s": outage, "posts": ORDERS + len(clients.acknowledged), "unsent": unsent}
+        return {"fault": fault, "outage_s": outage, "posts": ORDERS + len(clients.acknowledged)}
 
     def check_history(self):
         """On a coordinator that has nothing but the database."""

@@ -133,18 +133,11 @@ def posts(site, name, count, **fields):
     return [{"task": "http", "args": {"url": url, "method": "POST"}, **fields} for url in urls]
 
 
-def assert_ran_at_most_once(site, name, count, results):
-    """Each of `posts(site, name, count)` has one result: `ok` if the server has received it, which it has only once,
-    and else `unknown`. Returns how many are unknown."""
+def assert_ran_once(site, name, count, results):
+    """The server has received each of `posts(site, name, count)` exactly once, and each has the one result `ok`."""
     received = sorted(int(path.rpartition("/")[2]) for path in site.paths() if path.startswith(f"/{name}/"))
     assert len(received) == len(set(received)), f"POSTs of {name} were sent twice: {received}"
     assert sorted(result["index"] for result in results) == list(range(count)), f"{name} has lost tasks"
     for result in results:
-        expected = "ok" if result["index"] in received else "unknown"
-        assert result["status"] == expected, f"a task of {name} should be {expected}: {result}"
-    return count - len(received)
-
-
-def assert_ran_once(site, name, count, results):
-    unsent = assert_ran_at_most_once(site, name, count, results)
-    assert unsent == 0, [result for result in results if result["status"] != "ok"]
+        assert result["status"] == "ok", f"a task of {name} should be ok: {result}"
+    assert received == list(range(count)), f"POSTs of {name} are ok but were not received: {received}"

@@ -6,11 +6,12 @@ import pathlib
 import signal
 
 import pytest
-from database import PASSWORD
+from database import PASSWORD, url
 from group import assert_ran_once, posts
 from harness import Site, finish, ignareo, start, write
 from harness import results as parse_results
-from machine import wait_until
+from machine import TIMEOUT_S, wait_until
+from proxy import Proxy
 
 SECRET = "swordfish-0123456789"
 ECHO = [{"task": "echo", "args": 1}]
@@ -197,3 +198,22 @@ def test_an_imported_directory_continues_in_the_database(group):
     assert new.call("/pools/item").json["free"] == 3
     assert_ran_once(shop, "order", 20, new.final_results(orders))
     assert {request.headers["x-key"] for request in shop.requests} == {SECRET}
+
+
+def test_posts_that_were_journaled_as_sent_but_never_left_run_once(group, server, name):
+    # The first record with the node's name is the intent to send it tasks.
+    proxy, site = Proxy(server, b"only-node", "stall"), Site()
+    old = group.coordinator("a", journal=url(proxy, name=name))
+    orders = old.submit(posts(site, "order", 10))
+    group.node("only-node")
+    assert proxy.interrupted.wait(TIMEOUT_S)
+    old.stop()
+    proxy.resume.set()
+    intents = "SELECT count(*) FROM ignareo_changes WHERE position('only-node'::bytea IN bytes) > 0"
+    wait_until(lambda: server.sql(intents, name) != "0", "the intent is committed")
+    assert site.paths() == []
+
+    new = group.coordinator("b")
+    new.wait_until_active()
+    assert_ran_once(site, "order", 10, new.final_results(orders))
+    assert "it never got the shard" in new.log
