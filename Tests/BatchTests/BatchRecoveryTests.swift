@@ -48,24 +48,7 @@ import Testing
   }
 
   static func recover(_ tasks: [UInt8], _ results: [UInt8]) -> BatchRecovery {
-    var recovery = BatchRecovery(noteLimit: 10)
-    var scanner = RecordScanner()
-    _ = scanner.take(tasks) {
-      recovery.takeTask($1, at: $0); return true
-    }
-    _ = scanner.finish {
-      recovery.takeTask($1, at: $0); return true
-    }
-    recovery.endTasks(scanner)
-    scanner = RecordScanner()
-    _ = scanner.take(results) {
-      recovery.takeResult($1, at: $0); return true
-    }
-    _ = scanner.finish {
-      recovery.takeResult($1, at: $0); return true
-    }
-    recovery.endResults(scanner)
-    return recovery
+    BatchRecovery(tasks: tasks, results: results, noteLimit: 10)
   }
 
   @Test("a whole batch comes back as it was")

@@ -81,13 +81,17 @@ package struct BatchRecovery: Sendable {
   private var lanes: [UInt32: TaskTraits] = [:]
   /// Results of damaged logs that cannot be.
   private var strays = 0
+  private var hasMetUnknownTask = false
 
   /// - Parameter noteLimit: of failed attempts that are remembered.
-  package init(noteLimit: Int) { self.noteLimit = noteLimit }
+  init(noteLimit: Int) { self.noteLimit = noteLimit }
+
+  /// Whether a record was ignored, because it is corrupt or is about a task that had not been accepted yet.
+  var hasSkippedRecords: Bool { strays > 0 || hasMetUnknownTask }
 
   // MARK: The log of tasks
 
-  package mutating func takeTask(_ payload: ArraySlice<UInt8>, at offset: Int) {
+  mutating func takeTask(_ payload: ArraySlice<UInt8>, at offset: Int) {
     switch JournalRecord(payload) {
     case .lane(let number, let lane)?:
       lanes[number] = lane
@@ -142,6 +146,7 @@ package struct BatchRecovery: Sendable {
       return
     }
     fill(upTo: total)
+    seqs += repeatElement(0, count: max(0, total - seqs.count))
     if let addition = manifest.addition { additions.append(addition) }
     if let added = manifest.addedAt {
       table.acceptLater(from: promisedTotal, by: manifest.age(at: added.milliseconds))
@@ -160,7 +165,7 @@ package struct BatchRecovery: Sendable {
   }
 
   /// - Parameter scanner: what read the log, at its end.
-  package mutating func endTasks(_ scanner: RecordScanner) {
+  mutating func endTasks(_ scanner: RecordScanner) {
     note(scanner, in: "tasks.log")
     if scanner.damageEnd > promisedEnd {
       unpromisedTasks = table.count - promisedTotal + scanner.damagedBytes / RecordFrame.headBytes
@@ -169,7 +174,7 @@ package struct BatchRecovery: Sendable {
     if !lostTasks.isEmpty {
       damage.append("\(lostTasks.count) tasks are lost, the first of them \(lostTasks[0])")
     }
-    seqs = Array(repeating: 0, count: table.count)
+    seqs.removeLast(seqs.count - table.count)
     guard let width = manifest?.joining?.sources.count else { return }
     let count = table.count * width
     if taken.count > count { taken.removeLast(taken.count - count) }
@@ -178,16 +183,16 @@ package struct BatchRecovery: Sendable {
 
   // MARK: The log of results
 
-  package mutating func takeResult(_ payload: ArraySlice<UInt8>, at offset: Int) {
+  mutating func takeResult(_ payload: ArraySlice<UInt8>, at offset: Int) {
     switch JournalRecord(payload) {
     case .node(let number, let name)?:
       nodeNames[number] = name
       noteNode(number)
     case .result(let result)?: add(result, at: offset)
     case .attempt(let index, let attempts, let detail)?:
-      if index < table.count, seqs[index] == 0 { addAttempt(of: index, counted: attempts, Array(detail)) }
+      if isAccepted(index), seqs[index] == 0 { addAttempt(of: index, counted: attempts, Array(detail)) }
     case .sent(let shard, let node, let indexes, let history)?:
-      for index in indexes where Int(index) < table.count && seqs[Int(index)] == 0 {
+      for index in indexes where isAccepted(Int(index)) && seqs[Int(index)] == 0 {
         sent[index] = Sent(shard: shard, node: node, history: history)
       }
     case .returned(let indexes)?: for index in indexes { sent[index] = nil }
@@ -204,15 +209,20 @@ package struct BatchRecovery: Sendable {
       if later.doubt?.decision == .pending { isPaused = true }
     case .lost(let loss)?: losses.append(loss)
     case .paused(let index, let until)?:
-      guard index < table.count else { return }
+      guard isAccepted(Int(index)) else { return }
       pauses[index] = until
       if let key = table.target(of: Int(index)).key { keyPauses.add(key, until: Timestamp(milliseconds: until)) }
     case .paced(let index, let until, let interval)?:
-      guard index < table.count, let key = table.target(of: Int(index)).subject else { return }
+      guard isAccepted(Int(index)), let key = table.target(of: Int(index)).subject else { return }
       paces[key] = (until, interval)
       keyPauses.add(key, until: Timestamp(milliseconds: until), interval: .milliseconds(interval))
     default: strays += 1
     }
+  }
+
+  private mutating func isAccepted(_ index: Int) -> Bool {
+    if index >= seqs.count { hasMetUnknownTask = true }
+    return index < seqs.count
   }
 
   private mutating func addAttempt(of index: Int, counted: UInt16, _ detail: [UInt8]) {
@@ -231,7 +241,7 @@ package struct BatchRecovery: Sendable {
   /// The first result of a task counts.
   private mutating func add(_ result: JournalRecord.ResultRecord, at offset: Int) {
     let index = Int(result.index)
-    guard index < table.count, seqs[index] == 0, Int(result.seq) > resultCount else {
+    guard isAccepted(index), seqs[index] == 0, Int(result.seq) > resultCount else {
       strays += 1
       return
     }
@@ -265,7 +275,7 @@ package struct BatchRecovery: Sendable {
     return name
   }
 
-  package mutating func endResults(_ scanner: RecordScanner) {
+  mutating func endResults(_ scanner: RecordScanner) {
     note(scanner, in: "results.log")
     if strays > 0 { damage.append("\(strays) records mean nothing in their place") }
     if strays > 0 || !scanner.damage.isEmpty { distrustIntents() }

@@ -46,7 +46,7 @@ final class Candidate: @unchecked Sendable {
     }
     note(head)
     // Before the claim, so that the standby with the warmest cache wins.
-    guard try await follower.advance(to: head) else { return .catchingUp }
+    guard try await follower.follow(to: head, on: loop) else { return .catchingUp }
     if !head.isLeased { try await checkForObstacle() }
     guard policy.mayClaim(head, as: token, at: loop.now) else { return .waiting }
     let claimed = try await database.claim(token: token, address: address, keyID: keyID)

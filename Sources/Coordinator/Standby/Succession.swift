@@ -17,8 +17,9 @@ struct Succession {
   ) async throws {
     var isInDoubt = head.hasUnhandledLoss
     let inventory = try await Self.catchUp(to: head, follower, on: loop)
+    let scans = await follower.takeScans(on: loop)
     let verdict = follower.hasRebuilt ? .matches : try await inventory.verify(with: database, at: head)
-    var recovered = verdict == .matches ? try await Self.recover(opening, inventory, head, on: loop) : nil
+    var recovered = verdict == .matches ? try await Self.recover(opening, inventory, scans, head, on: loop) : nil
     if recovered?.contents.hasCorruption == true, !follower.hasRebuilt { recovered = nil }
     let result: Recovered
     if let recovered {
@@ -27,7 +28,7 @@ struct Succession {
       log.warning("cache_corrupt", ["path": opening.folder.path, "effect": "it is rebuilt from the database"])
       if verdict == .hasExtraBytes { isInDoubt = true }
       try await follower.reset(for: head, hasDiverged: verdict == .hasExtraBytes)
-      result = try await Self.recover(opening, Self.catchUp(to: head, follower, on: loop), head, on: loop)
+      result = try await Self.recover(opening, Self.catchUp(to: head, follower, on: loop), [:], head, on: loop)
     }
     contents = result.contents
     secrets = DatabaseSecrets(stored: try await database.secrets(of: head), key: key, writer: writer, log: log)
@@ -54,9 +55,10 @@ struct Succession {
   }
 
   private static func recover(
-    _ opening: JournalOpening, _ inventory: CacheInventory, _ head: JournalHead, on loop: EventLoop
+    _ opening: JournalOpening, _ inventory: CacheInventory, _ scans: [UUIDv7: BatchScan], _ head: JournalHead,
+    on loop: EventLoop
   ) async throws -> Recovered {
-    var contents = try await BlockingCall.run("journal-open", on: loop) { opening.readBatches() }
+    var contents = try await BlockingCall.run("journal-open", on: loop) { opening.readBatches(continuing: scans) }
     contents.workedTime = head.workedTime
     let changes = try await BlockingCall.run("journal-open", on: loop) {
       Result { try inventory.changes(in: opening.folder) }

@@ -69,19 +69,22 @@ extension BatchWorld {
   private mutating func restore(_ id: UUIDv7) -> BatchRecovery? {
     func log(_ kind: LogID.Kind) -> LogID { LogID(id, kind) }
     if restoreEnded(id) { return nil }
-    var recovery = BatchRecovery(noteLimit: 100)
     guard let tasks = disk.bytes(of: log(.tasks)) else {
       disk.remove(id)
       return nil
     }
-    let tasksEnd = scan(tasks, { recovery.takeTask($1, at: $0) }, { recovery.endTasks($0) })
-    guard let manifest = recovery.manifest else {
+    var scan = BatchScan(noteLimit: 100)
+    for piece in halves(of: tasks) { scan.takeTasks(piece) }
+    let tasksEnd = scan.endTasks()
+    guard let manifest = scan.recovery.manifest else {
       disk.remove(id)
       return nil
     }
-    take(log(.tasks), min(tasksEnd, recovery.promisedEnd))
+    take(log(.tasks), tasksEnd)
     let results = disk.bytes(of: log(.results)) ?? []
-    take(log(.results), scan(results, { recovery.takeResult($1, at: $0) }, { recovery.endResults($0) }))
+    for piece in halves(of: results) { scan.takeResults(piece) }
+    take(log(.results), scan.endResults())
+    let recovery = scan.recovery
     if !recovery.damage.isEmpty {
       trace.line(now, "batch \(number(of: manifest)): \(recovery.damage.joined(separator: "; "))")
     }
@@ -128,9 +131,8 @@ extension BatchWorld {
     _ bytes: [UInt8], _ record: (Int, ArraySlice<UInt8>) -> Void, _ end: (RecordScanner) -> Void
   ) -> Int {
     var scanner = RecordScanner()
-    let middle = Int.random(in: 0...bytes.count, using: &generator)
-    for piece in [bytes[..<middle], bytes[middle...]] {
-      _ = scanner.take(Array(piece)) {
+    for piece in halves(of: bytes) {
+      _ = scanner.take(piece) {
         record($0, $1)
         return true
       }
@@ -141,6 +143,11 @@ extension BatchWorld {
     }
     end(scanner)
     return found
+  }
+
+  private mutating func halves(of bytes: [UInt8]) -> [[UInt8]] {
+    let middle = Int.random(in: 0...bytes.count, using: &generator)
+    return [Array(bytes[..<middle]), Array(bytes[middle...])]
   }
 
   /// Cuts a torn tail off and makes the rest durable: what is read may be no more than the memory of a process that was

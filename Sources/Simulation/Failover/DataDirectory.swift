@@ -25,22 +25,8 @@ struct DataDirectory {
 
   /// Nil for a batch that was never accepted.
   func recover(_ batch: UUIDv7) -> BatchRecovery? {
-    var recovery = BatchRecovery(noteLimit: 0)
-    let tasks = scan(LogID(batch, .tasks)) { recovery.takeTask($1, at: $0) }
-    recovery.endTasks(tasks)
-    let results = scan(LogID(batch, .results)) { recovery.takeResult($1, at: $0) }
-    recovery.endResults(results)
+    let recovery = BatchRecovery(
+      tasks: logs[LogID(batch, .tasks)]?.bytes ?? [], results: logs[LogID(batch, .results)]?.bytes ?? [], noteLimit: 0)
     return recovery.manifest == nil ? nil : recovery
-  }
-
-  private func scan(_ log: LogID, _ record: (Int, ArraySlice<UInt8>) -> Void) -> RecordScanner {
-    var scanner = RecordScanner()
-    func take(_ offset: Int, _ payload: ArraySlice<UInt8>) -> Bool {
-      record(offset, payload)
-      return true
-    }
-    _ = scanner.take(logs[log]?.bytes ?? [], take)
-    _ = scanner.finish(take)
-    return scanner
   }
 }

@@ -187,12 +187,7 @@ final class JournalBench {
   }
 
   static func recover(tasks: [UInt8], results: [UInt8]) -> BatchRecovery {
-    var recovery = BatchRecovery(noteLimit: 10)
-    let ofTasks = scan(tasks) { recovery.takeTask($1, at: $0) }
-    recovery.endTasks(ofTasks)
-    let ofResults = scan(results) { recovery.takeResult($1, at: $0) }
-    recovery.endResults(ofResults)
-    return recovery
+    BatchRecovery(tasks: tasks, results: results, noteLimit: 10)
   }
 
   static func recover(items: [UInt8]) -> PoolRecovery {

@@ -115,24 +115,8 @@ private func isFar(_ payload: [UInt8]) -> Bool {
 }
 
 private func checkRecovery(_ tasks: [UInt8], _ results: [UInt8]) {
-  var recovery = BatchRecovery(noteLimit: 10)
-  var scanner = RecordScanner()
-  func takeTask(_ offset: Int, _ payload: ArraySlice<UInt8>) -> Bool {
-    recovery.takeTask(payload, at: offset)
-    return true
-  }
-  _ = scanner.take(tasks, takeTask)
-  _ = scanner.finish(takeTask)
-  recovery.endTasks(scanner)
+  let recovery = BatchRecovery(tasks: tasks, results: results, noteLimit: 10)
   require(recovery.promisedEnd <= tasks.count, "a promise behind the log's end")
-  scanner = RecordScanner()
-  func takeResult(_ offset: Int, _ payload: ArraySlice<UInt8>) -> Bool {
-    recovery.takeResult(payload, at: offset)
-    return true
-  }
-  _ = scanner.take(results, takeResult)
-  _ = scanner.finish(takeResult)
-  recovery.endResults(scanner)
 
   let count = recovery.table.count
   let given = recovery.seqs.filter { $0 > 0 }

@@ -205,6 +205,19 @@ struct JournalFolder: Sendable {
   func scan(
     _ log: JournalLog, _ record: (Int, ArraySlice<UInt8>) -> Bool
   ) throws(JournalError) -> (scanner: RecordScanner, end: Int, bytes: Int)? {
+    var scanner = RecordScanner()
+    guard let bytes = try readPieces(of: log, 0..<Int.max, { scanner.take($0, record) }) else { return nil }
+    // First, for it is what notices damage at the end.
+    let end = scanner.finish(record)
+    return (scanner, end, bytes)
+  }
+
+  /// Reads until the end of the range or the log, or until `take` returns false.
+  ///
+  /// - Returns: the offset that it has reached; nil if there is no such log.
+  @discardableResult func readPieces(
+    of log: JournalLog, _ range: Range<Int>, _ take: ([UInt8]) -> Bool
+  ) throws(JournalError) -> Int? {
     let path = path(of: log)
     let file = open(path, O_RDONLY | O_CLOEXEC)
     guard file >= 0 else {
@@ -213,16 +226,12 @@ struct JournalFolder: Sendable {
     }
     defer { Glibc.close(file) }
     posix_fadvise(file, 0, 0, POSIX_FADV_SEQUENTIAL)
-    var scanner = RecordScanner()
-    var offset = 0
+    var offset = range.lowerBound
     while true {
-      let piece = try Self.read(file, from: offset, count: JournalLimits.scanBytes)
+      let piece = try Self.read(file, from: offset, count: min(JournalLimits.scanBytes, range.upperBound - offset))
       offset += piece.count
-      guard scanner.take(piece, record), piece.count == JournalLimits.scanBytes else { break }
+      guard take(piece), piece.count == JournalLimits.scanBytes else { return offset }
     }
-    // First, for it is what notices damage at the end.
-    let end = scanner.finish(record)
-    return (scanner, end, offset)
   }
 }
 

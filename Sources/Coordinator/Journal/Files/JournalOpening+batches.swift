@@ -4,7 +4,9 @@ import Clockwork
 /// Reading back what a folder holds, and putting its logs into order: only what surely nobody was promised is removed.
 extension JournalOpening {
   /// A batch that cannot be read costs no other.
-  func readBatches() -> Contents {
+  ///
+  /// - Parameter scans: what a standby has read of the running batches already.
+  func readBatches(continuing scans: [UUIDv7: BatchScan] = [:]) -> Contents {
     var contents = Contents()
     let work = folder.worked
     (contents.workedTime, contents.clock, contents.now) = (work.workedTime, work.clock, .now)
@@ -17,7 +19,7 @@ extension JournalOpening {
     }
     let neverMade = readPools(into: &contents)
     do throws(JournalError) {
-      for id in try identifiers(in: folder.batches) { readBatch(id, into: &contents) }
+      for id in try identifiers(in: folder.batches) { readBatch(id, scans[id], into: &contents) }
     } catch {
       contents.unreadable.append(Unreadable(kind: .batch, path: folder.batches, why: error.text))
     }
@@ -33,11 +35,11 @@ extension JournalOpening {
     try JournalFolder.names(in: path).compactMap { UUIDv7($0) }.sorted()
   }
 
-  private func readBatch(_ id: UUIDv7, into contents: inout Contents) {
+  private func readBatch(_ id: UUIDv7, _ scan: BatchScan?, into contents: inout Contents) {
     do throws(JournalError) {
       if let ended = try readEnded(id, &contents) {
         contents.batches.append(ended)
-      } else if let running = try readRunning(id, &contents) {
+      } else if let running = try readRunning(id, scan, &contents) {
         contents.batches.append(running)
       } else if let why = try promise(of: id) {
         contents.unreadable.append(Unreadable(kind: .batch, path: folder.path(of: id), why: "\(why); \(Self.wayOut)"))
@@ -55,32 +57,26 @@ extension JournalOpening {
     + "`ignareo results ID --data FOLDER` and delete it"
 
   /// Nil unless its log of tasks tells that it was accepted.
-  private func readRunning(_ id: UUIDv7, _ contents: inout Contents) throws(JournalError) -> Batch? {
-    var recovery = BatchRecovery(noteLimit: CoordinatorLimits.attemptsNoted)
-    let tasks = JournalLog(batch: id, kind: .tasks)
-    let read = try folder.scan(tasks) { offset, payload in
-      recovery.takeTask(payload, at: offset)
+  private func readRunning(
+    _ id: UUIDv7, _ begun: BatchScan?, _ contents: inout Contents
+  ) throws(JournalError) -> Batch? {
+    var scan = begun ?? BatchScan(noteLimit: CoordinatorLimits.attemptsNoted)
+    let (tasks, results) = (JournalLog(batch: id, kind: .tasks), JournalLog(batch: id, kind: .results))
+    try folder.readPieces(of: tasks, scan.tasks.bytes..<Int.max) {
+      scan.takeTasks($0)
       return true
     }
-    guard let read else { return nil }
-    recovery.endTasks(read.scanner)
-    guard let manifest = recovery.manifest else { return nil }
-    // What a call brought an open batch without being told that it was taken must not stand before the next one's.
-    let end = min(read.end, recovery.promisedEnd)
-    try cut(tasks, at: end, read, &contents)
-    var bytes: [JournalLog.Kind: Int] = [.tasks: end, .results: 0]
-    let results = JournalLog(batch: id, kind: .results)
-    let found = try folder.scan(results) { offset, payload in
-      recovery.takeResult(payload, at: offset)
+    let tasksEnd = scan.endTasks()
+    guard let manifest = scan.recovery.manifest else { return nil }
+    try cut(tasks, at: tasksEnd, (scan.tasks.scanner, tasksEnd, scan.tasks.bytes), &contents)
+    try folder.readPieces(of: results, scan.results.bytes..<Int.max) {
+      scan.takeResults($0)
       return true
     }
-    contents.note(recovery.keyPauses, of: manifest)
-    if let found {
-      recovery.endResults(found.scanner)
-      try cut(results, at: found.end, found, &contents)
-      bytes[.results] = found.end
-    }
-    return Batch(id: id, found: .running(recovery), bytes: bytes)
+    let resultsEnd = scan.endResults()
+    contents.note(scan.recovery.keyPauses, of: manifest)
+    try cut(results, at: resultsEnd, (scan.results.scanner, resultsEnd, scan.results.bytes), &contents)
+    return Batch(id: id, found: .running(scan.recovery), bytes: [.tasks: tasksEnd, .results: resultsEnd])
   }
 
   /// Nil unless the record of its end is there.

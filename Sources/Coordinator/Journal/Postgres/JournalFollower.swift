@@ -1,3 +1,4 @@
+import Batch
 import Clockwork
 import Loop
 import Postgres
@@ -13,10 +14,21 @@ final class JournalFollower: @unchecked Sendable {
   private let log: Log
   /// Whether this process has filled the cache from nothing, so that a rebuild would give the same files.
   private(set) var hasRebuilt = false
+  /// Nil while the coordinator is active, because its own commits do not pass through here.
+  private var readAhead: ReadAhead?
 
   init(_ database: JournalDatabase, _ cache: JournalCache, dataDirectory: String, log: Log) {
     (self.database, self.cache, self.dataDirectory, self.log) = (database, cache, dataDirectory, log)
   }
+
+  /// Like `advance`, and also parses the running batches, until `takeScans` is called.
+  func follow(to head: JournalHead, on loop: EventLoop) async throws -> Bool {
+    let isCurrent = try await advance(to: head)
+    if readAhead == nil { readAhead = try await ReadAhead(cache.folder, on: loop) }
+    return isCurrent
+  }
+
+  func takeScans(on loop: EventLoop) async -> [UUIDv7: BatchScan] { await readAhead.take()?.finish(on: loop) ?? [:] }
 
   /// Replays one page of changes.
   ///
@@ -30,12 +42,14 @@ final class JournalFollower: @unchecked Sendable {
     guard let position = cache.position, position.standing(at: head) == .behind else { return true }
     let page = try await database.page(after: position, of: head)
     try await cache.apply(page.changes, reaching: page.end)
+    readAhead?.note(page.changes)
     return page.end.standing(at: head) == .current
   }
 
   /// Empties the cache. One that has diverged is archived.
   func reset(for head: JournalHead, hasDiverged: Bool) async throws(JournalError) {
     let archive = hasDiverged ? "\(dataDirectory)/diverged-\(WallClock.now.milliseconds)" : nil
+    readAhead = nil
     try await cache.reset(for: head, archive: archive)
     hasRebuilt = true
     guard let archive else { return }
