@@ -18,6 +18,8 @@ package struct ShardHeading: Sendable, Equatable {
   package let version: Int
   /// The durable length of the batch's results log, by which a stale copy of the journal can be recognized.
   package var durableBytes = 0
+  /// The only `ShardHistory` that may take it. Another process cannot know what its predecessor has proven.
+  package var history: UInt64?
 
   private static let beginName = "begin_within_ms"
 
@@ -37,6 +39,7 @@ package struct ShardHeading: Sendable, Equatable {
     beginWithin = query[Self.beginName] == nil ? nil : .milliseconds(try query.number(Self.beginName))
     version = max(1, try query.number(MessageVersion.name))
     durableBytes = try query.number("durable_bytes")
+    history = query["history"].flatMap { UInt64($0, radix: 16) }
     var done: [UUIDv7] = []
     for list in query.values("done") {
       for text in list.split(separator: ",") { done.append(try Query.identifier(String(text), of: "done")) }
@@ -54,6 +57,7 @@ package struct ShardHeading: Sendable, Equatable {
     }
     if version > 1 { items.append(Query.Item(name: MessageVersion.name, value: String(version))) }
     if durableBytes > 0 { items.append(Query.Item(name: "durable_bytes", value: String(durableBytes))) }
+    if let history { items.append(Query.Item(name: "history", value: String(history, radix: 16))) }
     if !done.isEmpty { items.append(Query.Item(name: "done", value: done.map(\.text).joined(separator: ","))) }
     return items
   }

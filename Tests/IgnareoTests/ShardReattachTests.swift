@@ -208,6 +208,20 @@ struct ShardReattachTests {
     }
   }
 
+  @Test("a shard that names a history is taken only by the process that has it")
+  func otherProcess() async throws {
+    try await withNode { node async throws in
+      let missing = try await node.ask("GET", "/shards/\(WallClock.newIdentifier().text)?coordinator=c&epoch=1")
+      let own = try #require(missing.headers["Ignareo-Never-Taken"])
+      for (history, status) in [(own == "1" ? "2" : "1", 409), (own, 200)] {
+        let response = try await node.ask(
+          "POST", "/shards?id=\(WallClock.newIdentifier().text)&coordinator=c&epoch=1&history=\(history)",
+          #"{"index":0,"task":"echo"}"#, type: "application/x-ndjson")
+        #expect(response.status == status)
+      }
+    }
+  }
+
   /// For how many milliseconds a node has known every shard that it took.
   private func known(_ node: NodeBench) async throws -> Int {
     let answer = try await node.ask("GET", "/shards/\(WallClock.newIdentifier().text)?coordinator=c&epoch=1")

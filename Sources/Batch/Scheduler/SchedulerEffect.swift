@@ -68,6 +68,8 @@ package struct Shard: Sendable {
   package var entries: [Entry]
   /// The `ShardHistory` of the node process that it goes to. The dispatch machine sets it, for the journal.
   var history: UInt64?
+  /// With non-repeatable tasks, no other process may take it.
+  package var requiredHistory: UInt64? { entries.allSatisfy(\.isRepeatable) ? nil : history }
 
   package init(id: ShardID, node: String, batch: UUIDv7, entries: [Entry]) {
     self.id = id

@@ -108,6 +108,9 @@ final class ShardEndpoints {
     // First, so that a replaced coordinator learns that it is, and does not send a denied shard's tasks elsewhere.
     try claims.admit(heading.sender)
     if shelf[heading.id] != nil { throw TaskQuery.conflict("The shard \(heading.id.text) is here already.") }
+    if let history = heading.history, history != historyID {
+      throw TaskQuery.conflict("The shard \(heading.id.text) is for an earlier process of this node.")
+    }
     if shelf.isDenied(heading.id) {
       throw TaskQuery.conflict(
         "The shard \(heading.id.text) comes too late: its coordinator was told that it is not here.")

@@ -75,6 +75,10 @@ extension NodeDescription {
             "description":"the durable length of the batch's results log, which `GET /claims` reports"
           },
           {
+            "name":"history","in":"query","schema":{"type":"string"},
+            "description":"the `shard_history` of the only process that may take the shard; any other responds 409"
+          },
+          {
             "name":"begin_within_ms","in":"query",
             "description":"tasks that have not begun after so many milliseconds are handed back",
             "schema":{"type":"integer","minimum":0}
