@@ -68,6 +68,12 @@ import Testing
     #expect(Self.restart([.sent(shard: Logs.shard, node: "b", indexes: [1])]).ends[1] == .unknown)
   }
 
+  @Test("a node that has restarted since the intent is not asked for a proof, so no shard counts as lost on it")
+  func restarted() {
+    let desk = Self.restart([.sent(shard: Logs.shard, node: "b", indexes: [1], history: Self.history + 1)])
+    #expect(desk.ends[1] == .unknown && desk.machine.ways.isEmpty)
+  }
+
   @Test("a task that is missing from a shard that the node holds is unknown")
   func listed() {
     let shard = KeptShard(id: Logs.shard, batch: Logs.id, epoch: 1, indexes: [], ended: 0, isAttached: false)

@@ -57,7 +57,7 @@ extension DispatchMachine {
   /// Gives the scheduler the batches that have waited, or this one alone. It sends nothing of one before it has all:
   /// what runs of the others has its places at limits, too.
   mutating func giveOut(_ id: UUIDv7? = nil, into effects: inout [Effect]) {
-    let batches = takeover.giveOut(id)
+    let batches = takeover.giveOut(id) { [nodes] in nodes[$0]?.report.shardHistory }
     guard !batches.isEmpty else { return }
     tell(.full(true))
     defer { tell(.full(sendsNothing)) }

@@ -165,13 +165,14 @@ package struct Takeover: Sendable {
   }
 
   /// Hands each batch out, once; or this one alone.
-  mutating func giveOut(_ id: UUIDv7? = nil) -> [GivenOut] {
+  mutating func giveOut(_ id: UUIDv7?, history: (String) -> UInt64?) -> [GivenOut] {
     let chosen = order.filter { id == nil || $0 == id }
     order.removeAll { id == nil || $0 == id }
     defer { if waiting.isEmpty { kept = [:] } }
     return chosen.compactMap { waiting.removeValue(forKey: $0) }.map { entry in
       let (batch, kept) = (entry.batch, kept.removeValue(forKey: entry.batch.id) ?? [])
-      var (table, ends) = batch.recovery.takeOver(batch.id, kept: kept) { inquiries[$0]?.hasAnswered ?? false }
+      var (table, ends) = batch.recovery.takeOver(
+        batch.id, kept: kept, history: history, hasAnswered: { inquiries[$0]?.hasAnswered ?? false })
       table.acceptedAt = batch.acceptedAt
       if let manifest = batch.recovery.manifest { table.anchor(at: manifest.createdAt) }
       table.isOpen = batch.recovery.isOpen

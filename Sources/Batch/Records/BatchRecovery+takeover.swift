@@ -6,9 +6,10 @@ extension BatchRecovery {
   /// - Parameters:
   ///   - kept: shards of the batch that nodes keep, also those that are done.
   ///   - hasAnswered: whether a node has said what it holds.
+  ///   - history: the id of the `ShardHistory` that a node has now, if known.
   /// - Returns: what the scheduler is to know, and results that are certain without it.
   package func takeOver(
-    _ batch: UUIDv7, kept: [AdoptedShard], hasAnswered: (String) -> Bool
+    _ batch: UUIDv7, kept: [AdoptedShard], history: (String) -> UInt64? = { _ in nil }, hasAnswered: (String) -> Bool
   ) -> (table: TaskTable, ends: [TaskEnd]) {
     var table = table
     markThoseThatMayHaveActed(in: &table)
@@ -26,7 +27,7 @@ extension BatchRecovery {
       }
       return shard.indexes.isEmpty ? nil : shard
     }
-    ends += settleSent(batch, &table, listed: Set(kept.map(\.wireID)), hasAnswered)
+    ends += settleSent(batch, &table, listed: Set(kept.map(\.wireID)), history, hasAnswered)
     return (table, ends)
   }
 
@@ -62,13 +63,15 @@ extension BatchRecovery {
   /// Tasks that may not run twice and went to a node: it holds them, it may hold them, or nobody knows what they did.
   /// A shard that its node does not list is requested all the same if the node may prove that it never arrived.
   private func settleSent(
-    _ batch: UUIDv7, _ table: inout TaskTable, listed: Set<UUIDv7>, _ hasAnswered: (String) -> Bool
+    _ batch: UUIDv7, _ table: inout TaskTable, listed: Set<UUIDv7>, _ history: (String) -> UInt64?,
+    _ hasAnswered: (String) -> Bool
   ) -> [TaskEnd] {
     let heldTasks = Set(table.adopted.flatMap(\.indexes))
     var ends: [TaskEnd] = []
     var unseen: [Sent: [UInt32]] = [:]
     for (index, sent) in sent.sorted(by: { $0.key < $1.key }) where !heldTasks.contains(index) {
-      guard hasAnswered(sent.node), sent.history == nil || listed.contains(sent.shard) else {
+      let mayBeProven = sent.history.map { $0 == history(sent.node) ?? $0 } ?? false
+      guard hasAnswered(sent.node), !mayBeProven || listed.contains(sent.shard) else {
         unseen[sent, default: []].append(index)
         continue
       }

@@ -135,7 +135,7 @@ private func takeOver(_ recovery: BatchRecovery) {
   let held = recovery.sent.values.prefix(3).map {
     AdoptedShard(wireID: $0.shard, node: $0.node, indexes: Array(recovery.sent.keys))
   }
-  var (table, ends) = recovery.takeOver(manifest.id, kept: Array(held)) { $0.utf8.count % 2 == 0 }
+  var (table, ends) = recovery.takeOver(manifest.id, kept: Array(held), hasAnswered: { $0.utf8.count % 2 == 0 })
   table.isOpen = recovery.isOpen
   table.losses = recovery.losses.map {
     NodeLossReport(
