@@ -214,6 +214,15 @@ private struct Bench {
     #expect(next.see("a") + next.respond("a", epoch: 5_000, token: 9) == ["probe a", "claim a at 5002"])
   }
 
+  @Test("a group that has noticed that its database lost commits keeps its nodes, with its batches in doubt")
+  func lostCommits() {
+    var own = second
+    (own.isElected, own.isRestored) = (true, true)
+    var bench = Bench(own)
+    _ = bench.take(.wake) + bench.see("a") + bench.respond("a", token: 1, bytes: 101)
+    #expect(bench.fence.standing == .active)
+  }
+
   @Test("a twin is left alone, also on a takeover and while it restarts")
   func twin() {
     var bench = Bench(second)

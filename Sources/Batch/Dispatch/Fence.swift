@@ -68,6 +68,8 @@ package struct Fence: Sendable {
   private var choice: Choice?
   /// It has found a twin or newer data, so becoming active overrules another coordinator.
   private var hasRival = false
+  /// The group's own database has lost commits. They are what nodes know of, and no other coordinator has them.
+  private let hasLostCommits: Bool
   private var checkEnds: Instant?
   private let quietUntil: Instant
   private var lastRequest = 0
@@ -76,7 +78,7 @@ package struct Fence: Sendable {
   /// Feed it `wake` first.
   package init(term: JournalTerm, durableBytes: [UUIDv7: Int], inherited: DataDoubt = DataDoubt(), at now: Instant) {
     (self.term, nextTerm, self.durableBytes, quietUntil) = (term, term, durableBytes, now + Self.checkWait)
-    self.inherited = inherited
+    (self.inherited, hasLostCommits) = (inherited, term.isRestored && !term.mayHaveTwin)
     barrier = ClaimBarrier(isNeeded: term.mayHaveTwin && !durableBytes.isEmpty)
     nextTerm.isUnsaved = false
     if term.isTransient { standing = .active } else { timers.set(quietUntil, .review) }
@@ -200,7 +202,7 @@ package struct Fence: Sendable {
     let isComplete = records.count == nodes.count && expectedNodes?.allSatisfy { records[$0] != nil } ?? true
     guard !records.isEmpty, isComplete || isNew || now >= checkEnds ?? now else { return }
     if let node = records.filter({ isNewer($0.value) }).keys.min() {
-      guard choice != nil else { return hold(.stale(node: node), .stale, into: &effects) }
+      guard choice != nil || hasLostCommits else { return hold(.stale(node: node), .stale, into: &effects) }
       requestDoubt(.stale, into: &effects)
       hasRival = true
     }
