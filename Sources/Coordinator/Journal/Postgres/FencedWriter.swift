@@ -198,8 +198,10 @@ final class FencedWriter: @unchecked Sendable {
       client.execute([.limitLockWait, JournalSchema.releaseReserve], timeout: DatabaseLimits.timeout) { _ in }
       nextSend = loop.schedule(after: .zero) { [weak self] in self?.sendNext(mostRequests: kept) }
     } else {
-      // A renewal comes first, or the lease would expire while a drop is refused.
-      nextSend = loop.schedule(after: DatabaseLimits.retry) { [weak self] in self?.sendNext(mostRequests: 0) }
+      // Renewals and requests take turns, or the one that is refused would starve the other.
+      nextSend = loop.schedule(after: DatabaseLimits.retry) { [weak self, wasRenewal = requests.isEmpty] in
+        if wasRenewal { self?.sendNext() } else { self?.sendNext(mostRequests: 0) }
+      }
       if kept > 0 {
         fullCause = cause
         setTrouble(cause)
