@@ -23,6 +23,8 @@ struct JournalHead: Sendable {
   var losses = 0
   /// Whether no coordinator has paused the batches since the last such loss.
   var hasUnhandledLoss = false
+  /// Tells clients which coordinators share idempotency keys. Two imports of one directory have the same identity.
+  var groupID = ""
   /// Oldest first.
   let elections: [Election]
 
@@ -32,11 +34,10 @@ struct JournalHead: Sendable {
       SELECT id, identity, token, seq, expires > clock_timestamp(), address, worked, key_id,
         (SELECT string_agg(e.token || ' ' || e.first_seq, ',' ORDER BY e.number)
           FROM ignareo_elections e WHERE e.journal = id),
-        losses, losses > handled_losses
+        losses, losses > handled_losses, group_id::text
       FROM ignareo_journals WHERE name = $1
       """, [.text(name)])
   }
-
 }
 
 extension JournalHead {
@@ -51,11 +52,8 @@ extension JournalHead {
     self.init(
       id: id, identity: identity, token: row.text(2), seq: seq, isLeased: isLeased, address: row.text(5),
       workedTime: Int64(worked), keyID: row.text(7), losses: row.integer(9) ?? 0,
-      hasUnhandledLoss: row.bool(10) ?? false, elections: elections)
+      hasUnhandledLoss: row.bool(10) ?? false, groupID: row.text(11) ?? "", elections: elections)
   }
-
-  /// Tells clients which coordinators share idempotency keys. Two imports of one directory have the same identity.
-  var groupID: String { "\(identity)/\(id)" }
 
   /// The token of the coordinator that made a commit; nil if it is too old to know.
   func author(of seq: Int) -> String? { elections.last { $0.firstSeq <= seq }?.token }

@@ -13,7 +13,8 @@ enum JournalSchema {
         id integer GENERATED ALWAYS AS IDENTITY PRIMARY KEY, name text NOT NULL UNIQUE, identity text NOT NULL,
         election bigint NOT NULL DEFAULT 0, token text, seq bigint NOT NULL DEFAULT 0,
         expires timestamptz NOT NULL DEFAULT '-infinity', address text, worked bigint NOT NULL DEFAULT 0, key_id text,
-        losses integer NOT NULL DEFAULT 0, handled_losses integer NOT NULL DEFAULT 0)
+        losses integer NOT NULL DEFAULT 0, handled_losses integer NOT NULL DEFAULT 0,
+        group_id uuid NOT NULL DEFAULT gen_random_uuid())
       """,
       """
       CREATE TABLE ignareo_elections (
