@@ -129,6 +129,10 @@ extension FailoverWorld {
   // MARK: Shards
 
   private mutating func run(_ shard: Shard, _ id: UUIDv7, _ exchange: FailoverNode.Exchange, on node: Int) {
+    if let history = shard.requiredHistory, history != nodes[node].history.id {
+      let refusal = ShardAnswer.refused(status: 409, why: "another process", retryAfter: nil, knowledge: nil)
+      return say(.over(refusal), on: exchange, from: node)
+    }
     let indexes = shard.entries.map { Int($0.index) }
     nodes[node].shards[id] = .init(batch: shard.batch, epoch: exchange.sender.epoch, indexes: indexes, reader: exchange)
     nodes[node].history.record(id)
