@@ -11,7 +11,7 @@ import Testing
   enum Kind: CaseIterable, Sendable { case memory, files, postgres }
 
   static let batch = UUIDv7("0197a000-0000-7000-8000-000000000001")!
-  static let log = JournalLog(batch: batch, kind: .results)
+  static let log = LogID(batch, .results)
 
   /// Runs a story on the loop of a fresh engine.
   static func run(_ kind: Kind, _ story: @escaping @Sendable (TestEngine) async throws -> Void) async throws {
@@ -84,8 +84,8 @@ import Testing
   @Test("a dropped batch holds nothing and keeps nobody waiting", arguments: Kind.allCases)
   func drops(kind: Kind) async throws {
     try await Self.run(kind) { engine in
-      for kind in JournalLog.Kind.allCases {
-        let log = JournalLog(batch: Self.batch, kind: kind)
+      for kind in LogID.Kind.allCases {
+        let log = LogID(Self.batch, kind)
         engine.engine.create(log)
         engine.engine.append(Array(repeating: 1, count: 1_000), to: log)
       }
@@ -119,7 +119,7 @@ import Testing
   @Test("a small record does not wait until all that waits of another log is written", arguments: Kind.allCases)
   func smallBesideLarge(kind: Kind) async throws {
     try await Self.run(kind) { engine in
-      let other = JournalLog(batch: UUIDv7("0197a000-0000-7000-8000-000000000002")!, kind: .results)
+      let other = LogID(UUIDv7("0197a000-0000-7000-8000-000000000002")!, .results)
       for log in [Self.log, other] { engine.engine.create(log) }
       let large = Array(repeating: UInt8(1), count: 24 << 20)
       engine.engine.append(large, to: Self.log)
@@ -163,17 +163,17 @@ import Testing
     try await Self.run(.files, in: folder.path) { engine in
       let told = Told()
       for (number, id) in ids.enumerated() {
-        let log = JournalLog(batch: id, kind: .tasks)
+        let log = LogID(id, .tasks)
         engine.engine.create(log)
         engine.engine.append(Array(repeating: UInt8(number), count: 100 + number), to: log)
         engine.engine.makeDurable(log) { told.count += 1 }
       }
       #expect(told.count == 0)
-      await engine.makeDurable(JournalLog(batch: ids[19], kind: .tasks))
+      await engine.makeDurable(LogID(ids[19], .tasks))
       #expect(told.count == 20)
     }
     for (number, id) in ids.enumerated() {
-      let read = JournalFolder(path: folder.path).read(JournalLog(batch: id, kind: .tasks), from: 0, count: 1_000)
+      let read = JournalFolder(path: folder.path).read(LogID(id, .tasks), from: 0, count: 1_000)
       #expect(read == Array(repeating: UInt8(number), count: 100 + number))
     }
   }
@@ -214,7 +214,7 @@ import Testing
       engine.engine.makeDurable(Self.log) {}
       try await engine.until { engine.engine.trouble != nil }
       // A submission that is refused for want of room.
-      engine.engine.drop(Self.log.batch) {}
+      engine.engine.drop(Self.log.owner) {}
       try await engine.until { engine.engine.trouble == nil }
       #expect(rename("\(folder.path)/away", "\(folder.path)/batches") == 0)
     }
@@ -258,11 +258,11 @@ final class TestEngine: @unchecked Sendable {
 
   init(_ engine: any JournalEngine, _ loop: EventLoop) { (self.engine, self.loop) = (engine, loop) }
 
-  func makeDurable(_ log: JournalLog) async {
+  func makeDurable(_ log: LogID) async {
     await withUnsafeContinuation { continuation in engine.makeDurable(log) { continuation.resume() } }
   }
 
-  func read(_ log: JournalLog, from offset: Int, count: Int) async -> [UInt8]? {
+  func read(_ log: LogID, from offset: Int, count: Int) async -> [UInt8]? {
     await withUnsafeContinuation { continuation in
       engine.read(log, from: offset, count: count) { continuation.resume(returning: $0) }
     }

@@ -169,7 +169,7 @@ import Testing
       return path
     }
     let id = try #require(UUIDv7(String(path.dropFirst("/batches/".count))))
-    let log = JournalLog(batch: id, kind: .tasks)
+    let log = LogID(id, .tasks)
     var places: [Int] = []
     let logs = JournalFolder(path: folder.path)
     _ = try logs.scan(log) { offset, payload in

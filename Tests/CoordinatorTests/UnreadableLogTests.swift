@@ -150,7 +150,7 @@ import Testing
       let opening = try JournalOpening(folder.path)
       let engine = try DurableEngine(folder: opening.folder, on: loop, log: .silent)
       let test = TestEngine(engine, loop)
-      let (log, pipe) = (JournalEngineTests.log, JournalLog(batch: JournalEngineTests.log.batch, kind: .ended))
+      let (log, pipe) = (JournalEngineTests.log, LogID(JournalEngineTests.log.owner, .ended))
       engine.create(log)
       let part = Array(repeating: UInt8(7), count: 1 << 20)
       _ = engine.append(part, to: log)
@@ -198,23 +198,23 @@ private final class CountingEngine: JournalEngine {
 
   init(on loop: EventLoop) throws { memory = try MemoryEngine(on: loop) }
 
-  func create(_ log: JournalLog) { memory.create(log) }
-  func adopt(_ log: JournalLog, bytes: Int) { memory.adopt(log, bytes: bytes) }
-  func append(_ records: [UInt8], to log: JournalLog) -> Int { memory.append(records, to: log) }
-  func end(of log: JournalLog) -> Int { memory.end(of: log) }
-  func pendingBytes(of log: JournalLog) -> Int { 0 }
-  func makeDurable(_ log: JournalLog, _ then: @escaping () -> Void) { then() }
-  func cut(_ log: JournalLog, at offset: Int, _ then: @escaping () -> Void) { memory.cut(log, at: offset, then) }
+  func create(_ log: LogID) { memory.create(log) }
+  func adopt(_ log: LogID, bytes: Int) { memory.adopt(log, bytes: bytes) }
+  func append(_ records: [UInt8], to log: LogID) -> Int { memory.append(records, to: log) }
+  func end(of log: LogID) -> Int { memory.end(of: log) }
+  func pendingBytes(of log: LogID) -> Int { 0 }
+  func makeDurable(_ log: LogID, _ then: @escaping () -> Void) { then() }
+  func cut(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) { memory.cut(log, at: offset, then) }
   func close(_ then: @escaping () -> Void) { then() }
   func drop(_ batch: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void) {
     memory.drop(batch, leavesEnd: leavesEnd, then)
   }
-  func release(_ batch: UUIDv7) -> [JournalLog.Kind: Int]? { memory.release(batch) }
+  func release(_ batch: UUIDv7) -> [LogID.Kind: Int]? { memory.release(batch) }
   func readEnded(_ batch: UUIDv7, _ then: @escaping (KeptBatch?) -> Void) { memory.readEnded(batch, then) }
   func keep(workedTime: Int64) { memory.keep(workedTime: workedTime) }
 
   func read<Found: Sendable>(
-    _ log: JournalLog, from offset: Int, count: Int, look: @escaping @Sendable ([UInt8]?) -> Found,
+    _ log: LogID, from offset: Int, count: Int, look: @escaping @Sendable ([UInt8]?) -> Found,
     then: @escaping (Found) -> Void
   ) {
     readBytes += min(count, memory.end(of: log) - offset)

@@ -2,7 +2,12 @@ package import Clockwork
 
 /// Names one log of a batch or a pool.
 package struct LogID: Hashable, Comparable, Sendable {
-  package enum Kind: Int, CaseIterable, Sendable { case tasks, results, ended, items, uses }
+  /// The raw values are stored, in file names and in the database.
+  package enum Kind: String, CaseIterable, Sendable {
+    case tasks, results, ended, items, uses
+
+    fileprivate var rank: Int { Self.allCases.firstIndex(of: self) ?? 0 }
+  }
 
   /// The batch or the pool.
   package let owner: UUIDv7
@@ -11,7 +16,7 @@ package struct LogID: Hashable, Comparable, Sendable {
   package init(_ owner: UUIDv7, _ kind: Kind) { (self.owner, self.kind) = (owner, kind) }
 
   package static func < (left: LogID, right: LogID) -> Bool {
-    (left.owner, left.kind.rawValue) < (right.owner, right.kind.rawValue)
+    (left.owner, left.kind.rank) < (right.owner, right.kind.rank)
   }
 }
 

@@ -81,7 +81,7 @@ final class BackupSource: @unchecked Sendable {
 
   private func enqueue(_ logs: [OpenLog], of id: UUIDv7) {
     self.logs = logs
-    if logs.first?.path == folder.path(of: JournalLog(batch: id, kind: .tasks)) { copied.insert(id) }
+    if logs.first?.path == folder.path(of: LogID(id, .tasks)) { copied.insert(id) }
   }
 
   private func memberName(_ path: String) -> String {
@@ -113,9 +113,9 @@ final class BackupSource: @unchecked Sendable {
 
   private func openLogs(of entry: JournalSnapshot.Entry) throws(JournalError) -> [OpenLog] {
     var logs: [OpenLog] = []
-    for kind in JournalLog.Kind.allCases {
+    for kind in LogID.Kind.allCases {
       guard let length = entry.lengths[kind] else { continue }
-      let path = folder.path(of: JournalLog(batch: entry.id, kind: kind))
+      let path = folder.path(of: LogID(entry.id, kind))
       guard let log = try OpenLog(path) else {
         // Only an ended batch is dropped, and what it leaves for its idempotency key belongs in the backup.
         let rest = entry.isRequired ? [] : try openEndedLogs(of: entry.id)
@@ -130,8 +130,8 @@ final class BackupSource: @unchecked Sendable {
 
   /// Nothing for a batch that has not ended: it was submitted after the snapshot, or never accepted.
   private func openEndedLogs(of id: UUIDv7) throws(JournalError) -> [OpenLog] {
-    func open(_ kind: JournalLog.Kind) throws(JournalError) -> OpenLog? {
-      try OpenLog(folder.path(of: JournalLog(batch: id, kind: kind)))
+    func open(_ kind: LogID.Kind) throws(JournalError) -> OpenLog? {
+      try OpenLog(folder.path(of: LogID(id, kind)))
     }
     // Before the others, because they are complete only once this one exists.
     guard try open(.ended)?.length ?? 0 > 0 else { return [] }

@@ -6,7 +6,7 @@ import Clockwork
 struct JournalSnapshot: Sendable {
   struct Entry: Sendable {
     let id: UUIDv7
-    let lengths: [JournalLog.Kind: Int]
+    let lengths: [LogID.Kind: Int]
     /// A pool, or a running batch that uses one. They record each other's progress, so none may be left out.
     let isRequired: Bool
   }
@@ -21,10 +21,10 @@ struct JournalSnapshot: Sendable {
 
   init(_ book: BatchBook, _ pools: PoolBook) {
     let engine = book.journal.engine
-    func entry(_ id: UUIDv7, _ kinds: [JournalLog.Kind], isRequired: Bool) -> Entry {
-      var lengths: [JournalLog.Kind: Int] = [:]
+    func entry(_ id: UUIDv7, _ kinds: [LogID.Kind], isRequired: Bool) -> Entry {
+      var lengths: [LogID.Kind: Int] = [:]
       for kind in kinds {
-        let log = JournalLog(batch: id, kind: kind)
+        let log = LogID(id, kind)
         let durable = engine.end(of: log) - engine.pendingBytes(of: log)
         if durable > 0 { lengths[kind] = durable }
       }

@@ -1,6 +1,5 @@
 import Clockwork
 import JSON
-import Loop
 import Messages
 
 /// The secrets of running batches.
@@ -8,12 +7,10 @@ import Messages
 /// Guarded by: the loop's thread.
 final class SecretStore {
   /// Nil if secrets stay in memory.
-  var vault: (any SecretVault)?
+  let vault: (any SecretVault)?
   private var secrets: [UUIDv7: Secrets] = [:]
 
-  init(directory: String?, on loop: EventLoop, log: Log) {
-    vault = directory.map { SecretFiles(directory: $0, on: loop, log: log) }
-  }
+  init(_ vault: (any SecretVault)?) { self.vault = vault }
 
   subscript(batch: UUIDv7) -> Secrets? { secrets[batch] }
 

@@ -8,7 +8,7 @@ struct ShelvedBatch: Sendable {
   /// What its logs take on the disk.
   let byteCount: Int
 
-  init(endedAt: Int64, isCancelled: Bool, _ bytes: [JournalLog.Kind: Int]) {
+  init(endedAt: Int64, isCancelled: Bool, _ bytes: [LogID.Kind: Int]) {
     (self.endedAt, self.isCancelled, byteCount) = (endedAt, isCancelled, bytes.values.reduce(0, +))
   }
 }

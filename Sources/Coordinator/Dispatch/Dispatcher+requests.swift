@@ -101,7 +101,7 @@ extension Dispatcher {
 
   /// Of the batch's results log. No successor on intact data finds fewer.
   private func durableBytes(of batch: UUIDv7) -> Int {
-    let (engine, log) = (book.journal.engine, JournalLog(batch: batch, kind: .results))
+    let (engine, log) = (book.journal.engine, LogID(batch, .results))
     return engine.end(of: log) - engine.pendingBytes(of: log)
   }
 

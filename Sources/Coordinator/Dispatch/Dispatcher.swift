@@ -67,7 +67,7 @@ final class Dispatcher: @unchecked Sendable {
 
   init(
     loop: EventLoop, book: BatchBook, client: HTTPClient, control: HTTPClient, calls: MemberCalls = MemberCalls(),
-    secretsDirectory: String? = nil, log: Log
+    vault: (any SecretVault)? = nil, log: Log
   ) {
     (self.loop, self.book, self.client, self.control, self.log) = (loop, book, client, control, log)
     self.calls = calls
@@ -75,7 +75,7 @@ final class Dispatcher: @unchecked Sendable {
     acknowledgements = Acknowledgements(client: control, calls: calls)
     machine = DispatchMachine(seed: random.next())
     keeper = ResultKeeper(loop: loop, log: log, writer: book.journal.writer) { book.worked.now }
-    secrets = SecretStore(directory: secretsDirectory, on: loop, log: log)
+    secrets = SecretStore(vault)
     keeper.onEnded = { [secrets] in
       secrets.erase($0.id)
       book.noteEnded($0)

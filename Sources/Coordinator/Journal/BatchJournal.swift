@@ -10,8 +10,8 @@ import JSON
 final class BatchJournal: LogIndex {
   let id: UUIDv7
   let engine: any JournalEngine
-  let tasks: JournalLog
-  let results: JournalLog
+  let tasks: LogID
+  let results: LogID
   /// Told when a batch that has ended holds its index again.
   var onIndexed: (BatchJournal) -> Void = { _ in }
   /// Told how many results are damaged of a batch that has ended.
@@ -48,8 +48,8 @@ final class BatchJournal: LogIndex {
 
   init(_ id: UUIDv7, _ engine: any JournalEngine) {
     (self.id, self.engine, draft) = (id, engine, TaskLog(id))
-    tasks = JournalLog(batch: id, kind: .tasks)
-    results = JournalLog(batch: id, kind: .results)
+    tasks = LogID(id, .tasks)
+    results = LogID(id, .results)
     index = .known(seqs: [], places: SparsePlaces())
     engine.create(tasks)
     engine.create(results)
@@ -58,8 +58,8 @@ final class BatchJournal: LogIndex {
   /// One that the engine has.
   init(_ id: UUIDv7, _ engine: any JournalEngine, _ recovery: consuming BatchRecovery) {
     (self.id, self.engine, draft) = (id, engine, TaskLog(id))
-    tasks = JournalLog(batch: id, kind: .tasks)
-    results = JournalLog(batch: id, kind: .results)
+    tasks = LogID(id, .tasks)
+    results = LogID(id, .results)
     taskCount = recovery.table.count
     resultCount = recovery.resultCount
     taskPlaces = recovery.taskPlaces
@@ -68,8 +68,8 @@ final class BatchJournal: LogIndex {
 
   init(_ id: UUIDv7, _ engine: any JournalEngine, ended outcome: BatchOutcome) {
     (self.id, self.engine, draft) = (id, engine, TaskLog(id))
-    tasks = JournalLog(batch: id, kind: .tasks)
-    results = JournalLog(batch: id, kind: .results)
+    tasks = LogID(id, .tasks)
+    results = LogID(id, .results)
     taskCount = outcome.progress.counts.total
     resultCount = outcome.resultCount
     index = .unknown(waiting: [])
@@ -132,7 +132,7 @@ final class BatchJournal: LogIndex {
 
   /// Appends where the callback of a batch that has ended stands.
   func append(_ callback: CallbackState, _ then: @escaping () -> Void) {
-    let log = JournalLog(batch: id, kind: .ended)
+    let log = LogID(id, .ended)
     engine.append(EndedBatch.record(callback), to: log)
     engine.makeDurable(log, then)
   }

@@ -1,3 +1,4 @@
+import Batch
 import Clockwork
 
 extension DurableEngine {
@@ -8,7 +9,7 @@ extension DurableEngine {
 
   /// One log on the loop's side. Guarded by: the loop's thread.
   final class Tail {
-    let log: JournalLog
+    let log: LogID
     /// Those that are in memory, which all are that are not durable.
     var bytes: LogPieces
     /// What is before it survives a crash.
@@ -26,7 +27,7 @@ extension DurableEngine {
     /// Another one after each cut: a write from before says nothing of what stands there now.
     var generation: UInt64
 
-    init(_ log: JournalLog, bytes: Int = 0, generation: UInt64) {
+    init(_ log: LogID, bytes: Int = 0, generation: UInt64) {
       (self.log, self.bytes, durable, self.generation) = (log, LogPieces(from: bytes), bytes, generation)
     }
 

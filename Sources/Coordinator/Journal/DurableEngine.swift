@@ -33,7 +33,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   private let reader: SideThread
   /// Looks through what is in memory: that must not wait for a disk that hangs.
   private let looker: SideThread
-  private var tails: [JournalLog: Tail] = [:]
+  private var tails: [LogID: Tail] = [:]
   /// Those with something that is not durable.
   private var line: [Tail] = []
   private var generations: UInt64 = 0
@@ -59,7 +59,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   }
 
   /// Takes over logs that are on disk already, so many bytes long.
-  func adopt(_ log: JournalLog, bytes: Int) {
+  func adopt(_ log: LogID, bytes: Int) {
     loop.assertCurrent()
     tails[log] = Tail(log, bytes: bytes, generation: nextGeneration())
     byteCount += bytes
@@ -72,13 +72,13 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
 
   // MARK: Writing
 
-  func create(_ log: JournalLog) {
+  func create(_ log: LogID) {
     loop.assertCurrent()
     precondition(tails[log] == nil, "\(log) is there already")
     tails[log] = Tail(log, generation: nextGeneration())
   }
 
-  func append(_ records: [UInt8], to log: JournalLog) -> Int {
+  func append(_ records: [UInt8], to log: LogID) -> Int {
     loop.assertCurrent()
     // A batch that is dropped may still get a word.
     guard let tail = tails[log] else { return 0 }
@@ -98,11 +98,11 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     line.append(tail)
   }
 
-  func end(of log: JournalLog) -> Int { tails[log]?.end ?? 0 }
+  func end(of log: LogID) -> Int { tails[log]?.end ?? 0 }
 
-  func pendingBytes(of log: JournalLog) -> Int { tails[log].map { $0.end - $0.durable } ?? 0 }
+  func pendingBytes(of log: LogID) -> Int { tails[log].map { $0.end - $0.durable } ?? 0 }
 
-  func makeDurable(_ log: JournalLog, _ then: @escaping () -> Void) {
+  func makeDurable(_ log: LogID, _ then: @escaping () -> Void) {
     loop.assertCurrent()
     guard let tail = tails[log], !tail.isDurable else { return then() }
     tail.waiters.append(Waiter(end: tail.end, then: then))
@@ -221,7 +221,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     onTrouble()
   }
 
-  func cut(_ log: JournalLog, at offset: Int, _ then: @escaping () -> Void) {
+  func cut(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) {
     loop.assertCurrent()
     guard let tail = tails[log], offset < tail.end else { return then() }
     byteCount -= tail.end - offset
@@ -244,8 +244,8 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
 
   func drop(_ batch: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void) {
     loop.assertCurrent()
-    for kind in JournalLog.Kind.allCases {
-      guard let tail = tails.removeValue(forKey: JournalLog(batch: batch, kind: kind)) else { continue }
+    for kind in LogID.Kind.allCases {
+      guard let tail = tails.removeValue(forKey: LogID(batch, kind)) else { continue }
       byteCount -= tail.end
       pendingBytes -= tail.end - tail.durable
       line.removeAll { $0 === tail }
@@ -256,16 +256,16 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
 
   // MARK: Reading
 
-  func release(_ batch: UUIDv7) -> [JournalLog.Kind: Int]? {
+  func release(_ batch: UUIDv7) -> [LogID.Kind: Int]? {
     loop.assertCurrent()
-    var bytes: [JournalLog.Kind: Int] = [:]
-    for kind in JournalLog.Kind.allCases {
-      guard let tail = tails[JournalLog(batch: batch, kind: kind)] else { continue }
+    var bytes: [LogID.Kind: Int] = [:]
+    for kind in LogID.Kind.allCases {
+      guard let tail = tails[LogID(batch, kind)] else { continue }
       guard tail.isDurable, tail.place == .nowhere, tail.reads == 0, tail.cuts == 0 else { return nil }
       bytes[kind] = tail.end
     }
     for (kind, count) in bytes {
-      tails[JournalLog(batch: batch, kind: kind)] = nil
+      tails[LogID(batch, kind)] = nil
       byteCount -= count
     }
     return bytes
@@ -282,7 +282,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   func keep(workedTime: Int64) { store.keep(workedTime: workedTime) }
 
   func read<Found: Sendable>(
-    _ log: JournalLog, from offset: Int, count: Int, look: @escaping @Sendable ([UInt8]?) -> Found,
+    _ log: LogID, from offset: Int, count: Int, look: @escaping @Sendable ([UInt8]?) -> Found,
     then: @escaping (Found) -> Void
   ) {
     loop.assertCurrent()
@@ -305,7 +305,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     } then: { [self] read in
       tail.reads -= 1
       if read.isUnreadable, !tail.isUnreadable {
-        self.log.warning("journal_unreadable", ["batch": log.batch.text, "log": log.kind.rawValue])
+        self.log.warning("journal_unreadable", ["batch": log.owner.text, "log": log.kind.rawValue])
       }
       tail.isUnreadable = read.isUnreadable
       then(read.found)

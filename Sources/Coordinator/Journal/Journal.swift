@@ -55,7 +55,7 @@ final class Journal {
 
   /// The same for one that has ended: of its logs nothing is held until somebody reads them.
   func restore(_ batch: KeptBatch) -> BatchJournal {
-    for (kind, bytes) in batch.bytes { engine.adopt(JournalLog(batch: batch.manifest.id, kind: kind), bytes: bytes) }
+    for (kind, bytes) in batch.bytes { engine.adopt(LogID(batch.manifest.id, kind), bytes: bytes) }
     return hold(BatchJournal(batch.manifest.id, engine, ended: batch.outcome))
   }
 
@@ -99,7 +99,7 @@ final class Journal {
   // MARK: Ended batches that are on the disk alone
 
   /// - Returns: how long the batch's logs are; nil where something of them is in use.
-  func shelve(_ batch: UUIDv7) -> [JournalLog.Kind: Int]? {
+  func shelve(_ batch: UUIDv7) -> [LogID.Kind: Int]? {
     guard let bytes = engine.release(batch) else { return nil }
     forget(batch)
     return bytes

@@ -20,22 +20,22 @@ protocol JournalEngine: AnyObject {
   var onTrouble: () -> Void { get set }
 
   /// Begins a log that is not there yet.
-  func create(_ log: JournalLog)
+  func create(_ log: LogID)
   /// Goes on with a log that an earlier process left, behind so many bytes.
-  func adopt(_ log: JournalLog, bytes: Int)
+  func adopt(_ log: LogID, bytes: Int)
   /// Appends whole records.
   ///
   /// - Returns: where they begin.
-  @discardableResult func append(_ records: [UInt8], to log: JournalLog) -> Int
+  @discardableResult func append(_ records: [UInt8], to log: LogID) -> Int
   /// Where the next record will begin.
-  func end(of log: JournalLog) -> Int
+  func end(of log: LogID) -> Int
   /// Bytes that were appended and are not yet durable.
-  func pendingBytes(of log: JournalLog) -> Int
+  func pendingBytes(of log: LogID) -> Int
   /// The same of all logs.
   var pendingBytes: Int { get }
   /// Calls `then` once all that was appended to the log before survives the loss of the process. In trouble that takes
   /// until it is over.
-  func makeDurable(_ log: JournalLog, _ then: @escaping () -> Void)
+  func makeDurable(_ log: LogID, _ then: @escaping () -> Void)
   /// Reads up to `count` bytes, fewer only where the log ended when it was called. In the order of the calls of one
   /// log.
   ///
@@ -44,10 +44,10 @@ protocol JournalEngine: AnyObject {
   /// - Parameter look: makes of the bytes what `then` gets; called beside the loop where they are many, so that others
   ///   do not wait while records are cut and checked.
   func read<Found: Sendable>(
-    _ log: JournalLog, from offset: Int, count: Int, look: @escaping @Sendable ([UInt8]?) -> Found,
+    _ log: LogID, from offset: Int, count: Int, look: @escaping @Sendable ([UInt8]?) -> Found,
     then: @escaping (Found) -> Void)
   /// Takes back what was appended from an offset on. Calls `then` once no later process can find it.
-  func cut(_ log: JournalLog, at offset: Int, _ then: @escaping () -> Void)
+  func cut(_ log: LogID, at offset: Int, _ then: @escaping () -> Void)
   /// Takes nothing any more; calls `then` when what is under way has ended.
   func close(_ then: @escaping () -> Void)
   /// Forgets the logs of a batch or a pool and frees what they hold. Calls `then` once no later process can find them.
@@ -57,7 +57,7 @@ protocol JournalEngine: AnyObject {
   /// Holds nothing in memory of an ended batch's logs any more, until they are adopted again.
   ///
   /// - Returns: how long they are; nil where something of them is in use, or was never on a disk.
-  func release(_ batch: UUIDv7) -> [JournalLog.Kind: Int]?
+  func release(_ batch: UUIDv7) -> [LogID.Kind: Int]?
   /// Reads how a batch ended whose logs were released; gives nil where that cannot be read now.
   func readEnded(_ batch: UUIDv7, _ then: @escaping (KeptBatch?) -> Void)
   /// Remembers for how long coordinators have worked with the journal, in milliseconds.
@@ -65,7 +65,7 @@ protocol JournalEngine: AnyObject {
 }
 
 extension JournalEngine {
-  func read(_ log: JournalLog, from offset: Int, count: Int, _ then: @escaping ([UInt8]?) -> Void) {
+  func read(_ log: LogID, from offset: Int, count: Int, _ then: @escaping ([UInt8]?) -> Void) {
     read(log, from: offset, count: count, look: { $0 }, then: then)
   }
 }
@@ -77,14 +77,6 @@ extension JournalEngine {
 
 /// A log could not be read: its records may all be there. What was asked for is to be asked for again, later.
 struct UnreadableLog: Error {}
-
-struct JournalLog: Hashable, Sendable {
-  enum Kind: String, CaseIterable, Sendable { case tasks, results, ended, items, uses }
-
-  /// The pool, for a log of items or their uses.
-  let batch: UUIDv7
-  let kind: Kind
-}
 
 /// Why nothing more can be kept for now.
 enum JournalTrouble: Equatable, Sendable {

@@ -1,3 +1,4 @@
+import Batch
 import Clockwork
 
 /// Makes logs durable: in files, or in PostgreSQL.
@@ -19,7 +20,7 @@ protocol JournalStore: AnyObject {
   /// - Parameter then: gets for each write why it failed, or nil if it is durable.
   func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalTrouble?]) -> Void)
   /// Takes effect after all commits that were requested before.
-  func truncate(_ log: JournalLog, at offset: Int, _ then: @escaping () -> Void)
+  func truncate(_ log: LogID, at offset: Int, _ then: @escaping () -> Void)
   /// Deletes the logs of a batch or a pool, after all commits that were requested before.
   ///
   /// - Parameter leavesEnd: keeps the `ended` log, marked as gone, for the batch's idempotency key.
@@ -35,7 +36,7 @@ enum CommitLane: Int, CaseIterable { case quick, bulk }
 
 /// Bytes to be written to one log.
 struct JournalWrite: Sendable {
-  let log: JournalLog
+  let log: LogID
   /// The log's generation when the write was requested.
   var generation: UInt64 = 0
   let offset: Int

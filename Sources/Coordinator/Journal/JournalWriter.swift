@@ -70,17 +70,17 @@ final class JournalWriter {
 
   private func perform(_ effect: JournalMachine.Effect) {
     switch effect {
-    case .create(let log): engine.create(JournalLog(log))
+    case .create(let log): engine.create(log)
     case .append(let chunk):
-      let offset = engine.append(chunk.bytes, to: JournalLog(chunk.log))
+      let offset = engine.append(chunk.bytes, to: chunk.log)
       index(chunk.log.owner)?.appended(chunk, at: offset)
       if !chunk.indexes.isEmpty { onResultsAppended() }
     case .commit(let commit):
-      engine.makeDurable(JournalLog(commit.log)) { [weak self] in self?.feed(.committed(commit)) }
+      engine.makeDurable(commit.log) { [weak self] in self?.feed(.committed(commit)) }
     case .truncate(let log, let bytes, let total, let erasure):
-      let offset = engine.end(of: JournalLog(log)) - bytes
+      let offset = engine.end(of: log) - bytes
       index(log.owner)?.truncated(at: offset, total: total)
-      engine.cut(JournalLog(log), at: offset) { [weak self] in self?.feed(.erased(erasure)) }
+      engine.cut(log, at: offset) { [weak self] in self?.feed(.erased(erasure)) }
     case .drop(let id, let erasure):
       onDropped(id)
       engine.drop(id) { [weak self] in self?.feed(.erased(erasure)) }
@@ -90,19 +90,5 @@ final class JournalWriter {
     case .publish(let pool, .poolClosed): onPoolClosed(pool)
     default: onEffect(effect)
     }
-  }
-}
-
-extension JournalLog {
-  init(_ log: LogID) {
-    let kind: Kind =
-      switch log.kind {
-      case .tasks: .tasks
-      case .results: .results
-      case .ended: .ended
-      case .items: .items
-      case .uses: .uses
-      }
-    self.init(batch: log.owner, kind: kind)
   }
 }

@@ -8,9 +8,9 @@ import Loop
 final class MemoryEngine: JournalEngine {
   private let loop: EventLoop
   private let looker: SideThread
-  private var logs: [JournalLog: LogPieces] = [:]
+  private var logs: [LogID: LogPieces] = [:]
   /// Reads whose bytes are being looked through, by log: those that come later end later.
-  private var reads: [JournalLog: Int] = [:]
+  private var reads: [LogID: Int] = [:]
   private(set) var byteCount = 0
 
   let isDurable = false
@@ -23,28 +23,28 @@ final class MemoryEngine: JournalEngine {
     looker = try SideThread("journal-look")
   }
 
-  func create(_ log: JournalLog) {
+  func create(_ log: LogID) {
     precondition(logs[log] == nil, "\(log) is there already")
     logs[log] = LogPieces()
   }
 
   /// What an earlier process had in memory is gone with it.
-  func adopt(_ log: JournalLog, bytes: Int) { preconditionFailure("nothing of \(log) outlives a process") }
+  func adopt(_ log: LogID, bytes: Int) { preconditionFailure("nothing of \(log) outlives a process") }
 
-  func append(_ records: [UInt8], to log: JournalLog) -> Int {
+  func append(_ records: [UInt8], to log: LogID) -> Int {
     guard let end = logs[log]?.end else { return 0 }
     byteCount += records.count
     logs[log]?.append(records)
     return end
   }
 
-  func end(of log: JournalLog) -> Int { logs[log]?.end ?? 0 }
-  func pendingBytes(of log: JournalLog) -> Int { 0 }
+  func end(of log: LogID) -> Int { logs[log]?.end ?? 0 }
+  func pendingBytes(of log: LogID) -> Int { 0 }
   let pendingBytes = 0
-  func makeDurable(_ log: JournalLog, _ then: @escaping () -> Void) { then() }
+  func makeDurable(_ log: LogID, _ then: @escaping () -> Void) { then() }
 
   func read<Found: Sendable>(
-    _ log: JournalLog, from offset: Int, count: Int, look: @escaping @Sendable ([UInt8]?) -> Found,
+    _ log: LogID, from offset: Int, count: Int, look: @escaping @Sendable ([UInt8]?) -> Found,
     then: @escaping (Found) -> Void
   ) {
     let bytes = logs[log]?.read(from: offset, count: count)
@@ -56,7 +56,7 @@ final class MemoryEngine: JournalEngine {
     }
   }
 
-  func cut(_ log: JournalLog, at offset: Int, _ then: @escaping () -> Void) {
+  func cut(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) {
     if let end = logs[log]?.end, offset < end {
       byteCount -= end - offset
       logs[log]?.cut(at: offset)
@@ -67,13 +67,13 @@ final class MemoryEngine: JournalEngine {
   func close(_ then: @escaping () -> Void) { looker.run(on: loop, {}, then: then) }
 
   // Nothing is anywhere else, and nobody comes later.
-  func release(_ batch: UUIDv7) -> [JournalLog.Kind: Int]? { nil }
+  func release(_ batch: UUIDv7) -> [LogID.Kind: Int]? { nil }
   func readEnded(_ batch: UUIDv7, _ then: @escaping (KeptBatch?) -> Void) { then(nil) }
   func keep(workedTime: Int64) {}
 
   func drop(_ batch: UUIDv7, leavesEnd: Bool, _ then: @escaping () -> Void) {
-    for kind in JournalLog.Kind.allCases {
-      byteCount -= logs.removeValue(forKey: JournalLog(batch: batch, kind: kind))?.end ?? 0
+    for kind in LogID.Kind.allCases {
+      byteCount -= logs.removeValue(forKey: LogID(batch, kind))?.end ?? 0
     }
     then()
   }

@@ -16,7 +16,7 @@ final class RecordFetch<Value: Sendable>: @unchecked Sendable {
   }
 
   private let engine: any JournalEngine
-  private let log: JournalLog
+  private let log: LogID
   private let wanted: [Int]
   private let byteLimit: Int
   private let number: @Sendable (JournalRecord) -> Int?
@@ -37,7 +37,7 @@ final class RecordFetch<Value: Sendable>: @unchecked Sendable {
   ///   - number: of a record; nil for one that has none.
   ///   - make: what is wanted of the records that are there; called beside the loop where there is much to read.
   init(
-    _ engine: any JournalEngine, _ log: JournalLog, _ wanted: [Int], byteLimit: Int = .max, in places: SparsePlaces,
+    _ engine: any JournalEngine, _ log: LogID, _ wanted: [Int], byteLimit: Int = .max, in places: SparsePlaces,
     from known: SparsePlaces.Place? = nil, number: @escaping @Sendable (JournalRecord) -> Int?,
     make: @escaping @Sendable (Records) -> Value
   ) {
@@ -112,7 +112,7 @@ final class ResultFetch: @unchecked Sendable {
   private enum Step: Sendable { case readOn, end, fail }
 
   private let engine: any JournalEngine
-  private let log: JournalLog
+  private let log: LogID
   private let wantedBytes: Int
   /// They stand in their order: what does not is there a second time.
   private var newest: Int
@@ -128,7 +128,7 @@ final class ResultFetch: @unchecked Sendable {
   ///   - start: a place before the first one that is wanted.
   ///   - seq: they begin behind it, and end with `last`.
   init(
-    _ engine: any JournalEngine, _ log: JournalLog, from start: Int, after seq: Int, through last: Int, bytes: Int
+    _ engine: any JournalEngine, _ log: LogID, from start: Int, after seq: Int, through last: Int, bytes: Int
   ) {
     (self.engine, self.log, offset, wantedBytes) = (engine, log, start, bytes)
     (newest, self.last) = (seq, last)
@@ -176,12 +176,12 @@ final class ResultFetch: @unchecked Sendable {
 /// Guarded by: the loop's thread. The engine's read keeps it alive.
 final class LogWalk {
   private let engine: any JournalEngine
-  private let log: JournalLog
+  private let log: LogID
   private let visit: (JournalRecord, _ offset: Int) -> Void
   private var scanner = RecordScanner()
   private var offset = 0
 
-  init(_ engine: any JournalEngine, _ log: JournalLog, _ visit: @escaping (JournalRecord, Int) -> Void) {
+  init(_ engine: any JournalEngine, _ log: LogID, _ visit: @escaping (JournalRecord, Int) -> Void) {
     (self.engine, self.log, self.visit) = (engine, log, visit)
   }
 

@@ -9,14 +9,14 @@ import Clockwork
 final class PoolJournal: LogIndex {
   let id: UUIDv7
   private let engine: any JournalEngine
-  private let items: JournalLog
+  private let items: LogID
   private var places: SparsePlaces
 
   init(_ id: UUIDv7, _ engine: any JournalEngine, places: SparsePlaces = SparsePlaces()) {
-    (self.id, self.engine, items, self.places) = (id, engine, JournalLog(batch: id, kind: .items), places)
+    (self.id, self.engine, items, self.places) = (id, engine, LogID(id, .items), places)
   }
 
-  var byteCount: Int { engine.end(of: items) + engine.end(of: JournalLog(batch: id, kind: .uses)) }
+  var byteCount: Int { engine.end(of: items) + engine.end(of: LogID(id, .uses)) }
 
   func appended(_ chunk: LogChunk, at offset: Int) { places.note(chunk, at: offset) }
   func truncated(at offset: Int, total: Int) { places.cut(at: offset) }

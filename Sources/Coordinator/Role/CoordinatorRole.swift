@@ -107,8 +107,7 @@ extension CoordinatorService {
     self.init(
       loop: lifecycle.loop, journal: Journal(engine), log: lifecycle.log, keep: keep,
       callbacks: CallbackRules(secret: configuration.callbackSecret), memory: configuration.cluster.memory,
-      calls: lifecycle.locks.calls, targets: lifecycle.targets, folder: folder)
-    dispatcher.secrets.vault = secrets
+      calls: lifecycle.locks.calls, targets: lifecycle.targets, secrets: secrets, folder: folder)
     dispatcher.setGrace(configuration.cluster.grace)
   }
 }

@@ -50,7 +50,7 @@ extension CoordinatorService {
     for pool in contents.pools {
       guard let id = pool.recovery.manifest?.id else { continue }
       for (kind, bytes) in pool.bytes {
-        journal.engine.adopt(JournalLog(batch: id, kind: kind), bytes: bytes)
+        journal.engine.adopt(LogID(id, kind), bytes: bytes)
       }
     }
     let running = contents.batches.compactMap { batch in
@@ -63,7 +63,7 @@ extension CoordinatorService {
 
   private func restore(_ batch: JournalOpening.Batch, _ contents: JournalOpening.Contents) {
     for (kind, bytes) in batch.bytes {
-      journal.engine.adopt(JournalLog(batch: batch.id, kind: kind), bytes: bytes)
+      journal.engine.adopt(LogID(batch.id, kind), bytes: bytes)
     }
     switch batch.found {
     case .ended(let kept):

@@ -32,7 +32,7 @@ final class CoordinatorService: @unchecked Sendable {
   init(
     loop: EventLoop, journal: Journal, log: Log, keep: Retention, callbacks rules: CallbackRules = CallbackRules(),
     memory: Int = .max, calls: MemberCalls = MemberCalls(), targets: TargetGuard? = nil,
-    secretsDirectory: String? = nil, folder: JournalFolder? = nil, isEmbedded: Bool = false
+    secrets: (any SecretVault)? = nil, folder: JournalFolder? = nil, isEmbedded: Bool = false
   ) {
     loop.assertCurrent()
     (self.loop, self.log, self.journal) = (loop, log, journal)
@@ -43,7 +43,7 @@ final class CoordinatorService: @unchecked Sendable {
     shardClient = HTTPClient(loop: loop, configuration: configuration)
     dispatcher = Dispatcher(
       loop: loop, book: BatchBook(journal: journal, keep: keep, worked: WorkedTime(on: loop), log: log),
-      client: shardClient, control: client, calls: calls, secretsDirectory: secretsDirectory, log: log)
+      client: shardClient, control: client, calls: calls, vault: secrets, log: log)
     callbacks = Callbacks(dispatcher: dispatcher, rules: rules, targets: targets, log: log)
     dispatcher.book.onRemoved = { [weak callbacks] in callbacks?.forget($0) }
     pools = PoolBook(dispatcher: dispatcher, journal: journal, log: log)

@@ -32,19 +32,19 @@ import Testing
       let (active, warm) = (try await make("active"), try await make("warm"))
       let engine = try await active.win()
       var random = SplitMix64(seed: 1)
-      var expected: [JournalLog: [UInt8]] = [:]
-      var dropped: [JournalLog] = []
+      var expected: [LogID: [UInt8]] = [:]
+      var dropped: [LogID] = []
       for round in 0..<150 {
         if expected.count < 5 {
           let id = UUIDv7(at: Timestamp(milliseconds: Int64(round)), using: &random)
-          let log = JournalLog(batch: id, kind: round % 2 == 0 ? .results : .items)
+          let log = LogID(id, round % 2 == 0 ? .results : .items)
           engine.engine.create(log)
           expected[log] = []
         }
-        let log = expected.keys.sorted { $0.batch < $1.batch }.randomElement(using: &random)!
+        let log = expected.keys.sorted { $0.owner < $1.owner }.randomElement(using: &random)!
         switch Int.random(in: 0..<12, using: &random) {
         case 0:
-          engine.engine.drop(log.batch) {}
+          engine.engine.drop(log.owner) {}
           expected[log] = nil
           dropped.append(log)
         case 1, 2:
@@ -77,7 +77,7 @@ import Testing
     try await Self.run { make, loop in
       for round in 0..<10 {
         let (old, new) = (try await make("a\(round)"), try await make("b\(round)"))
-        let log = JournalLog(batch: UUIDv7(at: Timestamp(milliseconds: Int64(round)), random: 1, 1), kind: .results)
+        let log = LogID(UUIDv7(at: Timestamp(milliseconds: Int64(round)), random: 1, 1), .results)
         let (engine, acknowledged) = (try await old.win(), Told())
         engine.engine.create(log)
         func write() {
@@ -180,7 +180,7 @@ import Testing
     try await Self.run(on: server) { make, loop in
       let active = try await make("a")
       let (engine, told) = (try await active.win(), Told())
-      let other = JournalLog(batch: UUIDv7(at: Timestamp(milliseconds: 1), random: 1, 1), kind: .results)
+      let other = LogID(UUIDv7(at: Timestamp(milliseconds: 1), random: 1, 1), .results)
       for log in [Self.log, other] { engine.engine.create(log) }
       engine.engine.append([UInt8](repeating: 1, count: 3 << 20), to: other)
       await engine.makeDurable(other)
@@ -195,7 +195,7 @@ import Testing
       engine.engine.makeDurable(Self.log) { told.count += 1 }
       try await engine.until { engine.engine.trouble != nil }
       #expect(told.count == 0 && engine.engine.trouble?.text.contains("the database is full") == true)
-      engine.engine.drop(other.batch) {}
+      engine.engine.drop(other.owner) {}
       try await engine.until { told.count == 1 && engine.engine.trouble == nil }
       #expect(try await active.count("ignareo_changes WHERE length(bytes) > 0") == 1)
       await engine.close()
@@ -218,7 +218,7 @@ import Testing
           IF pg_relation_size('ignareo_reserve') > 0 THEN RAISE disk_full; END IF; RETURN NEW; END$$;
         CREATE TRIGGER quota BEFORE INSERT ON ignareo_changes FOR EACH ROW EXECUTE FUNCTION quota()
         """)
-      engine.engine.drop(Self.log.batch) { told.count += 1 }
+      engine.engine.drop(Self.log.owner) { told.count += 1 }
       try await engine.until { told.count == 1 }
       await engine.close()
       #expect(try await active.count("ignareo_reserve") ?? 0 > 0)
@@ -280,10 +280,10 @@ import Testing
   func tamperedCache(length: Int) async throws {
     try await Self.run { make, loop in
       let (old, standby) = (try await make("a"), try await make("b"))
-      let (engine, log) = (try await old.win(), JournalLog(batch: Self.log.batch, kind: .tasks))
+      let (engine, log) = (try await old.win(), LogID(Self.log.owner, .tasks))
       var record = RecordWriter()
       let manifest = BatchManifest(
-        id: log.batch, name: nil, createdAt: WallClock.now, hasIDs: false, idempotencyKey: nil, digest: nil,
+        id: log.owner, name: nil, createdAt: WallClock.now, hasIDs: false, idempotencyKey: nil, digest: nil,
         callbackURL: nil)
       JournalRecord.accepted(total: 0, manifest: manifest.bytes[...]).write(into: &record)
       engine.engine.create(log)
@@ -297,7 +297,7 @@ import Testing
       try restarted.follower.cache.folder.cut(log, at: length == 9 ? record.bytes.count + 9 : length)
       let successor = try await restarted.win()
       let succession = try await restarted.succeed()
-      #expect(succession.contents.batches.map(\.id) == [log.batch] && restarted.cached(log) == record.bytes)
+      #expect(succession.contents.batches.map(\.id) == [log.owner] && restarted.cached(log) == record.bytes)
       #expect(succession.term.isRestored == (length == 9))
       #expect(try await restarted.count("ignareo_changes") == 1)
       await successor.close()

@@ -8,10 +8,10 @@ import Testing
 @Suite struct ReadAheadTests {
   private static let id = UUIDv7("0197a000-0000-7000-8000-000000000001")!
 
-  private static func write(_ records: [JournalRecord], to kind: JournalLog.Kind, at offset: Int) -> JournalChange {
+  private static func write(_ records: [JournalRecord], to kind: LogID.Kind, at offset: Int) -> JournalChange {
     var writer = RecordWriter()
     for record in records { record.write(into: &writer) }
-    return .write(JournalWrite(log: JournalLog(batch: id, kind: kind), offset: offset, parts: [writer.bytes[...]]))
+    return .write(JournalWrite(log: LogID(id, kind), offset: offset, parts: [writer.bytes[...]]))
   }
 
   private static func submission(of count: UInt32) -> JournalChange {

@@ -1,3 +1,4 @@
+import Batch
 import Clockwork
 import Loop
 import Postgres
@@ -60,7 +61,7 @@ final class TestCandidate: @unchecked Sendable {
   }
 
   /// A log's content in the cache; nil if it has no such log.
-  func cached(_ log: JournalLog) -> [UInt8]? { opening.folder.read(log, from: 0, count: 32 << 20) }
+  func cached(_ log: LogID) -> [UInt8]? { opening.folder.read(log, from: 0, count: 32 << 20) }
 
   func count(_ rows: String) async throws -> Int? {
     try await database.run(PostgresStatement("SELECT count(*) FROM \(rows)")).first?.integer(0)

@@ -1,3 +1,4 @@
+import Batch
 import Clockwork
 import Loop
 
@@ -43,7 +44,7 @@ final class FileStore: JournalStore, @unchecked Sendable {
     (lane == .quick ? quick : bulk).run(on: loop, { [directory] in directory.write(group) }, then: then)
   }
 
-  func truncate(_ log: JournalLog, at offset: Int, _ then: @escaping () -> Void) {
+  func truncate(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) {
     afterWrites({ [directory] in try? directory.cut(log, at: offset) }, then: then)
   }
 

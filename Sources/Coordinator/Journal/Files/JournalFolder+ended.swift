@@ -9,7 +9,7 @@ struct KeptBatch: Sendable {
   var outcome: BatchOutcome
   var callback: CallbackState?
   /// How long each log is.
-  var bytes: [JournalLog.Kind: Int]
+  var bytes: [LogID.Kind: Int]
   /// Of it only this is left, for its idempotency key.
   var isGone = false
 }
@@ -22,7 +22,7 @@ extension JournalFolder {
     var ended: (manifest: BatchManifest, outcome: BatchOutcome)?
     var callback: CallbackState?
     var isGone = false
-    let read = try scan(JournalLog(batch: id, kind: .ended)) { _, payload in
+    let read = try scan(LogID(id, .ended)) { _, payload in
       switch JournalRecord(payload) {
       case .ended(let bytes)?: ended = EndedBatch.parse(bytes) ?? ended
       case .called(let bytes)?: callback = CallbackState(bytes) ?? callback
@@ -34,13 +34,13 @@ extension JournalFolder {
     guard let ended, let read else { return nil }
     var batch = KeptBatch(
       manifest: ended.manifest, outcome: ended.outcome, callback: callback, bytes: [.ended: read.end], isGone: isGone)
-    for kind in [JournalLog.Kind.tasks, .results] {
-      batch.bytes[kind] = try byteCount(of: JournalLog(batch: id, kind: kind))
+    for kind in [LogID.Kind.tasks, .results] {
+      batch.bytes[kind] = try byteCount(of: LogID(id, kind))
     }
     guard !isGone else { return (batch, read) }
     // Without both, a removal by an earlier version may have been broken off.
     guard batch.bytes.count > 1 else { return nil }
-    for kind in [JournalLog.Kind.tasks, .results] where batch.bytes[kind] == nil {
+    for kind in [LogID.Kind.tasks, .results] where batch.bytes[kind] == nil {
       batch.bytes[kind] = 0
       guard kind == .tasks || ended.outcome.resultCount > 0 else { continue }
       batch.outcome.damage = (batch.outcome.damage.map { "\($0); " } ?? "") + "\(kind.rawValue).log is missing"
@@ -51,7 +51,7 @@ extension JournalFolder {
   /// Removes all of an ended batch but the record of its end, behind which stands from then on that it is gone: who
   /// repeats its submission is to be told so.
   func empty(_ id: UUIDv7) throws(JournalError) {
-    let log = JournalLog(batch: id, kind: .ended)
+    let log = LogID(id, .ended)
     var record = RecordWriter()
     JournalRecord.gone.write(into: &record)
     let path = path(of: log)

@@ -1,3 +1,4 @@
+import Batch
 import Clockwork
 import Glibc
 
@@ -69,7 +70,7 @@ extension JournalFolder {
   /// Copies what stands in a log from an offset on into a file beside it, durably.
   ///
   /// - Returns: the file's path.
-  func setAside(_ log: JournalLog, from start: Int) throws(JournalError) -> String {
+  func setAside(_ log: LogID, from start: Int) throws(JournalError) -> String {
     let (path, copy) = (path(of: log), "\(path(of: log)).\(start)")
     let file = open(path, O_RDONLY | O_CLOEXEC)
     guard file >= 0 else { throw JournalError("open \(path)", errno) }

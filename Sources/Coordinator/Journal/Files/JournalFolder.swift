@@ -25,12 +25,12 @@ struct JournalFolder: Sendable {
 
   func path(ofPool pool: UUIDv7) -> String { "\(pools)/\(pool.text)" }
 
-  func path(of log: JournalLog) -> String {
+  func path(of log: LogID) -> String {
     folder(of: log) + (log.kind == .ended ? "/ended" : "/\(log.kind.rawValue).log")
   }
 
-  func folder(of log: JournalLog) -> String {
-    log.kind.isOfPool ? path(ofPool: log.batch) : path(of: log.batch)
+  func folder(of log: LogID) -> String {
+    log.kind.isOfPool ? path(ofPool: log.owner) : path(of: log.owner)
   }
 
   // MARK: Writing
@@ -82,7 +82,7 @@ struct JournalFolder: Sendable {
     if file < 0, errno == ENOENT, write.offset == 0 {
       creation = Creation(path: path, folders: try makeFolder(of: write.log))
       file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
-      if write.log.kind == .tasks { makeResults(of: write.log.batch) }
+      if write.log.kind == .tasks { makeResults(of: write.log.owner) }
     }
     guard file >= 0 else { throw JournalError("open \(path)", errno) }
     defer { Glibc.close(file) }
@@ -103,14 +103,14 @@ struct JournalFolder: Sendable {
   /// A batch gets its log of results with that of its tasks: else its first result would wait for the folders, too. If
   /// that fails, it does.
   func makeResults(of batch: UUIDv7) {
-    let path = path(of: JournalLog(batch: batch, kind: .results))
+    let path = path(of: LogID(batch, .results))
     let file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
     if file >= 0 { Glibc.close(file) }
   }
 
   /// - Returns: what must be synced once a file is made in it. The folder above only with the first log, which makes
   ///   the folder: later ones come when that is durable.
-  private func makeFolder(of log: JournalLog) throws(JournalError) -> [String] {
+  private func makeFolder(of log: LogID) throws(JournalError) -> [String] {
     if log.kind.isOfPool { mkdir(pools, 0o700) }
     let path = folder(of: log)
     let isMade = mkdir(path, 0o700) == 0
@@ -156,7 +156,7 @@ struct JournalFolder: Sendable {
   }
 
   /// Takes the end of a log away, for good: a crash must not bring back what nobody was promised.
-  func cut(_ log: JournalLog, at offset: Int) throws(JournalError) {
+  func cut(_ log: LogID, at offset: Int) throws(JournalError) {
     let path = path(of: log)
     let file = open(path, O_WRONLY | O_CLOEXEC)
     guard file >= 0 else { throw JournalError("open \(path)", errno) }
@@ -167,7 +167,7 @@ struct JournalFolder: Sendable {
   // MARK: Reading
 
   /// Up to `count` bytes, fewer at the end; nil where that fails.
-  func read(_ log: JournalLog, from offset: Int, count: Int) -> [UInt8]? {
+  func read(_ log: LogID, from offset: Int, count: Int) -> [UInt8]? {
     guard count > 0 else { return [] }
     let file = open(path(of: log), O_RDONLY | O_CLOEXEC)
     guard file >= 0 else { return nil }
@@ -176,7 +176,7 @@ struct JournalFolder: Sendable {
   }
 
   /// Nil for a log that is not there.
-  func byteCount(of log: JournalLog) throws(JournalError) -> Int? {
+  func byteCount(of log: LogID) throws(JournalError) -> Int? {
     var status = stat()
     if stat(path(of: log), &status) == 0 { return Int(status.st_size) }
     guard errno == ENOENT else { throw JournalError("look at \(path(of: log))", errno) }
@@ -203,7 +203,7 @@ struct JournalFolder: Sendable {
   ///
   /// - Returns: the scanner, and where the last record ends.
   func scan(
-    _ log: JournalLog, _ record: (Int, ArraySlice<UInt8>) -> Bool
+    _ log: LogID, _ record: (Int, ArraySlice<UInt8>) -> Bool
   ) throws(JournalError) -> (scanner: RecordScanner, end: Int, bytes: Int)? {
     var scanner = RecordScanner()
     guard let bytes = try readPieces(of: log, 0..<Int.max, { scanner.take($0, record) }) else { return nil }
@@ -216,7 +216,7 @@ struct JournalFolder: Sendable {
   ///
   /// - Returns: the offset that it has reached; nil if there is no such log.
   @discardableResult func readPieces(
-    of log: JournalLog, _ range: Range<Int>, _ take: ([UInt8]) -> Bool
+    of log: LogID, _ range: Range<Int>, _ take: ([UInt8]) -> Bool
   ) throws(JournalError) -> Int? {
     let path = path(of: log)
     let file = open(path, O_RDONLY | O_CLOEXEC)
@@ -235,7 +235,7 @@ struct JournalFolder: Sendable {
   }
 }
 
-extension JournalLog.Kind {
+extension LogID.Kind {
   fileprivate var isOfPool: Bool { self == .items || self == .uses }
 }
 

@@ -61,7 +61,7 @@ extension JournalOpening {
     _ id: UUIDv7, _ begun: BatchScan?, _ contents: inout Contents
   ) throws(JournalError) -> Batch? {
     var scan = begun ?? BatchScan(noteLimit: CoordinatorLimits.attemptsNoted)
-    let (tasks, results) = (JournalLog(batch: id, kind: .tasks), JournalLog(batch: id, kind: .results))
+    let (tasks, results) = (LogID(id, .tasks), LogID(id, .results))
     try folder.readPieces(of: tasks, scan.tasks.bytes..<Int.max) {
       scan.takeTasks($0)
       return true
@@ -83,7 +83,7 @@ extension JournalOpening {
   private func readEnded(_ id: UUIDv7, _ contents: inout Contents) throws(JournalError) -> Batch? {
     guard let (batch, read) = try folder.readEnded(id) else { return nil }
     // What follows must not stand behind half a record.
-    try cut(JournalLog(batch: id, kind: .ended), at: read.end, read, &contents)
+    try cut(LogID(id, .ended), at: read.end, read, &contents)
     contents.note(batch.outcome.pauses, of: batch.manifest)
     let key = IdempotencyKey(batch.manifest)
     guard !batch.isGone else {
@@ -102,9 +102,9 @@ extension JournalOpening {
 
   /// Why a batch may have been accepted though no log of it says so; nil for one that surely was not.
   private func promise(of id: UUIDv7) throws(JournalError) -> String? {
-    if let damage = try damage(of: JournalLog(batch: id, kind: .tasks)) { return damage }
-    for kind in [JournalLog.Kind.results, .ended] {
-      guard let bytes = try folder.byteCount(of: JournalLog(batch: id, kind: kind)), bytes > 0 else { continue }
+    if let damage = try damage(of: LogID(id, .tasks)) { return damage }
+    for kind in [LogID.Kind.results, .ended] {
+      guard let bytes = try folder.byteCount(of: LogID(id, kind)), bytes > 0 else { continue }
       return "tasks.log says of no batch, and there are \(bytes) bytes of its \(kind.rawValue)"
     }
     return nil
@@ -113,14 +113,14 @@ extension JournalOpening {
   // MARK: Either
 
   /// What of a log may have been a promise; nil where it is whole but for a torn tail, or not there.
-  func damage(of log: JournalLog) throws(JournalError) -> String? {
+  func damage(of log: LogID) throws(JournalError) -> String? {
     guard let read = try folder.scan(log, { _, _ in true }), let first = read.scanner.damage.first else { return nil }
     return "\(read.scanner.damagedBytes) bytes of \(log.kind.rawValue).log are damaged, from byte \(first.offset) on"
   }
 
   /// Cuts a log off behind what is to stay. What is damaged there may have been a promise: a copy of it stays.
   func cut(
-    _ log: JournalLog, at end: Int, _ read: (scanner: RecordScanner, end: Int, bytes: Int), _ contents: inout Contents
+    _ log: LogID, at end: Int, _ read: (scanner: RecordScanner, end: Int, bytes: Int), _ contents: inout Contents
   ) throws(JournalError) {
     guard end < read.bytes else { return }
     let copy = read.scanner.damageEnd > end ? try folder.setAside(log, from: end) : nil

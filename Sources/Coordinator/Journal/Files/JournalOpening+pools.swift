@@ -54,7 +54,7 @@ extension JournalOpening {
   /// Nil unless its log of items tells what it is.
   private func readPool(_ id: UUIDv7, _ contents: inout Contents) throws(JournalError) -> FoundPool? {
     var recovery = PoolRecovery()
-    let items = JournalLog(batch: id, kind: .items)
+    let items = LogID(id, .items)
     let read = try folder.scan(items) { offset, payload in
       recovery.takeItem(payload, at: offset)
       return true
@@ -64,8 +64,8 @@ extension JournalOpening {
     guard recovery.manifest?.id == id else { return nil }
     let end = min(read.end, recovery.promisedEnd)
     try cut(items, at: end, read, &contents)
-    var bytes: [JournalLog.Kind: Int] = [.items: end, .uses: 0]
-    let uses = JournalLog(batch: id, kind: .uses)
+    var bytes: [LogID.Kind: Int] = [.items: end, .uses: 0]
+    let uses = LogID(id, .uses)
     let found = try folder.scan(uses) { _, payload in
       recovery.takeUse(payload)
       return true
@@ -80,8 +80,8 @@ extension JournalOpening {
 
   /// Why somebody may have been told of a pool though its log does not say so; nil for one that surely nobody was.
   private func promise(ofPool id: UUIDv7) throws(JournalError) -> String? {
-    if let damage = try damage(of: JournalLog(batch: id, kind: .items)) { return damage }
-    guard let bytes = try folder.byteCount(of: JournalLog(batch: id, kind: .uses)), bytes > 0 else { return nil }
+    if let damage = try damage(of: LogID(id, .items)) { return damage }
+    guard let bytes = try folder.byteCount(of: LogID(id, .uses)), bytes > 0 else { return nil }
     return "items.log says of no pool, and there are \(bytes) bytes of its uses"
   }
 }

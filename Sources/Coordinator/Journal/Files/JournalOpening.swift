@@ -21,13 +21,13 @@ struct JournalOpening: Sendable {
     let id: UUIDv7
     let found: Found
     /// How long each log is.
-    let bytes: [JournalLog.Kind: Int]
+    let bytes: [LogID.Kind: Int]
   }
 
   struct FoundPool: Sendable {
     var recovery: PoolRecovery
     /// How long each log is.
-    let bytes: [JournalLog.Kind: Int]
+    let bytes: [LogID.Kind: Int]
   }
 
   /// What kept a folder from being used, for people.

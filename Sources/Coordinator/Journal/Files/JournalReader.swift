@@ -23,7 +23,7 @@ package enum JournalReader {
     // First: a batch that ends meanwhile has more results than this says, not fewer.
     let ended = try? folder.readEnded(id)?.batch
     do throws(JournalError) {
-      read = try folder.scan(JournalLog(batch: id, kind: .results)) { _, payload in found.take(payload, take) }
+      read = try folder.scan(LogID(id, .results)) { _, payload in found.take(payload, take) }
     } catch {
       throw Failure(text: error.text)
     }

@@ -21,7 +21,7 @@ struct CacheDirectory: Sendable {
       case .drop(let owner, leavesEnd: false): try folder.beginRemoval(owner)
       case .drop(let owner, leavesEnd: true):
         // A later drop may have deleted the batch's rows before they were replayed.
-        if try folder.byteCount(of: JournalLog(batch: owner, kind: .ended)) != nil { try folder.empty(owner) }
+        if try folder.byteCount(of: LogID(owner, .ended)) != nil { try folder.empty(owner) }
       }
     }
   }
@@ -33,7 +33,7 @@ struct CacheDirectory: Sendable {
       guard write.byteCount > 0 else { return }
       for directory in [folder.pools, folder.folder(of: write.log)] { mkdir(directory, 0o700) }
       file = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
-      if write.log.kind == .tasks { folder.makeResults(of: write.log.batch) }
+      if write.log.kind == .tasks { folder.makeResults(of: write.log.owner) }
     }
     guard file >= 0 else { throw JournalError("open \(path)", errno) }
     defer { close(file) }

@@ -1,3 +1,4 @@
+import Batch
 import Clockwork
 import Postgres
 
@@ -9,17 +10,17 @@ struct CacheInventory: Sendable {
   private static let logsPerQuery = 5_000
 
   /// Of an ended batch only the `ended` log, whose others recovery does not touch.
-  private var lengths: [JournalLog: Int] = [:]
+  private var lengths: [LogID: Int] = [:]
 
   /// Blocks.
   init(_ folder: JournalFolder) throws(JournalError) {
     for owner in try folder.owners {
-      let ended = JournalLog(batch: owner, kind: .ended)
+      let ended = LogID(owner, .ended)
       if let length = try folder.byteCount(of: ended), length > 0 {
         lengths[ended] = length
         continue
       }
-      for log in JournalLog.Kind.allCases.map({ JournalLog(batch: owner, kind: $0) }) {
+      for log in LogID.Kind.allCases.map({ LogID(owner, $0) }) {
         lengths[log] = try folder.byteCount(of: log) ?? 0
       }
     }
@@ -42,9 +43,9 @@ struct CacheInventory: Sendable {
 
   /// The truncations and drops that have happened in the directory since. Blocks.
   func changes(in folder: JournalFolder) throws(JournalError) -> [JournalChange] {
-    let removed = Set(lengths.keys.map(\.batch)).subtracting(try folder.owners)
+    let removed = Set(lengths.keys.map(\.owner)).subtracting(try folder.owners)
     var changes = removed.map { JournalChange.drop($0, leavesEnd: false) }
-    for (log, before) in lengths where before > 0 && !removed.contains(log.batch) {
+    for (log, before) in lengths where before > 0 && !removed.contains(log.owner) {
       guard let now = try folder.byteCount(of: log), now < before else { continue }
       changes.append(.write(JournalWrite(log: log, offset: now, parts: [])))
     }

@@ -36,7 +36,7 @@ struct ImportSource {
   /// - Returns: the size of all logs.
   func send(_ commit: ([FencedCommit.Operation]) async throws -> Void) async throws -> Int {
     var (group, groupBytes, total) = (metadata, 0, 0)
-    for log in owners.lazy.flatMap({ owner in JournalLog.Kind.allCases.map { JournalLog(batch: owner, kind: $0) } }) {
+    for log in owners.lazy.flatMap({ owner in LogID.Kind.allCases.map { LogID(owner, $0) } }) {
       let size = try folder.byteCount(of: log) ?? 0
       for offset in stride(from: 0, to: size, by: DatabaseLimits.groupBytes) {
         let count = min(DatabaseLimits.groupBytes, size - offset)

@@ -1,3 +1,4 @@
+import Batch
 import Clockwork
 import Postgres
 
@@ -13,7 +14,7 @@ enum JournalChange: Sendable {
 
   var owner: UUIDv7 {
     switch self {
-    case .write(let write): write.log.batch
+    case .write(let write): write.log.owner
     case .drop(let owner, _): owner
     }
   }
@@ -32,8 +33,8 @@ enum JournalChange: Sendable {
     guard let owner = row.text(0).flatMap({ UUIDv7($0) }), let kind = row.text(1), let offset = row.integer(2),
       offset >= 0, let bytes = row.bytes(3)
     else { return nil }
-    if let kind = JournalLog.Kind(rawValue: kind) {
-      self = .write(JournalWrite(log: JournalLog(batch: owner, kind: kind), offset: offset, parts: [bytes]))
+    if let kind = LogID.Kind(rawValue: kind) {
+      self = .write(JournalWrite(log: LogID(owner, kind), offset: offset, parts: [bytes]))
     } else if let drop = Self.drops.first(where: { $0.value == kind }) {
       self = .drop(owner, leavesEnd: drop.key)
     } else {

@@ -124,14 +124,14 @@ final class JournalDatabase: @unchecked Sendable {
   }
 
   /// The length of each log, or 0 if it has no rows.
-  func lengths(of logs: ArraySlice<JournalLog>, in head: JournalHead) async throws(PostgresError) -> [Int] {
+  func lengths(of logs: ArraySlice<LogID>, in head: JournalHead) async throws(PostgresError) -> [Int] {
     let query = PostgresStatement(
       """
       SELECT (
         SELECT position + octet_length(bytes) FROM ignareo_changes c
         WHERE journal = $1 AND c.owner = log.owner AND c.kind = log.kind ORDER BY seq DESC, part DESC LIMIT 1)
       FROM unnest($2::uuid[], $3::text[]) WITH ORDINALITY AS log (owner, kind, number) ORDER BY number
-      """, [.integer(head.id), .array(logs.map(\.batch.text)), .array(logs.map(\.kind.rawValue))])
+      """, [.integer(head.id), .array(logs.map(\.owner.text)), .array(logs.map(\.kind.rawValue))])
     return try await run(query, timeout: DatabaseLimits.longestTimeout).map { $0.integer(0) ?? 0 }
   }
 

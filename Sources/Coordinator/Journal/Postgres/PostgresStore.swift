@@ -1,3 +1,4 @@
+import Batch
 import Clockwork
 import Loop
 import Postgres
@@ -51,7 +52,7 @@ final class PostgresStore: JournalStore, @unchecked Sendable {
     commit(group.map { .write($0) }, mayFail: true, finish)
   }
 
-  func truncate(_ log: JournalLog, at offset: Int, _ then: @escaping () -> Void) {
+  func truncate(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) {
     commit([.write(JournalWrite(log: log, offset: offset, parts: []))]) { if $0 == nil { then() } }
   }
 

@@ -29,8 +29,8 @@ final class ReadAhead: @unchecked Sendable {
     (self.folder, thread) = (folder, try SideThread("cache-read"))
     await thread.run(on: loop) { [self] in
       for id in (try? folder.owners) ?? [] {
-        func length(_ kind: JournalLog.Kind) -> Int {
-          (try? folder.byteCount(of: JournalLog(batch: id, kind: kind))) ?? 0
+        func length(_ kind: LogID.Kind) -> Int {
+          (try? folder.byteCount(of: LogID(id, kind))) ?? 0
         }
         guard length(.ended) == 0, case let tasks = length(.tasks), tasks > 0 else { continue }
         lengths[id] = Lengths(tasks: tasks, results: length(.results))
@@ -65,7 +65,7 @@ final class ReadAhead: @unchecked Sendable {
     }
   }
 
-  private func noteWrite(_ range: Range<Int>, to kind: JournalLog.Kind, of id: UUIDv7) {
+  private func noteWrite(_ range: Range<Int>, to kind: LogID.Kind, of id: UUIDv7) {
     let isNew = kind == .tasks && range.lowerBound == 0
     guard isNew || lengths[id] != nil else { return }
     var known = lengths[id] ?? Lengths()
@@ -96,7 +96,7 @@ final class ReadAhead: @unchecked Sendable {
     // Tasks first, because results refer to them.
     let readsTasks = scan.tasks.bytes < known.tasks
     let unreadBytes = readsTasks ? scan.tasks.bytes..<known.tasks : scan.results.bytes..<known.results
-    let log = JournalLog(batch: id, kind: readsTasks ? .tasks : .results)
+    let log = LogID(id, readsTasks ? .tasks : .results)
     let range = unreadBytes.prefix(Self.stepBytes)
     let reached = try? folder.readPieces(of: log, range) {
       if readsTasks { scan.takeTasks($0) } else { scan.takeResults($0) }
