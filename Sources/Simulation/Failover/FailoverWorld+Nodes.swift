@@ -70,7 +70,8 @@ extension FailoverWorld {
       trace.line(now, "\(name) \(isGranted ? "grants" : "denies") the claim of \(process.name)")
       respond(
         .fence(.claimed(name, request: number, isGranted: isGranted && !isLost(process))), to: process, from: node)
-    case .poll(let sender): _ = obeys(sender, process, node)
+    case .poll(let sender):
+      if obeys(sender, process, node) { respond(.dispatch(.node(nodes[node].report)), to: process, from: node) }
     case .list(let inquiry):
       let kept = nodes[node].shards.sorted { $0.key < $1.key }.map {
         KeptShard(id: $0, batch: $1.batch, epoch: $1.epoch, indexes: $1.indexes, ended: $1.ends.count, isAttached: true)
