@@ -28,7 +28,8 @@ import Testing
 
   /// Only task 1 has no result. Node `b` has listed its shards.
   private static func restart(
-    _ records: [JournalRecord] = [intent], corrupting corrupt: Int? = nil, kept: [KeptShard] = []
+    _ records: [JournalRecord] = [intent], corrupting corrupt: Int? = nil, kept: [KeptShard] = [],
+    history: UInt64 = history
   ) -> Desk {
     var (desk, logs) = (Desk(), Logs.logs(total: 2, results: [0], also: records))
     if let corrupt { logs.results[2 + corrupt][RecordFrame.headBytes + 1] ^= 1 }
@@ -104,7 +105,7 @@ import Testing
   @Test("after a second crash, only a proof for the latest intent counts")
   func secondCrash() {
     let again = JournalRecord.sent(shard: Self.later, node: "b", indexes: [1], history: 9)
-    var desk = Self.restart([Self.intent, .returned(indexes: [1]), again])
+    var desk = Self.restart([Self.intent, .returned(indexes: [1]), again], history: 9)
     #expect(desk.machine.ways.values.map(\.wireID) == [Self.later])
     #expect(Self.deny(&desk, proof: Self.history) == ["ended 1", "done"] && desk.ends[1] == .unknown)
   }
