@@ -6,11 +6,12 @@ import Messages
 /// A lost attempt is repeated at once if the task is repeatable or certainly did not act. Otherwise it ends `unknown`.
 struct Settlement: Sendable {
   private enum Loss {
-    case connection, cancelledByNode, nodeLeft
+    case connection, inherited, cancelledByNode, nodeLeft
 
     func text(node: String) -> String {
       switch self {
       case .connection: "the connection to node \(node) was lost"
+      case .inherited: "an earlier coordinator sent it to node \(node), which no longer has it,"
       case .nodeLeft: "node \(node) left the cluster"
       case .cancelledByNode:
         "node \(node) cancelled it by itself, on shutdown or after --grace without its coordinator,"
@@ -312,6 +313,8 @@ struct Settlement: Sendable {
       if isHedged { loseCopy(index, of: shard, end, &ledger) }
       if crash?.convicts(index, &ledger) == true || isHedged { continue }
       switch end {
+      case .died where ledger.shards[shard].adoptedFrom != nil && !ledger.batches[batch].tasks[index].isRepeatable:
+        lose(index, of: shard, .inherited, mayHaveActed: true, &ledger)
       case .finished, .broken, .died: lose(index, of: shard, .connection, mayHaveActed: true, &ledger)
       case .left: lose(index, of: shard, .nodeLeft, mayHaveActed: true, &ledger)
       case .garbled: loseGarbled(index, of: shard, &ledger)
