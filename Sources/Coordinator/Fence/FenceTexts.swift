@@ -34,7 +34,7 @@ extension Fence.Standing {
         + "has paused its batches and uses no node. Stop it and start the one with the newest data. If that is lost, "
         + "run `ignareo takeover` or resume a batch in doubt here, which takes the nodes over."
     case .twin(let node):
-      "Another coordinator with a copy of the same data is active on node \(node), so this one has paused its batches "
+      "Node \(node) still works for a coordinator with a copy of the same data, so this one has paused its batches "
         + "and uses no node. Use the other one, or stop it and then run `ignareo takeover` here."
     case .deposed(let node) where isElected:
       "This coordinator was deposed: node \(node) obeys a newer one. It sends no more tasks or webhooks, and becomes a "

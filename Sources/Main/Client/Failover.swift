@@ -103,7 +103,9 @@ struct Failover {
     let isProxy = (502...504).contains(response.status) && refusal.code == nil
     // An earlier attempt holds the key until the coordinator has committed or discarded it.
     let isOwnKey = refusal.code == "key_in_use" && mayHaveArrived
-    guard isProxy || isOwnKey || Self.transientCodes.contains(refusal.code ?? "") else {
+    // A command that waited at a trial copy would take effect as soon as the live coordinator stops.
+    let isTrialCopy = refusal.code == "twin_active" && client.group.listed.count == 1
+    guard isProxy || isOwnKey || Self.transientCodes.contains(refusal.code ?? "") && !isTrialCopy else {
       if refusal.status != .unreachable { client.group.recordActive(url) }
       throw refusal
     }

@@ -17,7 +17,13 @@ extension Command {
       let secrets = isPaused ? Secrets() : try SecretFlag.secrets(flags)
       let (wantsJSON, resends) = (flags.has("json"), !isPaused && flags.has("resend"))
       return try ClusterClient.run(flags) { client in
+        let before = isPaused || resends ? nil : try await client.ask("/batches/\(id)")
         let answer = try await client.setPaused(isPaused, id, secrets: secrets, resends: resends)
+        if before?["in_doubt"]?.string != nil {
+          Terminal.say(
+            "The batch was in doubt, so its unfinished non-repeatable tasks are not sent, and end as unknown. "
+              + "`ignareo retry \(id) --status unknown` sends them, perhaps a second time.")
+        }
         Terminal.write(wantsJSON ? answer.line : BatchStatus(answer).map(BatchCommand.text) ?? answer.line)
         return .well
       }
