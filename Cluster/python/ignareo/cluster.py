@@ -229,9 +229,10 @@ class _Batches:
             try:
                 return batch.add(task)
             except Closed:
-                # Another thread may have filled it up meanwhile.
-                if batch is self._all[-1]:
-                    raise
+                # Another thread may have filled it up meanwhile, and holds the lock until it has replaced it.
+                with self._lock:
+                    if batch is self._all[-1]:
+                        raise
 
     def __del__(self) -> None:
         for batch in getattr(self, "_all", ()):
