@@ -214,10 +214,9 @@ struct ShardReattachTests {
       let missing = try await node.ask("GET", "/shards/\(WallClock.newIdentifier().text)?coordinator=c&epoch=1")
       let own = try #require(missing.headers["Ignareo-Never-Taken"])
       for (history, status) in [(own == "1" ? "2" : "1", 409), (own, 200)] {
-        let response = try await node.ask(
-          "POST", "/shards?id=\(WallClock.newIdentifier().text)&coordinator=c&epoch=1&history=\(history)",
-          #"{"index":0,"task":"echo"}"#, type: "application/x-ndjson")
-        #expect(response.status == status)
+        let shard = Shard(node, [#"{"index":0,"task":"echo"}"#], query: "&coordinator=c&epoch=1&history=\(history)")
+        try await eventually(node.loop, "the end") { shard.end != nil }
+        #expect(shard.status == status)
       }
     }
   }
