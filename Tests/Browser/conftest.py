@@ -10,6 +10,7 @@ import urllib.request
 
 import pytest
 from selenium import webdriver
+from selenium.common.exceptions import TimeoutException
 from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 from selenium.webdriver.support.ui import WebDriverWait
@@ -66,13 +67,32 @@ class Page:
 
     def __init__(self, driver, url):
         self.driver, self.url = driver, url
+        self.log = []
 
     def open(self, path):
-        self.driver.get(path if "://" in path else self.url + path)
+        """Chromium aborts every load when an interface appears or goes, as those of the network tests do."""
+
+        def load():
+            self.driver.get(path if "://" in path else self.url + path)
+            if not any("ERR_NETWORK_CHANGED" in entry for entry in self.read_log()):
+                return True
+            # The same URL with a fragment would not be loaded again.
+            self.driver.get("about:blank")
+            return False
+
+        self.until(load)
+
+    def read_log(self):
+        entries = [entry["message"] for entry in self.driver.get_log("browser")]
+        self.log += entries
+        return entries
 
     def until(self, holds):
         """The page changes while it is read: what has just gone is looked for again."""
-        return WebDriverWait(self.driver, PATIENCE_S, 0.1, [Exception]).until(lambda _: holds())
+        try:
+            return WebDriverWait(self.driver, PATIENCE_S, 0.1, [Exception]).until(lambda _: holds())
+        except TimeoutException:
+            pytest.fail(f"it never came; the page shows {self.texts('body')}")
 
     def texts(self, selector):
         shown = (element.text for element in self.driver.find_elements(By.CSS_SELECTOR, selector))
@@ -113,7 +133,8 @@ def driver():
 
 @pytest.fixture
 def page(cluster, driver):
-    yield Page(driver, cluster.url)
+    page = Page(driver, cluster.url)
+    yield page
     # Scripts that failed, and what the page's own headers forbade; not what the coordinator refused.
-    entries = [entry["message"] for entry in driver.get_log("browser")]
-    assert [entry for entry in entries if "Failed to load resource" not in entry] == []
+    page.read_log()
+    assert [entry for entry in page.log if "Failed to load resource" not in entry] == []
