@@ -58,8 +58,9 @@ let package = Package(
     target("JSONScan"),
     machine("JSON", ["JSONScan"]),
     machine("Pattern"),
+    machine("HTML"),
     machine("Substitution", ["JSON"]),
-    machine("Flow", ["Clockwork", "JSON", "Pattern", "Substitution"]),
+    machine("Flow", ["Clockwork", "JSON", "HTML", "Pattern", "Substitution"]),
     machine("HTTP", ["Clockwork", "Checksum"]),
     machine("DNS", ["Clockwork"]),
     machine("Postgres", ["Clockwork", "HTTP", "COpenSSL"]),
@@ -83,7 +84,7 @@ let package = Package(
       "Ignareo",
       [
         "Clockwork", "JSON", "Flow", "HTTP", "Messages", "Gate", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role",
-        "CLinux", "COpenSSL",
+        "HTML", "CLinux", "COpenSSL",
       ]),
     target(
       "Coordinator",
@@ -113,6 +114,7 @@ let package = Package(
     tests(of: "JSON", ["JSON"]),
     tests(of: "Pages", ["Pages"]),
     tests(of: "Pattern", ["Pattern", "Clockwork", "JSON"], resources: [.copy("Vectors")]),
+    tests(of: "HTML", ["HTML"]),
     tests(of: "Substitution", ["Substitution"]),
     tests(of: "Flow", ["Flow", "Clockwork", "JSON", "Batch"]),
     tests(of: "HTTP", ["HTTP", "Clockwork"]),

@@ -1,0 +1,47 @@
+/// A page's tree, as a browser without scripts builds it. Any input is a document.
+///
+/// The nodes are in an arena: node 0 is the document, and IDs are not in document order. The tree can be as deep as
+/// the input is long. It has no node for the doctype, and a `template` has its contents as children.
+package struct HTMLDocument: Sendable {
+  package typealias Node = Int32
+
+  package enum Kind: Sendable { case document, element, text, comment }
+
+  private let tree: NodeArena
+
+  package init(_ utf8: [UInt8]) {
+    tree = NodeArena()
+  }
+
+  /// An upper bound of the IDs; some below it may belong to no node of the tree.
+  package var nodeCount: Int { tree.count }
+
+  package func kind(of node: Node) -> Kind { tree[node].kind }
+  package func parent(of node: Node) -> Node? { present(tree[node].parent) }
+  package func firstChild(of node: Node) -> Node? { present(tree[node].firstChild) }
+  package func lastChild(of node: Node) -> Node? { present(tree[node].lastChild) }
+  package func nextSibling(of node: Node) -> Node? { present(tree[node].next) }
+  package func previousSibling(of node: Node) -> Node? { present(tree[node].previous) }
+
+  /// For a node that is no element, an ID that equals no name's.
+  package func name(of node: Node) -> NameID { tree[node].name }
+
+  /// If nil, no element or attribute of the document has this name.
+  package func nameID(_ lowercased: String) -> NameID? { tree.names.id(of: Array(lowercased.utf8)) }
+
+  package func text(of name: NameID) -> String {
+    name.index < 0 ? "" : String(decoding: tree.names[name], as: UTF8.self)
+  }
+
+  /// With character references decoded. Takes time in proportion to the number of the element's attributes.
+  package func attribute(_ name: NameID, of node: Node) -> ArraySlice<UInt8>? { tree.attribute(name, of: node) }
+
+  package func attributes(of node: Node) -> some Collection<(name: NameID, value: ArraySlice<UInt8>)> {
+    tree.attributes[tree[node].attributes].lazy.map { [bytes = tree.bytes] in ($0.name, bytes[$0.value.range]) }
+  }
+
+  /// The content of a text or comment node, with character references decoded. Adjacent text is one node.
+  package func data(of node: Node) -> ArraySlice<UInt8> { tree.bytes[tree[node].data] }
+
+  private func present(_ node: Node) -> Node? { node < 0 ? nil : node }
+}

@@ -1,0 +1,68 @@
+typealias Bytes = UnsafeBufferPointer<UInt8>
+
+extension UInt8 {
+  var isSpace: Bool { self == 0x20 || self == 0x0A || self == 0x09 || self == 0x0D || self == 0x0C }
+  var isLetter: Bool { (self | 0x20) &- 0x61 < 26 }
+  var isAlphanumeric: Bool { isLetter || self &- 0x30 < 10 }
+  var lowercased: UInt8 { self &- 0x41 < 26 ? self | 0x20 : self }
+  var endsTagName: Bool { self <= 0x3E && (UInt64(0x4000_8001_0000_3600) &>> UInt64(self)) & 1 != 0 }
+
+  static func ~= (pattern: Unicode.Scalar, byte: UInt8) -> Bool { pattern.value == UInt32(byte) }
+}
+
+/// Searches return `count` when they find nothing.
+extension UnsafeBufferPointer<UInt8> {
+  func part(_ range: Range<Int>) -> Bytes { Bytes(rebasing: self[range]) }
+
+  func has(_ character: Unicode.Scalar, at index: Int) -> Bool { index < count && character ~= self[index] }
+
+  /// Ignores ASCII case.
+  @inline(__always)
+  func has(word lowercased: StaticString, at index: Int) -> Bool {
+    let length = lowercased.utf8CodeUnitCount
+    guard index + length <= count else { return false }
+    for offset in 0..<length where self[index + offset].lowercased != lowercased.utf8Start[offset] { return false }
+    return true
+  }
+
+  /// Ignores ASCII case.
+  @inline(__always)
+  func equals(_ lowercased: StaticString) -> Bool {
+    count == lowercased.utf8CodeUnitCount && has(word: lowercased, at: 0)
+  }
+
+  @inline(__always)
+  func skipSpaces(from start: Int) -> Int {
+    var index = start
+    while index < count, self[index].isSpace { index &+= 1 }
+    return index
+  }
+
+  @inline(__always)
+  func find(_ character: Unicode.Scalar, from start: Int) -> Int { find(character, character, character, from: start) }
+
+  /// The first of any of three ASCII characters, eight bytes at a time.
+  @inline(__always)
+  func find(_ first: Unicode.Scalar, _ second: Unicode.Scalar, _ third: Unicode.Scalar, from start: Int) -> Int {
+    let ones: UInt64 = 0x0101_0101_0101_0101
+    var index = start
+    while index &+ 8 <= count {
+      let word = UInt64(littleEndian: UnsafeRawPointer(baseAddress! + index).loadUnaligned(as: UInt64.self))
+      let a = word ^ (ones &* UInt64(first.value))
+      let b = word ^ (ones &* UInt64(second.value))
+      let c = word ^ (ones &* UInt64(third.value))
+      // Subtracting one borrows from a zero byte; a false hit can only follow a true one.
+      let borrows: UInt64 = (a &- ones) | (b &- ones) | (c &- ones)
+      let hits = borrows & ~word & (ones << 7)
+      if hits != 0 { return index &+ hits.trailingZeroBitCount >> 3 }
+      index &+= 8
+    }
+    while index < count, !(first ~= self[index] || second ~= self[index] || third ~= self[index]) { index &+= 1 }
+    return index
+  }
+
+  /// A tag's or an attribute's name in lowercase, with U+FFFD for NUL.
+  var normalizedName: [UInt8] {
+    contains(0) ? flatMap { $0 == 0 ? [0xEF, 0xBF, 0xBD] : [$0.lowercased] } : map(\.lowercased)
+  }
+}

@@ -1,0 +1,47 @@
+/// An interned, lowercased element or attribute name. It has a meaning only in the document that it came from.
+package struct NameID: Hashable, Sendable {
+  let index: Int32
+}
+
+/// Interns names.
+struct NameTable: Sendable {
+  private var names: [[UInt8]] = []
+  private var ids: [[UInt8]: NameID] = [:]
+  /// A direct-mapped cache before `ids`: its cheap hash is fast, and colliding names cost only a dictionary lookup.
+  private var cache = [Int32](repeating: 0, count: 1024)
+
+  /// Has the names of `Tag`.
+  static let standard = {
+    var table = NameTable()
+    for name in Tag.names.utf8.split(whereSeparator: { $0 <= 0x20 }) { _ = table.intern(Array(name)) }
+    return table
+  }()
+
+  var count: Int { names.count }
+
+  subscript(id: NameID) -> [UInt8] { names[Int(id.index)] }
+
+  func id(of name: [UInt8]) -> NameID? { ids[name] }
+
+  /// Interns a name as the source spells it, which is never empty.
+  mutating func intern(source name: UnsafeBufferPointer<UInt8>) -> NameID {
+    var hash: UInt32 = 0
+    for byte in name { hash = hash &* 31 &+ UInt32(byte | 0x20) }
+    let slot = Int((hash &* 0x9E37_79B1) >> 22)
+    let isCached = names[Int(cache[slot])].withUnsafeBufferPointer { cached in
+      guard cached.count == name.count else { return false }
+      for index in 0..<name.count where cached[index] != name[index].lowercased { return false }
+      return true
+    }
+    if !isCached { cache[slot] = intern(name.normalizedName).index }
+    return NameID(index: cache[slot])
+  }
+
+  private mutating func intern(_ name: [UInt8]) -> NameID {
+    if let id = ids[name] { return id }
+    let id = NameID(index: Int32(names.count))
+    names.append(name)
+    ids[name] = id
+    return id
+  }
+}

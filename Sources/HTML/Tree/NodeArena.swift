@@ -1,0 +1,137 @@
+typealias Node = HTMLDocument.Node
+
+/// The storage of a tree, and the edits that tree construction makes. An absent node is -1.
+struct NodeArena: Sendable {
+  /// A range in half the space.
+  struct Extent {
+    private let start: Int32
+    private let end: Int32
+
+    init(_ range: Range<Int>) { (start, end) = (Int32(range.lowerBound), Int32(range.upperBound)) }
+
+    var range: Range<Int> { Int(start)..<Int(end) }
+  }
+
+  struct Record {
+    var parent: Node = -1
+    var firstChild: Node = -1
+    var lastChild: Node = -1
+    var next: Node = -1
+    var previous: Node = -1
+    var name = NameID(index: -1)
+    /// An element's part of `attributes`, which its clones share, or another node's part of `bytes`.
+    var content: Extent
+    let kind: HTMLDocument.Kind
+
+    var attributes: Range<Int> { kind == .element ? content.range : 0..<0 }
+    var data: Range<Int> { kind == .element ? 0..<0 : content.range }
+  }
+
+  struct Attribute {
+    let name: NameID
+    let value: Extent
+  }
+
+  /// Where a node is inserted.
+  struct Position {
+    let parent: Node
+    var before: Node = -1
+  }
+
+  var names = NameTable.standard
+  var attributes: [Attribute] = []
+  /// All text and attribute values, decoded.
+  var bytes: [UInt8] = []
+  private var records = [Record(content: Extent(0..<0), kind: .document)]
+
+  var count: Int { records.count }
+
+  subscript(node: Node) -> Record { records[Int(node)] }
+
+  func attribute(_ name: NameID, of node: Node) -> ArraySlice<UInt8>? { attribute(name, in: self[node].attributes) }
+
+  func attribute(_ name: NameID, in range: Range<Int>) -> ArraySlice<UInt8>? {
+    for index in range where attributes[index].name == name { return bytes[attributes[index].value.range] }
+    return nil
+  }
+
+  mutating func makeElement(_ name: NameID, attributes: Range<Int>) -> Node {
+    add(Record(name: name, content: Extent(attributes), kind: .element))
+  }
+
+  mutating func insertComment(_ data: Range<Int>, at position: Position) {
+    insert(add(Record(content: Extent(data), kind: .comment)), at: position)
+  }
+
+  mutating func insertText(_ data: Range<Int>, at position: Position) {
+    guard !data.isEmpty else { return }
+    let previous = node(before: position)
+    if previous >= 0, self[previous].kind == .text, self[previous].data.upperBound == data.lowerBound {
+      records[Int(previous)].content = Extent(self[previous].data.lowerBound..<data.upperBound)
+    } else {
+      insert(add(Record(content: Extent(data), kind: .text)), at: position)
+    }
+  }
+
+  /// Inserts a node that has no parent.
+  mutating func insert(_ node: Node, at position: Position) {
+    let previous = self.node(before: position)
+    records[Int(node)].parent = position.parent
+    link(previous, node, in: position.parent)
+    link(node, position.before, in: position.parent)
+  }
+
+  mutating func detach(_ node: Node) {
+    let record = self[node]
+    guard record.parent >= 0 else { return }
+    link(record.previous, record.next, in: record.parent)
+    records[Int(node)].parent = -1
+    records[Int(node)].previous = -1
+    records[Int(node)].next = -1
+  }
+
+  mutating func moveChildren(of source: Node, to target: Node) {
+    while case let child = self[source].firstChild, child >= 0 {
+      detach(child)
+      insert(child, at: Position(parent: target))
+    }
+  }
+
+  /// Gives an element those of the attributes that it lacks.
+  mutating func addAttributes(_ ranges: [Range<Int>], to node: Node) {
+    let start = attributes.count
+    var seen: Set<NameID> = []
+    for index in ([self[node].attributes] + ranges).joined() where seen.insert(attributes[index].name).inserted {
+      attributes.append(attributes[index])
+    }
+    records[Int(node)].content = Extent(start..<attributes.count)
+  }
+
+  /// Joins adjacent text nodes whose bytes lie apart. Doing so on each insertion would take quadratic time.
+  mutating func mergeText() {
+    func isText(_ node: Node) -> Bool { node >= 0 && self[node].kind == .text }
+    for node in 0..<Node(count) where isText(node) && isText(self[node].next) && !isText(self[node].previous) {
+      var merged = Array(bytes[self[node].data])
+      while case let next = self[node].next, isText(next) {
+        merged += bytes[self[next].data]
+        detach(next)
+      }
+      records[Int(node)].content = Extent(bytes.count..<bytes.count + merged.count)
+      bytes += merged
+    }
+  }
+
+  private mutating func add(_ record: Record) -> Node {
+    records.append(record)
+    return Node(records.count - 1)
+  }
+
+  private func node(before position: Position) -> Node {
+    position.before < 0 ? self[position.parent].lastChild : self[position.before].previous
+  }
+
+  private mutating func link(_ left: Node, _ right: Node, in parent: Node) {
+    if left < 0 { records[Int(parent)].firstChild = right } else { records[Int(left)].next = right }
+    if right < 0 { records[Int(parent)].lastChild = left } else { records[Int(right)].previous = left }
+  }
+}
