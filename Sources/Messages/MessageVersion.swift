@@ -7,8 +7,11 @@
 /// - 3: a node acknowledges each shard with a start report, and enforces limits under leases.
 /// - 4: a node fills in secrets, and knows `start_at`, `wait_until`, `auth.oauth2` and `save`.
 /// - 5: a node keeps claims, and knows a coordinator's process by its token.
+/// - 6: a node knows CSS selectors, and the flow steps for branches, loops and links.
 package enum MessageVersion {
-  package static let current = 5
+  package static let current = 6
+  /// The first version with CSS selectors, and with branches, loops and links in flows.
+  package static let scraping = 6
   /// The first version with `/claims`.
   package static let claims = 5
   /// The first version with secrets, start times, OAuth 2 and stores.
