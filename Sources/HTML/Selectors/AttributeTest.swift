@@ -1,0 +1,66 @@
+/// The operator and value of an attribute selector. `#id` and `.class` are such tests too.
+struct AttributeTest: Sendable {
+  /// The character before the `=`.
+  enum Operator: Unicode.Scalar, Sendable {
+    case equals = "="
+    case word = "~"
+    case dashPrefix = "|"
+    case prefix = "^"
+    case suffix = "$"
+    case substring = "*"
+  }
+
+  /// The attributes whose values selectors compare without case (HTML standard, section 4.16.2).
+  static let caseInsensitiveNames = Set(
+    """
+    accept accept-charset align alink axis bgcolor charset checked clear codetype color compact declare defer dir \
+    direction disabled enctype face frame hreflang http-equiv lang language link media method multiple nohref \
+    noresize noshade nowrap readonly rel rev rules scope scrolling selected shape target text type valign valuetype \
+    vlink
+    """.split(separator: " ").map(String.init))
+
+  private let kind: Operator
+  private let expected: [UInt8]
+  private let ignoresCase: Bool
+
+  init(_ kind: Operator, _ value: [UInt8], ignoresCase: Bool = false) {
+    (self.kind, self.ignoresCase) = (kind, ignoresCase)
+    expected = ignoresCase ? value.map(SelectorScanner.lowercased) : value
+  }
+
+  func matches(_ value: ArraySlice<UInt8>, work: inout Int) -> Bool {
+    let (start, spare) = (value.startIndex, value.count - expected.count)
+    guard spare >= 0 else { return false }
+    switch kind {
+    case .equals: return spare == 0 && occurs(in: value, at: start, &work)
+    case .dashPrefix:
+      return (spare == 0 || value[start + expected.count] == UInt8(ascii: "-")) && occurs(in: value, at: start, &work)
+    case .prefix: return !expected.isEmpty && occurs(in: value, at: start, &work)
+    case .suffix: return !expected.isEmpty && occurs(in: value, at: start + spare, &work)
+    case .substring:
+      return !expected.isEmpty && (start...start + spare).contains { work >= 0 && occurs(in: value, at: $0, &work) }
+    case .word: return !expected.isEmpty && isWord(of: value, &work)
+    }
+  }
+
+  private func isWord(of value: ArraySlice<UInt8>, _ work: inout Int) -> Bool {
+    work -= value.count / 4
+    var start = value.startIndex
+    while start < value.endIndex {
+      var end = start
+      while end < value.endIndex, !SelectorScanner.isWhitespace(value[end]) { end += 1 }
+      if end - start == expected.count, occurs(in: value, at: start, &work) { return true }
+      start = end + 1
+    }
+    return false
+  }
+
+  private func occurs(in value: ArraySlice<UInt8>, at start: Int, _ work: inout Int) -> Bool {
+    for offset in expected.indices {
+      work -= 1
+      let byte = value[start + offset]
+      if (ignoresCase ? SelectorScanner.lowercased(byte) : byte) != expected[offset] { return false }
+    }
+    return true
+  }
+}

@@ -1,0 +1,74 @@
+/// The text of an element as a reader sees it: with that of its descendants, on one line, and without scripts.
+struct ElementText {
+  private enum Role {
+    /// Its start and end separate words.
+    case block
+    /// A block whose own text keeps its whitespace.
+    case preformatted
+    /// Not part of an ancestor's text. Its own keeps its whitespace.
+    case hidden
+  }
+
+  private static let blocks = """
+    address article aside blockquote body br caption dd details dialog div dl dt fieldset figcaption figure footer \
+    form h1 h2 h3 h4 h5 h6 header hr legend li main nav ol option p section summary table td th title tr ul
+    """.split(separator: " ").map(String.init)
+
+  private let document: HTMLDocument
+  private var roles: [NameID: Role] = [:]
+
+  init(_ document: HTMLDocument) {
+    self.document = document
+    let hidden = ["script", "style", "template", "noscript", "iframe"]
+    for (names, role) in [(Self.blocks, Role.block), (["pre", "textarea"], .preformatted), (hidden, .hidden)] {
+      for name in names.lazy.compactMap(document.nameID) { roles[name] = role }
+    }
+  }
+
+  /// Incomplete if `work` becomes negative.
+  func text(of element: HTMLDocument.Node, work: inout Int) -> String {
+    let isVerbatim = role(of: element).map { $0 != .block } ?? false
+    var text: [UInt8] = []
+    var next = document.firstChild(of: element)
+    while var node = next, work >= 0 {
+      work -= 1
+      let role = role(of: node)
+      if document.kind(of: node) == .text {
+        work -= document.data(of: node).count
+        text += document.data(of: node)
+      }
+      if role != nil, role != .hidden { Self.endLine(&text) }
+      next = role == .hidden ? nil : document.firstChild(of: node)
+      while next == nil, node != element {
+        next = document.nextSibling(of: node)
+        guard next == nil else { break }
+        node = document.parent(of: node) ?? element
+        if node != element, self.role(of: node) != nil { Self.endLine(&text) }
+      }
+    }
+    if !isVerbatim { Self.collapseWhitespace(&text) }
+    return String(decoding: text, as: UTF8.self)
+  }
+
+  private func role(of node: HTMLDocument.Node) -> Role? {
+    document.kind(of: node) == .element ? roles[document.name(of: node)] : nil
+  }
+
+  private static func endLine(_ text: inout [UInt8]) {
+    if let last = text.last, last != 0x0a { text.append(0x0a) }
+  }
+
+  private static func collapseWhitespace(_ text: inout [UInt8]) {
+    var count = 0
+    var isAfterWord = false
+    for index in text.indices {
+      let isWhitespace = SelectorScanner.isWhitespace(text[index])
+      if !isWhitespace || isAfterWord {
+        text[count] = isWhitespace ? 0x20 : text[index]
+        count += 1
+      }
+      isAfterWord = !isWhitespace
+    }
+    text.removeLast(text.count - (isAfterWord ? count : max(0, count - 1)))
+  }
+}

@@ -1,0 +1,153 @@
+/// Matches the compounds of a selector against the elements of one document.
+///
+/// Each search along an axis is cached for the nodes that it passed, so matching all elements takes time linear in the
+/// document for each compound. Recursion follows the selector, never the document.
+struct SelectorMatcher {
+  typealias Node = HTMLDocument.Node
+  typealias Compound = SelectorProgram.Compound
+
+  /// The steps that are left. Once it is negative, results are meaningless.
+  var work: Int
+  private let document: HTMLDocument
+  private let compounds: [[SelectorProgram.Condition]]
+  /// Nil for a name that the document does not have.
+  private let names: [NameID?]
+  private let template: NameID?
+  /// By compound and node: the result of the one search that looks for this compound. Allocated on first use.
+  private var searches: [[Bool?]]
+  private var positions = SiblingPositions()
+
+  init(_ program: SelectorProgram, in document: HTMLDocument, work: Int) {
+    (self.document, self.work, compounds) = (document, work, program.compounds)
+    names = program.names.map(document.nameID)
+    template = document.nameID("template")
+    searches = Array(repeating: [], count: compounds.count)
+  }
+
+  /// As in browsers, selectors do not see the contents of a `template`.
+  func firstChild(of node: Node) -> Node? { document.name(of: node) == template ? nil : document.firstChild(of: node) }
+
+  func attribute(_ name: Int, of element: Node) -> ArraySlice<UInt8>? {
+    names[name].flatMap { document.attribute($0, of: element) }
+  }
+
+  mutating func matches(anyOf subjects: [Compound], _ element: Node) -> Bool {
+    for subject in subjects where matches(subject, element) { return true }
+    return false
+  }
+
+  private mutating func matches(_ compound: Compound, _ node: Node) -> Bool {
+    work -= 1
+    guard work >= 0, document.kind(of: node) == .element else { return false }
+    for condition in compounds[compound] where !meets(condition, of: compound, node) { return false }
+    return true
+  }
+
+  private mutating func meets(_ condition: SelectorProgram.Condition, of compound: Compound, _ element: Node) -> Bool {
+    work -= 1
+    switch condition {
+    case .type(let name): return names[name] == document.name(of: element)
+    case .attribute(let name, let test):
+      guard names[name] != nil else { return false }
+      work -= document.attributes(of: element).count / 4
+      guard let value = attribute(name, of: element) else { return false }
+      return test?.matches(value, work: &work) ?? true
+    case .position(let position):
+      return position.contains(positions.index(of: element, position, in: document, work: &work))
+    case .root: return document.parent(of: element) == 0
+    case .empty: return isEmpty(element)
+    case .language(let test, let name):
+      return search(from: element, along: .ancestor, for: compound) { matcher, node in
+        guard matcher.document.kind(of: node) == .element else { return nil }
+        return matcher.attribute(name, of: node).map { test.matches($0, work: &matcher.work) }
+      }
+    case .any(let subjects): return matches(anyOf: subjects, element)
+    case .not(let subjects): return !matches(anyOf: subjects, element)
+    case .related(let axis, let other): return finds(other, along: axis, from: element)
+    }
+  }
+
+  private mutating func isEmpty(_ element: Node) -> Bool {
+    var child = firstChild(of: element)
+    while let node = child, document.kind(of: node) == .comment {
+      work -= 1
+      child = document.nextSibling(of: node)
+    }
+    return child == nil
+  }
+
+  private mutating func finds(_ compound: Compound, along axis: SelectorProgram.Axis, from element: Node) -> Bool {
+    if axis == .descendant { return finds(compound, below: element) }
+    let first = axis == .child ? firstChild(of: element) : step(axis, from: element)
+    return search(from: first, along: axis, for: compound) { matcher, node in
+      if matcher.matches(compound, node) { return true }
+      let isAdjacent = axis == .parent || axis == .previousSibling || axis == .nextSibling
+      return isAdjacent && matcher.document.kind(of: node) == .element ? false : nil
+    }
+  }
+
+  private func step(_ axis: SelectorProgram.Axis, from node: Node) -> Node? {
+    switch axis {
+    case .parent, .ancestor: document.parent(of: node)
+    case .previousSibling, .earlierSibling: document.previousSibling(of: node)
+    case .nextSibling, .laterSibling, .child, .descendant: document.nextSibling(of: node)
+    }
+  }
+
+  /// The first result that `decide` has for `first` or a node after it on the axis; false if there is none.
+  private mutating func search(
+    from first: Node?, along axis: SelectorProgram.Axis, for compound: Compound,
+    decide: (inout SelectorMatcher, Node) -> Bool?
+  ) -> Bool {
+    guard first != nil, allocateCache(for: compound) else { return false }
+    var (last, result) = (first, false)
+    while let node = last {
+      work -= 1
+      if let known = searches[compound][Int(node)] ?? decide(&self, node) {
+        result = known
+        break
+      }
+      last = step(axis, from: node)
+    }
+    var next = first
+    while let node = next {
+      searches[compound][Int(node)] = result
+      next = node == last ? nil : step(axis, from: node)
+    }
+    return result
+  }
+
+  /// Depth first. The cache says for a node whether it has a matching descendant.
+  private mutating func finds(_ compound: Compound, below root: Node) -> Bool {
+    guard allocateCache(for: compound) else { return false }
+    var node = root
+    while work >= 0 {
+      let known = searches[compound][Int(node)]
+      if known == true { break }
+      if known == nil, let child = firstChild(of: node) {
+        node = child
+      } else {
+        while node != root, document.nextSibling(of: node) == nil {
+          node = document.parent(of: node) ?? root
+          searches[compound][Int(node)] = false
+        }
+        guard node != root, let sibling = document.nextSibling(of: node) else { return false }
+        node = sibling
+      }
+      if matches(compound, node) { break }
+    }
+    while node != root {
+      node = document.parent(of: node) ?? root
+      searches[compound][Int(node)] = true
+    }
+    return true
+  }
+
+  /// Charging for the cache makes `work` a bound on memory too.
+  private mutating func allocateCache(for compound: Compound) -> Bool {
+    guard searches[compound].isEmpty else { return true }
+    work -= document.nodeCount / 2
+    if work >= 0 { searches[compound] = Array(repeating: nil, count: document.nodeCount) }
+    return work >= 0
+  }
+}

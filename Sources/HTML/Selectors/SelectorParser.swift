@@ -1,0 +1,268 @@
+/// Parses Selectors level 3, and of level 4 `:is`, `:where`, `:has`, lists in `:not`, and the flags `i` and `s`.
+struct SelectorParser {
+  private typealias Compound = SelectorProgram.Compound
+  private typealias Condition = SelectorProgram.Condition
+  private typealias Position = SelectorProgram.Position
+  /// The direction from the right compound to the left one, and the opposite.
+  private typealias Combinator = (backward: SelectorProgram.Axis, forward: SelectorProgram.Axis)
+
+  private(set) var program = SelectorProgram()
+  private var scanner: SelectorScanner
+  private var depth = 0
+
+  init(_ text: String) { scanner = SelectorScanner(text) }
+
+  mutating func groups() throws(SelectorError) -> [Selector.Group] {
+    guard scanner.count <= SelectorLimits.bytes else {
+      throw SelectorError(message: "it has more than \(SelectorLimits.bytes) bytes; shorten it")
+    }
+    scanner.skipWhitespace()
+    if scanner.next == "/" { throw scanner.error("XPath is not supported; write CSS, such as div > a::attr(href)") }
+    var groups: [Selector.Group] = []
+    repeat {
+      let (subject, output) = (try complex(), try output())
+      if let index = groups.firstIndex(where: { $0.output == output }) {
+        groups[index].subjects.append(subject)
+      } else {
+        groups.append(Selector.Group(output: output, subjects: [subject]))
+      }
+      scanner.skipWhitespace()
+    } while scanner.skip(",")
+    guard scanner.next == nil else { throw scanner.expected("',' or the end") }
+    return groups
+  }
+
+  private var isAtPseudoElement: Bool { scanner.next == ":" && scanner.peek(1) == ":" }
+
+  private mutating func output() throws(SelectorError) -> Selector.Output {
+    let start = scanner.offset
+    guard scanner.skip(":"), scanner.skip(":") else { return .text }
+    let name = scanner.keyword()
+    if name == "text" { return .text }
+    guard name == "attr", scanner.skip("(") else {
+      throw scanner.error("unknown pseudo-element; use ::text or ::attr(name)", at: start)
+    }
+    scanner.skipWhitespace()
+    guard let attribute = try scanner.string() ?? scanner.identifier() else {
+      throw scanner.expected("an attribute name, as in ::attr(href)")
+    }
+    try scanner.expect(")")
+    return .attribute(
+      name: program.index(ofName: String(decoding: attribute.map(SelectorScanner.lowercased), as: UTF8.self)))
+  }
+
+  // MARK: Combinators
+
+  private mutating func complex() throws(SelectorError) -> Compound {
+    scanner.skipWhitespace()
+    var subject = try add(compound())
+    while let combinator = combinator() {
+      subject = try add(compound() + [.related(combinator.backward, subject)])
+    }
+    return subject
+  }
+
+  /// An argument of `:has`, which is matched from left to right.
+  private mutating func relative() throws(SelectorError) -> Compound {
+    var steps: [(axis: SelectorProgram.Axis, conditions: [Condition])] = []
+    var next: Combinator? = combinator() ?? (.ancestor, .descendant)
+    while let axis = next?.forward {
+      steps.append((axis, try compound()))
+      next = combinator()
+    }
+    var rest: [Condition] = []
+    for step in steps.reversed() { rest = [.related(step.axis, try add(step.conditions + rest))] }
+    return try add(rest)
+  }
+
+  private mutating func combinator() -> Combinator? {
+    let hasWhitespace = scanner.skipWhitespace()
+    defer { scanner.skipWhitespace() }
+    if scanner.skip(">") { return (.parent, .child) }
+    if scanner.skip("+") { return (.previousSibling, .nextSibling) }
+    if scanner.skip("~") { return (.earlierSibling, .laterSibling) }
+    guard hasWhitespace, scanner.next != nil, scanner.next != ",", scanner.next != ")" else { return nil }
+    // Scrapy's users write `p ::text` for all the text in a `p`, which `p::text` is here.
+    return isAtPseudoElement && scanner.peek(2) == "t" ? nil : (.ancestor, .descendant)
+  }
+
+  private mutating func add(_ conditions: [Condition]) throws(SelectorError) -> Compound {
+    guard program.compounds.count < SelectorLimits.compounds else {
+      throw scanner.error("it has more than \(SelectorLimits.compounds) parts; simplify it")
+    }
+    return program.add(conditions)
+  }
+
+  // MARK: Simple selectors
+
+  private mutating func compound() throws(SelectorError) -> [Condition] {
+    let start = scanner.offset
+    var conditions: [Condition] = []
+    if !scanner.skip("*"), let name = scanner.keyword() { conditions.append(.type(name: program.index(ofName: name))) }
+    if scanner.next == "|" { throw scanner.error("namespaces are not supported; write the name alone") }
+    while !isAtPseudoElement {
+      if scanner.skip("#") {
+        conditions.append(try shorthand(for: "id", .equals))
+      } else if scanner.skip(".") {
+        conditions.append(try shorthand(for: "class", .word))
+      } else if scanner.skip("[") {
+        conditions.append(try attribute())
+      } else if scanner.skip(":") {
+        conditions += try pseudoClass()
+      } else {
+        guard scanner.offset > start else { throw scanner.expected("a selector such as h1, .price or #main") }
+        return conditions
+      }
+    }
+    guard depth == 0 else { throw scanner.error("a pseudo-element cannot be in parentheses; move it to the end") }
+    return conditions
+  }
+
+  /// Unlike browsers, it accepts a digit first: `#2024` can mean only one thing.
+  private mutating func shorthand(for name: String, _ kind: AttributeTest.Operator) throws(SelectorError) -> Condition {
+    let value = scanner.word()
+    guard !value.isEmpty else { throw scanner.expected("the \(name)") }
+    return .attribute(name: program.index(ofName: name), AttributeTest(kind, value))
+  }
+
+  private mutating func attribute() throws(SelectorError) -> Condition {
+    scanner.skipWhitespace()
+    guard let name = scanner.keyword() else { throw scanner.expected("an attribute name, as in [href]") }
+    scanner.skipWhitespace()
+    if scanner.skip("]") { return .attribute(name: program.index(ofName: name), nil) }
+    guard let kind = scanner.next.flatMap(AttributeTest.Operator.init), kind == .equals || scanner.peek(1) == "=" else {
+      throw scanner.expected("']' or one of = ~= |= ^= $= *=")
+    }
+    if kind != .equals { _ = scanner.skip(kind.rawValue) }
+    try scanner.expect("=")
+    scanner.skipWhitespace()
+    let start = scanner.offset
+    let quoted = try scanner.string()
+    let value = quoted ?? scanner.word()
+    scanner.skipWhitespace()
+    let flag = scanner.keyword()
+    scanner.skipWhitespace()
+    guard quoted != nil || !value.isEmpty, flag == nil || flag == "i" || flag == "s", scanner.skip("]") else {
+      throw scanner.error("expected a value in quotes and then ']', as in [href=\"/a b\"]", at: start)
+    }
+    let ignoresCase = flag.map { $0 == "i" } ?? AttributeTest.caseInsensitiveNames.contains(name)
+    return .attribute(name: program.index(ofName: name), AttributeTest(kind, value, ignoresCase: ignoresCase))
+  }
+
+  // MARK: Pseudo-classes
+
+  private mutating func pseudoClass() throws(SelectorError) -> [Condition] {
+    let start = scanner.offset - 1
+    guard let name = scanner.keyword() else { throw scanner.expected("a pseudo-class such as :first-child") }
+    if scanner.skip("(") {
+      guard depth < SelectorLimits.depth else {
+        throw scanner.error("it has more than \(SelectorLimits.depth) levels of parentheses; simplify it")
+      }
+      depth += 1
+      defer { depth -= 1 }
+      scanner.skipWhitespace()
+      guard let condition = try function(name) else { throw unknown(name, at: start) }
+      try scanner.expect(")")
+      return [condition]
+    }
+    let isOfType = name.hasSuffix("type")
+    let (first, last) = (Position(isOfType: isOfType), Position(isFromEnd: true, isOfType: isOfType))
+    switch name {
+    case "root": return [.root]
+    case "empty": return [.empty]
+    case "first-child", "first-of-type": return [.position(first)]
+    case "last-child", "last-of-type": return [.position(last)]
+    case "only-child", "only-of-type": return [.position(first), .position(last)]
+    // Nobody interacts with the page.
+    case "visited", "hover", "active", "focus", "target": return [.any([])]
+    default:
+      guard let definition = Self.definition(of: name) else { throw unknown(name, at: start) }
+      return [try expand(definition, at: start)]
+    }
+  }
+
+  private mutating func function(_ name: String) throws(SelectorError) -> Condition? {
+    switch name {
+    case "is", "where": return .any(try list())
+    case "not": return .not(try list())
+    case "has": return .any(try list(isRelative: true))
+    case "nth-child", "nth-last-child", "nth-of-type", "nth-last-of-type":
+      var position = try formula()
+      (position.isFromEnd, position.isOfType) = (name.hasPrefix("nth-last"), name.hasSuffix("type"))
+      return .position(position)
+    case "lang":
+      guard let language = try scanner.string() ?? scanner.identifier() else {
+        throw scanner.expected("a language, as in :lang(en)")
+      }
+      let test = AttributeTest(.dashPrefix, language, ignoresCase: true)
+      return .any([try add([.language(test, name: program.index(ofName: "lang"))])])
+    default: return nil
+    }
+  }
+
+  private mutating func list(isRelative: Bool = false) throws(SelectorError) -> [Compound] {
+    var subjects: [Compound] = []
+    repeat { subjects.append(isRelative ? try relative() : try complex()) } while scanner.skip(",")
+    return subjects
+  }
+
+  /// `an+b`, `odd` or `even`.
+  private mutating func formula() throws(SelectorError) -> Position {
+    let invalid = scanner.error("expected a position such as 2, odd, even, 2n+1 or -n+3")
+    var lookahead = scanner
+    if let word = lookahead.keyword(), word == "odd" || word == "even" {
+      scanner = lookahead
+      return Position(step: 2, offset: word == "odd" ? 1 : 0)
+    }
+    let (sign, number) = (sign() ?? 1, scanner.integer())
+    guard scanner.skip("n") || scanner.skip("N") else {
+      guard let number else { throw invalid }
+      return Position(offset: sign * number)
+    }
+    var position = Position(step: sign * (number ?? 1), offset: 0)
+    scanner.skipWhitespace()
+    guard let offsetSign = self.sign() else { return position }
+    scanner.skipWhitespace()
+    guard let offset = scanner.integer() else { throw invalid }
+    position.offset = offsetSign * offset
+    return position
+  }
+
+  private mutating func sign() -> Int? { scanner.skip("-") ? -1 : scanner.skip("+") ? 1 : nil }
+
+  /// The pseudo-classes that a page's markup decides (HTML standard, section 4.16.3).
+  private static func definition(of name: String) -> String? {
+    let control = ":is(button,input,select,textarea,fieldset)"
+    return switch name {
+    case "link", "any-link": "a[href],area[href]"
+    case "checked": "input[checked]:is([type=checkbox],[type=radio]),option[selected]"
+    case "enabled": ":is(\(control),optgroup,option):not(:disabled)"
+    case "disabled":
+      ":is(\(control),optgroup,option)[disabled],optgroup[disabled]>option,"
+        + "\(control):is(fieldset[disabled]>*,fieldset[disabled]>:not(legend:first-of-type) *)"
+    default: nil
+    }
+  }
+
+  private mutating func expand(_ definition: String, at start: Int) throws(SelectorError) -> Condition {
+    let outer = scanner
+    defer { scanner = outer }
+    scanner = SelectorScanner(definition)
+    // A definition is valid, but may exceed a limit.
+    guard let subjects = try? list() else { throw outer.error("it has too many parts; simplify it", at: start) }
+    return .any(subjects)
+  }
+
+  private func unknown(_ name: String, at start: Int) -> SelectorError {
+    let fix =
+      switch name {
+      case "text", "attr": "write ::text or ::attr(name), with two colons"
+      case "first", "last", "eq": "use :first-child, :last-child or :nth-of-type(2)"
+      case "contains": "CSS cannot select by text; select by attribute or position"
+      case "is", "where", "not", "has", "lang", "nth-child", "nth-last-child", "nth-of-type", "nth-last-of-type":
+        "it needs an argument in parentheses"
+      default: "use one of CSS level 3, :is() or :has(), or write a colon in a name as \\:"
+      }
+    return scanner.error("unsupported pseudo-class :\(name); \(fix)", at: start)
+  }
+}

@@ -1,0 +1,139 @@
+/// The tokens of a selector, as CSS Syntax level 3 defines them.
+struct SelectorScanner {
+  private let bytes: [UInt8]
+  private(set) var offset = 0
+
+  init(_ text: String) { bytes = Array(text.utf8) }
+
+  static func isWhitespace(_ byte: UInt8) -> Bool {
+    byte == 0x20 || byte == 0x0a || byte == 0x09 || byte == 0x0d || byte == 0x0c
+  }
+
+  static func lowercased(_ byte: UInt8) -> UInt8 { byte &- 0x41 < 26 ? byte | 0x20 : byte }
+
+  var count: Int { bytes.count }
+
+  /// The next byte, as a character to compare with ASCII.
+  var next: Unicode.Scalar? { peek(0) }
+
+  func peek(_ distance: Int) -> Unicode.Scalar? {
+    offset + distance < bytes.count ? Unicode.Scalar(bytes[offset + distance]) : nil
+  }
+
+  mutating func skip(_ character: Unicode.Scalar) -> Bool {
+    guard next == character else { return false }
+    offset += 1
+    return true
+  }
+
+  mutating func expect(_ character: Unicode.Scalar) throws(SelectorError) {
+    skipWhitespace()
+    guard skip(character) else { throw expected("'\(character)'") }
+  }
+
+  /// Skips comments too, which alone are not a descendant combinator.
+  ///
+  /// - Returns: whether there was whitespace.
+  @discardableResult
+  mutating func skipWhitespace() -> Bool {
+    var found = false
+    while offset < bytes.count {
+      if Self.isWhitespace(bytes[offset]) {
+        (found, offset) = (true, offset + 1)
+      } else if next == "/", peek(1) == "*" {
+        offset += 2
+        while next != nil, !(next == "*" && peek(1) == "/") { offset += 1 }
+        offset = min(offset + 2, bytes.count)
+      } else {
+        break
+      }
+    }
+    return found
+  }
+
+  mutating func identifier() -> [UInt8]? {
+    guard let first = peek(next == "-" ? 1 : 0), !("0"..."9").contains(first) else { return nil }
+    let start = offset
+    let name = word()
+    if name.isEmpty || offset == start + 1 && bytes[start] == UInt8(ascii: "-") {
+      offset = start
+      return nil
+    }
+    return name
+  }
+
+  /// An identifier in lower case.
+  mutating func keyword() -> String? { identifier().map { String(decoding: $0.map(Self.lowercased), as: UTF8.self) } }
+
+  /// The characters of an identifier, of which the first may be a digit.
+  mutating func word() -> [UInt8] {
+    var name: [UInt8] = []
+    while let character = next {
+      switch character {
+      case "a"..."z", "A"..."Z", "0"..."9", "-", "_", "\u{80}"...:
+        name.append(bytes[offset])
+        offset += 1
+      case "\\" where peek(1) != nil && peek(1) != "\n": appendEscape(to: &name)
+      default: return name
+      }
+    }
+    return name
+  }
+
+  mutating func string() throws(SelectorError) -> [UInt8]? {
+    guard let quote = next, quote == "\"" || quote == "'" else { return nil }
+    let start = offset
+    var value: [UInt8] = []
+    offset += 1
+    while !skip(quote) {
+      guard let character = next, character != "\n", peek(1) != nil else {
+        throw error("the string does not end; add the closing \(quote)", at: start)
+      }
+      if character != "\\" {
+        value.append(bytes[offset])
+        offset += 1
+      } else if peek(1) == "\n" {
+        offset += 2
+      } else {
+        appendEscape(to: &value)
+      }
+    }
+    return value
+  }
+
+  /// Without a sign. It saturates at a number that no position reaches.
+  mutating func integer() -> Int? {
+    var number: Int?
+    while let digit = next, ("0"..."9").contains(digit) {
+      number = min((number ?? 0) * 10 + Int(digit.value - 0x30), 1 << 40)
+      offset += 1
+    }
+    return number
+  }
+
+  private mutating func appendEscape(to text: inout [UInt8]) {
+    offset += 1
+    let start = offset
+    var code: UInt32 = 0
+    while offset < start + 6, let digit = next.flatMap({ UInt32(String($0), radix: 16) }) {
+      (code, offset) = (code * 16 + digit, offset + 1)
+    }
+    guard offset > start else {
+      text.append(bytes[offset])
+      offset += 1
+      return
+    }
+    if offset < bytes.count, Self.isWhitespace(bytes[offset]) { offset += next == "\r" && peek(1) == "\n" ? 2 : 1 }
+    text += String((code == 0 ? nil : Unicode.Scalar(code)) ?? "\u{fffd}").utf8
+  }
+
+  func expected(_ what: String) -> SelectorError {
+    let found = String(decoding: bytes[offset...].prefix(4), as: UTF8.self).unicodeScalars.first
+    return error("expected \(what), found \(found.map { "'\($0 < " " ? " " : $0)'" } ?? "the end")")
+  }
+
+  func error(_ problem: String, at start: Int? = nil) -> SelectorError {
+    let position = bytes[..<(start ?? offset)].count { $0 & 0xc0 != 0x80 } + 1
+    return SelectorError(message: "at character \(position): \(problem)")
+  }
+}

@@ -1,0 +1,30 @@
+/// The positions of elements among their siblings. The children of a parent are counted once.
+struct SiblingPositions {
+  /// For each of the four ways to count, by node; 0 until counted. Allocated on first use.
+  private var tables: [[Int32]] = [[], [], [], []]
+
+  /// Counted from 1.
+  mutating func index(
+    of element: HTMLDocument.Node, _ position: SelectorProgram.Position, in document: HTMLDocument, work: inout Int
+  ) -> Int {
+    let table = (position.isFromEnd ? 1 : 0) + (position.isOfType ? 2 : 0)
+    if tables[table].isEmpty {
+      work -= document.nodeCount
+      tables[table] = Array(repeating: 0, count: document.nodeCount)
+    }
+    if tables[table][Int(element)] == 0, let parent = document.parent(of: element) {
+      var count: Int32 = 0
+      var countsByType: [NameID: Int32] = [:]
+      var next = position.isFromEnd ? document.lastChild(of: parent) : document.firstChild(of: parent)
+      while let node = next {
+        work -= 1
+        next = position.isFromEnd ? document.previousSibling(of: node) : document.nextSibling(of: node)
+        guard document.kind(of: node) == .element else { continue }
+        count = 1 + (position.isOfType ? countsByType[document.name(of: node)] ?? 0 : count)
+        if position.isOfType { countsByType[document.name(of: node)] = count }
+        tables[table][Int(node)] = count
+      }
+    }
+    return Int(tables[table][Int(element)])
+  }
+}
