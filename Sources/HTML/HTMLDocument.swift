@@ -10,7 +10,7 @@ package struct HTMLDocument: Sendable {
   private let tree: NodeArena
 
   package init(_ utf8: [UInt8]) {
-    tree = NodeArena()
+    tree = utf8.withUnsafeBufferPointer(TreeBuilder.build)
   }
 
   /// An upper bound of the IDs; some below it may belong to no node of the tree.

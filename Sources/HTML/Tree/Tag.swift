@@ -27,3 +27,51 @@ enum Tag: UInt8 {
 
   var name: NameID { NameID(index: Int32(rawValue)) }
 }
+
+/// The groups of tags that share rules.
+extension Tag {
+  var isHeading: Bool { (Tag.h1.rawValue...Tag.h6.rawValue).contains(rawValue) }
+  var isCell: Bool { self == .td || self == .th }
+  var isTableSection: Bool { self == .tbody || self == .thead || self == .tfoot }
+
+  /// What belongs inside a table only.
+  var isTablePart: Bool {
+    isCell || isTableSection || self == .tr || self == .caption || self == .col || self == .colgroup
+  }
+
+  /// What follows the rules of the head wherever it is.
+  var isMetadata: Bool {
+    switch self {
+    case .base, .basefont, .bgsound, .link, .meta, .noframes, .script, .style, .template, .title: true
+    default: false
+    }
+  }
+
+  var isFormatting: Bool {
+    switch self {
+    case .a, .b, .big, .code, .em, .font, .i, .nobr, .s, .small, .strike, .strong, .tt, .u: true
+    default: false
+    }
+  }
+
+  /// What closes a `p`, and has no other rule.
+  var isBlock: Bool {
+    switch self {
+    case .address, .article, .aside, .blockquote, .center, .details, .dialog, .dir, .div, .dl, .fieldset, .figcaption,
+      .figure, .footer, .header, .hgroup, .main, .menu, .nav, .ol, .search, .section, .summary, .ul:
+      true
+    default: false
+    }
+  }
+
+  /// The start tags that close an unclosed `svg` or `math`.
+  var endsForeignContent: Bool {
+    switch self {
+    case .b, .big, .blockquote, .body, .br, .center, .code, .dd, .div, .dl, .dt, .em, .embed, .head, .hr, .i, .img, .li,
+      .listing, .menu, .meta, .nobr, .ol, .p, .pre, .ruby, .s, .small, .span, .strong, .strike, .sub, .sup, .table, .tt,
+      .u, .ul, .var:
+      true
+    default: isHeading
+    }
+  }
+}

@@ -1,0 +1,42 @@
+/// The named character references, such as `&amp;`.
+enum NamedReferences {
+  private struct Entry {
+    let name: Range<Int>
+    let utf8: [UInt8]
+  }
+
+  private static let longestName = 32
+  /// Only these short names, as in `&copy`, may lack the semicolon.
+  private static let longestLegacyName = 6
+
+  private static var text: Bytes { Bytes(start: table.utf8Start, count: table.utf8CodeUnitCount) }
+
+  private static let entries: [Entry] = text.split(whereSeparator: \.isSpace).map { entry in
+    let equals = text.find("=", from: entry.startIndex)
+    let scalars = entry[(equals + 1)...].split(separator: UInt8(ascii: ",")).map {
+      Unicode.Scalar(UInt32(String(decoding: $0, as: UTF8.self), radix: 16)!)!
+    }
+    return Entry(name: entry.startIndex..<equals, utf8: scalars.flatMap(\.utf8))
+  }
+
+  /// The longest name that begins at `start`, just after the ampersand.
+  static func match(_ source: Bytes, at start: Int) -> (end: Int, utf8: [UInt8])? {
+    var end = start
+    while end < source.count, end - start < longestName, source[end].isAlphanumeric { end += 1 }
+    if source.has(";", at: end), let utf8 = value(of: source.part(start..<end + 1)) { return (end + 1, utf8) }
+    for end in stride(from: min(end, start + longestLegacyName), to: start + 1, by: -1) {
+      if let utf8 = value(of: source.part(start..<end)) { return (end, utf8) }
+    }
+    return nil
+  }
+
+  private static func value(of name: Bytes) -> [UInt8]? {
+    let (entries, text) = (entries, text)
+    var (low, high) = (0, entries.count)
+    while low < high {
+      let middle = (low + high) / 2
+      if text.part(entries[middle].name).lexicographicallyPrecedes(name) { low = middle + 1 } else { high = middle }
+    }
+    return low < entries.count && text.part(entries[low].name).elementsEqual(name) ? entries[low].utf8 : nil
+  }
+}

@@ -1,0 +1,75 @@
+/// Turns source bytes into the characters that they stand for: character references, newlines and NUL.
+struct TextDecoder {
+  enum References { case none, inText, inAttribute }
+  enum Null { case dropped, replaced }
+
+  let references: References
+  var null = Null.replaced
+
+  static let raw = TextDecoder(references: .none)
+  static let attribute = TextDecoder(references: .inAttribute)
+
+  /// References from 0x80 to 0x9F mean the characters of Windows-1252.
+  private static let windows1252 = Array(
+    "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8D}Ž\u{8F}\u{90}‘’“”•–—˜™š›œ\u{9D}žŸ".unicodeScalars)
+
+  /// Returns the range of `output` that it appended.
+  @discardableResult
+  func decode(_ source: Bytes, into output: inout [UInt8]) -> Range<Int> {
+    let first = output.count
+    var index = 0
+    while index < source.count {
+      let stop = source.find(references == .none ? "\r" : "&", "\r", "\0", from: index)
+      output.append(contentsOf: source.part(index..<stop))
+      guard stop < source.count else { break }
+      index = stop + 1
+      switch source[stop] {
+      case "\r": if !source.has("\n", at: index) { output.append(0x0A) }
+      case "\0": if null == .replaced { output += [0xEF, 0xBF, 0xBD] }
+      default: index = decodeReference(source, at: index, into: &output)
+      }
+    }
+    return first..<output.count
+  }
+
+  func string(_ source: Bytes) -> String {
+    if source.find("&", "\r", "\0", from: 0) == source.count { return String(decoding: source, as: UTF8.self) }
+    var output: [UInt8] = []
+    output.reserveCapacity(source.count)
+    decode(source, into: &output)
+    return String(decoding: output, as: UTF8.self)
+  }
+
+  /// `start` is just after the ampersand. Returns where the text goes on.
+  private func decodeReference(_ source: Bytes, at start: Int, into output: inout [UInt8]) -> Int {
+    if source.has("#", at: start), let (end, scalar) = Self.numericReference(source, at: start + 1) {
+      UTF8.encode(scalar) { output.append($0) }
+      return end
+    }
+    if let (end, utf8) = NamedReferences.match(source, at: start) {
+      // In `href="?a=1&copy=2"`, `&copy` is a query parameter.
+      let continues = source.has("=", at: end) || (end < source.count && source[end].isAlphanumeric)
+      if references == .inText || source.has(";", at: end - 1) || !continues {
+        output += utf8
+        return end
+      }
+    }
+    output.append(UInt8(ascii: "&"))
+    return start
+  }
+
+  private static func numericReference(_ source: Bytes, at start: Int) -> (end: Int, scalar: Unicode.Scalar)? {
+    let (radix, first): (UInt32, Int) = source.has(word: "x", at: start) ? (16, start + 1) : (10, start)
+    var (value, end) = (UInt32(0), first)
+    while end < source.count, source[end].isAlphanumeric {
+      let digit = UInt32(source[end].isLetter ? source[end].lowercased - 0x61 + 10 : source[end] - 0x30)
+      guard digit < radix else { break }
+      value = min(value * radix + digit, 0x11_0000)
+      end += 1
+    }
+    guard end > first else { return nil }
+    if source.has(";", at: end) { end += 1 }
+    if (0x80...0x9F).contains(value) { return (end, windows1252[Int(value - 0x80)]) }
+    return (end, (value == 0 ? nil : Unicode.Scalar(value)) ?? "\u{FFFD}")
+  }
+}

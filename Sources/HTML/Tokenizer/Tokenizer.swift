@@ -1,0 +1,208 @@
+/// The tokenizer of the HTML Standard, without parse errors. Tokens are ranges of the source, which `TextDecoder`
+/// decodes on demand.
+struct Tokenizer {
+  enum Token {
+    case text(Range<Int>)
+    /// The content of an element such as `script` or `title`, or of a CDATA section.
+    case rawText(Range<Int>, hasReferences: Bool)
+    /// Its attributes are in `attributes` until the next token.
+    case startTag(name: Range<Int>, isSelfClosing: Bool)
+    case endTag(name: Range<Int>)
+    case comment(Range<Int>)
+    /// What follows `<!DOCTYPE`, with the `>` if there is one.
+    case doctype(Range<Int>)
+    case end
+  }
+
+  enum State { case data, rcdata, rawText, script, plainText }
+
+  struct Attribute {
+    let name: Range<Int>
+    let value: Range<Int>
+  }
+
+  /// The caller owns the memory, and keeps it valid for as long as it uses the tokenizer.
+  let source: Bytes
+  /// Set after a start tag, for that element's content.
+  var state = State.data
+  /// True in SVG and MathML.
+  var allowsCDATA = false
+  /// In source order, with duplicates.
+  private(set) var attributes: [Attribute] = []
+  private var position: Int
+  private var lastStartTag = 0..<0
+
+  init(_ source: Bytes) {
+    self.source = source
+    position = source.starts(with: [0xEF, 0xBB, 0xBF]) ? 3 : 0
+  }
+
+  mutating func next() -> Token {
+    while position < source.count {
+      if state != .data { return rawText() }
+      let start = position
+      position = markupStart(from: start)
+      if position > start { return .text(start..<position) }
+      if let token = markup() { return token }
+    }
+    return .end
+  }
+
+  /// The raw value of the last start tag's first attribute of this name.
+  @inline(__always)
+  func attribute(_ name: StaticString) -> Bytes? {
+    for attribute in attributes where source.part(attribute.name).equals(name) { return source.part(attribute.value) }
+    return nil
+  }
+
+  private func markupStart(from start: Int) -> Int {
+    var index = source.has("<", at: start) ? start : source.find("<", from: start)
+    while index + 1 < source.count {
+      switch source[index + 1] {
+      case "!", "?": return index
+      case "/": return index + 2 < source.count ? index : source.count
+      case let byte where byte.isLetter: return index
+      default: index = source.find("<", from: index + 1)
+      }
+    }
+    return source.count
+  }
+
+  private mutating func markup() -> Token? {
+    let start = position
+    switch source[start + 1] {
+    case "!":
+      if source.has(word: "--", at: start + 2) { return comment(from: start + 4) }
+      if source.has(word: "doctype", at: start + 2) {
+        position = min(source.find(">", from: start) + 1, source.count)
+        return .doctype(start + 9..<position)
+      }
+      if allowsCDATA, source[start...].starts(with: "<![CDATA[".utf8) { return cdata(from: start + 9) }
+      return bogusComment(from: start + 2)
+    case "?": return bogusComment(from: start + 1)
+    case "/":
+      if source[start + 2].isLetter { return tag(from: start + 2).map { .endTag(name: $0.name) } }
+      guard source.has(">", at: start + 2) else { return bogusComment(from: start + 2) }
+      position += 3
+      return nil
+    default:
+      guard let (name, isSelfClosing) = tag(from: start + 1) else { return nil }
+      lastStartTag = name
+      return .startTag(name: name, isSelfClosing: isSelfClosing)
+    }
+  }
+
+  /// Nil if the input ends inside the tag.
+  private mutating func tag(from start: Int) -> (name: Range<Int>, isSelfClosing: Bool)? {
+    let source = source
+    var index = start + 1
+    while index < source.count, !source[index].endsTagName { index &+= 1 }
+    let name = start..<index
+    if !attributes.isEmpty { attributes.removeAll(keepingCapacity: true) }
+    var isSelfClosing = false
+    while index < source.count {
+      let byte = source[index]
+      if ">" ~= byte {
+        position = index + 1
+        return (name, isSelfClosing)
+      }
+      isSelfClosing = "/" ~= byte
+      index = byte.endsTagName ? index &+ 1 : readAttribute(from: index)
+    }
+    position = source.count
+    return nil
+  }
+
+  /// Returns the index after the attribute.
+  @inline(__always)
+  private mutating func readAttribute(from start: Int) -> Int {
+    let source = source
+    var index = start + 1
+    while index < source.count, !source[index].endsTagName, !("=" ~= source[index]) { index &+= 1 }
+    let name = start..<index
+    var value = 0..<0
+    index = source.skipSpaces(from: index)
+    if source.has("=", at: index) {
+      let first = source.skipSpaces(from: index + 1)
+      if source.has("\"", at: first) || source.has("'", at: first) {
+        value = first + 1..<source.find(Unicode.Scalar(source[first]), from: first + 1)
+        index = value.upperBound + 1
+      } else {
+        index = first
+        while index < source.count, !source[index].isSpace, !(">" ~= source[index]) { index &+= 1 }
+        value = first..<index
+      }
+    }
+    attributes.append(Attribute(name: name, value: value))
+    return index
+  }
+
+  private mutating func comment(from start: Int) -> Token {
+    var close = source.find(">", from: start)
+    while close < source.count {
+      position = close + 1
+      // The dashes of `<!--` count in `<!-->` and `<!--->`.
+      if source.has(word: "--", at: close - 2) { return .comment(start..<max(start, close - 2)) }
+      if close - 3 >= start, source.has(word: "--!", at: close - 3) { return .comment(start..<close - 3) }
+      close = source.find(">", from: position)
+    }
+    position = source.count
+    let unfinished = ["--!", "--", "-"].first { source[start...].suffix($0.utf8.count).elementsEqual($0.utf8) }
+    return .comment(start..<position - (unfinished?.utf8.count ?? 0))
+  }
+
+  private mutating func bogusComment(from start: Int) -> Token {
+    let end = source.find(">", from: start)
+    position = min(end + 1, source.count)
+    return .comment(start..<end)
+  }
+
+  private mutating func cdata(from start: Int) -> Token {
+    var end = source.find("]", from: start)
+    while end < source.count, !source.has(word: "]]>", at: end) { end = source.find("]", from: end + 1) }
+    position = min(end + 3, source.count)
+    return .rawText(start..<end, hasReferences: false)
+  }
+
+  private mutating func rawText() -> Token {
+    let start = position
+    switch state {
+    case .script: position = scriptEnd(from: start)
+    case .plainText: position = source.count
+    default:
+      position = source.find("<", from: start)
+      while position < source.count, !closesElement(at: position) { position = source.find("<", from: position + 1) }
+    }
+    defer { state = .data }
+    return .rawText(start..<position, hasReferences: state == .rcdata)
+  }
+
+  /// Between `<!--` and `-->`, a `<script>` in a script takes the next `</script>` for itself.
+  private func scriptEnd(from start: Int) -> Int {
+    enum Escape { case none, single, double }
+    var escape = Escape.none
+    var index = source.find("<", from: start)
+    while index < source.count {
+      if source.has(">", at: index) {
+        if source.has(word: "--", at: index - 2) { escape = .none }
+      } else if escape == .double {
+        if source.has(word: "</script", at: index), endsName(at: index + 8) { escape = .single }
+      } else if closesElement(at: index) {
+        break
+      } else if escape == .none {
+        if source.has(word: "<!--", at: index) { escape = .single }
+      } else if source.has(word: "<script", at: index), endsName(at: index + 7) {
+        escape = .double
+      }
+      index = escape == .none ? source.find("<", from: index + 1) : source.find("<", ">", ">", from: index + 1)
+    }
+    return index
+  }
+
+  private func closesElement(at index: Int) -> Bool {
+    guard source.has("/", at: index + 1), endsName(at: index + 2 + lastStartTag.count) else { return false }
+    return zip(source[lastStartTag], source[(index + 2)...]).allSatisfy { $0.lowercased == $1.lowercased }
+  }
+
+  private func endsName(at index: Int) -> Bool { index < source.count && source[index].endsTagName }
+}

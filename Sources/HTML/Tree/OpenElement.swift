@@ -1,0 +1,65 @@
+/// An entry of the stack of open elements.
+struct OpenElement {
+  enum Namespace { case html, svg, mathML }
+
+  struct Traits: OptionSet {
+    let rawValue: UInt8
+
+    static let special = Traits(rawValue: 1)
+    static let hasImpliedEnd = Traits(rawValue: 2)
+    static let htmlIntegrationPoint = Traits(rawValue: 4)
+    static let textIntegrationPoint = Traits(rawValue: 8)
+    // What ends the search for an element in a scope.
+    static let scope = Traits(rawValue: 16)
+    static let listItemScope = Traits(rawValue: 32)
+    static let buttonScope = Traits(rawValue: 64)
+    static let tableScope = Traits(rawValue: 128)
+
+    static let boundary: Traits = [.special, .scope, .listItemScope, .buttonScope]
+  }
+
+  var node: Node
+  let name: NameID
+  /// `.other` outside the HTML namespace, so that no rule for an HTML element applies to a foreign one.
+  let tag: Tag
+  let namespace: Namespace
+  var traits: Traits
+  /// Of a `template`: the insertion mode of its contents.
+  var templateMode = InsertionMode.inTemplate
+
+  init(_ node: Node, name: NameID, namespace: Namespace = .html) {
+    (self.node, self.name, self.namespace) = (node, name, namespace)
+    tag = namespace == .html ? Tag(name) : .other
+    switch (namespace, Tag(name)) {
+    case (.html, let tag): traits = Self.traits(of: tag)
+    case (.svg, .foreignobject), (.svg, .desc), (.svg, .title): traits = [.boundary, .htmlIntegrationPoint]
+    case (.mathML, .mi), (.mathML, .mo), (.mathML, .mn), (.mathML, .ms), (.mathML, .mtext):
+      traits = [.boundary, .textIntegrationPoint]
+    case (.mathML, .annotationXML): traits = .boundary
+    default: traits = []
+    }
+  }
+
+  /// Whether text and most start tags in it follow the rules for HTML.
+  var containsHTML: Bool {
+    namespace == .html || !traits.isDisjoint(with: [.htmlIntegrationPoint, .textIntegrationPoint])
+  }
+
+  private static func traits(of tag: Tag) -> Traits {
+    switch tag {
+    case .html, .table, .template: [.boundary, .tableScope]
+    case .applet, .caption, .td, .th, .marquee, .object, .select: .boundary
+    case .ol, .ul: [.special, .listItemScope]
+    case .button: [.special, .buttonScope]
+    case .dd, .dt, .li, .p: [.special, .hasImpliedEnd]
+    case .optgroup, .option, .rb, .rp, .rt, .rtc: .hasImpliedEnd
+    case .address, .area, .article, .aside, .base, .basefont, .bgsound, .blockquote, .body, .br, .center, .col,
+      .colgroup, .details, .dir, .div, .dl, .embed, .fieldset, .figcaption, .figure, .footer, .form, .frame, .frameset,
+      .h1, .h2, .h3, .h4, .h5, .h6, .head, .header, .hgroup, .hr, .iframe, .img, .input, .keygen, .link, .listing,
+      .main, .menu, .meta, .nav, .noembed, .noframes, .noscript, .param, .plaintext, .pre, .script, .search, .section,
+      .source, .style, .summary, .tbody, .textarea, .tfoot, .thead, .title, .tr, .track, .wbr, .xmp:
+      .special
+    default: []
+    }
+  }
+}

@@ -1,0 +1,122 @@
+/// The stack of open elements. The root, at index 0, is never popped.
+struct OpenElements {
+  private var elements: [OpenElement] = []
+  /// By name, so that looking for an element that is not open costs no search.
+  private var counts = [Int32](repeating: 0, count: Int(Tag.other.rawValue))
+  /// By node.
+  private var isOpen: [Bool] = []
+
+  var count: Int { elements.count }
+  var current: OpenElement { elements[elements.count - 1] }
+  var isInForeignElement: Bool { !elements.isEmpty && current.namespace != .html }
+
+  subscript(index: Int) -> OpenElement { elements[index] }
+
+  func contains(_ node: Node) -> Bool { node >= 0 && node < isOpen.count && isOpen[Int(node)] }
+
+  /// In any namespace.
+  func contains(name: NameID) -> Bool { name.index < counts.count && counts[Int(name.index)] > 0 }
+
+  func index(of node: Node) -> Int? { contains(node) ? elements.lastIndex { $0.node == node } : nil }
+
+  func index(of tag: Tag) -> Int? { index(of: tag, in: []) }
+
+  func index(of tag: Tag, in scope: OpenElement.Traits) -> Int? {
+    contains(name: tag.name) ? index(in: scope) { $0.tag == tag } : nil
+  }
+
+  /// The innermost match, unless an element with a trait of `scope` comes first.
+  @inline(__always)
+  func index(in scope: OpenElement.Traits, where matches: (OpenElement) -> Bool) -> Int? {
+    for index in elements.indices.reversed() {
+      if matches(elements[index]) { return index }
+      if !elements[index].traits.isDisjoint(with: scope) { break }
+    }
+    return nil
+  }
+
+  mutating func push(_ element: OpenElement) {
+    register(element)
+    elements.append(element)
+  }
+
+  mutating func insert(_ element: OpenElement, at index: Int) {
+    register(element)
+    elements.insert(element, at: index)
+  }
+
+  mutating func pop() {
+    if elements.count > 1 { unregister(elements.removeLast()) }
+  }
+
+  /// Pops the element at `index` and those inside it.
+  mutating func pop(through index: Int) {
+    while elements.count > max(index, 1) { pop() }
+  }
+
+  /// Pops through `tag` if it is in scope.
+  @discardableResult
+  mutating func close(_ tag: Tag, in scope: OpenElement.Traits = .scope) -> Bool {
+    guard let index = index(of: tag, in: scope) else { return false }
+    pop(through: index)
+    return true
+  }
+
+  /// Pops until the current element matches, or is a table, a template or the root.
+  mutating func clear(to matches: (Tag) -> Bool) {
+    while !matches(current.tag), !current.traits.contains(.tableScope) { pop() }
+  }
+
+  mutating func generateImpliedEndTags(except kept: Tag = .other) {
+    while current.traits.contains(.hasImpliedEnd), current.tag != kept { pop() }
+  }
+
+  mutating func remove(at index: Int) { unregister(elements.remove(at: index)) }
+
+  mutating func remove(_ range: Range<Int>) {
+    for index in range { unregister(elements[index]) }
+    elements.removeSubrange(range)
+  }
+
+  mutating func replaceNode(at index: Int, with node: Node) {
+    unregister(elements[index])
+    elements[index].node = node
+    register(elements[index])
+  }
+
+  mutating func setTemplateMode(_ mode: InsertionMode) {
+    if let index = index(of: .template) { elements[index].templateMode = mode }
+  }
+
+  /// The standard's "reset the insertion mode appropriately".
+  var insertionMode: InsertionMode {
+    for element in elements.reversed() {
+      switch element.tag {
+      case .td, .th: return .inCell
+      case .tr: return .inRow
+      case .tbody, .thead, .tfoot: return .inTableBody
+      case .caption: return .inCaption
+      case .colgroup: return .inColumnGroup
+      case .table: return .inTable
+      case .template: return element.templateMode
+      case .head: return .inHead
+      case .body: return .inBody
+      case .frameset: return .inFrameset
+      default: break
+      }
+    }
+    return .afterHead
+  }
+
+  private mutating func register(_ element: OpenElement) {
+    while counts.count <= element.name.index { counts.append(0) }
+    if isOpen.count <= element.node { isOpen += repeatElement(false, count: Int(element.node) + 256) }
+    counts[Int(element.name.index)] += 1
+    isOpen[Int(element.node)] = true
+  }
+
+  private mutating func unregister(_ element: OpenElement) {
+    counts[Int(element.name.index)] -= 1
+    isOpen[Int(element.node)] = false
+  }
+}

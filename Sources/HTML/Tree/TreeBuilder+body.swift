@@ -1,0 +1,168 @@
+/// The insertion mode "in body".
+extension TreeBuilder {
+  mutating func inBody(_ token: TreeToken) -> TreeToken? {
+    switch token {
+    case .text(let text):
+      editor.reopenFormatting()
+      editor.insertText(text)
+      if allowsFrameset, !isBlank(text) { allowsFrameset = false }
+    case .start(let kind, let tag):
+      if !startStructure(kind, tag), !startBlock(kind, tag) { startPhrasing(kind, tag) }
+    case .end(let kind, let name): end(kind, name)
+    default: break
+    }
+    return nil
+  }
+
+  private var isInTemplate: Bool { editor.open.index(of: .template) != nil }
+
+  /// False if the tag is none of the document's structure.
+  private mutating func startStructure(_ kind: Tag, _ tag: StartTag) -> Bool {
+    var hasBody: Bool { editor.open.count > 1 && editor.open[1].tag == .body }
+    switch kind {
+    case .html: if !isInTemplate { mergeAttributes(of: tag, into: editor.open[0].node) }
+    case .body:
+      guard hasBody, !isInTemplate else { break }
+      allowsFrameset = false
+      mergeAttributes(of: tag, into: editor.open[1].node)
+    case .frameset:
+      guard hasBody, allowsFrameset else { break }
+      editor.tree.detach(editor.open[1].node)
+      editor.open.pop(through: 1)
+      editor.insert(tag)
+      mode = .inFrameset
+    case _ where kind.isMetadata: insertMetadata(kind, tag)
+    default: return kind.isTablePart || kind == .frame || kind == .head
+    }
+    return true
+  }
+
+  /// False if the tag is none of those that close a `p`.
+  private mutating func startBlock(_ kind: Tag, _ tag: StartTag) -> Bool {
+    switch kind {
+    case .p, .plaintext: break
+    case .pre, .listing: (skipsNewline, allowsFrameset) = (true, false)
+    case .table, .hr, .xmp: allowsFrameset = false
+    case .form: if form != nil, !isInTemplate { return true }
+    case .li, .dd, .dt: closeListItem(before: kind)
+    default: guard kind.isBlock || kind.isHeading else { return false }
+    }
+    if kind != .table || !isQuirks { editor.open.close(.p, in: .buttonScope) }
+    switch kind {
+    case .plaintext: insert(tag, content: .plainText)
+    case .xmp:
+      editor.reopenFormatting()
+      insert(tag, content: .rawText)
+    case .hr:
+      if isInSelect { editor.open.generateImpliedEndTags() }
+      editor.insertEmpty(tag)
+    default:
+      if kind.isHeading, editor.open.current.tag.isHeading { editor.open.pop() }
+      let node = editor.insert(tag)
+      if kind == .form, !isInTemplate { form = node }
+      if kind == .table { mode = .inTable }
+    }
+    return true
+  }
+
+  private mutating func closeListItem(before kind: Tag) {
+    allowsFrameset = false
+    let index = editor.open.index(in: []) {
+      $0.traits.contains(.special) && $0.tag != .address && $0.tag != .div && $0.tag != .p
+    }
+    guard let index, case let found = editor.open[index].tag else { return }
+    if kind == .li ? found == .li : found == .dd || found == .dt { editor.open.pop(through: index) }
+  }
+
+  private var isInSelect: Bool { editor.open.index(of: .select, in: .scope) != nil }
+
+  private mutating func startPhrasing(_ kind: Tag, _ tag: StartTag) {
+    switch kind {
+    case .param, .source, .track: editor.insertEmpty(tag)
+    case .textarea:
+      (skipsNewline, allowsFrameset) = (true, false)
+      insert(tag, content: .rcdata)
+    case .iframe, .noembed:
+      if kind == .iframe { allowsFrameset = false }
+      insert(tag, content: .rawText)
+    case .rb, .rtc, .rp, .rt:
+      if editor.open.index(of: .ruby, in: .scope) != nil {
+        editor.open.generateImpliedEndTags(except: kind == .rp || kind == .rt ? .rtc : .other)
+      }
+      editor.insert(tag)
+    case .select where isInSelect: editor.open.close(.select)
+    default:
+      closeConflicting(with: kind)
+      editor.reopenFormatting()
+      insertPhrasing(kind, tag)
+    }
+  }
+
+  /// Closes the element that cannot contain `kind`.
+  private mutating func closeConflicting(with kind: Tag) {
+    switch kind {
+    case .a:
+      guard let entry = editor.formatting.index(of: .a) else { break }
+      let node = editor.formatting[entry].node
+      editor.closeFormatting(.a)
+      if let entry = editor.formatting.index(of: node) { editor.formatting.remove(at: entry) }
+      if let index = editor.open.index(of: node) { editor.open.remove(at: index) }
+    case .nobr:
+      editor.reopenFormatting()
+      if editor.open.index(of: .nobr, in: .scope) != nil { editor.closeFormatting(.nobr) }
+    case .button: editor.open.close(.button)
+    case .input: editor.open.close(.select)
+    case .option, .optgroup:
+      if isInSelect {
+        editor.open.generateImpliedEndTags(except: kind == .option ? .optgroup : .other)
+      } else if editor.open.current.tag == .option {
+        editor.open.pop()
+      }
+    default: break
+    }
+  }
+
+  private mutating func insertPhrasing(_ kind: Tag, _ tag: StartTag) {
+    switch kind {
+    case .area, .br, .embed, .img, .image, .keygen, .wbr, .input:
+      editor.insertEmpty(kind == .image ? StartTag(name: Tag.img.name, attributes: tag.attributes) : tag)
+      if allowsFrameset { allowsFrameset = kind == .input && editor.has(.type, "hidden", tag) }
+    case .applet, .marquee, .object, .button, .select:
+      editor.insert(tag)
+      if kind != .button, kind != .select { editor.formatting.pushMarker() }
+      allowsFrameset = false
+    case .svg: insertForeign(tag, namespace: .svg)
+    case .math: insertForeign(tag, namespace: .mathML)
+    case _ where kind.isFormatting: editor.insertFormatting(tag)
+    default: editor.insert(tag)
+    }
+  }
+
+  private mutating func end(_ kind: Tag, _ name: NameID) {
+    switch kind {
+    case .template: closeTemplate()
+    case .body, .html:
+      if editor.open.index(of: .body, in: .scope) != nil { mode = kind == .body ? .afterBody : .afterAfterBody }
+    case .form: endForm()
+    case .p: if !editor.open.close(.p, in: .buttonScope) { editor.insertEmpty(StartTag(name: name)) }
+    case .li: editor.open.close(.li, in: .listItemScope)
+    case .dd, .dt, .button, .listing, .pre, .select: editor.open.close(kind)
+    case .applet, .marquee, .object: if editor.open.close(kind) { editor.formatting.clearToMarker() }
+    case .br: startPhrasing(.br, StartTag(name: name))
+    case _ where kind.isBlock: editor.open.close(kind)
+    case _ where kind.isFormatting: editor.closeFormatting(kind)
+    case _ where kind.isHeading:
+      if let index = editor.open.index(in: .scope, where: \.tag.isHeading) { editor.open.pop(through: index) }
+    default: editor.closeOrdinary(name)
+    }
+  }
+
+  private mutating func endForm() {
+    if isInTemplate {
+      editor.open.close(.form)
+    } else if let node = form.take(), let index = editor.open.index(in: .scope, where: { $0.node == node }) {
+      editor.open.generateImpliedEndTags()
+      editor.open.remove(at: index)
+    }
+  }
+}

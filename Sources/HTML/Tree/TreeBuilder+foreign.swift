@@ -1,0 +1,46 @@
+/// The rules for SVG and MathML. Their names stay in lowercase, as all names do.
+extension TreeBuilder {
+  /// Asked while the current element is foreign.
+  func followsForeignRules(_ token: TreeToken) -> Bool {
+    let current = editor.open.current
+    switch token {
+    case .text: return !current.containsHTML
+    case .start(.mglyph, _), .start(.malignmark, _): return !current.traits.contains(.htmlIntegrationPoint)
+    case .start(.svg, _) where current.namespace == .mathML && Tag(current.name) == .annotationXML: return false
+    case .start: return !current.containsHTML
+    case .end: return true
+    default: return false
+    }
+  }
+
+  /// Returns the token if the insertion mode is to process it.
+  mutating func inForeignContent(_ token: TreeToken) -> TreeToken? {
+    switch token {
+    case .text(let text):
+      editor.insertText(text)
+      if allowsFrameset, !isBlank(text) { allowsFrameset = false }
+      return nil
+    case .start(let kind, let tag) where !kind.endsForeignContent && !isHTMLFont(kind, tag):
+      insertForeign(tag, namespace: editor.open.current.namespace)
+      return nil
+    case .end(let kind, let name) where kind != .br && kind != .p:
+      guard editor.open.contains(name: name),
+        let index = editor.open.index(in: [], where: { $0.name == name || $0.namespace == .html }),
+        editor.open[index].namespace != .html
+      else { return token }
+      editor.open.pop(through: index)
+      return nil
+    default:
+      while !editor.open.current.containsHTML { editor.open.pop() }
+      return token
+    }
+  }
+
+  mutating func insertForeign(_ tag: StartTag, namespace: OpenElement.Namespace) {
+    if tag.isSelfClosing { editor.insertEmpty(tag) } else { editor.insert(tag, namespace: namespace) }
+  }
+
+  private func isHTMLFont(_ kind: Tag, _ tag: StartTag) -> Bool {
+    kind == .font && [Tag.color, .face, .size].contains { editor.tree.attribute($0.name, in: tag.attributes) != nil }
+  }
+}

@@ -1,0 +1,159 @@
+/// The standard's modes, without "in table text": a text token is a whole run of characters.
+enum InsertionMode {
+  case initial, beforeHTML, beforeHead, inHead, inHeadNoscript, afterHead, inBody, text
+  case inTable, inCaption, inColumnGroup, inTableBody, inRow, inCell, inTemplate
+  case afterBody, afterAfterBody, inFrameset, afterFrameset, afterAfterFrameset
+}
+
+/// The tree construction stage of the HTML Standard, with scripting disabled.
+///
+/// There is a method for each insertion mode. It returns the token to reprocess, if any, so that nothing recurses.
+struct TreeBuilder {
+  var editor: TreeEditor
+  var mode = InsertionMode.initial
+  var isQuirks = true
+  var allowsFrameset = true
+  var skipsNewline = false
+  var head: Node = -1
+  var form: Node?
+  private var reader: TokenReader
+  private var modeAfterText = InsertionMode.inBody
+  /// The attributes of repeated `html` and `body` tags, merged at the end because each merge copies them all.
+  private var lateAttributes: [Node: [Range<Int>]] = [:]
+
+  static func build(_ source: Bytes) -> NodeArena {
+    var builder = TreeBuilder(source.part(0..<min(source.count, Limits.inputBytes)))
+    while builder.processNextToken() {}
+    for (node, ranges) in builder.lateAttributes.sorted(by: { $0.key < $1.key }) {
+      builder.editor.tree.addAttributes(ranges, to: node)
+    }
+    builder.editor.tree.mergeText()
+    return builder.editor.tree
+  }
+
+  private init(_ source: Bytes) {
+    editor = TreeEditor(inputBytes: source.count)
+    reader = TokenReader(source)
+  }
+
+  /// False at the end of the input.
+  private mutating func processNextToken() -> Bool {
+    let isForeign = editor.open.isInForeignElement
+    let containsHTML = !isForeign || editor.open.current.containsHTML
+    var token = reader.next(into: &editor.tree, isForeign: isForeign, containsHTML: containsHTML)
+    let followsPre = skipsNewline
+    skipsNewline = false
+    switch token {
+    case .text(var text):
+      if followsPre, !text.isEmpty, editor.tree.bytes[text.lowerBound] == 0x0A { text = text.dropFirst() }
+      if text.isEmpty { return true }
+      token = .text(text)
+    case .start where editor.open.count >= Limits.openElements:
+      editor.open.remove(Limits.forgottenElements)
+      mode = editor.open.insertionMode
+    case .endOfFile:
+      finish()
+      return false
+    default: break
+    }
+    var pending = isForeign && followsForeignRules(token) ? inForeignContent(token) : token
+    while let token = pending { pending = process(token) }
+    return true
+  }
+
+  /// The end of the input matters only for the `html`, `head` and `body` that it implies.
+  private mutating func finish() {
+    if mode == .text { _ = inText(.endOfFile) }
+    while editor.open.contains(name: Tag.template.name), closeTemplate() {}
+    while [.initial, .beforeHTML, .beforeHead, .inHead, .inHeadNoscript, .afterHead].contains(mode) {
+      _ = process(.endOfFile)
+    }
+  }
+
+  private mutating func process(_ token: TreeToken) -> TreeToken? {
+    if case .comment(let data) = token {
+      editor.tree.insertComment(data, at: .init(parent: commentParent))
+      return nil
+    }
+    if case .doctype = token, mode != .initial { return nil }
+    switch mode {
+    case .initial: return initial(token)
+    case .beforeHTML: return beforeHTML(token)
+    case .beforeHead: return beforeHead(token)
+    case .inHead: return inHead(token)
+    case .inHeadNoscript: return inHeadNoscript(token)
+    case .afterHead: return afterHead(token)
+    case .inBody: return inBody(token)
+    case .text: return inText(token)
+    case .inTable: return inTable(token)
+    case .inCaption: return inCaption(token)
+    case .inColumnGroup: return inColumnGroup(token)
+    case .inTableBody: return inTableBody(token)
+    case .inRow: return inRow(token)
+    case .inCell: return inCell(token)
+    case .inTemplate: return inTemplate(token)
+    case .afterBody, .afterAfterBody: return afterBody(token)
+    case .inFrameset, .afterFrameset, .afterAfterFrameset: return inOrAfterFrameset(token)
+    }
+  }
+
+  private var commentParent: Node {
+    if editor.open.isInForeignElement { return editor.open.current.node }
+    switch mode {
+    case .initial, .beforeHTML, .afterAfterBody, .afterAfterFrameset: return 0
+    case .afterBody: return editor.open[0].node
+    default: return editor.open.current.node
+    }
+  }
+
+  private mutating func inText(_ token: TreeToken) -> TreeToken? {
+    if case .text(let text) = token {
+      editor.insertText(text)
+    } else {
+      editor.open.pop()
+      mode = modeAfterText
+    }
+    return nil
+  }
+
+  /// Inserts an element whose content is no markup.
+  mutating func insert(_ tag: StartTag, content: Tokenizer.State) {
+    editor.insert(tag)
+    reader.readContent(as: content)
+    if content != .plainText { (modeAfterText, mode) = (mode, .text) }
+  }
+
+  mutating func mergeAttributes(of tag: StartTag, into node: Node) {
+    if !tag.attributes.isEmpty { lateAttributes[node, default: []].append(tag.attributes) }
+  }
+
+  mutating func reprocess(_ token: TreeToken, in mode: InsertionMode) -> TreeToken? {
+    self.mode = mode
+    return token
+  }
+
+  func leadingSpaces(of text: Range<Int>) -> Range<Int> {
+    text.lowerBound..<(text.first { !editor.tree.bytes[$0].isSpace } ?? text.upperBound)
+  }
+
+  func isBlank(_ text: Range<Int>) -> Bool { leadingSpaces(of: text) == text }
+
+  /// Many modes have one rule for whitespace and another for the rest of a text. Returns the token without its leading
+  /// whitespace, or nil if nothing is left.
+  mutating func consumeSpaces(of token: TreeToken, inserting: Bool) -> TreeToken? {
+    guard case .text(let text) = token else { return token }
+    let spaces = leadingSpaces(of: text)
+    if inserting { editor.insertText(spaces) }
+    return spaces == text ? nil : .text(spaces.upperBound..<text.upperBound)
+  }
+
+  /// For the modes that ignore all other characters.
+  mutating func insertOnlySpaces(of text: Range<Int>) {
+    var end = text.lowerBound
+    for index in text where editor.tree.bytes[index].isSpace {
+      editor.tree.bytes[end] = editor.tree.bytes[index]
+      end += 1
+    }
+    editor.insertText(text.lowerBound..<end)
+  }
+}

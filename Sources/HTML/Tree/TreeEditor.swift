@@ -1,0 +1,136 @@
+/// The tree under construction with its open elements: the standard's algorithms for inserting nodes and for repairing
+/// misnested formatting. `TreeBuilder` decides which of them a token calls for.
+struct TreeEditor {
+  var tree = NodeArena()
+  var open = OpenElements()
+  var formatting = FormattingElements()
+  /// While set, content that a table cannot hold is inserted before the table.
+  var fosterParents = false
+  private var clonesLeft: Int
+
+  init(inputBytes: Int) {
+    clonesLeft = Limits.clones(inputBytes: inputBytes)
+    tree.bytes.reserveCapacity(inputBytes)
+  }
+
+  @discardableResult
+  mutating func insert(_ tag: StartTag, namespace: OpenElement.Namespace = .html) -> Node {
+    var element = OpenElement(insertEmpty(tag), name: tag.name, namespace: namespace)
+    if namespace == .mathML, Tag(tag.name) == .annotationXML,
+      has(.encoding, "text/html", tag) || has(.encoding, "application/xhtml+xml", tag)
+    {
+      element.traits.insert(.htmlIntegrationPoint)
+    }
+    open.push(element)
+    return element.node
+  }
+
+  /// Inserts an element without opening it.
+  @discardableResult
+  mutating func insertEmpty(_ tag: StartTag) -> Node {
+    let node = tree.makeElement(tag.name, attributes: tag.attributes)
+    tree.insert(node, at: open.count == 0 ? .init(parent: 0) : position(in: open.current))
+    return node
+  }
+
+  mutating func insertText(_ text: Range<Int>) { tree.insertText(text, at: position(in: open.current)) }
+
+  mutating func insertFormatting(_ tag: StartTag) {
+    var signature: UInt64 = 0
+    // A link closes the one before it, so links need no comparison.
+    for index in tag.attributes where Tag(tag.name) != .a {
+      let attribute = tree.attributes[index]
+      let seed = UInt64(attribute.name.index + 1) &* 0x9E37_79B9_7F4A_7C15
+      signature &+= tree.bytes[attribute.value.range].reduce(seed) { ($0 ^ UInt64($1)) &* 0x0100_0000_01B3 }
+    }
+    formatting.push(.init(node: insert(tag), tag: Tag(tag.name), signature: signature))
+  }
+
+  /// Whether the tag has an attribute of this value, ignoring ASCII case.
+  func has(_ attribute: Tag, _ value: StaticString, _ tag: StartTag) -> Bool {
+    tree.attribute(attribute.name, in: tag.attributes)?.withUnsafeBufferPointer { $0.equals(value) } ?? false
+  }
+
+  /// The standard's "reconstruct the active formatting elements".
+  mutating func reopenFormatting() {
+    let indices = formatting.indices
+    var first = indices.upperBound
+    while first > indices.lowerBound, !open.contains(formatting[first - 1].node) { first -= 1 }
+    for index in first..<indices.upperBound where clonesLeft > 0 {
+      let node = clone(formatting[index].node)
+      tree.insert(node, at: position(in: open.current))
+      open.push(OpenElement(node, name: formatting[index].tag.name))
+      formatting.replaceNode(at: index, with: node)
+    }
+  }
+
+  /// The standard's "any other end tag".
+  mutating func closeOrdinary(_ name: NameID) {
+    guard open.contains(name: name) else { return }
+    if let index = open.index(in: .special, where: { $0.name == name && $0.namespace == .html }) {
+      open.pop(through: index)
+    }
+  }
+
+  /// The adoption agency algorithm.
+  mutating func closeFormatting(_ tag: Tag) {
+    if open.current.tag == tag, formatting.index(of: open.current.node) == nil { return open.pop() }
+    for _ in 0..<8 {
+      guard let entry = formatting.index(of: tag) else { return closeOrdinary(tag.name) }
+      let node = formatting[entry].node
+      guard open.contains(node) else { return formatting.remove(at: entry) }
+      guard let index = open.index(in: .scope, where: { $0.node == node }) else { return }
+      guard let block = (index + 1..<open.count).first(where: { open[$0].traits.contains(.special) }) else {
+        open.pop(through: index)
+        return formatting.remove(at: entry)
+      }
+      guard clonesLeft > 0 else { return formatting.remove(at: entry) }
+      adopt(block: block, from: index, entry: entry)
+    }
+  }
+
+  /// Moves the furthest block out of the formatting element, and wraps its children in a clone of that element.
+  private mutating func adopt(block blockIndex: Int, from index: Int, entry: Int) {
+    let (element, block) = (open[index], open[blockIndex].node)
+    var moved = formatting[entry]
+    var (last, bookmark) = (block, element.node)
+    for (step, inner) in (index + 1..<blockIndex).reversed().enumerated() {
+      let innerEntry = formatting.index(of: open[inner].node)
+      guard let innerEntry, step < 3 else {
+        if let innerEntry { formatting.remove(at: innerEntry) }
+        open.remove(at: inner)
+        continue
+      }
+      let copy = clone(open[inner].node)
+      formatting.replaceNode(at: innerEntry, with: copy)
+      open.replaceNode(at: inner, with: copy)
+      if last == block { bookmark = copy }
+      tree.detach(last)
+      tree.insert(last, at: .init(parent: copy))
+      last = copy
+    }
+    tree.detach(last)
+    tree.insert(last, at: position(in: open[index - 1]))
+    moved.node = clone(element.node)
+    tree.moveChildren(of: block, to: moved.node)
+    tree.insert(moved.node, at: .init(parent: block))
+    formatting.insert(moved, at: formatting.index(of: bookmark)! + 1)
+    formatting.remove(at: formatting.index(of: element.node)!)
+    open.remove(at: index)
+    open.insert(OpenElement(moved.node, name: element.name), at: open.index(of: block)! + 1)
+  }
+
+  private mutating func clone(_ node: Node) -> Node {
+    clonesLeft -= 1
+    return tree.makeElement(tree[node].name, attributes: tree[node].attributes)
+  }
+
+  /// The standard's "appropriate place for inserting a node".
+  private func position(in target: OpenElement) -> NodeArena.Position {
+    guard fosterParents, target.tag == .table || target.tag == .tr || target.tag.isTableSection else {
+      return .init(parent: target.node)
+    }
+    let host = open[open.index(in: []) { $0.traits.contains(.tableScope) } ?? 0]
+    return host.tag == .table ? .init(parent: tree[host.node].parent, before: host.node) : .init(parent: host.node)
+  }
+}

@@ -1,0 +1,62 @@
+/// A token as tree construction sees it: decoded and interned, with ranges of a `NodeArena`.
+enum TreeToken {
+  case text(Range<Int>)
+  case start(Tag, StartTag)
+  case end(Tag, NameID)
+  case comment(Range<Int>)
+  case doctype(isQuirks: Bool)
+  case endOfFile
+}
+
+struct StartTag {
+  let name: NameID
+  var attributes = 0..<0
+  var isSelfClosing = false
+}
+
+/// Makes tree tokens of the tokenizer's.
+struct TokenReader {
+  private var tokenizer: Tokenizer
+  /// By name, the index of the last attribute with it, which finds a duplicate without a search.
+  private var lastAttribute: [Int32] = []
+
+  init(_ source: Bytes) { tokenizer = Tokenizer(source) }
+
+  mutating func readContent(as state: Tokenizer.State) { tokenizer.state = state }
+
+  /// `isForeign` says whether the current element is SVG or MathML, `containsHTML` whether its text is HTML's.
+  mutating func next(into tree: inout NodeArena, isForeign: Bool, containsHTML: Bool) -> TreeToken {
+    let source = tokenizer.source
+    tokenizer.allowsCDATA = isForeign
+    switch tokenizer.next() {
+    case .text(let range):
+      let decoder = TextDecoder(references: .inText, null: containsHTML ? .dropped : .replaced)
+      return .text(decoder.decode(source.part(range), into: &tree.bytes))
+    case .rawText(let range, let hasReferences):
+      let decoder = TextDecoder(references: hasReferences ? .inText : .none)
+      return .text(decoder.decode(source.part(range), into: &tree.bytes))
+    case .startTag(let range, let isSelfClosing):
+      let name = tree.names.intern(source: source.part(range))
+      return .start(Tag(name), StartTag(name: name, attributes: attributes(into: &tree), isSelfClosing: isSelfClosing))
+    case .endTag(let range):
+      let name = tree.names.intern(source: source.part(range))
+      return .end(Tag(name), name)
+    case .comment(let range): return .comment(TextDecoder.raw.decode(source.part(range), into: &tree.bytes))
+    case .doctype(let range): return .doctype(isQuirks: Doctype(source.part(range)).isQuirks)
+    case .end: return .endOfFile
+    }
+  }
+
+  private mutating func attributes(into tree: inout NodeArena) -> Range<Int> {
+    let (source, first) = (tokenizer.source, tree.attributes.count)
+    for attribute in tokenizer.attributes {
+      let name = tree.names.intern(source: source.part(attribute.name))
+      while lastAttribute.count < tree.names.count { lastAttribute.append(-1) }
+      guard lastAttribute[Int(name.index)] < first else { continue }
+      lastAttribute[Int(name.index)] = Int32(tree.attributes.count)
+      let value = TextDecoder.attribute.decode(source.part(attribute.value), into: &tree.bytes)
+      tree.attributes.append(.init(name: name, value: .init(value)))
+    }
+    return first..<tree.attributes.count
+  }
+}
