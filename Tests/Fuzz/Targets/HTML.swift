@@ -1,0 +1,40 @@
+import HTML
+
+/// HTML: any input gives a well-formed tree of bounded size, also below more elements than the parser keeps open.
+@c(LLVMFuzzerTestOneInput)
+public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+  let bytes = input(start, count)
+  checkTree(of: bytes)
+  if count % 64 == 0 { checkTree(of: Array(repeatElement(bytes.prefix(16), count: 600).joined()) + bytes) }
+  let size = PageLinks(bytes).links.reduce(0) { $0 + $1.href.unicodeScalars.count + 1 }
+  require(size <= count, "\(count) bytes have links of \(size)")
+  return 0
+}
+
+private func checkTree(of bytes: [UInt8]) {
+  let document = HTMLDocument(bytes)
+  require(document.nodeCount <= bytes.count + 300, "\(bytes.count) bytes give \(document.nodeCount) nodes")
+  var (pending, visited, textBytes, roots) = ([HTMLDocument.Node(0)], 0, 0, 0)
+  while let parent = pending.popLast() {
+    textBytes += document.data(of: parent).count
+    let names = document.attributes(of: parent).map(\.name)
+    require(Set(names).count == names.count, "an attribute is there twice")
+    var previous: HTMLDocument.Node?
+    while let node = previous == nil ? document.firstChild(of: parent) : document.nextSibling(of: previous!) {
+      visited += 1
+      require(visited < document.nodeCount, "the tree has a cycle")
+      require(document.parent(of: node) == parent, "a child has another parent")
+      require(document.previousSibling(of: node) == previous, "siblings disagree")
+      if document.kind(of: node) == .text {
+        require(!document.data(of: node).isEmpty, "a text is empty")
+        require(previous.map(document.kind(of:)) != .text, "adjacent text is not merged")
+      }
+      if parent == 0, document.kind(of: node) != .comment { roots += 1 }
+      pending.append(node)
+      previous = node
+    }
+    require(document.lastChild(of: parent) == previous, "the last child is not the last")
+  }
+  require(roots == 1, "the document has \(roots) roots")
+  require(textBytes <= 3 * bytes.count, "\(bytes.count) bytes give \(textBytes) of text")
+}
