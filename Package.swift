@@ -60,7 +60,7 @@ let package = Package(
     machine("Pattern"),
     machine("HTML"),
     machine("Substitution", ["JSON"]),
-    machine("Flow", ["Clockwork", "JSON", "HTML", "Pattern", "Substitution"]),
+    machine("Flow", ["Clockwork", "JSON", "HTML", "Pattern", "Substitution", "HTTP"]),
     machine("HTTP", ["Clockwork", "Checksum"]),
     machine("DNS", ["Clockwork"]),
     machine("Postgres", ["Clockwork", "HTTP", "COpenSSL"]),

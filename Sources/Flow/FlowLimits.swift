@@ -1,6 +1,12 @@
 /// Every bound of a flow in one place.
 package enum FlowLimits {
+  /// Of a whole flow, at any depth.
   package static let steps = 1000
+  /// `if`, `for_each` and `repeat` inside each other.
+  package static let blockNesting = 8
+  /// The rounds of one loop, and the matches of one extraction.
+  package static let elements = 100_000
+  package static let defaultRounds = 100
   /// Conditions inside conditions, and lists and objects inside what is rendered.
   package static let nesting = 64
   /// What all variables of a flow hold together, answers included; and one rendered value.

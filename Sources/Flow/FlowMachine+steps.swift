@@ -1,6 +1,5 @@
 internal import Clockwork
 internal import JSON
-internal import Pattern
 internal import Substitution
 
 extension FlowMachine {
@@ -35,10 +34,20 @@ extension FlowMachine {
         }
         state = .sleeping
         return .waitUntil(time)
-      case .extract(let extractions): for extraction in extractions { try extract(extraction) }
+      case .extract(let extractions):
+        var extractor = Extractor()
+        for extraction in extractions { try extractor.extract(extraction, &variables) }
       case .set(let assignments):
         for (name, value) in assignments { try variables.set(name, to: try variables.render(value)) }
       case .assert(let condition, let message): try check(condition, message)
+      case .links(let step): try variables.set(step.name, to: try step.resolve(&variables))
+      case .collect(let additions):
+        for (name, value) in additions { try variables.append(try variables.render(value), to: name) }
+      case .control(let control):
+        if let target = try loops.follow(control, &variables) {
+          place = target
+          continue
+        }
       }
       place += 1
     }
@@ -52,24 +61,6 @@ extension FlowMachine {
       throw FlowFailure(.badArguments, "\(time.field) \(time.complaint)")
     }
     return duration
-  }
-
-  private mutating func extract(_ extraction: Extraction) throws(FlowFailure) {
-    let (name, reference) = (extraction.name, extraction.reference)
-    guard let found = try variables.find(reference) else {
-      throw FlowFailure(
-        .assertion, "there is nothing at \(reference.text) for '\(name)': \(variables.absence(of: reference))")
-    }
-    guard let pattern = extraction.pattern else { return try variables.set(name, to: try variables.copy(of: found)) }
-    let text = try variables.text(of: found)
-    guard let match = try variables.search(pattern, in: text, groups: 1), let range = match.groups.last ?? nil else {
-      throw FlowFailure(
-        .assertion,
-        "the regex for '\(name)' finds nothing in \(reference.text), \(variables.kind(of: reference, text)): "
-          + pattern.text)
-    }
-    try variables.spendOnCopy(of: range.count)
-    try variables.set(name, to: .string(String(decoding: text[range], as: UTF8.self)))
   }
 
   // MARK: Assertions

@@ -43,6 +43,7 @@ package struct FlowMachine: Sendable {
   /// The step that runs; behind the last one it is `return`'s turn.
   var place = 0
   var variables: Variables
+  var loops = Loops()
   /// Something was sent that asks for more than an answer: a second run could have its effect a second time.
   package private(set) var mayHaveActed = false
 

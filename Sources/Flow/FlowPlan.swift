@@ -21,11 +21,16 @@ package struct FlowPlan: Sendable {
     let fields = try reader.fields(
       of: PlanReader.Field(value: arguments, place: ""), known: ["vars", "steps", "return"])
     let first = try fields["vars"].flatMap { field throws(FlowRefusal) in try reader.readVariables(field) }
-    variables = reader.constants.variables
+    var variables = reader.constants.variables
     guard let field = fields["steps"] else {
       throw FlowRefusal(pointer: "", message: "/steps is missing: the list of what the flow does")
     }
-    steps = (first.map { [$0] } ?? []) + (try reader.readSteps(field))
+    var steps = first.map { [$0] } ?? []
+    try reader.readSteps(field, into: &steps)
+    do throws(FlowFailure) {
+      for name in reader.lists { try variables.set(name, to: .strings([])) }
+    } catch { throw FlowRefusal(pointer: field.place, message: "\(field.place) \(error.message)") }
+    (self.steps, self.variables) = (steps, variables)
     value = try fields["return"].map { field throws(FlowRefusal) in
       reader.step = "/return"
       return try reader.template(field)

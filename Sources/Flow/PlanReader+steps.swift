@@ -1,4 +1,5 @@
 internal import Clockwork
+internal import HTML
 internal import JSON
 internal import Pattern
 internal import Substitution
@@ -6,6 +7,7 @@ internal import Substitution
 extension PlanReader {
   private static let verbs =
     RequestStep.Verb.allCases.map(\.rawValue) + ["extract", "poll", "sleep_s", "wait_until", "assert", "set"]
+    + ["if", "for_each", "repeat", "links", "collect"]
 
   /// In order, each may refer to those before it.
   ///
@@ -16,21 +18,26 @@ extension PlanReader {
     return drawn.isEmpty ? nil : Step(pointer: field.place, verb: "set", action: .set(drawn))
   }
 
-  mutating func readSteps(_ field: Field) throws(FlowRefusal) -> [Step] {
+  /// Appends them to `steps`, whose indexes the jumps name.
+  mutating func readSteps(_ field: Field, into steps: inout [Step]) throws(FlowRefusal) {
     step = field.place
     let elements = try elements(of: field)
-    guard (1...FlowLimits.steps).contains(elements.count) else {
-      throw refused(field, "must hold 1 to \(FlowLimits.steps) steps")
+    guard !elements.isEmpty, elements.count <= stepsLeft else {
+      throw refused(field, "must hold 1 to \(stepsLeft) steps")
     }
-    var steps: [Step] = []
+    stepsLeft -= elements.count
     for element in elements {
       step = element.place
-      steps.append(try readStep(element))
+      switch try verb(of: element) {
+      case "if": try readIf(element, into: &steps)
+      case "for_each": try readForEach(element, into: &steps)
+      case "repeat": try readRepeat(element, into: &steps)
+      case let verb: steps.append(try readStep(element, verb))
+      }
     }
-    return steps
   }
 
-  private mutating func readStep(_ field: Field) throws(FlowRefusal) -> Step {
+  private func verb(of field: Field) throws(FlowRefusal) -> String {
     let verbs = try members(of: field).map(\.name).filter { Self.verbs.contains($0) }
     guard let verb = verbs.first else {
       throw refused(field, "has no known verb; the verbs are \(Self.verbs.joined(separator: ", "))")
@@ -38,6 +45,10 @@ extension PlanReader {
     guard verbs.count == 1 else {
       throw refused(field, "has the verbs \(verbs.joined(separator: " and ")): one a step")
     }
+    return verb
+  }
+
+  private mutating func readStep(_ field: Field, _ verb: String) throws(FlowRefusal) -> Step {
     let action: Step.Action =
       switch verb {
       case "extract": .extract(try extractions(try only("extract", of: field)))
@@ -46,6 +57,8 @@ extension PlanReader {
       case "wait_until": try waitUntil(try only("wait_until", of: field))
       case "assert": try assertion(field)
       case "poll": try poll(field)
+      case "links": try links(field)
+      case "collect": try collection(try only("collect", of: field))
       default: .request(try request(field))
       }
     return Step(pointer: field.place, verb: verb, action: action)
@@ -92,7 +105,30 @@ extension PlanReader {
     return .poll(request, until: condition, every: every, within: within)
   }
 
+  private mutating func links(_ field: Field) throws(FlowRefusal) -> Step.Action {
+    let fields = try fields(of: field, known: ["links", "within", "as"])
+    guard let page = fields["links"], case let response = try string(page), case .response? = names[response],
+      let body = try? Reference("\(response).body"), let url = try? Reference("\(response).url")
+    else { throw refused(field, "needs the name of a response for links: the as of an earlier request") }
+    guard let target = fields["as"] else { throw refused(field, "needs as: a name for the list of links") }
+    let step = LinksStep(
+      name: try newName(try string(target), at: target), body: try resolved(body, in: page),
+      url: try resolved(url, in: page), within: try fields["within"].map { text throws(FlowRefusal) in try pieces(text) })
+    try define(step.name, as: .value)
+    return .links(step)
+  }
+
   // MARK: Variables
+
+  private mutating func collection(_ field: Field) throws(FlowRefusal) -> Step.Action {
+    var additions: [(name: String, value: Template)] = []
+    for (name, member) in try members(of: field) {
+      additions.append((try newName(name, at: member), try template(member)))
+      if names[name] == nil { lists.insert(name) }
+      try define(name, as: .value)
+    }
+    return .collect(additions)
+  }
 
   private mutating func assignments(_ field: Field) throws(FlowRefusal) -> [(name: String, value: Template)] {
     var assignments: [(name: String, value: Template)] = []
@@ -109,15 +145,30 @@ extension PlanReader {
     var extractions: [Extraction] = []
     for (name, member) in try members(of: field) {
       let name = try newName(name, at: member)
-      let fields = try fields(of: member, known: ["from", "regex", "pointer"])
-      guard fields["regex"] != nil || fields["pointer"] != nil else {
-        throw refused(member, "needs a regex or a pointer that says what to take")
+      let fields = try fields(of: member, known: ["from", "regex", "pointer", "css", "all"])
+      guard fields["regex"] != nil || fields["pointer"] != nil || fields["css"] != nil else {
+        throw refused(member, "needs a regex or a pointer that says what to take, or a selector as css")
       }
       let reference = try source(fields, of: member)
-      let pattern: Pattern? = if let regex = fields["regex"] { try self.pattern(regex) } else { nil }
-      extractions.append(Extraction(name: name, reference: reference, pattern: pattern))
+      let search = try search(fields)
+      if let all = fields["all"], all.value.bool == nil || search == nil {
+        throw refused(all, "must be true or false, and needs a regex or css")
+      }
+      extractions.append(
+        Extraction(name: name, reference: reference, search: search, takesAll: fields["all"]?.value.bool == true))
       try define(name, as: .value)
     }
     return extractions
+  }
+
+  private mutating func search(_ fields: [String: Field]) throws(FlowRefusal) -> Extraction.Search? {
+    guard let css = fields["css"] else {
+      return try fields["regex"].map { regex throws(FlowRefusal) in .regex(try pattern(regex)) }
+    }
+    guard fields["regex"] == nil else { throw refused(css, "cannot be combined with regex; use two extractions") }
+    let text = try string(css)
+    do throws(SelectorError) { return .css(try Selector(text), text: text) } catch {
+      throw refused(css, "is not a valid selector: \(error.message)")
+    }
   }
 }

@@ -26,6 +26,11 @@ struct PlanReader {
   /// By their text's UTF-8: Strings that are equal as Unicode sees it may be two patterns.
   var patterns: [[UInt8]: Pattern] = [:]
   var patternSizeLeft = FlowLimits.patternSize
+  /// Lists that `collect` begins. They are empty from the start, for a loop may have no round.
+  var lists: Set<String> = []
+  var stepsLeft = FlowLimits.steps
+  /// What is known outside each open block, the innermost last.
+  private var outerConstants: [Constants] = []
   private(set) var needs: [String: Set<ResponseMember>] = [:]
 
   init(rules: RequestRules) { self.rules = rules }
@@ -86,8 +91,30 @@ struct PlanReader {
 
   mutating func define(_ name: String, as meaning: Meaning, value: JSONValue? = nil) throws(FlowRefusal) {
     names[name] = meaning
+    for level in outerConstants.indices { outerConstants[level].forget(name) }
     do throws(FlowFailure) { try constants.define(name, value) } catch {
       throw FlowRefusal(pointer: step, message: "\(step) \(error.message)")
+    }
+  }
+
+  /// Reads what may run never or many times. Values from outside check nothing in it, and it leaves none known.
+  mutating func inBlock<Value>(
+    _ field: Field, _ read: (inout PlanReader) throws(FlowRefusal) -> Value
+  ) throws(FlowRefusal) -> Value {
+    guard outerConstants.count < FlowLimits.blockNesting else {
+      throw refused(field, "is nested deeper than \(FlowLimits.blockNesting)")
+    }
+    let outerStep = step
+    outerConstants.append(constants)
+    constants = Constants()
+    defer { (constants, step) = (outerConstants.removeLast(), outerStep) }
+    return try read(&self)
+  }
+
+  private func isConstant(_ reference: Reference) -> Bool {
+    (outerConstants + [constants]).contains {
+      var known = $0
+      return (try? known.value(of: .whole(reference))) != nil
     }
   }
 
@@ -107,7 +134,7 @@ struct PlanReader {
         "names '\(reference.name)', which is not defined here; \(known.isEmpty ? "nothing is" : "there: \(known)")")
     }
     guard case .response(let wanted) = meaning else {
-      if let name = reference.asOneName, (try? constants.value(of: .whole(name))) != nil { return name }
+      if let name = reference.asOneName, isConstant(name) { return name }
       return reference
     }
     let reference = reference.ofAnswer
@@ -140,6 +167,8 @@ struct Constants {
     guard let value else { return variables.forget(name) }
     try variables.set(name, to: value)
   }
+
+  mutating func forget(_ name: String) { variables.forget(name) }
 
   func know(_ template: Template) -> Bool {
     var all = true

@@ -1,3 +1,4 @@
+internal import HTML
 internal import JSON
 internal import Pattern
 internal import Substitution
@@ -14,6 +15,9 @@ struct Step: Sendable {
     /// Until an RFC 3339 time.
     case waitUntil(Template)
     case assert(Condition, message: [Template.Piece]?)
+    case links(LinksStep)
+    case collect([(name: String, value: Template)])
+    case control(Control)
   }
 
   /// From the flow's arguments, as `/steps/3`.
@@ -25,7 +29,7 @@ struct Step: Sendable {
   var request: RequestStep? {
     switch action {
     case .request(let request), .poll(let request, _, _, _): request
-    case .extract, .set, .sleep, .waitUntil, .assert: nil
+    case .extract, .set, .sleep, .waitUntil, .assert, .links, .collect, .control: nil
     }
   }
 }
@@ -54,12 +58,37 @@ struct RequestStep: Sendable {
   var mustBeJSON: Bool { wanted?.contains(.json) ?? false }
 }
 
-/// A text or value taken out of a variable: by a JSON pointer, which is part of the reference, by a pattern, by both.
+/// What `if`, `for_each` and `repeat` become. Their steps lie flat between these, and a target is an index of a step.
+enum Control: Sendable {
+  case jump(to: Int)
+  case jumpUnless(Condition, to: Int)
+  /// Starts a loop over the list, or one without a list.
+  case enter(Template?)
+  case nextElement(as: String, exit: Int)
+  case repeatUnless(Condition, most: Int, start: Int)
+}
+
+struct LinksStep: Sendable {
+  let name: String
+  let body: Reference
+  let url: Reference
+  /// A prefix of the links that are wanted.
+  let within: [Template.Piece]?
+}
+
+/// A value taken out of a variable. A JSON pointer is part of the reference.
 struct Extraction: Sendable {
+  enum Search: Sendable {
+    /// Its first group, or the whole match of a pattern without groups.
+    case regex(Pattern)
+    case css(Selector, text: String)
+  }
+
   let name: String
   let reference: Reference
-  /// Its first group, or the whole match of a pattern without groups.
-  let pattern: Pattern?
+  let search: Search?
+  /// It gives the list of all matches, which may be empty.
+  let takesAll: Bool
 }
 
 /// A number of seconds, known or to be filled in.

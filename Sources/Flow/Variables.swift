@@ -83,6 +83,25 @@ struct Variables: Sendable {
     try checkSize(name)
   }
 
+  /// In place, so that a list of n elements takes time in proportion to n.
+  mutating func append(_ element: JSONValue, to name: String) throws(FlowFailure) {
+    var list = try takeList(name)
+    list.removeLast()
+    if list.dropFirst().contains(where: { $0 > UInt8(ascii: " ") }) { list.append(UInt8(ascii: ",")) }
+    list += element.bytes
+    list.append(UInt8(ascii: "]"))
+    try set(name, to: JSONValue(trusted: list))
+  }
+
+  private mutating func takeList(_ name: String) throws(FlowFailure) -> ArraySlice<UInt8> {
+    guard let variable = variables[name] else { return ArraySlice("[]".utf8) }
+    guard case .value(let list) = variable, list.kind == .array else {
+      throw FlowFailure(.assertion, "'\(name)' is not a list; collect into another name")
+    }
+    forget(name)
+    return list.bytes
+  }
+
   private mutating func put(_ variable: Variable?, as name: String) {
     size += (variable?.size ?? 0) - (variables[name]?.size ?? 0)
     variables[name] = variable
@@ -174,10 +193,10 @@ extension Variables {
   }
 
   mutating func search(
-    _ pattern: Pattern, in text: [UInt8], groups: Int
+    _ pattern: Pattern, in text: [UInt8], from start: Int = 0, groups: Int
   ) throws(FlowFailure) -> PatternMatch? {
     do throws(PatternError) {
-      return try pattern.firstMatch(in: text.span, groups: groups, stepsLeft: &workLeft)
+      return try pattern.firstMatch(in: text.span, from: start, groups: groups, stepsLeft: &workLeft)
     } catch {
       throw FlowFailure(.tooLarge, "the pattern \(pattern.text) in \(text.count) bytes: \(error.cause)")
     }

@@ -14,7 +14,7 @@ package enum FirstURL {
 
   /// With its variables filled in, as far as they are known.
   package static func url(ofFlow args: JSONValue?) -> String? {
-    args.flatMap { args in args["steps"]?.elements.flatMap { firstURL(of: $0, args) } }
+    args.flatMap { args in FlowOutline.steps(of: args).flatMap { firstURL(of: $0, args) } }
   }
 
   private static func firstURL(of steps: [JSONValue], _ args: JSONValue) -> String? {

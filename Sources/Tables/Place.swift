@@ -1,4 +1,5 @@
 import JSON
+import Messages
 import Substitution
 
 /// What stands between the braces of a row's template: a column and what is done to its cells.
@@ -65,7 +66,8 @@ struct Place: Hashable, Sendable {
       case (.http, "args"): .httpArguments
       case (.flow, "args"): .flowArguments
       case (.httpArguments, "url"), (.http(idIsURL: true), "id"): .url
-      case (.flowArguments, "steps"), (.step, "poll"): .step
+      case (.flowArguments, "steps"): .step
+      case (.step, _) where FlowOutline.holdsSteps(member): .step
       case (.step, "get"), (.step, "post"), (.step, "put"), (.step, "patch"), (.step, "delete"), (.step, "head"): .url
       default: .elsewhere
       }

@@ -57,6 +57,13 @@ struct LedgerTests {
     let steps =
       requests.map { #"{"\#($0)":"http://h/"}"# } + requests.map(polled)
       + [#"{"sleep_s":1}"#, #"{"set":{"post":1}}"#, #"{"set":{"a":1}},\#(polled("get")),\#(post)"#]
+      + requests.flatMap { verb in
+        let request = #"{"\#(verb)":"http://h/","as":"i"}"#
+        return [
+          #"{"for_each":[1],"as":"x","do":[{"repeat":[\#(request)],"until":{"from":"x","exists":true}}]}"#,
+          #"{"set":{"a":1}},{"if":{"from":"a","equals":1},"do":[{"collect":{"b":1}}],"else":[\#(request)]}"#,
+        ]
+      }
     for step in steps {
       let arguments = try JSONValue.parse(#"{"steps":[\#(step)]}"#)
       let here = try FlowPlan(arguments, rules: rules).isRepeatable

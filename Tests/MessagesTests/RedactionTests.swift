@@ -43,6 +43,8 @@ struct RedactionTests {
       #""vars":{"password":"s3cret"}"#, #""url":"http://a/s3cret","auth":{"bearer":"s3cret"}"#,
       #""vars":{"a":"s3cret"},"steps":[{"set":{"b":"{{a}}"}},{"get":"http://a/?token={{b|url}}"}]"#,
       #""vars":{"a":{"b":"s3cret"}},"steps":[{"get":"http://a/","headers":{"X-Shop":"{{a/b}}"}}]"#,
+      #""vars":{"a":["s3cret"]},"steps":[{"for_each":"{{a}}","as":"b","do":[{"get":"http://a/?token={{b}}"}]}]"#,
+      #""steps":[{"for_each":["s3cret"],"as":"b","do":[{"get":"http://a/","auth":{"bearer":"{{b}}"}}]}]"#,
     ])
   func masked(arguments: String) throws {
     let task = RedactedTask(try JSONValue.parse(#"{"task":"flow","id":"kept","args":{\#(arguments)}}"#))

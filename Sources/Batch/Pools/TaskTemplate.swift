@@ -144,7 +144,7 @@ package struct TaskTemplate: Sendable {
       case (.task, "args"): type == "flow" || type == "http" ? .arguments : .elsewhere
       case (.arguments, "url") where type == "http": .url
       case (.arguments, "steps") where type == "flow": .step
-      case (.step, "poll"): .step
+      case (.step, _) where FlowOutline.holdsSteps(member): .step
       case (.step, "get"), (.step, "post"), (.step, "put"), (.step, "patch"), (.step, "delete"), (.step, "head"): .url
       default: .elsewhere
       }

@@ -14,7 +14,11 @@ struct TaskNeeds {
   init(type: String, args: JSONValue?, hasStartTime: Bool) {
     usesJobFeatures = hasStartTime || args.map { Secrets.areUsed(in: $0.bytes) } ?? false
     if type == "http" { args.map { read(request: $0, isStep: false) } }
-    if type == "flow" { args?["steps"]?.forEachElement { read(request: $0, isStep: true) } }
+    guard type == "flow" else { return }
+    for step in FlowOutline.steps(of: args) ?? [] {
+      usesScraping = usesScraping || FlowOutline.usesScraping(step)
+      read(request: step, isStep: true)
+    }
   }
 
   func adding(to tags: [NodeTag]) -> [NodeTag] {

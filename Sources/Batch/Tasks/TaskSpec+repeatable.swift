@@ -1,4 +1,5 @@
 package import JSON
+import Messages
 
 extension TaskSpec {
   /// May a task of this type run again when nobody knows whether it took effect? The methods are those that RFC 9110,
@@ -7,7 +8,7 @@ extension TaskSpec {
     switch type {
     case "echo", "sleep", "fail": true
     case "http": isIdempotent(method: args?["method"])
-    case "flow": (args?["steps"]?.elements).map { $0.allSatisfy(isRepeatable(step:)) } ?? false
+    case "flow": FlowOutline.steps(of: args).map { $0.allSatisfy(isRepeatable(step:)) } ?? false
     default: nil
     }
   }
@@ -23,6 +24,7 @@ extension TaskSpec {
     step.forEachMember { key, value in
       switch key {
       case "get", "head", "put", "delete", "extract", "sleep_s", "wait_until", "assert", "set": verbs += 1
+      case "if", "for_each", "repeat", "links", "collect": verbs += 1
       case "post", "patch":
         verbs += 1
         repeatable = false

@@ -13,10 +13,10 @@ enum FlowSchema {
       properties.described(
         "steps",
         "done in order, with one cookie jar: requests (get, post, … with the arguments of http), poll … until, "
-          + "extract, set, assert, sleep_s, wait_until",
+          + "extract, set, assert, sleep_s, wait_until, if, for_each, repeat, links, collect",
         #"[{"post":"http://shop.example/login","form":{"user":"ann"}},"#
           + #"{"get":"http://shop.example/orders","as":"orders"}]"#,
-        raw: ##"{"type":"array","minItems":1,"maxItems":1000,"items":{"$ref":"#/$defs/step"}}"##)
+        raw: steps)
       properties.described(
         "return", "the task's value, with places to fill in; null without it", #"{"orders":"{{orders.json}}"}"#,
         raw: "{}")
@@ -25,6 +25,7 @@ enum FlowSchema {
     schema.member("additionalProperties", false)
     schema.object("$defs") { definitions in
       definitions.member("step", raw: step.utf8)
+      definitions.member("steps", raw: steps.utf8)
       definitions.member("request") { writeRequest(into: &$0) }
       definitions.member("condition", raw: condition.utf8)
       definitions.member("conditions", raw: conditions.utf8)
@@ -48,7 +49,7 @@ enum FlowSchema {
         for verb in verbs { properties.member(verb, raw: url.utf8) }
         properties.member("as", raw: name.utf8)
         HTTPArguments.schema["properties"]?.forEachMember { name, field in
-          guard !(name == "url"), !(name == "method"), !(name == "save") else { return }
+          guard !(name == "url"), !(name == "method"), !(name == "save"), !(name == "extract") else { return }
           properties.object(name.string) { either in
             either.array("anyOf") { array in
               array.value(field)
@@ -64,6 +65,8 @@ enum FlowSchema {
     }
   }
 
+  private static let steps = ##"{"type":"array","minItems":1,"maxItems":1000,"items":{"$ref":"#/$defs/step"}}"##
+
   private static let step = compact(
     ##"""
     {"oneOf":[
@@ -72,8 +75,9 @@ enum FlowSchema {
     "every_s":{"$ref":"#/$defs/seconds"},"for_s":{"$ref":"#/$defs/seconds"}},
     "required":["poll","until"],"additionalProperties":false},
     {"type":"object","properties":{"extract":{"type":"object","propertyNames":\##(name),"additionalProperties":
-    {"type":"object","properties":{"from":{"type":"string"},"regex":{"type":"string"},"pointer":{"type":"string"}},
-    "required":["from"],"anyOf":[{"required":["regex"]},{"required":["pointer"]}],"additionalProperties":false}}},
+    {"type":"object","properties":{"from":{"type":"string"},"regex":{"type":"string"},"pointer":{"type":"string"},
+    "css":{"type":"string"},"all":{"type":"boolean"}},"required":["from"],
+    "anyOf":[{"required":["regex"]},{"required":["pointer"]},{"required":["css"]}],"additionalProperties":false}}},
     "required":["extract"],"additionalProperties":false},
     {"type":"object","properties":{"sleep_s":{"$ref":"#/$defs/seconds"}},
     "required":["sleep_s"],"additionalProperties":false},
@@ -81,6 +85,17 @@ enum FlowSchema {
     "required":["wait_until"],"additionalProperties":false},
     {"type":"object","properties":{"assert":{"$ref":"#/$defs/condition"},"message":{"type":"string"}},
     "required":["assert"],"additionalProperties":false},
+    {"type":"object","properties":{"if":{"$ref":"#/$defs/condition"},"do":{"$ref":"#/$defs/steps"},
+    "else":{"$ref":"#/$defs/steps"}},"required":["if","do"],"additionalProperties":false},
+    {"type":"object","properties":{"for_each":{"anyOf":[{"type":"array"},{"$ref":"#/$defs/filled"}]},"as":\##(name),
+    "do":{"$ref":"#/$defs/steps"}},"required":["for_each","as","do"],"additionalProperties":false},
+    {"type":"object","properties":{"repeat":{"$ref":"#/$defs/steps"},"until":{"$ref":"#/$defs/condition"},
+    "most":{"type":"integer","minimum":1,"maximum":\##(FlowLimits.elements)}},
+    "required":["repeat","until"],"additionalProperties":false},
+    {"type":"object","properties":{"links":\##(name),"within":{"type":"string"},"as":\##(name)},
+    "required":["links","as"],"additionalProperties":false},
+    {"type":"object","properties":{"collect":{"type":"object","propertyNames":\##(name)}},
+    "required":["collect"],"additionalProperties":false},
     {"type":"object","properties":{"set":{"type":"object","propertyNames":\##(name)}},
     "required":["set"],"additionalProperties":false}]}
     """##)

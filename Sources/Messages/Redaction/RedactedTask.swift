@@ -37,6 +37,9 @@ package struct RedactedTask: Sendable {
 
   private mutating func request(_ arguments: JSONValue) -> JSONValue {
     if let string = arguments.string { return .string(text(string)) }
+    if let list = arguments["for_each"], let element = arguments["as"]?.string {
+      definitions[element, default: []].append(list)
+    }
     return arguments.mapChildren { name, value in
       switch name {
       case "ca": return .null
@@ -47,11 +50,11 @@ package struct RedactedTask: Sendable {
       // A task with a misspelt argument fails, but is stored and shown like any other.
       case "headers", "header": return value.kind == .object ? value.mapChildren { header($0, $1) } : mask(value)
       case "proxy": return value.string.map { .string(proxy($0)) } ?? data(value)
-      case "vars", "set":
+      case "vars", "set", "collect":
         value.forEachMember { definitions[$0.string, default: []].append($1) }
         return value.mapChildren { secretVariables.contains($0) ? mask($1) : member($0, $1) }
       case "json", "form", "query", "return": return data(value)
-      case "regex": return value
+      case "regex", "css": return value
       default: return request(value)
       }
     }

@@ -1,0 +1,88 @@
+internal import HTML
+internal import JSON
+internal import Pattern
+internal import Substitution
+
+/// Performs the extractions of one step, which share a parsed page.
+struct Extractor {
+  /// For each match, beside its bytes.
+  private static let matchWork = 20
+
+  private var parsed: (text: [UInt8], document: HTMLDocument)?
+
+  mutating func extract(_ extraction: Extraction, _ variables: inout Variables) throws(FlowFailure) {
+    let (name, reference) = (extraction.name, extraction.reference)
+    guard let found = try variables.find(reference) else {
+      throw FlowFailure(
+        .assertion, "there is nothing at \(reference.text) for '\(name)': \(variables.absence(of: reference))")
+    }
+    guard let search = extraction.search else { return try variables.set(name, to: try variables.copy(of: found)) }
+    let (text, limit) = (try variables.text(of: found), extraction.takesAll ? FlowLimits.elements + 1 : 1)
+    let matches: [String]
+    let description: (kind: String, text: String)
+    switch search {
+    case .regex(let pattern):
+      (matches, description) = (try Self.matches(of: pattern, in: text, limit, &variables), ("regex", pattern.text))
+    case .css(let selector, let written):
+      (matches, description) = (try self.matches(of: selector, in: text, limit, &variables), ("selector", written))
+    }
+    guard matches.count <= FlowLimits.elements else {
+      throw FlowFailure(.tooLarge, "'\(name)' has more than \(FlowLimits.elements) matches")
+    }
+    if extraction.takesAll { return try variables.set(name, to: .strings(matches)) }
+    guard let first = matches.first else {
+      throw FlowFailure(
+        .assertion,
+        "the \(description.kind) for '\(name)' finds nothing in \(reference.text), "
+          + "\(variables.kind(of: reference, text)): \(description.text)")
+    }
+    try variables.set(name, to: .string(first))
+  }
+
+  private static func matches(
+    of pattern: Pattern, in text: [UInt8], _ limit: Int, _ variables: inout Variables
+  ) throws(FlowFailure) -> [String] {
+    var (matches, start) = ([String](), 0)
+    while matches.count < limit, start <= text.count,
+      let match = try variables.search(pattern, in: text, from: start, groups: 1), let whole = match.groups[0]
+    {
+      if let range = match.groups.last ?? nil {
+        try variables.spendOnCopy(of: range.count)
+        matches.append(String(decoding: text[range], as: UTF8.self))
+      }
+      guard limit > 1 else { break }
+      try variables.spend(matchWork)
+      start = whole.upperBound
+      guard whole.isEmpty else { continue }
+      // On to the next character, or an empty match would be found for ever.
+      repeat { start += 1 } while start < text.count && UTF8.isContinuation(text[start])
+    }
+    return matches
+  }
+
+  private mutating func matches(
+    of selector: Selector, in text: [UInt8], _ limit: Int, _ variables: inout Variables
+  ) throws(FlowFailure) -> [String] {
+    let document: HTMLDocument
+    if let parsed, parsed.text == text {
+      document = parsed.document
+    } else {
+      try variables.spend(text.count)
+      document = HTMLDocument(text)
+      parsed = (text, document)
+    }
+    guard let matches = selector.values(in: document, limit: limit, work: &variables.workLeft) else {
+      throw FlowFailure(.tooLarge, "the selector takes too long on this page of \(text.count) bytes; simplify it")
+    }
+    try variables.spendOnCopy(of: matches.reduce(0) { $0 + $1.utf8.count })
+    return matches
+  }
+}
+
+extension JSONValue {
+  static func strings(_ texts: [String]) -> JSONValue {
+    var writer = JSONWriter()
+    writer.array { list in for text in texts { list.string(text) } }
+    return JSONValue(trusted: writer.bytes[...])
+  }
+}

@@ -1,0 +1,54 @@
+internal import JSON
+internal import Substitution
+
+/// The loops that a flow is in, and where its control steps lead.
+struct Loops: Sendable {
+  private struct Loop {
+    var elements: [JSONValue] = []
+    var rounds = 0
+  }
+
+  /// Charged for each control step, so that a loop without requests lets other tasks run.
+  private static let stepWork = 500
+
+  /// The innermost last.
+  private var open: [Loop] = []
+
+  /// - Returns: the index of the next step; nil for the one that follows.
+  mutating func follow(_ control: Control, _ variables: inout Variables) throws(FlowFailure) -> Int? {
+    try variables.spend(Self.stepWork)
+    switch control {
+    case .jump(let target): return target
+    case .jumpUnless(let condition, let target): return try condition.holds(&variables) ? nil : target
+    case .enter(nil): open.append(Loop())
+    case .enter(let list?): open.append(Loop(elements: try Self.elements(of: try variables.render(list))))
+    case .nextElement(let name, let exit):
+      guard var loop = open.popLast(), loop.rounds < loop.elements.count else { return exit }
+      try variables.set(name, to: try variables.copy(of: .value(loop.elements[loop.rounds])))
+      loop.rounds += 1
+      open.append(loop)
+    case .repeatUnless(let condition, let most, let start):
+      guard var loop = open.popLast(), try !condition.holds(&variables) else { return nil }
+      loop.rounds += 1
+      guard loop.rounds < most else {
+        throw FlowFailure(
+          .assertion, "until does not hold after \(most) rounds: \(condition.unmet(&variables)); raise most to allow more")
+      }
+      open.append(loop)
+      return start
+    }
+    return nil
+  }
+
+  private static func elements(of list: JSONValue) throws(FlowFailure) -> [JSONValue] {
+    guard list.kind == .array else { throw FlowFailure(.assertion, "needs a list, and got \(list.kind.rawValue)") }
+    var elements: [JSONValue] = []
+    try list.forEachElement { element throws(FlowFailure) in
+      guard elements.count < FlowLimits.elements else {
+        throw FlowFailure(.tooLarge, "the list has more than \(FlowLimits.elements) elements; make them tasks")
+      }
+      elements.append(element)
+    }
+    return elements
+  }
+}

@@ -1,0 +1,62 @@
+internal import JSON
+internal import Substitution
+
+/// `if`, `for_each` and `repeat`, as jumps around their steps.
+extension PlanReader {
+  mutating func readIf(_ field: Field, into steps: inout [Step]) throws(FlowRefusal) {
+    let fields = try fields(of: field, known: ["if", "do", "else"])
+    guard let test = fields["if"], let body = fields["do"] else {
+      throw refused(field, "needs a condition for if, and steps for do")
+    }
+    func step(_ control: Control) -> Step { Step(pointer: field.place, verb: "if", action: .control(control)) }
+    let (condition, branch) = (try condition(test), steps.count)
+    // A jump gets its target once the steps before that are read.
+    steps.append(step(.jump(to: branch)))
+    try inBlock(body) { reader throws(FlowRefusal) in try reader.readSteps(body, into: &steps) }
+    let bodyEnd = steps.count
+    if let other = fields["else"] {
+      steps.append(step(.jump(to: bodyEnd)))
+      try inBlock(other) { reader throws(FlowRefusal) in try reader.readSteps(other, into: &steps) }
+      steps[bodyEnd] = step(.jump(to: steps.count))
+    }
+    steps[branch] = step(.jumpUnless(condition, to: min(bodyEnd + 1, steps.count)))
+  }
+
+  mutating func readForEach(_ field: Field, into steps: inout [Step]) throws(FlowRefusal) {
+    let fields = try fields(of: field, known: ["for_each", "as", "do"])
+    guard let source = fields["for_each"], let element = fields["as"], let body = fields["do"] else {
+      throw refused(field, "needs a list for for_each, a name for as, and steps for do")
+    }
+    func step(_ control: Control) -> Step { Step(pointer: field.place, verb: "for_each", action: .control(control)) }
+    let (list, name) = (try template(source), try newName(try string(element), at: element))
+    if case .text = list { throw refused(source, "must be a list, or one {{name}} that is a list") }
+    if let value = try known(list, in: source), value.kind != .array { throw refused(source, "must be a list") }
+    let start = steps.count + 1
+    steps += [step(.enter(list)), step(.jump(to: start))]
+    try inBlock(body) { reader throws(FlowRefusal) in
+      try reader.define(name, as: .value)
+      try reader.readSteps(body, into: &steps)
+    }
+    steps.append(step(.jump(to: start)))
+    steps[start] = step(.nextElement(as: name, exit: steps.count))
+  }
+
+  mutating func readRepeat(_ field: Field, into steps: inout [Step]) throws(FlowRefusal) {
+    let fields = try fields(of: field, known: ["repeat", "until", "most"])
+    guard let body = fields["repeat"], let until = fields["until"] else {
+      throw refused(field, "needs steps for repeat, and a condition for until")
+    }
+    func step(_ control: Control) -> Step { Step(pointer: field.place, verb: "repeat", action: .control(control)) }
+    var most = FlowLimits.defaultRounds
+    if let given = fields["most"] {
+      guard let rounds = given.value.int, (1...FlowLimits.elements).contains(rounds) else {
+        throw refused(given, "must be an integer from 1 to \(FlowLimits.elements)")
+      }
+      most = rounds
+    }
+    steps.append(step(.enter(nil)))
+    let start = steps.count
+    try inBlock(body) { reader throws(FlowRefusal) in try reader.readSteps(body, into: &steps) }
+    steps.append(step(.repeatUnless(try condition(until), most: most, start: start)))
+  }
+}

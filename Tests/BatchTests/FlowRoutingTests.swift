@@ -1,0 +1,32 @@
+import JSON
+import Messages
+import Testing
+
+@testable import Batch
+
+@Suite struct FlowRoutingTests {
+  private static func spec(_ step: String) throws -> TaskSpec {
+    try TaskSpec(JSONValue.parse(#"{"task":"flow","args":{"steps":[\#(step)]}}"#))
+  }
+
+  @Test(
+    "a released node gets no flow with a step that it lacks",
+    arguments: [
+      (#"{"extract":{"t":{"from":"p.body","regex":"a"}}}"#, false), (#"{"set":{"links":{"if":1}}}"#, false),
+      (#"{"extract":{"t":{"from":"p.body","regex":"a","all":true}}}"#, true),
+      (#"{"extract":{"t":{"from":"p.body","css":"a"}}}"#, true), (#"{"links":"p","as":"l"}"#, true),
+      (#"{"collect":{"l":1}}"#, true), (#"{"if":{},"do":[]}"#, true), (#"{"repeat":[]}"#, true),
+      (#"{"for_each":[],"do":[]}"#, true),
+    ])
+  func needs(step: String, isNew: Bool) throws {
+    #expect(try Self.spec(step).traits.constraint.tags.contains(.scraping) == isNew)
+  }
+
+  @Test("a request inside a block counts for the host, for repeating and for hedging")
+  func nested() throws {
+    let step = #"{"repeat":[{"if":{},"do":[],"else":[{"post":"http://shop.example/"}]}]}"#
+    let spec = try Self.spec(step)
+    #expect(!spec.isRepeatable && spec.forbidsHedging)
+    #expect(FirstURL.host(type: "flow", args: try JSONValue.parse(#"{"steps":[\#(step)]}"#)) == "shop.example")
+  }
+}
