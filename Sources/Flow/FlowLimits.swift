@@ -6,6 +6,8 @@ package enum FlowLimits {
   package static let blockNesting = 8
   /// The rounds of one loop, and the matches of one extraction.
   package static let elements = 100_000
+  /// Of a variable's value. A loop can deepen it without end, and comparing recurses.
+  package static let valueDepth = 400
   package static let defaultRounds = 100
   /// Conditions inside conditions, and lists and objects inside what is rendered.
   package static let nesting = 64

@@ -38,11 +38,11 @@ extension FlowMachine {
         var extractor = Extractor()
         for extraction in extractions { try extractor.extract(extraction, &variables) }
       case .set(let assignments):
-        for (name, value) in assignments { try variables.set(name, to: try variables.render(value)) }
+        for (name, value) in assignments { try variables.set(name, to: try assigned(value)) }
       case .assert(let condition, let message): try check(condition, message)
       case .links(let step): try variables.set(step.name, to: try step.resolve(&variables))
       case .collect(let additions):
-        for (name, value) in additions { try variables.append(try variables.render(value), to: name) }
+        for (name, value) in additions { try variables.append(try assigned(value), to: name) }
       case .control(let control):
         if let target = try loops.follow(control, &variables) {
           place = target
@@ -54,6 +54,16 @@ extension FlowMachine {
     let value: JSONValue = if let value = plan.value { try variables.render(value) } else { .null }
     state = .over
     return .done(value)
+  }
+
+  /// Also a constant costs something, or a loop of assignments would never let other tasks run.
+  private mutating func assigned(_ template: Template) throws(FlowFailure) -> JSONValue {
+    let value = try variables.render(template)
+    try variables.spend(20 + (template.isConstant ? value.bytes.count / 16 : 0))
+    guard !value.isNested(deeperThan: FlowLimits.valueDepth) else {
+      throw FlowFailure(.tooLarge, "the value is nested deeper than \(FlowLimits.valueDepth)")
+    }
+    return value
   }
 
   private mutating func duration(_ time: WaitTime) throws(FlowFailure) -> Duration {

@@ -5,6 +5,7 @@ internal import Substitution
 struct Loops: Sendable {
   private struct Loop {
     var elements: [JSONValue] = []
+    var bytes = 0
     var rounds = 0
   }
 
@@ -21,7 +22,11 @@ struct Loops: Sendable {
     case .jump(let target): return target
     case .jumpUnless(let condition, let target): return try condition.holds(&variables) ? nil : target
     case .enter(nil): open.append(Loop())
-    case .enter(let list?): open.append(Loop(elements: try Self.elements(of: try variables.render(list))))
+    case .enter(let template?):
+      let list = try variables.render(template)
+      let elements = try Self.elements(of: list)
+      open.append(Loop(elements: elements, bytes: list.bytes.count + elements.count * MemoryLayout<JSONValue>.stride))
+      try variables.checkRendered(open.reduce(0) { $0 + $1.bytes })
     case .nextElement(let name, let exit):
       guard var loop = open.popLast(), loop.rounds < loop.elements.count else { return exit }
       try variables.set(name, to: try variables.copy(of: .value(loop.elements[loop.rounds])))
@@ -32,7 +37,8 @@ struct Loops: Sendable {
       loop.rounds += 1
       guard loop.rounds < most else {
         throw FlowFailure(
-          .assertion, "until does not hold after \(most) rounds: \(condition.unmet(&variables)); raise most to allow more")
+          .assertion,
+          "until does not hold after \(most) rounds: \(condition.unmet(&variables)); raise most to allow more")
       }
       open.append(loop)
       return start

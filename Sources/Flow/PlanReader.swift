@@ -15,6 +15,8 @@ struct PlanReader {
     case value
     /// With the parts that its step's `want` named; nil: all.
     case response(Set<ResponseMember>?)
+
+    var isResponse: Bool { if case .response = self { true } else { false } }
   }
 
   let rules: RequestRules
@@ -90,6 +92,11 @@ struct PlanReader {
   }
 
   mutating func define(_ name: String, as meaning: Meaning, value: JSONValue? = nil) throws(FlowRefusal) {
+    // Which parts of a response are kept depends on knowing, at each use, that the name is one.
+    if !outerConstants.isEmpty, let before = names[name], before.isResponse != meaning.isResponse {
+      throw FlowRefusal(
+        pointer: step, message: "\(step) uses '\(name)' for both a response and a value; give one another name")
+    }
     names[name] = meaning
     for level in outerConstants.indices { outerConstants[level].forget(name) }
     do throws(FlowFailure) { try constants.define(name, value) } catch {
@@ -106,14 +113,20 @@ struct PlanReader {
     }
     let outerStep = step
     outerConstants.append(constants)
-    constants = Constants()
-    defer { (constants, step) = (outerConstants.removeLast(), outerStep) }
+    constants = Constants(variables: Variables(workLeft: constants.workLeft))
+    defer {
+      let workLeft = constants.workLeft
+      (constants, step) = (outerConstants.removeLast(), outerStep)
+      constants.workLeft = workLeft
+    }
     return try read(&self)
   }
 
-  private func isConstant(_ reference: Reference) -> Bool {
+  private mutating func isConstant(_ reference: Reference) -> Bool {
     (outerConstants + [constants]).contains {
       var known = $0
+      known.workLeft = constants.workLeft
+      defer { constants.workLeft = known.workLeft }
       return (try? known.value(of: .whole(reference))) != nil
     }
   }
@@ -160,12 +173,19 @@ struct PlanReader {
 
 /// The variables whose values are known before the flow runs, to check with them what can be checked.
 struct Constants {
-  private(set) var variables = Variables()
+  private(set) var variables: Variables
+
+  init(variables: Variables = Variables()) { self.variables = variables }
 
   /// nil: it will be known when the flow runs.
   mutating func define(_ name: String, _ value: JSONValue?) throws(FlowFailure) {
     guard let value else { return variables.forget(name) }
     try variables.set(name, to: value)
+  }
+
+  var workLeft: Int {
+    get { variables.workLeft }
+    set { variables.workLeft = newValue }
   }
 
   mutating func forget(_ name: String) { variables.forget(name) }

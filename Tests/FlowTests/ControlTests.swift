@@ -14,7 +14,9 @@ import Testing
   }
 
   private func refusal(_ steps: String) -> FlowRefusal? {
-    do { _ = try plan(#"{"steps":[{"get":"http://h/","as":"page"},\#(steps)]}"#) } catch { return error as? FlowRefusal }
+    do { _ = try plan(#"{"steps":[{"get":"http://h/","as":"page"},\#(steps)]}"#) } catch {
+      return error as? FlowRefusal
+    }
     return nil
   }
 
@@ -71,8 +73,15 @@ import Testing
 
   @Test("a loop without requests lets other tasks run")
   func yields() throws {
-    let run = try run(#"{"repeat":[{"collect":{"all":1}}],"until":{"from":"n","equals":1},"most":30000}"#, vars: #"{"n":0}"#)
+    let run = try run(
+      #"{"repeat":[{"collect":{"all":1}}],"until":{"from":"n","equals":1},"most":30000}"#, vars: #"{"n":0}"#)
     #expect(run.failure?.code == .assertion && run.sleeps.count >= 2 && run.sleeps.allSatisfy { $0 == 0 })
+  }
+
+  @Test("a loop cannot deepen a value without end")
+  func depth() throws {
+    let steps = #"{"repeat":[{"set":{"a":[["{{a}}"]]}}],"until":{"from":"a","equals":0},"most":100000}"#
+    #expect(try run(steps, vars: #"{"a":1}"#).failure?.code == .tooLarge)
   }
 
   @Test("a POST in a branch makes the flow non-repeatable, and a failure names the nested step")
@@ -121,6 +130,7 @@ import Testing
       (#"{"for_each":"rows","as":"x","do":[{"sleep_s":0}]}"#, "/steps/1/for_each must be a list"),
       (#"{"repeat":[{"sleep_s":0}],"until":{"from":"x","exists":true}}"#, "/steps/1/until/from names 'x'"),
       (#"{"repeat":[{"sleep_s":0}],"until":{},"most":0}"#, "/steps/1/most must be an integer"),
+      (#"{"for_each":[1],"as":"x","do":[{"set":{"page":1}}]}"#, "/steps/1/do/0 uses 'page' for both"),
       (#"{"links":"{{page}}","as":"x"}"#, "/steps/1 needs the name of a response"),
       (#"{"extract":{"t":{"from":"page.body","css":"a["}}}"#, "/steps/1/extract/t/css is not a valid selector"),
       (#"{"extract":{"t":{"from":"page.json","pointer":"/a","all":true}}}"#, "/steps/1/extract/t/all must be"),

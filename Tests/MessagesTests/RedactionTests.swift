@@ -45,6 +45,7 @@ struct RedactionTests {
       #""vars":{"a":{"b":"s3cret"}},"steps":[{"get":"http://a/","headers":{"X-Shop":"{{a/b}}"}}]"#,
       #""vars":{"a":["s3cret"]},"steps":[{"for_each":"{{a}}","as":"b","do":[{"get":"http://a/?token={{b}}"}]}]"#,
       #""steps":[{"for_each":["s3cret"],"as":"b","do":[{"get":"http://a/","auth":{"bearer":"{{b}}"}}]}]"#,
+      #""steps":[{"for_each":[{"password":"s3cret"}],"as":"u","do":[{"post":"http://a/","json":"{{u}}"}]}]"#,
     ])
   func masked(arguments: String) throws {
     let task = RedactedTask(try JSONValue.parse(#"{"task":"flow","id":"kept","args":{\#(arguments)}}"#))

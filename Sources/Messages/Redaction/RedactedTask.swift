@@ -53,7 +53,7 @@ package struct RedactedTask: Sendable {
       case "vars", "set", "collect":
         value.forEachMember { definitions[$0.string, default: []].append($1) }
         return value.mapChildren { secretVariables.contains($0) ? mask($1) : member($0, $1) }
-      case "json", "form", "query", "return": return data(value)
+      case "json", "form", "query", "return", "for_each": return data(value)
       case "regex", "css": return value
       default: return request(value)
       }
