@@ -25,7 +25,7 @@ struct AttributeTest: Sendable {
 
   init(_ kind: Operator, _ value: [UInt8], ignoresCase: Bool = false) {
     (self.kind, self.ignoresCase) = (kind, ignoresCase)
-    expected = ignoresCase ? value.map(SelectorScanner.lowercased) : value
+    expected = ignoresCase ? value.map(\.lowercased) : value
   }
 
   func matches(_ value: ArraySlice<UInt8>, work: inout Int) -> Bool {
@@ -48,7 +48,7 @@ struct AttributeTest: Sendable {
     var start = value.startIndex
     while start < value.endIndex {
       var end = start
-      while end < value.endIndex, !SelectorScanner.isWhitespace(value[end]) { end += 1 }
+      while end < value.endIndex, !value[end].isSpace { end += 1 }
       if end - start == expected.count, occurs(in: value, at: start, &work) { return true }
       start = end + 1
     }
@@ -59,7 +59,7 @@ struct AttributeTest: Sendable {
     for offset in expected.indices {
       work -= 1
       let byte = value[start + offset]
-      if (ignoresCase ? SelectorScanner.lowercased(byte) : byte) != expected[offset] { return false }
+      if (ignoresCase ? byte.lowercased : byte) != expected[offset] { return false }
     }
     return true
   }

@@ -62,7 +62,7 @@ struct ElementText {
     var count = 0
     var isAfterWord = false
     for index in text.indices {
-      let isWhitespace = SelectorScanner.isWhitespace(text[index])
+      let isWhitespace = text[index].isSpace
       if !isWhitespace || isAfterWord {
         text[count] = isWhitespace ? 0x20 : text[index]
         count += 1

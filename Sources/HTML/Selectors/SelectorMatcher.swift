@@ -12,6 +12,8 @@ struct SelectorMatcher {
   private let compounds: [[SelectorProgram.Condition]]
   /// Nil for a name that the document does not have.
   private let names: [NameID?]
+  /// By compound: the element name that it starts with, which rejects most nodes at little cost.
+  private let types: [NameID?]
   private let template: NameID?
   /// By compound and node: the result of the one search that looks for this compound. Allocated on first use.
   private var searches: [[Bool?]]
@@ -20,6 +22,7 @@ struct SelectorMatcher {
   init(_ program: SelectorProgram, in document: HTMLDocument, work: Int) {
     (self.document, self.work, compounds) = (document, work, program.compounds)
     names = program.names.map(document.nameID)
+    types = compounds.map { [names] in if case .type(let name) = $0.first { names[name] } else { nil } }
     template = document.nameID("template")
     searches = Array(repeating: [], count: compounds.count)
   }
@@ -27,8 +30,11 @@ struct SelectorMatcher {
   /// As in browsers, selectors do not see the contents of a `template`.
   func firstChild(of node: Node) -> Node? { document.name(of: node) == template ? nil : document.firstChild(of: node) }
 
-  func attribute(_ name: Int, of element: Node) -> ArraySlice<UInt8>? {
-    names[name].flatMap { document.attribute($0, of: element) }
+  /// Copies of a formatting element share its attributes, so the page's size does not bound these searches.
+  mutating func attribute(_ name: Int, of element: Node) -> ArraySlice<UInt8>? {
+    guard let name = names[name] else { return nil }
+    work -= document.attributes(of: element).count / 4
+    return work < 0 ? nil : document.attribute(name, of: element)
   }
 
   mutating func matches(anyOf subjects: [Compound], _ element: Node) -> Bool {
@@ -38,6 +44,7 @@ struct SelectorMatcher {
 
   private mutating func matches(_ compound: Compound, _ node: Node) -> Bool {
     work -= 1
+    if let type = types[compound], type != document.name(of: node) { return false }
     guard work >= 0, document.kind(of: node) == .element else { return false }
     for condition in compounds[compound] where !meets(condition, of: compound, node) { return false }
     return true
@@ -48,8 +55,6 @@ struct SelectorMatcher {
     switch condition {
     case .type(let name): return names[name] == document.name(of: element)
     case .attribute(let name, let test):
-      guard names[name] != nil else { return false }
-      work -= document.attributes(of: element).count / 4
       guard let value = attribute(name, of: element) else { return false }
       return test?.matches(value, work: &work) ?? true
     case .position(let position):

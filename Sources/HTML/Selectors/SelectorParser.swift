@@ -48,7 +48,7 @@ struct SelectorParser {
     }
     try scanner.expect(")")
     return .attribute(
-      name: program.index(ofName: String(decoding: attribute.map(SelectorScanner.lowercased), as: UTF8.self)))
+      name: program.index(ofName: String(decoding: attribute.map(\.lowercased), as: UTF8.self)))
   }
 
   // MARK: Combinators

@@ -5,12 +5,6 @@ struct SelectorScanner {
 
   init(_ text: String) { bytes = Array(text.utf8) }
 
-  static func isWhitespace(_ byte: UInt8) -> Bool {
-    byte == 0x20 || byte == 0x0a || byte == 0x09 || byte == 0x0d || byte == 0x0c
-  }
-
-  static func lowercased(_ byte: UInt8) -> UInt8 { byte &- 0x41 < 26 ? byte | 0x20 : byte }
-
   var count: Int { bytes.count }
 
   /// The next byte, as a character to compare with ASCII.
@@ -38,7 +32,7 @@ struct SelectorScanner {
   mutating func skipWhitespace() -> Bool {
     var found = false
     while offset < bytes.count {
-      if Self.isWhitespace(bytes[offset]) {
+      if bytes[offset].isSpace {
         (found, offset) = (true, offset + 1)
       } else if next == "/", peek(1) == "*" {
         offset += 2
@@ -63,7 +57,7 @@ struct SelectorScanner {
   }
 
   /// An identifier in lower case.
-  mutating func keyword() -> String? { identifier().map { String(decoding: $0.map(Self.lowercased), as: UTF8.self) } }
+  mutating func keyword() -> String? { identifier().map { String(decoding: $0.map(\.lowercased), as: UTF8.self) } }
 
   /// The characters of an identifier, of which the first may be a digit.
   mutating func word() -> [UInt8] {
@@ -123,7 +117,7 @@ struct SelectorScanner {
       offset += 1
       return
     }
-    if offset < bytes.count, Self.isWhitespace(bytes[offset]) { offset += next == "\r" && peek(1) == "\n" ? 2 : 1 }
+    if offset < bytes.count, bytes[offset].isSpace { offset += next == "\r" && peek(1) == "\n" ? 2 : 1 }
     text += String((code == 0 ? nil : Unicode.Scalar(code)) ?? "\u{fffd}").utf8
   }
 

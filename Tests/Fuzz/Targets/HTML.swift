@@ -1,6 +1,7 @@
 import HTML
 
 /// HTML: any input gives a well-formed tree of bounded size, also below more elements than the parser keeps open.
+/// Its first line, if it is a selector, splits the elements with its negation, and gives all its values or none.
 @c(LLVMFuzzerTestOneInput)
 public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
@@ -8,7 +9,24 @@ public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   if count % 64 == 0 { checkTree(of: Array(repeatElement(bytes.prefix(16), count: 600).joined()) + bytes) }
   let size = PageLinks(bytes).links.reduce(0) { $0 + $1.href.unicodeScalars.count + 1 }
   require(size <= count, "\(count) bytes have links of \(size)")
+  checkSelector(String(decoding: bytes.prefix { $0 != 0x0a }, as: UTF8.self), on: bytes)
   return 0
+}
+
+private func checkSelector(_ text: String, on page: [UInt8]) {
+  guard (try? Selector(text)) != nil else { return }
+  let document = HTMLDocument(page)
+  func values(_ text: String, limit: Int = .max, work: Int = 1_000_000) -> [String]? {
+    var work = work
+    return (try? Selector(text))?.values(in: document, limit: limit, work: &work)
+  }
+  guard let all = values(text) else { return }
+  require(values(text, limit: 1) == Array(all.prefix(1)), "the first value depends on the limit")
+  require(values(text, work: page.count) ?? all == all, "too little work gives other values")
+  guard let matching = values(":is(\(text))"), let others = values(":not(\(text))"), let every = values("*") else {
+    return
+  }
+  require((matching + others).sorted() == every.sorted(), "a selector and its negation do not add up")
 }
 
 private func checkTree(of bytes: [UInt8]) {
