@@ -51,6 +51,11 @@ extension HTTPArguments {
         "streams the body to a file in a node's store; a path that ends in / takes the name from the URL",
         #"{"store":"images","path":"cats/"}"#
       )
+    case .extract:
+      (
+        "fields of the value by CSS selector, instead of the body; a name that ends in [] lists all matches",
+        #"{"title":"h1::text","links[]":"a::attr(href)"}"#
+      )
     }
   }
 }

@@ -14,6 +14,7 @@ extension HTTPArguments {
     schema.member("additionalProperties", false)
     schema.array("allOf") { rules in
       rules.raw(bodyLimit.utf8)
+      rules.object { rule in rule.object("not") { write(together: [.save, .extract], into: &$0) } }
       let bodies = RequestContent.names
       for (place, first) in bodies.enumerated() {
         for second in bodies[(place + 1)...] where RequestContent.exclude(first, second) {
@@ -23,7 +24,7 @@ extension HTTPArguments {
     }
   }
 
-  /// Bodies of two kinds, of which one excludes the other; null is a body for `json` alone.
+  /// Two arguments, of which one excludes the other; null is a value for `json` alone.
   private static func write(together bodies: [Name], into schema: inout JSONWriter) {
     schema.member("required", bodies.map(\.rawValue))
     schema.object("properties") { properties in
@@ -63,6 +64,9 @@ extension HTTPArguments {
     case .save:
       #"{"type":["object","null"],"properties":{"store":{"type":"string"},"path":{"type":["string","null"]}},"#
         + #""required":["store"],"additionalProperties":false}"#
+    case .extract:
+      #"{"type":["object","null"],"minProperties":1,"additionalProperties":{"type":"string"},"#
+        + #""propertyNames":{"pattern":"^[^.\\[\\]]+(\\[\\])?$"}}"#
     }
   }
 

@@ -19,7 +19,7 @@ struct HTTPArguments: Sendable {
     case clientCertificate = "client_cert"
     case httpVersion = "http_version"
     case expectStatus = "expect_status"
-    case want, save
+    case want, save, extract
   }
 
   struct Wants: OptionSet, Sendable {
@@ -42,17 +42,18 @@ struct HTTPArguments: Sendable {
   private(set) var expected = ExpectedStatus.belowErrors
   private(set) var wants: Wants = [.status, .body]
   private(set) var save: SaveArgument?
+  private(set) var extraction: Extraction?
 
   var isRepeatable: Bool { HTTPMethod.isIdempotent(request.method) }
 
   /// What becomes of the answer's body where nobody but the task's value wants it.
   var bodyUse: HTTPClientRequest.BodyUse {
-    if wants.contains(.body) || wants.contains(.json) { return .kept }
+    if wants.contains(.body) || wants.contains(.json) || extraction != nil { return .kept }
     return wants.contains(.bytes) ? .counted : .dropped
   }
 
-  /// Those of a request in a flow, which cannot save a file.
-  static let names = allNames.filter { $0 != Name.save.rawValue }
+  /// Those of a request in a flow, which cannot save a file, and extracts in a step of its own.
+  static let names = allNames.filter { $0 != Name.save.rawValue && $0 != Name.extract.rawValue }
   private static let allNames = Name.allCases.map(\.rawValue)
 
   init(_ value: JSONValue) throws(TaskFailure) {
@@ -84,7 +85,18 @@ struct HTTPArguments: Sendable {
     try content.write(into: &request)
     if let auth { oauth2 = try Authorization.read(auth, into: &request) }
     request.acceptsCompression = request.headers.takePackedAnswers
+    if extraction != nil {
+      try configureExtraction(hasWant: members.contains { $0.name == Name.want.rawValue && !$0.argument.value.isNull })
+    }
     if save != nil { try configureDownload() }
+  }
+
+  private mutating func configureExtraction(hasWant: Bool) throws(TaskFailure) {
+    guard save == nil, request.method != "HEAD" else {
+      let problem = save == nil ? "needs a response body, which HEAD does not have" : "excludes save; use two tasks"
+      throw TaskFailure(.badArguments, "/extract \(problem)", pointer: "/extract")
+    }
+    if !hasWant { wants = .status }
   }
 
   private mutating func configureDownload() throws(TaskFailure) {
@@ -119,6 +131,7 @@ struct HTTPArguments: Sendable {
     case .clientCertificate: request.clientCertificate = try PEMText.clientCertificate(argument)
     case .httpVersion: request.version = try Self.version(argument)
     case .expectStatus: expected = try ExpectedStatus(argument)
+    case .extract: extraction = try Extraction(argument)
     case .want: wants = try Self.wants(argument)
     }
   }

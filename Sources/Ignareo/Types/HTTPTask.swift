@@ -45,23 +45,26 @@ enum HTTPTask {
   private static func value(
     _ response: HTTPClientResponse, _ arguments: HTTPArguments, _ context: TaskContext
   ) async throws -> JSONValue {
+    let extracted = try await arguments.extraction?.fields(of: response, context)
     if response.body.count > Limits.answerReadAtOnce, let reader = context.runner.reader {
-      return try await reader.run(on: context.runner.loop) { valueAtOnce(response, arguments) }.get()
+      return try await reader.run(on: context.runner.loop) { valueAtOnce(response, arguments, extracted) }.get()
     }
-    if let value = verbatimValue(response, arguments) { return value }
+    if let value = verbatimValue(response, arguments, extracted) { return value }
     let text = arguments.wants.contains(.body) ? try await BodyText.read(response, context) : nil
     let json = arguments.wants.contains(.json) ? try await BodyText.read(response, isJSON: true, context) : nil
-    return try value(response, arguments, text: text, json: json)
+    return try value(response, arguments, text: text, json: json, extracted: extracted)
   }
 
   private static func valueAtOnce(
-    _ response: HTTPClientResponse, _ arguments: HTTPArguments
+    _ response: HTTPClientResponse, _ arguments: HTTPArguments, _ extracted: JSONValue?
   ) -> Result<JSONValue, TaskFailure> {
-    if let value = verbatimValue(response, arguments) { return .success(value) }
+    if let value = verbatimValue(response, arguments, extracted) { return .success(value) }
     let type = response.headers.firstValue("content-type")
     let text = arguments.wants.contains(.body) ? BodyText.read(response.body, type: type) : nil
     let json = arguments.wants.contains(.json) ? BodyText.read(response.body, type: type, isJSON: true) : nil
-    return Result { () throws(TaskFailure) in try value(response, arguments, text: text, json: json) }
+    return Result { () throws(TaskFailure) in
+      try value(response, arguments, text: text, json: json, extracted: extracted)
+    }
   }
 
   /// A response with an expected status.
@@ -199,11 +202,13 @@ enum HTTPTask {
   /// - Parameters:
   ///   - text: the body in UTF-8; nil where it is no text.
   ///   - json: the body in UTF-8, where it is wanted as JSON.
+  ///   - extracted: an object with the fields of `extract`.
   static func value(
-    _ response: HTTPClientResponse, _ arguments: HTTPArguments, text: [UInt8]? = nil, json: [UInt8]? = nil
+    _ response: HTTPClientResponse, _ arguments: HTTPArguments, text: [UInt8]? = nil, json: [UInt8]? = nil,
+    extracted: JSONValue? = nil
   ) throws(TaskFailure) -> JSONValue {
     let document = arguments.wants.contains(.json) ? try self.json(json ?? response.body, response, arguments) : nil
-    return value(response, arguments, document: document) { value in
+    return value(response, arguments, document: document, extracted: extracted) { value in
       guard let text else { return value.member("body_base64", Base64.encode(response.body)) }
       value.key("body")
       if value.string(validating: text) == nil { value.string(String(decoding: text, as: UTF8.self)) }
@@ -211,10 +216,12 @@ enum HTTPTask {
   }
 
   /// Most bodies are UTF-8: one pass validates and escapes them. Nil for a body that must be decoded or parsed.
-  private static func verbatimValue(_ response: HTTPClientResponse, _ arguments: HTTPArguments) -> JSONValue? {
+  private static func verbatimValue(_ response: HTTPClientResponse, _ arguments: HTTPArguments, _ extracted: JSONValue?)
+    -> JSONValue?
+  {
     guard arguments.wants.contains(.body), !arguments.wants.contains(.json) else { return nil }
     var repertoire: JSONWriter.Repertoire?
-    let value = value(response, arguments, document: nil) {
+    let value = value(response, arguments, document: nil, extracted: extracted) {
       $0.key("body")
       repertoire = $0.string(validating: response.body)
     }
@@ -226,12 +233,14 @@ enum HTTPTask {
   }
 
   private static func value(
-    _ response: HTTPClientResponse, _ arguments: HTTPArguments, document: JSONValue?, body: (inout JSONWriter) -> Void
+    _ response: HTTPClientResponse, _ arguments: HTTPArguments, document: JSONValue?, extracted: JSONValue?,
+    body: (inout JSONWriter) -> Void
   ) -> JSONValue {
     .object { value in
       if arguments.wants.contains(.status) { value.member("status", response.status) }
       value.member("url", response.url)
       value.member("http_version", response.httpVersion)
+      extracted?.forEachMember { value.member($0.string, $1) }
       if arguments.wants.contains(.headers) { write(response.headers, into: &value) }
       if arguments.wants.contains(.body) { body(&value) }
       if let document { value.member("json", document) }

@@ -17,6 +17,9 @@ struct RequestFlags: Sendable {
       "at", .value("TIME"), "start no earlier than 12:00:00 (local) or an RFC 3339 time", isFromEnvironment: false),
     Flag("save", .value("PATH"), "stream each body to a file: DIR/, 'img/{{name}}' or s3://bucket/prefix/"),
     Flag("store", .value("NAME"), "with --save on a cluster: a store that its nodes declare", isFromEnvironment: false),
+    Flag(
+      "extract", .repeated("'NAME=SELECTOR'"),
+      "a field by CSS selector, instead of the body: 'title=h1::text', or a list: 'links[]=a::attr(href)'"),
   ]
 
   /// A partial task; nil if no flag is given.
@@ -28,6 +31,7 @@ struct RequestFlags: Sendable {
     let (attempts, timeout) = (try flags.integer("attempts", in: 1...1_000), try flags.seconds("timeout"))
     if timeout == .zero { throw flags.error("timeout", "must be more than 0") }
     let (headers, save) = (try Self.headers(flags), try SavePattern(flags, isEmbedded: isEmbedded))
+    let extract = try ExtractFlag.argument(flags)
     let startAt = try flags.text("at").map { text throws(UsageError) in
       guard let time = ClockTime.parse(text, now: WallClock.now) else {
         throw flags.error(
@@ -39,6 +43,7 @@ struct RequestFlags: Sendable {
       args.member("method", ifPresent: flags.text("method")?.uppercased())
       args.member("proxy", ifPresent: flags.text("proxy"))
       if let save { args.member("save", save.argument) }
+      if let extract { args.member("extract", extract) }
       guard !headers.isEmpty else { return }
       args.object("headers") { object in
         for (name, values) in headers {

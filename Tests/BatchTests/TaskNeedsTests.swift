@@ -1,0 +1,22 @@
+import Batch
+import Messages
+import Testing
+
+@Suite struct TaskNeedsTests {
+  private func isOffered(_ task: String, toVersion version: Int) throws -> Bool {
+    var load = MemberLoad(capacity: 1, running: 0)
+    load.version = version
+    let features = NodeTag.features(of: load)
+    return try TaskSpec(parsing: Array(task.utf8)[...]).traits.constraint.tags.allSatisfy {
+      features[$0.name] == $0.value
+    }
+  }
+
+  @Test(arguments: 1...MessageVersion.current)
+  func onlyNodesThatKnowSelectorsGetThem(version: Int) throws {
+    let http = #"{"task":"http","args":{"url":"http://h/","extract":{"title":"h1"}}}"#
+    #expect(try isOffered(http, toVersion: version) == (version >= 6))
+    let flow = #"{"task":"flow","args":{"steps":[{"extract":{"id":{"from":"page.body","regex":"(.)"}}}]}}"#
+    #expect(try isOffered(flow, toVersion: version))
+  }
+}
