@@ -111,9 +111,10 @@ extension PlanReader {
       let body = try? Reference("\(response).body"), let url = try? Reference("\(response).url")
     else { throw refused(field, "needs the name of a response for links: the as of an earlier request") }
     guard let target = fields["as"] else { throw refused(field, "needs as: a name for the list of links") }
+    let within = try fields["within"].map { text throws(FlowRefusal) in try pieces(text) }
     let step = LinksStep(
       name: try newName(try string(target), at: target), body: try resolved(body, in: page),
-      url: try resolved(url, in: page), within: try fields["within"].map { text throws(FlowRefusal) in try pieces(text) })
+      url: try resolved(url, in: page), within: within)
     try define(step.name, as: .value)
     return .links(step)
   }

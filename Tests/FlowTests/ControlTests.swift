@@ -95,7 +95,8 @@ import Testing
   @Test("links are absolute, without fragment, each once, and only those within the prefix")
   func links() throws {
     let page = #"""
-      <base href="/docs/"><a href="a#top"></a><a href="../docs/a"></a><a href="HTTP://H:80"></a><a href="?q=1&amp;r=2"></a>
+      <base href="/docs/"><a href="a#top"></a><a href="../docs/a"></a><a href="HTTP://H:80"></a>
+      <a href="?q=1&amp;r=2"></a>
       <a href="mailto:x@h"></a><a href="//other/"></a><!-- <a href="hidden"> --><a href="http://u:p@h/b"></a>
       """#
     let run = try run(
