@@ -60,7 +60,7 @@ package struct BatchScan: Sendable {
 }
 
 extension BatchRecovery {
-  /// Of logs that are in memory.
+  /// Recovers a batch from logs that are in memory.
   package init(tasks: [UInt8], results: [UInt8], noteLimit: Int) {
     var scan = BatchScan(noteLimit: noteLimit)
     scan.takeTasks(tasks)

@@ -15,7 +15,7 @@ struct JournalSnapshot: Sendable {
   let entries: [Entry]
   /// Ended batches that only the disk has.
   let shelved: [UUIDv7: ShelvedBatch].Keys
-  /// What the start could not read, and the pools that it withheld for that reason.
+  /// Directories that recovery could not read, and the pools that it withheld for that reason.
   let unreadablePaths: [String]
   let withheldPools: [UUIDv7]
 

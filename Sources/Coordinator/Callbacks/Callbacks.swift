@@ -48,7 +48,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   var mayCall = false {
     didSet { callNext() }
   }
-  /// Of those that were watched.
+  /// The newest batch that has had a pending webhook.
   private(set) var newestBatch: UUIDv7?
   /// For the metrics.
   private(set) var deliveredTotal = 0

@@ -2,7 +2,7 @@
 struct CommitPacing {
   /// The size at which a commit takes no further request.
   private(set) var groupBytes = DatabaseLimits.groupBytes
-  /// Of the commit that is in flight.
+  /// Failed attempts of the commit that is in flight.
   private(set) var failures = 0
 
   /// A single cut connection is not an outage: the commit is sent again at once.
@@ -17,7 +17,7 @@ struct CommitPacing {
     min(DatabaseLimits.timeout * (1 << (isRenewal ? 0 : min(failures / 2, 8))), DatabaseLimits.longestTimeout)
   }
 
-  /// Of an attempt with changes, whatever its outcome.
+  /// Adapts `groupBytes` to how long an attempt with changes took, whatever its outcome.
   mutating func record(duration: Duration) {
     let next = duration > DatabaseLimits.renewal ? groupBytes / 4 : groupBytes + groupBytes / 4
     groupBytes = max(DatabaseLimits.smallestGroupBytes, min(next, DatabaseLimits.groupBytes))
