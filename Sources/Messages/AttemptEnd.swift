@@ -39,6 +39,8 @@ package struct AttemptEnd: Sendable {
   package var lateMilliseconds: Double?
   /// Further attempts that a flow used up by retrying single steps.
   package var stepRetries = 0
+  /// Only of an attempt that succeeded.
+  package var additions: TaskAdditions?
 
   package init(
     index: Int, outcome: Outcome, startedMilliseconds: Double = 0, durationMilliseconds: Double = 0,

@@ -7,10 +7,11 @@
 /// - 3: a node acknowledges each shard with a start report, and enforces limits under leases.
 /// - 4: a node fills in secrets, and knows `start_at`, `wait_until`, `auth.oauth2` and `save`.
 /// - 5: a node keeps claims, and knows a coordinator's process by its token.
-/// - 6: a node knows CSS selectors, and the flow steps for branches, loops and links.
+/// - 6: a node knows CSS selectors, the flow steps for branches, loops and links, crawls and pagination. A coordinator
+///   takes the tasks that a result adds.
 package enum MessageVersion {
   package static let current = 6
-  /// The first version with CSS selectors, and with branches, loops and links in flows.
+  /// The first version with CSS selectors, with branches, loops and links in flows, and with `TaskAdditions`.
   package static let scraping = 6
   /// The first version with `/claims`.
   package static let claims = 5

@@ -102,6 +102,7 @@ package enum ShardLine: Sendable {
     var pausesBatch = false
     var lateMilliseconds: Double?
     var stepRetries = 0
+    var additions: JSONValue?
     var isLoad = false
     var isEnd = false
 
@@ -124,6 +125,7 @@ package enum ShardLine: Sendable {
       case "pauses": pausesBatch = value.bool ?? false
       case "late_ms": lateMilliseconds = value.double
       case "step_retries": stepRetries = min(max(0, value.int ?? 0), 1_000)
+      case "add": additions = value
       case "load": isLoad = true
       case "end": isEnd = value.bool == true
       default: break
@@ -151,7 +153,10 @@ package enum ShardLine: Sendable {
         index: index, outcome: outcome, startedMilliseconds: startedMilliseconds + heldMilliseconds,
         durationMilliseconds: durationMilliseconds, heldMilliseconds: heldMilliseconds)
       (end.lateMilliseconds, end.stepRetries) = (lateMilliseconds, stepRetries)
-      return end
+      guard case .ok = outcome, let additions else { return end }
+      // A result must not count without its children.
+      end.additions = TaskAdditions(json: additions)
+      return end.additions == nil ? nil : end
     }
 
     private var outcome: AttemptEnd.Outcome? {
@@ -228,6 +233,7 @@ extension AttemptEnd {
       if heldMilliseconds >= 1 { line.member("held_ms", Self.rounded(heldMilliseconds)) }
       if let lateMilliseconds { line.member("late_ms", Self.rounded(lateMilliseconds)) }
       if stepRetries > 0 { line.member("step_retries", stepRetries) }
+      if let additions { line.member("add") { additions.write(into: &$0) } }
     }
     writer.endLine()
   }

@@ -1,0 +1,20 @@
+package import JSON
+
+/// A value that one result has set for all later tasks of its batch, such as the robots.txt rules of a crawl. It is too
+/// large to repeat in each task, so it travels as one line before a shard's tasks.
+package struct BatchContext: Sendable {
+  private static let prefix = Array("{\"context\":".utf8)
+
+  package let value: JSONValue
+
+  package init(_ value: JSONValue) { self.value = value }
+
+  /// Nil for any other line.
+  package init?(line: ArraySlice<UInt8>) {
+    guard line.starts(with: Self.prefix), let value = (try? JSONValue.parse(line))?["context"] else { return nil }
+    self.value = value.detached
+  }
+
+  /// With its line break.
+  package var line: [UInt8] { JSONValue.object { $0.member("context", value) }.bytes + [0x0a] }
+}

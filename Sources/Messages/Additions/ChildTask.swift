@@ -1,0 +1,58 @@
+package import JSON
+
+/// A task that a result adds to its batch.
+package struct ChildTask: Sendable {
+  package enum Source: Sendable {
+    /// A task object, to which the batch's defaults apply.
+    case task(JSONValue)
+    /// Changes to the parent task, which only the coordinator has as it was submitted. Objects are merged three levels
+    /// deep, as in `{"args":{"vars":{"page":2}}}`; any other value, null included, replaces the parent's. The parent's
+    /// `once`, `delay_s` and `start_at` are not inherited.
+    case again(JSONValue)
+  }
+
+  package let source: Source
+  /// The batch takes only the first task with this key.
+  package let once: OnceKey?
+  /// The batch skips the child if it has already taken so many children that had a quota.
+  package let quota: Int?
+
+  package init(_ source: Source, once: OnceKey? = nil, quota: Int? = nil) {
+    (self.source, self.once, self.quota) = (source, once, quota)
+  }
+
+  package var json: JSONValue {
+    switch source {
+    case .task(let json), .again(let json): json
+    }
+  }
+
+  init?(json: JSONValue) {
+    var (source, once, quota): (Source?, OnceKey?, Int?)
+    var isValid = true
+    json.forEachMember { key, value in
+      switch key {
+      case "task": source = .task(value)
+      case "again": source = .again(value)
+      case "once":
+        once = OnceKey(json: value)
+        isValid = isValid && once != nil
+      case "quota": quota = value.int
+      default: break
+      }
+    }
+    guard let source, isValid else { return nil }
+    self.init(source, once: once, quota: quota)
+  }
+
+  func write(into writer: inout JSONWriter) {
+    writer.object { child in
+      child.member("once", ifPresent: once?.text)
+      child.member("quota", ifPresent: quota)
+      switch source {
+      case .task(let json): child.member("task", json)
+      case .again(let json): child.member("again", json)
+      }
+    }
+  }
+}

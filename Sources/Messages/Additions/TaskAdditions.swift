@@ -1,0 +1,83 @@
+package import JSON
+
+/// What a successful attempt adds to its batch: the member `add` of its result line. It takes effect with that result,
+/// or not at all. The journal stores the same JSON.
+///
+/// A class, so that the many results without additions pay one pointer for them.
+package final class TaskAdditions: Sendable {
+  /// Tasks that the attempt chose not to add. The batch counts each key once for a reason, unless it takes that task.
+  package struct Skipped: Sendable {
+    /// Such as `robots`.
+    package let reason: String
+    package let keys: [OnceKey]
+
+    package init(reason: String, keys: [OnceKey]) { (self.reason, self.keys) = (reason, keys) }
+  }
+
+  /// Children and skipped keys together. A sitemap holds up to 50,000 URLs.
+  package static let countLimit = 100_000
+  /// Of the children's JSON.
+  package static let byteLimit = 32 << 20
+  package static let contextByteLimit = 1 << 20
+  /// How many different reasons a batch counts, and the length of one.
+  package static let reasonLimit = 32
+
+  package let children: [ChildTask]
+  package let skipped: [Skipped]
+  /// Replaces the batch's `BatchContext`, before any of the children runs.
+  package let context: JSONValue?
+  /// The children wait until all earlier tasks of the batch have ended, so that the shortest path finds each first.
+  package let isBreadthFirst: Bool
+
+  package init(
+    children: [ChildTask], skipped: [Skipped] = [], context: JSONValue? = nil, isBreadthFirst: Bool = false
+  ) {
+    (self.children, self.skipped, self.context, self.isBreadthFirst) = (children, skipped, context, isBreadthFirst)
+  }
+
+  package var count: Int { skipped.reduce(children.count) { $0 + $1.keys.count } }
+  package var isEmpty: Bool { count == 0 && context == nil }
+
+  /// About the size of its JSON.
+  package var byteCount: Int {
+    children.reduce(count * 24 + (context?.bytes.count ?? 0)) { $0 + $1.json.bytes.count }
+  }
+
+  /// Nil if it is malformed or beyond the limits.
+  package convenience init?(json: JSONValue) {
+    guard json.kind == .object else { return nil }
+    var (children, skipped) = ([ChildTask](), [Skipped]())
+    var (context, isBreadthFirst, isValid): (JSONValue?, Bool, Bool) = (nil, false, true)
+    json.forEachMember { key, value in
+      switch key {
+      case "tasks":
+        value.forEachElement { if let child = ChildTask(json: $0) { children.append(child) } else { isValid = false } }
+      case "skipped":
+        value.forEachMember { reason, list in
+          let keys = list.elements?.compactMap(OnceKey.init(json:)) ?? []
+          skipped.append(Skipped(reason: reason.string, keys: keys))
+        }
+      case "context": context = value
+      case "breadth_first": isBreadthFirst = value.bool == true
+      default: break
+      }
+    }
+    self.init(children: children, skipped: skipped, context: context, isBreadthFirst: isBreadthFirst)
+    guard isValid, count <= Self.countLimit, context?.bytes.count ?? 0 <= Self.contextByteLimit,
+      skipped.count <= Self.reasonLimit, skipped.allSatisfy({ $0.reason.utf8.count <= Self.reasonLimit })
+    else { return nil }
+  }
+
+  package func write(into writer: inout JSONWriter) {
+    writer.object { additions in
+      additions.array("tasks") { list in for child in children { child.write(into: &list) } }
+      if !skipped.isEmpty {
+        additions.object("skipped") { reasons in
+          for group in skipped { reasons.member(group.reason, group.keys.map(\.text)) }
+        }
+      }
+      additions.member("context", ifPresent: context)
+      if isBreadthFirst { additions.member("breadth_first", true) }
+    }
+  }
+}
