@@ -5,6 +5,7 @@ enum Octet {
   static let carriageReturn: UInt8 = 0x0d
   static let space: UInt8 = 0x20
   static let quote: UInt8 = 0x22
+  static let hash: UInt8 = 0x23
   static let percent: UInt8 = 0x25
   static let plus: UInt8 = 0x2b
   static let comma: UInt8 = 0x2c
@@ -16,6 +17,7 @@ enum Octet {
   static let semicolon: UInt8 = 0x3b
   static let equals: UInt8 = 0x3d
   static let question: UInt8 = 0x3f
+  static let at: UInt8 = 0x40
   static let backslash: UInt8 = 0x5c
 
   @inline(__always) static func isDigit(_ byte: UInt8) -> Bool { byte &- zero < 10 }

@@ -1,0 +1,102 @@
+/// IP addresses in the forms that the URL Standard reads and writes (sections 3.5 and 3.6).
+enum IPAddressText {
+  /// Nil for an empty text, another character, or a value beyond 32 bits.
+  static func number(_ digits: ArraySlice<UInt8>, radix: UInt8) -> UInt32? {
+    var value: UInt64 = 0
+    for byte in digits {
+      guard let digit = Octet.hexValue(byte), digit < radix else { return nil }
+      value = value * UInt64(radix) + UInt64(digit)
+      guard value <= UInt32.max else { return nil }
+    }
+    return digits.isEmpty ? nil : UInt32(value)
+  }
+
+  // MARK: IPv4
+
+  /// Whether the last label is a number, which makes the host an IPv4 address or invalid.
+  static func endsInNumber(_ host: ArraySlice<UInt8>) -> Bool {
+    let name = withoutFinalDot(host)
+    let label = name[(name.lastIndex(of: Octet.dot).map { $0 + 1 } ?? name.startIndex)...]
+    if hasHexPrefix(label) { return label.dropFirst(2).allSatisfy { Octet.hexValue($0) != nil } }
+    return !label.isEmpty && label.allSatisfy(Octet.isDigit)
+  }
+
+  /// One to four decimal, octal or hexadecimal numbers, of which the last fills the remaining bytes: `127.1`.
+  static func parseIPv4(_ host: ArraySlice<UInt8>) -> UInt32? {
+    var (rest, address, freeBits) = (withoutFinalDot(host), UInt32(0), 32)
+    while let dot = rest.firstIndex(of: Octet.dot) {
+      guard freeBits > 8, let byte = part(rest[..<dot]), byte <= 255 else { return nil }
+      freeBits -= 8
+      address |= byte << freeBits
+      rest = rest[(dot + 1)...]
+    }
+    guard let last = part(rest), last >> freeBits == 0 else { return nil }
+    return address | last
+  }
+
+  static func append(ipv4 address: UInt32, to bytes: inout [UInt8]) {
+    for shift in stride(from: 24, through: 0, by: -8) {
+      let byte = UInt8(truncatingIfNeeded: address >> shift)
+      if byte >= 100 { bytes.append(Octet.zero + byte / 100) }
+      if byte >= 10 { bytes.append(Octet.zero + byte / 10 % 10) }
+      bytes.append(Octet.zero + byte % 10)
+      if shift > 0 { bytes.append(Octet.dot) }
+    }
+  }
+
+  private static func part(_ text: ArraySlice<UInt8>) -> UInt32? {
+    if hasHexPrefix(text) { return text.count == 2 ? 0 : number(text.dropFirst(2), radix: 16) }
+    return number(text, radix: text.first == Octet.zero ? 8 : 10)
+  }
+
+  private static func hasHexPrefix(_ text: ArraySlice<UInt8>) -> Bool {
+    text.first == Octet.zero && text.dropFirst().first.map(Octet.lowercased) == UInt8(ascii: "x")
+  }
+
+  private static func withoutFinalDot(_ host: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    host.last == Octet.dot ? host.dropLast() : host
+  }
+
+  // MARK: IPv6
+
+  /// The eight groups. The text has no brackets and no zone.
+  static func parseIPv6(_ text: ArraySlice<UInt8>) -> [UInt16]? {
+    guard text.count <= 45 else { return nil }
+    guard let gap = text.indices.dropLast().first(where: { text[$0] == Octet.colon && text[$0 + 1] == Octet.colon })
+    else { return groups(text, endsAddress: true).flatMap { $0.count == 8 ? $0 : nil } }
+    guard let before = groups(text[..<gap], endsAddress: false),
+      let after = groups(text[(gap + 2)...], endsAddress: true), before.count + after.count < 8
+    else { return nil }
+    return before + [UInt16](repeating: 0, count: 8 - before.count - after.count) + after
+  }
+
+  /// The first of the longest runs of two or more zeros becomes `::`.
+  static func append(ipv6 groups: [UInt16], to bytes: inout [UInt8]) {
+    func joined(_ groups: ArraySlice<UInt16>) -> String { groups.map { String($0, radix: 16) }.joined(separator: ":") }
+    var gap = 0..<0
+    for start in groups.indices {
+      let zeros = groups[start...].prefix { $0 == 0 }.indices
+      if zeros.count > max(gap.count, 1) { gap = zeros }
+    }
+    if !gap.isEmpty { bytes += "\(joined(groups[..<gap.lowerBound]))::".utf8 }
+    bytes += joined(groups[gap.upperBound...]).utf8
+  }
+
+  private static func groups(_ text: ArraySlice<UInt8>, endsAddress: Bool) -> [UInt16]? {
+    if text.isEmpty { return [] }
+    var groups: [UInt16] = []
+    for part in text.split(separator: Octet.colon, omittingEmptySubsequences: false) {
+      if part.count <= 4, let group = number(part, radix: 16) {
+        groups.append(UInt16(group))
+        continue
+      }
+      // The last two groups may be an IPv4 address, in its canonical form only.
+      guard endsAddress, part.endIndex == text.endIndex, let address = parseIPv4(part) else { return nil }
+      var canonical: [UInt8] = []
+      append(ipv4: address, to: &canonical)
+      guard part.elementsEqual(canonical) else { return nil }
+      groups += [UInt16(address >> 16), UInt16(address & 0xffff)]
+    }
+    return groups
+  }
+}

@@ -1,0 +1,70 @@
+/// The authority of a URL, split into its parts as they were written.
+///
+/// Splitting never fails, so it also finds the host of a URL that is invalid or still has placeholders.
+package struct URLAuthority {
+  /// What precedes the last `@`.
+  package let userInfo: ArraySlice<UInt8>?
+  /// An IPv6 address has its brackets.
+  package let host: ArraySlice<UInt8>
+  /// What follows the host: nothing or `:port`, if the URL is valid.
+  private let afterHost: ArraySlice<UInt8>
+
+  /// - Parameter text: a URL from just after its `//`.
+  package init(_ text: ArraySlice<UInt8>, endsAtBackslash: Bool = true) {
+    let bytes = text.span
+    var (hostStart, hostEnd, end) = (0, Int?.none, 0)
+    scan: while end < bytes.count {
+      switch bytes[end] {
+      case Octet.slash, Octet.question, Octet.hash: break scan
+      case Octet.backslash where endsAtBackslash: break scan
+      case Octet.at: (hostStart, hostEnd) = (end + 1, nil)
+      case Octet.colon where bytes[hostStart] != UInt8(ascii: "["): hostEnd = hostEnd ?? end
+      case UInt8(ascii: "]") where bytes[hostStart] == UInt8(ascii: "["): hostEnd = hostEnd ?? end + 1
+      default: break
+      }
+      end += 1
+    }
+    let offset = text.startIndex
+    userInfo = hostStart > 0 ? text[..<(offset + hostStart - 1)] : nil
+    host = text[(offset + hostStart)..<(offset + (hostEnd ?? end))]
+    afterHost = text[host.endIndex..<(offset + end)]
+  }
+
+  /// Nil unless the text's first colon is that of `://`.
+  package init?(ofURL url: ArraySlice<UInt8>) {
+    guard let colon = url.firstIndex(of: Octet.colon), colon + 2 < url.endIndex, url[colon + 1] == Octet.slash,
+      url[colon + 2] == Octet.slash
+    else { return nil }
+    self.init(url[(colon + 3)...])
+  }
+
+  /// The index after the authority, in the text that it was split from.
+  package var endIndex: Int { afterHost.endIndex }
+
+  /// Nil if there is none, or an invalid one.
+  package var port: UInt16? {
+    guard afterHost.first == Octet.colon else { return nil }
+    return IPAddressText.number(afterHost.dropFirst(), radix: 10).flatMap(UInt16.init(exactly:))
+  }
+
+  /// Checks everything but the characters of the host.
+  ///
+  /// - Parameter rest: what follows the authority.
+  func validate(needsHost: Bool, before rest: ArraySlice<UInt8>) throws(URLFlaw) {
+    if host.first == UInt8(ascii: "[") {
+      guard host.last == UInt8(ascii: "]") else {
+        throw URLFlaw(text: "the bracket in front of its host is not closed")
+      }
+      guard afterHost.isEmpty || afterHost.first == Octet.colon else {
+        throw URLFlaw(text: "something other than a port follows its IPv6 address")
+      }
+    } else if afterHost.dropFirst().contains(Octet.colon) {
+      throw URLFlaw(text: "it has several colons where its host is; an IPv6 address stands in brackets, as in [::1]:80")
+    }
+    if host.isEmpty, needsHost || userInfo != nil || !afterHost.isEmpty { throw URLFlaw(text: "it names no host") }
+    guard afterHost.count > 1, port == nil else { return }
+    // `http://ann:pass/word@host/` ends its host at the password's slash.
+    let hint = rest.contains(Octet.at) ? "; in a password, / ? and # are written %2F, %3F and %23" : ""
+    throw URLFlaw(text: "its port is no number up to 65535\(hint)")
+  }
+}

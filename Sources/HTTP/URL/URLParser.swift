@@ -1,0 +1,174 @@
+/// The URL Standard's basic URL parser (section 4.4). It works on whole parts instead of single code points, and
+/// writes the serialization as it goes.
+struct URLParser {
+  private var bytes: [UInt8] = []
+  private var layout = URLLayout()
+  private let dialect: URLDialect
+
+  static func parse(_ written: ArraySlice<UInt8>, base: ParsedURL?, dialect: URLDialect) throws(URLFlaw) -> ParsedURL {
+    if let base, let url = PlainLink.resolve(written, base: base) { return url }
+    return try parseInFull(written, base: base, dialect: dialect)
+  }
+
+  /// Without the fast path.
+  static func parseInFull(
+    _ written: ArraySlice<UInt8>, base: ParsedURL?, dialect: URLDialect
+  ) throws(URLFlaw) -> ParsedURL {
+    var parser = URLParser(dialect: dialect)
+    try parser.read(stripped(written), base: base)
+    return ParsedURL(bytes: parser.bytes, layout: parser.layout)
+  }
+
+  /// Without control characters and spaces at either end, and without any tab or newline.
+  private static func stripped(_ written: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    var text = written.drop { $0 <= Octet.space }
+    while let last = text.last, last <= Octet.space { text = text.dropLast() }
+    return text.contains(where: isTabOrNewline) ? text.filter { !isTabOrNewline($0) }[...] : text
+  }
+
+  static func isTabOrNewline(_ byte: UInt8) -> Bool {
+    byte == Octet.tab || byte == Octet.lineFeed || byte == Octet.carriageReturn
+  }
+
+  private var isSpecial: Bool { layout.scheme != .other || dialect == .request }
+
+  private func isSlash(_ byte: UInt8) -> Bool { byte == Octet.slash || byte == Octet.backslash && isSpecial }
+
+  private mutating func read(_ text: ArraySlice<UInt8>, base: ParsedURL?) throws(URLFlaw) {
+    let hash = text.firstIndex(of: Octet.hash) ?? text.endIndex
+    let question = text[..<hash].firstIndex(of: Octet.question) ?? hash
+    var (head, query) = (text[..<question], text[question..<hash])
+    bytes.reserveCapacity(text.count + (base?.bytes.count ?? 0) + 1)
+    let colon = URLScheme.end(in: head)
+    if let colon {
+      appendScheme(head[..<colon])
+      head = head[(colon + 1)...]
+    }
+    // `http:page` is relative to an `http` base.
+    if let base, colon == nil || layout.scheme != .other && layout.scheme == base.layout.scheme {
+      guard !Self.hasOpaquePath(base) || text.first == Octet.hash else { throw URLFlaw(text: "its base has no path") }
+      try resolve(head, against: base, in: text)
+      if head.isEmpty, query.isEmpty { query = base.bytes[base.layout.pathEnd..<base.layout.queryEnd] }
+    } else {
+      guard colon != nil else { throw URLFlaw(text: "it has no scheme") }
+      try appendAfterScheme(head, in: text)
+    }
+    endPath()
+    (isSpecial ? URLByteSet.specialQuery : .query).encode(query, to: &bytes)
+    layout.queryEnd = bytes.count
+    URLByteSet.fragment.encode(text[hash...], to: &bytes)
+  }
+
+  private mutating func appendScheme(_ name: ArraySlice<UInt8>) {
+    for byte in name { bytes.append(Octet.lowercased(byte)) }
+    layout.scheme = URLScheme(bytes[...])
+    layout.schemeEnd = bytes.count
+    bytes.append(Octet.colon)
+  }
+
+  /// - Parameter text: the whole input, of which `head` is a slice.
+  private mutating func appendAfterScheme(_ head: ArraySlice<UInt8>, in text: ArraySlice<UInt8>) throws(URLFlaw) {
+    if isSpecial || beginsWithAuthority(head) { return try appendAuthorityAndPath(head, in: text) }
+    (layout.hostStart, layout.hostEnd, layout.pathStart) = (bytes.count, bytes.count, bytes.count)
+    if head.first == Octet.slash { return appendSegments(head.dropFirst()) }
+    URLByteSet.controls.encode(head, to: &bytes)
+    // A final space would be stripped once the query or fragment is removed.
+    if bytes.last == Octet.space { PercentEncoding.append(bytes.removeLast(), to: &bytes) }
+  }
+
+  private mutating func resolve(
+    _ head: ArraySlice<UInt8>, against base: ParsedURL, in text: ArraySlice<UInt8>
+  ) throws(URLFlaw) {
+    layout = base.layout
+    bytes.removeAll(keepingCapacity: true)
+    if beginsWithAuthority(head) {
+      bytes += base.bytes[...layout.schemeEnd]
+      return try appendAuthorityAndPath(head, in: text)
+    }
+    // Leaves out the `/.` that `endPath` may have added to the base.
+    if !layout.hasAuthority { layout.pathStart = layout.hostEnd }
+    bytes += base.bytes[..<layout.pathStart]
+    let path = base.pathBytes
+    guard let first = head.first else { return bytes += path }
+    if isSlash(first) { return appendSegments(head.dropFirst()) }
+    bytes += path[..<(path.lastIndex(of: Octet.slash) ?? path.startIndex)]
+    appendSegments(head)
+  }
+
+  private func beginsWithAuthority(_ head: ArraySlice<UInt8>) -> Bool {
+    head.count > 1 && head.prefix(2).allSatisfy(isSlash)
+  }
+
+  /// As in `mailto:ann@example.com`.
+  private static func hasOpaquePath(_ url: ParsedURL) -> Bool {
+    !url.layout.hasAuthority && url.pathBytes.first != Octet.slash
+  }
+
+  // MARK: Authority
+
+  private mutating func appendAuthorityAndPath(_ head: ArraySlice<UInt8>, in text: ArraySlice<UInt8>) throws(URLFlaw) {
+    let authority = URLAuthority(isSpecial ? head.drop(while: isSlash) : head.dropFirst(2), endsAtBackslash: isSpecial)
+    try authority.validate(needsHost: isSpecial, before: text[authority.endIndex...])
+    let (port, path) = (authority.port, head[authority.endIndex...])
+    bytes.append(Octet.slash)
+    bytes.append(Octet.slash)
+    if let userInfo = authority.userInfo { appendUserInfo(userInfo) }
+    layout.hostStart = bytes.count
+    try URLHostParser.append(authority.host, to: &bytes, isSpecial: isSpecial, dialect: dialect)
+    layout.hostEnd = bytes.count
+    layout.port = port == layout.scheme.defaultPort && dialect == .standard ? nil : port
+    if let port = layout.port {
+      bytes.append(Octet.colon)
+      bytes += String(port).utf8
+    }
+    layout.pathStart = bytes.count
+    if !path.isEmpty || isSpecial && dialect == .standard { appendSegments(path.dropFirst()) }
+  }
+
+  private mutating func appendUserInfo(_ userInfo: ArraySlice<UInt8>) {
+    let colon = userInfo.firstIndex(of: Octet.colon) ?? userInfo.endIndex
+    let (user, password) = (userInfo[..<colon], userInfo[colon...].dropFirst())
+    if user.isEmpty, password.isEmpty { return }
+    URLByteSet.userInfo.encode(user, to: &bytes)
+    if !password.isEmpty {
+      bytes.append(Octet.colon)
+      URLByteSet.userInfo.encode(password, to: &bytes)
+    }
+    bytes.append(Octet.at)
+  }
+
+  // MARK: Path
+
+  /// Appends each segment after a slash, and applies `.` and `..`.
+  private mutating func appendSegments(_ path: ArraySlice<UInt8>) {
+    var start = path.startIndex
+    while start <= path.endIndex {
+      let end = path[start...].firstIndex(where: isSlash) ?? path.endIndex
+      let dots = dotCount(of: path[start..<end])
+      if dots == 2, let parent = bytes[layout.pathStart...].lastIndex(of: Octet.slash) {
+        bytes.removeLast(bytes.count - parent)
+      }
+      // A path that ends in a dot segment names a directory.
+      if dots == 0 || end == path.endIndex { bytes.append(Octet.slash) }
+      if dots == 0 { URLByteSet.path.encode(path[start..<end], to: &bytes) }
+      start = end + 1
+    }
+  }
+
+  /// 1 for the segment `.`, 2 for `..`, and 0 for any other.
+  private func dotCount(of segment: ArraySlice<UInt8>) -> Int {
+    guard segment.first == Octet.dot || segment.first == Octet.percent, segment.count <= 6 else { return 0 }
+    let isEncoded = dialect == .standard && segment.contains(Octet.percent)
+    let text = isEncoded ? PercentEncoding.decoded(segment, plusIsSpace: false)[...] : segment
+    return text.count <= 2 && text.allSatisfy { $0 == Octet.dot } ? text.count : 0
+  }
+
+  private mutating func endPath() {
+    // Without an authority, a path that begins with `//` would be parsed as one the next time.
+    if !layout.hasAuthority, beginsWithAuthority(bytes[layout.pathStart...]) {
+      bytes.insert(contentsOf: "/.".utf8, at: layout.pathStart)
+      layout.pathStart += 2
+    }
+    layout.pathEnd = bytes.count
+  }
+}
