@@ -47,9 +47,10 @@ package struct ShardReceipt: Sendable, Equatable {
 }
 
 extension AttemptEnd {
-  /// The size of its value if that counts toward a receipt, otherwise 0.
+  /// The size of its value and additions if that counts toward a receipt, otherwise 0.
   package var largeValueBytes: Int {
-    guard case .ok(let value) = outcome, value.count >= ShardReceipt.largeValueBytes else { return 0 }
-    return value.count
+    guard case .ok(let value) = outcome else { return 0 }
+    let bytes = value.count + (additions?.byteCount ?? 0)
+    return bytes >= ShardReceipt.largeValueBytes ? bytes : 0
   }
 }

@@ -12,6 +12,7 @@ final class ShardEndpoints {
   private let pool: TaskPool
   private let load: () -> NodeLoad
   private let shelf: ShardShelf
+  private let contexts = ContextCache()
   let claims: CoordinatorClaims
   /// By coordinator: each one counts its own limits.
   private var gates: [String: CoordinatorGate] = [:]
@@ -26,6 +27,7 @@ final class ShardEndpoints {
   func tick() {
     gates = gates.filter { name, gate in gate.prune(hasShards: shelf.shards.values.contains { $0.sender.name == name })
     }
+    contexts.expire(at: pool.loop.now)
     guard !shelf.shards.isEmpty else { return }
     var load = load()
     load.coordinators = coordinators
@@ -78,7 +80,7 @@ final class ShardEndpoints {
     } catch {
       return exchange.respond(error)
     }
-    let reader = ShardReader(pool) { [self] reader, problem in
+    let reader = ShardReader(pool, contexts: contexts) { [self] reader, problem in
       if let problem { exchange.respond(problem) } else { start(heading, reader, exchange) }
     }
     reader.read(exchange)
@@ -99,7 +101,7 @@ final class ShardEndpoints {
     claims.note(heading.sender, durableBytes: batch.map { [$0: heading.durableBytes] } ?? [:])
     if let override = reader.override { apply(override, from: heading.sender) }
     let policy = gate(of: heading.sender).policy(for: heading)
-    let shard = ShardRun(heading, lines: lines, policy: policy, pool: pool, shelf: shelf)
+    let shard = ShardRun(heading, contents: reader, policy: policy, pool: pool, shelf: shelf)
     shelf.add(shard)
     shard.start(lines, on: exchange)
   }

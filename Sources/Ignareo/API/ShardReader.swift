@@ -1,4 +1,5 @@
 internal import HTTP
+internal import Loop
 internal import Messages
 internal import Net
 
@@ -13,10 +14,14 @@ final class ShardReader: LineTaker {
   private(set) var bytes = 0
   private(set) var override: BatchOverride?
   private var secrets: ShardSecrets?
+  private var context: SharedContext?
+  private let contexts: ContextCache
+
+  var batch: ShardBatch { ShardBatch(secrets: secrets, context: context) }
 
   /// - Parameter done: called once, when all lines are read, or with why they are not. No room is kept any more then.
-  init(_ pool: TaskPool, done: @escaping (ShardReader, Problem?) -> Void) {
-    (self.pool, self.done) = (pool, done)
+  init(_ pool: TaskPool, contexts: ContextCache, done: @escaping (ShardReader, Problem?) -> Void) {
+    (self.pool, self.contexts, self.done) = (pool, contexts, done)
     reservation = Reservation(pool)
   }
 
@@ -32,6 +37,10 @@ final class ShardReader: LineTaker {
     }
     if lines.isEmpty, secrets == nil, let found = Secrets(line: line) {
       secrets = ShardSecrets(found)
+      return .next
+    }
+    if lines.isEmpty, context == nil, let found = contexts.context(line: line, at: pool.loop.now) {
+      context = found
       return .next
     }
     do throws(TaskFailure) {

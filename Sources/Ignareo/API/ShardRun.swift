@@ -62,12 +62,15 @@ final class ShardRun: @unchecked Sendable {
   /// Whether the shelf counts it among those that have ended.
   var isResting = false
 
-  init(_ heading: ShardHeading, lines: [ShardedTask], policy: ShardPolicy, pool: TaskPool, shelf: ShardShelf) {
+  init(_ heading: ShardHeading, contents: ShardReader, policy: ShardPolicy, pool: TaskPool, shelf: ShardShelf) {
+    let lines = contents.lines
     (id, batch, sender, version) = (heading.id, heading.batch, heading.sender, heading.version)
     (self.pool, self.shelf, self.policy, group) = (pool, shelf, policy, heading.batch.hashValue)
     indexes = lines.map(\.index)
     isRepeatable = lines.allSatisfy { (try? $0.draft.get())?.isRepeatable == true }
-    startLine = StartLine(sender: heading.sender.name, trace: heading.trace)
+    let takesAdditions = heading.batch != nil && heading.version >= MessageVersion.scraping
+    startLine = StartLine(
+      sender: heading.sender.name, trace: heading.trace, batch: takesAdditions ? contents.batch : nil)
     receivedAt = MonotonicClock.now
     if let time = heading.beginWithin { beginBy = receivedAt + time }
   }
@@ -306,6 +309,7 @@ final class ShardRun: @unchecked Sendable {
       startedMilliseconds: ((startedAt ?? MonotonicClock.now) - receivedAt).inMilliseconds,
       durationMilliseconds: duration.inMilliseconds, heldMilliseconds: held.inMilliseconds)
     (end.lateMilliseconds, end.stepRetries) = (remarks.lateMilliseconds, remarks.stepRetries)
+    if case .ok = outcome { end.additions = remarks.additions }
     guard end.largeValueBytes > Limits.answerReadAtOnce else { return writer.write(end) }
     writer.writeLong(end) { [self] in endIfDone() }
     countUnsent()

@@ -135,6 +135,8 @@ struct AttemptRemarks: Sendable {
   /// The worst over its `start_at` and its `wait_until` steps.
   private(set) var lateMilliseconds: Double?
   var stepRetries = 0
+  /// Only of an attempt that succeeded.
+  var additions: TaskAdditions?
 
   mutating func recordLateness(_ late: Duration) { lateMilliseconds = max(lateMilliseconds ?? 0, late.inMilliseconds) }
 }

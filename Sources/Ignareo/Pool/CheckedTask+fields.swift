@@ -49,6 +49,8 @@ extension CheckedTask {
         startAt = value.string.flatMap(Timestamp.init(rfc3339:))
         if startAt == nil { throw argument.refused("must be \(StartTime.requirement)") }
       case .meta: meta = value
+      // Only a batch deduplicates.
+      case .once: _ = try argument.string()
       case .whereTags: try Self.check(tags: argument)
       case .attempts: attempts = try argument.integer(in: 1...Limits.mostAttempts)
       case .repeatable: isRepeatable = try argument.bool()
@@ -72,6 +74,7 @@ extension CheckedTask {
 
   private enum Field: UInt16, CaseIterable {
     case task, args, id, key, limit, timeout, deadline, delay, whereTags, attempts, repeatable, priority, startAt, meta
+    case once
 
     init?(_ key: JSONKey) {
       switch key {
@@ -89,6 +92,7 @@ extension CheckedTask {
       case "priority": self = .priority
       case "start_at": self = .startAt
       case "meta": self = .meta
+      case "once": self = .once
       default: return nil
       }
     }
@@ -112,6 +116,7 @@ extension CheckedTask {
       case .priority: "/priority"
       case .startAt: "/start_at"
       case .meta: "/meta"
+      case .once: "/once"
       }
     }
   }

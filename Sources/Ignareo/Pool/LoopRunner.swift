@@ -116,7 +116,7 @@ package final class LoopRunner: @unchecked Sendable {
         Shared(
           runner: runner, attempt: attempt.number, saysRepeatable: attempt.saysRepeatable,
           pass: attempt.pass, trace: attempt.startLine.trace))
-      shared.attemptsLeft = attempt.attemptsLeft
+      (shared.attemptsLeft, shared.batch) = (attempt.attemptsLeft, attempt.startLine.batch)
     }
 
     override var deadline: Instant { attempt.deadline + shared.heldTime(at: runner.loop.now) }
@@ -133,6 +133,7 @@ package final class LoopRunner: @unchecked Sendable {
         isLong && !attempt.prepared.boundsDepth
         ? await runner.outcomeBeside(result) : LoopRunner.outcome(of: result, cancellation, attempt)
       if !shared.masks.isEmpty { outcome = await runner.masked(outcome, by: shared.masks, isLong: isLong) }
+      if shared.additions != nil { outcome = await shared.attachAdditions(to: outcome) }
       (attempt.share, attempt.remarks) = (shared.share, shared.remarks)
       runner.ended(attempt, shared.hasActed ? outcome.withEffect : outcome, reportTo: delivery)
     }

@@ -2,9 +2,9 @@ internal import JSON
 internal import Messages
 
 /// The secrets that came with a shard.
-struct ShardSecrets {
-  private let secrets: Secrets
-  private let mask: SecretMask
+struct ShardSecrets: Sendable {
+  let secrets: Secrets
+  let mask: SecretMask
 
   init(_ secrets: Secrets) { (self.secrets, mask) = (secrets, secrets.mask) }
 

@@ -8,11 +8,15 @@ final class StartLine: Sendable {
   let sender: String?
   /// The story that they belong to, which their requests tell on.
   let trace: TraceParent?
+  /// Nil unless they belong to a batch that takes additions.
+  let batch: ShardBatch?
   /// Attempts that loops were given and have not picked up.
   private let inTransit = Atomic<Int>(0)
   private let isWatched = Atomic<Bool>(false)
 
-  init(sender: String?, trace: TraceParent? = nil) { (self.sender, self.trace) = (sender, trace) }
+  init(sender: String?, trace: TraceParent? = nil, batch: ShardBatch? = nil) {
+    (self.sender, self.trace, self.batch) = (sender, trace, batch)
+  }
 
   var isPickedUp: Bool { inTransit.load(ordering: .acquiring) == 0 }
 

@@ -62,6 +62,11 @@ class TaskRun: Carried, @unchecked Sendable {
     /// The secrets and tokens that must not appear in its result or in the log.
     var masks: [SecretMask] = []
 
+    /// Nil unless it belongs to a batch that takes additions.
+    var batch: ShardBatch?
+    /// Nil until it adds something.
+    var additions: AdditionBuffer?
+
     /// What its value takes of the node's memory for bodies.
     var share: BodyShare?
 

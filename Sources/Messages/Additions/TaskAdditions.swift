@@ -28,20 +28,19 @@ package final class TaskAdditions: Sendable {
   package let context: JSONValue?
   /// The children wait until all earlier tasks of the batch have ended, so that the shortest path finds each first.
   package let isBreadthFirst: Bool
+  /// About the size of its JSON.
+  package let byteCount: Int
 
   package init(
     children: [ChildTask], skipped: [Skipped] = [], context: JSONValue? = nil, isBreadthFirst: Bool = false
   ) {
     (self.children, self.skipped, self.context, self.isBreadthFirst) = (children, skipped, context, isBreadthFirst)
+    let otherBytes = skipped.reduce(context?.bytes.count ?? 0) { $0 + $1.keys.count * 20 }
+    byteCount = children.reduce(otherBytes) { $0 + $1.json.bytes.count + 52 }
   }
 
   package var count: Int { skipped.reduce(children.count) { $0 + $1.keys.count } }
   package var isEmpty: Bool { count == 0 && context == nil }
-
-  /// About the size of its JSON.
-  package var byteCount: Int {
-    children.reduce(count * 24 + (context?.bytes.count ?? 0)) { $0 + $1.json.bytes.count }
-  }
 
   /// Nil if it is malformed or beyond the limits.
   package convenience init?(json: JSONValue) {

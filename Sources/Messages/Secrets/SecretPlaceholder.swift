@@ -24,10 +24,24 @@ package enum SecretPlaceholder {
   }
 
   /// For a message that quotes input and becomes a task's argument.
-  package static func disarmed(_ message: String) -> String { message.replacing("$secret.", with: "$secret .") }
+  package static func disarmed(_ message: String) -> String {
+    String(decoding: replacing("$secret.", with: "$secret .", in: Array(message.utf8)[...]), as: UTF8.self)
+  }
 
   /// The same value with its placeholders in JSON escapes: members look for them in the bytes of a task.
   package static func disarmed(_ value: JSONValue) -> JSONValue {
-    JSONValue(trusted: Array(value.text.replacing("{{$secret.", with: #"{{\u0024secret."#).utf8)[...])
+    JSONValue(trusted: replacing("{{$secret.", with: #"{{\u0024secret."#, in: value.bytes))
+  }
+
+  /// Compares bytes, as a node does. `String` would miss a match that is next to a combining character.
+  private static func replacing(_ old: String, with new: String, in text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    let old = Array(old.utf8)
+    var (replaced, rest) = ([UInt8](), text)
+    while let start = rest.firstMatch(of: old) {
+      replaced += rest[..<start]
+      replaced += new.utf8
+      rest = rest[(start + old.count)...]
+    }
+    return replaced.isEmpty ? text : (replaced + rest)[...]
   }
 }

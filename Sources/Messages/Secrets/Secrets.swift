@@ -73,9 +73,11 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
       guard let value = values[name] else {
         throw Invalid(message: "the batch has no secret \(name); pass it with --secret \(name), or in secrets")
       }
-      return isEncoded ? PercentEncoding.encoded(value) : isTemplate ? value.replacing("{{", with: "\\{{") : value
+      return isEncoded ? PercentEncoding.encoded(value) : isTemplate ? Self.escapedForTemplate(value) : value
     }
   }
+
+  package static func escapedForTemplate(_ value: String) -> String { value.replacing("{{", with: "\\{{") }
 
   /// For checking a task's arguments without its secrets.
   package static func withStandIns(_ arguments: JSONValue) -> JSONValue {

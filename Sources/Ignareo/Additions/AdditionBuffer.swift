@@ -1,0 +1,70 @@
+internal import JSON
+internal import Messages
+
+/// What one attempt, with the tasks that it spawns, will add to its batch if it succeeds.
+///
+/// Callers pass text as they found it: `ChildSanitizer` deals with secrets and their placeholders when the attempt ends.
+/// Guarded by: the thread of the attempt's loop.
+final class AdditionBuffer {
+  private var children: [ChildTask] = []
+  private var keys: Set<OnceKey> = []
+  private var childBytes = 0
+  private var skippedKeys: [String: Set<OnceKey>] = [:]
+  private var skippedCount = 0
+  private var context: JSONValue?
+  /// As in `TaskAdditions`.
+  var isBreadthFirst = false
+
+  /// Drops a child whose `once` key the attempt has already used.
+  func add(_ child: ChildTask) throws(TaskFailure) {
+    if let key = child.once, keys.contains(key) { return }
+    let bytes = child.json.bytes.count
+    guard bytes <= Limits.taskBytes else {
+      throw TaskFailure(.tooLarge, "an added task has \(bytes) bytes, and the limit is 1 MiB; pass large data by URL")
+    }
+    guard !child.json.isNested(deeperThan: Limits.valueDepth) else {
+      throw TaskFailure(.tooLarge, "an added task is nested deeper than \(Limits.valueDepth) levels")
+    }
+    guard children.count < TaskAdditions.countLimit, childBytes + bytes <= TaskAdditions.byteLimit else {
+      throw TaskFailure(
+        .tooLarge,
+        "one task can add at most \(TaskAdditions.countLimit) tasks, of \(TaskAdditions.byteLimit >> 20) MiB in total; "
+          + "add tasks that each add a part")
+    }
+    if let key = child.once { keys.insert(key) }
+    childBytes += bytes
+    children.append(child)
+  }
+
+  /// Counts a task that the attempt chose not to add. Beyond the limits of `TaskAdditions`, it goes uncounted.
+  ///
+  /// - Parameter reason: one of a few short names, such as `robots`.
+  func skip(_ key: OnceKey, reason: String) {
+    guard skippedCount < TaskAdditions.countLimit, reason.utf8.count <= TaskAdditions.reasonLimit,
+      skippedKeys.count < TaskAdditions.reasonLimit || skippedKeys[reason] != nil
+    else { return }
+    if skippedKeys[reason, default: []].insert(key).inserted { skippedCount += 1 }
+  }
+
+  func setContext(_ value: JSONValue) throws(TaskFailure) {
+    guard value.bytes.count <= TaskAdditions.contextByteLimit, !value.isNested(deeperThan: Limits.valueDepth) else {
+      throw Self.contextTooLarge
+    }
+    context = value
+  }
+
+  static let contextTooLarge = TaskFailure(
+    .tooLarge, "the data that a batch's tasks share is limited to 1 MiB and \(Limits.valueDepth) levels")
+
+  /// Nil if there is nothing to send. Children take precedence over skipped keys.
+  var additions: TaskAdditions? {
+    var capacity = TaskAdditions.countLimit - children.count
+    var skipped: [TaskAdditions.Skipped] = []
+    for (reason, keys) in skippedKeys.sorted(by: { $0.key < $1.key }) where capacity > 0 {
+      skipped.append(TaskAdditions.Skipped(reason: reason, keys: Array(keys.prefix(capacity))))
+      capacity -= keys.count
+    }
+    let all = TaskAdditions(children: children, skipped: skipped, context: context, isBreadthFirst: isBreadthFirst)
+    return all.isEmpty ? nil : all
+  }
+}

@@ -1,0 +1,118 @@
+internal import HTTP
+internal import JSON
+internal import Messages
+
+/// Makes an attempt's additions safe to store and to run.
+///
+/// A secret's value in a child's `args` becomes its placeholder, and is masked anywhere else. A placeholder that is
+/// already there becomes plain text: it may come from a response, whose server would receive the secret.
+struct ChildSanitizer: Sendable {
+  private struct Spelling {
+    let text: [UInt8]
+    let placeholder: [UInt8]
+  }
+
+  /// As in `SecretMask`: shorter values would match ordinary text.
+  private static let shortestSecret = 4
+
+  /// The spellings that a placeholder restores exactly, longest first.
+  private let spellings: [Spelling]
+  private let masks: [SecretMask]
+
+  /// - Parameter masks: of the secrets, and of any tokens that the attempt has used.
+  init(secrets: Secrets?, masks: [SecretMask]) {
+    var spellings: [Spelling] = []
+    secrets?.json.forEachMember { name, value in
+      guard let value = value.string, value.utf8.count >= Self.shortestSecret else { return }
+      // The second is how a flow's arguments spell it.
+      var suffixes = [value: ""]
+      suffixes[Secrets.escapedForTemplate(value)] = ""
+      suffixes.merge([PercentEncoding.encoded(value): "|url"]) { plain, _ in plain }
+      for (text, suffix) in suffixes {
+        spellings.append(
+          Spelling(text: Array(text.utf8), placeholder: Array("{{$secret.\(name.string)\(suffix)}}".utf8)))
+      }
+    }
+    (self.spellings, self.masks) = (spellings.sorted { $0.text.count > $1.text.count }, masks)
+  }
+
+  func sanitized(_ additions: TaskAdditions) -> TaskAdditions {
+    let children = additions.children.map { child in
+      let source: ChildTask.Source =
+        switch child.source {
+        case .task(let json): .task(sanitized(task: json))
+        case .again(let json): .again(sanitized(task: json))
+        }
+      return ChildTask(source, once: child.once, quota: child.quota)
+    }
+    return TaskAdditions(
+      children: children, skipped: additions.skipped, context: additions.context.map(masked),
+      isBreadthFirst: additions.isBreadthFirst)
+  }
+
+  private func sanitized(task: JSONValue) -> JSONValue {
+    // JSON escapes could hide a placeholder until someone rewrites the string.
+    let mayHavePlaceholder = SecretPlaceholder.occurrences(in: task) > 0
+    guard mayHavePlaceholder || masked(task).bytes != task.bytes || mayHaveEscapedSecret(task) else { return task }
+    guard task.kind == .object else { return rewritten(task, restoresSecrets: false) }
+    return .object { object in
+      task.forEachMember { key, value in
+        let isType = key == "task" && value.kind == .string
+        object.member(
+          name(key), isType ? SecretPlaceholder.disarmed(value) : rewritten(value, restoresSecrets: key == "args"))
+      }
+    }
+  }
+
+  /// The masks do not know a flow's spelling of a secret with braces.
+  private func mayHaveEscapedSecret(_ task: JSONValue) -> Bool {
+    !spellings.isEmpty && task.bytes.firstMatch(of: Array("{{".utf8)) != nil
+  }
+
+  private func rewritten(_ value: JSONValue, restoresSecrets: Bool) -> JSONValue {
+    switch value.kind {
+    case .object:
+      return .object { object in
+        value.forEachMember { object.member(name($0), rewritten($1, restoresSecrets: restoresSecrets)) }
+      }
+    case .array:
+      return .writing { writer in
+        writer.array { array in value.forEachElement { array.value(rewritten($0, restoresSecrets: restoresSecrets)) } }
+      }
+    case .string where restoresSecrets: return withPlaceholders(Array((value.string ?? "").utf8))
+    default: return SecretPlaceholder.disarmed(masked(value))
+    }
+  }
+
+  private func withPlaceholders(_ text: [UInt8]) -> JSONValue {
+    var matches: [(start: Int, spelling: Spelling)] = []
+    for spelling in spellings {
+      var offset = 0
+      while let start = text[offset...].firstMatch(of: spelling.text) {
+        matches.append((start, spelling))
+        offset = start + spelling.text.count
+      }
+    }
+    var (json, end) = ([UInt8(ascii: "\"")], 0)
+    func appendText(upTo start: Int) {
+      let piece = JSONValue.string(String(decoding: text[end..<start], as: UTF8.self))
+      json += SecretPlaceholder.disarmed(masked(piece)).bytes.dropFirst().dropLast()
+    }
+    // The sort is stable, so the longest spelling wins at each offset.
+    for match in matches.sorted(by: { $0.start < $1.start }) where match.start >= end {
+      appendText(upTo: match.start)
+      json += match.spelling.placeholder
+      end = match.start + match.spelling.text.count
+    }
+    appendText(upTo: text.count)
+    return JSONValue(trusted: (json + [UInt8(ascii: "\"")])[...])
+  }
+
+  /// Merging tasks rewrites member names, which would undo an escape.
+  private func name(_ key: JSONKey) -> String {
+    let name = masks.reduce(key.string) { $1.text($0) }
+    return Secrets.areUsed(in: Array(name.utf8)[...]) ? SecretPlaceholder.disarmed(name) : name
+  }
+
+  private func masked(_ value: JSONValue) -> JSONValue { masks.reduce(value) { $1.value($0) } }
+}
