@@ -4,7 +4,6 @@ package import JSON
 package enum FirstURL {
   /// Only the host is wanted, so a longer URL may be cut.
   private static let longestURL = 8_192
-  private static let placeholderStart = Array("{{".utf8)
 
   package static func host(type: String, args: JSONValue?) -> String? {
     guard let args else { return nil }
@@ -57,23 +56,5 @@ package enum FirstURL {
     return String(decoding: result, as: UTF8.self)
   }
 
-  /// The host of an absolute URL (RFC 3986, section 3.2.2) in lower case, without port, user and trailing dot.
-  package static func host(ofURL url: String) -> String? {
-    let bytes = Array(url.utf8)
-    guard let colon = bytes.firstIndex(of: UInt8(ascii: ":")), bytes[colon...].starts(with: "://".utf8) else {
-      return nil
-    }
-    let rest = bytes[(colon + 3)...]
-    var authority = rest.prefix { $0 != UInt8(ascii: "/") && $0 != UInt8(ascii: "?") && $0 != UInt8(ascii: "#") }
-    if let at = authority.lastIndex(of: UInt8(ascii: "@")) { authority = authority[(at + 1)...] }
-    if authority.first == UInt8(ascii: "[") {
-      guard let close = authority.firstIndex(of: UInt8(ascii: "]")) else { return nil }
-      authority = authority[...close]
-    } else {
-      authority = authority.prefix { $0 != UInt8(ascii: ":") }
-      if authority.last == UInt8(ascii: ".") { authority = authority.dropLast() }
-    }
-    guard !authority.isEmpty, authority.firstMatch(of: placeholderStart) == nil else { return nil }
-    return String(decoding: authority, as: UTF8.self).lowercased()
-  }
+  package static func host(ofURL url: String) -> String? { URLDestination(url)?.name }
 }

@@ -28,39 +28,16 @@ package struct HostAddress: Hashable, Sendable {
   }
 
   private static func decode(_ url: String) -> HostAddress? {
-    guard let host = FirstURL.host(ofURL: url), let scheme = url.split(separator: ":").first else { return nil }
-    let authority = url.utf8.dropFirst(scheme.utf8.count + 3).prefix { !"/?#".utf8.contains($0) }
-    let digits = authority.reversed().prefix { (0x30...0x39).contains($0) }.reversed()
-    let hasPort = authority.dropLast(digits.count).last == UInt8(ascii: ":")
-    return HostAddress(
-      key: TaskKey(host.utf8), port: port(hasPort ? Array(digits)[...] : [], schemeEnd: scheme.utf8.last))
+    URLDestination(url).map { HostAddress(key: TaskKey($0.name.utf8), port: $0.port) }
   }
 
-  private static func port(_ digits: ArraySlice<UInt8>, schemeEnd: UInt8?) -> UInt16 {
-    guard digits.isEmpty else { return digits.reduce(0) { $0 &* 10 &+ UInt16($1 & 15) } }
-    return schemeEnd.map { $0 | 0x20 } == UInt8(ascii: "s") ? 443 : 80
-  }
-
-  /// Nil unless the scheme and authority are plain ASCII, without escapes, brackets or credentials.
+  /// Reads the text of a JSON string. Nil unless the host is ASCII and no escape interrupts the authority.
   private static func parse(_ url: ArraySlice<UInt8>) -> HostAddress? {
-    guard let colon = url.firstIndex(of: UInt8(ascii: ":")), colon > url.startIndex,
-      url[colon...].starts(with: "://".utf8)
+    guard let destination = URLDestination(url), url[destination.endIndex...].first != UInt8(ascii: "\\"),
+      destination.host.allSatisfy({ $0 < 0x80 })
     else { return nil }
-    var (end, portColon) = (colon + 3, Int?.none)
-    scan: while end < url.endIndex {
-      switch url[end] {
-      case UInt8(ascii: "/"), UInt8(ascii: "?"), UInt8(ascii: "#"): break scan
-      case UInt8(ascii: ":"): portColon = portColon ?? end
-      case UInt8(ascii: "@"), UInt8(ascii: "\\"), UInt8(ascii: "["), UInt8(ascii: "{"), 0x80...: return nil
-      default: break
-      }
-      end += 1
-    }
-    let host = url[(colon + 3)..<(portColon ?? end)]
-    guard !host.isEmpty else { return nil }
     return HostAddress(
-      key: TaskKey(host.lazy.map { (0x41...0x5a).contains($0) ? $0 | 0x20 : $0 }),
-      port: port(portColon.map { url[($0 + 1)..<end] } ?? [], schemeEnd: url[colon - 1]))
+      key: TaskKey(destination.host.lazy.map { (0x41...0x5a).contains($0) ? $0 | 0x20 : $0 }), port: destination.port)
   }
 }
 
