@@ -92,7 +92,10 @@ import Testing
       func add() async throws -> TestCoordinator.Answer {
         try await coordinator.send("POST", "\(path)/tasks", body: #"[{"id":"b","task":"echo"}]"#, headers: Self.key)
       }
+      // The coordinator learns the lengths of the logs when it first loads the batch.
+      #expect(try await coordinator.get(path).status == 200)
       for log in ["tasks", "results"].map({ "\(folder.path)\(path)/\($0).log" }) {
+        for batch in coordinator.service.dispatcher.book.all { batch.journal.forgetIndex() }
         Self.block(log)
         for page in ["\(path)/tasks/0", "\(path)/summary"] {
           let answer = try await coordinator.get(page)
@@ -105,11 +108,25 @@ import Testing
         Self.unblock(log)
         let lines = try await reading.value
         #expect(lines.compactMap { $0["id"]?.string } == ["a", "b"], "\(lines)")
-        for batch in coordinator.service.dispatcher.book.all { batch.journal.forgetIndex() }
       }
+      for batch in coordinator.service.dispatcher.book.all { batch.journal.forgetIndex() }
       let task = try await coordinator.get("\(path)/tasks/1")
       #expect(task.status == 200, "\(task.text)")
       #expect(try await add().status == 200)
+    }
+  }
+
+  @Test("a directory in the place of a log is an error, whatever size the file system gives it")
+  func directory() async throws {
+    let folder = TemporaryFolder()
+    defer { folder.remove() }
+    let path = try await TestCoordinator.run(in: folder.path) { try await Self.ended($0) }
+    try await TestCoordinator.run(in: folder.path) { coordinator in
+      Self.block("\(folder.path)\(path)/tasks.log")
+      let blocked = try await coordinator.get(path)
+      #expect(blocked.status == 503)
+      Self.unblock("\(folder.path)\(path)/tasks.log")
+      #expect(try await coordinator.get("\(path)/tasks/1").json["id"]?.string == "b")
     }
   }
 

@@ -178,7 +178,11 @@ struct JournalFolder: Sendable {
   /// Nil for a log that is not there.
   func byteCount(of log: LogID) throws(JournalError) -> Int? {
     var status = stat()
-    if stat(path(of: log), &status) == 0 { return Int(status.st_size) }
+    if stat(path(of: log), &status) == 0 {
+      // Some file systems give a directory the size 0, which would read as an empty log.
+      guard status.st_mode & S_IFMT != S_IFDIR else { throw JournalError("read \(path(of: log))", EISDIR) }
+      return Int(status.st_size)
+    }
     guard errno == ENOENT else { throw JournalError("look at \(path(of: log))", errno) }
     return nil
   }
