@@ -92,7 +92,7 @@ let package = Package(
         "Clockwork", "JSON", "HTTP", "Messages", "Batch", "Gate", "Loop", "Net", "Flags", "Gossip", "Role", "Pages",
         "Postgres", "COpenSSL",
       ]),
-    machine("Simulation", ["Clockwork", "Swim", "Messages", "Gate", "Batch"]),
+    machine("Simulation", ["Clockwork", "JSON", "Swim", "Messages", "Gate", "Batch"]),
     .executableTarget(
       name: "Main",
       dependencies: [

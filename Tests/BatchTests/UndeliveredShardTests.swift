@@ -21,7 +21,7 @@ import Testing
 
   private static func doubt(_ decision: BatchDoubt.Decision) -> BatchChange {
     var change = BatchChange()
-    change.doubt = BatchDoubt(.stale, tasks: 2, takesFromPools: false)
+    change.doubt = BatchDoubt(.stale, tasks: 2, growsByItself: false)
     change.doubt?.decision = decision
     return change
   }

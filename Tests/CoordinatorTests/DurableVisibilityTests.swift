@@ -46,12 +46,10 @@ struct DurableVisibilityTests {
       let first = try #require(book.all.first { open.hasSuffix($0.id.text) })
       let second = try #require(book.all.first { other.hasSuffix($0.id.text) })
       let spec = try TaskSpec(parsing: Array(#"{"task":"echo"}"#.utf8)[...])
-      var table = TaskTable()
-      table.append(spec)
       let answers = Answers()
       // Both go in one group.
       second.journal.append(.cancelled, commits: true)
-      first.intake?.add(TaskOffer([spec], table)) { answers.take($0) }
+      first.intake?.add(TaskOffer([spec])) { answers.take($0) }
       try await coordinator.until { !answers.problems.isEmpty && book.journal.engine.trouble != nil }
       #expect(answers.problems == [nil] && first.total == 1)
       rmdir("\(folder.path)\(other)/results.log")
@@ -68,10 +66,8 @@ struct DurableVisibilityTests {
       let log = "\(folder.path)\(path)/tasks.log"
       let before = Self.size(log)
       let spec = try TaskSpec(parsing: Array(#"{"task":"echo"}"#.utf8)[...])
-      var table = TaskTable()
-      table.append(spec)
       let answers = Answers()
-      batch.intake?.add(TaskOffer([spec], table)) { problem in
+      batch.intake?.add(TaskOffer([spec])) { problem in
         answers.take(problem)
         answers.size = Self.size(log)
       }

@@ -291,9 +291,7 @@ import Testing
         let refusals = Refusals()
         for type in ["first", "second"] {
           let task = try TaskSpec(parsing: Array(#"{"task":"\#(type)"}"#.utf8)[...])
-          var table = TaskTable()
-          table.append(task)
-          intake.add(TaskOffer([task], table)) { refusals.add($0?.status) }
+          intake.add(TaskOffer([task])) { refusals.add($0?.status) }
         }
         intake.close { refusals.add($0?.status) }
         #expect(!batch.isOpen && refusals.statuses.isEmpty, "nothing is durable yet")
@@ -320,9 +318,7 @@ import Testing
       let path = try await coordinator.send("POST", "/batches?open=true", body: "{}").headers["Location"] ?? ""
       let batch = try #require(coordinator.service.dispatcher.book.all.first { _ in true })
       let task = try TaskSpec(parsing: Array(#"{"task":"echo"}"#.utf8)[...])
-      var table = TaskTable()
-      table.append(task)
-      batch.intake?.add(TaskOffer([task], table)) { #expect($0 == nil) }
+      batch.intake?.add(TaskOffer([task])) { #expect($0 == nil) }
       coordinator.service.dispatcher.cancel(batch) {}
       let done = try await coordinator.done(path)
       #expect(done["state"]?.string == "cancelled" && done["cancelled"]?.int == 1 && done["total"]?.int == 1, "\(done)")

@@ -27,6 +27,9 @@ struct BatchCheckerTests {
   @Test("sums: what comes to an open batch does not reach the machine")
   func sumsOfOpenBatches() throws { try expect("sums", .losesAddition, in: "calm") }
 
+  @Test("growth: children are lost, or added twice", arguments: [PlantedBatchFault.losesChildren, .addsTwice])
+  func growth(_ fault: PlantedBatchFault) throws { try expect("growth", fault, in: "crawl") }
+
   @Test("attempts: a coordinator that starts hears of failures again that its journal has")
   func attempts() throws { try expect("attempts", .hearsTwice, in: "coordinator") }
 

@@ -5,8 +5,10 @@ extension DispatchMachine {
   package enum Input: Sendable {
     /// A batch that is safe in the journal.
     case batchAdded(UUIDv7, TaskTable, BatchChange = BatchChange())
-    /// More tasks of an open batch, safe in the journal.
+    /// More tasks of an open batch, or the children of its results, safe in the journal.
     case tasksAdded(UUIDv7, TaskTable)
+    /// So many results with additions have no more tasks to add.
+    case parentsSettled(UUIDv7, count: Int)
     /// An open batch gets no more, and that is safe in the journal.
     case batchClosed(UUIDv7)
     /// Nothing more of the batch is wanted.

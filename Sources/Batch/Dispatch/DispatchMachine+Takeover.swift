@@ -67,6 +67,7 @@ extension DispatchMachine {
       if !batch.change.isEmpty { tell(.change(batch.id, batch.change)) }
       if batch.isPaused { tell(.pause(batch.id, true)) }
       for part in batch.additions { tell(.tasksAdded(batch.id, part)) }
+      if batch.settledParents > 0 { tell(.parentsSettled(batch.id, count: batch.settledParents)) }
       if batch.isClosed { tell(.batchClosed(batch.id)) }
       if batch.isCancelled { tell(.cancel(batch.id)) }
     }

@@ -66,6 +66,8 @@ package struct DispatchMachine: Sendable {
     case .batchAdded(let id, let table, let change): add(id, table, change)
     case .tasksAdded(let id, let part):
       if takeover.holds(id) { takeover.add(part, to: id, at: now) } else { tell(.tasksAdded(id, part)) }
+    case .parentsSettled(let id, let count):
+      if !takeover.settleParents(count, of: id) { tell(.parentsSettled(id, count: count)) }
     case .batchClosed(let id): if !takeover.close(id) { tell(.batchClosed(id)) }
     case .cancel(let id): cancelBatch(id, into: &effects)
     case .pause(let id, let isPaused): if !takeover.pause(id, isPaused) { tell(.pause(id, isPaused)) }
@@ -111,6 +113,9 @@ package struct DispatchMachine: Sendable {
   }
 
   var sendsNothing: Bool { isFull || isHeld }
+
+  /// The `MessageVersion` of a node.
+  package func version(of node: String) -> Int { nodes[node]?.report.version ?? 1 }
 
   /// Batches that have not ended.
   package var runningBatches: Int { scheduler.batchCount + takeover.count }

@@ -25,8 +25,9 @@ package struct Takeover: Sendable {
     var isCancelled: Bool
     var isPaused: Bool
     var change: BatchChange
-    /// What came to an open batch meanwhile.
+    /// The tasks that were added meanwhile.
     var additions: [TaskTable] = []
+    var settledParents = 0
     var isOpen: Bool
   }
 
@@ -40,6 +41,7 @@ package struct Takeover: Sendable {
     let isPaused: Bool
     let change: BatchChange
     let additions: [TaskTable]
+    let settledParents: Int
     /// It was closed after the additions.
     let isClosed: Bool
   }
@@ -83,6 +85,12 @@ package struct Takeover: Sendable {
     var part = part
     part.acceptedAt = now
     waiting[id]?.additions.append(part)
+  }
+
+  /// False for a batch that the scheduler has.
+  mutating func settleParents(_ count: Int, of id: UUIDv7) -> Bool {
+    waiting[id]?.settledParents += count
+    return holds(id)
   }
 
   /// False for a batch that the scheduler has.
@@ -179,7 +187,7 @@ package struct Takeover: Sendable {
       table.losses = batch.losses
       return GivenOut(
         id: batch.id, table: table, ends: ends, isCancelled: entry.isCancelled, isPaused: entry.isPaused,
-        change: entry.change, additions: entry.additions,
+        change: entry.change, additions: entry.additions, settledParents: entry.settledParents,
         isClosed: batch.recovery.isOpen && !entry.isOpen)
     }
   }

@@ -17,6 +17,7 @@ protocol IntakeLog {
   mutating func write(
     _ offer: inout Offer, from start: Int, _ limits: JournalMachine.Limits, into output: inout JournalOutput
   ) -> Int?
+  mutating func didCommit(_ offer: Offer)
   mutating func didTruncate(to mark: LogWriter.Mark)
 }
 
@@ -26,8 +27,10 @@ struct Intake<Log: IntakeLog> {
   struct Entry {
     /// Nil for the closing.
     var offer: Log.Offer?
-    /// Several if more than one client asked to close.
+    /// Several if more than one client asked to close, and none for the children of results.
     var requests: [JournalMachine.Request]
+    /// The capacity that is reserved for it until it is written.
+    fileprivate var reserved = 0
     /// Nil until its first record is written.
     fileprivate var mark: LogWriter.Mark?
 
@@ -52,21 +55,31 @@ struct Intake<Log: IntakeLog> {
   }
 
   var isIdle: Bool { entries.isEmpty }
+  var offers: some Sequence<Log.Offer> { entries.lazy.compactMap(\.offer) }
   var requests: [JournalMachine.Request] { entries.flatMap(\.requests) }
-  private var isClosing: Bool { entries.last.map { $0.offer == nil } ?? false }
+  var freeCapacity: Int { Log.capacity - offered }
+  private var closing: Int? { entries.lastIndex { $0.offer == nil } }
 
   mutating func add(
     _ offer: consuming Log.Offer, count: Int, _ request: JournalMachine.Request, into output: inout JournalOutput
   ) {
     guard state == .open else { return output.emit(.acknowledge(request, .closed)) }
-    guard offered + count <= Log.capacity else { return output.emit(.acknowledge(request, .full)) }
+    guard count <= freeCapacity else { return output.emit(.acknowledge(request, .full)) }
+    enqueue(offer, reserving: count, [request], into: &output)
+  }
+
+  /// Takes an offer in any state.
+  mutating func enqueue(
+    _ offer: consuming Log.Offer, reserving count: Int, _ requests: [JournalMachine.Request] = [],
+    into output: inout JournalOutput
+  ) {
     offered += count
-    entries.append(Entry(offer: offer, requests: [request]))
+    entries.append(Entry(offer: offer, requests: requests, reserved: count))
     write(into: &output)
   }
 
   mutating func close(_ request: JournalMachine.Request, into output: inout JournalOutput) {
-    guard !isClosing else { return entries[entries.count - 1].requests.append(request) }
+    if let closing { return entries[closing].requests.append(request) }
     guard state == .open else { return output.emit(.acknowledge(request, nil)) }
     state = .closed
     entries.append(Entry(offer: nil, requests: [request]))
@@ -95,6 +108,7 @@ struct Intake<Log: IntakeLog> {
         (position, hasYielded) = (next, true)
         return output.emit(.yield(log.writer.log.owner))
       }
+      offered -= entries[written].reserved - (log.writer.total - entries[written].first)
       (written, position) = (written + 1, 0)
       commit(then: .settleOffer, into: &output)
     }
@@ -103,14 +117,18 @@ struct Intake<Log: IntakeLog> {
   /// The oldest entry is durable.
   mutating func settle() -> Entry {
     written -= 1
-    return entries.removeFirst()
+    let entry = entries.removeFirst()
+    if let offer = entry.offer { log.didCommit(offer) }
+    return entry
   }
 
   /// Refuses all entries. Their clients may send them again, so they hear of it only after the truncation.
-  mutating func rollBack(into output: inout JournalOutput) {
+  ///
+  /// - Parameter retry: an effect for after the truncation.
+  mutating func rollBack(retry: JournalMachine.Effect? = nil, into output: inout JournalOutput) {
     guard let mark = entries.first?.mark else { return }
     let refused = requests
-    if isClosing, state == .closed { state = .open }
+    if closing != nil, state == .closed { state = .open }
     // The `resume` of a refused offer may still come, and does no harm.
     (entries, written, position, hasYielded) = ([], 0, 0, false)
     output.abandonCommits(of: log.writer.log)
@@ -118,6 +136,7 @@ struct Intake<Log: IntakeLog> {
     let bytes = log.writer.truncate(to: mark)
     log.didTruncate(to: mark)
     offered = mark.total
-    output.emit(.truncate(log.writer.log, bytes: bytes, total: mark.total, output.erasure(for: refused, .storeFailed)))
+    let erasure = output.erasure(for: refused, .storeFailed, then: retry)
+    output.emit(.truncate(log.writer.log, bytes: bytes, total: mark.total, erasure))
   }
 }

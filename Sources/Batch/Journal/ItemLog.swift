@@ -50,6 +50,8 @@ struct ItemLog: IntakeLog {
     return nil
   }
 
+  func didCommit(_ offer: ItemOffer) {}
+
   mutating func didTruncate(to mark: LogWriter.Mark) {
     if let offset = decidedAt, offset >= mark.offset { (manifest.use, decidedAt) = (.undecided, nil) }
   }

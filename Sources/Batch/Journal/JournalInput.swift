@@ -76,6 +76,8 @@ extension JournalMachine {
     case flush(UUIDv7)
     case encoded(ResultRecords.Encoded)
     case delivered(UUIDv7, through: Int)
+    /// - Parameter at: as for `addTasks`.
+    case expanded(UUIDv7, TaskOffer, at: Timestamp)
     case concluded(UUIDv7, BatchOutcome)
 
     /// The store cannot write now. Submissions, offers and closings that are not durable are refused; the rest waits.
@@ -105,6 +107,8 @@ extension JournalMachine {
     /// Offers the values of the first of these results to the batch's `results_to` pool, with `ItemOrigin.results`.
     /// Responds with `Input.delivered` once they are acknowledged.
     case deliver(UUIDv7, after: Int, through: Int)
+    /// Responds with `Input.expanded`.
+    case expand(Expansion)
     /// All results are published and delivered. Responds with `Input.concluded` once the batch's items are settled and
     /// its `results_to` pool is closed, if that is due.
     case conclude(UUIDv7, BatchProgress)
@@ -132,6 +136,8 @@ extension JournalMachine {
     package let indexes: Range<Int>
     package let hasIDs: Bool
     package let addition: BatchManifest.Addition?
+    /// For the request that is acknowledged next.
+    package let receipt: TaskReceipt
     package let taken: [[ItemUse]]
     /// Those that are never sent. Their results are published later.
     package let refused: TaskCounts
@@ -158,6 +164,10 @@ extension JournalMachine {
     /// Results that have waited are encoded together up to about these sizes.
     package var groupResults = 2_000
     package var groupBytes = 1 << 20
+    /// Additions are expanded together up to about this size.
+    package var expansionBytes = 1 << 20
+    /// Beyond so many bytes, breadth-first additions do not wait for their level to be complete.
+    package var breadthFirstBytes = 48 << 20
 
     package init() {}
   }

@@ -1,4 +1,5 @@
 package import Clockwork
+package import Messages
 
 /// Decides what is written to the journal, and what may happen once it is durable. The order of its effects is its
 /// promise:
@@ -7,6 +8,7 @@ package import Clockwork
 /// - A request is refused for a failing store only when nothing of it is left there.
 /// - A non-repeatable task is sent only when the intent to send it is durable.
 /// - Results are published only when they are durable, in their order of arrival, with consecutive `seq`s.
+/// - The tasks that a result adds are durable with it, and reach the task log once. The batch does not end before.
 /// - A batch's end is written only when its results, their delivery to a pool and the uses of its items are durable.
 package struct JournalMachine {
   private struct PendingBatch {
@@ -36,6 +38,14 @@ package struct JournalMachine {
 
   package func use(ofPool id: UUIDv7) -> Pool.Use? { pools[id]?.log.manifest.use }
 
+  /// Nil for a batch that has ended.
+  package func growth(of id: UUIDv7) -> BatchGrowth? { batches[id]?.frontier.growth }
+
+  package func context(of id: UUIDv7) -> BatchContext? { batches[id]?.frontier.context }
+
+  /// Whether a retry of a running batch has a `GrowthHistory` to inherit.
+  package func hasHistory(_ id: UUIDv7) -> Bool { batches[id]?.frontier.hasHistory ?? false }
+
   /// Whether no offer to the pool is under way.
   package func isIdle(pool id: UUIDv7) -> Bool { pools[id]?.isIdle ?? true }
 
@@ -44,6 +54,9 @@ package struct JournalMachine {
 
   /// Results that have arrived and are not appended yet, and the bytes of their values.
   package var queued: (results: Int, bytes: Int) { output.queued }
+
+  /// Of additions that wait to become tasks.
+  package var outboxBytes: Int { output.outboxBytes }
 
   // MARK: Inputs
 
@@ -89,6 +102,7 @@ package struct JournalMachine {
     case .flush(let id): batches[id]?.flush(into: &output)
     case .encoded(let encoded): batches[encoded.chunk.log.owner]?.take(encoded, into: &output)
     case .delivered(let id, let seq): batches[id]?.delivered(through: seq, into: &output)
+    case .expanded(let id, let offer, let added): batches[id]?.addChildren(offer, at: added, into: &output)
     case .concluded(let id, let outcome): batches[id]?.end(outcome, into: &output)
     case .storeFailed: rollBack()
     }
@@ -161,6 +175,7 @@ package struct JournalMachine {
     batches[batch.id] = JournaledBatch(manifest, batch.recovery, delivered: through, limits)
     output.emit(.schedule(.restored(batch)))
     batches[batch.id]?.deliver(into: &output)
+    batches[batch.id]?.expandIfDue(into: &output)
   }
 
   private func resultsPool(of manifest: BatchManifest) -> UUIDv7? {

@@ -24,8 +24,11 @@ struct JournalOutput {
   /// Results that have arrived and are not appended yet, and the bytes of their values.
   private(set) var queued = (results: 0, bytes: 0)
 
+  /// Of additions that wait to become tasks.
+  var outboxBytes = 0
+
   /// Whether nothing waits for the store.
-  var isIdle: Bool { steps.isEmpty && erasures.isEmpty && queued.results == 0 }
+  var isIdle: Bool { steps.isEmpty && erasures.isEmpty && queued.results == 0 && outboxBytes == 0 }
 
   mutating func didQueue(_ group: ResultGroup) {
     queued = (queued.results + group.ends.count, queued.bytes + group.byteCount)
@@ -62,11 +65,11 @@ struct JournalOutput {
   mutating func abandonCommits(of log: LogID) { steps[log] = nil }
 
   mutating func erasure(
-    for requests: [JournalMachine.Request], _ refusal: JournalMachine.Refusal?
+    for requests: [JournalMachine.Request], _ refusal: JournalMachine.Refusal?, then last: JournalMachine.Effect? = nil
   ) -> JournalMachine.Erasure {
     lastNumber += 1
     let erasure = JournalMachine.Erasure(number: lastNumber)
-    erasures[erasure] = requests.map { .acknowledge($0, refusal) }
+    erasures[erasure] = requests.map { .acknowledge($0, refusal) } + (last.map { [$0] } ?? [])
     return erasure
   }
 

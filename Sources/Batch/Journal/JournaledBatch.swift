@@ -1,4 +1,5 @@
 import Clockwork
+import Messages
 
 /// A batch in the `JournalMachine`, from its acceptance until its end is durable.
 struct JournaledBatch {
@@ -18,21 +19,23 @@ struct JournaledBatch {
   }
 
   private var manifest: BatchManifest
-  /// Nil for a batch that was not submitted open.
-  private var intake: Intake<TaskLog>?
+  private var intake: Intake<TaskLog>
   private var results: ResultLog
+  private var outbox: Outbox
+  /// This batch's part of `JournalOutput.outboxBytes`.
+  private var backlogBytes = 0
   /// Durable tasks, and the last durable `seq`.
   private var total: Int
   private var published = 0
   private var delivery: Delivery?
-  /// A cancellation waits for earlier offers, so that the scheduler gives their tasks results too.
+  /// A cancellation waits for earlier requests, so that the scheduler gives their tasks results too.
   private var isCancelWaiting = false
   private var stage = Stage.running
 
   /// - Parameter delivers: whether its `results_to` pool exists.
   init(_ manifest: BatchManifest, _ log: TaskLog, delivers: Bool, _ limits: JournalMachine.Limits) {
     (self.manifest, total, results) = (manifest, log.writer.total, ResultLog(manifest, limits))
-    intake = manifest.isOpen ? Intake(log, .open, limits) : nil
+    (intake, outbox) = (Intake(log, manifest.isOpen ? .open : .closed, limits), Outbox([], limits))
     delivery = delivers ? Delivery(through: 0) : nil
   }
 
@@ -42,14 +45,15 @@ struct JournaledBatch {
   ) {
     (self.manifest, total, published) = (manifest, recovery.table.count, recovery.resultCount)
     results = ResultLog(manifest, recovery, limits)
-    let state: IntakeState = recovery.isCancelled ? .cancelled : recovery.isClosed ? .closed : .open
-    if manifest.isOpen { intake = Intake(TaskLog(manifest.id, recovery), state, limits) }
+    let state: IntakeState = recovery.isCancelled ? .cancelled : recovery.isOpen ? .open : .closed
+    (intake, outbox) = (Intake(TaskLog(manifest.id, recovery), state, limits), Outbox(recovery.growth.pending, limits))
     delivery = delivered.map { Delivery(through: $0) }
   }
 
   private var id: UUIDv7 { manifest.id }
-  var intakeState: IntakeState { intake?.state ?? .closed }
-  var offered: Int { intake?.offered ?? total }
+  var intakeState: IntakeState { manifest.isOpen ? intake.state : .closed }
+  var offered: Int { intake.offered }
+  var frontier: Frontier { intake.log.frontier }
 
   // MARK: Tasks
 
@@ -58,54 +62,74 @@ struct JournaledBatch {
     into output: inout JournalOutput
   ) {
     guard intakeState == .open else { return output.emit(.acknowledge(request, .closed)) }
+    let count = offer.count
+    intake.add(stage(offer, at: time), count: count, request, into: &output)
+  }
+
+  private mutating func stage(_ offer: consuming TaskOffer, at time: Timestamp) -> StagedOffer {
     manifest.hasIDs = manifest.hasIDs || offer.hasIDs
     var accepted = manifest
-    (accepted.addition, accepted.addedAt) = (offer.addition, time)
-    offer.manifest = accepted.bytes
-    let count = offer.count
-    intake?.add(offer, count: count, request, into: &output)
+    accepted.addedAt = time
+    return StagedOffer(offer, accepted, capacity: intake.freeCapacity)
   }
 
   mutating func close(_ request: JournalMachine.Request, into output: inout JournalOutput) {
-    guard intake != nil else { return output.emit(.acknowledge(request, nil)) }
     if intakeState == .open { output.emit(.intakeStopped(id)) }
-    intake?.close(request, into: &output)
+    intake.close(request, into: &output)
   }
 
-  mutating func resume(into output: inout JournalOutput) { intake?.resume(into: &output) }
+  mutating func resume(into output: inout JournalOutput) { intake.resume(into: &output) }
 
   mutating func settleOffer(at time: Timestamp, into output: inout JournalOutput) {
-    guard var entry = intake?.settle() else { return }
-    if let offer = entry.offer.take() {
-      schedule(offer, from: entry.first, at: time, into: &output)
+    var entry = intake.settle()
+    if let staged = entry.offer.take() {
+      let isExpansion = staged.offer.expandedThrough != nil
+      schedule(staged, from: entry.first, at: time, into: &output)
+      if isExpansion { output.emit(.schedule(.parentsSettled(id, count: outbox.settle()))) }
     } else {
       output.emit(.schedule(.batchClosed(id)))
     }
     for request in entry.requests { output.emit(.acknowledge(request, nil)) }
     cancelIfDue(into: &output)
+    expandIfDue(into: &output)
   }
 
   private mutating func schedule(
-    _ offer: consuming TaskOffer, from first: Int, at time: Timestamp, into output: inout JournalOutput
+    _ staged: consuming StagedOffer, from first: Int, at time: Timestamp, into output: inout JournalOutput
   ) {
-    total = first + offer.count
+    total = first + staged.table.count
     let refused = ResultGroup(
-      offer.refusals.sorted { $0.key < $1.key }.map {
-        TaskEnd(batch: id, index: first + $0.key, status: .error, detail: $0.value)
-      })
+      staged.refusals.map { TaskEnd(batch: id, index: first + $0.position, status: .error, detail: $0.detail) })
     let tasks = JournalMachine.PublishedTasks(
-      indexes: first..<total, hasIDs: offer.hasIDs, addition: offer.addition, taken: offer.taken,
-      refused: refused.counts)
+      indexes: first..<total, hasIDs: staged.offer.hasIDs, addition: staged.manifest.addition,
+      receipt: TaskReceipt(first: first, duplicates: staged.offer.count - staged.table.count),
+      taken: staged.offer.taken, refused: refused.counts)
     output.emit(.publish(id, .tasks(tasks)))
-    offer.table.anchor(at: time)
-    output.emit(.schedule(.tasksAdded(id, offer.table)))
+    staged.table.anchor(at: time)
+    output.emit(.schedule(.tasksAdded(id, staged.table)))
     // After the scheduler has the tasks: these results may use up the last items, which closes the batch.
     if !refused.ends.isEmpty { add(refused, into: &output) }
   }
 
+  /// No client would send the children of results again, so they are expanded anew.
   mutating func rollBack(into output: inout JournalOutput) {
-    intake?.rollBack(into: &output)
+    let hasChildren = intake.offers.contains { $0.offer.expandedThrough != nil }
+    intake.rollBack(retry: hasChildren ? outbox.underWay.map { .expand($0) } : nil, into: &output)
     cancelIfDue(into: &output)
+  }
+
+  // MARK: Tasks that results add
+
+  mutating func expandIfDue(into output: inout JournalOutput) {
+    if let next = outbox.next(of: id, durable: published, isLevelComplete: published >= total) {
+      output.emit(.expand(next))
+    }
+    output.outboxBytes += outbox.backlogBytes - exchange(&backlogBytes, with: outbox.backlogBytes)
+  }
+
+  mutating func addChildren(_ offer: consuming TaskOffer, at time: Timestamp, into output: inout JournalOutput) {
+    let count = min(offer.count, intake.freeCapacity)
+    intake.enqueue(stage(offer, at: time), reserving: count, into: &output)
   }
 
   // MARK: Control
@@ -113,15 +137,15 @@ struct JournaledBatch {
   /// Takes effect at once, also while the store cannot write; only the acknowledgement waits for the commit.
   mutating func cancel(_ request: JournalMachine.Request, into output: inout JournalOutput) {
     results.append(.cancelled, into: &output)
-    if intake != nil { output.emit(.intakeStopped(id)) }
-    intake?.cancel()
+    if manifest.isOpen { output.emit(.intakeStopped(id)) }
+    intake.cancel()
     isCancelWaiting = true
     cancelIfDue(into: &output)
     results.commit(then: .acknowledge(request), into: &output)
   }
 
   private mutating func cancelIfDue(into output: inout JournalOutput) {
-    guard isCancelWaiting, intake?.isIdle != false else { return }
+    guard isCancelWaiting, intake.requests.isEmpty else { return }
     isCancelWaiting = false
     output.emit(.schedule(.cancel(id)))
   }
@@ -151,8 +175,11 @@ struct JournaledBatch {
 
   // MARK: Results
 
-  mutating func add(_ group: ResultGroup, into output: inout JournalOutput) {
+  mutating func add(_ group: consuming ResultGroup, into output: inout JournalOutput) {
+    let (firstSeq, frontier) = (results.received + 1, frontier)
+    let childless = group.stageAdditions { outbox.add($0, seq: firstSeq + $1, parent: $2, frontier) }
     results.add(group, of: total, into: &output)
+    if childless > 0 { output.emit(.schedule(.parentsSettled(id, count: childless))) }
   }
 
   mutating func flush(into output: inout JournalOutput) { results.flush(into: &output) }
@@ -169,6 +196,7 @@ struct JournaledBatch {
     published = group.through
     output.emit(.publish(id, .results(group)))
     deliver(into: &output)
+    expandIfDue(into: &output)
   }
 
   mutating func delivered(through seq: Int, into output: inout JournalOutput) {
@@ -195,7 +223,8 @@ struct JournaledBatch {
   }
 
   /// Recovery does not read the logs of an ended batch, so its pools must have on record which items it used.
-  mutating func end(_ outcome: BatchOutcome, into output: inout JournalOutput) {
+  mutating func end(_ outcome: consuming BatchOutcome, into output: inout JournalOutput) {
+    if frontier.hasHistory || frontier.growth != BatchGrowth() { outcome.growth = frontier.growth }
     let pools = manifest.joining?.sources.map(\.pool) ?? []
     stage = .ending(outcome, prerequisites: pools.count + 1)
     for pool in pools { output.commit(LogID(pool, .uses), then: .prerequisiteKept(id)) }

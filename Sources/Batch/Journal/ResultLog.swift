@@ -23,7 +23,7 @@ struct ResultLog {
   private var entries: [Entry] = []
   private var phase = Phase.idle
   /// Results that have arrived, and the last `seq` that one of them has got.
-  private var received = 0
+  private(set) var received = 0
   private var lastSeq = 0
   private var nodes: [String: UInt16] = [:]
   private var nextNode: UInt16 = 0

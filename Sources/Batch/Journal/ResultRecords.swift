@@ -1,24 +1,47 @@
 package import Clockwork
+import Messages
 
 /// Results of one batch that arrived together.
 package struct ResultGroup: Sendable {
   package private(set) var ends: [TaskEnd]
   package private(set) var counts = TaskCounts()
-  /// Of their values and errors.
+  /// Of their values, errors and additions.
   package private(set) var byteCount = 0
+  private var hasAdditions = false
+  /// By task index, the additions that its record is to contain.
+  private(set) var additions: [Int: [UInt8]] = [:]
 
   package init(_ ends: [TaskEnd]) {
     self.ends = ends
     for end in ends {
       counts.count(end.status)
       byteCount += end.detail.byteCount
+      hasAdditions = hasAdditions || end.additions != nil
     }
+  }
+
+  /// Replaces each result's additions with what its record is to contain.
+  ///
+  /// - Parameter transform: gets them with the result's position and index.
+  /// - Returns: for how many results it returned nil.
+  mutating func stageAdditions(_ transform: (TaskAdditions, _ position: Int, _ index: Int) -> [UInt8]?) -> Int {
+    guard exchange(&hasAdditions, with: false) else { return 0 }
+    var dropped = 0
+    for position in ends.indices {
+      guard let found = ends[position].additions.take() else { continue }
+      let json = transform(found, position, ends[position].index)
+      additions[ends[position].index] = json
+      byteCount += json?.count ?? 0
+      if json == nil { dropped += 1 }
+    }
+    return dropped
   }
 
   mutating func append(_ later: ResultGroup) {
     ends += later.ends
     counts.add(later.counts)
     byteCount += later.byteCount
+    if !later.additions.isEmpty { additions.merge(later.additions) { $1 } }
   }
 }
 
@@ -78,7 +101,8 @@ package struct ResultRecords: Sendable {
       JournalRecord.ResultRecord(
         seq: UInt32(seq), index: UInt32(end.index), status: end.status, node: nodes[position],
         attempts: UInt16(clamping: end.attempts), durationMicroseconds: end.durationMicroseconds,
-        itemsEnd: usesItems ? ItemsEnd(end) : .used, line: []
+        itemsEnd: usesItems ? ItemsEnd(end) : .used,
+        additions: group.additions.isEmpty ? [] : group.additions[end.index]?[...] ?? [], line: []
       ).write(into: &records) { bytes in
         let start = bytes.count
         if echoes.isEmpty {

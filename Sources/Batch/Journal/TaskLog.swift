@@ -1,24 +1,21 @@
 package import Clockwork
 import JSON
+import Messages
 
-/// Tasks that are offered to an open batch together: all of them are accepted, or none.
-package struct TaskOffer {
-  fileprivate var tasks: [TaskSpec]
-  var table: TaskTable
-  let count: Int
-  /// Whether any of them has an `id` or a `meta`.
-  package var hasIDs = false
-  /// The idempotency key of the request, if it has one.
-  package var addition: BatchManifest.Addition?
-  /// What each task took from pools; empty for tasks that a client submitted.
-  package var taken: [[ItemUse]] = []
-  /// By position, tasks that could not be made of their items, and why. They end without being sent.
-  package var refusals: [Int: TaskEnd.Detail] = [:]
-  /// The manifest for the `accepted` record.
-  var manifest: [UInt8] = []
+/// An offer on its way into the task log.
+struct StagedOffer {
+  var offer: TaskOffer
+  /// For the `accepted` record.
+  var manifest: BatchManifest
+  /// How many tasks the batch has capacity for.
+  let capacity: Int
+  /// The tasks that were taken, and by position among them those that end without being sent.
+  var table = TaskTable()
+  fileprivate(set) var refusals: [(position: Int, detail: TaskEnd.Detail)] = []
+  fileprivate var update = Frontier.Update()
 
-  package init(_ tasks: [TaskSpec], _ table: consuming TaskTable) {
-    (self.tasks, self.table, count) = (tasks, table, tasks.count)
+  init(_ offer: consuming TaskOffer, _ manifest: BatchManifest, capacity: Int) {
+    (self.offer, self.manifest, self.capacity) = (offer, manifest, capacity)
   }
 }
 
@@ -31,6 +28,7 @@ package struct TaskLog: IntakeLog {
   static var closing: JournalRecord { .closed }
 
   var writer: LogWriter
+  private(set) var frontier = Frontier()
   private var lanes: [TaskTraits: UInt32] = [:]
   /// Consecutive tasks mostly share their lane.
   private var lastLane: (traits: TaskTraits, number: UInt32)?
@@ -40,16 +38,40 @@ package struct TaskLog: IntakeLog {
 
   init(_ batch: UUIDv7, _ recovery: borrowing BatchRecovery) {
     writer = LogWriter(LogID(batch, .tasks), total: recovery.table.count)
-    lanesWritten = recovery.lanesWritten
+    (lanesWritten, frontier) = (recovery.lanesWritten, recovery.growth.frontier)
   }
 
+  /// The tasks so far, without duplicates.
+  package var count: Int { writer.total }
+
+  /// Appends a task of the submission, unless an earlier one has its `once` key.
+  ///
   /// - Returns: a chunk when one is due to be appended.
-  package mutating func append(_ spec: TaskSpec, isRefused: Bool = false) -> LogChunk? {
+  package mutating func append(_ spec: TaskSpec) -> LogChunk? {
+    if let key = spec.once, !frontier.takeSubmitted(key) { return nil }
+    return write(spec, once: spec.once, isRefused: false)
+  }
+
+  /// Appends a record of a `GrowthHistory`, after the submission's tasks.
+  package mutating func inherit(_ record: JournalRecord) -> LogChunk? {
+    var update = Frontier.Update()
+    switch record {
+    case .keys(let keys): update.restore(keys)
+    case .context(let json): update.context = JSONValue(trusted: json)
+    case .growth(let json): update.growth = BatchGrowth(JSONValue(trusted: json))
+    default: preconditionFailure("a batch does not inherit \(record)")
+    }
+    frontier.commit(update)
+    writer.append(record)
+    return writer.takeFullChunk()
+  }
+
+  private mutating func write(_ spec: TaskSpec, once: OnceKey?, isRefused: Bool) -> LogChunk? {
     let record = JournalRecord.TaskRecord(
       index: UInt32(writer.total), lane: lane(of: spec.traits), attempts: UInt16(clamping: spec.attempts),
       isRepeatable: spec.isRepeatable, followsType: spec.followsType, isRefused: isRefused,
-      concernsCoordinator: spec.concernsCoordinator, forbidsHedging: spec.forbidsHedging, id: spec.id?.bytes ?? [],
-      bytes: spec.bytes)
+      concernsCoordinator: spec.concernsCoordinator, forbidsHedging: spec.forbidsHedging, once: once,
+      id: spec.id?.bytes ?? [], bytes: spec.bytes)
     writer.appendNumbered { record.write(into: &$0) }
     return writer.takeFullChunk()
   }
@@ -60,6 +82,8 @@ package struct TaskLog: IntakeLog {
   /// Makes all tasks so far the batch's.
   mutating func accept(_ manifest: BatchManifest) -> LogChunk? {
     writer.append(.accepted(total: writer.total, manifest: manifest.bytes[...]))
+    // Most closed batches get no more tasks, and a wide one has remembered megabytes.
+    if !manifest.isOpen { (lanes, lastLane) = ([:], nil) }
     return writer.takeChunk()
   }
 
@@ -81,21 +105,59 @@ package struct TaskLog: IntakeLog {
   // MARK: IntakeLog
 
   mutating func write(
-    _ offer: inout TaskOffer, from start: Int, _ limits: JournalMachine.Limits, into output: inout JournalOutput
+    _ staged: inout StagedOffer, from start: Int, _ limits: JournalMachine.Limits, into output: inout JournalOutput
   ) -> Int? {
-    let end = min(start + limits.tasksPerTurn, offer.count)
-    for position in start..<end {
-      output.append(append(offer.tasks[position], isRefused: offer.refusals[position] != nil))
+    if start == 0, let seq = staged.offer.expandedThrough {
+      (staged.update.growth, staged.update.context) = (frontier.growth, staged.offer.context)
+      staged.update.growth?.through = seq
     }
-    guard end == offer.count else { return end }
-    if let width = offer.taken.first?.count {
-      writer.append(.taken(first: UInt32(writer.total - end), width: width, items: offer.taken.flatMap(\.self)))
-    }
-    writer.append(.accepted(total: writer.total, manifest: offer.manifest[...]))
-    offer.tasks = []
+    let end = min(start + limits.tasksPerTurn, staged.offer.entries.count)
+    for position in start..<end { output.append(write(staged.offer.entries[position], of: &staged)) }
+    guard end == staged.offer.entries.count else { return end }
+    writeAcceptance(of: &staged)
+    staged.offer.removeEntries()
     return nil
   }
 
+  private mutating func write(_ entry: TaskOffer.Entry, of staged: inout StagedOffer) -> LogChunk? {
+    switch entry {
+    case .skipped(let key, let reason):
+      frontier.skip(key, for: reason, staging: &staged.update)
+      return nil
+    case .task(let spec, let once, let quota, let refusal):
+      let position = staged.table.count
+      let isTaken =
+        staged.offer.expandedThrough == nil
+        ? frontier.take(once, staging: &staged.update)
+        : frontier.takeChild(once, quota: quota, fits: position < staged.capacity, staging: &staged.update)
+      guard isTaken else { return nil }
+      staged.table.append(spec)
+      if let refusal {
+        staged.refusals.append((position, refusal))
+        staged.table.restore(position, as: .error, attempts: 0)
+      }
+      return write(spec, once: once, isRefused: refusal != nil)
+    }
+  }
+
+  private mutating func writeAcceptance(of staged: inout StagedOffer) {
+    let (first, update) = (writer.total - staged.table.count, staged.update)
+    if let width = staged.offer.taken.first?.count {
+      writer.append(.taken(first: UInt32(first), width: width, items: staged.offer.taken.flatMap(\.self)))
+    }
+    if !update.skipKeys.isEmpty { writer.append(.keys(update.skipKeys)) }
+    if let context = update.context { writer.append(.context(context.bytes)) }
+    if let growth = update.growth { writer.append(.growth(growth.json.bytes)) }
+    staged.manifest.addition = staged.offer.addition
+    staged.manifest.addition?.receipt = TaskReceipt(first: first, duplicates: staged.offer.count - staged.table.count)
+    writer.append(.accepted(total: writer.total, manifest: staged.manifest.bytes[...]))
+  }
+
+  mutating func didCommit(_ staged: StagedOffer) { frontier.commit(staged.update) }
+
   /// The records of some lanes may be gone.
-  mutating func didTruncate(to mark: LogWriter.Mark) { (lanes, lastLane) = ([:], nil) }
+  mutating func didTruncate(to mark: LogWriter.Mark) {
+    (lanes, lastLane) = ([:], nil)
+    frontier.rollBack()
+  }
 }

@@ -37,6 +37,10 @@ package struct TaskTemplate: Sendable {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["task"]), "task is missing: the name of a task type, such as \"http\"")
     }
+    guard (value["once"] ?? defaults?.source["once"])?.isNull != false else {
+      throw TaskSpecError(
+        at: JSONPointer(tokens: ["once"]), "a template cannot have once, because each item makes a task; remove it")
+    }
     guard !Self.hasPlace(task) else {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["task"]), "task is one type for all tasks, and has no {{place}}")

@@ -80,6 +80,8 @@ package struct BatchManifest: Sendable, Equatable {
   package struct Addition: Sendable, Equatable {
     package var key: String
     package var digest: Digest
+    /// Nil for the items of a pool, and where a released coordinator took the tasks.
+    package var receipt: TaskReceipt?
 
     package init(key: String, digest: Digest) { (self.key, self.digest) = (key, digest) }
   }
@@ -118,6 +120,7 @@ package struct BatchManifest: Sendable, Equatable {
     addedAt = json["added_ms"]?.int.map { Timestamp(milliseconds: Int64($0)) }
     if let key = json["added_key"]?.string, let digest = json["added_digest"].flatMap({ Digest($0) }) {
       addition = Addition(key: key, digest: digest)
+      addition?.receipt = TaskReceipt(membersOf: json)
     }
   }
 
@@ -144,6 +147,7 @@ package struct BatchManifest: Sendable, Equatable {
     if let addition {
       writer.member("added_key", addition.key)
       writer.array("added_digest") { addition.digest.write(into: &$0) }
+      addition.receipt?.write(into: &writer)
     }
   }
 

@@ -20,6 +20,8 @@ package struct BatchOutcome: Sendable, Equatable {
   /// The terms that its submitter had changed: its failures run again on them.
   package var change: BatchChange
   package var pauses: KeptPauses
+  /// Nil for a batch that has neither grown by its results nor has a `GrowthHistory`.
+  package internal(set) var growth: BatchGrowth?
 
   package init(
     progress: BatchProgress, finishedAt: Timestamp, resultCount: Int, nodeCounts: [String: Int], durations: Histogram,
@@ -59,6 +61,7 @@ package struct BatchOutcome: Sendable, Equatable {
       workedAt: Int64(json["worked_ms"]?.int ?? 0), damage: json["damage"]?.string,
       errors: json["errors"].map { ErrorGroups($0, others: json["other_errors"]?.int ?? 0) },
       change: json["change"].flatMap { try? BatchChange($0) } ?? BatchChange(), pauses: KeptPauses(json["pauses"]))
+    growth = json["growth"].flatMap(BatchGrowth.init)
   }
 
   package func write(into writer: inout JSONWriter) {
@@ -84,6 +87,7 @@ package struct BatchOutcome: Sendable, Equatable {
     writer.member("damage", ifPresent: damage)
     if !change.isEmpty { writer.object("change") { change.write(into: &$0) } }
     if !pauses.isEmpty { writer.object("pauses") { pauses.write(into: &$0) } }
+    writer.member("growth", ifPresent: growth?.json)
     guard let errors else { return }
     writer.array("errors") { errors.write(into: &$0) }
     if errors.others > 0 { writer.member("other_errors", errors.others) }

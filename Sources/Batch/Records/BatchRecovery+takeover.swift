@@ -12,6 +12,7 @@ extension BatchRecovery {
     _ batch: UUIDv7, kept: [AdoptedShard], history: (String) -> UInt64? = { _ in nil }, hasAnswered: (String) -> Bool
   ) -> (table: TaskTable, ends: [TaskEnd]) {
     var table = table
+    table.pendingParents = growth.pending.count
     markThoseThatMayHaveActed(in: &table)
     table.pause(pauses.mapValues { manifest?.age(at: $0) ?? 0 })
     table.paces = paces.sorted { $0.key.hash < $1.key.hash }.map {
@@ -53,7 +54,10 @@ extension BatchRecovery {
 
   /// The results of these were not durable with them.
   private func endsOfRefusedTasks(_ batch: UUIDv7, _ table: inout TaskTable) -> [TaskEnd] {
-    let why = "the template cannot be filled in with the items that the task took, or what comes of it is no task"
+    let why =
+      manifest?.joining == nil
+      ? "another task added this one, and it is not a valid task"
+      : "the template cannot be filled in with the items that the task took, or what comes of it is no task"
     return refusedTasks.filter { seqs[$0] == 0 }.map { index in
       table.restore(index, as: .error, attempts: 0)
       return TaskEnd(batch: batch, index: index, status: .error, detail: .failure(.badArguments, message: why))

@@ -69,8 +69,9 @@ package struct BatchRecovery: Sendable {
   package private(set) var itemsEnds: [UInt32: ItemsEnd] = [:]
   /// Tasks that may have been promised behind the last promise that is whole: what is damaged there may have been one.
   package private(set) var unpromisedTasks = 0
-  /// Tasks that could not be made of their items.
+  /// Tasks that could not be made of their items, or that a result added and are invalid.
   package private(set) var refusedTasks: [Int] = []
+  private(set) var growth = GrowthRecovery()
   /// What was lost, for people; empty for nothing.
   package private(set) var damage: [String] = []
 
@@ -99,6 +100,9 @@ package struct BatchRecovery: Sendable {
     case .task(let task)?: add(task, at: offset)
     case .accepted(let total, let json)?: accept(total, json, through: offset + RecordFrame.headBytes + payload.count)
     case .taken(let first, let width, let items)?: take(items, width, from: Int(first))
+    case .keys(let keys)?: growth.take(keys: keys)
+    case .context(let json)?: if !growth.take(context: json) { strays += 1 }
+    case .growth(let json)?: if !growth.take(growth: json) { strays += 1 }
     case .closed?:
       isClosed = true
       promisedEnd = offset + RecordFrame.headBytes + payload.count
@@ -116,6 +120,7 @@ package struct BatchRecovery: Sendable {
     }
     fill(upTo: Int(task.index))
     taskPlaces.note(Int(task.index), at: offset)
+    if let key = task.once { growth.take(keys: CollectionOfOne(key)) }
     if task.isRefused { refusedTasks.append(table.count) }
     table.append(
       traits, attempts: Int(task.attempts), repeatable: task.isRepeatable, followsType: task.followsType)
@@ -146,6 +151,7 @@ package struct BatchRecovery: Sendable {
       return
     }
     fill(upTo: total)
+    growth.accept()
     seqs += repeatElement(0, count: max(0, total - seqs.count))
     if let addition = manifest.addition { additions.append(addition) }
     if let added = manifest.addedAt {
@@ -249,6 +255,7 @@ package struct BatchRecovery: Sendable {
     resultCount = Int(result.seq)
     seqs[index] = result.seq
     sent[result.index] = nil
+    growth.take(result)
     if !heard.isEmpty { heard[result.index] = nil }
     if result.itemsEnd != .used { itemsEnds[result.index] = result.itemsEnd }
     table.restore(index, as: result.status, attempts: result.attempts)

@@ -1,4 +1,5 @@
 package import Clockwork
+package import Messages
 
 /// What a batch's logs are made of.
 ///
@@ -6,7 +7,7 @@ package import Clockwork
 /// was never promised to anybody. The log of results holds the rest.
 package enum JournalRecord {
   enum Kind: UInt8 {
-    case accepted = 1, lane, task, closed, taken
+    case accepted = 1, lane, task, closed, taken, keys, context, growth
     case node = 16, result, attempt, sent, returned, cancelled, lost, paused, suspended, changed
     case ended = 32, called, gone
     case pool = 48, item, itemsAccepted, poolClosed, itemsSettled
@@ -21,6 +22,12 @@ package enum JournalRecord {
   case closed
   /// What the tasks from the first one on took from pools: so many items each, in the order of the batch's pools.
   case taken(first: UInt32, width: Int, items: [ItemUse])
+  /// Keys that the batch's `Frontier` has in addition to those of its tasks.
+  case keys([OnceKey])
+  /// The batch's new `BatchContext`, as JSON.
+  case context(ArraySlice<UInt8>)
+  /// The batch's new `BatchGrowth`, as JSON.
+  case growth(ArraySlice<UInt8>)
   /// A node's name, which results then give by its number.
   case node(number: UInt16, name: String)
   case result(ResultRecord)
@@ -59,57 +66,6 @@ package enum JournalRecord {
   /// What became of uses of items.
   case itemsSettled([ItemSettlement])
 
-  package struct TaskRecord {
-    package var index: UInt32
-    package var lane: UInt32
-    package var attempts: UInt16
-    package var isRepeatable: Bool
-    /// Its type says whether it is, where a node has it.
-    package var followsType: Bool
-    /// It could not be made of its items, and is never sent: its bytes name its type alone.
-    package var isRefused: Bool
-    /// Its bytes have members that no node heeds.
-    package var concernsCoordinator: Bool
-    package var forbidsHedging: Bool
-    /// A JSON string; empty for none.
-    package var id: ArraySlice<UInt8>
-    package var bytes: ArraySlice<UInt8>
-
-    package init(
-      index: UInt32, lane: UInt32, attempts: UInt16, isRepeatable: Bool, followsType: Bool = false,
-      isRefused: Bool = false, concernsCoordinator: Bool = false, forbidsHedging: Bool = false, id: ArraySlice<UInt8>,
-      bytes: ArraySlice<UInt8>
-    ) {
-      (self.followsType, self.isRefused, self.concernsCoordinator) = (followsType, isRefused, concernsCoordinator)
-      (self.index, self.lane, self.attempts, self.isRepeatable) = (index, lane, attempts, isRepeatable)
-      (self.forbidsHedging, self.id, self.bytes) = (forbidsHedging, id, bytes)
-    }
-  }
-
-  package struct ResultRecord {
-    package var seq: UInt32
-    package var index: UInt32
-    package var status: TaskState
-    /// The number of the node that gave it; nil for none.
-    package var node: UInt16?
-    package var attempts: UInt16
-    package var durationMicroseconds: UInt64
-    /// What becomes of the items that the task took from pools: one record with its result, so that both are certain
-    /// together.
-    package var itemsEnd: ItemsEnd
-    /// Its line of NDJSON, line break included.
-    package var line: ArraySlice<UInt8>
-
-    package init(
-      seq: UInt32, index: UInt32, status: TaskState, node: UInt16?, attempts: UInt16, durationMicroseconds: UInt64,
-      itemsEnd: ItemsEnd = .used, line: ArraySlice<UInt8>
-    ) {
-      self.itemsEnd = itemsEnd
-      (self.seq, self.index, self.status, self.node) = (seq, index, status, node)
-      (self.attempts, self.durationMicroseconds, self.line) = (attempts, durationMicroseconds, line)
-    }
-  }
-
   /// A life of a node that ended while these tasks, which are repeatable, were there.
   package struct LossRecord: Equatable, Sendable {
     package var node: String
@@ -126,8 +82,6 @@ package enum JournalRecord {
     }
   }
 
-  private static let noNode = UInt16.max
-
   /// Nil for a payload that is no record of this format.
   package init?(_ payload: ArraySlice<UInt8>) {
     var reader = RecordReader(payload)
@@ -135,28 +89,18 @@ package enum JournalRecord {
     switch kind {
     case .accepted: self = .accepted(total: Int(reader.uint32()), manifest: reader.rest)
     case .lane: self = .lane(number: reader.uint32(), TaskTraits(&reader))
-    case .task:
-      let (index, lane, attempts, flags) = (reader.uint32(), reader.uint32(), reader.uint16(), reader.uint8())
-      let id = reader.bytes(Int(reader.uint32()))
-      self = .task(
-        TaskRecord(
-          index: index, lane: lane, attempts: attempts, isRepeatable: flags & 1 != 0, followsType: flags & 4 != 0,
-          isRefused: flags & 2 != 0, concernsCoordinator: flags & 8 != 0, forbidsHedging: flags & 16 != 0, id: id,
-          bytes: reader.rest))
+    case .task: self = .task(TaskRecord(&reader))
+    case .keys: self = .keys(Self.list(&reader, bytes: 8) { OnceKey(hash: $0.uint64()) })
+    case .context: self = .context(reader.rest)
+    case .growth: self = .growth(reader.rest)
     case .closed: self = .closed
     case .taken:
       let (first, width) = (reader.uint32(), Int(reader.uint8()))
       self = .taken(first: first, width: width, items: Self.list(&reader, bytes: ItemUse.byteCount) { ItemUse(&$0) })
     case .node: self = .node(number: reader.uint16(), name: reader.text())
     case .result:
-      let (seq, index, status, node) = (reader.uint32(), reader.uint32(), reader.uint8(), reader.uint16())
-      let (attempts, duration) = (reader.uint16(), reader.uint64())
-      guard let state = TaskState(rawValue: status & 0x3f), state.hasEnded, let items = ItemsEnd(rawValue: status >> 6)
-      else { return nil }
-      self = .result(
-        ResultRecord(
-          seq: seq, index: index, status: state, node: node == Self.noNode ? nil : node, attempts: attempts,
-          durationMicroseconds: duration, itemsEnd: items, line: reader.rest))
+      guard let result = ResultRecord(&reader) else { return nil }
+      self = .result(result)
     case .attempt:
       self = .attempt(index: Int(reader.uint32()), attempts: reader.uint16(), detail: reader.rest)
     case .sent:
@@ -218,6 +162,13 @@ package enum JournalRecord {
         lane.write(into: &$0)
       }
     case .task(let task): task.write(into: &writer)
+    case .keys(let keys):
+      writer.record(.keys) {
+        $0.uint32(UInt32(keys.count))
+        for key in keys { $0.uint64(key.hash) }
+      }
+    case .context(let json): writer.record(.context) { $0.raw(json) }
+    case .growth(let json): writer.record(.growth) { $0.raw(json) }
     case .closed: writer.record(.closed) { _ in }
     case .taken(let first, let width, let items):
       writer.record(.taken) {
@@ -284,37 +235,6 @@ extension JournalRecord.LossRecord {
       $0.uint64(UInt64(bitPattern: at))
       $0.uint32(trialSize)
       $0.indexes(indexes)
-    }
-  }
-}
-
-extension JournalRecord.TaskRecord {
-  func write(into writer: inout RecordWriter) {
-    writer.record(.task) {
-      $0.uint32(index)
-      $0.uint32(lane)
-      $0.uint16(attempts)
-      let flags = (isRepeatable ? 1 : 0) | (isRefused ? 2 : 0) | (followsType ? 4 : 0) as UInt8
-      $0.uint8(flags | (concernsCoordinator ? 8 : 0) | (forbidsHedging ? 16 : 0))
-      $0.uint32(UInt32(id.count))
-      $0.raw(id)
-      $0.raw(bytes)
-    }
-  }
-}
-
-extension JournalRecord.ResultRecord {
-  /// - Parameter rest: appends to the line in place, which saves a copy of a long value.
-  package func write(into writer: inout RecordWriter, rest: (inout [UInt8]) -> Void = { _ in }) {
-    writer.record(.result) {
-      $0.uint32(seq)
-      $0.uint32(index)
-      $0.uint8(status.rawValue | itemsEnd.rawValue << 6)
-      $0.uint16(node ?? .max)
-      $0.uint16(attempts)
-      $0.uint64(durationMicroseconds)
-      $0.raw(line)
-      rest(&$0.bytes)
     }
   }
 }

@@ -64,7 +64,7 @@ package enum RecordFrame {
 
 /// The bounds of the journal's records, in one place.
 package enum RecordLimits {
-  /// A result's value may be as large as a node lets through.
+  /// A result's value and additions may be as large as a node lets through.
   package static let payloadBytes = 272 << 20
   /// How many bytes of a log one remembered place stands for.
   package static let placeBytes = 8 << 10

@@ -253,6 +253,7 @@ struct Ledger: Sendable {
       durationMilliseconds: end?.durationMilliseconds ?? (now - origin).inMilliseconds,
       target: batches[batch].lanes[task.lane.offset].target)
     result.lateMilliseconds = end?.lateMilliseconds
+    if status == .ok { result.additions = end?.additions }
     return result
   }
 

@@ -60,9 +60,13 @@ package struct Scheduler: Sendable {
     case .batchAdded(let id, let table): add(id, table)
     case .tasksAdded(let id, let part):
       guard let batch = find(id) else { return }
-      guard ledger.batches[batch].isOpen else { return ledger.effects.append(.ignored(.closedBatch(id))) }
+      guard ledger.batches[batch].mayGrow else { return ledger.effects.append(.ignored(.closedBatch(id))) }
       BatchControl.addTasks(part, to: batch, &ledger)
-      abandon(batch)
+      if ledger.batches.isActive(batch) { abandon(batch) }
+    case .parentsSettled(let id, let count):
+      guard let batch = find(id) else { return }
+      ledger.batches[batch].countParents(-count)
+      ledger.endIfDone(batch)
     case .batchClosed(let id):
       guard let batch = find(id) else { return }
       ledger.batches[batch].close()

@@ -106,6 +106,8 @@ package struct TaskEnd: Sendable {
   package let target: TaskTarget
   /// How long after its start time it acted; nil if it had none.
   package var lateMilliseconds: Double?
+  /// The batch does not end before `Input.parentsSettled` has counted this result.
+  package var additions: TaskAdditions?
 
   package init(
     batch: UUIDv7, index: Int, status: TaskState, detail: Detail, node: String? = nil, attempts: Int = 0,

@@ -25,9 +25,9 @@ package struct BatchDoubt: Sendable, Equatable {
   package let bound: Int
   package var decision = Decision.pending
 
-  /// - Parameter takesFromPools: tasks that are made later may then use items that the other coordinator has used.
-  package init(_ cause: Cause, tasks: Int, takesFromPools: Bool) {
-    (self.cause, bound) = (cause, takesFromPools ? Int(UInt32.max) : tasks)
+  /// - Parameter growsByItself: from pools or results. The other coordinator may then have run later tasks, too.
+  package init(_ cause: Cause, tasks: Int, growsByItself: Bool) {
+    (self.cause, bound) = (cause, growsByItself ? Int(UInt32.max) : tasks)
   }
 
   init?(_ value: JSONValue) {

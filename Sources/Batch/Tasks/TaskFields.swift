@@ -4,7 +4,9 @@ package import Messages
 
 /// The members of a task object that are there, checked one by one; in a submission's defaults any may be missing.
 package struct TaskFields: Sendable {
-  package static let names = [
+  package static let names = defaultable + ["once"]
+  /// Those that a submission's defaults may have.
+  package static let defaultable = [
     "task", "args", "id", "key", "limit", "timeout_s", "deadline_s", "delay_s", "where", "attempts", "repeatable",
     "priority", "start_at", "meta",
   ]
@@ -28,11 +30,12 @@ package struct TaskFields: Sendable {
   package private(set) var startAt: Timestamp?
   /// Any JSON, which the task's result repeats.
   package private(set) var meta: JSONValue?
+  package private(set) var once: OnceKey?
   /// Whether one of them is there that no node heeds, be it null.
   private(set) var concernsCoordinator = false
 
   static func isForCoordinator(_ key: JSONKey) -> Bool {
-    key == "delay_s" || key == "deadline_s" || key == "where" || key == "meta"
+    key == "delay_s" || key == "deadline_s" || key == "where" || key == "meta" || key == "once"
   }
 
   /// Reads one task. Null counts as absent, except for `args`.
@@ -93,6 +96,7 @@ package struct TaskFields: Sendable {
       case "priority": priority != nil
       case "start_at": startAt != nil
       case "meta": meta != nil
+      case "once": once != nil
       default: false
       }
     guard !isThere else { throw Self.twice(key) }
@@ -132,6 +136,9 @@ package struct TaskFields: Sendable {
       startAt = value.string.flatMap(Timestamp.init(rfc3339:))
       guard startAt != nil else { throw Self.wrong("start_at", StartTime.requirement, value) }
     case "meta": (meta, concernsCoordinator) = (value, true)
+    case "once":
+      guard let text = value.string else { throw Self.wrong("once", "a string", value) }
+      (once, concernsCoordinator) = (OnceKey(text.utf8), true)
     default:
       let name = key.shown
       let hint = NearestName.of(name, among: Self.names).map { "; did you mean \($0)?" } ?? "."

@@ -16,6 +16,8 @@ package struct TaskSpec: Sendable {
   /// With `@host` resolved.
   package let key: String?
   package let limit: TaskLimit?
+  /// A batch takes only the first task with this key.
+  package let once: OnceKey?
   package let attempts: Int
   package let isRepeatable: Bool
   /// Its submitter has not said whether it is, and its type is one that nodes know alone.
@@ -37,10 +39,14 @@ package struct TaskSpec: Sendable {
   }
 
   /// A task that is known by its traits alone, as simulated ones are.
-  package init(_ traits: TaskTraits, attempts: Int, isRepeatable: Bool, followsType: Bool) {
+  package init(
+    _ traits: TaskTraits, attempts: Int, isRepeatable: Bool, followsType: Bool, id: JSONValue? = nil,
+    once: OnceKey? = nil
+  ) {
     (self.traits, self.attempts, self.isRepeatable, self.followsType) = (traits, attempts, isRepeatable, followsType)
     (type, limit, priority) = (traits.constraint.type, traits.limit, Int(traits.priority))
-    (id, key, hasEcho, forbidsHedging, concernsCoordinator) = (nil, nil, false, false, false)
+    (key, hasEcho, forbidsHedging, concernsCoordinator) = (nil, false, false, false)
+    (self.id, self.once) = (id, once)
     bytes = JSONValue.object { $0.member("task", traits.constraint.type) }.bytes
   }
 
@@ -49,6 +55,10 @@ package struct TaskSpec: Sendable {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["task"]), "task is missing: the name of a task type, such as \"http\"")
     }
+    guard defaults?.once == nil else {
+      throw TaskSpecError(at: JSONPointer(tokens: ["once"]), "once cannot be a default; give each task its own")
+    }
+    once = fields.once
     let args = TaskDefaults.args(fields.args, over: defaults?.args)
     let key = fields.key ?? defaults?.key
     self.type = type

@@ -31,6 +31,9 @@ package struct TaskTable: Sendable {
   /// Whether more tasks may come: such a batch does not end with its last task.
   package var isOpen = false
 
+  /// Results of an earlier coordinator whose additions are not tasks yet. The batch does not end before they are.
+  package var pendingParents = 0
+
   /// Shards of the batch that nodes may hold still: a coordinator before this one sent them.
   package var adopted: [AdoptedShard] = []
 

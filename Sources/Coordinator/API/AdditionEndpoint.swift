@@ -29,7 +29,7 @@ final class AdditionEndpoint {
     if let key = options.idempotencyKey {
       switch intake.keys[key] {
       case .reading?: throw .keyInUse
-      case .taken(let digest)?: return compare(exchange, options, with: digest, batch)
+      case .taken(let earlier)?: return compare(exchange, options, with: earlier, batch)
       case nil: break
       }
     }
@@ -63,19 +63,19 @@ final class AdditionEndpoint {
   ) throws(Problem) {
     guard batch.manifest.isOpen, let key = options.idempotencyKey else { throw .closedBatch(batch) }
     batch.journal.findAddition(key) { [self] found in
-      guard case .success(let digest) = found else { return exchange.respond(.unreadable) }
-      guard let digest else { return exchange.respond(.closedBatch(batch)) }
-      compare(exchange, options, with: digest, batch)
+      guard case .success(let earlier) = found else { return exchange.respond(.unreadable) }
+      guard let earlier else { return exchange.respond(.closedBatch(batch)) }
+      compare(exchange, options, with: earlier, batch)
     }
   }
 
   /// The key was used before: the same call is answered as it was, another one is refused.
   private func compare(
-    _ exchange: HTTPExchange, _ options: SubmissionOptions, with digest: BatchManifest.Digest, _ batch: BatchRecord
+    _ exchange: HTTPExchange, _ options: SubmissionOptions, with earlier: BatchManifest.Addition, _ batch: BatchRecord
   ) {
-    options.compareBody(of: exchange, with: digest) { [dispatcher] isSame in
+    options.compareBody(of: exchange, with: earlier.digest) { [dispatcher] isSame in
       guard isSame else { return exchange.respond(.otherBody) }
-      exchange.respond(json: BatchDocument.bytes(of: batch, dispatcher))
+      exchange.respond(json: BatchDocument.bytes(of: batch, dispatcher, receipt: earlier.receipt))
     }
   }
 }
@@ -94,7 +94,7 @@ private final class Addition: TaskTaker {
 
   /// Guarded by: the loop's thread.
   private final class Gathering {
-    var tasks: [TaskSpec] = []
+    var offer = TaskOffer()
     var bytes = 0
   }
 
@@ -108,7 +108,7 @@ private final class Addition: TaskTaker {
     self.gathering = gathering
     draft = TaskDraft { [endpoint] task in
       let bytes = task.bytes.count + CoordinatorLimits.gatheredTaskBytes
-      gathering.tasks.append(task)
+      gathering.offer.append(task)
       gathering.bytes += bytes
       endpoint.room.held += bytes
     }
@@ -146,14 +146,13 @@ private final class Addition: TaskTaker {
   func accept(_ digest: BodyDigest) {
     if let problem = obstacle { return refuse(problem) }
     let addition = options.idempotencyKey.map { BatchManifest.Addition(key: $0, digest: digest.kept) }
-    var offer = TaskOffer(gathering.tasks, draft.takeTable())
-    (offer.hasIDs, offer.addition, gathering.tasks) = (draft.hasIDs, addition, [])
-    intake.add(offer) { [self] problem in
+    gathering.offer.addition = addition
+    intake.add(Swift.exchange(&gathering.offer, with: TaskOffer())) { [self] problem in
       if let problem { return refuse(problem) }
       leave()
       let location: HTTPHeaders = ["Location": "/batches/\(batch.id.text)"]
-      exchange.respond(
-        status: 202, headers: location, json: BatchDocument.bytes(of: batch, endpoint.dispatcher))
+      let document = BatchDocument.bytes(of: batch, endpoint.dispatcher, receipt: intake.latestReceipt)
+      exchange.respond(status: 202, headers: location, json: document)
     }
   }
 
@@ -165,7 +164,7 @@ private final class Addition: TaskTaker {
 
   private func leave() {
     endpoint.room.held -= gathering.bytes
-    (gathering.tasks, gathering.bytes) = ([], 0)
+    (gathering.offer, gathering.bytes) = (TaskOffer(), 0)
   }
 }
 

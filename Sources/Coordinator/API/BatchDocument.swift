@@ -5,9 +5,9 @@ import Loop
 
 /// `GET /batches/{id}` as JSON.
 enum BatchDocument {
-  static func bytes(of batch: BatchRecord, _ dispatcher: Dispatcher) -> [UInt8] {
+  static func bytes(of batch: BatchRecord, _ dispatcher: Dispatcher, receipt: TaskReceipt? = nil) -> [UInt8] {
     var writer = JSONWriter()
-    write(batch, dispatcher, into: &writer)
+    write(batch, dispatcher, receipt: receipt, into: &writer)
     return writer.bytes
   }
 
@@ -16,7 +16,10 @@ enum BatchDocument {
     batch.outcome.map { $0.progress.isCancelled ? "cancelled" : "done" } ?? "running"
   }
 
-  static func write(_ batch: BatchRecord, _ dispatcher: Dispatcher, into writer: inout JSONWriter) {
+  /// - Parameter receipt: in the response to a request that brought tasks.
+  static func write(
+    _ batch: BatchRecord, _ dispatcher: Dispatcher, receipt: TaskReceipt? = nil, into writer: inout JSONWriter
+  ) {
     let progress = dispatcher.progress(of: batch)
     let counts = progress.counts
     assert(counts.total == batch.total || batch.damage != nil, "\(counts) of a batch of \(batch.total)")
@@ -37,6 +40,8 @@ enum BatchDocument {
       if batch.outcome == nil { batch.change.write(into: &$0) }
       $0.member("total", batch.total)
       write(counts, into: &$0)
+      batch.growth.writeCounts(into: &$0)
+      receipt?.write(into: &$0)
       $0.member("retried", progress.retried)
       $0.member("hedged", progress.hedged)
       if let damage = batch.damage {

@@ -9,7 +9,10 @@ import Messages
 final class BatchDraft {
   let id: UUIDv7
   let journal: BatchJournal
-  let tasks: TaskDraft
+  private(set) lazy var tasks = TaskDraft { [unowned self] in append($0) }
+  @exclusivity(unchecked) private var table = TaskTable()
+  /// Tasks that were dropped for their `once` key.
+  private(set) var duplicates = 0
   var name: String?
   var callbackURL: String?
   /// The story that it belongs to, where its submission does not say.
@@ -26,8 +29,15 @@ final class BatchDraft {
   /// Whether more tasks may come later; then it may begin without any.
   var isOpen = false { didSet { tasks.mayBeEmpty = isOpen } }
 
-  init(id: UUIDv7, journal: BatchJournal) {
-    (self.id, self.journal) = (id, journal)
-    tasks = TaskDraft { journal.appendTask($0) }
+  init(id: UUIDv7, journal: BatchJournal) { (self.id, self.journal) = (id, journal) }
+
+  private func append(_ task: TaskSpec) {
+    if journal.appendTask(task) { table.append(task) } else { duplicates += 1 }
+  }
+
+  /// The draft then no longer holds the table: it is large, and the scheduler changes it.
+  func takeTable(isOpen: Bool) -> TaskTable {
+    table.isOpen = isOpen
+    return exchange(&table, with: TaskTable())
   }
 }

@@ -72,7 +72,7 @@ final class PoolEndpoints {
     if let key = options.idempotencyKey {
       switch book.use(ofKey: key, name) {
       case .reading?: throw .keyInUse
-      case .taken(let digest)?: return compare(exchange, options, with: digest, name)
+      case .taken(let earlier)?: return compare(exchange, options, with: earlier.digest, name)
       case nil: break
       }
     }

@@ -156,8 +156,21 @@ final class RetriedTasks: @unchecked Sendable {
         "\(lost.count) of the tasks that were to run again are lost: the journal's records of them in batch "
         + "\(batch.id.text) are damaged, the first of them that of task \(lost.first)"
     }
-    guard draft.tasks.table.count == 0 else { return done(draft.tasks.problem) }
+    guard draft.tasks.count == 0 else { return inheritHistory() }
     done(.nothingToRetry(choice, draft.journal.missing, unknown: choice.statuses.contains(.unknown) ? 0 : unknown))
+  }
+
+  /// After the tasks, whose own keys are in that history.
+  private func inheritHistory() {
+    guard batch.hasHistory, draft.tasks.problem == nil else { return done(draft.tasks.problem) }
+    var history = GrowthHistory()
+    LogWalk(batch.journal.engine, batch.journal.tasks) { [draft] record, _ in
+      if let inherited = history.take(record) { draft.journal.inherit(inherited) }
+    }.start { [self] isWhole in
+      guard isWhole else { return done(.unreadable) }
+      for record in history.finish() { draft.journal.inherit(record) }
+      done(nil)
+    }
   }
 
   private func goOn() { exchange.loop.execute { self.read() } }

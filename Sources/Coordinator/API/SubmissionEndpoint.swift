@@ -182,11 +182,11 @@ final class SubmissionEndpoint {
       if let batch { pools.begin(batch) }
       pools.release(claimed)
       if let fed { pools.endClaim(toFeed: fed) }
-      if let batch { return answer(exchange, options, batch, status: 202) }
+      if let batch { return answer(exchange, options, batch, status: 202, duplicates: draft.duplicates) }
       forget(draft)
       respond(exchange, options, .noSpace(journal.writer.lastTrouble))
     }
-    let (log, table) = (draft.journal.takeDraft(), draft.tasks.takeTable(isOpen: manifest.isOpen))
+    let (log, table) = (draft.journal.takeDraft(), draft.takeTable(isOpen: manifest.isOpen))
     journal.writer.feed(.submit(JournalMachine.Submission(manifest, log, table, change: draft.change), request))
   }
 
@@ -204,11 +204,14 @@ final class SubmissionEndpoint {
     if manifest.isOpen { batch.intake = BatchIntake(batch, dispatcher) }
   }
 
-  private func answer(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ batch: BatchRecord, status: Int) {
+  private func answer(
+    _ exchange: HTTPExchange, _ options: SubmissionOptions, _ batch: BatchRecord, status: Int, duplicates: Int = 0
+  ) {
     let location = "/batches/\(batch.id.text)"
     guard options.follows else {
-      return exchange.respond(
-        status: status, headers: ["Location": location], json: BatchDocument.bytes(of: batch, dispatcher))
+      let receipt = duplicates > 0 ? TaskReceipt(first: 0, duplicates: duplicates) : nil
+      let document = BatchDocument.bytes(of: batch, dispatcher, receipt: receipt)
+      return exchange.respond(status: status, headers: ["Location": location], json: document)
     }
     ResultStream(exchange, batch, dispatcher, follows: true, endsWithSummary: true).start(headers: [
       "Location": location

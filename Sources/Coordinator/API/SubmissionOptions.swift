@@ -157,10 +157,10 @@ struct SubmissionOptions {
     var members: [(String, JSONValue)] = []
     let own = ["follow", "name", "callback_url", "results_to", "open", "stop_after"]
     for item in query.items where !own.contains(item.name) {
-      guard TaskFields.names.contains(item.name) else {
+      guard TaskFields.defaultable.contains(item.name) else {
         throw .badRequest(
           "?\(item.name)= is not known here; a submission takes name, callback_url, results_to, open, follow, "
-            + "stop_after, and the task fields \(TaskFields.names.joined(separator: ", ")) as defaults.")
+            + "stop_after, and the task fields \(TaskFields.defaultable.joined(separator: ", ")) as defaults.")
       }
       if ["task", "id", "key", "start_at"].contains(item.name) {
         members.append((item.name, .string(item.value)))

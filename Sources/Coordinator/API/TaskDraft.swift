@@ -6,9 +6,8 @@ import Net
 ///
 /// Guarded by: the loop's thread.
 final class TaskDraft: LineDraft {
-  @exclusivity(unchecked) private(set) var table = TaskTable()
-  /// Of the table, which is copied where only its count is asked for.
-  private var count = 0
+  /// Including duplicates.
+  private(set) var count = 0
   private(set) var hasIDs = false
   private(set) var faults: [Problem.Fault] = []
   private(set) var isTooLarge = false
@@ -53,13 +52,6 @@ final class TaskDraft: LineDraft {
     faults.append(Problem.Fault(line: line, pointer: error.pointer.description, detail: error.detail))
   }
 
-  /// The table, which the draft then no longer holds: it is large, and the scheduler changes it.
-  func takeTable(isOpen: Bool = false) -> TaskTable {
-    table.isOpen = isOpen
-    defer { table = TaskTable() }
-    return table
-  }
-
   private func add(_ spec: TaskSpec) throws(TaskSpecError) {
     guard count < TaskTable.countLimit else {
       throw TaskSpecError(at: JSONPointer(), "a batch has at most \(TaskTable.countLimit) tasks")
@@ -67,7 +59,6 @@ final class TaskDraft: LineDraft {
     // A submission with a fault keeps nothing.
     guard faults.isEmpty else { return }
     hasIDs = hasIDs || spec.hasEcho
-    table.append(spec)
     count += 1
     keep(spec)
   }
@@ -75,7 +66,7 @@ final class TaskDraft: LineDraft {
   /// Nil for a submission without a fault.
   var problem: Problem? {
     guard let first = faults.first else {
-      guard table.count == 0, !mayBeEmpty else { return nil }
+      guard count == 0, !mayBeEmpty else { return nil }
       return .badRequest("There must be at least one task; here is none.", pointer: "/tasks")
     }
     return .faults(faults, first, isTooLarge: isTooLarge, one: "A task")

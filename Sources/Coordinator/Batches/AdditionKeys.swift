@@ -5,7 +5,7 @@ struct AdditionKeys {
   enum Use {
     /// The call is under way.
     case reading
-    case taken(BatchManifest.Digest)
+    case taken(BatchManifest.Addition)
   }
 
   private var uses: [String: Use] = [:]
@@ -28,7 +28,7 @@ struct AdditionKeys {
   }
 
   mutating func bind(_ addition: BatchManifest.Addition) {
-    uses[addition.key] = .taken(addition.digest)
+    uses[addition.key] = .taken(addition)
     order.append(addition.key)
     guard order.count > CoordinatorLimits.additionKeys else { return }
     // Many at once: taking the first of an array moves all the others.

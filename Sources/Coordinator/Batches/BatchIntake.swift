@@ -14,6 +14,8 @@ final class BatchIntake: @unchecked Sendable {
   var onStopped: () -> Void = {}
   /// Keys of calls, and what came under them.
   private(set) var keys: AdditionKeys
+  /// Of the tasks that became durable last. The machine acknowledges their request before it publishes others.
+  private(set) var latestReceipt: TaskReceipt?
 
   /// - Parameter additions: those that an earlier coordinator accepted.
   init(_ batch: BatchRecord, _ dispatcher: Dispatcher, additions: [BatchManifest.Addition] = []) {
@@ -25,7 +27,11 @@ final class BatchIntake: @unchecked Sendable {
 
   func reserve(key: String) { keys.reserve(key) }
   func release(key: String) { keys.release(key) }
-  func bind(_ addition: BatchManifest.Addition) { keys.bind(addition) }
+
+  func accepted(_ receipt: TaskReceipt, under addition: BatchManifest.Addition?) {
+    latestReceipt = receipt
+    if let addition { keys.bind(addition) }
+  }
 
   /// - Parameter answer: told once the tasks are durable, or why none of them was kept.
   func add(_ offer: consuming TaskOffer, _ answer: @escaping (Problem?) -> Void) {

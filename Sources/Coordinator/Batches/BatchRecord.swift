@@ -63,6 +63,8 @@ final class BatchRecord {
     let finishedAt: Timestamp
     /// How long coordinators had worked by then, in milliseconds: by which it grows old.
     let workedAt: Int64
+    /// As `BatchOutcome` has it.
+    let growth: BatchGrowth?
   }
 
   /// A new one.
@@ -98,7 +100,8 @@ final class BatchRecord {
     figures = BatchFigures(durations: kept.durations, nodeCounts: kept.nodeCounts)
     damage = kept.damage
     (errors, change) = (kept.errors, kept.change)
-    outcome = Outcome(progress: kept.progress, finishedAt: kept.finishedAt, workedAt: kept.workedAt)
+    outcome = Outcome(
+      progress: kept.progress, finishedAt: kept.finishedAt, workedAt: kept.workedAt, growth: kept.growth)
     figures.forgetActivity()
     callback = batch.callback ?? callback
   }
@@ -111,6 +114,9 @@ final class BatchRecord {
   var isOpen: Bool { intake?.state == .open }
   /// Whether it is open and every task that it has got has its result before its readers.
   var isIdle: Bool { isOpen && outcome == nil && resultCount >= total }
+  var growth: BatchGrowth { outcome?.growth ?? journal.writer?.machine.growth(of: id) ?? BatchGrowth() }
+  /// Whether a retry has a `GrowthHistory` to inherit.
+  var hasHistory: Bool { outcome?.growth != nil || journal.writer?.machine.hasHistory(id) == true }
   var createdAt: Timestamp { manifest.createdAt }
   /// Whether any of its tasks has an `id` or a `meta`.
   var hasIDs: Bool { manifest.hasIDs }
@@ -218,7 +224,7 @@ final class BatchRecord {
   /// It has ended, and its pictures of what went on are no longer kept.
   func forgetActivity() { figures.forgetActivity() }
 
-  func finish(_ progress: BatchProgress, at time: Timestamp, worked: Int64) {
+  func finish(_ progress: BatchProgress, at time: Timestamp, worked: Int64, growth: BatchGrowth? = nil) {
     feeder?.end()
     (intake, feeder, pauses) = (nil, nil, KeptPauses())
     // A retry inherits the changes, but not this one.
@@ -226,7 +232,7 @@ final class BatchRecord {
     figures.end()
     errors?.seal()
     failing = FailingAttempts()
-    outcome = Outcome(progress: progress, finishedAt: time, workedAt: worked)
+    outcome = Outcome(progress: progress, finishedAt: time, workedAt: worked, growth: growth)
     tellFollowers()
   }
 

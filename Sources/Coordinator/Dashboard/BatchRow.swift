@@ -19,6 +19,7 @@ enum BatchRow {
       $0.member("paused", progress.isPaused && batch.outcome == nil)
       $0.member("total", batch.total)
       BatchDocument.write(progress.counts, into: &$0)
+      if case let added = batch.growth.added, added > 0 { $0.member("added", added) }
       $0.member("rate_per_s", pace.rate)
       $0.key("eta_s")
       if let left = pace.left { $0.double(left) } else { $0.null() }

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import JSON
 import Loop
 
 /// The journal machine's effects on running batches.
@@ -13,6 +14,7 @@ extension Dispatcher {
     case .coalesce(let id): if let batch = book[id] { keeper.coalesce(batch) }
     case .encode(let records): if let batch = book[records.batch] { keeper.encode(records, of: batch) }
     case .deliver(let id, let seq, let last): loop.execute { [self] in deliver(id, after: seq, through: last) }
+    case .expand(let expansion): loop.execute { [self] in expand(expansion) }
     case .conclude(let id, let progress): if let batch = book[id] { keeper.conclude(batch, progress) }
     case .intakeStopped(let id): book[id]?.intake?.onStopped()
     case .publish(let id, .tasks(let tasks)): if let batch = book[id] { publish(tasks, of: batch) }
@@ -29,11 +31,30 @@ extension Dispatcher {
     delivery.deliver(after: seq, through: last)
   }
 
+  /// Children inherit from their parents, so they wait until those can be read.
+  private func expand(_ expansion: Expansion) {
+    guard let batch = book[expansion.batch] else { return }
+    batch.journal.readTasks(expansion.parents) { [weak self] read in
+      guard let self else { return }
+      guard case .success(let parents) = read else {
+        loop.schedule(after: CoordinatorLimits.readRetry) { [weak self] in self?.expand(expansion) }
+        return
+      }
+      SideThread.compute(expansion.byteCount + parents.byteCount, on: loop) {
+        expansion.offer { parents[$0].map { JSONValue(trusted: $0.bytes) } }
+      } then: { [weak self] offer in
+        guard let self else { return }
+        writer.feed(.expanded(batch.id, offer, at: batch.timestamp(of: loop.now)))
+      }
+    }
+  }
+
   private func publish(_ tasks: JournalMachine.PublishedTasks, of batch: BatchRecord) {
     if tasks.hasIDs { batch.manifest.hasIDs = true }
-    if let addition = tasks.addition { batch.intake?.bind(addition) }
+    batch.intake?.accepted(tasks.receipt, under: tasks.addition)
     batch.feeder?.made(tasks.taken, first: tasks.indexes.lowerBound)
     batch.grow(by: tasks.indexes.count)
     batch.hide(tasks.refused)
+    batch.tellFollowers()
   }
 }

@@ -38,8 +38,8 @@ final class ResultKeeper {
     writer.onResultsAppended = { [weak self] in self?.onStored() }
   }
 
-  /// Of values that have come and are not in the journal yet.
-  var waitingBytes: Int { writer.machine.queued.bytes }
+  /// Of values that have come and are not in the journal yet, and of additions that are not tasks yet.
+  var waitingBytes: Int { writer.machine.queued.bytes + writer.machine.outboxBytes }
   /// Whether results have come that are not in the journal yet.
   var isWriting: Bool { writer.machine.queued.results > 0 }
 
@@ -152,7 +152,7 @@ final class ResultKeeper {
     ending -= 1
     ids.forget(batch.id)
     batch.journal.ended()
-    batch.finish(outcome.progress, at: outcome.finishedAt, worked: outcome.workedAt)
+    batch.finish(outcome.progress, at: outcome.finishedAt, worked: outcome.workedAt, growth: outcome.growth)
     onEnded(batch)
     let counts = outcome.progress.counts
     tally.noteEnd(counts, at: loop.now)

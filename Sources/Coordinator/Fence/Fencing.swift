@@ -168,7 +168,9 @@ final class Fencing: @unchecked Sendable {
     var left = batches.count
     for batch in batches {
       var change = BatchChange()
-      let doubt = BatchDoubt(cause, tasks: batch.total, takesFromPools: batch.manifest.joining != nil)
+      // A closed batch can get further tasks only from its results.
+      let growsByItself = batch.manifest.joining != nil || !batch.isOpen || batch.growth.added > 0
+      let doubt = BatchDoubt(cause, tasks: batch.total, growsByItself: growsByItself)
       // Tasks that were added during an earlier doubt are in doubt now too.
       if batch.change.doubt.map({ $0.decision != .pending || $0.bound < doubt.bound }) ?? true { change.doubt = doubt }
       dispatcher.change(batch, isPaused: true, change) { [weak self] in

@@ -118,14 +118,14 @@ extension BatchJournal {
   /// batch has ended.
   ///
   /// - Parameter then: gets nil for a key that did not come.
-  func findAddition(_ key: String, _ then: @escaping (Readout<BatchManifest.Digest?>) -> Void) {
-    var digest: BatchManifest.Digest?
+  func findAddition(_ key: String, _ then: @escaping (Readout<BatchManifest.Addition?>) -> Void) {
+    var found: BatchManifest.Addition?
     LogWalk(engine, tasks) { record, _ in
       guard case .accepted(_, let json) = record, let value = try? JSONValue.parse(json),
         let addition = BatchManifest(value)?.addition, addition.key == key
       else { return }
-      digest = addition.digest
-    }.start { isWhole in then(isWhole || digest != nil ? .success(digest) : .failure(UnreadableLog())) }
+      found = addition
+    }.start { isWhole in then(isWhole || found != nil ? .success(found) : .failure(UnreadableLog())) }
   }
 
   /// The first of these tasks that has no result up to that `seq`; the range's end when all have.

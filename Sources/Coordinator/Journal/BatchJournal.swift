@@ -78,8 +78,16 @@ final class BatchJournal: LogIndex {
 
   // MARK: While it is submitted
 
-  func appendTask(_ spec: TaskSpec) {
+  /// - Returns: false for a duplicate.
+  @discardableResult
+  func appendTask(_ spec: TaskSpec) -> Bool {
+    let index = draft.count
     if let chunk = draft.append(spec) { append(chunk) }
+    return draft.count > index
+  }
+
+  func inherit(_ record: JournalRecord) {
+    if let chunk = draft.inherit(record) { append(chunk) }
   }
 
   /// For backpressure.

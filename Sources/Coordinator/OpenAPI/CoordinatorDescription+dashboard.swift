@@ -130,6 +130,7 @@ extension CoordinatorDescription {
           "name":{"type":"string","description":"its first 80 letters"},
           "state":{"$ref":"#/components/schemas/BatchState"},
           "paused":{"type":"boolean"},
+          "added":{"type":"integer","minimum":1,"description":"how many of `total` were added by results"},
           "rate_per_s":{"type":"number","minimum":0},
           "eta_s":{"type":["number","null"],"minimum":0},
           "waiting_for":{"$ref":"#/components/schemas/WaitingFor"},

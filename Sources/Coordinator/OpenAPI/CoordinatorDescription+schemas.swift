@@ -64,6 +64,18 @@ extension CoordinatorDescription {
           "unknown":{"type":"integer","minimum":0},
           "running":{"type":"integer","minimum":0},
           "queued":{"type":"integer","minimum":0},
+          "added":{"type":"integer","minimum":1,"description":"how many of `total` were added by results"},
+          "skipped":{
+            "type":"object","additionalProperties":{"type":"integer","minimum":1},
+            "description":"by reason, the distinct tasks that results found and did not add"
+          },
+          "first_index":{
+            "type":"integer","minimum":0,
+            "description":"in the response to a request with tasks: the index of the first one that was taken"
+          },
+          "duplicates":{
+            "type":"integer","minimum":1,"description":"likewise: how many were dropped for their `once` key"
+          },
           "retried":{"type":"integer","minimum":0,"description":"attempts beyond the first ones"},
           "hedged":{"type":"integer","minimum":0,"description":"tasks with a second copy beside a slow first one"},
           "damaged":{"const":true},

@@ -185,12 +185,11 @@ final class PoolFeeder: @unchecked Sendable {
       if making.bytes >= CoordinatorLimits.taskBytesPerTurn { break }
     }
     atOnce = min(CoordinatorLimits.pooledTasksAtOnce, atOnce * 2)
-    let made = Array(part.prefix(making.tasks.count))
+    let made = Array(part.prefix(making.offer.count))
     takes.removeFirst(made.count)
     underWay = made.count
-    var offer = TaskOffer(making.tasks, making.table)
-    (offer.hasIDs, offer.taken, offer.refusals) = (making.hasIDs, made, making.refusals)
-    batch.intake?.add(offer) { [self] problem in
+    making.offer.taken = made
+    batch.intake?.add(making.offer) { [self] problem in
       underWay = 0
       if problem != nil { wasRefused(made) }
       done(problem == nil)
@@ -207,10 +206,7 @@ final class PoolFeeder: @unchecked Sendable {
 /// Tasks as they are made of items.
 private struct Making {
   let template: TaskTemplate
-  private(set) var tasks: [TaskSpec] = []
-  private(set) var table = TaskTable()
-  private(set) var refusals: [Int: TaskEnd.Detail] = [:]
-  private(set) var hasIDs = false
+  var offer = TaskOffer()
   private(set) var bytes = 0
 
   init(_ template: TaskTemplate) { self.template = template }
@@ -231,16 +227,10 @@ private struct Making {
     }
   }
 
-  private mutating func append(_ spec: TaskSpec) {
-    tasks.append(spec)
-    table.append(spec)
-    hasIDs = hasIDs || spec.hasEcho
+  private mutating func append(_ spec: TaskSpec, refusal: TaskEnd.Detail? = nil) {
+    offer.append(spec, refusal: refusal)
     bytes += spec.bytes.count + CoordinatorLimits.gatheredTaskBytes
   }
 
-  private mutating func refuse(_ why: TaskEnd.Detail) {
-    refusals[tasks.count] = why
-    append(template.refused)
-    table.restore(tasks.count - 1, as: .error, attempts: 0)
-  }
+  private mutating func refuse(_ why: TaskEnd.Detail) { append(template.refused, refusal: why) }
 }

@@ -3,7 +3,7 @@ package import JSON
 /// A task that a result adds to its batch.
 package struct ChildTask: Sendable {
   package enum Source: Sendable {
-    /// A task object, to which the batch's defaults apply.
+    /// A task object. Where it is silent, it has its parent's type, attempts, priority, `where` and limit.
     case task(JSONValue)
     /// Changes to the parent task, which only the coordinator has as it was submitted. Objects are merged three levels
     /// deep, as in `{"args":{"vars":{"page":2}}}`; any other value, null included, replaces the parent's. The parent's

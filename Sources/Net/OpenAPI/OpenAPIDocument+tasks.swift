@@ -18,6 +18,9 @@ extension OpenAPIDocument {
           },
           "start_at":{"type":["string","null"],"format":"date-time","description":"it acts no earlier than this"},
           "meta":{"description":"any JSON, repeated in its result"},
+          "once":{
+            "type":["string","null"],"description":"a batch takes only the first task with this text; not a default"
+          },
           "deadline_s":{
             "type":["number","null"],"minimum":0.001,"maximum":2592000,
             "description":"a limit on the whole task, all waits and attempts, from its acceptance"

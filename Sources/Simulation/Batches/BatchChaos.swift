@@ -57,6 +57,7 @@ private struct BatchChaos {
     switch Int.random(in: 0..<6, using: &generator) {
     case 0: add("join \(tasks)", at: time)
     case 1: add("fetch \(tasks) \(Self.limits.randomElement(using: &generator)!)", at: time)
+    case 2: add("crawl \(tasks)", at: time)
     default: add("submit \(tasks)", at: time)
     }
     // Some are cancelled, at once or later.

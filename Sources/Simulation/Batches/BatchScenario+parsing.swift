@@ -49,6 +49,7 @@ extension BatchScenario {
     case ("submit", 2):
       return Int(words[1]).flatMap { 1...BatchSimulation.tasksInBatch ~= $0 ? .submit(tasks: $0) : nil }
     case ("join", 2): return Int(words[1]).flatMap { 1...BatchSimulation.tasksInBatch ~= $0 ? .join(items: $0) : nil }
+    case ("crawl", 2): return Int(words[1]).flatMap { 1...BatchSimulation.tasksInBatch ~= $0 ? .crawl(pages: $0) : nil }
     case ("fetch", 3):
       guard let tasks = Int(words[1]), 1...BatchSimulation.tasksInBatch ~= tasks else { return nil }
       return limit(words[2]).map { .fetch(tasks: tasks, $0) }

@@ -19,6 +19,7 @@ package struct BatchScenario: Sendable {
     case submit(tasks: Int)
     case fetch(tasks: Int, TaskLimit)
     case join(items: Int)
+    case crawl(pages: Int)
     case cancel(batch: Int)
     case pause(batch: Int, Bool)
     case crash(NodeReference)

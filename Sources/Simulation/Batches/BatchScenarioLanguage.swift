@@ -17,6 +17,7 @@ extension BatchScenario {
       at 2s fetch 200 5/s,2    so many HTTP tasks, some with redirects or several steps, with this limit for each host
       at 2s pause 0            nothing new of the first batch is sent; `resume 0`
       at 2s join 60            a batch whose tasks are made of the items of pools, which get up to so many
+      at 2s crawl 60           a batch of one task, whose results add up to so many pages that link to each other
       at 5s crash a            a node's process is gone; `restart a`
       at 5s partition a        cut off from the coordinator, perhaps from all others too; `heal a`
       at 5s slow a             twenty times as slow; `fast a`

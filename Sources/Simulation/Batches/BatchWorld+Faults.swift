@@ -17,6 +17,7 @@ extension BatchWorld {
     case .submit(let tasks):
       submit(Workload.batch(batches.count, upTo: tasks, poison: chance(.poison), using: &generator))
     case .fetch(let tasks, let limit): submit(Workload.fetch(batches.count, tasks, limit, using: &generator))
+    case .crawl(let pages): submit(crawl(upTo: pages))
     case .join(let items): submitJoined(upTo: items)
     case .cancel(let batch):
       guard batches.indices.contains(batch) else { return }

@@ -177,7 +177,7 @@ extension BatchWorld {
     batch.published = outcome.resultCount
     let results = disk.bytes(of: LogID(id, .results)) ?? []
     for result in JournalRecord.results(in: results) { batch.lines[Int(result.seq)] = Array(result.line) }
-    (batch.outcome, batch.pauses) = (outcome.progress, outcome.pauses)
+    (batch.outcome, batch.pauses, batch.growth) = (outcome.progress, outcome.pauses, outcome.growth)
     coordinator?.adopt(batch)
     return true
   }

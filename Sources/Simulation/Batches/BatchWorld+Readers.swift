@@ -36,7 +36,9 @@ extension BatchWorld {
     case .results(let results):
       show(results.lines, of: id)
       if !results.itemsEnds.isEmpty { feedPools(.ended(id, results.itemsEnds)) }
-    case .end(let outcome): finished(id, outcome.progress)
+    case .end(let outcome):
+      coordinator?.batches[id]?.growth = outcome.growth
+      finished(id, outcome.progress)
     case .items(let count, _): feedPools(.itemsAdded(id, count))
     case .poolClosed: feedPools(.poolClosed(id))
     }

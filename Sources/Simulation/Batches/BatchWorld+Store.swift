@@ -28,7 +28,9 @@ extension BatchWorld {
   private mutating func perform(journaled effect: JournalMachine.Effect, _ coordinator: VirtualCoordinator) {
     switch effect {
     case .create(let log): coordinator.store.open(log)
-    case .append(let chunk): coordinator.store.append(chunk)
+    case .append(let chunk):
+      learnChildren(in: chunk)
+      coordinator.store.append(chunk)
     case .commit(let commit): if coordinator.store.commit(commit) { record(.committed(commit)) }
     case .truncate(let log, let bytes, _, let erasure):
       trace.line(now, "refused offers are cut off a log of \(log.kind)")
@@ -46,6 +48,7 @@ extension BatchWorld {
       if fault == .showsAtOnce { show(encoded.lines, of: records.batch) }
       if generator.happens(0.25) { record(.encoded(encoded), after: delay()) } else { record(.encoded(encoded)) }
     case .deliver: preconditionFailure("no simulated batch has a pool for its results")
+    case .expand(let expansion): expand(expansion)
     case .conclude(let id, let progress): conclude(id, progress)
     case .intakeStopped(let id): stopTaking(for: id)
     case .publish(let id, let publication): publish(publication, of: id)

@@ -56,9 +56,7 @@ extension BatchWorld {
   /// Offers an open batch more of its tasks.
   mutating func offer(_ part: Range<Int>, to id: UUIDv7, taken: [[ItemUse]] = []) {
     guard let coordinator, let number = coordinator.batches[id]?.number else { return }
-    var table = TaskTable()
-    let tasks = specs(part, of: number, into: &table)
-    var offer = TaskOffer(tasks, table)
+    var offer = TaskOffer(batches[number].tasks[part].map { $0.spec($0.traits) })
     offer.taken = taken
     record(.addTasks(id, offer, at: wallClock, coordinator.request(of: taken.isEmpty ? .source : .feeder(id, taken))))
   }

@@ -265,6 +265,10 @@ struct BatchWorld {
       guard let batch = coordinator.batches[id], let outcome = batch.outcome else { continue }
       let log = seat.disk.bytes(of: LogID(id, .results)) ?? []
       checkers.results.check(batch.number, total: batch.total, log: log, outcome: outcome)
+      if let site = batches[batch.number].site {
+        let tasks = seat.disk.bytes(of: LogID(id, .tasks)) ?? []
+        checkers.growth.check(batch.number, quota: site.quota, tasks: tasks, results: log, growth: batch.growth)
+      }
       figures.hedged += outcome.hedged
       figures.unknown += outcome.counts.unknown
       trace.fold(log)

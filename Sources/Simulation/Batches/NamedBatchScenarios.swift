@@ -60,6 +60,12 @@ extension BatchScenario {
         + "at 1.5s crash a\nat 1.6s power\nat 1.9s start\nat 2.5s cancel 1\nat 3s restart a\nat 3.2s kill\n"
         + "at 3.4s start\nuntil 6s"
     ),
+    (
+      "crawl",
+      "straggles 4%\ndoubles 5%\nbreaks 5%\nat 0.1s crawl 60\nat 0.2s crawl 40\nat 0.3s crawl 60\nat 0.5s kill\n"
+        + "at 0.7s start\nat 1s crash a\nat 1.1s full\nat 1.8s room\nat 2s power\nat 2.2s start\nat 2.5s cancel 1\n"
+        + "at 3s restart a\nat 3.2s power\nat 3.4s start\nuntil 6s"
+    ),
     ("poison", "poison 2%\n" + submissions + "until 30s"),
     ("slow", submissions + "straggles 4%\nat 0.2s slow a\nat 1.5s slow b\nat 6s fast a\nuntil 10s"),
     (

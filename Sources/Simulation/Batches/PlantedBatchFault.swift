@@ -42,6 +42,10 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   case hearsTwice
   /// What comes to an open batch does not reach the machine.
   case losesAddition
+  /// Some results arrive without the tasks that they add.
+  case losesChildren
+  /// Results name each of their children twice.
+  case addsTwice
   /// The pauses that targets have asked for are not kept with a batch's end.
   case forgetsRetryAfter
   /// A node begins tasks during a `Retry-After` that it has received.

@@ -23,6 +23,8 @@ final class VirtualCoordinator {
     var ended: BatchProgress?
     /// Nil while it runs.
     var outcome: BatchProgress?
+    /// Of one that has ended.
+    var growth: BatchGrowth?
     /// Items that were taken for it and are no tasks yet.
     var takes: [[ItemUse]] = []
     /// Its pools give nothing more.
@@ -106,6 +108,7 @@ final class VirtualCoordinator {
     // Small enough for simulated batches to reach them.
     var limits = JournalMachine.Limits()
     (limits.tasksPerTurn, limits.itemBytesPerTurn, limits.coalescedResults, limits.groupResults) = (16, 4_000, 16, 32)
+    (limits.expansionBytes, limits.breadthFirstBytes) = (400, 1_500)
     journal = JournalMachine(limits: limits)
   }
 

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import JSON
 import Messages
 
 /// A task of a virtual batch: what the coordinator is told of it, and what becomes of it on a node.
@@ -35,6 +36,8 @@ struct VirtualTask {
   let site: String?
   let temper: Temper
   let duration: Duration
+  /// Its `id` in a crawl.
+  var name: String?
 
   /// The type whose tasks are repeatable by the nodes' word, unless they say otherwise.
   static let repeatableType = "http"
@@ -55,7 +58,9 @@ struct VirtualTask {
   }
 
   func spec(_ traits: TaskTraits) -> TaskSpec {
-    TaskSpec(traits, attempts: attempts, isRepeatable: isRepeatable && !followsType, followsType: followsType)
+    TaskSpec(
+      traits, attempts: attempts, isRepeatable: isRepeatable && !followsType, followsType: followsType,
+      id: name.map(JSONValue.string), once: name == VirtualSite.start ? OnceKey(VirtualSite.start.utf8) : nil)
   }
 }
 
@@ -68,6 +73,8 @@ struct VirtualBatch {
   let first: Int
   /// The pools of whose items the coordinator makes its tasks; none for most.
   var sources: [Int] = []
+  /// What its results add; nil for most.
+  var site: VirtualSite?
   /// The coordinator's to which it goes.
   var seat = 0
   /// Every so often a submitter that got no answer asks again, under the same key.
@@ -82,7 +89,7 @@ struct VirtualBatch {
   var cancelPromised = false
 
   var key: String { "k\(number)" }
-  var isOpen: Bool { first < tasks.count || !sources.isEmpty }
+  var isOpen: Bool { site == nil && first < tasks.count || !sources.isEmpty }
 }
 
 /// Draws batches from a seed.

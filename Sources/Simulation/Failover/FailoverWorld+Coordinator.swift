@@ -127,7 +127,7 @@ extension FailoverWorld {
     if process.hasIntactData { fail("intact", "\(process.name) doubts its intact data: \(cause)") }
     for (id, batch) in process.batches.sorted(by: { $0.key < $1.key }) where batch.isInherited {
       var change = BatchChange()
-      change.doubt = BatchDoubt(cause, tasks: batch.total, takesFromPools: false)
+      change.doubt = BatchDoubt(cause, tasks: batch.total, growsByItself: false)
       process.batches[id]?.doubt = change.doubt
       process.pausing += 1
       deliver(.journal(.change(id, change, isPaused: true, Self.pause)), to: process)

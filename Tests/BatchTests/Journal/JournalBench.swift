@@ -39,11 +39,7 @@ final class JournalBench {
     try! TaskSpec(parsing: Array(#"{"task":"\#(name.prefix(1))","args":"\#(name)"}"#.utf8)[...])
   }
 
-  static func offer(_ names: [String]) -> TaskOffer {
-    var table = TaskTable()
-    for name in names { table.append(task(name)) }
-    return TaskOffer(names.map(task), table)
-  }
+  static func offer(_ names: [String]) -> TaskOffer { TaskOffer(names.map(task)) }
 
   static func items(_ names: [String], _ use: Pool.Use = .once, from origin: ItemOrigin? = nil) -> ItemOffer {
     ItemOffer(names.map { Array($0.utf8)[...] }, use, from: origin)
@@ -134,6 +130,12 @@ final class JournalBench {
       #expect(acknowledged.updateValue(refusal, forKey: request) == nil, "a second acknowledgement")
       events.append(refusal.map { "refuse \($0)" } ?? "acknowledge")
     case .deliver(_, let seq, let last): events.append("deliver \(seq + 1)...\(last)")
+    case .expand(let expansion):
+      var parents: [Int: JSONValue] = [:]
+      for case .task(let task) in Self.records(in: durable(expansion.batch, .tasks)) {
+        parents[Int(task.index)] = JSONValue(trusted: task.bytes)
+      }
+      responses.append(.expanded(expansion.batch, expansion.offer(parent: { parents[$0] }), at: Self.time))
     case .conclude: events.append("conclude")
     case .intakeStopped: events.append("stop")
     case .publish(_, .tasks(let tasks)): events.append("publish tasks \(tasks.indexes)")

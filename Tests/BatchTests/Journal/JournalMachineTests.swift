@@ -159,8 +159,8 @@ import Testing
   @Test("tasks that could not be made of their items get their results after the scheduler has them")
   func refusals() {
     accept(1) { $0.isOpen = true }
-    var offer = JournalBench.offer(["a", "b"])
-    offer.refusals = [1: .failure(.badArguments, message: "no")]
+    var offer = JournalBench.offer(["a"])
+    offer.append(JournalBench.task("b"), refusal: .failure(.badArguments, message: "no"))
     bench.feed(.addTasks(batch, offer, at: JournalBench.time, bench.request()))
     bench.commit(.tasks)
     bench.respond()

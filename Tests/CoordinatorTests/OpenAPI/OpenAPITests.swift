@@ -38,7 +38,9 @@ struct OpenAPITests {
   func defaults() {
     for path in ["/batches", "/batches/{id}/tasks"] {
       let pointers = api.items[path]?["post"]?["parameters"]?.elements?.compactMap { $0["$ref"]?.string } ?? []
-      for name in TaskFields.names { #expect(pointers.contains("#/components/parameters/\(name)"), "\(path) \(name)") }
+      for name in TaskFields.defaultable {
+        #expect(pointers.contains("#/components/parameters/\(name)"), "\(path) \(name)")
+      }
     }
     let fields = api.schemas["TaskFields"]?["properties"]?.members?.map(\.key.string) ?? []
     #expect(Set(fields) == Set(TaskFields.names))

@@ -68,6 +68,7 @@ struct Settlement: Sendable {
     case .ok(let value):
       endDenials(in: batch, &ledger)
       ledger.batches[batch].countAttempt(of: end.index, 1 + end.stepRetries)
+      if end.additions != nil { ledger.batches[batch].countParents(1) }
       ledger.finish(end.index, of: shard, .ok, .value(value), end)
     case .error(let error) where !error.hasBegun: refuse(end, error, of: shard, &ledger)
     case .error(let error) where error.isOfWorkerAlone && detour(end, error, of: shard, &ledger): break

@@ -45,6 +45,8 @@ enum BatchControl {
       return ledger.nodes.retain(constraint)
     }
     ledger.batches[batch].append(part, types: types, at: ledger.now)
+    // The children of a result that came before the cancellation: they get results, so that a retry can run them.
+    guard !ledger.batches[batch].isCancelled else { return cancelSlice(of: batch, &ledger) }
     for kind in BatchSchedule.Kind.allCases { ledger.arm(kind, of: batch) }
     for index in first..<ledger.batches[batch].tasks.count where ledger.batches[batch].tasks[index].state == .queued {
       ledger.enqueue(index, in: batch)

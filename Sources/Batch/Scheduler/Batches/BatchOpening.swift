@@ -1,8 +1,12 @@
-/// The indexes that an open batch keeps, so that added tasks join the lanes of earlier ones.
+/// The indexes that a growing batch keeps, so that added tasks join the lanes of earlier ones.
 struct BatchOpening: Sendable {
   private var laneIndex: NumberIndex
   private var kindNumbers: [LaneKind: UInt32]
   private var typeNumbers: [TypeID: UInt32]
+
+  /// For a closed batch whose results begin to add tasks. They get lanes of their own: indexing the earlier ones, of
+  /// which there may be millions, would block the loop.
+  init(types: [TypeID]) { self.init(TaskTable(), types: types) }
 
   init(_ table: borrowing TaskTable, types: [TypeID]) {
     (laneIndex, kindNumbers) = (table.laneIndex, table.kindNumbers)

@@ -17,7 +17,11 @@ struct BatchState: Sendable {
   private(set) var lanes: [Lane]
   private(set) var kinds: [LaneKind]
   private(set) var types: [TypeUse]
-  /// Nil once no more tasks can be added.
+  /// Whether clients or pools may add tasks.
+  private(set) var isOpen: Bool
+  /// Results whose additions are not tasks yet.
+  private(set) var pendingParents: Int
+  /// Nil for a closed batch, until a result adds tasks.
   private var opening: BatchOpening?
   private(set) var counts = TaskCounts()
   private(set) var queued = LaneTally()
@@ -45,6 +49,7 @@ struct BatchState: Sendable {
   /// Call `activate` next, after the table is gone: while it lives, any change would copy its tasks.
   init(id: UUIDv7, addedAt: Instant, table: consuming TaskTable, types: [TypeID]) {
     (self.id, self.addedAt, self.types) = (id, addedAt, types.map(TypeUse.init))
+    (isOpen, pendingParents) = (table.isOpen, table.pendingParents)
     opening = table.isOpen ? BatchOpening(table, types: types) : nil
     (tasks, lanes, kinds) = (table.slots, table.lanes, table.kinds)
     schedule.add(table, from: 0, later: 0)
@@ -60,11 +65,11 @@ struct BatchState: Sendable {
 
   // MARK: Reading
 
-  var isOpen: Bool { opening != nil }
+  var mayGrow: Bool { isOpen || pendingParents > 0 }
   var isCancelled: Bool { cancelCursor != nil }
   /// Whether nothing new may be sent for now.
   var isSuspended: Bool { isPaused || isWithheld || abandonment?.isUnderWay(tasks: tasks.count) == true }
-  var hasEnded: Bool { opening == nil && counts.ended == tasks.count }
+  var hasEnded: Bool { !mayGrow && counts.ended == tasks.count }
   var hasOnlyDeniedTasksLeft: Bool {
     denials.withheldCount > 0 && !isCancelled && counts.ended + denials.withheldCount >= tasks.count
   }
@@ -75,7 +80,7 @@ struct BatchState: Sendable {
     queued.ready == 0 && queued.parked[.connection] == 0 && !isCancelled && counts.running > 0 && hasRepeatable
   }
 
-  func uses(_ type: TypeID) -> Bool { opening?.uses(type) ?? false }
+  func uses(_ type: TypeID) -> Bool { opening?.uses(type) ?? types.contains { $0.type == type } }
 
   func type(of lane: LaneID) -> TypeID { types[Int(kinds[Int(lanes[lane.offset].kind)].type)].type }
 
@@ -150,11 +155,11 @@ struct BatchState: Sendable {
     }
   }
 
-  /// Adds tasks to an open batch. The queued ones are not linked yet.
+  /// Adds tasks. The queued ones are not linked yet.
   ///
   /// - Parameter partTypes: the part's constraints, in its own order.
   mutating func append(_ part: borrowing TaskTable, types partTypes: [TypeID], at now: Instant) {
-    guard var opening = opening.take() else { preconditionFailure("batch \(id.text) is closed") }
+    var opening = opening.take() ?? BatchOpening(types: types.map(\.type))
     let typeNumbers = partTypes.map { opening.number(of: $0, in: &types) }
     let kindNumbers = part.kinds.map {
       opening.number(of: LaneKind(type: typeNumbers[Int($0.type)], priority: $0.priority, limit: $0.limit), in: &kinds)
@@ -318,7 +323,8 @@ struct BatchState: Sendable {
 
   // MARK: Controls
 
-  mutating func close() { opening = nil }
+  mutating func close() { (isOpen, opening) = (false, nil) }
+  mutating func countParents(_ count: Int) { pendingParents += count }
   mutating func setPaused(_ isPaused: Bool) { self.isPaused = isPaused }
   mutating func setWithheld(_ isWithheld: Bool) { self.isWithheld = isWithheld }
   mutating func setPriority(_ priority: Int8) { changedPriority = priority }
@@ -326,7 +332,8 @@ struct BatchState: Sendable {
 
   /// Empties all lanes. The waiting tasks end later, in slices.
   mutating func cancel() {
-    (cancelCursor, opening, queued) = (0, nil, LaneTally())
+    close()
+    (cancelCursor, queued) = (0, LaneTally())
     for lane in lanes.indices { (lanes[lane].count, lanes[lane].state) = (0, .idle) }
     losses.clearQueue()
   }

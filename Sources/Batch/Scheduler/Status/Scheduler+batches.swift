@@ -67,6 +67,7 @@ extension Scheduler {
       let batch = ledger.batches[id]
       let counts = batch.counts
       guard counts.running == 0, !batch.isCancelled else { return false }
+      if counts.waiting == 0, batch.pendingParents > 0 { return false }
       if counts.queued == 0, batch.schedule[.delay].count >= counts.backoff { return true }
       return knowsAll && batch.schedule[.deadline].first == nil
         && (batch.isPaused || !batch.types.contains { $0.waiting > 0 && !ledger.nodes[$0.type].nodes.isEmpty })

@@ -25,6 +25,7 @@ struct BatchCheckers {
   var pools = PoolChecker()
   var pauses = PauseChecker()
   var grace = GraceChecker()
+  var growth = GrowthChecker()
   /// Of each coordinator: what its readers see, and whether it keeps its limits. `present` is the one that it is about.
   private var ofSeats: [(readers: ReaderChecker, limits: LimitChecker)] = []
   var present = 0
@@ -47,7 +48,7 @@ struct BatchCheckers {
       && idleness.failures.isEmpty && quarantine.failures.isEmpty && fairness.failures.isEmpty
       && losses.failures.isEmpty && wishes.failures.isEmpty && takeovers.failures.isEmpty && pools.failures.isEmpty
       && pauses.failures.isEmpty && attempts.failures.isEmpty && retryAfters.failures.isEmpty
-      && arrivals.failures.isEmpty && grace.failures.isEmpty
+      && arrivals.failures.isEmpty && grace.failures.isEmpty && growth.failures.isEmpty
       && ofSeats.allSatisfy { $0.readers.failures.isEmpty && $0.limits.failures.isEmpty })
   }
 
@@ -56,6 +57,7 @@ struct BatchCheckers {
       + ofSeats.flatMap(\.limits.failures) + liveness.failures + idleness.failures + quarantine.failures
       + fairness.failures + losses.failures + wishes.failures + takeovers.failures + pools.failures
       + pauses.failures + attempts.failures + retryAfters.failures + arrivals.failures + grace.failures
+      + growth.failures
   }
 }
 

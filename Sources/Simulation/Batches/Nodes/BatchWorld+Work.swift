@@ -119,10 +119,11 @@ extension BatchWorld {
     let isInterrupted = if case .cancelled = outcome { run.hasBegun } else { false }
     if workers[run.node].enforcesLimits, !isInterrupted { checkers.grace.retained(run) }
     let began = run.beganAt ?? run.arrivedAt
-    let end = AttemptEnd(
+    var end = AttemptEnd(
       index: run.index, outcome: outcome, startedMilliseconds: (began - run.arrivedAt).inMilliseconds,
       durationMilliseconds: run.beganAt.map { (now - $0).inMilliseconds } ?? 0,
       heldMilliseconds: max(.zero, began - (run.pickedUpAt ?? began)).inMilliseconds)
+    if case .ok = outcome { end.additions = additions(of: run) }
     tell(end, of: run.shard, on: run.node)
   }
 }

@@ -1,0 +1,106 @@
+import JSON
+import Messages
+
+/// Decides which tasks a batch takes: the first of each `once` key, within its quota. It also counts what was skipped.
+///
+/// Its state is a function of the task log. Changes are staged until their offer is durable, because a result may drop
+/// a child as a duplicate only if the other task cannot be rolled back.
+struct Frontier: Sendable {
+  /// What one offer changes.
+  struct Update: Sendable {
+    fileprivate(set) var takenKeys: [OnceKey] = []
+    /// Each is derived from a task's key and a reason, so that a skipped task can still be taken later.
+    fileprivate(set) var skipKeys: [OnceKey] = []
+    /// Nil for a client's offer.
+    var growth: BatchGrowth?
+    var context: JSONValue?
+
+    init() {}
+
+    mutating func restore(_ keys: some Sequence<OnceKey>) { takenKeys += keys }
+  }
+
+  /// Beyond so many, skipped tasks are not remembered, and count each time that they are found.
+  private static let skipKeyLimit = 4_000_000
+
+  private var keys = OnceSet()
+  private var stagedKeys: Set<OnceKey> = []
+  private(set) var growth = BatchGrowth()
+  private(set) var context: BatchContext?
+
+  /// Whether a retry of the batch has anything to inherit.
+  var hasHistory: Bool { keys.count > 0 || context != nil }
+
+  // MARK: Durable state
+
+  /// For a submission, which is accepted or dropped as a whole.
+  ///
+  /// - Returns: false for a duplicate.
+  mutating func takeSubmitted(_ key: OnceKey) -> Bool { keys.insert(key) }
+
+  mutating func commit(_ update: Update) {
+    for key in [update.takenKeys, update.skipKeys].joined() {
+      keys.insert(key)
+      stagedKeys.remove(key)
+    }
+    growth = update.growth ?? growth
+    if let value = update.context { context = BatchContext(value.detached) }
+  }
+
+  /// Forgets all offers that are not committed.
+  mutating func rollBack() { stagedKeys = [] }
+
+  func hasTaken(_ key: OnceKey) -> Bool { keys.contains(key) }
+
+  /// Those of the keys that are neither taken nor counted as skipped.
+  func unseen(among skipped: [OnceKey]) -> [OnceKey] {
+    let salts = growth.skipped.keys.map(Self.salt)
+    return skipped.filter { key in !keys.contains(key) && !salts.contains { keys.contains(Self.skipKey(key, $0)) } }
+  }
+
+  // MARK: Offers
+
+  private func contains(_ key: OnceKey) -> Bool { keys.contains(key) || stagedKeys.contains(key) }
+
+  /// - Returns: false for a duplicate.
+  mutating func take(_ key: OnceKey?, staging update: inout Update) -> Bool {
+    guard let key else { return true }
+    guard !keys.contains(key), stagedKeys.insert(key).inserted else { return false }
+    update.takenKeys.append(key)
+    return true
+  }
+
+  /// - Parameter fits: whether the batch has capacity for another task.
+  mutating func takeChild(_ key: OnceKey?, quota: Int?, fits: Bool, staging update: inout Update) -> Bool {
+    guard fits, update.growth?.quotaUsed ?? 0 < quota ?? .max else {
+      skip(key, for: fits ? "max_pages" : "batch_full", staging: &update)
+      return false
+    }
+    guard take(key, staging: &update) else { return false }
+    update.growth?.added += 1
+    if quota != nil { update.growth?.quotaUsed += 1 }
+    if let key, let reason = skipReason(of: key, update) { update.growth?.countSkipped(-1, for: reason) }
+    return true
+  }
+
+  /// A task counts once, under the first reason.
+  mutating func skip(_ key: OnceKey?, for reason: String, staging update: inout Update) {
+    if let key {
+      guard !contains(key), skipReason(of: key, update) == nil else { return }
+      if update.growth?.skipped.values.reduce(0, +) ?? 0 < Self.skipKeyLimit {
+        let skipKey = Self.skipKey(key, Self.salt(reason))
+        stagedKeys.insert(skipKey)
+        update.skipKeys.append(skipKey)
+      }
+    }
+    update.growth?.countSkipped(1, for: reason)
+  }
+
+  private func skipReason(of key: OnceKey, _ update: Update) -> String? {
+    update.growth?.skipped.keys.filter { contains(Self.skipKey(key, Self.salt($0))) }.min()
+  }
+
+  private static func salt(_ reason: String) -> UInt64 { OnceKey(reason.utf8).hash }
+
+  private static func skipKey(_ key: OnceKey, _ salt: UInt64) -> OnceKey { OnceKey(hash: TaskKey.mix(key.hash ^ salt)) }
+}

@@ -1,0 +1,82 @@
+import Messages
+
+/// A set of keys that only grows, at 10 to 19 bytes a key.
+///
+/// Extendible hashing (Fagin et al., 1979) over segments with linear probing: a full segment splits alone, so no
+/// insertion rehashes more than one segment. The keys are already hashes. Their high bits choose the segment, and their
+/// low bits the slot.
+struct OnceSet: Sendable {
+  private struct Segment: Sendable {
+    /// Zero marks an empty slot. The length is a power of two.
+    private(set) var slots: [UInt64]
+    private var count = 0
+    /// How many high bits its keys have in common.
+    let depth: Int
+
+    init(slots: Int, depth: Int) { (self.slots, self.depth) = (Array(repeating: 0, count: slots), depth) }
+
+    var isFull: Bool { count >= slots.count - slots.count / 8 }
+
+    /// The key's slot, or the empty one where it belongs.
+    func slot(of hash: UInt64) -> Int {
+      let mask = slots.count - 1
+      var slot = Int(truncatingIfNeeded: hash) & mask
+      while slots[slot] != 0, slots[slot] != hash { slot = (slot + 1) & mask }
+      return slot
+    }
+
+    mutating func insert(_ hash: UInt64) -> Bool {
+      let slot = slot(of: hash)
+      guard slots[slot] == 0 else { return false }
+      slots[slot] = hash
+      count += 1
+      return true
+    }
+  }
+
+  private static let segmentSlots = 4_096
+  /// Keys that were chosen to share their high bits must not inflate the directory. Their segment grows instead.
+  private static let depthLimit = 20
+
+  private var segments: [Segment] = []
+  /// By the first `depth` bits of a key, its segment.
+  private var directory: [Int32] = [0]
+  private var depth = 0
+  private(set) var count = 0
+
+  func contains(_ key: OnceKey) -> Bool {
+    guard count > 0 else { return false }
+    let hash = max(1, key.hash)
+    let number = segment(of: hash)
+    return segments[number].slots[segments[number].slot(of: hash)] != 0
+  }
+
+  /// - Returns: false if the set has the key already.
+  @discardableResult
+  mutating func insert(_ key: OnceKey) -> Bool {
+    if segments.isEmpty { segments.append(Segment(slots: 16, depth: 0)) }
+    let hash = max(1, key.hash)
+    while segments[segment(of: hash)].isFull { expand(segmentOf: hash) }
+    guard segments[segment(of: hash)].insert(hash) else { return false }
+    count += 1
+    return true
+  }
+
+  private func segment(of hash: UInt64) -> Int { Int(directory[Int(hash >> (64 - depth))]) }
+
+  private mutating func expand(segmentOf hash: UInt64) {
+    let number = segment(of: hash)
+    let old = segments[number]
+    if old.slots.count < Self.segmentSlots || old.depth == Self.depthLimit {
+      segments[number] = Segment(slots: old.slots.count * 2, depth: old.depth)
+    } else {
+      if old.depth == depth { (directory, depth) = ((0..<directory.count * 2).map { directory[$0 / 2] }, depth + 1) }
+      let width = 1 << (depth - old.depth)
+      let first = Int(hash >> (64 - depth)) & ~(width - 1)
+      for entry in first + width / 2..<first + width { directory[entry] = Int32(segments.count) }
+      segments[number] = Segment(slots: Self.segmentSlots, depth: old.depth + 1)
+      segments.append(Segment(slots: Self.segmentSlots, depth: old.depth + 1))
+    }
+    for hash in old.slots where hash != 0 { _ = segments[segment(of: hash)].insert(hash) }
+  }
+}

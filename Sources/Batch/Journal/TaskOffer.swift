@@ -1,0 +1,51 @@
+import JSON
+import Messages
+
+/// Tasks that are offered to a batch together: by a client, by its pools, or by its own results. Either all of them are
+/// accepted, apart from duplicates, or none.
+package struct TaskOffer: Sendable {
+  enum Entry: Sendable {
+    /// - Parameter refusal: why it ends without being sent.
+    case task(TaskSpec, once: OnceKey?, quota: Int?, refusal: TaskEnd.Detail?)
+    case skipped(OnceKey, reason: String)
+  }
+
+  private(set) var entries: [Entry] = []
+  /// Of its tasks.
+  package private(set) var count = 0
+  /// Whether any of them has an `id` or a `meta`.
+  private(set) var hasIDs = false
+  /// The idempotency key of the request, if it has one.
+  package var addition: BatchManifest.Addition?
+  /// What each task took from pools; empty for other tasks.
+  package var taken: [[ItemUse]] = []
+  /// For the children of results, the last `seq` among those.
+  private(set) var expandedThrough: Int?
+  private(set) var context: JSONValue?
+
+  package init(_ tasks: [TaskSpec] = []) {
+    entries.reserveCapacity(tasks.count)
+    for task in tasks { append(task) }
+  }
+
+  init(expandingThrough seq: Int) { expandedThrough = seq }
+
+  package mutating func append(_ task: TaskSpec, refusal: TaskEnd.Detail? = nil) {
+    append(task, once: nil, quota: nil, refusal: refusal)
+  }
+
+  /// - Parameter once: takes precedence over the task's own.
+  mutating func append(_ task: TaskSpec, once: OnceKey?, quota: Int?, refusal: TaskEnd.Detail? = nil) {
+    entries.append(.task(task, once: once ?? task.once, quota: quota, refusal: refusal))
+    count += 1
+    hasIDs = hasIDs || task.hasEcho
+  }
+
+  mutating func append(_ skipped: [TaskAdditions.Skipped], context: JSONValue?) {
+    for group in skipped { entries += group.keys.map { .skipped($0, reason: group.reason) } }
+    self.context = context ?? self.context
+  }
+
+  /// Frees the tasks once they are written.
+  mutating func removeEntries() { entries = [] }
+}

@@ -1,0 +1,46 @@
+import Batch
+import Clockwork
+import JSON
+import Messages
+
+/// Batches whose results add tasks.
+extension BatchWorld {
+  mutating func crawl(upTo pages: Int) -> VirtualBatch {
+    let drawn = Workload.batch(batches.count, upTo: pages, poison: chance(.poison), using: &generator)
+    let site = VirtualSite(of: drawn, using: &generator)
+    var batch = VirtualBatch(number: drawn.number, tasks: [site.task(named: VirtualSite.start)], first: 1)
+    batch.site = site
+    return batch
+  }
+
+  /// What a successful attempt reports.
+  mutating func additions(of run: VirtualRun) -> TaskAdditions? {
+    guard let site = batches[run.batch].site, let name = run.task.name else { return nil }
+    let found = site.findings(of: name, run: run.number)
+    checkers.growth.succeeded(run: run.number, found)
+    if fault == .losesChildren, run.number % 3 == 0 { return nil }
+    return site.additions(fault == .addsTwice ? found.added + found.added : found.added, skipping: found.skipped)
+  }
+
+  mutating func expand(_ expansion: Expansion) {
+    guard let site = numbers[expansion.batch].flatMap({ batches[$0].site }) else { return }
+    let offer = expansion.offer(resolver: { _ in
+      { child in
+        let task = site.task(named: child.json.string ?? "")
+        return task.spec(task.traits)
+      }
+    })
+    record(.expanded(expansion.batch, offer, at: wallClock), after: delay())
+  }
+
+  /// Only the journal machine knows which index a child gets. An index that was not durable may be given again.
+  mutating func learnChildren(in chunk: LogChunk) {
+    guard chunk.log.kind == .tasks, let number = numbers[chunk.log.owner], let site = batches[number].site else {
+      return
+    }
+    for case .task(let task) in JournalRecord.all(in: chunk.bytes) {
+      batches[number].tasks.removeLast(batches[number].tasks.count - Int(task.index))
+      batches[number].tasks.append(site.task(named: JSONValue(trusted: task.id).string ?? ""))
+    }
+  }
+}

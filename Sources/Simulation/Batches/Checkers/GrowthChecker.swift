@@ -1,0 +1,43 @@
+import Batch
+import JSON
+
+/// A batch has exactly the tasks that were submitted or that its successful results added, each of them once. Attempts
+/// that failed or lost add none.
+struct GrowthChecker {
+  private(set) var failures: [Finding] = []
+  /// By run, what it reported with its success.
+  private var findings: [Int: (added: [String], skipped: [String])] = [:]
+
+  mutating func succeeded(run: Int, _ found: (added: [String], skipped: [String])) { findings[run] = found }
+
+  /// - Parameters:
+  ///   - tasks: the task log of a batch that has ended.
+  ///   - growth: what its document says.
+  mutating func check(_ batch: Int, quota: Int?, tasks: [UInt8], results: [UInt8], growth: BatchGrowth?) {
+    var (found, skipped): (Set<String>, Set<String>) = ([VirtualSite.start], [])
+    for result in JournalRecord.results(in: results) where result.status == .ok {
+      let run = JSONValue(trusted: result.line.dropLast())["value"]?["run"]?.int
+      guard let reported = run.flatMap({ findings[$0] }) else { continue }
+      found.formUnion(reported.added)
+      skipped.formUnion(reported.skipped)
+    }
+    var names: Set<String> = []
+    for case .task(let task) in JournalRecord.all(in: tasks) {
+      let name = JSONValue(trusted: task.id).string ?? ""
+      if !names.insert(name).inserted { complain("has \(name) twice", batch) }
+      if !found.contains(name) { complain("has \(name), which no result added", batch) }
+    }
+    let addedPages = names.count { $0.hasPrefix("p") } - 1
+    let missing = found.subtracting(names).sorted()
+    if addedPages > quota ?? .max { complain("has added \(addedPages) pages, beyond its quota", batch) }
+    for name in missing where addedPages != quota || !name.hasPrefix("p") { complain("lacks \(name)", batch) }
+    let counts = ["robots": skipped.count, "max_pages": missing.count].filter { $0.value > 0 }
+    if growth?.added ?? 0 != names.count - 1 || growth?.skipped ?? [:] != counts {
+      complain("miscounts its \(names.count - 1) added and \(skipped.count + missing.count) skipped tasks", batch)
+    }
+  }
+
+  private mutating func complain(_ text: String, _ batch: Int) {
+    if failures.count < 3 { failures.append(Finding(checker: "growth", text: "batch \(batch) \(text)")) }
+  }
+}

@@ -1,0 +1,133 @@
+import Clockwork
+import JSON
+import Messages
+import Testing
+
+@testable import Batch
+
+/// Tasks that results add, in the journal machine.
+@Suite struct GrowthTests {
+  private let bench = JournalBench()
+  private let batch = JournalBench.id(1)
+
+  private func accept(_ names: [String], isOpen: Bool = false) {
+    var manifest = BatchManifest(id: batch, createdAt: JournalBench.time)
+    manifest.isOpen = isOpen
+    bench.feed(.submit(bench.submission(manifest, names), bench.request()))
+    bench.commit(.tasks)
+    _ = bench.takeEvents()
+  }
+
+  private static func child(_ name: String, once: Bool = true, quota: Int? = nil) -> ChildTask {
+    ChildTask(.again(.object { $0.member("args", name) }), once: once ? OnceKey(name.utf8) : nil, quota: quota)
+  }
+
+  private static func skipped(_ reason: String, _ names: [String]) -> TaskAdditions.Skipped {
+    TaskAdditions.Skipped(reason: reason, keys: names.map { OnceKey($0.utf8) })
+  }
+
+  private func end(_ index: Int, _ additions: TaskAdditions?) {
+    var end = TaskEnd(batch: batch, index: index, status: .ok, detail: .value([0x31]), node: "n1", attempts: 1)
+    end.additions = additions
+    bench.feed(.results(batch, ResultGroup([end])))
+    bench.respond()
+  }
+
+  private func settle(_ bench: JournalBench) {
+    while !bench.commits.isEmpty || !bench.responses.isEmpty {
+      bench.respond()
+      if !bench.commits.isEmpty { bench.complete(at: 0) }
+    }
+  }
+
+  private func names(_ bench: JournalBench) -> [String] { JournalBench.names(in: bench.durable(batch, .tasks)) }
+
+  /// A coordinator that starts on what is durable now.
+  private func restart() -> JournalBench {
+    let recovery = bench.recover(batch)
+    let logs = [LogID.Kind.tasks, .results].map { (LogID(batch, $0), bench.durable(batch, $0)) }
+    let next = JournalBench(logs: Dictionary(uniqueKeysWithValues: logs))
+    next.feed(.batchRestored(RestoredBatch(id: batch, recovery: recovery, acceptedAt: .zero, losses: [])))
+    settle(next)
+    return next
+  }
+
+  @Test("a crash at any step leaves a result with all its children once, or neither")
+  func atomic() {
+    accept(["a"])
+    end(0, TaskAdditions(children: [Self.child("b", once: false), Self.child("c")], context: .int(7)))
+    #expect(names(restart()) == ["a"] && bench.recover(batch).resultCount == 0)
+    bench.commit(.results)
+    #expect(bench.takeEvents() == ["publish results [1]"] && names(restart()) == ["a", "b", "c"])
+    bench.respond()
+    #expect(names(bench) == ["a"] && bench.machine.context(of: batch) == nil && names(restart()) == ["a", "b", "c"])
+    bench.commit(.tasks)
+    #expect(bench.takeEvents() == ["publish tasks 1..<3", "schedule tasksAdded", "schedule parentsSettled"])
+    let next = restart()
+    #expect(names(next) == ["a", "b", "c"] && next.machine.context(of: batch)?.value.int == 7)
+    #expect(next.machine.growth(of: batch)?.added == 2 && next.machine.isIdle)
+  }
+
+  @Test("a result without new children writes nothing to the task log")
+  func known() {
+    accept(["a"])
+    end(0, TaskAdditions(children: [Self.child("b")], skipped: [Self.skipped("robots", ["x"])]))
+    settle(bench)
+    let log = bench.durable(batch, .tasks)
+    _ = bench.takeEvents()
+    end(1, TaskAdditions(children: [Self.child("b")], skipped: [Self.skipped("scope", ["x", "b"])]))
+    settle(bench)
+    #expect(bench.takeEvents() == ["schedule parentsSettled", "publish results [2]"])
+    #expect(bench.durable(batch, .tasks) == log)
+  }
+
+  @Test("a skipped task counts once, and not at all if it is taken later")
+  func skips() {
+    accept(["a", "b"])
+    end(
+      0, TaskAdditions(children: [], skipped: [Self.skipped("depth", ["x", "y"]), Self.skipped("trap", ["y", "z"])]))
+    end(1, TaskAdditions(children: ["x", "u", "v", "v"].map { Self.child($0, quota: 2) }))
+    settle(bench)
+    let growth = restart().machine.growth(of: batch)
+    #expect(names(bench) == ["a", "b", "x", "u"] && growth?.skipped == ["depth": 1, "trap": 1, "max_pages": 1])
+  }
+
+  @Test("a child is not dropped for a duplicate that is then rolled back")
+  func rolledBack() throws {
+    accept(["a"], isOpen: true)
+    let task = try TaskSpec(.parse(#"{"task":"t","args":"client","once":"b"}"#))
+    bench.feed(.addTasks(batch, TaskOffer([task]), at: JournalBench.time, bench.request()))
+    end(0, TaskAdditions(children: [Self.child("b")]))
+    bench.commit(.results)
+    bench.respond()
+    bench.feed(.storeFailed)
+    bench.erase()
+    settle(bench)
+    #expect(names(bench) == ["a", "b"] && bench.takeEvents().count { $0 == "schedule parentsSettled" } == 1)
+  }
+
+  @Test("a second request to close waits for the first, also behind children")
+  func closing() {
+    accept(["a"], isOpen: true)
+    end(0, TaskAdditions(children: [Self.child("b")]))
+    bench.commit(.results)
+    let (first, second) = (bench.request(), bench.request())
+    bench.feed(.close(batch, first))
+    bench.respond()
+    bench.feed(.close(batch, second))
+    #expect(bench.acknowledged[second] == nil)
+    settle(bench)
+    #expect(bench.acknowledged[second] != nil && names(restart()) == ["a", "b"] && bench.recover(batch).isClosed)
+  }
+
+  @Test("breadth-first children wait for the slowest task of their level")
+  func breadthFirst() {
+    accept(["a", "b"])
+    end(0, TaskAdditions(children: [Self.child("c")], isBreadthFirst: true))
+    settle(bench)
+    #expect(names(bench) == ["a", "b"] && bench.machine.outboxBytes == 0)
+    end(1, nil)
+    settle(bench)
+    #expect(names(bench) == ["a", "b", "c"])
+  }
+}
