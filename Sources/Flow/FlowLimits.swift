@@ -2,13 +2,15 @@
 package enum FlowLimits {
   /// Of a whole flow, at any depth.
   package static let steps = 1000
-  /// `if`, `for_each` and `repeat` inside each other.
+  /// `if`, `for_each`, `repeat` and added flows inside each other.
   package static let blockNesting = 8
   /// The rounds of one loop, and the matches of one extraction.
   package static let elements = 100_000
   /// Of a variable's value. A loop can deepen it without end, and comparing recurses.
   package static let valueDepth = 400
   package static let defaultRounds = 100
+  /// Concurrent rounds of a `for_each`, each of which may hold `variableBytes`.
+  package static let atOnce = 64
   /// Conditions inside conditions, and lists and objects inside what is rendered.
   package static let nesting = 64
   /// What all variables of a flow hold together, answers included; and one rendered value.

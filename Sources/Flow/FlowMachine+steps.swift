@@ -13,7 +13,7 @@ extension FlowMachine {
   /// Does steps until one needs the world.
   mutating func advance(_ now: Instant) throws(FlowFailure) -> Effect {
     state = .before
-    while place < plan.steps.count {
+    while place < branch?.step.end ?? plan.steps.count {
       // Others on the loop have a turn before the next step that may be as long.
       if variables.workLeft < FlowLimits.work / 2 { return .sleep(until: now) }
       switch plan.steps[place].action {
@@ -26,13 +26,13 @@ extension FlowMachine {
         return try round(of: poll, now)
       case .sleep(let time):
         let duration = try duration(time)
-        state = .sleeping
+        state = .waiting
         return .sleep(until: now + duration)
       case .waitUntil(let template):
         guard let time = try variables.render(template).string.flatMap(Timestamp.init(rfc3339:)) else {
           throw FlowFailure(.badArguments, "wait_until \(Self.timeRequirement)")
         }
-        state = .sleeping
+        state = .waiting
         return .waitUntil(time)
       case .extract(let extractions):
         var extractor = Extractor()
@@ -42,7 +42,12 @@ extension FlowMachine {
       case .assert(let condition, let message): try check(condition, message)
       case .links(let step): try variables.set(step.name, to: try step.resolve(&variables))
       case .collect(let additions):
-        for (name, value) in additions { try variables.append(try assigned(value), to: name) }
+        for (name, value) in additions { try collect(try assigned(value), into: name) }
+      case .add(let step):
+        let child = try step.child(&variables)
+        state = .waiting
+        return .add(child)
+      case .rounds(let step): return try fork(step)
       case .control(let control):
         if let target = try loops.follow(control, &variables) {
           place = target
@@ -51,7 +56,7 @@ extension FlowMachine {
       }
       place += 1
     }
-    let value: JSONValue = if let value = plan.value { try variables.render(value) } else { .null }
+    let value: JSONValue = if branch == nil, let value = plan.value { try variables.render(value) } else { .null }
     state = .over
     return .done(value)
   }
@@ -71,6 +76,30 @@ extension FlowMachine {
       throw FlowFailure(.badArguments, "\(time.field) \(time.complaint)")
     }
     return duration
+  }
+
+  // MARK: Concurrent rounds
+
+  private mutating func fork(_ step: RoundsStep) throws(FlowFailure) -> Effect {
+    let elements = try Loops.elements(of: try variables.render(step.list))
+    var template = self
+    (template.place, template.branch, template.loops) = (place + 1, Branch(step: step), Loops())
+    state = .joining(end: step.end)
+    return .rounds(FlowRounds(step, over: elements, template: template, seed: variables.generator.next()))
+  }
+
+  mutating func join(_ rounds: FlowRounds, end: Int, _ now: Instant) throws(FlowFailure) -> Effect {
+    if let failure = rounds.failure { throw failure }
+    for (name, elements) in rounds.collected.lists.sorted(by: { $0.key < $1.key }) {
+      try variables.append(elements[...], to: name)
+    }
+    return try advance(past: end - 1, now)
+  }
+
+  private mutating func collect(_ value: JSONValue, into name: String) throws(FlowFailure) {
+    guard branch?.step.locals.contains(name) == false else { return try variables.append(value.bytes, to: name) }
+    branch?.collected.append(value.bytes, to: name)
+    guard branch?.collected.byteCount ?? 0 <= FlowLimits.variableBytes else { throw CollectedLists.tooLarge }
   }
 
   // MARK: Assertions

@@ -4,8 +4,8 @@ package import JSON
 /// Runs a flow: says what to do next, and takes what came of it. It does no I/O and owns no clock.
 ///
 /// The first input is `start`; after that, each effect but the last two is answered by one input of its kind:
-/// `request` by `answered` or `failed`, `sleep` and `waitUntil` by `woke`; `outOfTime` may stand in for any of them.
-/// `done` and `failed` end it.
+/// `request` by `answered` or `failed`, `add` by `woke` or `failed`, `sleep` and `waitUntil` by `woke`, `rounds` by
+/// `joined`; `outOfTime` may stand in for any but the last. `done` and `failed` end it.
 package struct FlowMachine: Sendable {
   package enum Input: Sendable {
     case start
@@ -13,6 +13,7 @@ package struct FlowMachine: Sendable {
     /// The request came to nothing, or its answer is no success.
     case failed(FlowFailure)
     case woke
+    indirect case joined(FlowRounds)
     /// Whoever runs the flow has no more time for it; the text says why.
     case outOfTime(String)
   }
@@ -22,6 +23,8 @@ package struct FlowMachine: Sendable {
     case sleep(until: Instant)
     /// `woke` may come early, with this as its date, if the next effect is then held back until this time.
     case waitUntil(Timestamp)
+    case add(FlowChild)
+    indirect case rounds(FlowRounds)
     case done(JSONValue)
     case failed(FlowFailure)
   }
@@ -33,9 +36,17 @@ package struct FlowMachine: Sendable {
     case requesting(RequestStep, Poll?)
     /// Between two rounds.
     case resting(Poll)
-    /// In a `sleep_s` or `wait_until`.
-    case sleeping
+    /// In a `sleep_s`, `wait_until`, `add` or `again`.
+    case waiting
+    /// Other machines run the rounds of its loop, which ends before this step.
+    case joining(end: Int)
     case over
+  }
+
+  /// The state of a machine that runs one concurrent round of another.
+  struct Branch: Sendable {
+    let step: RoundsStep
+    var collected = CollectedLists()
   }
 
   let plan: FlowPlan
@@ -44,6 +55,7 @@ package struct FlowMachine: Sendable {
   var place = 0
   var variables: Variables
   var loops = Loops()
+  var branch: Branch?
   /// Something was sent that asks for more than an answer: a second run could have its effect a second time.
   package private(set) var mayHaveActed = false
 
@@ -72,7 +84,8 @@ package struct FlowMachine: Sendable {
         throw failure
       case (_, .outOfTime(let why)): throw FlowFailure(.timeout, why)
       case (.before, .start), (.before, .woke): return try advance(now)
-      case (.sleeping, .woke): return try advance(past: place, now)
+      case (.waiting, .woke): return try advance(past: place, now)
+      case (.joining(let end), .joined(let rounds)): return try join(rounds, end: end, now)
       case (.resting(let poll), .woke): return try round(of: poll, now)
       case (.requesting(let request, nil), .answered(let response)):
         try keep(response, of: request)
@@ -86,11 +99,12 @@ package struct FlowMachine: Sendable {
 
   /// The ledger: did a request that is not safe go out, or may it have? One that surely failed before that did not.
   private mutating func note(_ input: Input) {
+    if case .joined(let rounds) = input { mayHaveActed = mayHaveActed || rounds.mayHaveActed }
     guard case .requesting(let request, _) = state, !request.verb.isSafe else { return }
     switch input {
     case .answered, .outOfTime: mayHaveActed = true
     case .failed(let failure): mayHaveActed = mayHaveActed || failure.mayHaveTakenEffect
-    case .start, .woke: break
+    case .start, .woke, .joined: break
     }
   }
 
@@ -99,7 +113,8 @@ package struct FlowMachine: Sendable {
     var failure = failure
     failure.mayHaveTakenEffect = mayHaveActed
     let isStep = place < plan.steps.count
-    failure.pointer = isStep ? plan.steps[place].pointer : "/return"
+    // The failure of a concurrent round already names its step.
+    if failure.pointer.isEmpty { failure.pointer = isStep ? plan.steps[place].pointer : "/return" }
     if !failure.message.hasPrefix(failure.pointer) {
       let verb = isStep ? " (\(plan.steps[place].verb))" : ""
       failure.message = "\(failure.pointer)\(verb): \(failure.message)"

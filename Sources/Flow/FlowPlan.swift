@@ -10,6 +10,8 @@ package struct FlowPlan: Sendable {
   /// By variable: the parts of its answer that something refers to, so that nothing else is kept.
   let needs: [String: Set<ResponseMember>]
 
+  static let fields = ["vars", "steps", "return"]
+
   /// Of what may stand behind a name: `{{name|url}}`.
   package static let functions = TextFunction.allCases.map(\.rawValue)
 
@@ -19,7 +21,7 @@ package struct FlowPlan: Sendable {
   package init(_ arguments: JSONValue, rules: RequestRules) throws(FlowRefusal) {
     var reader = PlanReader(rules: rules)
     let fields = try reader.fields(
-      of: PlanReader.Field(value: arguments, place: ""), known: ["vars", "steps", "return"])
+      of: PlanReader.Field(value: arguments, place: ""), known: Self.fields)
     let first = try fields["vars"].flatMap { field throws(FlowRefusal) in try reader.readVariables(field) }
     var variables = reader.constants.variables
     guard let field = fields["steps"] else {
@@ -40,4 +42,7 @@ package struct FlowPlan: Sendable {
 
   /// May it run again when nobody knows how far it came? If each of its requests may be made again.
   package var isRepeatable: Bool { steps.allSatisfy { $0.request?.verb.isIdempotent ?? true } }
+
+  /// Whether it has a step that needs a batch.
+  package var addsTasks: Bool { steps.contains { if case .add = $0.action { true } else { false } } }
 }

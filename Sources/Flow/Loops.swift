@@ -46,7 +46,7 @@ struct Loops: Sendable {
     return nil
   }
 
-  private static func elements(of list: JSONValue) throws(FlowFailure) -> [JSONValue] {
+  static func elements(of list: JSONValue) throws(FlowFailure) -> [JSONValue] {
     guard list.kind == .array else { throw FlowFailure(.assertion, "needs a list, and got \(list.kind.rawValue)") }
     var elements: [JSONValue] = []
     try list.forEachElement { element throws(FlowFailure) in

@@ -23,7 +23,7 @@ extension PlanReader {
   }
 
   mutating func readForEach(_ field: Field, into steps: inout [Step]) throws(FlowRefusal) {
-    let fields = try fields(of: field, known: ["for_each", "as", "do"])
+    let fields = try fields(of: field, known: ["for_each", "as", "do", "at_once"])
     guard let source = fields["for_each"], let element = fields["as"], let body = fields["do"] else {
       throw refused(field, "needs a list for for_each, a name for as, and steps for do")
     }
@@ -31,14 +31,47 @@ extension PlanReader {
     let (list, name) = (try template(source), try newName(try string(element), at: element))
     if case .text = list { throw refused(source, "must be a list, or one {{name}} that is a list") }
     if let value = try known(list, in: source), value.kind != .array { throw refused(source, "must be a list") }
-    let start = steps.count + 1
-    steps += [step(.enter(list)), step(.jump(to: start))]
-    try inBlock(body) { reader throws(FlowRefusal) in
-      try reader.define(name, as: .value)
-      try reader.readSteps(body, into: &steps)
+    let (entry, atOnce) = (steps.count, try atOnce(fields["at_once"]))
+    steps.append(step(.enter(list)))
+    guard atOnce == 1 else {
+      let locals = try readConcurrentRound(body, element: name, into: &steps)
+      let rounds = RoundsStep(list: list, name: name, atOnce: atOnce, end: steps.count, locals: locals)
+      steps[entry] = Step(pointer: field.place, verb: "for_each", action: .rounds(rounds))
+      return
     }
+    let start = steps.count
+    steps.append(step(.jump(to: start)))
+    try readRound(body, element: name, into: &steps)
     steps.append(step(.jump(to: start)))
     steps[start] = step(.nextElement(as: name, exit: steps.count))
+  }
+
+  private func atOnce(_ field: Field?) throws(FlowRefusal) -> Int {
+    guard let field else { return 1 }
+    guard let count = field.value.int, (1...FlowLimits.atOnce).contains(count) else {
+      throw refused(field, "must be an integer from 1 to \(FlowLimits.atOnce)")
+    }
+    guard count == 1 || round == nil else { throw refused(field, "cannot be inside another for_each with at_once") }
+    return count
+  }
+
+  private mutating func readRound(_ body: Field, element: String, into steps: inout [Step]) throws(FlowRefusal) {
+    try inBlock(body) { reader throws(FlowRefusal) in
+      try reader.define(element, as: .value)
+      try reader.readSteps(body, into: &steps)
+    }
+  }
+
+  /// - Returns: the names that the round sets, which end with it.
+  private mutating func readConcurrentRound(
+    _ body: Field, element: String, into steps: inout [Step]
+  ) throws(FlowRefusal) -> Set<String> {
+    round = RoundScope(outerNames: names)
+    defer { round = nil }
+    try readRound(body, element: element, into: &steps)
+    let locals = round?.locals ?? []
+    for name in locals { names[name] = nil }
+    return locals
   }
 
   mutating func readRepeat(_ field: Field, into steps: inout [Step]) throws(FlowRefusal) {

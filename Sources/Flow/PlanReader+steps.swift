@@ -5,16 +5,20 @@ internal import Pattern
 internal import Substitution
 
 extension PlanReader {
-  private static let verbs =
+  /// Those that need nodes of message version 6.
+  static let scrapingVerbs = ["if", "for_each", "repeat", "links", "collect", "add", "again"]
+  static let verbs =
     RequestStep.Verb.allCases.map(\.rawValue) + ["extract", "poll", "sleep_s", "wait_until", "assert", "set"]
-    + ["if", "for_each", "repeat", "links", "collect"]
+    + scrapingVerbs
 
   /// In order, each may refer to those before it.
   ///
   /// - Returns: a step that sets those whose values only the running flow has; nil where there are none.
   mutating func readVariables(_ field: Field) throws(FlowRefusal) -> Step? {
     step = field.place
-    let drawn = try assignments(field).filter { !constants.variables.knows($0.name) }
+    let assignments = try assignments(field)
+    parameters = assignments.map(\.name)
+    let drawn = assignments.filter { !constants.variables.knows($0.name) }
     return drawn.isEmpty ? nil : Step(pointer: field.place, verb: "set", action: .set(drawn))
   }
 
@@ -59,6 +63,8 @@ extension PlanReader {
       case "poll": try poll(field)
       case "links": try links(field)
       case "collect": try collection(try only("collect", of: field))
+      case "add": try addition(field)
+      case "again": try again(field)
       default: .request(try request(field))
       }
     return Step(pointer: field.place, verb: verb, action: action)
@@ -72,6 +78,7 @@ extension PlanReader {
   }
 
   private mutating func waitUntil(_ field: Field) throws(FlowRefusal) -> Step.Action {
+    guard round == nil else { throw refused(field, "cannot be in a for_each with at_once; put it before the loop") }
     let template = try template(field)
     if let value = try known(template, in: field), value.string.flatMap(Timestamp.init(rfc3339:)) == nil {
       throw refused(field, FlowMachine.timeRequirement)
@@ -125,8 +132,7 @@ extension PlanReader {
     var additions: [(name: String, value: Template)] = []
     for (name, member) in try members(of: field) {
       additions.append((try newName(name, at: member), try template(member)))
-      if names[name] == nil { lists.insert(name) }
-      try define(name, as: .value)
+      try defineList(name)
     }
     return .collect(additions)
   }

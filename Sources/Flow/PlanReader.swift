@@ -19,6 +19,12 @@ struct PlanReader {
     var isResponse: Bool { if case .response = self { true } else { false } }
   }
 
+  /// The names in a `for_each` with `at_once`, whose rounds cannot change the flow's variables.
+  struct RoundScope {
+    let outerNames: [String: Meaning]
+    var locals: Set<String> = []
+  }
+
   let rules: RequestRules
   /// The step, or `/vars` or `/return`, that is being read: what a refusal points at.
   var step = ""
@@ -31,6 +37,11 @@ struct PlanReader {
   /// Lists that `collect` begins. They are empty from the start, for a loop may have no round.
   var lists: Set<String> = []
   var stepsLeft = FlowLimits.steps
+  /// The names in `vars`.
+  var parameters: [String] = []
+  var round: RoundScope?
+  /// The blocks and flows around an added flow.
+  private var outerDepth = 0
   /// What is known outside each open block, the innermost last.
   private var outerConstants: [Constants] = []
   private(set) var needs: [String: Set<ResponseMember>] = [:]
@@ -92,6 +103,21 @@ struct PlanReader {
   }
 
   mutating func define(_ name: String, as meaning: Meaning, value: JSONValue? = nil) throws(FlowRefusal) {
+    guard round?.outerNames[name] == nil else {
+      throw FlowRefusal(
+        pointer: step,
+        message: "\(step) sets '\(name)', which concurrent rounds share; use a new name, or collect into a list")
+    }
+    round?.locals.insert(name)
+    try record(name, as: meaning, value: value)
+  }
+
+  mutating func defineList(_ name: String) throws(FlowRefusal) {
+    if names[name] == nil { lists.insert(name) }
+    try record(name, as: .value, value: nil)
+  }
+
+  private mutating func record(_ name: String, as meaning: Meaning, value: JSONValue?) throws(FlowRefusal) {
     // Which parts of a response are kept depends on knowing, at each use, that the name is one.
     if !outerConstants.isEmpty, let before = names[name], before.isResponse != meaning.isResponse {
       throw FlowRefusal(
@@ -108,9 +134,7 @@ struct PlanReader {
   mutating func inBlock<Value>(
     _ field: Field, _ read: (inout PlanReader) throws(FlowRefusal) -> Value
   ) throws(FlowRefusal) -> Value {
-    guard outerConstants.count < FlowLimits.blockNesting else {
-      throw refused(field, "is nested deeper than \(FlowLimits.blockNesting)")
-    }
+    try checkDepth(field)
     let outerStep = step
     outerConstants.append(constants)
     constants = Constants(variables: Variables(workLeft: constants.workLeft))
@@ -120,6 +144,27 @@ struct PlanReader {
       constants.workLeft = workLeft
     }
     return try read(&self)
+  }
+
+  /// Reads a flow that this one adds. It has its own names, and counts toward this one's limits.
+  mutating func inAddedFlow(_ field: Field, _ read: (inout PlanReader) throws(FlowRefusal) -> Void) throws(FlowRefusal)
+  {
+    try checkDepth(field)
+    var reader = PlanReader(rules: rules)
+    (reader.step, reader.outerDepth) = (step, outerDepth + outerConstants.count + 1)
+    (reader.stepsLeft, reader.patternSizeLeft, reader.constants.workLeft) = (
+      stepsLeft, patternSizeLeft, constants.workLeft
+    )
+    try read(&reader)
+    (stepsLeft, patternSizeLeft, constants.workLeft) = (
+      reader.stepsLeft, reader.patternSizeLeft, reader.constants.workLeft
+    )
+  }
+
+  private func checkDepth(_ field: Field) throws(FlowRefusal) {
+    guard outerDepth + outerConstants.count < FlowLimits.blockNesting else {
+      throw refused(field, "is nested deeper than \(FlowLimits.blockNesting)")
+    }
   }
 
   private mutating func isConstant(_ reference: Reference) -> Bool {

@@ -17,6 +17,9 @@ struct Step: Sendable {
     case assert(Condition, message: [Template.Piece]?)
     case links(LinksStep)
     case collect([(name: String, value: Template)])
+    case add(AddStep)
+    /// A `for_each` with `at_once`. The steps of a round follow it.
+    case rounds(RoundsStep)
     case control(Control)
   }
 
@@ -29,7 +32,7 @@ struct Step: Sendable {
   var request: RequestStep? {
     switch action {
     case .request(let request), .poll(let request, _, _, _): request
-    case .extract, .set, .sleep, .waitUntil, .assert, .links, .collect, .control: nil
+    case .extract, .set, .sleep, .waitUntil, .assert, .links, .collect, .add, .rounds, .control: nil
     }
   }
 }
@@ -66,6 +69,16 @@ enum Control: Sendable {
   case enter(Template?)
   case nextElement(as: String, exit: Int)
   case repeatUnless(Condition, most: Int, start: Int)
+}
+
+struct RoundsStep: Sendable {
+  let list: Template
+  let name: String
+  let atOnce: Int
+  /// The index of the step after the loop.
+  let end: Int
+  /// The variables that each round has for itself. Any other list that it collects into is the flow's.
+  let locals: Set<String>
 }
 
 struct LinksStep: Sendable {

@@ -84,11 +84,13 @@ struct Variables: Sendable {
   }
 
   /// In place, so that a list of n elements takes time in proportion to n.
-  mutating func append(_ element: JSONValue, to name: String) throws(FlowFailure) {
+  ///
+  /// - Parameter elements: one or more JSON values, with commas between them.
+  mutating func append(_ elements: ArraySlice<UInt8>, to name: String) throws(FlowFailure) {
     var list = try takeList(name)
     list.removeLast()
     if list.dropFirst().contains(where: { $0 > UInt8(ascii: " ") }) { list.append(UInt8(ascii: ",")) }
-    list += element.bytes
+    list += elements
     list.append(UInt8(ascii: "]"))
     try set(name, to: JSONValue(trusted: list))
   }

@@ -13,9 +13,10 @@
 `python3 -m ignareo up FILE.py` starts a cluster on this machine that knows the file's tasks.
 """
 
+from ignareo.adding import AddedResult, add
 from ignareo.cluster import Cluster
 from ignareo.errors import ClusterError, TaskError, UnknownOutcome, Unreachable
 from ignareo.tasks import task
 
-__all__ = ["Cluster", "ClusterError", "TaskError", "UnknownOutcome", "Unreachable", "task"]
+__all__ = ["AddedResult", "Cluster", "ClusterError", "TaskError", "UnknownOutcome", "Unreachable", "add", "task"]
 __version__ = "0.1.0"

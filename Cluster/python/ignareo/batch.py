@@ -17,6 +17,7 @@ from concurrent.futures import CancelledError, Future
 from typing import Any
 from urllib.parse import quote
 
+from ignareo.adding import AddedResult
 from ignareo.addresses import Coordinator
 from ignareo.connection import Line, Refusal, Stopped
 from ignareo.errors import ClusterError, TaskError, UnknownOutcome, Unreachable
@@ -46,7 +47,18 @@ class Closed(RuntimeError):
 class Batch:
     """Guarded by: `_lock`. Without it, fields are read only where an old value does no harm."""
 
-    def __init__(self, coordinator: Coordinator, name: str, patience: float) -> None:
+    def __init__(
+        self,
+        coordinator: Coordinator,
+        name: str,
+        patience: float,
+        on_added: Callable[[AddedResult], object] | None = None,
+    ) -> None:
+        self._on_added = on_added
+        self._has_added = False
+        self._has_warned_of_added = False
+        # Keeps the ids of submitted tasks apart from any id that an added task may have.
+        self._prefix = uuid.uuid4().hex[:8].encode()
         self._coordinator = coordinator
         self._name = name
         self._patience = patience
@@ -61,6 +73,8 @@ class Batch:
         self._sent: dict[str, Future[Any]] = {}
         self._closing = False
         self._is_lost = False
+        # The futures of sent tasks have failed or were cancelled here, so their results look like those of added tasks.
+        self._ignores_results = False
         # Task types that no node has, and of which the log has heard.
         self._told: set[str] = set()
         self._sends = False
@@ -108,7 +122,7 @@ class Batch:
             if self._closing:
                 raise Closed("cannot submit to a cluster that was shut down")
             self._count += 1
-            line = b'%b,"id":"%d"}\n' % (task[:-1], self._count)
+            line = b'%b,"id":"%b-%d"}\n' % (task[:-1], self._prefix, self._count)
             self._queue.append((line, future))
             self._queued_bytes += len(line) + TASK_COST
             if not self._threads:
@@ -159,7 +173,7 @@ class Batch:
         if self._pid != os.getpid() or (self.is_over and not self.has_losses):
             return
         with self._lock:
-            has_tasks = self._queue or self._sent or self._loss
+            has_tasks = self._queue or self._sent or self._loss or self._has_added
         if has_tasks and not self.finishes:
             self.cancel()
             return
@@ -330,20 +344,32 @@ class Batch:
         result = json.loads(text)
         with self._lock:
             self._results += 1
-        if result["status"] == "ok":
-            self._settle(result.get("id", ""), None, result.get("value"))
-        else:
-            self._settle(result.get("id", ""), error_of(result))
+            # A flow's `again` inherits the id, but its result follows that of its parent.
+            future = self._sent.pop(result.get("id", ""), None)
+            is_ignored = self._ignores_results
+        if future is not None:
+            resolve(future, result)
+        elif not is_ignored:
+            self._take_added(result)
         return int(result["seq"])
 
-    def _settle(self, name: str, error: BaseException | None, value: Any = None) -> None:
+    def _take_added(self, result: dict[str, Any]) -> None:
+        self._has_added = True
+        if self._on_added is not None:
+            future = AddedResult(self._id, result["index"])
+            resolve(future, result)
+            try:
+                self._on_added(future)
+            except Exception:
+                log.exception("on_added failed for task %d of batch %s", future.index, self._id)
+        elif result["status"] != "ok" and not self._has_warned_of_added:
+            self._has_warned_of_added = True
+            log.warning("an added task failed: %r; Cluster(on_added=...) gets all their results", error_of(result))
+
+    def _settle(self, name: str, error: BaseException) -> None:
         with self._lock:
             future = self._sent.pop(name, None)
-        if future is None:
-            return  # It was cancelled here before its result came.
-        if error is None:
-            future.set_result(value)
-        else:
+        if future is not None:  # Otherwise it was cancelled here.
             future.set_exception(error)
 
     def _lose(self, error: BaseException) -> None:
@@ -360,7 +386,9 @@ class Batch:
             sent = [] if only_queued else list(self._sent.values())
             if not only_queued:
                 self._sent.clear()
-            if queued or sent:
+                self._ignores_results = True
+            # The results of added tasks have no futures that could fail.
+            if queued or sent or (self._on_added is not None and not only_queued):
                 self._loss = self._loss or error
             self._work.notify()
             self._room.notify_all()
@@ -374,6 +402,13 @@ class Batch:
             future.set_exception(error())
         if not only_queued:
             self._over.set()
+
+
+def resolve(future: Future[Any], result: dict[str, Any]) -> None:
+    if result["status"] == "ok":
+        future.set_result(result.get("value"))
+    else:
+        future.set_exception(error_of(result))
 
 
 def id_of(task: bytes) -> str:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import functools
 import os
 import sys
 import threading
@@ -14,11 +13,12 @@ from types import TracebackType
 from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
 
 from ignareo import loading
+from ignareo.adding import AddedResult
 from ignareo.addresses import Coordinator
 from ignareo.batch import Batch, Closed, log
 from ignareo.connection import Line, Refusal, Unavailable
 from ignareo.errors import ClusterError
-from ignareo.tasks import arguments, check_fields, checked_name, declaration, to_json
+from ignareo.tasks import check_fields, task_of
 
 if TYPE_CHECKING:
     from typing_extensions import ParamSpec, Self
@@ -26,8 +26,6 @@ if TYPE_CHECKING:
     P = ParamSpec("P")
 
 T = TypeVar("T")
-TASK_BYTES = 1 << 20
-"""A task's size that the coordinator takes."""
 BUFFER = 10_000
 """Tasks that `map` has under way, or ended and not yet asked for."""
 HEAD_START_S = 1.0
@@ -50,6 +48,7 @@ class Cluster(Executor):
         ca: a file with who vouches for the coordinator's certificate; else the environment's IGNAREO_CA.
         secure: a locked cluster's folder, which holds both; else the environment's IGNAREO_SECURE.
         timeout: seconds for which a coordinator that has gone away is awaited before futures fail.
+        on_added: called with the result of each task that another task has added with `ignareo.add`.
         fields: fields of all tasks, such as `attempts=3`, `timeout_s=30` or `repeatable=True`.
     """
 
@@ -61,6 +60,7 @@ class Cluster(Executor):
         ca: str | None = None,
         secure: str | None = None,
         timeout: float = 60,
+        on_added: Callable[[AddedResult], object] | None = None,
         **fields: Any,
     ) -> None:
         if loading.module:
@@ -70,7 +70,7 @@ class Cluster(Executor):
             )
         check_fields(fields)
         self._fields = fields
-        self._batches = _Batches(Coordinator(url, token, ca, secure), timeout)
+        self._batches = _Batches(Coordinator(url, token, ca, secure), timeout, on_added)
 
     def options(self, **fields: Any) -> Self:
         """The same cluster with other fields for the tasks: `cluster.options(attempts=3).submit(square, 3)`."""
@@ -93,27 +93,7 @@ class Cluster(Executor):
             fn: a function that the nodes know, or a task type's name: `submit("http", url="http://…")`. A type's
                 arguments are named, or one value that is all of its args.
         """
-        return self._batches.add(self._task(fn, args, kwargs))
-
-    def _task(self, fn: str | Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any]) -> bytes:
-        while isinstance(fn, functools.partial):
-            part: functools.partial[Any] = fn
-            fn, args, kwargs = part.func, part.args + args, {**part.keywords, **kwargs}
-        fields: dict[str, Any] = {}
-        given: Any
-        if isinstance(fn, str):
-            if len(args) > 1 or (args and kwargs):
-                raise TypeError(f"the task type {fn!r} takes named arguments, or one value that is all of its args")
-            name, given = checked_name(fn), args[0] if args else kwargs
-        else:
-            (name, fields), given = declaration(fn), arguments(fn, args, kwargs)
-        try:
-            task = to_json({"task": name, "args": given, **fields, **self._fields})
-        except (TypeError, ValueError) as error:
-            raise type(error)(f"{name}: {error}") from None
-        if len(task) > TASK_BYTES:
-            raise ValueError(f"{name}: the task has {len(task)} bytes as JSON, of {TASK_BYTES} that it may have")
-        return task
+        return self._batches.add(task_of(fn, args, kwargs, self._fields))
 
     @overload
     def map(
@@ -193,8 +173,11 @@ class _Batches:
     Guarded by: `_lock`.
     """
 
-    def __init__(self, coordinator: Coordinator, patience: float) -> None:
+    def __init__(
+        self, coordinator: Coordinator, patience: float, on_added: Callable[[AddedResult], object] | None
+    ) -> None:
         self._coordinator = coordinator
+        self._on_added = on_added
         self._patience = patience
         self._lock = threading.Lock()
         self._pid = os.getpid()
@@ -214,7 +197,7 @@ class _Batches:
             line.close()
 
     def _new(self) -> Batch:
-        return Batch(self._coordinator, program_name(), self._patience)
+        return Batch(self._coordinator, program_name(), self._patience, self._on_added)
 
     def add(self, task: bytes) -> Future[Any]:
         if os.getpid() != self._pid:

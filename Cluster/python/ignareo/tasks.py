@@ -19,6 +19,8 @@ FIELDS = (
 )
 ENCODER = json.JSONEncoder(allow_nan=False, ensure_ascii=False, separators=(",", ":"))
 MARK = "__ignareo_task__"
+TASK_BYTES = 1 << 20
+"""A task's size that the coordinator takes."""
 
 
 class Declaration(NamedTuple):
@@ -98,6 +100,30 @@ def arguments(function: Callable[..., Any], args: tuple[Any, ...], kwargs: Mappi
                 raise TypeError(f"two arguments would have the name {min(twice)!r} in JSON; rename one of them")
             given.update(more)
     return given
+
+
+def task_of(
+    fn: str | Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], fields: Mapping[str, Any]
+) -> bytes:
+    """A call as a task in JSON. `fields` override those of the function's `@task`."""
+    while isinstance(fn, functools.partial):
+        part: functools.partial[Any] = fn
+        fn, args, kwargs = part.func, part.args + args, {**part.keywords, **kwargs}
+    declared: dict[str, Any] = {}
+    given: Any
+    if isinstance(fn, str):
+        if len(args) > 1 or (args and kwargs):
+            raise TypeError(f"the task type {fn!r} takes named arguments, or one value that is all of its args")
+        name, given = checked_name(fn), args[0] if args else kwargs
+    else:
+        (name, declared), given = declaration(fn), arguments(fn, args, kwargs)
+    try:
+        text = to_json({"task": name, "args": given, **declared, **fields})
+    except (TypeError, ValueError) as error:
+        raise type(error)(f"{name}: {error}") from None
+    if len(text) > TASK_BYTES:
+        raise ValueError(f"{name}: the task has {len(text)} bytes as JSON, of {TASK_BYTES} that it may have")
+    return text
 
 
 def call_of(function: Callable[..., Any], given: Any) -> tuple[list[Any], dict[str, Any]]:

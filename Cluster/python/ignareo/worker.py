@@ -18,6 +18,7 @@ from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
+from ignareo.adding import Additions, collecting
 from ignareo.errors import TaskError
 from ignareo.tasks import call_of, declaration, signature, to_json
 
@@ -115,10 +116,11 @@ class Worker:
     def _run(self, task: dict[str, Any]) -> None:
         try:
             args, kwargs = self._arguments(task)
-            value = self._function(*args, **kwargs)
-            if inspect.isawaitable(value):
-                value = asyncio.run_coroutine_threadsafe(_result_of(value), self._loop).result()
-            answer = self._answer_with(value)
+            with collecting() as additions:
+                value = self._function(*args, **kwargs)
+                if inspect.isawaitable(value):
+                    value = asyncio.run_coroutine_threadsafe(_result_of(value), self._loop).result()
+            answer = self._answer_with(value, additions)
         except BaseException as error:  # SystemExit, too, is this task's own and not the worker's.
             answer = failure(error)
         self._finish(task["id"], answer)
@@ -126,7 +128,9 @@ class Worker:
     async def _run_async(self, task: dict[str, Any]) -> None:
         try:
             args, kwargs = self._arguments(task)
-            answer = self._answer_with(await self._function(*args, **kwargs))
+            with collecting() as additions:
+                value = await self._function(*args, **kwargs)
+            answer = self._answer_with(value, additions)
         except BaseException as error:
             answer = failure(error)
         self._finish(task["id"], answer)
@@ -138,9 +142,9 @@ class Worker:
             text = f"{self._name}{signature(self._function)}: {error}"
             raise TaskError(text, code="bad_arguments", retryable=False, effect=False) from None
 
-    def _answer_with(self, value: Any) -> bytes:
+    def _answer_with(self, value: Any, additions: Additions) -> bytes:
         try:
-            text = to_json(value)
+            text = to_json(value) + additions.close()
         except (TypeError, ValueError) as error:
             raise TaskError(f"{self._name} returned what no result can hold: {error}", retryable=False) from None
         if len(text) > VALUE_BYTES:

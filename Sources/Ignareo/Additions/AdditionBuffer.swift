@@ -26,10 +26,7 @@ final class AdditionBuffer {
       throw TaskFailure(.tooLarge, "an added task is nested deeper than \(Limits.valueDepth) levels")
     }
     guard children.count < TaskAdditions.countLimit, childBytes + bytes <= TaskAdditions.byteLimit else {
-      throw TaskFailure(
-        .tooLarge,
-        "one task can add at most \(TaskAdditions.countLimit) tasks, of \(TaskAdditions.byteLimit >> 20) MiB in total; "
-          + "add tasks that each add a part")
+      throw Self.tooMany
     }
     if let key = child.once { keys.insert(key) }
     childBytes += bytes
@@ -52,6 +49,16 @@ final class AdditionBuffer {
     }
     context = value
   }
+
+  static let tooMany = TaskFailure(
+    .tooLarge,
+    "one task can add at most \(TaskAdditions.countLimit) tasks, of \(TaskAdditions.byteLimit >> 20) MiB in total; "
+      + "add tasks that each add a part")
+
+  static let noBatch = TaskFailure(
+    .badArguments,
+    "this task adds tasks, so it needs a batch: submit it to a coordinator (ignareo run, ignareo submit, "
+      + "POST /batches) that is as new as this node")
 
   static let contextTooLarge = TaskFailure(
     .tooLarge, "the data that a batch's tasks share is limited to 1 MiB and \(Limits.valueDepth) levels")

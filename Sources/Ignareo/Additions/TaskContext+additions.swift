@@ -11,10 +11,9 @@ extension TaskContext {
     runner.loop.assertCurrent()
     if let buffer = run.shared.additions { return buffer }
     guard run.shared.batch != nil else {
-      throw TaskFailure(
-        .badArguments,
-        "this task adds tasks, so it needs a batch: submit it to a coordinator (ignareo run, ignareo submit, "
-          + "POST /batches) that is as new as this node", mayHaveTakenEffect: true)
+      var failure = AdditionBuffer.noBatch
+      failure.mayHaveTakenEffect = true
+      throw failure
     }
     let buffer = AdditionBuffer()
     run.shared.additions = buffer

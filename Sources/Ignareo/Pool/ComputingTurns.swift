@@ -24,3 +24,10 @@ final class ComputingTurns: @unchecked Sendable {
     return body()
   }
 }
+
+extension TaskContext {
+  /// Waits for the loop's next turn if this one has computed enough.
+  func yieldIfTurnIsSpent() async throws {
+    while runner.computing.areSpent { try await sleep(.zero) }
+  }
+}

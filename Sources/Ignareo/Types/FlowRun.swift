@@ -3,43 +3,66 @@ internal import Flow
 internal import HTTP
 internal import JSON
 internal import Loop
+internal import Messages
 internal import Net
 
-/// One attempt of a flow: the shell of `FlowMachine`.
+/// One attempt of a flow, or one of its concurrent rounds: the shell of `FlowMachine`.
 struct FlowRun {
   private static let backoff = Backoff(first: Limits.firstBackoff, longest: Limits.longestBackoff)
 
   private let context: TaskContext
   private var machine: FlowMachine
   /// The session. Connections belong to the loop.
-  private let cookies = CookieJar()
+  private let cookies: CookieJar
   /// Whether a new attempt would have to repeat requests that succeeded.
   private var hasProgress = false
   /// That of the last request, with the details that the machine does not carry.
   private var lastFailure: TaskFailure?
 
   init(_ plan: FlowPlan, _ context: TaskContext) {
-    (self.context, machine) = (context, FlowMachine(plan, seed: context.runner.generator.next()))
+    self.init(FlowMachine(plan, seed: context.runner.generator.next()), CookieJar(), context)
+  }
+
+  private init(_ machine: FlowMachine, _ cookies: CookieJar, _ context: TaskContext) {
+    (self.machine, self.cookies, self.context) = (machine, cookies, context)
   }
 
   private var shared: TaskRun.Shared { context.run.shared }
 
   mutating func value() async throws -> JSONValue {
+    switch try await end() {
+    case .success(let value):
+      try await context.waitForStartTime()
+      return value
+    case .failure(let failure): throw TaskFailure(failure).withDetails(of: lastFailure)
+    }
+  }
+
+  /// - Throws: only when the task is cancelled.
+  private mutating func end() async throws -> Result<JSONValue, FlowFailure> {
     var input = FlowMachine.Input.start
     while true {
-      while context.runner.computing.areSpent { try await context.sleep(.zero) }
+      try await context.yieldIfTurnIsSpent()
       switch step(input) {
       case .request(let request): input = try await perform(request)
       case .sleep(let end):
         shared.begin()
         input = try await sleep(until: end)
       case .waitUntil(let time): input = try await wait(until: time)
-      case .done(let value):
-        try await context.waitForStartTime()
-        return value
-      case .failed(let failure): throw TaskFailure(failure).withDetails(of: lastFailure)
+      case .add(let child): input = add(child)
+      case .rounds(let rounds): input = .joined(try await run(rounds))
+      case .done(let value): return .success(value)
+      case .failed(let failure): return .failure(failure)
       }
     }
+  }
+
+  private func add(_ child: FlowChild) -> FlowMachine.Input {
+    let source: ChildTask.Source = child.isAgain ? .again(child.task) : .task(child.task)
+    do throws(TaskFailure) {
+      try context.additions().add(ChildTask(source, once: child.once.map { OnceKey($0.utf8) }))
+      return .woke
+    } catch { return .failed(FlowFailure(error)) }
   }
 
   /// Ahead of a start time, the machine runs as if that time had come.
@@ -98,6 +121,53 @@ struct FlowRun {
     return FlowResponse(
       members: try HTTPTask.value(response, arguments), body: body, json: json == body ? nil : json,
       status: response.status, contentType: response.headers["content-type"])
+  }
+
+  // MARK: Concurrent rounds
+
+  /// What the tasks that run a loop's rounds share. Guarded by: the attempt's loop.
+  private final class RoundRunners: @unchecked Sendable {
+    var rounds: FlowRounds
+    let cookies: CookieJar
+    var tasks: [TaskHandle<Void>] = []
+    var lastFailure: TaskFailure?
+
+    init(_ rounds: FlowRounds, _ cookies: CookieJar) { (self.rounds, self.cookies) = (rounds, cookies) }
+  }
+
+  private mutating func run(_ rounds: FlowRounds) async throws -> FlowRounds {
+    // The start time and the attempt's start can each hold back only one request.
+    try await context.waitForStartTime()
+    shared.begin()
+    let runners = RoundRunners(rounds, cookies)
+    runners.tasks = (0..<rounds.concurrency).map { _ in context.spawn { await Self.runRounds(runners, $0) } }
+    defer { runners.tasks = [] }
+    // Also after a timeout, so that the failure names the step that was running.
+    for task in runners.tasks { try await task.task.endAsPart() }
+    (hasProgress, lastFailure) = (true, runners.lastFailure)
+    return runners.rounds
+  }
+
+  private static func runRounds(_ runners: RoundRunners, _ context: TaskContext) async {
+    while var round = runners.rounds.next() {
+      var run = FlowRun(round.machine, runners.cookies, context)
+      run.hasProgress = true
+      let failure = await run.failureOfRound()
+      round.machine = run.machine
+      if runners.rounds.failure == nil { runners.lastFailure = run.lastFailure }
+      runners.rounds.finish(round, failure: failure)
+    }
+    if runners.rounds.failure != nil { for task in runners.tasks { task.cancel() } }
+  }
+
+  /// A cancelled round's machine ends, too: it knows whether its request may have had an effect.
+  private mutating func failureOfRound() async -> FlowFailure? {
+    do {
+      if case .failure(let failure) = try await end() { return failure }
+    } catch {
+      if case .failed(let failure) = step(.outOfTime("the attempt's timeout_s was over")) { return failure }
+    }
+    return nil
   }
 
   // MARK: Waits

@@ -13,7 +13,7 @@ enum FlowSchema {
       properties.described(
         "steps",
         "done in order, with one cookie jar: requests (get, post, … with the arguments of http), poll … until, "
-          + "extract, set, assert, sleep_s, wait_until, if, for_each, repeat, links, collect",
+          + "extract, set, assert, sleep_s, wait_until, if, for_each, repeat, links, collect, add, again",
         #"[{"post":"http://shop.example/login","form":{"user":"ann"}},"#
           + #"{"get":"http://shop.example/orders","as":"orders"}]"#,
         raw: steps)
@@ -88,7 +88,12 @@ enum FlowSchema {
     {"type":"object","properties":{"if":{"$ref":"#/$defs/condition"},"do":{"$ref":"#/$defs/steps"},
     "else":{"$ref":"#/$defs/steps"}},"required":["if","do"],"additionalProperties":false},
     {"type":"object","properties":{"for_each":{"anyOf":[{"type":"array"},{"$ref":"#/$defs/filled"}]},"as":\##(name),
-    "do":{"$ref":"#/$defs/steps"}},"required":["for_each","as","do"],"additionalProperties":false},
+    "do":{"$ref":"#/$defs/steps"},"at_once":{"type":"integer","minimum":1,"maximum":\##(FlowLimits.atOnce)}},
+    "required":["for_each","as","do"],"additionalProperties":false},
+    {"type":"object","properties":{"add":{"type":"object","properties":{"task":{"type":"string"}},"required":["task"]},
+    "once":{"type":"string"}},"required":["add"],"additionalProperties":false},
+    {"type":"object","properties":{"again":{"type":"object","propertyNames":\##(name)},"once":{"type":"string"}},
+    "required":["again"],"additionalProperties":false},
     {"type":"object","properties":{"repeat":{"$ref":"#/$defs/steps"},"until":{"$ref":"#/$defs/condition"},
     "most":{"type":"integer","minimum":1,"maximum":\##(FlowLimits.elements)}},
     "required":["repeat","until"],"additionalProperties":false},

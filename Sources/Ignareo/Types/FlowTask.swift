@@ -8,8 +8,10 @@ enum FlowTask {
     timeout: .seconds(3600), schema: FlowSchema.value
   ) { value throws(TaskFailure) in
     let plan = try plan(value)
-    var task = PreparedTask(isRepeatable: plan.isRepeatable, waitsForPlace: true) {
-      var run = FlowRun(plan, $0)
+    var task = PreparedTask(isRepeatable: plan.isRepeatable, waitsForPlace: true) { context in
+      // Fails before the first request, instead of after it.
+      if plan.addsTasks, context.run.shared.batch == nil { throw AdditionBuffer.noBatch }
+      var run = FlowRun(plan, context)
       return try await run.value()
     }
     task.observesStartTime = true
@@ -44,12 +46,15 @@ extension TaskFailure {
 
 extension FlowFailure {
   init(_ failure: TaskFailure, of request: FlowRequest) {
-    var message = failure.message
-    if failure.code == .badArguments, let pointer = failure.pointer {
-      message = FlowRequest.translated(message, pointer, place: request.place, verb: request.verb)
-    }
+    self.init(failure)
+    guard failure.code == .badArguments, let pointer = failure.pointer else { return }
+    message = FlowRequest.translated(message, pointer, place: request.place, verb: request.verb)
+  }
+
+  init(_ failure: TaskFailure) {
     self.init(
-      Code(failure.code), message, isRetryable: failure.isRetryable, mayHaveTakenEffect: failure.mayHaveTakenEffect)
+      Code(failure.code), failure.message, isRetryable: failure.isRetryable,
+      mayHaveTakenEffect: failure.mayHaveTakenEffect)
     answer = failure.answer.map { Answer(url: $0.url, status: $0.status) }
     (retryAfter, isForbiddenTarget) = (failure.retryAfter, failure.isForbiddenTarget)
   }

@@ -2,7 +2,7 @@ internal import JSON
 
 /// One line of a worker's standard output: `{"id":"…","value":…}` or `{"id":"…","error":{"message":"…"}}`.
 enum WorkerAnswer {
-  case answer(id: Int, Result<JSONValue, TaskFailure>)
+  case answer(id: Int, Result<WorkerSuccess, TaskFailure>)
   /// No answer, and why.
   case noise(String)
 
@@ -19,12 +19,13 @@ enum WorkerAnswer {
       self = .answer(id: id, .failure(error.code == .tooDeep ? .tooDeep("the worker's answer") : Self.notJSON(error)))
       return
     }
-    var (id, value, error): (JSONValue?, JSONValue?, JSONValue?)
+    var (id, value, error, add): (JSONValue?, JSONValue?, JSONValue?, JSONValue?)
     whole.forEachMember { key, member in
       switch key {
       case "id": id = member
       case "value": value = member
       case "error": error = member.isNull ? nil : member
+      case "add": add = member.isNull ? nil : member
       default: break
       }
     }
@@ -32,7 +33,10 @@ enum WorkerAnswer {
       self = .noise("it has no id, which is a string and that of a task")
       return
     }
-    self = .answer(id: number, Self.result(value, error, whole))
+    let result = Self.result(value, error, whole).flatMap { value in
+      Result { () throws(TaskFailure) in try WorkerSuccess(value: value, add: add) }
+    }
+    self = .answer(id: number, result)
   }
 
   private static func result(

@@ -2,7 +2,7 @@ internal import JSON
 
 /// How a worker's pool has dealt with one attempt at a task.
 enum WorkerOutcome: Sendable {
-  case answered(JSONValue)
+  case answered(WorkerSuccess)
   case failed(TaskFailure)
   /// The task was told to stop. `message` says what it waited for.
   case stopped(mayHaveTakenEffect: Bool, message: String)

@@ -52,8 +52,10 @@ extension WorkerProcess {
       backoff.noteAnswer()
       pool.noteAnswer()
       switch result {
-      // A short line shares its piece with others, which the value alone would keep in memory.
-      case .success(let value): call.finish(.answered(line.count < 65_536 ? value.detached : value))
+      case .success(var success):
+        // The value would keep in memory the other lines of a short one's piece, or the added tasks.
+        if line.count < 65_536 || success.value.bytes.count < 65_536 { success.value = success.value.detached }
+        call.finish(.answered(success))
       case .failure(let failure): call.finish(.failed(failure))
       }
       pool.fill()

@@ -1,5 +1,6 @@
 internal import JSON
 internal import Loop
+internal import Messages
 
 /// A worker as a task type: any arguments, and a value that its processes answer with.
 enum WorkerTask {
@@ -21,12 +22,22 @@ enum WorkerTask {
     call.ticket = attempt.pass?.delegateStart(to: pool.loop)
     attempt.startClaim = call.claim
     switch await pool.outcome(of: call) {
-    case .answered(let value): return value
+    case .answered(let success):
+      if !success.children.isEmpty { try await add(success.children, context) }
+      return success.value
     case .failed(let failure): throw failure
     case .stopped(let mayHaveTakenEffect, let message):
       guard context.cancellation == .timeout else { throw CancellationError() }
       throw TaskFailure(
         .timeout, "the attempt's timeout_s was over: \(message)", mayHaveTakenEffect: mayHaveTakenEffect)
+    }
+  }
+
+  private static func add(_ children: [ChildTask], _ context: TaskContext) async throws {
+    let buffer = try context.additions()
+    for start in stride(from: 0, to: children.count, by: Limits.tasksPerTurn) {
+      if start > 0 { try await context.sleep(.zero) }
+      for child in children[start...].prefix(Limits.tasksPerTurn) { try buffer.add(child) }
     }
   }
 }

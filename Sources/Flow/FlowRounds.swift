@@ -1,0 +1,79 @@
+internal import Clockwork
+internal import JSON
+
+/// Schedules the concurrent rounds of a `for_each` with `at_once`, each of which is a machine of its own.
+///
+/// The shell runs up to `concurrency` rounds at a time, and passes each to `finish` once its machine has ended. When
+/// none runs and `next` has no more, it gives this value back to the flow as `Input.joined`.
+package struct FlowRounds: Sendable {
+  package struct Round: Sendable {
+    let index: Int
+    package var machine: FlowMachine
+  }
+
+  package let concurrency: Int
+  private let template: FlowMachine
+  private let name: String
+  private let elements: [JSONValue]
+  private var generator: SplitMix64
+  private var started = 0
+  /// So many rounds are in `collected`, which keeps the order of the list.
+  private var merged = 0
+  /// What later rounds have collected, by their index.
+  private var unmerged: [Int: CollectedLists] = [:]
+  private var collectedBytes = 0
+  private(set) var collected = CollectedLists()
+  /// The first one. No round starts after it, and the shell cancels those that run.
+  package private(set) var failure: FlowFailure?
+  private(set) var mayHaveActed = false
+
+  /// - Parameter template: the machine at the first step of a round.
+  init(_ step: RoundsStep, over elements: [JSONValue], template: FlowMachine, seed: UInt64) {
+    (self.template, self.elements, name) = (template, elements, step.name)
+    (concurrency, generator) = (min(step.atOnce, elements.count), SplitMix64(seed: seed))
+  }
+
+  package mutating func next() -> Round? {
+    guard failure == nil, started < elements.count else { return nil }
+    var machine = template
+    machine.variables.generator = SplitMix64(seed: generator.next())
+    do throws(FlowFailure) { try machine.variables.set(name, to: elements[started]) } catch {
+      failure = error
+      return nil
+    }
+    started += 1
+    return Round(index: started - 1, machine: machine)
+  }
+
+  /// - Parameter failure: what its machine ended with; nil if that was `done`.
+  package mutating func finish(_ round: Round, failure: FlowFailure?) {
+    mayHaveActed = mayHaveActed || round.machine.mayHaveActed
+    self.failure = self.failure ?? failure
+    guard self.failure == nil, let lists = round.machine.branch?.collected else { return }
+    collectedBytes += lists.byteCount
+    guard collectedBytes <= FlowLimits.variableBytes else {
+      self.failure = CollectedLists.tooLarge
+      return
+    }
+    unmerged[round.index] = lists
+    while let next = unmerged.removeValue(forKey: merged) {
+      for (name, elements) in next.lists { collected.append(elements[...], to: name) }
+      merged += 1
+    }
+  }
+}
+
+/// What concurrent rounds append to the flow's lists.
+struct CollectedLists: Sendable {
+  static let tooLarge = FlowFailure(.tooLarge, "the rounds collect more than \(FlowLimits.variableBytes) bytes")
+
+  /// JSON values with commas between them.
+  private(set) var lists: [String: [UInt8]] = [:]
+  private(set) var byteCount = 0
+
+  mutating func append(_ elements: ArraySlice<UInt8>, to name: String) {
+    if lists[name] != nil { lists[name]?.append(UInt8(ascii: ",")) }
+    lists[name, default: []] += elements
+    byteCount += elements.count + 1
+  }
+}

@@ -1,0 +1,43 @@
+package import JSON
+
+/// Escapes data that goes into a flow's arguments, so that the flow reads `{{` in it as text.
+package enum FlowText {
+  private static let brace = UInt8(ascii: "{")
+
+  package static func escaped(_ text: [UInt8]) -> [UInt8] {
+    var escaped: [UInt8] = []
+    var rest = text[...]
+    while let start = rest.firstMatch(of: [brace, brace]) {
+      escaped += rest[..<start]
+      escaped += [UInt8(ascii: "\\"), brace, brace]
+      rest = rest[(start + 2)...]
+    }
+    return escaped.isEmpty ? text : escaped + rest
+  }
+
+  /// Escapes every string in the value. A flow fills in no member names.
+  package static func escaped(_ value: JSONValue) -> JSONValue {
+    // A JSON escape may hide a brace.
+    let mayHaveBraces = [[brace, brace], Array("\\u".utf8)].contains { value.bytes.firstMatch(of: $0) != nil }
+    return mayHaveBraces ? .writing { write(value, into: &$0) } : value
+  }
+
+  private static func write(_ value: JSONValue, into writer: inout JSONWriter) {
+    switch value.kind {
+    case .string:
+      let text = Array((value.string ?? "").utf8)
+      let escaped = escaped(text)
+      guard escaped.count > text.count else { return writer.value(value) }
+      writer.string(String(decoding: escaped, as: UTF8.self))
+    case .array: writer.array { array in value.forEachElement { write($0, into: &array) } }
+    case .object:
+      writer.object { object in
+        value.forEachMember { key, member in
+          object.key(key.string)
+          write(member, into: &object)
+        }
+      }
+    case .number, .bool, .null: writer.value(value)
+    }
+  }
+}

@@ -1,0 +1,34 @@
+internal import JSON
+internal import Messages
+
+/// A worker's response to a task that succeeded: its value, and the tasks in its member `add`.
+struct WorkerSuccess: Sendable {
+  var value: JSONValue
+  private(set) var children: [ChildTask] = []
+
+  init(value: JSONValue, add: JSONValue?) throws(TaskFailure) {
+    self.value = value
+    guard let add else { return }
+    guard add.kind == .array else { throw Self.invalid("add must be a list of tasks") }
+    var children: [ChildTask] = []
+    try add.forEachElement { task throws(TaskFailure) in
+      guard children.count < TaskAdditions.countLimit else { throw AdditionBuffer.tooMany }
+      children.append(try Self.child(task, at: children.count))
+    }
+    self.children = children
+  }
+
+  private static func child(_ task: JSONValue, at index: Int) throws(TaskFailure) -> ChildTask {
+    guard task.kind == .object else { throw invalid("add/\(index) must be a task object") }
+    var once = JSONValue.null
+    let rest = JSONValue.object { rest in
+      task.forEachMember { key, value in if key == "once" { once = value } else { rest.member(key.string, value) } }
+    }
+    guard once.isNull || once.kind == .string else { throw invalid("add/\(index)/once must be a string") }
+    return ChildTask(.task(rest), once: once.string.map { OnceKey($0.utf8) })
+  }
+
+  private static func invalid(_ problem: String) -> TaskFailure {
+    TaskFailure(.internal, "the worker's response is not valid: \(problem)", isRetryable: false)
+  }
+}
