@@ -37,6 +37,7 @@ struct FlowRun {
   /// When each request was made, and what the flow slept, in seconds.
   private(set) var times: [Double] = []
   private(set) var sleeps: [Double] = []
+  private(set) var children: [FlowChild] = []
   private(set) var value: JSONValue?
   private(set) var failure: FlowFailure?
   private var now = Instant.zero
@@ -46,6 +47,15 @@ struct FlowRun {
   /// - Parameter took: seconds that each request takes.
   init(_ plan: FlowPlan, took: Double = 0, _ answer: (FlowRequest, Int) -> Answer = { _, _ in .body("") }) {
     var machine = FlowMachine(plan, seed: 7)
+    switch run(&machine, took, answer) {
+    case .success(let done): value = done
+    case .failure(let failed): failure = failed
+    }
+  }
+
+  private mutating func run(
+    _ machine: inout FlowMachine, _ took: Double, _ answer: (FlowRequest, Int) -> Answer
+  ) -> Result<JSONValue, FlowFailure> {
     var input = FlowMachine.Input.start
     while true {
       let date = Timestamp(milliseconds: Self.birth.milliseconds + (now - .zero).inNanoseconds / 1_000_000)
@@ -62,14 +72,28 @@ struct FlowRun {
       case .waitUntil(let time):
         now += max(.zero, date.duration(to: time))
         input = .woke
-      case .done(let done):
-        value = done
-        return
-      case .failed(let failed):
-        failure = failed
-        return
+      case .add(let child):
+        children.append(child)
+        input = .woke
+      case .rounds(let rounds): input = .joined(run(rounds, took, answer))
+      case .done(let done): return .success(done)
+      case .failed(let failed): return .failure(failed)
       }
     }
+  }
+
+  /// Starts as many rounds as may run at once, and runs the last of them first.
+  private mutating func run(_ rounds: FlowRounds, _ took: Double, _ answer: (FlowRequest, Int) -> Answer) -> FlowRounds
+  {
+    var rounds = rounds
+    while case let started = (0..<rounds.concurrency).compactMap({ _ in rounds.next() }), !started.isEmpty {
+      for var round in started.reversed() {
+        var failure: FlowFailure?
+        if case .failure(let failed) = run(&round.machine, took, answer) { failure = failed }
+        rounds.finish(round, failure: failure)
+      }
+    }
+    return rounds
   }
 
   var urls: [String] { requests.map { "\($0.arguments["method"]!.string!) \($0.arguments["url"]!.string!)" } }

@@ -39,6 +39,11 @@ private func check(_ written: JSONValue) {
 
 private func run(_ plan: FlowPlan, body: [UInt8]) {
   var machine = FlowMachine(plan)
+  _ = run(&machine, body: body)
+}
+
+/// - Returns: nil if the machine has not ended.
+private func run(_ machine: inout FlowMachine, body: [UInt8]) -> Result<Void, FlowFailure>? {
   var input = FlowMachine.Input.start
   var now = Instant.zero
   // A poll may go on for ever.
@@ -55,12 +60,27 @@ private func run(_ plan: FlowPlan, body: [UInt8]) {
       now = max(now, end)
       input = turn % 13 == 12 ? .outOfTime("time was up") : .woke
     case .waitUntil: input = .woke
-    case .done(let value): return check(value)
+    case .add(let child):
+      check(child.task)
+      input = .woke
+    case .rounds(var rounds):
+      for _ in 0..<3 {
+        guard var round = rounds.next() else { break }
+        guard let end = run(&round.machine, body: body) else { return nil }
+        var failure: FlowFailure?
+        if case .failure(let failed) = end { failure = failed }
+        rounds.finish(round, failure: failure)
+      }
+      input = .joined(rounds)
+    case .done(let value):
+      check(value)
+      return .success(())
     case .failed(let failure):
       require(failure.message.hasPrefix(failure.pointer) && !failure.pointer.isEmpty, "a failure of no step")
-      return
+      return .failure(failure)
     }
   }
+  return nil
 }
 
 private func answer(_ request: FlowRequest, _ body: [UInt8]) -> FlowResponse {

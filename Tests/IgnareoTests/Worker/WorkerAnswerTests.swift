@@ -26,7 +26,7 @@ import Testing
       Issue.record("\(line) is \(read(line))")
       return
     }
-    #expect(found.text == value)
+    #expect(found.value.text == value)
   }
 
   @Test(
