@@ -15,6 +15,8 @@ struct RetryChoice: Sendable {
   private let hosts: Set<String>?
   /// What is left out, for it ran again before; nil where it is meant, too.
   private let ranAgain: RanAgain?
+  /// Only `ResendSafety.isResendable` tasks, in the order of their indexes, so that the client can match them up.
+  let isResendableOnly: Bool
 
   private static let words: [String: TaskState] = ["error": .error, "cancelled": .cancelled, "unknown": .unknown]
 
@@ -22,6 +24,7 @@ struct RetryChoice: Sendable {
   init(_ query: RequestQuery, _ ranAgain: RanAgain) throws(Problem) {
     var (statuses, codes, hosts): (Set<TaskState>, Set<ErrorCode>, Set<String>) = ([], [], [])
     self.ranAgain = try query.flag("new") ? ranAgain : nil
+    isResendableOnly = try query.flag("resendable")
     for item in query.items {
       for word in item.value.split(separator: ",", omittingEmptySubsequences: false).map(String.init) {
         switch item.name {
@@ -54,6 +57,7 @@ struct RetryChoice: Sendable {
   func index(of result: ResultLine) -> Int? {
     guard statuses.contains(result.status) else { return nil }
     let line = JSONValue(trusted: result.bytes.dropLast())
+    if isResendableOnly, !ResendSafety.isResendable(line) { return nil }
     let code = line["error"]?["code"]?.string
     let host = hosts == nil && ranAgain == nil ? nil : line["error"].flatMap { ErrorSource($0).host }
     if let hosts, !hosts.contains(host ?? "") { return nil }
@@ -75,7 +79,7 @@ struct RetryChoice: Sendable {
     let codes = codes?.map(\.rawValue).sorted().joined(separator: " or ")
     return ends + (codes.map { " with the code \($0)" } ?? "")
       + (hosts.map { " at \($0.sorted().joined(separator: " or "))" } ?? "")
-      + (ranAgain == nil ? "" : " and did not run again before")
+      + (isResendableOnly ? " and is safe to resend" : "") + (ranAgain == nil ? "" : " and did not run again before")
   }
 }
 
@@ -89,6 +93,8 @@ final class RetriedTasks: @unchecked Sendable {
   private let exchange: HTTPExchange
   private let last: Int
   private var seq = 0
+  /// The first task whose result is still to be read, where the order is that of indexes.
+  private var nextIndex = 0
   /// Tasks of the latest piece of results that are still to be read: a few at a time, for each may have a megabyte.
   private var wanted: ArraySlice<Int> = []
   /// Those whose records are damaged.
@@ -114,14 +120,29 @@ final class RetriedTasks: @unchecked Sendable {
     guard exchange.isOpen else { return done(.submitterLeft) }
     if let problem = obstacle() { return done(problem) }
     guard wanted.isEmpty else { return readTasks() }
+    guard !choice.isResendableOnly else { return readByIndex() }
     guard seq < last else { return finish() }
     batch.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.readBytes) { [self] read in
       guard case .success(let lines) = read else { return done(.unreadable) }
       seq = lines.last?.seq ?? last
-      unknown += lines.reduce(0) { $0 + ($1.status == .unknown ? 1 : 0) }
-      wanted = lines.compactMap { choice.index(of: $0) }.sorted()[...]
-      goOn()
+      choose(from: lines)
     }
+  }
+
+  private func readByIndex() {
+    guard nextIndex < batch.total else { return finish() }
+    let end = min(batch.total, nextIndex + batch.journal.resultsPerRead(of: CoordinatorLimits.readBytes))
+    batch.journal.readResults(of: nextIndex..<end, upTo: CoordinatorLimits.readBytes) { [self] read in
+      guard case .success(let (lines, next)) = read else { return done(.unreadable) }
+      nextIndex = next
+      choose(from: lines.filter { $0.seq <= last })
+    }
+  }
+
+  private func choose(from lines: [ResultLine]) {
+    unknown += lines.reduce(0) { $0 + ($1.status == .unknown ? 1 : 0) }
+    wanted = lines.compactMap { choice.index(of: $0) }.sorted()[...]
+    goOn()
   }
 
   private func readTasks() {

@@ -65,9 +65,10 @@ struct SubmissionOptions {
   /// Those of a retry.
   init(ofRetry exchange: HTTPExchange) throws(Problem) {
     let (headers, query) = (exchange.request.headers, RequestQuery(exchange))
-    if let other = query.items.first(where: { !["status", "code", "host", "new", "name"].contains($0.name) }) {
+    let known = ["status", "code", "host", "new", "resendable", "name"]
+    if let other = query.items.first(where: { !known.contains($0.name) }) {
       throw .badRequest(
-        "?\(other.name)= is not known here; this call takes ?status=, ?code=, ?host=, ?new= and ?name=.")
+        "?\(other.name)= is not known here; this call takes ?status=, ?code=, ?host=, ?new=, ?resendable= and ?name=.")
     }
     (coding, form, reuse) = (try Self.coding(headers), .lines, nil)
     (follows, callbackURL, resultsTo, isOpen, defaults) = (false, nil, nil, false, nil)

@@ -67,6 +67,10 @@ extension CoordinatorDescription {
               "schema":{"type":"boolean","default":false}
             },
             {
+              "name":"resendable","in":"query","schema":{"type":"boolean","default":false},
+              "description":"only valid tasks that are safe to resend, in the order of their indexes"
+            },
+            {
               "name":"name","in":"query","description":"the new batch's; else that of the old one",
               "schema":{"type":"string","minLength":1,"maxLength":256}
             },

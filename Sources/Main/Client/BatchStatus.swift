@@ -8,6 +8,10 @@ struct BatchStatus {
   var isPaused = false
   var isInDoubt = false
   var total = 0
+  /// How many of `total` were added by results.
+  var added = 0
+  /// Tasks that results did not add, the most frequent reason first.
+  var skipped: [(reason: String, count: Int)] = []
   var ok = 0
   var error = 0
   var cancelled = 0
@@ -17,6 +21,7 @@ struct BatchStatus {
   var retried = 0
   var hedged = 0
   var ratePerSecond: Double?
+  /// Nil once results have added tasks: the estimate covers only the tasks known so far.
   var secondsLeft: Double?
   var createdAt: String?
   var finishedAt: String?
@@ -60,10 +65,13 @@ struct BatchStatus {
     (total, ok, error) = (count("total"), count("ok"), count("error"))
     (cancelled, unknown, running) = (count("cancelled"), count("unknown"), count("running"))
     (queued, retried, hedged) = (count("queued"), count("retried"), count("hedged"))
+    added = count("added")
+    skipped = (value["skipped"]?.members ?? []).map { ($0.key.string, $0.value.int ?? 0) }
+    skipped.sort { ($1.count, $0.reason) < ($0.count, $1.reason) }
     (isPaused, isInDoubt) = (value["paused"]?.bool ?? false, value["in_doubt"]?.string != nil)
     name = value["name"]?.string
     ratePerSecond = value["rate_per_s"]?.double
-    secondsLeft = value["eta_s"]?.double
+    secondsLeft = added > 0 ? nil : value["eta_s"]?.double
     createdAt = value["created_at"]?.string
     finishedAt = value["finished_at"]?.string
     damage = value["damage"]?.string
@@ -89,6 +97,7 @@ struct BatchStatus {
 
   /// A cancelled batch has ended once its last task has.
   var hasEnded: Bool { state != "running" && running == 0 && queued == 0 }
+  var isGrowing: Bool { added > 0 && !hasEnded }
   var done: Int { ok + notOK }
   /// Ended, and not as the submitter wished.
   var notOK: Int { error + cancelled + unknown }

@@ -23,6 +23,7 @@ extension Command {
       if source.isDryRun { return try await DryRun(client, input, source.order, to: target).run() }
       let upload = Upload(client, input, source.order, idempotencyKey: key, to: target)
       let answer = try await upload.send().answer
+      if let count = answer["duplicates"]?.int { Terminal.say(Submit.note(duplicates: count)) }
       await MissingTypes.tell(BatchStatus(answer)?.missingTypes ?? [], client)
       Terminal.write(wantsJSON ? answer.line : BatchStatus(answer).map(BatchCommand.text) ?? answer.line)
       return .well

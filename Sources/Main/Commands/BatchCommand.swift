@@ -39,7 +39,7 @@ enum BatchCommand {
     add("damaged", batch.damage)
     add("created", batch.createdAt)
     add("finished", batch.finishedAt)
-    add("tasks", Quantity.count(batch.total))
+    add("tasks", Quantity.count(batch.total) + (batch.isGrowing ? " so far" : ""))
     for (label, count) in batch.counts { add(label, Quantity.count(count)) }
     if !batch.hasEnded {
       add("rate", batch.ratePerSecond.map(Quantity.rate))
@@ -58,10 +58,12 @@ enum BatchCommand {
 extension BatchStatus {
   /// What the tasks came to, as far as there are any of a kind.
   var counts: [(String, Int)] {
-    [
+    let states = [
       ("ok", ok), ("error", error), ("cancelled", cancelled), ("unknown", unknown), ("running", running),
-      ("queued", queued), ("retried", retried), ("hedged", hedged),
-    ].filter { $0.0 == "ok" || $0.1 > 0 }
+      ("queued", queued), ("retried", retried), ("hedged", hedged), ("added", added),
+    ]
+    let reasons = skipped.map { ("skipped: \(Table.printable($0.reason))", $0.count) }
+    return (states + reasons).filter { $0.0 == "ok" || $0.1 > 0 }
   }
 }
 

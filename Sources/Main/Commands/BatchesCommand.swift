@@ -49,8 +49,8 @@ enum BatchesCommand {
     for element in answers.flatMap({ $0["batches"]?.elements ?? [] }) {
       guard let batch = BatchStatus(element) else { continue }
       table.add([
-        batch.id, batch.name ?? "-", batch.shownState, Quantity.count(batch.total), Quantity.count(batch.ok),
-        Quantity.count(batch.notOK), Quantity.count(batch.running + batch.queued),
+        batch.id, batch.name ?? "-", batch.shownState, Quantity.count(batch.total) + (batch.isGrowing ? "+" : ""),
+        Quantity.count(batch.ok), Quantity.count(batch.notOK), Quantity.count(batch.running + batch.queued),
         UUIDv7(batch.id).map { Quantity.age(seconds: Double(now.milliseconds - $0.time.milliseconds) / 1e3) } ?? "-",
         batch.createdAt ?? "-",
       ])

@@ -28,6 +28,7 @@ extension Command {
         priority     -100 to 100: higher is sent first (0)
         repeatable   whether it may run twice when a node is lost; by itself a GET may and a POST may not
         start_at     not before this RFC 3339 time; meta is any JSON, which its result repeats
+        once         any text; the batch takes only the first task that has it
         delay_s, where   not before so many seconds; only on nodes with these tags, {"zone":"eu"}
 
       Ctrl-C leaves the batch to the cluster, says how to follow or cancel it, and exits with 130.

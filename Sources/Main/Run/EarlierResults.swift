@@ -1,10 +1,12 @@
+import Batch
 import Coordinator
 import JSON
 
 /// The results of a finished job, and the tasks among them that `--retry-failed` runs again.
 struct EarlierResults: Sendable {
-  /// One line per task, in input order.
+  /// One line per task, in input order; then those that results added.
   let lines: LineFile
+  private(set) var count = 0
   let retriedTasks = LineFile()
   /// Ascending. The retry batch's task N is the job's task `retried[N]`.
   private(set) var retried: [Int] = []
@@ -27,7 +29,7 @@ struct EarlierResults: Sendable {
         _ = TaskOutline(JSONValue(trusted: task), identity: &digest)
         continue
       }
-      if Self.isSafeToResend(
+      if ResendSafety.isSafe(
         result, isRepeatable: TaskOutline(JSONValue(trusted: task), identity: &unused).isRepeatable)
       {
         retried.append(index)
@@ -37,15 +39,23 @@ struct EarlierResults: Sendable {
       }
     }
     guard try results.nextLine() == nil else { throw mismatch }
-    succeeded = digest.text
+    (succeeded, count) = (digest.text, index)
   }
 
-  /// - Parameter isRepeatable: nil if only the nodes know. Their errors then say it, if the task is not.
-  static func isSafeToResend(_ result: JSONValue, isRepeatable: Bool?) -> Bool {
-    if isRepeatable == true { return true }
-    if result["status"]?.isString("cancelled") == true { return result["attempts"]?.int == 0 }
-    guard result["status"]?.isString("error") == true, let error = result["error"] else { return false }
-    if let mayHaveExecuted = error["may_have_executed"]?.bool { return !mayHaveExecuted }
-    return isRepeatable == nil && error["code"]?.isString("rejected") != true
+  /// Of a job that has grown. Only its batch has the tasks, so `retriedTasks` stays empty.
+  init(grownAt path: String) throws(Failure) {
+    lines = try LineFile(path: path, isNew: false)
+    let results = LineFile.Reader(lines)
+    while let line = try results.nextLine() {
+      guard let result = try? JSONValue.parse(line), result["index"]?.int == count else {
+        throw Failure("\(path) is corrupt at line \(count + 1); --fresh starts over")
+      }
+      if ResendSafety.isResendable(result) {
+        retried.append(count)
+      } else if result["status"]?.isString("ok") != true {
+        unsafe += 1
+      }
+      count += 1
+    }
   }
 }

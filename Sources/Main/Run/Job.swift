@@ -50,10 +50,15 @@ final class Job: @unchecked Sendable {
       return last.failed == 0 ? .well : .failed
     case .resume:
       Terminal.say("resuming the run that began at \(last.startedAt); --fresh would start over")
-      let path = directory.results(ofRound: last.round - 1)
-      return try await perform(last, last.round == 0 ? nil : try EarlierResults(path: path, of: tasks))
+      guard last.round > 0 else { return try await perform(last, nil) }
+      return try await perform(last, results(ofRound: last.round - 1, last, in: directory))
     case .retryFailed: return try await retryFailed(after: last, in: directory)
     }
+  }
+
+  private func results(ofRound round: Int, _ record: JobRecord, in directory: JobDirectory) throws -> EarlierResults {
+    let path = directory.results(ofRound: round)
+    return try record.grownInRound == nil ? EarlierResults(path: path, of: tasks) : EarlierResults(grownAt: path)
   }
 
   private func nothingToRetry() -> ExitCode {
@@ -73,18 +78,24 @@ final class Job: @unchecked Sendable {
   }
 
   private func retryFailed(after last: JobRecord, in directory: JobDirectory) async throws -> ExitCode {
-    let earlier = try EarlierResults(path: directory.results(ofRound: last.round), of: tasks)
-    guard earlier.succeeded == last.succeeded else {
+    let earlier = try results(ofRound: last.round, last, in: directory)
+    let hasGrown = last.grownInRound != nil
+    guard hasGrown || earlier.succeeded == last.succeeded else {
       throw Failure(
         "\(outputName): --retry-failed allows changes only to the tasks that failed; --fresh runs all of them",
         status: .usage)
     }
-    let skipped = "; \(Quantity.count(earlier.unsafe)) may have taken effect and will not be sent again"
+    let cause = hasGrown ? "are invalid or may have taken effect," : "may have taken effect"
+    let skipped = "; \(Quantity.count(earlier.unsafe)) \(cause) and will not be sent again"
     Terminal.say(
       "retrying \(Quantity.counted(earlier.retried.count, "failed task"))\(earlier.unsafe > 0 ? skipped : "")")
     guard !earlier.retried.isEmpty else { return .failed }
     var record = newRecord()
     (record.round, record.isRepeatable) = (last.round + 1, last.isRepeatable && tasks.areRepeatable)
+    if hasGrown {
+      Terminal.say("they keep their settings; only new secrets, --limit and --stop-after apply")
+      (record.grownInRound, record.retryOf, record.limit) = (last.grownInRound, last.batch, last.limit)
+    }
     return try await perform(record, earlier) { try directory.store(last) }
   }
 
@@ -114,14 +125,16 @@ final class Job: @unchecked Sendable {
     guard let report = try outcome.get() else { return .well }
     var (batch, record) = (report.batch, round.record)
     record.failed = round.failed ?? batch.notOK
-    if record.failed != 0, let directory {
+    if batch.added > 0 { record.grownInRound = record.grownInRound ?? record.round }
+    if record.failed != 0, record.grownInRound == nil, let directory {
       record.succeeded = try? EarlierResults(path: directory.results(ofRound: record.round), of: tasks).succeeded
     }
     if record.failed == 0, record.isRepeatable { directory?.remove() } else { try directory?.store(record) }
-    if earlier != nil {
-      (batch.total, batch.error, batch.cancelled, batch.unknown) = (tasks.count, record.failed ?? 0, 0, 0)
-      batch.ok = tasks.count - batch.error
-      Terminal.say("\(outputName) now has \(Quantity.count(batch.ok)) ok of \(Quantity.counted(tasks.count, "result"))")
+    if let earlier {
+      let total = earlier.count + batch.added
+      (batch.total, batch.error, batch.cancelled, batch.unknown) = (total, record.failed ?? 0, 0, 0)
+      batch.ok = total - batch.error
+      Terminal.say("\(outputName) now has \(Quantity.count(batch.ok)) ok of \(Quantity.counted(total, "result"))")
     }
     if directory != nil, report.counts.worthRetrying > 0 {
       Terminal.say(

@@ -5,14 +5,14 @@ import Loop
 /// `OUTPUT.ignareo/`. The lock on the output file keeps other commands out of it.
 ///
 ///     job.json           the `JobRecord`; replacing it is what commits a change
-///     journal-N/         the embedded coordinator's, while round N runs
+///     journal-N/         the embedded coordinator's, while round N runs; after that only for added tasks that failed
 ///     results-N.ndjson   all results up to round N in input order, if some failed or are not repeatable
 struct JobDirectory: Sendable {
   let path: String
 
   init(output: String) { path = output + ".ignareo" }
 
-  func journal(of record: JobRecord) -> String { "\(path)/journal-\(record.round)" }
+  func journal(of record: JobRecord) -> String { "\(path)/journal-\(record.grownInRound ?? record.round)" }
   func results(ofRound round: Int) -> String { "\(path)/results-\(round).ndjson" }
 
   func load() throws(Failure) -> JobRecord? {
@@ -32,10 +32,9 @@ struct JobDirectory: Sendable {
     do { _ = try FileReplacement.write(Array(record.json.line.utf8), to: "\(path)/job.json") } catch {
       throw Failure("cannot store the job's state: \(error)")
     }
-    let needed =
-      record.failed == nil
-      ? [journal(of: record), results(ofRound: record.round - 1)] : [results(ofRound: record.round)]
-    removeFiles(except: needed + ["\(path)/job.json"])
+    let needsJournal = record.failed == nil || record.failed != 0 && record.grownInRound != nil
+    let needed = ["\(path)/job.json", results(ofRound: record.round - (record.failed == nil ? 1 : 0))]
+    removeFiles(except: needed + (needsJournal ? [journal(of: record)] : []))
   }
 
   /// The record goes first, so that an interrupted removal leaves no job that lacks its journal.

@@ -8,6 +8,7 @@ final class JobOutput: @unchecked Sendable {
   private let writer: ResultWriter
   private let retried: [Int]
   private let earlier: LineFile.Reader?
+  private let earlierCount: Int
   /// Gets every line too, for a later `--retry-failed`.
   private let copy: LineFile?
   /// Of the job's task whose earlier result is read next.
@@ -22,6 +23,7 @@ final class JobOutput: @unchecked Sendable {
   init(_ choice: OutputChoice, _ output: OutputFile, merging earlier: EarlierResults?, copy: LineFile?) {
     (self.output, writer, self.copy) = (output, ResultWriter(choice, output), copy)
     (retried, self.earlier) = (earlier?.retried ?? [], earlier.map { LineFile.Reader($0.lines) })
+    earlierCount = earlier?.count ?? 0
   }
 
   static func rewrite(_ choice: OutputChoice, _ output: OutputFile, from results: LineFile) throws(Failure) {
@@ -55,10 +57,11 @@ final class JobOutput: @unchecked Sendable {
 
   private func merge(_ line: ArraySlice<UInt8>) throws(Failure) {
     guard let earlier else { return try add(line) }
-    guard let position = ResultReader.index(of: line), retried.indices.contains(position) else {
-      throw Failure("the batch has a result that belongs to no failed task; --fresh runs the whole job again")
+    guard let position = ResultReader.index(of: line), position >= 0 else {
+      throw Failure("the batch has a result without an index; --fresh runs the whole job again")
     }
-    let index = retried[position]
+    // The tasks that this round added follow all earlier ones.
+    let index = position < retried.count ? retried[position] : earlierCount + position - retried.count
     while nextIndex <= index, let old = try earlier.nextLine() {
       if nextIndex < index { try add(old) }
       nextIndex += 1

@@ -22,6 +22,10 @@ struct JobRecord: Equatable, Sendable {
   var failed: Int?
   /// `EarlierResults.succeeded`, while some tasks have failed.
   var succeeded: String?
+  /// Set once results have added tasks: the round whose journal has them. Later rounds use that journal too.
+  var grownInRound: Int?
+  /// The batch whose failed tasks this round reruns, in a job that has grown.
+  var retryOf: String?
 
   /// What a command does about an earlier run.
   enum Step: Equatable {
@@ -31,6 +35,8 @@ struct JobRecord: Equatable, Sendable {
     case refuse(String)
   }
 
+  private var place: String { coordinator.map { "with --coordinator \($0)" } ?? "without --coordinator" }
+
   func next(input: String, isRepeatable: Bool, coordinator: String?, retriesFailed: Bool) -> Step {
     guard let failed else {
       guard input == self.input else {
@@ -39,12 +45,21 @@ struct JobRecord: Equatable, Sendable {
             + "Resume it with the same input and flags, or discard it with --fresh")
       }
       guard CoordinatorGroup.overlap(coordinator, self.coordinator) else {
-        let place = self.coordinator.map { "with --coordinator \($0)" } ?? "without --coordinator"
         return .refuse("an unfinished run began \(place). Resume it that way, or discard it with --fresh")
       }
       return .resume
     }
-    if retriesFailed, failed > 0 { return .retryFailed }
+    if retriesFailed, failed > 0 {
+      guard grownInRound != nil else { return .retryFailed }
+      guard input == self.input else {
+        return .refuse(
+          "results have added tasks to this job, so --retry-failed needs the same input and flags; --fresh starts over")
+      }
+      guard CoordinatorGroup.overlap(coordinator, self.coordinator) else {
+        return .refuse("the job ran \(place), which is where its tasks are. Retry it that way, or use --fresh")
+      }
+      return .retryFailed
+    }
     if input == self.input { return self.isRepeatable && !retriesFailed ? .start : .sendNothing }
     if !retriesFailed, self.isRepeatable || isRepeatable { return .start }
     return .refuse(
@@ -63,7 +78,8 @@ extension JobRecord {
     self.init(
       input: input, isRepeatable: json["repeatable"]?.bool ?? false, coordinator: json["coordinator"]?.string,
       round: round, startedAt: startedAt, idempotencyKey: key, batch: json["batch"]?.string,
-      limit: json["limit"]?.text ?? "null", failed: json["failed"]?.int, succeeded: json["succeeded"]?.string)
+      limit: json["limit"]?.text ?? "null", failed: json["failed"]?.int, succeeded: json["succeeded"]?.string,
+      grownInRound: json["grown_in_round"]?.int, retryOf: json["retry_of"]?.string)
   }
 
   var json: JSONValue {
@@ -79,6 +95,8 @@ extension JobRecord {
       $0.member("limit", raw: Array(limit.utf8)[...])
       if let failed { $0.member("failed", failed) }
       $0.member("succeeded", ifPresent: succeeded)
+      $0.member("grown_in_round", ifPresent: grownInRound)
+      $0.member("retry_of", ifPresent: retryOf)
     }
   }
 }

@@ -1,8 +1,10 @@
 import Clockwork
+import HTTP
 import Ignareo
 import JSON
 import Loop
 import Messages
+import Net
 import Role
 
 /// One batch of a job: submits or resumes it, follows it, and writes its results, also if it is cut short.
@@ -45,6 +47,9 @@ final class JobRound: @unchecked Sendable {
     let isNew = record.batch == nil
     try await startCluster()
     let batch = try await isNew ? submit() : resume()
+    if let earlier, batch.total - batch.added != earlier.retried.count {
+      throw Failure("the batch \(batch.id) does not have the tasks that failed; --fresh runs the whole job again")
+    }
     cluster?.connect()
     guard !plan.submit.detach else {
       Terminal.write(batch.id + "\n", orSay: "batch \(batch.id) was accepted and continues")
@@ -76,7 +81,7 @@ final class JobRound: @unchecked Sendable {
     if let save = plan.submit.request.save, let location = save.location {
       node.stores = try Stores([(key: save.store, value: location)])
     }
-    if directory == nil, tasks.count > node.cluster.memory / 2 / Self.resultBytes {
+    if directory == nil, tasks.mayGrow || tasks.count > node.cluster.memory / 2 / Self.resultBytes {
       scratch = try ScratchDirectory.create()
     }
     cluster = try await EmbeddedCluster(node, journal: directory?.journal(of: record) ?? scratch)
@@ -85,6 +90,7 @@ final class JobRound: @unchecked Sendable {
   // MARK: The batch
 
   private func submit() async throws(Failure) -> BatchStatus {
+    if let original = record.retryOf { return try await retry(original) }
     if let note = plan.submit.request.startNote { Terminal.say(note) }
     let upload = Upload(
       client, tasks.input, plan.submit.source.order, name: plan.submit.name,
@@ -109,6 +115,25 @@ final class JobRound: @unchecked Sendable {
     return try await resume()
   }
 
+  /// The new batch inherits the once keys and the context, so it does not add again what the job already has.
+  private func retry(_ original: String) async throws(Failure) -> BatchStatus {
+    var request = client.request("/batches/\(original)/retry?status=error,cancelled&resendable=true", method: "POST")
+    request.headers["Idempotency-Key"] = record.idempotencyKey
+    request.timeout = nil
+    SecretFlag.attach(plan.submit.secrets, to: &request)
+    let answer: JSONValue
+    do throws(Failure) { answer = try await client.ask(request) } catch {
+      wasRefused = !Task.isCancelled && error.status != .unreachable && error.code != "key_in_use"
+      guard error.code == "no_batch" else { throw error }
+      throw Failure("the batch \(original), which had the failed tasks, no longer exists; --fresh starts over")
+    }
+    wasRefused = false
+    guard let batch = BatchStatus(answer) else { throw .notACoordinator(client.base) }
+    record.batch = batch.id
+    try directory?.store(record)
+    return try await resume()
+  }
+
   private func resume() async throws(Failure) -> BatchStatus {
     let id = record.batch ?? ""
     let answer: JSONValue
@@ -118,7 +143,8 @@ final class JobRound: @unchecked Sendable {
     }
     guard let batch = BatchStatus(answer) else { throw Failure("\(client.base) is not a coordinator") }
     guard !batch.hasEnded else { return batch }
-    Terminal.say("\(Quantity.count(batch.done)) of \(Quantity.counted(batch.total, "task")) have their results")
+    let total = Quantity.counted(batch.total, "task") + (batch.isGrowing ? " so far" : "")
+    Terminal.say("\(Quantity.count(batch.done)) of \(total) have their results")
     let change = JSONValue.object {
       $0.member("paused", false)
       $0.member("stop_after", stopAfter)
@@ -135,7 +161,7 @@ final class JobRound: @unchecked Sendable {
 
   private func follow(_ batch: BatchStatus) async throws(Failure) -> (JSONValue, BatchStatus) {
     let followed = FollowedBatch(client, batch.id)
-    guard directory == nil else { return try await followed.end(ofTasks: batch.total) }
+    guard directory == nil else { return try await followed.end() }
     guard !tasks.areRepeatable else { return try await followed.end(plan.submit.output, output) }
     // No state is kept, so this is the only chance to report what was executed.
     return try await followed.end(plan.submit.output, output) { [self] in await pause(batch.id) }
@@ -172,8 +198,11 @@ final class JobRound: @unchecked Sendable {
       let count = try await writeResults(of: id, keepsCopy: false)
       let fix = cause.status == .interrupted ? "Repeat" : "Fix the cause, then repeat"
       let how = tasks.hasTimedFlows ? "with --fresh to start over" : "to resume"
+      let added = (try? await client.poll("/batches/\(id)"))?["added"]?.int ?? 0
+      let total = (earlier?.count ?? tasks.count) + added
+      let known = total > tasks.count ? " known so far" : ""
       return Failure(
-        "\(cause)\n\(Quantity.count(count)) of \(Quantity.counted(tasks.count, "result")) are in "
+        "\(cause)\n\(Quantity.count(count)) of \(Quantity.counted(total, "result"))\(known) are in "
           + "\(Table.printable(plan.submit.output.path ?? "")). \(fix) the command \(how).", status: cause.status)
     } catch { return Failure("\(cause)\n\(error)", status: cause.status) }
   }

@@ -17,6 +17,10 @@ struct JobTasks: Sendable {
   private(set) var areRepeatable = true
   /// A flow has a `wait_until` step.
   private(set) var hasTimedFlows = false
+  /// Results may add tasks, so `count` says nothing about the job's size.
+  private(set) var mayGrow = false
+  private var onceKeys: Set<OnceKey> = []
+  private var duplicates = 0
   private var digest = BodyDigest()
   private let defaults: JobDefaults
   private let secrets: Secrets
@@ -49,6 +53,8 @@ struct JobTasks: Sendable {
       }
     }
     guard count > 0 else { throw Failure("\(input.name) holds no task") }
+    if duplicates > 0 { Terminal.say(Submit.note(duplicates: duplicates)) }
+    onceKeys = []
     if count > 1, let name = plan.submit.request.save?.singleName {
       throw Failure("--save names one file for \(count) tasks; for a directory, write \(name)/", status: .usage)
     }
@@ -102,6 +108,8 @@ struct JobTasks: Sendable {
   }
 
   private mutating func add(_ task: JSONValue) throws(Failure) {
+    // The coordinator would drop it too, and then results would not match the job's tasks by index.
+    if let once = task["once"]?.string, !onceKeys.insert(OnceKey(once.utf8)).inserted { return duplicates += 1 }
     let outline = TaskOutline(task, identity: &digest)
     guard !outline.type.isEmpty else {
       throw Failure("\(input.name), task \(count + 1): has no \"task\" type; rows need --template or --format rows")
@@ -112,6 +120,7 @@ struct JobTasks: Sendable {
     line.reserveCapacity(outline.bytes.count + 128)
     defaults.apply(to: outline, into: &line)
     try lines.append(line[...])
-    (count, areRepeatable) = (count + 1, areRepeatable && outline.isRepeatable == true)
+    (count, mayGrow) = (count + 1, mayGrow || outline.mayAddTasks)
+    areRepeatable = areRepeatable && outline.isRepeatable == true && !outline.addsNonRepeatable
   }
 }

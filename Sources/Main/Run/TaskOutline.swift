@@ -1,6 +1,7 @@
 import Batch
 import Coordinator
 import JSON
+import Messages
 
 /// What `run` needs to know of one task, read in one pass.
 struct TaskOutline {
@@ -16,6 +17,10 @@ struct TaskOutline {
   private(set) var isRead = true
   /// Nil if only the nodes know.
   private(set) var isRepeatable: Bool?
+  /// Its result may add tasks to the batch.
+  private(set) var mayAddTasks = false
+  /// It is a flow that may add a task which is not known to be repeatable.
+  private(set) var addsNonRepeatable = false
 
   /// - Parameter identity: takes what the task does, and not how: the same job may be repeated with other attempts,
   ///   timeouts, limits, start times, proxies and columns, and must then not send its requests again.
@@ -35,15 +40,28 @@ struct TaskOutline {
     identity.take(slice: Array("\n\(type)".utf8)[...])
     isRepeatable = isRepeatable ?? TaskSpec.isRepeatable(type: type, args: args)
     guard type == "http", let args else {
+      readAdditions()
       identity.take(slice: args?.bytes ?? [])
       return
     }
     args.forEachMember { key, value in
       if key == "want" || key == "save" { choosesValue = true }
+      if key == "next" || key == "crawl" { mayAddTasks = true }
       if key == "method" { isRead = ["GET", "HEAD"].contains(value.string?.uppercased() ?? "GET") }
       guard !(key == "want" || key == "proxy" || key == "timeout_s" || key == "max_body_bytes") else { return }
       identity.take(slice: Array("\n\(key.string):".utf8)[...])
       identity.take(slice: value.bytes)
+    }
+  }
+
+  private mutating func readAdditions() {
+    guard type == "flow" else { return mayAddTasks = !["echo", "sleep", "fail"].contains(type) }
+    for step in FlowOutline.steps(of: args) ?? [] where step["add"] != nil || step["again"] != nil {
+      mayAddTasks = true
+      guard let child = step["add"] else { continue }
+      var unused = BodyDigest()
+      let outline = TaskOutline(child, identity: &unused)
+      if outline.isRepeatable != true || outline.addsNonRepeatable { addsNonRepeatable = true }
     }
   }
 }

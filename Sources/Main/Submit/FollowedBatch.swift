@@ -10,11 +10,11 @@ struct FollowedBatch: Sendable {
   init(_ client: ClusterClient, _ id: String) { (self.client, self.id) = (client, id) }
 
   /// Without reading its results.
-  func end(ofTasks count: Int) async throws(Failure) -> (JSONValue, BatchStatus) {
+  func end() async throws(Failure) -> (JSONValue, BatchStatus) {
     let progress = ProgressFollower(client, id)
-    // The stream of the last result alone ends with the batch, which saves waiting for the next poll.
+    // A stream after any possible result stays empty and ends with the batch, which saves waiting for the next poll.
     let waiting = client.loop.spawn { [client, id] in
-      let path = "/batches/\(id)/results?follow=true&after=\(max(0, count - 1))"
+      let path = "/batches/\(id)/results?follow=true&after=\(Int32.max)"
       try? await client.follow(path, silence: nil) { _ in true }
       progress.wake()
     }

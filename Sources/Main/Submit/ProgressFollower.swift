@@ -125,6 +125,7 @@ extension ProgressBar {
   init(_ batch: BatchStatus) {
     self.init(
       total: batch.total, done: batch.done, failed: batch.error + batch.unknown, ratePerSecond: batch.ratePerSecond,
-      secondsLeft: batch.secondsLeft, waitingFor: batch.running == 0 ? batch.waitingFor : nil)
+      secondsLeft: batch.secondsLeft, waitingFor: batch.running == 0 ? batch.waitingFor : nil,
+      isGrowing: batch.isGrowing)
   }
 }

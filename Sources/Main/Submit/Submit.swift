@@ -23,6 +23,7 @@ final class Submit: @unchecked Sendable {
     let (answer, batch, isNew) = try await accepted()
     output?.begin()
     if !isNew { Terminal.say(Self.isThere(batch)) }
+    if let count = answer["duplicates"]?.int { Terminal.say(Self.note(duplicates: count)) }
     if plan.detach {
       await MissingTypes.tell(batch.missingTypes, client)
       let answer = plan.wantsJSON ? answer.line : batch.id + "\n"
@@ -78,6 +79,10 @@ final class Submit: @unchecked Sendable {
           + "`ignareo pool \(first)` tells of one, and `ignareo pool \(first) drop` lets it begin anew")
     }
     return plan.conditions.judge(report.batch)
+  }
+
+  static func note(duplicates count: Int) -> String {
+    "dropped \(Quantity.counted(count, "task")) whose once key the batch already has"
   }
 
   /// For a key that was used before.

@@ -2,6 +2,10 @@
 ///
 ///     ███████████▌         1,180/2,048  58%  3,110/s  0 s left  3 failed
 ///
+/// While results add tasks, a bar or a percentage would run backwards, so it shows counts only:
+///
+///     1,180/2,048 so far (the total grows)  3,110/s  3 failed
+///
 /// On a narrow terminal the bar shrinks first, then the parts go from the right; the line never wraps.
 struct ProgressBar: Equatable {
   var total: Int
@@ -11,6 +15,7 @@ struct ProgressBar: Equatable {
   var secondsLeft: Double?
   /// Why nothing moves, when the coordinator says so.
   var waitingFor: String?
+  var isGrowing = false
 
   static let widestBar = 30
   static let narrowestBar = 8
@@ -22,7 +27,7 @@ struct ProgressBar: Equatable {
     while parts.count > 1, parts.joined(separator: "  ").count > room { parts.removeLast() }
     let text = parts.joined(separator: "  ")
     let bar = min(Self.widestBar, room - text.count - 2)
-    let line = bar >= Self.narrowestBar ? self.bar(width: bar) + "  " + text : text
+    let line = bar >= Self.narrowestBar && !isGrowing ? self.bar(width: bar) + "  " + text : text
     return String(line.prefix(room))
   }
 
@@ -30,7 +35,8 @@ struct ProgressBar: Equatable {
   var words: String { parts.joined(separator: ", ") }
 
   private var parts: [String] {
-    var parts = ["\(Quantity.count(done))/\(Quantity.count(total))", "\(percent)%"]
+    let counts = "\(Quantity.count(done))/\(Quantity.count(total))"
+    var parts = isGrowing ? [counts + " so far (the total grows)"] : [counts, "\(percent)%"]
     if let ratePerSecond { parts.append(Quantity.rate(ratePerSecond)) }
     if let secondsLeft, done < total { parts.append(Quantity.span(seconds: secondsLeft) + " left") }
     if failed > 0 { parts.append("\(Quantity.count(failed)) failed") }

@@ -112,12 +112,15 @@ struct TopPage {
       func count(_ name: String) -> Int { row[name]?.int ?? 0 }
       let (total, left) = (count("total"), count("running") + count("queued"))
       let isPaused = row["paused"]?.bool == true
+      let isGrowing = count("added") > 0 && left > 0
+      let done = isGrowing ? Quantity.count(total - left) : total > 0 ? "\((total - left) * 100 / total)%" : "-"
+      let timeLeft = isGrowing ? "grows" : row["eta_s"]?.double.map { Quantity.span(seconds: $0) } ?? "?"
       table.add([
         row["id"]?.string ?? "-", row["name"]?.string ?? "-", isPaused ? "paused" : row["state"]?.string ?? "-",
-        total > 0 ? "\((total - left) * 100 / total)%" : "-", Quantity.count(total),
+        done, Quantity.count(total) + (isGrowing ? "+" : ""),
         Quantity.count(count("error") + count("unknown") + count("cancelled")),
         Quantity.rate(row["rate_per_s"]?.double ?? 0),
-        left == 0 ? "-" : row["eta_s"]?.double.map { Quantity.span(seconds: $0) } ?? "?",
+        left == 0 ? "-" : timeLeft,
         row["waiting_for"]?.string ?? "-", row["errors_top"]?.string ?? "-",
       ])
     }

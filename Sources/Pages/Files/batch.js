@@ -5,7 +5,7 @@ import { h, show, text } from "./dom.js";
 import { count, tasks, time } from "./format.js";
 import { activity } from "./heat.js";
 import { failures } from "./failures.js";
-import { figures, oldest, strangers } from "./details.js";
+import { figures, growth, oldest, strangers } from "./details.js";
 import { sum } from "./sum.js";
 import { t } from "./texts.js";
 import { waits } from "./waits.js";
@@ -20,6 +20,7 @@ export function batch(context, id) {
   const problem = trouble();
   const totals = sum();
   const facts = figures();
+  const grown = growth();
   const reasons = waits(id, () => refresh());
   const broken = failures(id, again);
   const charts = activity(context);
@@ -84,6 +85,7 @@ export function batch(context, id) {
     text(times, when);
     totals.update(batch, batch.waiting);
     facts.update(batch);
+    grown.update(batch);
     show(parts.waits, reasons.update(batch));
     show(pause, isRunning);
     text(pause, t(batch.paused ? "resume" : "pause"));
@@ -136,7 +138,7 @@ export function batch(context, id) {
       h("div.title", name, state),
       h("div.actions", pause, cancel, retry, save)),
     about, family,
-    h("section", totals.node, facts.node),
+    h("section", totals.node, facts.node, grown.node),
     parts.waits, parts.errors, parts.charts,
     h("div.two", parts.oldest, parts.nodes),
     h("section", finder(context, address)));

@@ -1,6 +1,6 @@
 // Smaller parts of a batch's page: its figures, its longest attempts, and nodes that differ from the others.
 import { path } from "./api.js";
-import { h, list, table, text } from "./dom.js";
+import { h, list, show, table, text } from "./dom.js";
 import { count, milliseconds, rate, share, span } from "./format.js";
 import { t } from "./texts.js";
 
@@ -11,9 +11,22 @@ export function figures() {
   function update(batch) {
     const isRunning = batch.state === "running";
     text(values.rate, rate(batch.rate_per_s));
-    text(values.left, isRunning ? span(batch.eta_s) : "–");
+    text(values.left, !isRunning ? "–" : batch.added ? t("total_grows") : span(batch.eta_s));
     for (const name of ["p50", "p90", "p99", "max"]) text(values[name], milliseconds(batch.duration_ms?.[name]));
     text(values.retried, count(batch.retried));
+  }
+  return { node, update };
+}
+
+/** The tasks that results added, and those that they skipped, by reason. */
+export function growth() {
+  const node = h("dl.figures.growth", { hidden: true });
+  function update({ added = 0, skipped = {} }) {
+    const reasons = Object.entries(skipped).sort(([, left], [, right]) => right - left);
+    const entries = [[t("figure_added"), added], ...reasons.map(([reason, n]) => [t("figure_skipped", { reason }), n])];
+    list(node, entries, ([label]) => label, ([label]) => h("div", h("dt", label), h("dd")),
+      (item, [, amount]) => text(item.lastChild, count(amount)));
+    show(node, added > 0 || reasons.length > 0);
   }
   return { node, update };
 }

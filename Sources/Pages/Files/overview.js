@@ -133,10 +133,12 @@ function batchTable() {
     text(state, t("state_" + word));
     segments(parts.progress.firstChild, batch);
     const ended = batch.total - batch.running - batch.queued;
-    text(parts.done, share(ended, batch.total));
     const isRunning = batch.state === "running";
+    const grows = isRunning && batch.added > 0;
+    text(parts.done, grows ? `${count(ended)} / ${count(batch.total)}+` : share(ended, batch.total));
     text(parts.rate, isRunning ? rate(batch.rate_per_s) : "");
-    text(parts.eta, !isRunning ? "" : batch.eta_s === null || batch.eta_s === undefined ? "–" : span(batch.eta_s));
+    const left = batch.eta_s === null || batch.eta_s === undefined ? "–" : span(batch.eta_s);
+    text(parts.eta, grows ? t("total_grows") : isRunning ? left : "");
     text(parts.reason, isRunning && batch.waiting_for ? t("reason_" + batch.waiting_for) : "");
     text(parts.errors, batch.error ? `${count(batch.error)} · ${batch.errors_top ?? t("errors")}` : "");
     parts.errors.classList.toggle("bad", batch.error > 0);

@@ -152,6 +152,9 @@ const texts = {
   figure_p90: ["p90", "p90"],
   figure_p99: ["p99", "p99"],
   figure_max: ["Longest", "最长"],
+  figure_added: ["Added by results", "由结果新增"],
+  figure_skipped: ["Skipped: {reason}", "已跳过：{reason}"],
+  total_grows: ["total grows", "总数仍在增长"],
   figure_retried: ["Second tries", "重试次数"],
   why_waits: ["Why it waits", "为什么等待"],
   why_capacity: [
