@@ -64,43 +64,11 @@ package struct Authority: Hashable, Sendable, CustomStringConvertible {
     Octet.isLetter(byte) || Octet.isDigit(byte) || "-._~".utf8.contains(byte)
   }
 
-  /// RFC 4291, section 2.2: eight groups, or fewer around one `::`; the last two may be an IPv4 address. A zone may
-  /// follow `%`.
+  /// A zone may follow `%`.
   private static func isIPv6(_ text: String) -> Bool {
-    let parts = text.split(separator: "%", maxSplits: 1, omittingEmptySubsequences: false)
-    if parts.count == 2, parts[1].isEmpty || !parts[1].utf8.allSatisfy(isNameByte) { return false }
-    let address = Array(parts[0].utf8)
-    guard let gap = doubleColon(address) else { return groups(address[...], endsAddress: true) == 8 }
-    guard doubleColon(address[(gap + 1)...]) == nil else { return false }
-    let before = gap == 0 ? 0 : groups(address[..<gap], endsAddress: false)
-    let after = gap + 2 == address.count ? 0 : groups(address[(gap + 2)...], endsAddress: true)
-    guard let before, let after else { return false }
-    return before + after <= 7
-  }
-
-  private static func doubleColon(_ address: some Collection<UInt8>) -> Int? {
-    var previous: UInt8 = 0
-    for (step, byte) in address.enumerated() {
-      if byte == Octet.colon, previous == Octet.colon { return step - 1 }
-      previous = byte
-    }
-    return nil
-  }
-
-  /// How many groups of 16 bits the text stands for; nil when it is malformed.
-  private static func groups(_ text: ArraySlice<UInt8>, endsAddress: Bool) -> Int? {
-    let parts = text.split(separator: Octet.colon, omittingEmptySubsequences: false)
-    var count = 0
-    for (place, part) in parts.enumerated() {
-      if endsAddress, place == parts.count - 1, part.contains(Octet.dot) {
-        guard isIPv4(part) else { return nil }
-        count += 2
-      } else {
-        guard (1...4).contains(part.count), part.allSatisfy({ Octet.hexValue($0) != nil }) else { return nil }
-        count += 1
-      }
-    }
-    return count
+    let parts = Array(text.utf8).split(separator: Octet.percent, maxSplits: 1, omittingEmptySubsequences: false)
+    if parts.count == 2, parts[1].isEmpty || !parts[1].allSatisfy(isNameByte) { return false }
+    return IPAddressText.parseIPv6(parts[0]) != nil
   }
 
   private static func isIPv4(_ text: ArraySlice<UInt8>) -> Bool {

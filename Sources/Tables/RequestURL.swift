@@ -12,16 +12,24 @@ enum RequestURL {
     guard !Blank.isAll(url[...]) else { return "the URL is empty" }
     // Only the node knows the complete URL.
     guard SecretPlaceholder.occurrences(in: url[...]) == 0 else { return nil }
-    let cause: String
+    return cause(url).map { "\(URLLine.quoted(url[...])) is not a valid URL: \($0)" }
+  }
+
+  private static func cause(_ url: [UInt8]) -> String? {
     do throws(URLFlaw) {
-      let parts = try WrittenURL(url)
+      let parsed = try ParsedURL(request: url)
       // `http://{{1}}/` makes this of a cell that has a scheme already, and it parses as the host `http`.
-      let hasTwoSchemes =
-        (parts.host.equals("http") || parts.host.equals("https")) && parts.rest.starts(with: "//".utf8)
-      if URLLine.isHost(parts.host), !hasTwoSchemes { return nil }
-      cause = hasTwoSchemes ? "it has two schemes" : "its host contains a space or a separator"
-    } catch { cause = error.text }
-    return "\(URLLine.quoted(url[...])) is not a valid URL: \(cause)"
+      if ["http", "https"].contains(parsed.host), parsed.pathBytes.starts(with: "//".utf8) {
+        return "it has two schemes"
+      }
+    } catch {
+      // A host that does not exist fails only its own task, and so does a misspelt one.
+      guard error.isAboutHost else { return error.text }
+    }
+    guard let host = URLAuthority(ofURL: Blank.trimmed(url[...]))?.host, !host.isEmpty, !URLLine.isHost(host) else {
+      return nil
+    }
+    return "its host contains a space or a separator"
   }
 
   /// Whether the URL is certainly valid, has no credentials, and needs no escaping in JSON. Most URLs are plain, and

@@ -1,3 +1,5 @@
+import HTTP
+
 /// A line of a list of URLs.
 enum URLLine: Equatable {
   case url([UInt8])
@@ -79,11 +81,11 @@ enum URLLine: Equatable {
 
   private static func userInfo(of url: ArraySlice<UInt8>) -> Range<Int>? {
     let start = schemeEnd(of: url).map { $0 + 3 } ?? url.startIndex + (url.starts(with: [slash, slash]) ? 2 : 0)
-    return authority(url[start...]).lastIndex(of: UInt8(ascii: "@")).map { start..<$0 }
+    return URLAuthority(url[start...]).userInfo?.indices
   }
 
   private static func authority(_ text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-    text.prefix { $0 != slash && $0 != UInt8(ascii: "?") && $0 != UInt8(ascii: "#") && $0 != UInt8(ascii: "\\") }
+    text[..<URLAuthority(text).endIndex]
   }
 
   /// Anything that does not part cells: names in other scripts, user and password, addresses.

@@ -5,10 +5,7 @@ import Testing
 @Suite("Where a Location leads")
 struct LocationTests {
   private func follow(_ location: some Sequence<UInt8>, from base: String) throws -> String {
-    let url = try WrittenURL(Array(base.utf8)).following(location)
-    let port = url.port.map { ":\($0)" } ?? ""
-    return
-      "\(url.scheme)://\(String(decoding: url.host, as: UTF8.self))\(port)\(String(decoding: url.rest, as: UTF8.self))"
+    try ParsedURL(request: Array(base.utf8)).following(location).text
   }
 
   @Test(
@@ -33,7 +30,7 @@ struct LocationTests {
     #expect(try follow("/x".utf8, from: base) == "http://h:81/x#part")
     #expect(try follow("/x#own".utf8, from: base) == "http://h:81/x#own")
     #expect(try follow("//g/x".utf8, from: base) == "http://g/x#part")
-    #expect(try follow("http://H:81/x".utf8, from: base) == "http://H:81/x#part")
+    #expect(try follow("http://H:81/x".utf8, from: base) == "http://h:81/x#part")
     #expect(try follow("x".utf8, from: "http://h") == "http://h/x")
     #expect(try follow("?x".utf8, from: "http://h") == "http://h?x")
     #expect(try follow("\\x\\y".utf8, from: base) == "http://h:81/x/y#part")
@@ -46,9 +43,9 @@ struct LocationTests {
 
   @Test("the user's password is not the next server's")
   func secrets() throws {
-    let base = try WrittenURL(Array("http://ann:secret@h/".utf8))
+    let base = try ParsedURL(request: Array("http://ann:secret@h/".utf8))
     #expect(try base.following("/x".utf8).userInfo == nil)
-    #expect(try base.following("http://bob:own@h/".utf8).userInfo == Array("bob:own".utf8))
+    #expect(try base.following("http://bob:own@h/".utf8).userInfo == ArraySlice("bob:own".utf8))
     for location in ["file:///etc/passwd", "javascript:void(0)", "http://", "https://h:x/"] {
       #expect(throws: URLFlaw.self) { try base.following(location.utf8) }
     }

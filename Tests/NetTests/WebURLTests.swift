@@ -1,3 +1,4 @@
+import HTTP
 import Testing
 
 @testable import Net
@@ -14,6 +15,9 @@ struct WebURLTests {
       ("http://shop.example./", "shop.example.:80"), ("http://my_host/", "my_host:80"),
       ("http://3com.example/", "3com.example:80"),
       ("http://[0:0:0::1]:81/", "[::1]:81"), ("http://[FE80::1%25eth0]/", "[fe80::1%eth0]:80"),
+      ("http://[fe80::1%eth0]/", "[fe80::1%eth0]:80"), ("http://[fe80::1%10]/", "[fe80::1%10]:80"),
+      ("http://０ｘ７ｆ．１/", "127.0.0.1:80"), ("http://127.0.0.1./", "127.0.0.1:80"), ("http://web.1/", "web.1:80"),
+      ("http://bu\u{308}cher.example/", "xn--bcher-kva.example:80"), ("http://a.example\\@b.example/", "a.example:80"),
     ])
   func hosts(text: String, authority: String) throws {
     let url = try WebURL(text)
@@ -36,9 +40,14 @@ struct WebURLTests {
       ("http://a b/", "there is a blank in its host's name"), ("http://a$b/", "its host \"a$b\" is none: bad hostname"),
       ("http://me:secret@a,b/?token=secret", "its host \"a,b\" is none"), ("shop.example", "put http:// or https://"),
     ] {
-      let flaw = try #require(throws: WebURL.Flaw.self) { try WebURL(text) }
+      let flaw = try #require(throws: URLFlaw.self) { try WebURL(text) }
       #expect(flaw.text.contains(says) && !flaw.text.contains("secret"), "\(flaw.text)")
     }
+  }
+
+  @Test("IDNA cannot turn a part of the host into a delimiter", arguments: ["／", "＠", "：8", "？", "＃", "％2F"])
+  func delimiters(text: String) {
+    #expect(throws: URLFlaw.self) { try WebURL("http://a.example\(text)b.example/") }
   }
 
   @Test("a URL keeps its user name and password, in a form that can be read again")
@@ -58,7 +67,7 @@ struct WebURLTests {
     ])
   func proxies(text: String, dialled: String) throws {
     #expect(try ProxyURL(text).text == dialled)
-    #expect(throws: WebURL.Flaw.self) { try ProxyURL("socks5://127.0.0.1") }
-    #expect(throws: WebURL.Flaw.self) { try ProxyURL("http://ann:p@ss:/#1@127.0.0.1:3128") }
+    #expect(throws: URLFlaw.self) { try ProxyURL("socks5://127.0.0.1") }
+    #expect(throws: URLFlaw.self) { try ProxyURL("http://ann:p@ss:/#1@127.0.0.1:3128") }
   }
 }

@@ -133,7 +133,7 @@ struct SubmissionOptions {
       throw .badRequest(
         "callback_url has at most \(CoordinatorLimits.callbackURLBytes) bytes.", pointer: "/callback_url")
     }
-    do throws(WebURL.Flaw) {
+    do throws(URLFlaw) {
       return try WebURL(url).text
     } catch {
       throw .badRequest(

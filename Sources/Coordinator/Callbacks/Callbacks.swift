@@ -109,7 +109,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
 
   private func begin(_ batch: BatchRecord) {
     guard !isClosed, callbacks[batch.id] == nil, let text = batch.manifest.callbackURL else { return }
-    do throws(WebURL.Flaw) {
+    do throws(URLFlaw) {
       let callback = Callback(batch, try WebURL(text))
       callbacks[batch.id] = callback
       enqueue(callback)

@@ -63,6 +63,9 @@ package struct ParsedURL: Hashable, Sendable, CustomStringConvertible {
   /// What a request line carries, and what the rules of robots.txt are matched against.
   package var pathAndQuery: ArraySlice<UInt8> { bytes[layout.pathStart..<layout.queryEnd] }
 
+  /// Everything after the host and port.
+  package var pathQueryAndFragment: ArraySlice<UInt8> { bytes[layout.pathStart...] }
+
   /// Without the `#`; nil if there is no `#`.
   package var fragment: String? { layout.queryEnd < bytes.count ? string((layout.queryEnd + 1)..<bytes.count) : nil }
 

@@ -1,8 +1,19 @@
-/// Why a text is no URL, for people; goes on from its name: `"…" is no URL: `. It repeats nothing that may be secret.
+/// Why a text is not a valid URL. It continues `"…" is not a valid URL: `, and quotes nothing that may be secret.
 package struct URLFlaw: Error, Equatable, Sendable {
   package let text: String
+  /// Whether the URL is well-formed but for the characters of its host.
+  package private(set) var isAboutHost = false
 
   package init(text: String) { self.text = text }
+
+  package static func host(_ host: ArraySlice<UInt8>, _ reason: String = "bad hostname") -> URLFlaw {
+    let name = String(decoding: host.prefix(255), as: UTF8.self)
+    var flaw = URLFlaw(
+      text: host.contains(Octet.space)
+        ? "there is a blank in its host's name" : "its host \"\(name)\" is none: \(reason)")
+    flaw.isAboutHost = true
+    return flaw
+  }
 
   /// - Parameter place: counted in characters, from 1.
   static func control(_ byte: UInt8, at place: Int) -> URLFlaw {

@@ -10,21 +10,16 @@ enum URLHostParser {
     guard isSpecial else { return try appendOpaque(host, to: &bytes) }
     var name = host.contains(Octet.percent) ? PercentEncoding.decoded(host, plusIsSpace: false)[...] : host
     if dialect == .standard, name.contains(where: { $0 >= 0x80 }) {
-      guard let ascii = IDNA.toASCII(name), !ascii.isEmpty else { throw flaw(of: host, "bad international name") }
+      guard let ascii = IDNA.toASCII(name), !ascii.isEmpty else { throw .host(host, "bad international name") }
       name = ascii[...]
     }
     let forbidden = URLByteSet.forbiddenInDomain
-    guard !name.contains(where: { $0 < 0x80 && forbidden.contains($0) }) else { throw flaw(of: host) }
+    guard !name.contains(where: { $0 < 0x80 && forbidden.contains($0) }) else { throw .host(host) }
     if IPAddressText.endsInNumber(name) {
       if let address = IPAddressText.parseIPv4(name) { return IPAddressText.append(ipv4: address, to: &bytes) }
-      guard dialect == .request else { throw flaw(of: host, "bad ipv4 address") }
+      guard dialect == .request else { throw .host(host, "bad ipv4 address") }
     }
     for byte in name { bytes.append(Octet.lowercased(byte)) }
-  }
-
-  static func flaw(of host: ArraySlice<UInt8>, _ reason: String = "bad hostname") -> URLFlaw {
-    if host.contains(Octet.space) { return URLFlaw(text: "there is a blank in its host's name") }
-    return URLFlaw(text: "its host \"\(String(decoding: host.prefix(255), as: UTF8.self))\" is none: \(reason)")
   }
 
   private static func appendIPv6(_ host: ArraySlice<UInt8>, to bytes: inout [UInt8], dialect: URLDialect)
@@ -36,7 +31,7 @@ enum URLHostParser {
     let zone = text[end...].dropFirst(text[end...].count > 3 && text[end...].starts(with: "%25".utf8) ? 3 : 1)
     guard let groups = IPAddressText.parseIPv6(text[..<end]),
       end == text.endIndex || !zone.isEmpty && !zone.contains(where: URLByteSet.forbiddenInDomain.contains)
-    else { throw flaw(of: host, "bad ipv6 address") }
+    else { throw .host(host, "bad ipv6 address") }
     bytes.append(UInt8(ascii: "["))
     IPAddressText.append(ipv6: groups, to: &bytes)
     if !zone.isEmpty { bytes += "%25".utf8 + zone.map(Octet.lowercased) }
@@ -45,7 +40,7 @@ enum URLHostParser {
 
   /// The host of an unknown scheme keeps its case and its escapes.
   private static func appendOpaque(_ host: ArraySlice<UInt8>, to bytes: inout [UInt8]) throws(URLFlaw) {
-    guard !host.contains(where: "\0 #/:<>?@[\\]^|".utf8.contains) else { throw flaw(of: host) }
+    guard !host.contains(where: "\0 #/:<>?@[\\]^|".utf8.contains) else { throw .host(host) }
     URLByteSet.controls.encode(host, to: &bytes)
   }
 }

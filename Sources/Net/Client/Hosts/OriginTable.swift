@@ -21,7 +21,7 @@ final class OriginTable {
   var count: Int { origins.count }
 
   /// Normalizes the request's URL, which moves credentials from the URL into a header.
-  func route(for request: inout HTTPClientRequest) throws(BadURL) -> Route {
+  func route(for request: inout HTTPClientRequest) throws(URLFlaw) -> Route {
     // First, so that neither origin of this route is evicted before the hop retains it.
     if origins.count >= ClientLimits.origins { evict() }
     let endpoint = if let known = knownEndpoint(of: request.url) { known } else { try parse(&request) }
@@ -41,7 +41,7 @@ final class OriginTable {
     return endpoint
   }
 
-  private func parse(_ request: inout HTTPClientRequest) throws(BadURL) -> Endpoint {
+  private func parse(_ request: inout HTTPClientRequest) throws(URLFlaw) -> Endpoint {
     let url = try WebURL(request.url)
     if url.address != request.url { request.ask(for: url) }
     let prefix = url.parts.urlStart
@@ -52,11 +52,11 @@ final class OriginTable {
     return endpoint
   }
 
-  private func proxy(_ text: String) throws(BadURL) -> Proxy {
+  private func proxy(_ text: String) throws(URLFlaw) -> Proxy {
     if let latestProxy, latestProxy.text == text { return latestProxy.proxy }
     let url: ProxyURL
-    do throws(BadURL) { url = try ProxyURL(text) } catch {
-      throw BadURL(text: "its proxy cannot be used: \(error.text)")
+    do throws(URLFlaw) { url = try ProxyURL(text) } catch {
+      throw URLFlaw(text: "its proxy cannot be used: \(error.text)")
     }
     let proxy = Proxy(url, at: origin(url.parts))
     latestProxy = (text, proxy)
@@ -100,7 +100,7 @@ final class OriginTable {
       guard url.count > start.count else { return true }
       let next = url[start.count]
       guard next == UInt8(ascii: "/") || next == UInt8(ascii: "?") else { return false }
-      return URLRest.isSettled(url, from: start.count)
+      return RequestTarget.isNormalized(url, from: start.count)
     }
   }
 
@@ -110,7 +110,7 @@ final class OriginTable {
     return url.withUTF8 { url in
       guard let colon = url.firstIndex(of: UInt8(ascii: ":")), url.count > colon + 3 else { return nil }
       let end = url[(colon + 3)...].firstIndex { $0 == UInt8(ascii: "/") || $0 == UInt8(ascii: "?") } ?? url.count
-      guard end == url.count || URLRest.isSettled(url, from: end) else { return nil }
+      guard end == url.count || RequestTarget.isNormalized(url, from: end) else { return nil }
       return String(decoding: url[..<end], as: UTF8.self)
     }
   }

@@ -50,7 +50,7 @@ struct FollowUps {
       )
     }
     let (url, isSameServer): (WebURL, Bool)
-    do throws(BadURL) {
+    do throws(URLFlaw) {
       url = try WebURL(redirect.location, from: request.url)
       isSameServer = Redirect.isSameServer(url.parts, as: try URLParts(request.url))
     } catch {
@@ -84,11 +84,10 @@ struct FollowUps {
     return next
   }
 
-  /// The path and query of a normalized URL.
+  /// The request target of a normalized URL.
   private static func target(of url: String) -> String {
-    let rest = url.firstRange(of: "://").map { url[$0.upperBound...] } ?? url[...]
-    let target = rest.drop { $0 != "/" && $0 != "?" && $0 != "#" }.prefix { $0 != "#" }
-    return target.first == "/" ? String(target) : "/\(target)"
+    let target = (try? ParsedURL(request: Array(url.utf8)))?.pathAndQuery ?? []
+    return (target.first == UInt8(ascii: "/") ? "" : "/") + String(decoding: target, as: UTF8.self)
   }
 
   private static func digest(_ hash: DigestChallenge.Hash, of bytes: [UInt8]) -> [UInt8] {

@@ -1,4 +1,4 @@
-import HTTP
+package import HTTP
 
 /// The URL of a proxy: `http://`, `https://`, `socks5h://` or `socks4a://`, where none is written the first, and a
 /// host.
@@ -9,18 +9,16 @@ package struct ProxyURL: Sendable, Equatable {
   /// The URL's credentials as a `Proxy-Authorization` value.
   let authorization: String?
 
-  package init(_ text: String) throws(WebURL.Flaw) {
+  package init(_ text: String) throws(URLFlaw) {
     let whole = text.contains("://") ? text : "http://\(text)"
-    let written = try BadURL.telling { () throws(URLFlaw) in
-      try WrittenURL(Array(whole.utf8), schemes: URLParts.Schemes.proxy.names)
-    }
+    let url = try ParsedURL(request: Array(whole.utf8), schemes: URLParts.Schemes.proxy.names)
     // Otherwise a part of the password would be looked up as the host.
-    guard !written.rest.contains(UInt8(ascii: "@")) else {
-      throw BadURL(text: "its password has /, ? or #; percent-encode them as %2F, %3F and %23")
+    guard !url.pathQueryAndFragment.contains(UInt8(ascii: "@")) else {
+      throw URLFlaw(text: "its password has /, ? or #; percent-encode them as %2F, %3F and %23")
     }
-    parts = try URLParts(written, schemes: .proxy)
-    authorization = written.userInfo.map { BasicCredentials.field(userInfo: $0) }
-    let userInfo = written.userInfo.map { "\(String(decoding: $0, as: UTF8.self))@" } ?? ""
+    parts = try URLParts(url, schemes: .proxy)
+    authorization = url.userInfo.map { BasicCredentials.field(userInfo: Array($0)) }
+    let userInfo = url.userInfo.map { "\(String(decoding: $0, as: UTF8.self))@" } ?? ""
     self.text = "\(parts.scheme)://\(userInfo)\(parts.name)"
   }
 

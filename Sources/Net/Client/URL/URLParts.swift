@@ -1,8 +1,6 @@
 import HTTP
 import Loop
 
-typealias BadURL = WebURL.Flaw
-
 /// What to dial for a URL.
 struct URLParts: Sendable, Equatable {
   /// What is dialled decides which schemes there are, and which port goes without saying.
@@ -33,13 +31,13 @@ struct URLParts: Sendable, Equatable {
   let host: String
   let port: UInt16
 
-  init(_ written: WrittenURL, schemes: Schemes = .web) throws(BadURL) {
-    scheme = written.scheme
-    host = try URLHost.read(written.host)
-    port = written.port ?? schemes.port(scheme)
+  init(_ url: ParsedURL, schemes: Schemes = .web) throws(URLFlaw) {
+    scheme = url.scheme
+    host = try URLHost.dialled(for: url)
+    port = url.port ?? schemes.port(scheme)
   }
 
-  init(_ text: String) throws(BadURL) { self = try WebURL(text).parts }
+  init(_ text: String) throws(URLFlaw) { self = try WebURL(text).parts }
 
   /// `host:port`, IPv6 in brackets.
   var name: String { "\(bracketedHost):\(port)" }

@@ -1,19 +1,7 @@
-import HTTP
+package import HTTP
 
-/// A URL that the client can dial. All are read here, whoever wrote them: a person, a page, a server that redirects.
+/// A URL that the client can dial. The guards against SSRF, the gate and libcurl all get their host from here.
 package struct WebURL: Sendable, Equatable {
-  /// What is wrong with it, for people; goes on from its name: `"…" is no URL: `.
-  package struct Flaw: Error, Equatable {
-    package let text: String
-
-    init(text: String) { self.text = text }
-
-    /// Puts what the reader of any URL complains of in the client's words.
-    static func telling<Read>(_ read: () throws(URLFlaw) -> Read) throws(Flaw) -> Read {
-      do { return try read() } catch { throw Flaw(text: error.text) }
-    }
-  }
-
   /// In its normal form: what is asked for, and where it was written in another way, the same as it.
   package let text: String
   let parts: URLParts
@@ -22,26 +10,23 @@ package struct WebURL: Sendable, Equatable {
   /// What user name and password say in an `Authorization` field.
   let authorization: String?
 
-  package init(_ text: String) throws(Flaw) {
-    try self.init(try Flaw.telling { () throws(URLFlaw) in try WrittenURL(Array(text.utf8)) })
+  package init(_ text: String) throws(URLFlaw) { try self.init(ParsedURL(request: Array(text.utf8))) }
+
+  /// The target of a redirect from `base`.
+  init(_ location: [UInt8], from base: String) throws(URLFlaw) {
+    try self.init(ParsedURL(request: Array(base.utf8)).following(location))
   }
 
-  /// Where an answer to a request for `base` leads.
-  init(_ location: [UInt8], from base: String) throws(Flaw) {
-    try self.init(
-      try Flaw.telling { () throws(URLFlaw) in try WrittenURL(Array(base.utf8)).following(location) })
-  }
-
-  private init(_ written: WrittenURL) throws(Flaw) {
-    parts = try URLParts(written)
-    let rest = String(decoding: written.rest, as: UTF8.self)
+  private init(_ url: ParsedURL) throws(URLFlaw) {
+    parts = try URLParts(url)
+    let rest = String(decoding: url.pathQueryAndFragment, as: UTF8.self)
     address = parts.urlStart + rest
-    guard let userInfo = written.userInfo else {
+    guard let userInfo = url.userInfo else {
       (text, authorization) = (address, nil)
       return
     }
     text = "\(parts.scheme)://\(String(decoding: userInfo, as: UTF8.self))@\(parts.hostField)\(rest)"
-    authorization = BasicCredentials.field(userInfo: userInfo)
+    authorization = BasicCredentials.field(userInfo: Array(userInfo))
   }
 
   /// `host:port`: what has the same is the same server.

@@ -2,23 +2,17 @@ import Testing
 
 @testable import HTTP
 
-@Suite("URLs as they are written")
-struct WrittenURLTests {
-  /// Scheme, user information, host, port and rest in one line.
-  private func read(_ text: String) throws -> String {
-    let url = try WrittenURL(Array(text.utf8))
-    let userInfo = url.userInfo.map { "\(String(decoding: $0, as: UTF8.self))@" } ?? ""
-    let port = url.port.map { ":\($0)" } ?? ""
-    return "\(url.scheme)://\(userInfo)\(String(decoding: url.host, as: UTF8.self))\(port)"
-      + String(decoding: url.rest, as: UTF8.self)
-  }
+@Suite("The URLs of requests")
+struct RequestURLTests {
+  private func read(_ text: String) throws -> String { try ParsedURL(request: Array(text.utf8)).text }
 
   @Test(
     "what needs no change gets none",
     arguments: [
       "http://h", "https://h/", "http://h:8080?q", "http://h/a//b/;x=1,2@3:4!$&'()*+~", "http://h/%7Euser/%zz%/a%20b",
       "http://h/?a[]=1&b=x|y+z&c=%C3%BC&d=100%&e={}^`\\", "http://h/a[1]|2?", "http://h/%2e%2e/x", "http://h/a?b?c#d#e",
-      "http://h/?next=http://x/../y",
+      "http://h/?next=http://x/../y", "http://h:80/", "http://web.1/", "http://bücher.example/",
+      "http://[fe80::1%25eth0]/",
     ])
   func settled(url: String) throws {
     #expect(try read(url) == url)
@@ -77,10 +71,10 @@ struct WrittenURLTests {
         for byte in UInt8(0x20)...0xff where byte != 0x7f {
           var url = Array("http://h/".utf8) + [UInt8](repeating: UInt8(ascii: "x"), count: length)
           url[9 + place] = byte
-          let isSettled = url.withUnsafeBufferPointer { URLRest.isSettled($0, from: 8) }
+          let isSettled = url.withUnsafeBufferPointer { RequestTarget.isNormalized($0, from: 8) }
           guard isSettled else { continue }
           let trimmed = byte == 0x20 && place == length - 1
-          #expect(try !trimmed && WrittenURL(url).rest == url[8...].map { $0 }, "\(byte) at \(place) of \(length)")
+          #expect(try !trimmed && ParsedURL(request: url).bytes == url, "\(byte) at \(place) of \(length)")
         }
       }
     }
@@ -88,11 +82,11 @@ struct WrittenURLTests {
       "http://h/a/b.c?d=e&f[]=%20|g", "http://h", "http://h?x", "http://shop.example:8080/a-long-path/item.html",
     ] {
       var url = url
-      #expect(url.withUTF8 { URLRest.isSettled($0, from: 8) })
+      #expect(url.withUTF8 { RequestTarget.isNormalized($0, from: 8) })
     }
     for url in ["http://h/a/../b", "http://h/..", "http://h/0123456789/.", "http://h/#x"] {
       var url = url
-      #expect(url.withUTF8 { !URLRest.isSettled($0, from: 8) })
+      #expect(url.withUTF8 { !RequestTarget.isNormalized($0, from: 8) })
     }
   }
 
@@ -104,8 +98,8 @@ struct WrittenURLTests {
       ("a%3Ab:c:d", "YTpiOmM6ZA=="), ("ann:100%", "YW5uOjEwMCU="), ("test:123£", "dGVzdDoxMjPCow=="),
     ]
     for (written, field) in pairs {
-      let userInfo = try #require(try WrittenURL(Array("http://\(written)@h/".utf8)).userInfo)
-      #expect(BasicCredentials.field(userInfo: userInfo) == "Basic \(field)")
+      let userInfo = try #require(try ParsedURL(request: Array("http://\(written)@h/".utf8)).userInfo)
+      #expect(BasicCredentials.field(userInfo: Array(userInfo)) == "Basic \(field)")
     }
   }
 }

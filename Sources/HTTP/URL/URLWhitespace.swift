@@ -1,5 +1,5 @@
-/// The blanks and line ends that come along when a URL is copied from a page, a table or a mail.
-enum URLBlanks {
+/// The whitespace that comes along when a URL is copied from a page, a table or a mail.
+enum URLWhitespace {
   static func trimmed(_ written: [UInt8]) -> ArraySlice<UInt8> {
     var text = written[...]
     while let count = leading(text) { text = text.dropFirst(count) }

@@ -1,0 +1,49 @@
+/// The URLs of requests, in `URLDialect.request`. What a browser would silently repair, but is more likely a mistake,
+/// is an error that names the fix.
+extension ParsedURL {
+  /// An absolute URL as a user wrote it.
+  ///
+  /// `␣HTTP:\\Shop.example\a b/../ü?q=ö "x"␣` becomes `http://shop.example/%C3%BC?q=%C3%B6%20%22x%22`.
+  package init(request written: [UInt8], schemes: [String] = ["http", "https"]) throws(URLFlaw) {
+    let text = try Self.trimmed(written)
+    try Self.checkScheme(of: text, schemes)
+    self = try URLParser.parse(text, base: nil, dialect: .request)
+  }
+
+  /// The target of a redirect from this URL (RFC 9110, section 10.2.2). It inherits the fragment, and never the
+  /// credentials. The bytes of its path and query stay the server's, whatever their charset.
+  package func following(_ location: some Sequence<UInt8>) throws(URLFlaw) -> ParsedURL {
+    var text = Array(try Self.trimmed(location.filter { !URLParser.isTabOrNewline($0) }))
+    if !text.contains(Octet.hash) { text += bytes[layout.queryEnd...] }
+    if let colon = URLScheme.end(in: text[...]), !text[..<colon].lazy.map(Octet.lowercased).elementsEqual(scheme.utf8) {
+      return try ParsedURL(request: text)
+    }
+    return try URLParser.parse(text[...], base: withoutCredentials, dialect: .request)
+  }
+
+  /// Throws for a control character inside the URL.
+  private static func trimmed(_ written: [UInt8]) throws(URLFlaw) -> ArraySlice<UInt8> {
+    let text = URLWhitespace.trimmed(written)
+    guard let index = text.firstIndex(where: { $0 < 0x20 || $0 == 0x7f }) else { return text }
+    throw .control(text[index], at: String(decoding: written[..<index], as: UTF8.self).count + 1)
+  }
+
+  private static func checkScheme(of text: ArraySlice<UInt8>, _ schemes: [String]) throws(URLFlaw) {
+    guard let first = text.first else { throw URLFlaw(text: "it is empty") }
+    if first == UInt8(ascii: "<") || first == Octet.quote || first == UInt8(ascii: "'") {
+      throw URLFlaw(text: "it begins with \(UnicodeScalar(first)); leave out what stands around it")
+    }
+    var missing: URLFlaw { URLFlaw(text: "it has no scheme; put \(schemes[0]):// or \(schemes[1]):// in front of it") }
+    guard let colon = URLScheme.end(in: text) else { throw missing }
+    let (scheme, rest) = (String(decoding: text[..<colon].map(Octet.lowercased), as: UTF8.self), text[(colon + 1)...])
+    guard schemes.contains(scheme) else {
+      // `localhost:8000/x` is a host and its port.
+      let digits = rest[..<URLAuthority(rest).endIndex]
+      if !digits.isEmpty, digits.allSatisfy(Octet.isDigit) { throw missing }
+      throw URLFlaw(text: "its scheme is \"\(scheme)\", and not one of \(schemes.joined(separator: ", "))")
+    }
+    guard rest.first == Octet.slash || rest.first == Octet.backslash else {
+      throw URLFlaw(text: "it lacks the two slashes behind \"\(scheme):\"")
+    }
+  }
+}
