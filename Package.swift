@@ -59,6 +59,7 @@ let package = Package(
     machine("JSON", ["JSONScan"]),
     machine("Pattern"),
     machine("HTML"),
+    machine("XML"),
     machine("Substitution", ["JSON"]),
     machine("Flow", ["Clockwork", "JSON", "HTML", "Pattern", "Substitution", "HTTP"]),
     machine("HTTP", ["Clockwork", "Checksum"]),
@@ -67,9 +68,10 @@ let package = Package(
     machine("Swim", ["Clockwork"]),
     machine("Messages", ["Clockwork", "JSON", "HTTP"]),
     machine("Gate", ["Clockwork", "HTTP", "Messages"]),
+    machine("Crawl", ["JSON", "HTML", "XML", "Pattern", "HTTP", "Messages"]),
     target("Checksum"),
     machine("Batch", ["Clockwork", "JSON", "Substitution", "Messages", "Checksum"]),
-    machine("Tables", ["Clockwork", "JSON", "Substitution", "HTTP", "Checksum", "Messages", "Batch"]),
+    machine("Tables", ["Clockwork", "JSON", "Substitution", "HTTP", "Checksum", "Messages", "Batch", "XML"]),
 
     // C, which can take files into the program as they are: the dashboard's.
     target("Pages", [], exclude: ["Files"]),
@@ -84,7 +86,7 @@ let package = Package(
       "Ignareo",
       [
         "Clockwork", "JSON", "Flow", "HTTP", "Messages", "Gate", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role",
-        "HTML", "CLinux", "COpenSSL",
+        "HTML", "Crawl", "Pattern", "CLinux", "COpenSSL",
       ]),
     target(
       "Coordinator",
@@ -97,7 +99,7 @@ let package = Package(
       name: "Main",
       dependencies: [
         "Clockwork", "JSON", "HTTP", "Messages", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role", "Ignareo",
-        "Batch", "Coordinator", "Simulation", "Tables",
+        "Batch", "Coordinator", "Simulation", "Tables", "Crawl",
       ],
       swiftSettings: settings, plugins: ["Commit"]),
     .plugin(name: "Commit", capability: .buildTool, path: "Cluster/packaging/commit"),
@@ -123,6 +125,7 @@ let package = Package(
     tests(of: "Swim", ["Swim", "Clockwork"], resources: [.copy("Vectors")]),
     tests(of: "Messages", ["Messages", "Clockwork", "JSON", "HTTP"]),
     tests(of: "Gate", ["Gate", "Clockwork", "HTTP", "Messages"]),
+    tests(of: "Crawl", ["Crawl", "HTML", "JSON", "Messages", "Pattern"]),
     tests(of: "Checksum", ["Checksum"]),
     tests(of: "Batch", ["Batch", "Messages", "Clockwork", "JSON"]),
     tests(of: "Tables", ["Tables", "JSON", "Messages"]),

@@ -12,7 +12,7 @@ package struct ScannedFlags {
     var origin: Origin
   }
 
-  private let declared: [String: Flag]
+  private var declared: [String: Flag]
   private var found: [String: Found] = [:]
   /// What is no flag, in order.
   package var operands: [String] = []
@@ -21,6 +21,16 @@ package struct ScannedFlags {
 
   mutating func add(_ text: String, of flag: Flag, from origin: Origin) {
     found[flag.name, default: Found(texts: [], origin: origin)].texts.append(text)
+  }
+
+  /// Lets the plan of another command read flags that this one does not offer: they are absent.
+  package mutating func declareAbsent(_ flags: [Flag]) {
+    for flag in flags where declared[flag.name] == nil { declared[flag.name] = flag }
+  }
+
+  /// Replaces a flag's values.
+  package mutating func set(_ name: String, _ texts: [String]) {
+    found[name] = Found(texts: texts, origin: .commandLine)
   }
 
   package func has(_ name: String) -> Bool { !texts(name).isEmpty }

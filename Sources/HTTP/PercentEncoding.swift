@@ -39,6 +39,31 @@ package enum PercentEncoding {
     return String(decoding: encoded, as: UTF8.self)
   }
 
+  /// One spelling for equivalent texts (section 6.2.2): unreserved characters are decoded, other escapes are in upper
+  /// case, and what cannot appear in a URI is encoded.
+  package static func normalized(_ text: ArraySlice<UInt8>) -> [UInt8] {
+    var normal: [UInt8] = []
+    normal.reserveCapacity(text.count)
+    var index = text.startIndex
+    while index < text.endIndex {
+      var (byte, isEscaped) = (text[index], false)
+      if byte == Octet.percent, index + 2 < text.endIndex, let high = Octet.hexValue(text[index + 1]),
+        let low = Octet.hexValue(text[index + 2])
+      {
+        (byte, isEscaped, index) = (high << 4 | low, true, index + 2)
+      }
+      index += 1
+      switch Unicode.Scalar(byte) {
+      case "a"..."z", "A"..."Z", "0"..."9", "-", ".", "_", "~": normal.append(byte)
+      // Browsers encode an apostrophe in a query, so its two spellings have to be equal.
+      case ":", "/", "?", "[", "]", "@", "!", "$", "&", "(", ")", "*", "+", ",", ";", "=":
+        if isEscaped { append(byte, to: &normal) } else { normal.append(byte) }
+      default: append(byte, to: &normal)
+      }
+    }
+    return normal
+  }
+
   /// A byte as `%XX`.
   static func append(_ byte: UInt8, to bytes: inout [UInt8]) {
     func digit(_ value: UInt8) -> UInt8 { value < 10 ? Octet.zero + value : UInt8(ascii: "A") + value - 10 }

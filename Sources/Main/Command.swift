@@ -23,9 +23,9 @@ struct Command: Sendable {
 
   /// In the order of the help page.
   static let all: [Command] = [
-    .runJob, .node, .coordinator, .up, .submit, .add, .close, .batches, .batch, .results, .errors, .report, .why,
-    .retry, .pause, .resume, .change, .cancel, .top, .pools, .pool, .nodes, .drain, .backup, .restore, .importJournal,
-    .takeover, .tasks, .keygen, .keys, .certs, .token, .doctor, .simulate, .completion, .version, .help,
+    .runJob, .crawl, .node, .coordinator, .up, .submit, .add, .close, .batches, .batch, .results, .errors, .report,
+    .why, .retry, .pause, .resume, .change, .cancel, .top, .pools, .pool, .nodes, .drain, .backup, .restore,
+    .importJournal, .takeover, .tasks, .keygen, .keys, .certs, .token, .doctor, .simulate, .completion, .version, .help,
   ]
 
   /// - Throws: `UsageError` that names the nearest command.

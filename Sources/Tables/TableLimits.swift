@@ -23,5 +23,4 @@ package enum TableLimits {
   static let sharedStringBytes = 256 << 20
   /// Of a workbook's styles, relationships and list of sheets.
   static let workbookPartBytes = 32 << 20
-  static let xmlDepth = 64
 }

@@ -42,6 +42,7 @@ struct TaskNeeds {
       case "auth": usesJobFeatures = usesJobFeatures || value["oauth2"] != nil
       // Every release knows the flow step of this name.
       case "extract" where !isStep: usesScraping = true
+      case "crawl": usesScraping = true
       case "save":
         (usesJobFeatures, forbidsHedging) = (true, true)
         store = value["store"]?.string.map { String($0.prefix(TaskLimits.nameBytes)) }

@@ -13,7 +13,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   private static let runningBoost = 1_000
   private static let reasons = HoldReason.allCases
 
-  private let task: TaskPolicy
+  let task: TaskPolicy
   private let loop: EventLoop
   private let order: Int
   /// Identifies the batch.

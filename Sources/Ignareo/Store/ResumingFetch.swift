@@ -20,6 +20,7 @@ final class ResumingFetch {
 
   private let arguments: HTTPArguments
   private let destination: any Destination
+  private let capture: PageCapture?
   private let context: TaskContext
   private let pump: BodyPump
   private var version = RemoteVersion(validator: nil, length: nil)
@@ -28,8 +29,8 @@ final class ResumingFetch {
   private var verdict = Verdict.pending
   private var hasSaved = false
 
-  init(_ arguments: HTTPArguments, to destination: any Destination, _ context: TaskContext) {
-    (self.arguments, self.destination, self.context) = (arguments, destination, context)
+  init(_ arguments: HTTPArguments, to destination: any Destination, _ capture: PageCapture?, _ context: TaskContext) {
+    (self.arguments, self.destination, self.capture, self.context) = (arguments, destination, capture, context)
     pump = BodyPump(to: destination, on: context.runner.loop)
   }
 
@@ -129,7 +130,9 @@ final class ResumingFetch {
     guard head.status / 100 == 2 else { return isResuming && Self.rejectsRange(head.status) ? .mismatched : .skipped }
     let isPartial = head.status == 206 && mayUseRanges
     if isPartial, isResuming {
-      guard version.isContinued(by: head.headers, at: offset) else { return .mismatched }
+      guard version.isContinued(by: head.headers, at: offset), capture?.canContinue(head, at: offset) != false else {
+        return .mismatched
+      }
       version = RemoteVersion(validator: version.validator, length: ContentRange(head.headers)?.total)
       return .saving
     }
@@ -141,11 +144,13 @@ final class ResumingFetch {
       validator: mayUseRanges ? announced.validator : nil, length: head.status == 204 ? 0 : announced.length)
     offset = 0
     pump.begin(version)
+    capture?.begin(head)
     return .saving
   }
 
   private func receive(_ bytes: [UInt8], from transfer: HTTPTransfer?) {
     offset += bytes.count
+    capture?.append(bytes)
     guard let failure = excess(offset) else { return pump.append(bytes) }
     verdict = .failed(failure)
     transfer?.cancel()

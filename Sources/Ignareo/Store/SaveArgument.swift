@@ -5,6 +5,7 @@ struct SaveArgument: Sendable {
   let store: String
   /// Not validated yet: see `SavePath`.
   let path: String
+  var layout = SavePath.Layout.flat
 
   init(_ argument: Argument) throws(TaskFailure) {
     var store: String?

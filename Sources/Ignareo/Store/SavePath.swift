@@ -8,6 +8,15 @@ struct SavePath: Sendable {
     let reason: String
   }
 
+  /// Where a name that is derived from the URL goes.
+  enum Layout: Sendable {
+    case flat
+    /// Into the directories of the URL's path.
+    case tree
+    /// The same, below a directory for the host.
+    case hostTree
+  }
+
   /// Names that start with this hold the store's own state.
   static let reservedPrefix = ".ignareo"
   static let nameBytes = 255
@@ -29,15 +38,16 @@ struct SavePath: Sendable {
   /// - Parameters:
   ///   - path: if it is empty or ends in a slash, the name is derived from `url`.
   ///   - owner: a hash of the request in hexadecimal.
-  init(_ path: String, url: String, owner: String) throws(Invalid) {
+  init(_ path: String, url: String, owner: String, layout: Layout = .flat) throws(Invalid) {
     let bytes = Array(path.utf8)
     guard bytes.first != Self.slash else { throw Invalid(reason: "must be relative to the store") }
     guard !bytes.contains(where: Self.isControl) else { throw Invalid(reason: "must not contain control characters") }
     let segments = bytes.split(separator: Self.slash, omittingEmptySubsequences: false)
     for segment in segments { try Self.check(segment) }
-    directories = segments.dropLast().filter { !$0.isEmpty && $0 != [Self.dot] }.map(Self.text)
+    let given = segments.dropLast().filter { !$0.isEmpty && $0 != [Self.dot] }.map(Self.text)
+    directories = given + Self.directories(for: url, layout)
     let name = segments.last ?? []
-    names = name.isEmpty || name == [Self.dot] ? Self.names(for: url, owner: owner) : [Self.text(name)]
+    names = name.isEmpty || name == [Self.dot] ? Self.names(for: url, owner: owner, layout) : [Self.text(name)]
     let longest = directories.reduce(names.last?.utf8.count ?? 0) { $0 + $1.utf8.count + 1 }
     guard longest <= Self.pathBytes else { throw Invalid(reason: "must not be longer than \(Self.pathBytes) bytes") }
   }
@@ -52,16 +62,42 @@ struct SavePath: Sendable {
 
   // MARK: Derived names
 
-  private static func names(for url: String, owner: String) -> [String] {
+  /// `/a` and `/a/b` may both be pages. So that no file takes a directory's name, a file without an extension gets a
+  /// suffix, and so does a directory with one.
+  private static func directories(for url: String, _ layout: Layout) -> [String] {
+    guard layout != .flat else { return [] }
+    let location = Array(url.utf8).prefix { $0 != UInt8(ascii: "#") && $0 != UInt8(ascii: "?") }
+    let segments = location.split(separator: slash).dropFirst()
+    let host = layout == .hostTree ? segments.prefix(1).map { sanitized(Array($0.prefix(nameBytes))) } : []
+    let names = segments.dropFirst().dropLast(location.last == slash ? 0 : 1).map { segment in
+      let name = sanitized(PercentEncoding.decoded(segment, plusIsSpace: false))
+      return name.isEmpty || hasExtension(name) ? name + [UInt8(ascii: "_")] : name
+    }
+    // What is too long is left out, and the file's name makes up for it.
+    var bytesLeft = pathBytes / 2
+    return (host + names).prefix {
+      bytesLeft -= $0.count + 1
+      return bytesLeft >= 0 && (1...nameBytes).contains($0.count)
+    }.map { text($0[...]) }
+  }
+
+  /// A version such as `v1.2` has none.
+  private static func hasExtension(_ name: [UInt8]) -> Bool {
+    name.lastIndex(of: dot).map { name[($0 + 1)...].contains { ($0 | 0x20) &- 0x61 < 26 } } ?? false
+  }
+
+  private static func names(for url: String, owner: String, _ layout: Layout) -> [String] {
     let address = Array(url.utf8).prefix { $0 != UInt8(ascii: "#") }
     let location = address.prefix { $0 != UInt8(ascii: "?") }
     // The first two segments are the scheme and the authority.
     let segment = location.split(separator: slash).dropFirst(2).last ?? []
-    let name = sanitized(PercentEncoding.decoded(segment, plusIsSpace: false))
+    let isIndex = layout != .flat && location.last == slash
+    let name = isIndex ? Array("index.html".utf8) : sanitized(PercentEncoding.decoded(segment, plusIsSpace: false))
     let unique = [8, 32].map { suffixed(name.isEmpty ? Array("index".utf8) : name, owner.utf8.prefix($0)) }
     // Other URLs almost surely share such a name, and which one gets it should not depend on timing.
     let isAmbiguous = name.isEmpty || location.last == slash || location.count < address.count
-    return isAmbiguous || name.count > nameBytes ? unique : [text(name[...])] + unique
+    let mayBeDirectory = layout != .flat && !hasExtension(name)
+    return isAmbiguous || mayBeDirectory || name.count > nameBytes ? unique : [text(name[...])] + unique
   }
 
   /// Valid UTF-8 that common file systems accept, and that is neither a hidden file nor a command-line option.

@@ -5,6 +5,10 @@ struct ExpectedStatus: Sendable, Equatable {
   private var ranges: [ClosedRange<Int>]
 
   static let belowErrors = ExpectedStatus(ranges: [0...399])
+  /// A dead link is something that a crawl finds, and no failure.
+  static let crawled = ExpectedStatus(ranges: [0...399, 404...404, 410...410])
+  /// Any other status leaves open what robots.txt says.
+  static let robots = ExpectedStatus(ranges: [0...428, 430...499])
 
   private init(ranges: [ClosedRange<Int>]) { self.ranges = ranges }
 

@@ -51,6 +51,11 @@ extension HTTPArguments {
         "streams the body to a file in a node's store; a path that ends in / takes the name from the URL",
         #"{"store":"images","path":"cats/"}"#
       )
+    case .crawl:
+      (
+        "follows links, each as a task of the same batch; the tasks that it adds have a list here",
+        #"{"within":["/docs/"],"depth":3}"#
+      )
     case .extract:
       (
         "fields of the value by CSS selector, instead of the body; a name that ends in [] lists all matches",

@@ -64,6 +64,7 @@ extension HTTPArguments {
     case .save:
       #"{"type":["object","null"],"properties":{"store":{"type":"string"},"path":{"type":["string","null"]}},"#
         + #""required":["store"],"additionalProperties":false}"#
+    case .crawl: CrawlArgument.schema
     case .extract:
       #"{"type":["object","null"],"minProperties":1,"additionalProperties":{"type":"string"},"#
         + #""propertyNames":{"pattern":"^[^.\\[\\]]+(\\[\\])?$"}}"#

@@ -19,7 +19,7 @@ struct HTTPArguments: Sendable {
     case clientCertificate = "client_cert"
     case httpVersion = "http_version"
     case expectStatus = "expect_status"
-    case want, save, extract
+    case want, save, extract, crawl
   }
 
   struct Wants: OptionSet, Sendable {
@@ -37,23 +37,27 @@ struct HTTPArguments: Sendable {
 
   var request: HTTPClientRequest
   /// `host:port`, as messages name it.
-  let host: String
-  private(set) var oauth2: OAuthClient?
-  private(set) var expected = ExpectedStatus.belowErrors
-  private(set) var wants: Wants = [.status, .body]
-  private(set) var save: SaveArgument?
+  var host: String
+  var oauth2: OAuthClient?
+  var expected = ExpectedStatus.belowErrors
+  var wants: Wants = [.status, .body]
+  var save: SaveArgument?
   private(set) var extraction: Extraction?
+  private(set) var crawl: CrawlArgument?
 
   var isRepeatable: Bool { HTTPMethod.isIdempotent(request.method) }
 
   /// What becomes of the answer's body where nobody but the task's value wants it.
-  var bodyUse: HTTPClientRequest.BodyUse {
-    if wants.contains(.body) || wants.contains(.json) || extraction != nil { return .kept }
+  var bodyUse: HTTPClientRequest.BodyUse { extraction == nil ? wantedBodyUse : .kept }
+
+  /// The same by `want` alone.
+  var wantedBodyUse: HTTPClientRequest.BodyUse {
+    if wants.contains(.body) || wants.contains(.json) { return .kept }
     return wants.contains(.bytes) ? .counted : .dropped
   }
 
   /// Those of a request in a flow, which cannot save a file, and extracts in a step of its own.
-  static let names = allNames.filter { $0 != Name.save.rawValue && $0 != Name.extract.rawValue }
+  static let names = Name.allCases.filter { ![.save, .extract, .crawl].contains($0) }.map(\.rawValue)
   private static let allNames = Name.allCases.map(\.rawValue)
 
   init(_ value: JSONValue) throws(TaskFailure) {
@@ -80,6 +84,7 @@ struct HTTPArguments: Sendable {
       // Null means "not given", but for `json`, whose value it may be.
       if argument.value.isNull, name != .json { continue }
       if name == .auth { auth = argument }
+      if name == .crawl { crawl = try CrawlArgument(argument, url: url) }
       try take(name, argument, &content)
     }
     try content.write(into: &request)
@@ -88,6 +93,7 @@ struct HTTPArguments: Sendable {
     if extraction != nil {
       try configureExtraction(hasWant: members.contains { $0.name == Name.want.rawValue && !$0.argument.value.isNull })
     }
+    if crawl != nil { try configureCrawl(members) }
     if save != nil { try configureDownload() }
   }
 
@@ -116,7 +122,7 @@ struct HTTPArguments: Sendable {
     switch name {
     // Read behind the header fields, which may speak of the same.
     case .url, .auth: break
-    case .save: break
+    case .save, .crawl: break
     case .method: request.method = try HTTPFields.method(argument)
     case .query: request.url = URLTarget.adding(try FormBody.pairs(argument, isQuery: true), to: request.url)
     case .headers: try HTTPFields.read(argument, into: &request.headers)

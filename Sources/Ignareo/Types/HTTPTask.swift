@@ -13,7 +13,7 @@ enum HTTPTask {
     value throws(TaskFailure) in
     let arguments = try HTTPArguments(value)
     var task =
-      Download.prepare(arguments)
+      CrawlTask.prepare(arguments) ?? Download.prepare(arguments)
       ?? PreparedTask(
         isRepeatable: arguments.isRepeatable, boundsDepth: true, waitsForPlace: true, authority: arguments.host
       ) {
@@ -24,7 +24,13 @@ enum HTTPTask {
   }
 
   private static func run(_ arguments: HTTPArguments, _ context: TaskContext) async throws -> JSONValue {
-    let response = try await response(arguments, context, body: arguments.bodyUse)
+    try await result(of: try await response(arguments, context, body: arguments.bodyUse), arguments, context)
+  }
+
+  /// The task's value, within the node's memory budget.
+  static func result(
+    of response: HTTPClientResponse, _ arguments: HTTPArguments, _ context: TaskContext
+  ) async throws -> JSONValue {
     guard let share = response.share else { return try await value(response, arguments, context) }
     try await waitForRoom(share, bytes: response.body.count, context)
     let value = try await value(response, arguments, context)
@@ -89,7 +95,7 @@ enum HTTPTask {
     pass?.obeysRetryAfter = !arguments.expected.contains(429) && !arguments.expected.contains(503)
     if !attempt.masks.isEmpty {
       let secret = request.headers.all.filter { field in attempt.masks.contains { $0.matches(field.value) } }
-      request.secretHeaders = secret.map(\.name)
+      request.secretHeaders += secret.map(\.name)
     }
     let response: HTTPClientResponse
     if let client = arguments.oauth2 {

@@ -27,17 +27,20 @@ extension Command {
       \(FailConditions.details)
       """,
     flags: RunPlan.flags
-  ) { flags in
-    let plan = try RunPlan(flags)
-    let input = try plan.submit.source.input()
-    let output = plan.submit.source.isDryRun ? nil : try OutputFile(plan.submit.output.path ?? "-", besides: input)
+  ) { try RunPlan($0).perform($0) }
+}
+
+extension RunPlan {
+  func perform(_ flags: ScannedFlags) throws -> ExitCode {
+    let input = try submit.source.input()
+    let output = submit.source.isDryRun ? nil : try OutputFile(submit.output.path ?? "-", besides: input)
     Signals.block([SIGINT, SIGTERM])
     let body: @Sendable (ClusterClient) async throws -> ExitCode = { client in
-      let tasks = try await JobTasks(reading: input, plan, on: client.loop)
+      let tasks = try await JobTasks(reading: input, self, on: client.loop)
       guard let output else { return try tasks.preview() }
-      return try await Job(plan, tasks, output, client).run()
+      return try await Job(self, tasks, output, client).run()
     }
-    guard plan.node != nil else { return try ClusterClient.runUntilSignal(flags, body) }
+    guard node != nil else { return try ClusterClient.runUntilSignal(flags, body) }
     return try ClusterClient.runEmbedded { try await $0.untilSignal(body) }
   }
 }

@@ -7,6 +7,8 @@ struct OutputChoice: Equatable {
   let format: ResultFormat
   /// nil for all fields.
   let columns: [String]?
+  /// Leaves out each `CrawlSetup`.
+  var isCrawl = false
   /// The members of `meta` come first, and the rows are in input order.
   let keepsColumns: Bool
   /// One JSON array instead of a value per line.

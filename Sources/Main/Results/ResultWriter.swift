@@ -3,6 +3,7 @@
 /// Guarded by: the loop's thread, on which the command runs.
 final class ResultWriter: @unchecked Sendable {
   private let output: OutputFile
+  private var isCrawl = false
   /// One of the two is there.
   private var rows: ResultRows?
   private var table: ResultTable?
@@ -13,6 +14,7 @@ final class ResultWriter: @unchecked Sendable {
   init(_ choice: OutputChoice, _ output: OutputFile) {
     (rows, self.output, elements) = (choice.rows, output, choice.isArray ? 0 : nil)
     if let note = choice.formatNote { Terminal.say(note) }
+    isCrawl = choice.isCrawl
   }
 
   /// For the person at a terminal so many columns wide.
@@ -24,6 +26,10 @@ final class ResultWriter: @unchecked Sendable {
   var parsesLines: Bool { rows?.isVerbatim != true }
 
   func add(_ line: ArraySlice<UInt8>) {
+    if isCrawl, let setup = CrawlSetup(line) {
+      output.omittedResults += 1
+      return say(setup.remarks)
+    }
     count += 1
     guard parsesLines || elements != nil else { return output.add(line) }
     table?.take(line)

@@ -131,7 +131,7 @@ final class Job: @unchecked Sendable {
     }
     if record.failed == 0, record.isRepeatable { directory?.remove() } else { try directory?.store(record) }
     if let earlier {
-      let total = earlier.count + batch.added
+      let total = earlier.count + batch.added - output.omittedResults
       (batch.total, batch.error, batch.cancelled, batch.unknown) = (total, record.failed ?? 0, 0, 0)
       batch.ok = total - batch.error
       Terminal.say("\(outputName) now has \(Quantity.count(batch.ok)) ok of \(Quantity.counted(total, "result"))")

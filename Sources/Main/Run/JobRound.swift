@@ -65,8 +65,10 @@ final class JobRound: @unchecked Sendable {
     if directory != nil { try await writeResults(of: ended.id, keepsCopy: keepsCopy) }
     if let failure = output.failure { throw failure }
     if let damage = ended.damage { Terminal.say("the journal is corrupt: \(damage)") }
+    // In a later round, nearly all that the output omits are results of earlier batches.
+    let shown = CrawlSetup.subtracting(earlier == nil ? output.omittedResults : 0, from: answer)
     return try await BatchConclusion(
-      printing: answer, ended, took: isNew ? MonotonicClock.now - start : nil, plan.submit, client,
+      printing: shown, BatchStatus(shown) ?? ended, took: isNew ? MonotonicClock.now - start : nil, plan.submit, client,
       hasResultsOnStandardOutput: output.isStandardOutput)
   }
 
@@ -199,7 +201,7 @@ final class JobRound: @unchecked Sendable {
       let fix = cause.status == .interrupted ? "Repeat" : "Fix the cause, then repeat"
       let how = tasks.hasTimedFlows ? "with --fresh to start over" : "to resume"
       let added = (try? await client.poll("/batches/\(id)"))?["added"]?.int ?? 0
-      let total = (earlier?.count ?? tasks.count) + added
+      let total = (earlier?.count ?? tasks.count) + added - output.omittedResults
       let known = total > tasks.count ? " known so far" : ""
       return Failure(
         "\(cause)\n\(Quantity.count(count)) of \(Quantity.counted(total, "result"))\(known) are in "

@@ -16,7 +16,7 @@ struct RunPlan: Sendable {
         isFromEnvironment: false),
     ] + NodeConfiguration.tuningDeclarations
 
-  let submit: SubmitPlan
+  var submit: SubmitPlan
   /// That of the embedded node; nil on a cluster.
   let node: NodeConfiguration?
   /// In the API's form; null is no limit.

@@ -10,6 +10,8 @@ final class OutputFile: @unchecked Sendable {
   private static let lockOpenFile: Int32 = 37
 
   let isStandardOutput: Bool
+  /// Results that were left out of it, and so count for nothing: see `CrawlSetup`.
+  var omittedResults = 0
   private let path: String
   private let descriptor: Int32
   /// Whether the file was made for what has not begun.

@@ -33,8 +33,10 @@ struct SavePattern: Sendable {
     (location, path) = (end == pattern.startIndex ? "./" : String(pattern[..<end]), String(pattern[end...]))
   }
 
+  var isDirectory: Bool { path.isEmpty || path.hasSuffix("/") }
+
   /// Nil unless every task would get the same file.
-  var singleName: String? { path.isEmpty || path.hasSuffix("/") || path.contains("{{") ? nil : path }
+  var singleName: String? { isDirectory || path.contains("{{") ? nil : path }
 
   var argument: JSONValue {
     .object {

@@ -107,7 +107,7 @@ struct SourcePlan: Sendable {
   }
 
   /// `null` and `"text"` are words that people mean.
-  private static func argument(_ text: String) -> JSONValue {
+  static func argument(_ text: String) -> JSONValue {
     guard let value = try? JSONValue.parse(text), value.kind != .null, value.kind != .string else {
       return .string(text)
     }

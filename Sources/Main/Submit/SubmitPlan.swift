@@ -15,7 +15,7 @@ struct SubmitPlan: Sendable {
   let isOpen: Bool
   let resultsTo: String?
   let limit: JSONValue?
-  let output: OutputChoice
+  var output: OutputChoice
   let conditions: FailConditions
   let summaryBy: String?
   let wantsJSON: Bool

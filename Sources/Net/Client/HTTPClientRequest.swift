@@ -28,6 +28,8 @@ package struct HTTPClientRequest: Sendable {
     case dropped
     /// The first `ClientLimits.sampledBytes` are kept, and the rest is dropped.
     case sampled
+    /// Kept up to `maxBodyBytes`, where the response ends instead of failing.
+    case truncated
   }
 
   package struct Credentials: Hashable, Sendable {

@@ -1,3 +1,5 @@
+import XML
+
 /// A workbook's string table, in one buffer.
 struct SharedStrings {
   private var bytes: [UInt8] = []

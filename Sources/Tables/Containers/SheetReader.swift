@@ -1,3 +1,5 @@
+import XML
+
 /// Converts a worksheet to CSV while it is decompressed: see `TextOrigin`. Record N is the sheet's row N.
 final class SheetReader {
   private struct Cell {
@@ -34,12 +36,12 @@ final class SheetReader {
 
   /// The next piece, which is empty if a piece of markup held no text; nil at the end.
   func next() throws(TableError) -> [UInt8]? {
-    while text.count < TableLimits.pieceBytes, let event = try scanner.next() { try read(event) }
+    while text.count < TableLimits.pieceBytes, let event = try TableError.mapping(scanner.next()) { try read(event) }
     if text.count < TableLimits.pieceBytes {
       if let piece = try source.next() {
         scanner.append(piece)
       } else {
-        try scanner.end()
+        try TableError.mapping(scanner.end())
         if text.isEmpty { return nil }
       }
     }
@@ -57,18 +59,18 @@ final class SheetReader {
     switch event {
     case .start(let tag) where tag.isNamed("sheetData"), .end(let tag) where tag.isNamed("sheetData"): isInData.toggle()
     case .start(let tag) where isInData && tag.isNamed("row"):
-      let number = try tag.attribute("r").flatMap { Int($0) } ?? lastRow + 1
+      let number = try tag["r"].flatMap { Int($0) } ?? lastRow + 1
       guard number > lastRow, number <= Self.mostRows else {
         throw TableError(.content, "the sheet is corrupt: row \(number) follows row \(lastRow)")
       }
       text += repeatElement(0x0a, count: number - row)
       (row, lastRow, lastColumn, writtenColumn) = (number, number, 0, 1)
     case .start(let tag) where isInData && tag.isNamed("c"):
-      let letters = try tag.attribute("r")?.utf8.prefix(4).prefix { $0 >= UInt8(ascii: "A") } ?? "".utf8.prefix(0)
+      let letters = try tag["r"]?.utf8.prefix(4).prefix { $0 >= UInt8(ascii: "A") } ?? "".utf8.prefix(0)
       let column = letters.isEmpty ? lastColumn + 1 : letters.reduce(0) { $0 * 26 + Int($1 & 0x1f) }
       guard column > lastColumn else { throw problem(column, "is out of order: the sheet is corrupt") }
       lastColumn = column
-      cell = Cell(column: column, type: try tag.attribute("t") ?? "n", style: Int(try tag.attribute("s") ?? "") ?? 0)
+      cell = Cell(column: column, type: try tag["t"] ?? "n", style: Int(try tag["s"] ?? "") ?? 0)
     default: break
     }
   }

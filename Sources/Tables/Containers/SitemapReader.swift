@@ -1,14 +1,9 @@
+import XML
+
 /// Converts a sitemap (sitemaps.org, 0.9) to a list of URLs while it is read: see `TextOrigin`.
 package struct SitemapReader: Sendable {
-  private var scanner = XMLScanner()
+  private var scanner = SitemapScanner()
   private var byteCount = 0
-  /// The root's namespace prefix. Extensions such as `image:loc` have another.
-  private var prefix: [UInt8] = []
-  private var isIndex = false
-  /// Of the open `<loc>`.
-  private var location: [UInt8]?
-  /// nil outside a `<url>` or `<sitemap>`.
-  private var entryHasLocation: Bool?
 
   package init() {}
 
@@ -27,50 +22,20 @@ package struct SitemapReader: Sendable {
     }
     scanner.append(bytes)
     var text: [UInt8] = []
-    while let event = try scanner.next() {
-      switch event {
-      case .start(let tag): try start(tag)
-      case .text(let part):
-        location?.append(contentsOf: part)
-        guard location?.count ?? 0 <= TableLimits.rowBytes else {
-          throw TableError(.content, "a <loc> exceeds the limit of \(TableLimits.rowBytes >> 20) MiB")
-        }
-      case .end: try endElement(&text)
-      }
+    while let location = try TableError.mapping(scanner.next()) {
+      let url = Blank.trimmed(location[...])
+      if scanner.isIndex { throw Self.indexError(example: url) }
+      // An entry without a location gives an empty record, so that it is reported as invalid and not dropped.
+      TextOrigin.append(cell: url, to: &text)
+      text.append(0x0a)
     }
     return text
   }
 
   /// Verifies that the sitemap is complete.
   package func end() throws(TableError) {
-    try scanner.end()
-    if isIndex { throw Self.indexError(example: nil) }
-  }
-
-  private mutating func start(_ tag: XMLTag) throws(TableError) {
-    if scanner.depth == 1 {
-      (prefix, isIndex) = (Array(tag.prefix), tag.isNamed("sitemapindex"))
-      guard isIndex || tag.isNamed("urlset") else {
-        throw TableError(
-          .content, "this XML is not a sitemap: its root element is \(TableError.quoted(tag.name)), not 'urlset'")
-      }
-    }
-    guard tag.prefix.elementsEqual(prefix) else { return }
-    if scanner.depth == 2, tag.isNamed(isIndex ? "sitemap" : "url") { entryHasLocation = false }
-    if scanner.depth == 3, entryHasLocation != nil, tag.isNamed("loc") { location = [] }
-  }
-
-  private mutating func endElement(_ text: inout [UInt8]) throws(TableError) {
-    if scanner.depth == 2, let url = location.map({ Blank.trimmed($0[...]) }) {
-      if isIndex { throw Self.indexError(example: url) }
-      TextOrigin.append(cell: url, to: &text)
-      text.append(0x0a)
-      (location, entryHasLocation) = (nil, true)
-    } else if scanner.depth == 1 {
-      // An empty record, so that the entry is reported as invalid and not dropped.
-      if entryHasLocation == false, !isIndex { text += "\"\"\n".utf8 }
-      entryHasLocation = nil
-    }
+    try TableError.mapping(scanner.end())
+    if scanner.isIndex { throw Self.indexError(example: nil) }
   }
 
   private static func indexError(example: ArraySlice<UInt8>?) -> TableError {

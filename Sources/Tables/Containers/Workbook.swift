@@ -1,3 +1,5 @@
+import XML
+
 /// The parts of an .xlsx workbook (ECMA-376) that are needed to read its first visible sheet.
 struct Workbook {
   let archive: ZipArchive
@@ -28,11 +30,11 @@ struct Workbook {
     var uses1904 = false
     try Self.scan(entry, in: archive) { event throws(TableError) in
       guard case .start(let tag) = event else { return }
-      if tag.isNamed("workbookPr"), let flag = try tag.attribute("date1904") {
+      if tag.isNamed("workbookPr"), let flag = try tag["date1904"] {
         uses1904 = ["1", "true"].contains(flag)
       }
-      guard tag.isNamed("sheet"), let path = worksheets[try tag.attribute("id") ?? ""] else { return }
-      sheets.append((try tag.attribute("name") ?? "", path, try tag.attribute("state") ?? "visible" == "visible"))
+      guard tag.isNamed("sheet"), let path = worksheets[try tag["id"] ?? ""] else { return }
+      sheets.append((try tag["name"] ?? "", path, try tag["state"] ?? "visible" == "visible"))
     }
     guard let first = sheets.first(where: \.isVisible) ?? sheets.first else { return nil }
     func part(_ path: String) throws(TableError) -> ZipArchive.Entry {
@@ -62,9 +64,9 @@ struct Workbook {
     var scanner = XMLScanner()
     while let piece = try reader.next() {
       scanner.append(piece)
-      while let event = try scanner.next() { try body(event) }
+      while let event = try TableError.mapping(scanner.next()) { try body(event) }
     }
-    try scanner.end()
+    try TableError.mapping(scanner.end())
   }
 
   /// - Parameter part: a path in the archive; empty for the package itself.
@@ -76,7 +78,7 @@ struct Workbook {
     }
     var found: [Relationship] = []
     try scan(entry, in: archive) { event throws(TableError) in
-      guard case .start(let tag) = event, tag.isNamed("Relationship"), let target = try tag.attribute("Target") else {
+      guard case .start(let tag) = event, tag.isNamed("Relationship"), let target = try tag["Target"] else {
         return
       }
       var path = target.hasPrefix("/") ? [] : directory
@@ -85,7 +87,7 @@ struct Workbook {
       }
       found.append(
         Relationship(
-          id: try tag.attribute("Id") ?? "", type: try tag.attribute("Type") ?? "", path: path.joined(separator: "/")))
+          id: try tag["Id"] ?? "", type: try tag["Type"] ?? "", path: path.joined(separator: "/")))
     }
     return found
   }
@@ -102,8 +104,8 @@ struct Workbook {
       case .start(let tag) where tag.isNamed("cellXfs"), .end(let tag) where tag.isNamed("cellXfs"):
         isInCellStyles.toggle()
       case .start(let tag):
-        let id = try tag.attribute("numFmtId").flatMap { Int($0) } ?? 0
-        if isInFormats, let code = try tag.attribute("formatCode") { custom[id] = NumberFormat(code: code) }
+        let id = try tag["numFmtId"].flatMap { Int($0) } ?? 0
+        if isInFormats, let code = try tag["formatCode"] { custom[id] = NumberFormat(code: code) }
         if isInCellStyles, tag.isNamed("xf") { formats.append(custom[id] ?? NumberFormat(builtIn: id)) }
       default: break
       }

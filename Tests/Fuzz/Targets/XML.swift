@@ -1,4 +1,5 @@
 import Tables
+import XML
 
 /// XML and sitemaps: the outcome is the same in whatever pieces the input arrives, and text never expands.
 @c(LLVMFuzzerTestOneInput)
@@ -18,8 +19,8 @@ public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   return 0
 }
 
-private func events(_ pieces: [[UInt8]]) -> Result<[XMLScanner.Event], TableError> {
-  Result { () throws(TableError) in
+private func events(_ pieces: [[UInt8]]) -> Result<[XMLScanner.Event], XMLError> {
+  Result { () throws(XMLError) in
     var (scanner, events) = (XMLScanner(), [XMLScanner.Event]())
     for piece in pieces {
       scanner.append(piece)

@@ -44,8 +44,8 @@ final class ResponseBody {
     isPartialContent = head.status == 206
     if transfer.request.acceptsCompression, !isDecoded { chooseDecoder(AnswerCoding(head.headers)) }
     // A 304 announces the length of a body that it does not send.
-    guard let length, use == .kept, head.status != 304 else { return }
-    if decoder == nil, length > limit { return failAsTooLarge() }
+    guard let length, use == .kept || use == .truncated, head.status != 304 else { return }
+    if use == .kept, decoder == nil, length > limit { return failAsTooLarge() }
     // The announcement alone is worth only a bounded allocation.
     let expected = decoder == nil ? length : min(length, ClientLimits.reservedBytes) * ClientLimits.compressionRatio
     if stream == nil { collected.reserveCapacity(min(expected, ClientLimits.reservedBytes)) }
@@ -133,6 +133,9 @@ final class ResponseBody {
     case .sampled:
       collected += bytes.prefix(ClientLimits.sampledBytes - collected.count)
       isSatisfied = byteCount > ClientLimits.drainedBytes
+    case .truncated:
+      collect(UnsafeRawBufferPointer(rebasing: bytes.prefix(limit - collected.count)))
+      isSatisfied = byteCount > limit
     case .counted: break
     case .kept where byteCount > limit: failAsTooLarge()
     case .kept: if let stream { stream(Array(bytes)) } else { collect(bytes) }

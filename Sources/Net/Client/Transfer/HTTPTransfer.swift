@@ -44,6 +44,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   /// Called with the final head of an awaited transfer, unless `isError` holds for it. If it returns a closure, that
   /// receives the body instead of the response. Both may pause or cancel the transfer.
   @exclusivity(unchecked) package var consumer: ((HTTPClientResponse.Head) -> (([UInt8]) -> Void)?)?
+  /// Replaces the request's `bodyUse`, for an owner that decides by the final head.
+  @exclusivity(unchecked) package var selectBodyUse: ((HTTPClientResponse.Head) -> HTTPClientRequest.BodyUse)?
 
   /// How long after its `notBefore` the request was written.
   package private(set) var lateness: Duration?
@@ -152,7 +154,9 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     request.cookies?.take(head.headers, from: hop.route.cookiePlace(request.url))
     if head.status >= 300 { followUps.inspect(head, of: request) }
     let callbacks: TransferOwner.Callbacks? = if case .streaming(let callbacks) = owner { callbacks } else { nil }
-    let use = followUps.isPending ? .dropped : request.isError?(head.status) == true ? .sampled : request.bodyUse
+    let use =
+      followUps.isPending
+      ? .dropped : request.isError?(head.status) == true ? .sampled : selectBodyUse?(head) ?? request.bodyUse
     if !followUps.isPending { self.head = head }
     let body = ResponseBody(of: self, use: use, stream: callbacks?.onBody ?? (use == .kept ? consumer?(head) : nil))
     self.body = body

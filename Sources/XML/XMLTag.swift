@@ -14,23 +14,27 @@ package struct XMLTag: Equatable, Sendable {
   var prefix: ArraySlice<UInt8> { name[..<localName.startIndex] }
 
   /// Compares the local name, because producers choose their own namespace prefixes.
-  func isNamed(_ local: StaticString) -> Bool { localName.equals(local) }
+  package func isNamed(_ local: StaticString) -> Bool { Self.equal(localName, local) }
 
   /// The decoded value of the attribute with this local name.
-  package func attribute(_ local: StaticString) throws(TableError) -> String? {
+  package func attribute(_ local: StaticString) throws(XMLError) -> String? {
     var rest = attributes
     while let equals = rest.firstIndex(of: UInt8(ascii: "=")) {
-      let value = rest[(equals + 1)...].drop(while: Blank.isPlain)
+      let value = rest[(equals + 1)...].drop { $0 <= 0x20 }
       guard let quote = value.first, quote == UInt8(ascii: "\"") || quote == UInt8(ascii: "'"),
         let end = value.dropFirst().firstIndex(of: quote)
-      else { throw XMLScanner.malformed("an attribute's value is not quoted") }
-      let name = Blank.trimmed(rest[..<equals])
-      if Self.local(name).equals(local), !name.starts(with: "xmlns:".utf8) {
+      else { throw .malformed("an attribute's value is not quoted") }
+      let name = rest[..<equals].drop { $0 <= 0x20 }.prefix { $0 > 0x20 }
+      if Self.equal(Self.local(name), local), !name.starts(with: "xmlns:".utf8) {
         return String(decoding: try XMLText.decoded(value[..<end].dropFirst()), as: UTF8.self)
       }
       rest = rest[(end + 1)...]
     }
     return nil
+  }
+
+  private static func equal(_ name: ArraySlice<UInt8>, _ text: StaticString) -> Bool {
+    name.count == text.utf8CodeUnitCount && text.withUTF8Buffer { name.elementsEqual($0) }
   }
 
   private static func local(_ name: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
@@ -45,7 +49,7 @@ enum XMLText {
   /// Resolves predefined entities and character references, and normalizes line breaks (XML 1.0, section 2.11).
   ///
   /// Any other `&` is kept as it is: many sitemaps do not escape the ones in their URLs.
-  static func decoded(_ text: ArraySlice<UInt8>) throws(TableError) -> [UInt8] {
+  static func decoded(_ text: ArraySlice<UInt8>) throws(XMLError) -> [UInt8] {
     var result: [UInt8] = []
     var rest = text
     while let special = rest.firstIndex(where: { $0 == UInt8(ascii: "&") || $0 == 0x0d }) {
@@ -63,12 +67,12 @@ enum XMLText {
     return result + rest
   }
 
-  private static func scalar(_ reference: ArraySlice<UInt8>) throws(TableError) -> Unicode.Scalar? {
+  private static func scalar(_ reference: ArraySlice<UInt8>) throws(XMLError) -> Unicode.Scalar? {
     let name = String(decoding: reference, as: UTF8.self)
     guard name.hasPrefix("#") else { return entities[name] }
     let code = name.hasPrefix("#x") ? UInt32(name.dropFirst(2), radix: 16) : UInt32(name.dropFirst())
     guard let scalar = code.flatMap(Unicode.Scalar.init) else {
-      throw XMLScanner.malformed("&\(name); is not a character")
+      throw .malformed("&\(name); is not a character")
     }
     return scalar
   }

@@ -10,6 +10,10 @@ package struct XMLScanner: Sendable {
     case text([UInt8])
   }
 
+  /// Of one tag or text.
+  static let tokenBytes = 1 << 20
+  private static let depthLimit = 64
+
   private var buffer: [UInt8] = []
   private var offset = 0
   private var open: [XMLTag] = []
@@ -28,20 +32,20 @@ package struct XMLScanner: Sendable {
   }
 
   /// Verifies that the document is complete.
-  package func end() throws(TableError) {
-    guard hasRoot, open.isEmpty else { throw Self.malformed("it ends before its root element is closed") }
+  package func end() throws(XMLError) {
+    guard hasRoot, open.isEmpty else { throw .malformed("it ends before its root element is closed") }
   }
 
   /// - Returns: nil when more input is needed.
-  package mutating func next() throws(TableError) -> Event? {
+  package mutating func next() throws(XMLError) -> Event? {
     if closesEmptyElement {
       closesEmptyElement = false
       return .end(open.removeLast())
     }
     while offset < buffer.count {
       let end = try tokenEnd()
-      guard (end ?? buffer.count) - offset <= TableLimits.rowBytes else {
-        throw Self.malformed("a tag or text exceeds the limit of \(TableLimits.rowBytes >> 20) MiB")
+      guard (end ?? buffer.count) - offset <= Self.tokenBytes else {
+        throw .malformed("a tag or text exceeds the limit of \(Self.tokenBytes >> 20) MiB")
       }
       guard let end else { return nil }
       let token = buffer[offset..<end]
@@ -51,23 +55,25 @@ package struct XMLScanner: Sendable {
     return nil
   }
 
-  static func malformed(_ cause: String) -> TableError { TableError(.content, "the XML is not valid: \(cause)") }
-
   private static let cdata = Array("<![CDATA[".utf8)
   private static let comment = Array("<!--".utf8)
 
   /// The offset after the token at `offset`; nil while it is incomplete.
-  private func tokenEnd() throws(TableError) -> Int? {
+  private func tokenEnd() throws(XMLError) -> Int? {
     let rest = buffer[offset...]
     guard rest.first == UInt8(ascii: "<") else { return rest.firstIndex(of: UInt8(ascii: "<")) }
     guard rest.count > 1 else { return nil }
     switch buffer[offset + 1] {
-    case UInt8(ascii: "?"): return rest.dropFirst(2).offset(after: "?>")
+    case UInt8(ascii: "?"): return rest.dropFirst(2).firstRange(of: "?>".utf8)?.upperBound
     case UInt8(ascii: "!"):
-      if rest.starts(with: Self.comment) { return rest.dropFirst(Self.comment.count).offset(after: "-->") }
-      if rest.starts(with: Self.cdata) { return rest.dropFirst(Self.cdata.count).offset(after: "]]>") }
+      if rest.starts(with: Self.comment) {
+        return rest.dropFirst(Self.comment.count).firstRange(of: "-->".utf8)?.upperBound
+      }
+      if rest.starts(with: Self.cdata) {
+        return rest.dropFirst(Self.cdata.count).firstRange(of: "]]>".utf8)?.upperBound
+      }
       guard rest.count >= Self.cdata.count else { return nil }
-      throw TableError(.content, "the document has a DTD (<!DOCTYPE>), which no sitemap or workbook has")
+      throw XMLError(message: "the document has a DTD (<!DOCTYPE>), which no sitemap or workbook has")
     default:
       var quote: UInt8?
       for index in rest.indices {
@@ -84,7 +90,7 @@ package struct XMLScanner: Sendable {
     }
   }
 
-  private mutating func event(_ token: ArraySlice<UInt8>) throws(TableError) -> Event? {
+  private mutating func event(_ token: ArraySlice<UInt8>) throws(XMLError) -> Event? {
     guard token.first == UInt8(ascii: "<") else { return open.isEmpty ? nil : .text(try XMLText.decoded(token)) }
     let inside = token.dropFirst().dropLast()
     switch inside.first {
@@ -95,16 +101,16 @@ package struct XMLScanner: Sendable {
     case UInt8(ascii: "/"):
       let name = XMLTag(inside.dropFirst()).name
       guard let tag = open.popLast(), tag.name == name else {
-        throw Self.malformed("the end tag \(TableError.quoted(name)) matches no start tag")
+        throw .malformed("the end tag \(XMLError.quoted(name)) matches no start tag")
       }
       return .end(tag)
     default:
       closesEmptyElement = inside.last == UInt8(ascii: "/")
       let tag = XMLTag(closesEmptyElement ? inside.dropLast() : inside)
-      guard !tag.name.isEmpty else { throw Self.malformed("a tag has no name") }
-      guard !hasRoot || !open.isEmpty else { throw Self.malformed("it has several root elements") }
-      guard open.count < TableLimits.xmlDepth else {
-        throw Self.malformed("elements are nested more than \(TableLimits.xmlDepth) deep")
+      guard !tag.name.isEmpty else { throw .malformed("a tag has no name") }
+      guard !hasRoot || !open.isEmpty else { throw .malformed("it has several root elements") }
+      guard open.count < Self.depthLimit else {
+        throw .malformed("elements are nested more than \(Self.depthLimit) deep")
       }
       hasRoot = true
       open.append(tag)

@@ -1,0 +1,38 @@
+/// The bounds of a crawl. Cluster/docs/crawl.md states each.
+package enum CrawlLimits {
+  /// Without `max_pages`.
+  package static let defaultPages = 100_000
+  /// Without `depth`.
+  package static let defaultDepth = 10_000
+  /// Of the start URLs and the `within` prefixes together. One task fetches the robots.txt of each.
+  package static let origins = 100
+  /// Of each: start URLs, prefixes and patterns.
+  package static let listed = 1_000
+  /// RFC 9309, section 2.5, asks for at least 500 KiB.
+  package static let robotsBytes = 512 << 10
+  package static let robotsRedirects = 5
+  package static let crawlDelaySeconds = 300.0
+  /// Without `max_body_bytes`: how much of a page is parsed.
+  package static let pageBytes = 16 << 20
+  /// As sitemaps.org has it, after decompression.
+  package static let sitemapBytes = 50 << 20
+  /// Sitemaps that one robots.txt names, and how many indexes may lead to a sitemap.
+  static let sitemapsPerOrigin = 100
+  static let sitemapIndexes = 2
+  /// Different URLs of one page or sitemap, and the JSON of their tasks.
+  static let links = 50_000
+  static let childBytes = 30 << 20
+  static let redirects = 10
+
+  static let urlBytes = 2_048
+  static let pathSegments = 20
+  static let segmentRepeats = 3
+  /// Pages in a row that differ only in a number and lead nowhere new.
+  static let emptyRun = 1_000
+  static let firstYear = 1990
+  static let yearsAhead = 5
+
+  /// For matching robots.txt rules and `exclude` patterns: about one for each byte compared.
+  static let stepsPerURL = 1 << 20
+  package static let stepsPerPage = 1 << 28
+}

@@ -1,0 +1,15 @@
+package import Pattern
+
+/// What the user has chosen for a crawl.
+package struct CrawlOptions: Sendable {
+  /// URLs that start with one of these are in scope.
+  package var within: [CrawlURL] = []
+  package var exclude: [Pattern] = []
+  package var depth: Int?
+  package var maxPages = CrawlLimits.defaultPages
+  package var readsSitemaps = false
+  package var checksExternal = false
+  package var ignoresRobots = false
+
+  package init() {}
+}

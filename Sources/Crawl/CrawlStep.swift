@@ -1,0 +1,48 @@
+package import JSON
+
+/// The `crawl` argument of a task that a crawl has added. Every such task carries one, so it is a short list:
+/// `["page",CRAWL,DEPTH,REDIRECTS,RUN,DIGEST]`, where the last three may be missing.
+package struct CrawlStep: Equatable, Sendable {
+  package enum Kind: String, Sendable {
+    /// A start URL, or where one redirects to.
+    case start
+    case page
+    /// Outside the scope: requested, but not read.
+    case external
+    case sitemap
+  }
+
+  package var kind: Kind
+  /// `CrawlPlan.id`.
+  package let crawl: Int
+  /// Links from a start URL; for a sitemap, the indexes that led to it.
+  var depth = 0
+  var redirects = 0
+  /// How many pages of this URL's shape in a row had the same other links, and the digest of those.
+  var run = 0
+  var digest = 0
+
+  init(_ kind: Kind, crawl: Int, depth: Int = 0) { (self.kind, self.crawl, self.depth) = (kind, crawl, depth) }
+
+  package init?(json: JSONValue) {
+    guard let elements = json.elements, (2...6).contains(elements.count),
+      let kind = elements[0].string.flatMap(Kind.init), case let numbers = elements.dropFirst().compactMap(\.int),
+      numbers.count == elements.count - 1, numbers.allSatisfy((0...Int(UInt32.max)).contains)
+    else { return nil }
+    func number(_ index: Int) -> Int { index < numbers.count ? numbers[index] : 0 }
+    self.init(kind, crawl: numbers[0], depth: number(1))
+    (redirects, run, digest) = (number(2), number(3), number(4))
+  }
+
+  func write(into writer: inout JSONWriter) {
+    writer.array { list in
+      list.string(kind.rawValue)
+      list.int(crawl)
+      list.int(depth)
+      guard redirects != 0 || digest != 0 || run != 0 else { return }
+      list.int(redirects)
+      list.int(run)
+      list.int(digest)
+    }
+  }
+}

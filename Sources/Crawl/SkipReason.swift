@@ -1,0 +1,14 @@
+/// Why a crawl does not request a URL. The batch counts URLs by these names.
+package enum SkipReason: String, Error, Sendable, CaseIterable {
+  case scope, excluded, depth, nofollow, robots
+  case robotsUnreachable = "robots_unreachable"
+  case longURL = "long_url"
+  case deepPath = "deep_path"
+  case repeatingPath = "repeating_path"
+  case calendar
+  case emptyPages = "empty_pages"
+  case redirects
+  case tooManyLinks = "too_many_links"
+  /// It would carry a secret to another origin.
+  case secret
+}

@@ -1,0 +1,31 @@
+package import HTTP
+
+/// An `http` or `https` URL as a crawl requests it: without fragment, user and password.
+package struct CrawlURL: Equatable, Sendable {
+  /// ASCII.
+  let bytes: [UInt8]
+  private let pathStart: Int
+  /// The index of the `?`, or the end.
+  private let pathEnd: Int
+
+  package init?(_ url: ParsedURL) {
+    guard url.isHTTP else { return nil }
+    let url = url.withoutFragment.withoutCredentials
+    let path = url.pathBytes
+    (bytes, pathStart, pathEnd) = (url.bytes, path.startIndex, path.endIndex)
+  }
+
+  package init?(_ text: String) {
+    guard let url = ParsedURL(text) else { return nil }
+    self.init(url)
+  }
+
+  package var text: String { String(decoding: bytes, as: UTF8.self) }
+  package var origin: String { String(decoding: originBytes, as: UTF8.self) }
+
+  var originBytes: ArraySlice<UInt8> { bytes[..<pathStart] }
+  var path: ArraySlice<UInt8> { bytes[pathStart..<pathEnd] }
+  /// Without its `?`.
+  var query: ArraySlice<UInt8> { bytes[pathEnd...].dropFirst() }
+  var pathAndQuery: ArraySlice<UInt8> { bytes[pathStart...] }
+}

@@ -1,0 +1,132 @@
+import Crawl
+import Flags
+import HTTP
+import JSON
+
+/// The flags of `crawl`, which amount to those of a `run` with one task.
+enum CrawlFlags {
+  private static let own = [
+    Flag(
+      "within", .repeated("PREFIX"),
+      "follow only URLs that start like this: https://host/docs/ or /docs/ (default: each start URL's origin)"),
+    Flag("exclude", .repeated("REGEX"), "skip URLs in which this regular expression matches"),
+    Flag("depth", .value("N"), "follow at most N links from a start URL"),
+    Flag("max-pages", .value("N"), "request at most N URLs (default \(Quantity.count(CrawlLimits.defaultPages)))"),
+    Flag("sitemap", .toggle, "also crawl the pages of the sitemaps that robots.txt names, or else of /sitemap.xml"),
+    Flag("check-external", .toggle, "request each link that leaves the scope once, without following its links"),
+    Flag("ignore-robots", .toggle, "for your own site: ignore robots.txt, Crawl-delay and nofollow"),
+    Flag(
+      "arg", .repeated("K=V"), "an argument of each http task, such as verify_tls=false or 'auth={\"bearer\":\"…\"}'"),
+  ]
+
+  /// Those of `run` that concern input files, or requests other than a page's.
+  private static let withheld = Set(
+    SourcePlan.flags.map(\.name).filter { $0 != "dry-run" } + [
+      "method", "keep-columns", "skip-invalid", "open", "results-to", "rows", "next", "next-while", "max-pages",
+    ])
+
+  static let flags = own + RunPlan.flags.filter { !withheld.contains($0.name) }
+
+  static func forRun(_ flags: ScannedFlags) throws(UsageError) -> ScannedFlags {
+    let (urls, credentials) = try startURLs(flags.operands)
+    let arguments = try self.arguments(flags, urls, credentials)
+    try check(arguments, url: urls[0], flags)
+    var run = flags
+    run.declareAbsent(RunPlan.flags)
+    run.operands = [urls[0]]
+    run.set("template", [task(arguments, url: "{{url}}").text])
+    for name in ["arg", "max-pages"] { run.set(name, []) }
+    if !run.has("summary-by"), !run.has("detach") { run.set("summary-by", ["value.status"]) }
+    if !run.has("columns"), try OutputChoice(run).format != .lines { run.set("columns", columns(flags, arguments)) }
+    return run
+  }
+
+  /// - Returns: the URLs without user and password, and those as `auth.basic` takes them.
+  private static func startURLs(_ operands: [String]) throws(UsageError) -> ([String], credentials: [String]?) {
+    guard !operands.isEmpty else { throw UsageError(origin: "URL", why: "is missing") }
+    let urls = try operands.map { text throws(UsageError) in
+      guard text.contains("://"), let url = ParsedURL(text), url.isHTTP else {
+        let shown = text.lastIndex(of: "@").map { "…" + text[$0...] } ?? text
+        throw UsageError(origin: "'\(Table.printable(shown))'", why: "is not a URL such as https://docs.example/")
+      }
+      return url
+    }
+    let texts = urls.map(\.withoutCredentials.text)
+    guard let user = urls.lazy.compactMap(\.userInfo).first else { return (texts, nil) }
+    guard urls.allSatisfy({ $0.hasSameOrigin(as: urls[0]) && $0.userInfo ?? user == user }) else {
+      throw UsageError(origin: "URL", why: "with a password, all start URLs must have the same origin and user")
+    }
+    let name = user.prefix { $0 != UInt8(ascii: ":") }
+    let parts = [name, user[name.endIndex...].dropFirst()].map { PercentEncoding.decoded($0, plusIsSpace: false) }
+    return (texts, parts.map { String(decoding: $0, as: UTF8.self) })
+  }
+
+  /// Those of the first task, without its URL.
+  private static func arguments(_ flags: ScannedFlags, _ urls: [String], _ credentials: [String]?) throws(UsageError)
+    -> JSONValue
+  {
+    let others = try flags.pairs("arg")
+    let taken = ["url", "crawl"] + (credentials == nil ? [] : ["auth"])
+    if let name = others.map(\.key).first(where: taken.contains) {
+      throw flags.error("arg", "\(name) is already set by the start URLs and the other flags")
+    }
+    let depth = try flags.integer("depth", in: 0...1_000_000_000)
+    let maxPages = try flags.integer("max-pages", in: 1...1_000_000_000)
+    return .object { args in
+      for (key, text) in others { args.member(key, SourcePlan.argument(text)) }
+      if let credentials { args.object("auth") { $0.member("basic", credentials) } }
+      args.object("crawl") { crawl in
+        if urls.count > 1 { crawl.member("more_urls", Array(urls.dropFirst())) }
+        for name in ["within", "exclude"] where flags.has(name) { crawl.member(name, flags.texts(name)) }
+        crawl.member("depth", ifPresent: depth)
+        crawl.member("max_pages", ifPresent: maxPages)
+        for name in ["sitemap", "check-external", "ignore-robots"] where flags.has(name) {
+          crawl.member(name.replacing("-", with: "_"), true)
+        }
+      }
+    }
+  }
+
+  private static func task(_ arguments: JSONValue, url: String, extract: JSONValue? = nil) -> JSONValue {
+    .object { task in
+      task.member("task", "http")
+      task.member("id", url)
+      task.object("meta") {
+        $0.member("depth", 0)
+        $0.member("referrer", JSONValue.null)
+      }
+      task.object("args") { args in
+        args.member("url", url)
+        args.member("extract", ifPresent: extract)
+        arguments.forEachMember { args.member($0.string, $1) }
+      }
+    }
+  }
+
+  /// Reports a mistake under its flag, before anything is sent.
+  private static func check(_ arguments: JSONValue, url: String, _ flags: ScannedFlags) throws(UsageError) {
+    if let save = try SavePattern(flags, isEmbedded: !flags.has("coordinator")), !save.isDirectory {
+      throw flags.error("save", "needs a directory in a crawl, such as site/")
+    }
+    let task = task(arguments, url: url, extract: try ExtractFlag.argument(flags))
+    guard let fault = TaskCheck.fault(of: task.bytes).map(Table.printable) else { return }
+    for name in ["within", "exclude"] where fault.hasPrefix("/args/crawl/\(name)/") {
+      let rest = fault.trimmingPrefix("/args/crawl/\(name)/")
+      let text = flags.texts(name)[Int(rest.prefix(while: \.isNumber)) ?? 0]
+      throw flags.error(name, "'\(Table.printable(text))'\(rest.drop(while: \.isNumber))")
+    }
+    if fault.hasPrefix("/args/crawl") { throw UsageError("the \(fault.trimmingPrefix("/args/"))") }
+    throw fault.hasPrefix("/args/extract/")
+      ? flags.error("extract", String(fault.trimmingPrefix("/args/extract/")))
+      : flags.error("arg", String(fault.trimmingPrefix("/args/")))
+  }
+
+  /// Of a table. They are named, because the first results may all lack some.
+  private static func columns(_ flags: ScannedFlags, _ arguments: JSONValue) -> [String] {
+    let extracted = flags.texts("extract") + (arguments["extract"]?.members ?? []).map(\.key.string)
+    let fields = extracted.map { String($0.prefix { $0 != "=" && $0 != "[" }) }
+    let saved = flags.has("save") ? ["path", "bytes", "sha256"] : []
+    return ["id", "status", "value.status", "meta.depth", "meta.referrer"]
+      + (fields + saved + ["content_type", "location"]).map { "value.\($0)" } + ["error.code", "error.message"]
+  }
+}

@@ -1,0 +1,37 @@
+import JSON
+
+/// The successful result of a task that read robots.txt or a sitemap. It is no page, so `crawl` leaves it out of its
+/// output and its counts.
+struct CrawlSetup {
+  private let value: JSONValue
+
+  init?(_ line: ArraySlice<UInt8>) {
+    guard line.firstMatch(of: Self.sign) != nil, let value = (try? JSONValue.parse(line))?["value"],
+      value["crawl"] != nil
+    else { return nil }
+    self.value = value
+  }
+
+  private static let sign = Array("\"crawl\":".utf8)
+
+  /// What the user has to know of it.
+  var remarks: [String] {
+    (value["origins"]?.elements ?? []).compactMap { site in
+      guard let origin = site["origin"]?.string, let cause = site["unreachable"]?.string else { return nil }
+      return Table.printable("\(origin) is not crawled, because its robots.txt is unreachable: \(cause)")
+    }
+  }
+
+  /// A batch, as the API describes it, without so many of these results.
+  static func subtracting(_ count: Int, from batch: JSONValue) -> JSONValue {
+    guard count > 0 else { return batch }
+    // The first of them was submitted, and the others were added.
+    let surplus = ["total": count, "ok": count, "added": count - 1]
+    return .object { object in
+      batch.forEachMember { key, value in
+        guard let surplus = surplus[key.string], let number = value.int else { return object.member(key.string, value) }
+        object.member(key.string, number - surplus)
+      }
+    }
+  }
+}

@@ -1,0 +1,15 @@
+import XML
+
+extension TableError {
+  /// Runs a step of the XML scanner, whose errors are errors in the file's content.
+  static func mapping<Value>(_ step: @autoclosure () throws(XMLError) -> Value) throws(TableError) -> Value {
+    do { return try step() } catch { throw TableError(.content, error.message) }
+  }
+}
+
+extension XMLTag {
+  /// The value of an attribute.
+  subscript(name: StaticString) -> String? {
+    get throws(TableError) { try TableError.mapping(attribute(name)) }
+  }
+}

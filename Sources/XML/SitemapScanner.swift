@@ -1,0 +1,53 @@
+/// Streams the locations of a sitemap or a sitemap index (sitemaps.org, 0.9).
+package struct SitemapScanner: Sendable {
+  /// Known once the root element has been read.
+  package private(set) var isIndex = false
+  private var scanner = XMLScanner()
+  /// The root's namespace prefix. Extensions such as `image:loc` have another.
+  private var prefix: [UInt8] = []
+  /// Of the open `<loc>`.
+  private var location: [UInt8]?
+  /// nil outside a `<url>` or `<sitemap>`.
+  private var entryHasLocation: Bool?
+
+  package init() {}
+
+  /// Call it only after `next` has returned nil.
+  package mutating func append(_ bytes: [UInt8]) { scanner.append(bytes) }
+
+  /// Verifies that the sitemap is complete.
+  package func end() throws(XMLError) { try scanner.end() }
+
+  /// - Returns: the text of a `<loc>`, which is empty for a `<url>` without one; nil when more input is needed.
+  package mutating func next() throws(XMLError) -> [UInt8]? {
+    while let event = try scanner.next() {
+      switch event {
+      case .start(let tag): try start(tag)
+      case .text(let part):
+        location?.append(contentsOf: part)
+        guard location?.count ?? 0 <= XMLScanner.tokenBytes else {
+          throw XMLError(message: "a <loc> exceeds the limit of \(XMLScanner.tokenBytes >> 20) MiB")
+        }
+      case .end where scanner.depth == 2 && location != nil:
+        entryHasLocation = true
+        return location.take()
+      case .end where scanner.depth == 1: if entryHasLocation.take() == false, !isIndex { return [] }
+      case .end: break
+      }
+    }
+    return nil
+  }
+
+  private mutating func start(_ tag: XMLTag) throws(XMLError) {
+    if scanner.depth == 1 {
+      (prefix, isIndex) = (Array(tag.prefix), tag.isNamed("sitemapindex"))
+      guard isIndex || tag.isNamed("urlset") else {
+        throw XMLError(
+          message: "this XML is not a sitemap: its root element is \(XMLError.quoted(tag.name)), not 'urlset'")
+      }
+    }
+    guard tag.prefix.elementsEqual(prefix) else { return }
+    if scanner.depth == 2, tag.isNamed(isIndex ? "sitemap" : "url") { entryHasLocation = false }
+    if scanner.depth == 3, entryHasLocation != nil, tag.isNamed("loc") { location = [] }
+  }
+}

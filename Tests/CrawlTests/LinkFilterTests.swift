@@ -1,0 +1,111 @@
+import Crawl
+import JSON
+import Messages
+import Pattern
+import Testing
+
+struct LinkFilterTests {
+  private var crawl = ModelCrawl()
+
+  private static func numbers(in path: String) -> [Int] { path.split { !$0.isNumber }.compactMap { Int($0) } }
+
+  @Test(arguments: [
+    ("/a?x=1&y=2", "/a?y=2&x=1&x=1"), ("/~a/%c3%bc", "/%7Ea/ü"), ("/a", "/a?"), ("/a", "/a;jsessionid=1F"),
+    ("/a?x=1", "/a?PHPSESSID=3&x=1&utm_source=b"), ("/a", "/a?sid=0123abcd"), ("/a", "/(S(x1))/a"), ("/a|", "/a%7c"),
+    ("/a'", "/a%27"),
+  ])
+  func oneKeyForOnePage(first: String, second: String) {
+    #expect(CrawlURL(ModelCrawl.origin + first)?.key == CrawlURL(ModelCrawl.origin + second)?.key)
+  }
+
+  @Test(arguments: [
+    ("/a", "/A"), ("/a", "/a/"), ("/a/b", "/a%2Fb"), ("/?sid=1", "/?sid=2"), ("/?x=1&x=2", "/?x=2&x=1"),
+    ("/a;1", "/a;2"),
+  ])
+  func otherKeysForOtherPages(first: String, second: String) {
+    #expect(CrawlURL(ModelCrawl.origin + first)?.key != CrawlURL(ModelCrawl.origin + second)?.key)
+  }
+
+  @Test mutating func linksAreResolvedAndJudged() throws {
+    crawl.options.exclude = [try Pattern(#"\.zip$"#)]
+    crawl.sites[0].rules = RobotsRules(text: "-/d/private")
+    let page = """
+      <base href=/d/><a href='x?b=1&amp;a=2#top'><a href='x?a=2&b=1'><a href=private><a href=big.zip><a href=mailto:a@b>
+      <a href=//b.example/><a href=http://a.example.org/><a href=ad rel=nofollow><a href=y rel=nofollow><a href=y>
+      <a href=http://ann:pw@a.example/z><a href='http://['>
+      """
+    try crawl.run { $0 == "/" ? .html(page) : .links(["/"]) }
+    #expect(crawl.paths == ["/", "/d/x?b=1&a=2", "/d/y", "/z"])
+    #expect(crawl.skipped == [.robots: 1, .excluded: 1, .scope: 2, .nofollow: 1])
+    #expect(crawl.tasks[1]["meta"]?.text == #"{"depth":1,"referrer":"http://a.example/"}"#)
+  }
+
+  @Test mutating func aRedirectKeepsDepthAndReferrer() throws {
+    crawl.options.depth = 1
+    try crawl.run { path in
+      switch path {
+      case "/": .links(["/old", "/hop/0"])
+      case "/old": .redirect("/old;jsessionid=1")
+      case "/old;jsessionid=1": .links(["/deeper"])
+      default: .redirect("/hop/\(Self.numbers(in: path)[0] + 1)")
+      }
+    }
+    #expect(crawl.paths[3] == "/old;jsessionid=1" && crawl.tasks[3]["meta"] == nil)
+    #expect(crawl.paths.last == "/hop/10" && crawl.skipped == [.depth: 1, .redirects: 1])
+  }
+
+  @Test(arguments: [(nil, 0.5, 1_000_000), (0.1, nil, nil), (4, 0.5, 4)] as [(Double?, Double?, Double?)])
+  mutating func aDelayOnlyTightensTheLimit(own: Double?, atSite: Double?, elsewhere: Double?) throws {
+    (crawl.rate, crawl.sites[0].delay, crawl.options.checksExternal) = (own, 2, true)
+    try crawl.run { _ in .links(["/a", "//b.example/"]) }
+    #expect(crawl.tasks.map { $0["limit"]?["rate_per_s"]?.double } == [atSite, nil, elsewhere])
+  }
+
+  @Test mutating func aSecretStaysWithItsOrigin() throws {
+    (crawl.masks, crawl.options.checksExternal) = ([SecretMask(["hunter2"])], true)
+    try crawl.run { _ in .links(["/?key=hunter2", "//b.example/?key=hunter2"]) }
+    #expect(crawl.paths == ["/", "/?key=hunter2"] && crawl.skipped == [.secret: 1])
+  }
+
+  @Test(arguments: [("a/", 4, .repeatingPath), ("a/b/", 4, .repeatingPath)] as [(String, Int, SkipReason)])
+  mutating func aRelativeLinkOnEveryPageEnds(link: String, pages: Int, reason: SkipReason) throws {
+    try crawl.run { _ in .links([link]) }
+    #expect(crawl.paths.count == pages && crawl.skipped == [reason: 1])
+  }
+
+  @Test mutating func growingURLsEnd() throws {
+    let padding = String(repeating: "x", count: 500)
+    try crawl.run { .links($0 == "/" ? ["/d/", "/?q"] : [$0 + ($0.contains("?") ? padding : "\($0.count)/")]) }
+    #expect(crawl.paths.count == 1 + 20 + 5 && crawl.skipped == [.deepPath: 1, .longURL: 1])
+  }
+
+  @Test(arguments: ["/c/Y/M", "/c?month=Y-M", "/c?m=M&year=Y", "/c/YM01"])
+  mutating func aCalendarEndsInBothDirections(form: String) throws {
+    func path(_ month: Int) -> String {
+      form.replacing("Y", with: "\(month / 12)").replacing("M", with: "\(101 + month % 12)".dropFirst())
+    }
+    let months = Dictionary(uniqueKeysWithValues: (1980 * 12..<2040 * 12).map { (path($0), $0) })
+    try crawl.run(from: path(2026 * 12)) { .links([-1, 1].map { [month = months[$0] ?? 0] in path(month + $0) }) }
+    #expect(crawl.paths.count == (2031 - 1989) * 12 && crawl.skipped == [.calendar: 2])
+  }
+
+  @Test mutating func anOldArchiveIsNoCalendar() throws {
+    try crawl.run { $0 == "/" ? .links(["/1950/1/a"]) : .links(["/\(min(Self.numbers(in: $0)[0] + 1, 2026))/1/a"]) }
+    #expect(crawl.paths.count == 78 && crawl.skipped.isEmpty)
+  }
+
+  @Test mutating func emptyPagesEnd() throws {
+    try crawl.run(from: "/p/0") { .links($0 == "/" ? [] : ["/", "/p/\(Self.numbers(in: $0)[0] + 1)"]) }
+    #expect(crawl.paths.last == "/p/1000" && crawl.skipped == [.emptyPages: 1])
+  }
+
+  @Test(arguments: [false, true])
+  mutating func itemsOrAnExplicitDepthLetPaginationRun(hasItems: Bool) throws {
+    crawl.options.depth = hasItems ? nil : 2_000
+    try crawl.run(from: "/p/0") { path in
+      guard path.hasPrefix("/p/"), case let page = Self.numbers(in: path)[0], page < 1_100 else { return .links([]) }
+      return .links((hasItems ? ["/item/\(page)"] : []) + ["/p/\(page + 1)"])
+    }
+    #expect(crawl.paths.last == "/p/1100" && crawl.skipped.isEmpty)
+  }
+}

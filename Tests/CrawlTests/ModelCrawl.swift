@@ -1,0 +1,63 @@
+import Crawl
+import HTML
+import JSON
+import Messages
+import Testing
+
+/// A crawl of a site that is a function, with a batch's handling of `once`, and nothing else of it.
+struct ModelCrawl {
+  enum Response {
+    case links([String])
+    case html(String)
+    case redirect(String)
+  }
+
+  static let origin = "http://a.example"
+  var options = CrawlOptions()
+  var sites = [CrawlSite(origin: origin, isStart: true)]
+  var rate: Double?
+  var masks: [SecretMask] = []
+  /// The changes of each task, in order.
+  private(set) var tasks: [JSONValue] = []
+  private(set) var skipped: [SkipReason: Int] = [:]
+
+  var paths: [String] { tasks.map { String(($0["id"]?.string ?? "").trimmingPrefix(Self.origin)) } }
+
+  init() { options.within = [CrawlURL(Self.origin)].compactMap { $0 } }
+
+  mutating func run(from path: String = "/", _ site: (String) -> Response) throws {
+    let pace = CrawlPlan.Pace(ratePerSecond: rate, hasCustomKey: false)
+    let original = CrawlPlan(id: 7, options: options, sites: sites, pace: pace, year: 2026)
+    let plan = try #require(CrawlPlan(json: original.json))
+    var (taken, reasons) = (Set<OnceKey>(), [OnceKey: SkipReason]())
+    var added: [JSONValue] = []
+    func commit(_ filter: LinkFilter) {
+      for task in filter.children.tasks where task.once.map({ taken.insert($0).inserted }) == true {
+        added.append(task.json)
+      }
+      for (key, reason) in filter.children.skipped { reasons[key] = reason }
+    }
+    let start = try #require(CrawlURL(Self.origin + path))
+    var seed = LinkFilter(plan, at: start, step: nil, masks: masks, steps: .max)
+    seed.start(at: start)
+    commit(seed)
+    var index = 0
+    while index < added.count {
+      defer { index += 1 }
+      try #require(index < 5_000, "the crawl does not end")
+      let url = try #require(added[index]["args"]?["url"]?.string.flatMap { CrawlURL($0) })
+      let step = try #require(added[index]["args"]?["crawl"].flatMap(CrawlStep.init))
+      guard step.kind != .external else { continue }
+      var filter = LinkFilter(plan, at: url, step: step, masks: masks, steps: .max)
+      switch site(String(url.text.trimmingPrefix(Self.origin))) {
+      case .html(let text): filter.follow(PageLinks(Array(text.utf8)), isNofollow: false)
+      case .links(let links):
+        filter.follow(PageLinks(Array(links.map { "<a href='\($0)'>" }.joined().utf8)), isNofollow: false)
+      case .redirect(let path): filter.redirect(to: try #require(CrawlURL(Self.origin + path)))
+      }
+      commit(filter)
+    }
+    tasks = added
+    for (key, reason) in reasons where !taken.contains(key) { skipped[reason, default: 0] += 1 }
+  }
+}

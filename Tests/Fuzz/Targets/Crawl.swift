@@ -1,0 +1,27 @@
+import Crawl
+
+/// robots.txt and sitemaps: rules survive their text form and keep to their budget, and the first line, as a path, has
+/// one key and one verdict however it is escaped.
+@c(LLVMFuzzerTestOneInput)
+public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+  let bytes = input(start, count)
+  let file = RobotsFile(bytes, agents: ["ignareo"])
+  let copy = RobotsRules(text: file.rules.text)
+  require(copy.text == file.rules.text, "the rules change in their text form")
+  require(file.delay.map { $0 > 0 && $0 <= CrawlLimits.crawlDelaySeconds } != false, "the delay is out of bounds")
+  let line = String(decoding: bytes.prefix { $0 != 0x0a }, as: UTF8.self)
+  if let url = CrawlURL("http://a.example/" + line),
+    let escaped = CrawlURL(url.text.replacing("z", with: "%7a"))
+  {
+    var steps = [5_000, 5_000, 5_000]
+    let isAllowed = file.rules.allow(url, steps: &steps[0])
+    require(copy.allow(url, steps: &steps[1]) == isAllowed, "the copy decides otherwise")
+    require(copy.allow(escaped, steps: &steps[2]) == isAllowed, "an escape changes the verdict")
+    require(steps[0] >= -1, "matching exceeds its budget")
+    require(url.key == escaped.key, "an escape changes the key")
+  }
+  _ = RobotsTag.isNofollow(line, agents: ["ignareo"])
+  let locations = (try? Sitemap(bytes))?.locations ?? []
+  require(bytes.first == 0x1f || locations.count <= bytes.count / 4, "a sitemap has more URLs than text")
+  return 0
+}
