@@ -117,6 +117,7 @@ let package = Package(
     tests(of: "Pages", ["Pages"]),
     tests(of: "Pattern", ["Pattern", "Clockwork", "JSON"], resources: [.copy("Vectors")]),
     tests(of: "HTML", ["HTML"]),
+    tests(of: "XML", ["XML"]),
     tests(of: "Substitution", ["Substitution"]),
     tests(of: "Flow", ["Flow", "Clockwork", "JSON", "Batch"]),
     tests(of: "HTTP", ["HTTP", "Clockwork"]),

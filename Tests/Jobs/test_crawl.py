@@ -77,6 +77,7 @@ def test_each_url_has_one_row_and_one_request():
     assert sorted(site.paths()) == sorted([row[0] for row in rows] + ["/robots.txt", "/rules"])
     assert outside.requests == []
     assert all(request.headers["user-agent"].startswith("ignareo/") for request in site.requests)
+    assert json.loads(done.stdout)["summary"]["counts"] == {"200": 4, "301": 3, "404": 1}
     assert json.loads(done.stdout)["skipped"] == {"robots": 2, "excluded": 1, "scope": 2, "nofollow": 2}
 
 

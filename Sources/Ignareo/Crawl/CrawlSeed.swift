@@ -24,6 +24,7 @@ struct CrawlSeed: Sendable {
     let additions = try context.additions()
     _ = try CrawlTask.plan(seed.id, context)
     try refuseSecrets()
+    try await context.waitForStartTime()
     let (origins, startOrigins) = (seed.origins, Set(seed.starts.map(\.origin)))
     let fetches = origins.map { origin in
       context.spawn { try await robots(of: origin, isStart: startOrigins.contains(origin), $0) }

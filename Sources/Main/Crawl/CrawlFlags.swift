@@ -16,7 +16,7 @@ enum CrawlFlags {
     Flag("check-external", .toggle, "request each link that leaves the scope once, without following its links"),
     Flag("ignore-robots", .toggle, "for your own site: ignore robots.txt, Crawl-delay and nofollow"),
     Flag(
-      "arg", .repeated("K=V"), "an argument of each http task, such as verify_tls=false or 'auth={\"bearer\":\"…\"}'"),
+      "arg", .repeated("K=V"), "an argument of each http task, such as verify_tls=false"),
   ]
 
   /// Those of `run` that concern input files, or requests other than a page's.

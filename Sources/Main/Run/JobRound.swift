@@ -66,10 +66,11 @@ final class JobRound: @unchecked Sendable {
     if let failure = output.failure { throw failure }
     if let damage = ended.damage { Terminal.say("the journal is corrupt: \(damage)") }
     // In a later round, nearly all that the output omits are results of earlier batches.
-    let shown = CrawlSetup.subtracting(earlier == nil ? output.omittedResults : 0, from: answer)
+    let omitted = earlier == nil ? output.omittedResults : 0
+    let shown = CrawlSetup.subtracting(omitted, from: answer)
     return try await BatchConclusion(
       printing: shown, BatchStatus(shown) ?? ended, took: isNew ? MonotonicClock.now - start : nil, plan.submit, client,
-      hasResultsOnStandardOutput: output.isStandardOutput)
+      hasResultsOnStandardOutput: output.isStandardOutput, omitted: omitted)
   }
 
   func close() async {

@@ -9,16 +9,18 @@ struct BatchConclusion {
 
   /// Prints the summary, to standard output unless the results are there, and what is worth knowing about it.
   ///
-  /// - Parameter took: nil if the batch began before this command did.
+  /// - Parameters:
+  ///   - took: nil if the batch began before this command did.
+  ///   - omitted: how many results of the batch are a `CrawlSetup`.
   init(
     printing answer: JSONValue, _ batch: BatchStatus, took: Duration?, _ plan: SubmitPlan, _ client: ClusterClient,
-    hasResultsOnStandardOutput: Bool
+    hasResultsOnStandardOutput: Bool, omitted: Int = 0
   ) async throws(Failure) {
     let by = plan.summaryBy.map { "?by=\(PercentEncoding.encoded($0))" } ?? ""
     // It may read every result, which may be more than a minute's work.
     var request = client.request("/batches/\(batch.id)/summary\(by)")
     request.timeout = nil
-    let summary = try await client.ask(request)
+    let summary = CrawlSetup.subtracting(omitted, fromSummary: try await client.ask(request))
     let lateness = Lateness(batch, summary: summary, limit: plan.limit)
     (self.batch, counts) = (batch, SummaryCounts(summary))
     self.batch.lateMilliseconds = lateness.milliseconds

@@ -10,6 +10,9 @@ package struct OnceKey: Hashable, Sendable {
 
   package init(_ text: some Sequence<UInt8>) { hash = TaskKey(text).hash }
 
+  /// Not generic, because another module would run the generic one unspecialized: a crawl hashes every link.
+  package init(_ text: [UInt8]) { hash = TaskKey(text).hash }
+
   init?(json: JSONValue) {
     guard json.kind == .string, (3...18).contains(json.bytes.count) else { return nil }
     var hash: UInt64 = 0
