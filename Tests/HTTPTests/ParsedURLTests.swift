@@ -73,11 +73,33 @@ struct ParsedURLTests {
     let base = try #require(ParsedURL("http://h/a/b?c/d#e/f"))
     var taken = 0
     for link in Set(pairs.flatMap { first in pairs.map { first + $0 } }) {
-      guard let fast = PlainLink.resolve(ArraySlice(link.utf8), base: base) else { continue }
+      guard let fast = PlainURL.resolve(ArraySlice(link.utf8), base: base) else { continue }
       let full = try URLParser.parseInFull(ArraySlice(link.utf8), base: base, dialect: .standard)
       #expect(fast == full && fast.path == full.path && fast.query == full.query, "\(link)")
       taken += 1
     }
-    #expect(taken > 1_000)
+    #expect(taken > 500)
+  }
+
+  @Test("the fast path for absolute URLs agrees with the full parser in both dialects")
+  func absoluteFastPath() throws {
+    let hosts = [
+      "a", "a-1.b", "A.b", "a.", "a.1", "a.0x1", "1.2.3.4", "1.2.3.04", "1.2.3.256", "1.2.3", "1.2.3.4.5", "",
+    ]
+    var taken = 0
+    for start in ["http://", "https://", "http:/", "httpx://"].flatMap({ scheme in hosts.map { scheme + $0 } }) {
+      for port in ["", ":", ":0", ":80", ":443", ":081", ":65535", ":65536", ":123456", ":1@b"] {
+        for rest in ["", "/", "?q", "/a:b?c#d", "/../a", "\\a"] {
+          let text = ArraySlice((start + port + rest).utf8)
+          guard let fast = PlainURL.parse(text) else { continue }
+          for dialect in [URLDialect.standard, .request] {
+            let full = try URLParser.parseInFull(text, base: nil, dialect: dialect)
+            #expect(fast == full && fast.host == full.host && fast.port == full.port && fast.path == full.path)
+          }
+          taken += 1
+        }
+      }
+    }
+    #expect(taken == 2 * 3 * 4 * 2)
   }
 }

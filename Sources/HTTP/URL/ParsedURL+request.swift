@@ -4,7 +4,13 @@ extension ParsedURL {
   /// An absolute URL as a user wrote it.
   ///
   /// `␣HTTP:\\Shop.example\a b/../ü?q=ö "x"␣` becomes `http://shop.example/%C3%BC?q=%C3%B6%20%22x%22`.
+  ///
+  /// - Parameter schemes: begins with `http` and `https`.
   package init(request written: [UInt8], schemes: [String] = ["http", "https"]) throws(URLFlaw) {
+    if let url = PlainURL.parse(written[...]) {
+      self = url
+      return
+    }
     let text = try Self.trimmed(written)
     try Self.checkScheme(of: text, schemes)
     self = try URLParser.parse(text, base: nil, dialect: .request)

@@ -6,11 +6,12 @@ struct URLParser {
   private let dialect: URLDialect
 
   static func parse(_ written: ArraySlice<UInt8>, base: ParsedURL?, dialect: URLDialect) throws(URLFlaw) -> ParsedURL {
-    if let base, let url = PlainLink.resolve(written, base: base) { return url }
+    if let url = PlainURL.parse(written) { return url }
+    if let base, let url = PlainURL.resolve(written, base: base) { return url }
     return try parseInFull(written, base: base, dialect: dialect)
   }
 
-  /// Without the fast path.
+  /// Without the fast paths.
   static func parseInFull(
     _ written: ArraySlice<UInt8>, base: ParsedURL?, dialect: URLDialect
   ) throws(URLFlaw) -> ParsedURL {

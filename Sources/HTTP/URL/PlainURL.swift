@@ -1,0 +1,113 @@
+/// The fast paths for URLs that are normalized already, as most are: `https://shop.example/a`, `page.html#top`,
+/// `../a?b=c`. Each is a single scan, and returns nil for what needs the full parser. The dialects agree on these.
+enum PlainURL {
+  /// What needs a second look.
+  private static let notable = URLByteSet.path.adding(":\\'/")
+
+  static func parse(_ url: ArraySlice<UInt8>) -> ParsedURL? {
+    let text = url.span
+    var layout = URLLayout()
+    guard text.count > 8, url.starts(with: "http".utf8) else { return nil }
+    (layout.scheme, layout.schemeEnd) = text[4] == UInt8(ascii: "s") ? (.https, 5) : (.http, 4)
+    layout.hostStart = layout.schemeEnd + 3
+    guard text[layout.schemeEnd] == Octet.colon, text[layout.schemeEnd + 1] == Octet.slash,
+      text[layout.schemeEnd + 2] == Octet.slash, let hostEnd = hostEnd(in: text, from: layout.hostStart)
+    else { return nil }
+    (layout.hostEnd, layout.pathStart) = (hostEnd, hostEnd)
+    if text[hostEnd] == Octet.colon {
+      guard let (value, end) = decimal(in: text, from: hostEnd + 1), let port = UInt16(exactly: value),
+        port != layout.scheme.defaultPort
+      else { return nil }
+      (layout.port, layout.pathStart) = (port, end)
+    }
+    guard text[layout.pathStart] == Octet.slash, let ends = scan(text, from: layout.pathStart) else { return nil }
+    (layout.pathEnd, layout.queryEnd) = ends
+    return ParsedURL(bytes: Array(url), layout: layout)
+  }
+
+  /// For a name in lower case whose last label begins with a letter, or an IPv4 address in its usual form. The URL
+  /// continues after it.
+  private static func hostEnd(in url: Span<UInt8>, from start: Int) -> Int? {
+    var label = start
+    for end in start..<url.count {
+      switch url[end] {
+      case UInt8(ascii: "a")...UInt8(ascii: "z"), Octet.zero...UInt8(ascii: "9"), Octet.hyphen: continue
+      case Octet.dot: label = end + 1
+      default: return label < end && Octet.isLetter(url[label]) || isIPv4(url, start..<end) ? end : nil
+      }
+    }
+    return nil
+  }
+
+  private static func isIPv4(_ url: Span<UInt8>, _ host: Range<Int>) -> Bool {
+    var start = host.lowerBound
+    for part in 0..<4 {
+      guard let (value, end) = decimal(in: url, from: start), value <= 255,
+        part < 3 ? url[end] == Octet.dot : end == host.upperBound
+      else { return false }
+      start = end + 1
+    }
+    return true
+  }
+
+  /// A number of up to five digits without a leading zero. The URL continues after it.
+  private static func decimal(in url: Span<UInt8>, from start: Int) -> (value: Int, end: Int)? {
+    var (value, end) = (0, start)
+    while end < min(url.count, start + 5), Octet.isDigit(url[end]) {
+      (value, end) = (value * 10 + Int(url[end] - Octet.zero), end + 1)
+    }
+    return end > start && end < url.count && (end == start + 1 || url[start] != Octet.zero) ? (value, end) : nil
+  }
+
+  static func resolve(_ link: ArraySlice<UInt8>, base: ParsedURL) -> ParsedURL? {
+    guard base.isHTTP, base.layout.pathEnd > base.layout.pathStart, !link.isEmpty else { return nil }
+    let (text, baseText) = (link.span, base.bytes.span)
+    guard let (kept, start) = joint(of: text, baseText, base.layout), let (pathEnd, queryEnd) = scan(text, from: start)
+    else { return nil }
+    var layout = base.layout
+    (layout.pathEnd, layout.queryEnd) = (kept + pathEnd - start, kept + queryEnd - start)
+    let count = kept + text.count - start
+    // Guarded by: `count`, which is the sum of the two copies.
+    let bytes = [UInt8](unsafeUninitializedCapacity: count) { buffer, initialized in
+      _ = buffer.initialize(fromContentsOf: base.bytes[..<kept])
+      _ = buffer[kept...].initialize(fromContentsOf: link.dropFirst(start))
+      initialized = count
+    }
+    return ParsedURL(bytes: bytes, layout: layout)
+  }
+
+  /// How many bytes of the base the result keeps, the last of them a slash, and where the link continues them.
+  private static func joint(of link: Span<UInt8>, _ base: Span<UInt8>, _ layout: URLLayout) -> (Int, Int)? {
+    let root = layout.pathStart + 1
+    if link[0] == Octet.slash { return link.count > 1 && link[1] == Octet.slash ? nil : (root, 1) }
+    if link[0] == Octet.question || link[0] == Octet.hash { return nil }
+    var (kept, start) = (layout.pathEnd, 0)
+    while true {
+      while base[kept - 1] != Octet.slash { kept -= 1 }
+      guard start + 2 < link.count, link[start] == Octet.dot, link[start + 1] == Octet.dot,
+        link[start + 2] == Octet.slash
+      else { return (kept, start) }
+      (kept, start) = (max(kept - 1, root), start + 3)
+    }
+  }
+
+  /// Where the path and the query end; nil if the link may have a scheme, a dot segment or something to encode.
+  private static func scan(_ link: Span<UInt8>, from start: Int) -> (Int, Int)? {
+    func mayBeDots(at index: Int) -> Bool {
+      index < link.count && (link[index] == Octet.dot || link[index] == Octet.percent)
+    }
+    if mayBeDots(at: start) { return nil }
+    let notable = notable
+    var (pathEnd, queryEnd) = (link.count, link.count)
+    for index in start..<link.count where notable.contains(link[index]) {
+      switch link[index] {
+      case Octet.slash: if mayBeDots(at: index + 1) { return nil }
+      case Octet.colon: if start == 0 { return nil }
+      case Octet.question: pathEnd = min(pathEnd, index)
+      case Octet.hash: (pathEnd, queryEnd) = (min(pathEnd, index), min(queryEnd, index))
+      default: return nil
+      }
+    }
+    return (pathEnd, queryEnd)
+  }
+}
