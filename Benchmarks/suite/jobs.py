@@ -53,13 +53,18 @@ def job(command: list[str], files: dict[str, str]) -> Measures:
     with tempfile.TemporaryDirectory() as directory:
         for name, text in files.items():
             pathlib.Path(directory, name).write_text(text)
-        start = time.monotonic()
-        with subprocess.Popen(command, cwd=directory, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
-            _, status, usage = os.wait4(process.pid, 0)
-        wall = time.monotonic() - start
-        if status != 0:
-            raise SystemExit(f"{' '.join(command)} failed with status {status}")
-        return {"wall": wall * 1e3, "cpu": (usage.ru_utime + usage.ru_stime) * 1e3, "memory": usage.ru_maxrss / 1024}
+        return timed(command, directory)
+
+
+def timed(command: list[str], directory: str) -> Measures:
+    """Wall and CPU milliseconds and peak MiB of a command, its children included. It must succeed."""
+    start = time.monotonic()
+    with subprocess.Popen(command, cwd=directory, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+        _, status, usage = os.wait4(process.pid, 0)
+    wall = time.monotonic() - start
+    if status != 0:
+        raise SystemExit(f"{' '.join(command)} failed with status {status}")
+    return {"wall": wall * 1e3, "cpu": (usage.ru_utime + usage.ru_stime) * 1e3, "memory": usage.ru_maxrss / 1024}
 
 
 def ours(files: dict[str, str], *words: str) -> Callable[[], Measures]:
