@@ -6,6 +6,7 @@ import os
 import sys
 import threading
 
+import ignareo
 from ignareo import TaskError, task
 
 meeting = threading.Condition()
@@ -89,3 +90,28 @@ def inner(url, n):
 
     with Cluster(url) as cluster:
         return sum(cluster.map(square, range(n)))
+
+
+@task
+def tree(n):
+    """Reaches each of 0 to 19, most of them twice. 19 adds a task, and then fails."""
+    for following in (n + 1, n + 2):
+        if following < 20 or n == 19:
+            ignareo.add(tree, following, once=str(following))
+    if n == 19:
+        raise TaskError("the last one", retryable=False)
+    return n
+
+
+@task
+async def fan(n):
+    """Adds from the task itself, from a child task and from a thread, while other calls do the same."""
+
+    async def child():
+        await asyncio.sleep(0)
+        ignareo.add("echo", [n, "child"])
+
+    ignareo.add("echo", [n, "own"])
+    await asyncio.gather(child(), asyncio.to_thread(ignareo.add, "echo", [n, "thread"]))
+    if n % 2:
+        raise TaskError("odd", retryable=False)

@@ -3,7 +3,7 @@ internal import Messages
 
 /// What one attempt, with the tasks that it spawns, will add to its batch if it succeeds.
 ///
-/// Callers pass text as they found it: `ChildSanitizer` deals with secrets and their placeholders when the attempt ends.
+/// Callers pass text as they found it: `ChildSanitizer` deals with secrets and placeholders when the attempt ends.
 /// Guarded by: the thread of the attempt's loop.
 final class AdditionBuffer {
   private var children: [ChildTask] = []

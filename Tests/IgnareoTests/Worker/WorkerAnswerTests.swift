@@ -1,4 +1,5 @@
 import JSON
+import Messages
 import Testing
 
 @testable import Ignareo
@@ -27,6 +28,26 @@ import Testing
       return
     }
     #expect(found.value.text == value)
+  }
+
+  @Test("add lists tasks, which may have once")
+  func additions() {
+    let line = #"{"id":"7","value":1,"add":[{"task":"a","once":"x"},{"once":null,"args":2}]}"#
+    guard case .answer(7, .success(let found)) = read(line) else {
+      Issue.record("\(line) is \(read(line))")
+      return
+    }
+    #expect(found.children.map(\.json.text) == [#"{"task":"a"}"#, #"{"args":2}"#])
+    #expect(found.children.map(\.once) == [OnceKey("x".utf8), nil])
+  }
+
+  @Test("an invalid add fails its task", arguments: ["{}", "[1]", #"[{"once":1}]"#])
+  func invalidAdditions(_ add: String) {
+    guard case .answer(7, .failure(let failure)) = read(#"{"id":"7","value":1,"add":\#(add)}"#) else {
+      Issue.record("\(add) was accepted")
+      return
+    }
+    #expect(failure.message.contains("not valid: add") && !failure.isRetryable)
   }
 
   @Test(
