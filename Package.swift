@@ -60,7 +60,7 @@ let package = Package(
     machine("Pattern"),
     machine("HTML"),
     machine("XML"),
-    machine("Substitution", ["JSON"]),
+    machine("Substitution", ["JSON", "HTML"]),
     machine("Flow", ["Clockwork", "JSON", "HTML", "Pattern", "Substitution", "HTTP"]),
     machine("HTTP", ["Clockwork", "Checksum"]),
     machine("DNS", ["Clockwork"]),
@@ -70,8 +70,8 @@ let package = Package(
     machine("Gate", ["Clockwork", "HTTP", "Messages"]),
     machine("Crawl", ["JSON", "HTML", "XML", "Pattern", "HTTP", "Messages"]),
     target("Checksum"),
-    machine("Batch", ["Clockwork", "JSON", "Substitution", "Messages", "Checksum"]),
-    machine("Tables", ["Clockwork", "JSON", "Substitution", "HTTP", "Checksum", "Messages", "Batch", "XML"]),
+    machine("Batch", ["Clockwork", "JSON", "Substitution", "Flow", "Messages", "Checksum"]),
+    machine("Tables", ["Clockwork", "JSON", "Substitution", "Flow", "HTTP", "Checksum", "Messages", "Batch", "XML"]),
 
     // C, which can take files into the program as they are: the dashboard's.
     target("Pages", [], exclude: ["Files"]),
@@ -99,7 +99,7 @@ let package = Package(
       name: "Main",
       dependencies: [
         "Clockwork", "JSON", "HTTP", "Messages", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role", "Ignareo",
-        "Batch", "Coordinator", "Simulation", "Tables", "Crawl",
+        "Batch", "Coordinator", "Simulation", "Tables", "Crawl", "Flow",
       ],
       swiftSettings: settings, plugins: ["Commit"]),
     .plugin(name: "Commit", capability: .buildTool, path: "Cluster/packaging/commit"),

@@ -1,3 +1,5 @@
+internal import HTML
+
 /// What a place may do to its value before that is filled in: `{{name|trim|url}}`.
 package enum TextFunction: String, CaseIterable, Sendable {
   /// Percent-encodes all but letters, digits, `-`, `.`, `_` and `~`, so that it fits anywhere in a URL.
@@ -21,7 +23,7 @@ package enum TextFunction: String, CaseIterable, Sendable {
   package func applied(to text: [UInt8]) throws(Failure) -> [UInt8] {
     switch self {
     case .url: PercentCode.encoded(text)
-    case .unescape: EntityText.unescaped(text)
+    case .unescape: CharacterReferences.decoded(text)
     case .base64: Self.base64(text)
     case .trim: Self.trimmed(text)
     case .number: try ShownNumber.json(of: text)

@@ -1,5 +1,5 @@
+import Flow
 import JSON
-import Messages
 import Substitution
 
 /// What stands between the braces of a row's template: a column and what is done to its cells.
@@ -59,16 +59,17 @@ struct Place: Hashable, Sendable {
   /// The path to the URLs of a task's requests.
   private enum Spot: Equatable {
     case http(idIsURL: Bool)
-    case flow, httpArguments, flowArguments, step, url, elsewhere
+    case flow, httpArguments, url, elsewhere
+    case inFlow(FlowPath)
+
+    var isURL: Bool { self == .url || self == .inFlow(.url) }
 
     func inside(_ member: String) -> Spot {
       switch (self, member) {
       case (.http, "args"): .httpArguments
-      case (.flow, "args"): .flowArguments
+      case (.flow, "args"): .inFlow(.arguments)
       case (.httpArguments, "url"), (.http(idIsURL: true), "id"): .url
-      case (.flowArguments, "steps"): .step
-      case (.step, _) where FlowOutline.holdsSteps(member): .step
-      case (.step, "get"), (.step, "post"), (.step, "put"), (.step, "patch"), (.step, "delete"), (.step, "head"): .url
+      case (.inFlow(let path), _): .inFlow(path.inside(member))
       default: .elsewhere
       }
     }
@@ -81,12 +82,12 @@ struct Place: Hashable, Sendable {
     switch value.kind {
     case .null, .bool, .number: writer.value(value)
     case .string:
-      let text = try replaced(in: Array((value.string ?? "").utf8), isURL: spot == .url, body)
+      let text = try replaced(in: Array((value.string ?? "").utf8), isURL: spot.isURL, body)
       writer.string(String(decoding: text, as: UTF8.self))
     case .array:
       try writer.array { array throws(TableError) in
         try value.forEachElement { element throws(TableError) in
-          try write(element, at: spot == .step ? .step : .elsewhere, into: &array, body)
+          try write(element, at: spot == .inFlow(.step) ? spot : .elsewhere, into: &array, body)
         }
       }
     case .object:

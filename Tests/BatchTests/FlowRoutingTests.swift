@@ -16,10 +16,18 @@ import Testing
       (#"{"extract":{"t":{"from":"p.body","regex":"a","all":true}}}"#, true),
       (#"{"extract":{"t":{"from":"p.body","css":"a"}}}"#, true), (#"{"links":"p","as":"l"}"#, true),
       (#"{"collect":{"l":1}}"#, true), (#"{"if":{},"do":[]}"#, true), (#"{"repeat":[]}"#, true),
-      (#"{"for_each":[],"do":[]}"#, true),
+      (#"{"for_each":[],"do":[]}"#, true), (#"{"add":{"task":"echo"}}"#, true), (#"{"again":{}}"#, true),
     ])
   func needs(step: String, isNew: Bool) throws {
     #expect(try Self.spec(step).traits.constraint.tags.contains(.scraping) == isNew)
+  }
+
+  @Test("adding tasks can be repeated and hedged, whatever those tasks do")
+  func additions() throws {
+    let post = #"{"add":{"task":"flow","args":{"steps":[{"post":"http://other.example/"}]}},"once":"a"}"#
+    let steps = post + #",{"again":{"post":1}},{"get":"http://shop.example/"}"#
+    let spec = try Self.spec(steps)
+    #expect(spec.isRepeatable && !spec.forbidsHedging && spec.destinationName == "shop.example")
   }
 
   @Test("a request inside a block counts for the host, for repeating and for hedging")

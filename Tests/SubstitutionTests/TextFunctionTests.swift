@@ -25,7 +25,7 @@ private func applied(_ function: TextFunction, _ text: String) throws -> String 
       ("?title=a&prop=4&pound=gbp", "?title=a&prop=4&pound=gbp"), ("&quot;a&quot,&quot;b&quot", #""a","b""#),
       ("/iPod&reg;~iPhone&#174;_Dock?id=123#ipad", "/iPod®~iPhone®_Dock?id=123#ipad"),
       ("&#0;&#xD800;&#x110000;&#99999999999999999999;", "\u{fffd}\u{fffd}\u{fffd}\u{fffd}"), ("&", "&"), ("&am", "&am"),
-      ("&thetasym;&Thetasym;", "ϑ&Thetasym;"),
+      ("&thetasym;&Thetasym;", "ϑ&Thetasym;"), ("&checkmark;&NotEqualTilde;\r\n\0", "✓\u{2242}\u{338}\r\n\0"),
     ])
   func unescape(_ text: String, _ read: String) throws { #expect(try applied(.unescape, text) == read) }
 

@@ -1,3 +1,4 @@
+import Flow
 package import JSON
 import Messages
 import Substitution
@@ -118,8 +119,8 @@ package struct TaskTemplate: Sendable {
       let value = try value(of: reference, items)
       // Rows of JSON number their customers, and a name is a text.
       if spot == .name, value.kind == .number { return writer.string(value.text) }
-      writer.value(isFlow ? Self.literal(value) : value)
-    case .text(let pieces): writer.string(try text(pieces, items, isURL: spot == .url))
+      writer.value(isFlow ? FlowText.escaped(value) : value)
+    case .text(let pieces): writer.string(try text(pieces, items, isURL: spot.isURL))
     case .array(let elements):
       try writer.array { array throws(Refusal) in
         for element in elements { try write(element, items, at: spot, into: &array) }
@@ -139,17 +140,18 @@ package struct TaskTemplate: Sendable {
   }
 
   /// Where the URLs of requests stand: other members of such a name are just texts.
-  private enum Spot {
-    case task, name, arguments, step, url, elsewhere
+  private enum Spot: Equatable {
+    case task, name, arguments, url, elsewhere
+    case flow(FlowPath)
+
+    var isURL: Bool { self == .url || self == .flow(.url) }
 
     func inside(_ member: String, _ type: String) -> Spot {
       switch (self, member) {
       case (.task, "id"), (.task, "key"): .name
-      case (.task, "args"): type == "flow" || type == "http" ? .arguments : .elsewhere
-      case (.arguments, "url") where type == "http": .url
-      case (.arguments, "steps") where type == "flow": .step
-      case (.step, _) where FlowOutline.holdsSteps(member): .step
-      case (.step, "get"), (.step, "post"), (.step, "put"), (.step, "patch"), (.step, "delete"), (.step, "head"): .url
+      case (.task, "args"): type == "flow" ? .flow(.arguments) : type == "http" ? .arguments : .elsewhere
+      case (.arguments, "url"): .url
+      case (.flow(let path), _): .flow(path.inside(member))
       default: .elsewhere
       }
     }
@@ -164,7 +166,7 @@ package struct TaskTemplate: Sendable {
         let value = try value(of: reference, items)
         var filled = value.string.map { Array($0.utf8) } ?? Array(value.bytes)
         if isURL, Template.isQueryValue(place, of: pieces, after: text) { filled = reference.queryValue(filled) }
-        text += isFlow ? Self.escaped(filled) : filled
+        text += isFlow ? FlowText.escaped(filled) : filled
       }
     }
     return String(decoding: text, as: UTF8.self)
@@ -184,54 +186,6 @@ package struct TaskTemplate: Sendable {
     guard !reference.functions.isEmpty else { return value }
     do throws(TextFunction.Failure) { return try reference.changed(value) } catch {
       throw Refusal(message: "{{\(reference.text)}}: \(error.cause)", source: source)
-    }
-  }
-
-  // MARK: Flows
-
-  /// Braces that a flow would take for a substitution of its own.
-  private static func escaped(_ text: [UInt8]) -> [UInt8] {
-    let brace = UInt8(ascii: "{")
-    var result: [UInt8] = []
-    var place = 0
-    while place < text.count {
-      if text[place] == brace, place + 1 < text.count, text[place + 1] == brace {
-        result += [UInt8(ascii: "\\"), brace, brace]
-        place += 2
-      } else {
-        result.append(text[place])
-        place += 1
-      }
-    }
-    return result
-  }
-
-  private static func literal(_ value: JSONValue) -> JSONValue {
-    let bytes = value.bytes
-    // Also where an escape hides it: rarely, and then only the longer way is taken.
-    guard bytes.contains(UInt8(ascii: "{")) || bytes.contains(UInt8(ascii: "\\")) else { return value }
-    return JSONValue.writing { write(literal: value, into: &$0) }
-  }
-
-  private static func write(literal value: JSONValue, into writer: inout JSONWriter) {
-    switch value.kind {
-    case .string:
-      let text = Array((value.string ?? "").utf8)
-      let escaped = escaped(text)
-      if escaped.count == text.count {
-        writer.value(value)
-      } else {
-        writer.string(String(decoding: escaped, as: UTF8.self))
-      }
-    case .array: writer.array { array in value.forEachElement { write(literal: $0, into: &array) } }
-    case .object:
-      writer.object { object in
-        value.forEachMember { key, value in
-          object.key(key.string)
-          write(literal: value, into: &object)
-        }
-      }
-    case .number, .bool, .null: writer.value(value)
     }
   }
 }
@@ -277,7 +231,7 @@ extension TaskTemplate {
         case .literal(let literal):
           // The flow's reader takes the escape away.
           guard isFlow else { continue }
-          let kept = String(decoding: escaped(Array(literal.utf8)), as: UTF8.self)
+          let kept = String(decoding: FlowText.escaped(Array(literal.utf8)), as: UTF8.self)
           pieces[number] = .literal(Self.replacing("\\{{$secret.", with: "{{$secret.", in: kept))
         case .reference(let reference) where names.contains(reference.name): isOwn = true
         case .reference(let reference) where isFlow: pieces[number] = .literal("{{\(reference.text)}}")

@@ -1,3 +1,4 @@
+import Flow
 import JSON
 package import Messages
 
@@ -21,7 +22,7 @@ package struct HostAddress: Hashable, Sendable {
       }
       self = address
     case "flow":
-      guard let address = FirstURL.url(ofFlow: args).flatMap(Self.decode) else { return nil }
+      guard let address = FlowOutline(args).firstURL.flatMap(Self.decode) else { return nil }
       self = address
     default: return nil
     }

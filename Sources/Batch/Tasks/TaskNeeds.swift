@@ -1,3 +1,4 @@
+import Flow
 import JSON
 package import Messages
 
@@ -13,12 +14,12 @@ struct TaskNeeds {
 
   init(type: String, args: JSONValue?, hasStartTime: Bool) {
     usesJobFeatures = hasStartTime || args.map { Secrets.areUsed(in: $0.bytes) } ?? false
-    if type == "http" { args.map { read(request: $0, isStep: false) } }
+    if type == "http" { args.map { read(request: $0) } }
     guard type == "flow" else { return }
-    for step in FlowOutline.steps(of: args) ?? [] {
-      usesScraping = usesScraping || FlowOutline.usesScraping(step)
-      read(request: step, isStep: true)
-    }
+    let flow = FlowOutline(args)
+    (usesScraping, forbidsHedging) = (flow.usesScraping, flow.forbidsHedging)
+    usesJobFeatures = usesJobFeatures || flow.hasTimedStep
+    for request in flow.requests { read(request: request) }
   }
 
   func adding(to tags: [NodeTag]) -> [NodeTag] {
@@ -30,18 +31,14 @@ struct TaskNeeds {
     return tags.sorted { $0.name < $1.name }
   }
 
-  /// The arguments of `http`, or a step of a flow.
-  private mutating func read(request: JSONValue, isStep: Bool) {
+  /// The arguments of `http`, or a request of a flow.
+  private mutating func read(request: JSONValue) {
     request.forEachMember { key, value in
       switch key {
       case "url": break
       case "method": forbidsHedging = forbidsHedging || ["POST", "PATCH"].contains(value.string?.uppercased())
-      case "post", "patch": forbidsHedging = true
-      case "poll": read(request: value, isStep: isStep)
-      case "wait_until": (usesJobFeatures, forbidsHedging) = (true, true)
       case "auth": usesJobFeatures = usesJobFeatures || value["oauth2"] != nil
-      // Every release knows the flow step of this name.
-      case "extract" where !isStep: usesScraping = true
+      case "extract": usesScraping = true
       case "crawl": usesScraping = true
       case "save":
         (usesJobFeatures, forbidsHedging) = (true, true)

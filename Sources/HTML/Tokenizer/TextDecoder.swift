@@ -41,7 +41,7 @@ struct TextDecoder {
   }
 
   /// `start` is just after the ampersand. Returns where the text goes on.
-  private func decodeReference(_ source: Bytes, at start: Int, into output: inout [UInt8]) -> Int {
+  fileprivate func decodeReference(_ source: Bytes, at start: Int, into output: inout [UInt8]) -> Int {
     if source.has("#", at: start), let (end, scalar) = Self.numericReference(source, at: start + 1) {
       UTF8.encode(scalar) { output.append($0) }
       return end
@@ -71,5 +71,19 @@ struct TextDecoder {
     if source.has(";", at: end) { end += 1 }
     if (0x80...0x9F).contains(value) { return (end, windows1252[Int(value - 0x80)]) }
     return (end, (value == 0 ? nil : Unicode.Scalar(value)) ?? "\u{FFFD}")
+  }
+}
+
+package enum CharacterReferences {
+  /// Decodes each reference once, as in an attribute value, and changes nothing else.
+  package static func decoded(_ text: [UInt8]) -> [UInt8] {
+    text.withUnsafeBufferPointer { source in
+      var (output, index) = ([UInt8](), 0)
+      while let ampersand = source[index...].firstIndex(of: UInt8(ascii: "&")) {
+        output += source[index..<ampersand]
+        index = TextDecoder.attribute.decodeReference(source, at: ampersand + 1, into: &output)
+      }
+      return output + source[index...]
+    }
   }
 }

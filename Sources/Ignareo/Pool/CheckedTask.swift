@@ -1,4 +1,5 @@
 internal import Clockwork
+internal import Flow
 package import JSON
 internal import Loop
 internal import Messages
@@ -63,7 +64,9 @@ package final class CheckedTask: Sendable {
     (name, key, meta) = (fields.name, fields.key, fields.meta?.detached)
     var host = prepared.authority.map { TaskKey(authority: $0) }
     if host == nil, fields.key == "@host" || typeName == FlowTask.type.name {
-      host = FirstURL.host(type: typeName, args: fields.arguments).map { TaskKey(writtenHost: $0) ?? TaskKey($0.utf8) }
+      let url =
+        typeName == FlowTask.type.name ? FlowOutline(fields.arguments).firstURL : fields.arguments?["url"]?.string
+      host = url.flatMap { URLDestination($0)?.name }.map { TaskKey(writtenHost: $0) ?? TaskKey($0.utf8) }
     }
     policy = TaskPolicy(key: fields.key, host: host, limit: fields.limit, priority: fields.priority)
     timeout = fields.timeout ?? prepared.timeout ?? type.timeout

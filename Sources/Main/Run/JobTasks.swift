@@ -1,5 +1,6 @@
 import Batch
 import Coordinator
+import Flow
 import JSON
 import Loop
 import Messages
@@ -8,7 +9,6 @@ import Net
 /// All tasks of a job, made and checked before any is sent: what to do depends on whether an earlier run had the same.
 struct JobTasks: Sendable {
   private static let previewed = 3
-  private static let timedStep = Array("\"wait_until\"".utf8)
 
   /// With the defaults of `run`.
   let lines = LineFile()
@@ -115,7 +115,7 @@ struct JobTasks: Sendable {
       throw Failure("\(input.name), task \(count + 1): has no \"task\" type; rows need --template or --format rows")
     }
     if let args = outline.args { try SecretFlag.check(args.bytes, against: secrets) }
-    if outline.type == "flow", outline.bytes.firstMatch(of: Self.timedStep) != nil { hasTimedFlows = true }
+    if outline.type == "flow", !hasTimedFlows { hasTimedFlows = FlowOutline(outline.args).hasTimedStep }
     var line: [UInt8] = []
     line.reserveCapacity(outline.bytes.count + 128)
     defaults.apply(to: outline, into: &line)

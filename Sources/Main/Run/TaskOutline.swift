@@ -1,5 +1,6 @@
 import Batch
 import Coordinator
+import Flow
 import JSON
 import Messages
 
@@ -56,9 +57,9 @@ struct TaskOutline {
 
   private mutating func readAdditions() {
     guard type == "flow" else { return mayAddTasks = !["echo", "sleep", "fail"].contains(type) }
-    for step in FlowOutline.steps(of: args) ?? [] where step["add"] != nil || step["again"] != nil {
-      mayAddTasks = true
-      guard let child = step["add"] else { continue }
+    let flow = FlowOutline(args)
+    if flow.addsTasks { mayAddTasks = true }
+    for child in flow.addedTasks {
       var unused = BodyDigest()
       let outline = TaskOutline(child, identity: &unused)
       if outline.isRepeatable != true || outline.addsNonRepeatable { addsNonRepeatable = true }

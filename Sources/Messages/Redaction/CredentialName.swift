@@ -1,5 +1,5 @@
 /// How likely a header, parameter or JSON member is to hold a credential, judging by its name.
-enum CredentialName {
+package enum CredentialName {
   case unrelated
   /// A credential in a request, but often plain data in a response: `key`, `session`.
   case ambiguous
@@ -16,7 +16,7 @@ enum CredentialName {
     ["key", "auth", "pass", "pwd", "pw", "pin", "sig", "sid", "session", "jwt", "otp", "bearer", "appid", "cvv"]
       .map { Array($0.utf8) })
 
-  init(_ name: some BidirectionalCollection<UInt8>) {
+  package init(_ name: some BidirectionalCollection<UInt8>) {
     let words = Self.words(of: name.suffix(Self.longest))
     // `max_tokens` and `total_tokens` are counts.
     let joined = Array(words.filter { words.count == 1 || !$0.elementsEqual("tokens".utf8) }.joined())
@@ -40,7 +40,7 @@ enum CredentialName {
   }
 
   /// APIs put keys into headers of any name, so request headers are shown by an allowlist.
-  static func isPublicHeader(_ name: String) -> Bool {
+  package static func isPublicHeader(_ name: String) -> Bool {
     let name = name.lowercased()
     return publicHeaders.contains(name)
       || ["accept", "content-", "if-", "sec-fetch-", "sec-ch-"].contains(where: name.hasPrefix)

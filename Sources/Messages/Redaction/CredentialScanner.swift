@@ -1,5 +1,5 @@
 /// Finds credentials in text by their syntax: `://user:password@`, `api_key=value` and `"password": "value"`.
-struct CredentialScanner {
+package struct CredentialScanner {
   /// Services whose URLs have the credential in the path, and what ends it.
   private static let secretPaths = [
     ("hooks.slack.com/services/", "? \"<)\n"), ("discord.com/api/webhooks/", "? \"<)\n"),
@@ -10,8 +10,10 @@ struct CredentialScanner {
   /// Whether ambiguous names count everywhere, and not only in a URL's query.
   let isRequest: Bool
 
+  package init(text: [UInt8], isRequest: Bool) { (self.text, self.isRequest) = (text, isRequest) }
+
   /// Ascending and disjoint. Takes time linear in the text.
-  var ranges: [Range<Int>] {
+  package var ranges: [Range<Int>] {
     var found: [Range<Int>] = []
     var offset = 0
     while offset < text.count {

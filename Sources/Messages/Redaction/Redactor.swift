@@ -19,7 +19,7 @@ package struct Redactor: Sendable {
   package init() {}
 
   /// Learns a credential, its percent-encodings, and its parts: `Bearer TOKEN`, `a=COOKIE; b=COOKIE`, `user:PASSWORD`.
-  mutating func learn(_ credential: String) {
+  package mutating func learn(_ credential: String) {
     guard valueCount < Self.mostValues else { return }
     let bytes = Array(credential.utf8)
     let parts = bytes.split(separator: UInt8(ascii: ";")).compactMap { part in
@@ -59,7 +59,7 @@ package struct Redactor: Sendable {
     }
   }
 
-  func knownValues(in text: [UInt8]) -> [Range<Int>] {
+  package func knownValues(in text: [UInt8]) -> [Range<Int>] {
     guard valueCount > 0 else { return [] }
     var found: [Range<Int>] = []
     var offset = 0
@@ -78,7 +78,7 @@ package struct Redactor: Sendable {
   }
 
   /// Keeps the structure, booleans and short numbers, which are settings.
-  static func masked(_ value: JSONValue, found: (String) -> Void) -> JSONValue {
+  package static func masked(_ value: JSONValue, found: (String) -> Void) -> JSONValue {
     guard value.kind == .string || value.kind == .number && value.bytes.count >= shortestValue else {
       return value.mapChildren { masked($1, found: found) }
     }
@@ -87,7 +87,7 @@ package struct Redactor: Sendable {
   }
 
   /// Overlapping ranges get one mask.
-  static func masking(_ ranges: [Range<Int>], in text: [UInt8]) -> String {
+  package static func masking(_ ranges: [Range<Int>], in text: [UInt8]) -> String {
     var masked: [UInt8] = []
     var end = 0
     for range in ranges.sorted(by: { $0.lowerBound < $1.lowerBound }) {
@@ -100,7 +100,7 @@ package struct Redactor: Sendable {
 
 extension JSONValue {
   /// Transforms an object's members, or an array's elements, whose name is empty.
-  func mapChildren(_ transform: (_ name: String, JSONValue) -> JSONValue) -> JSONValue {
+  package func mapChildren(_ transform: (_ name: String, JSONValue) -> JSONValue) -> JSONValue {
     var writer = JSONWriter()
     switch kind {
     case .object: writer.object { object in forEachMember { object.member($0.string, transform($0.string, $1)) } }

@@ -1,3 +1,4 @@
+import Batch
 import JSON
 
 @testable import Messages

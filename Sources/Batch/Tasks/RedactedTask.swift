@@ -1,4 +1,6 @@
+import Flow
 package import JSON
+package import Messages
 
 /// A task without its credentials, and the redactor that masks them in its results.
 package struct RedactedTask: Sendable {
@@ -29,7 +31,7 @@ package struct RedactedTask: Sendable {
       case ("args", "http"), ("args", "flow"): request(value)
       // Its arguments are its result, and are sent nowhere.
       case ("args", "echo"): value
-      case ("args", _), ("id", _): data(value)
+      case ("args", _), ("id", _), ("once", _): data(value)
       default: value
       }
     }
@@ -37,9 +39,7 @@ package struct RedactedTask: Sendable {
 
   private mutating func request(_ arguments: JSONValue) -> JSONValue {
     if let string = arguments.string { return .string(text(string)) }
-    if let list = arguments["for_each"], let element = arguments["as"]?.string {
-      definitions[element, default: []].append(list)
-    }
+    if let (name, list) = FlowMember.loopVariable(of: arguments) { definitions[name, default: []].append(list) }
     return arguments.mapChildren { name, value in
       switch name {
       case "ca": return .null
@@ -50,13 +50,21 @@ package struct RedactedTask: Sendable {
       // A task with a misspelt argument fails, but is stored and shown like any other.
       case "headers", "header": return value.kind == .object ? value.mapChildren { header($0, $1) } : mask(value)
       case "proxy": return value.string.map { .string(proxy($0)) } ?? data(value)
-      case "vars", "set", "collect":
-        value.forEachMember { definitions[$0.string, default: []].append($1) }
-        return value.mapChildren { secretVariables.contains($0) ? mask($1) : member($0, $1) }
-      case "json", "form", "query", "return", "for_each": return data(value)
-      case "regex", "css": return value
-      default: return request(value)
+      case "json", "form", "query": return data(value)
+      default: return flowMember(FlowMember(name), value)
       }
+    }
+  }
+
+  private mutating func flowMember(_ kind: FlowMember?, _ value: JSONValue) -> JSONValue {
+    switch kind {
+    case .assignments:
+      value.forEachMember { definitions[$0.string, default: []].append($1) }
+      return value.mapChildren { secretVariables.contains($0) ? mask($1) : member($0, $1) }
+    case .task where value.kind == .object: return redact(value)
+    case .data, .task: return data(value)
+    case .pattern: return value
+    case nil: return request(value)
     }
   }
 
@@ -99,9 +107,8 @@ package struct RedactedTask: Sendable {
 
   private mutating func learn(_ credential: String) {
     redactor.learn(credential)
-    for placeholder in credential.split(separator: "{{", omittingEmptySubsequences: false).dropFirst() {
-      let variable = String(placeholder.drop { $0 == " " }.prefix { !"}./| ".contains($0) })
-      if secretVariables.insert(variable).inserted { unresolved.append(variable) }
+    for variable in FlowMember.variables(in: credential) where secretVariables.insert(variable).inserted {
+      unresolved.append(variable)
     }
   }
 }

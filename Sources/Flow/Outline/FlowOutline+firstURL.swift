@@ -1,25 +1,14 @@
-package import JSON
+internal import JSON
 
-/// The host that a task turns to first: what `"key":"@host"` stands for.
-package enum FirstURL {
+extension FlowOutline {
   /// Only the host is wanted, so a longer URL may be cut.
   private static let longestURL = 8_192
 
-  package static func host(type: String, args: JSONValue?) -> String? {
-    guard let args else { return nil }
-    if type == "flow" { return url(ofFlow: args).flatMap(host(ofURL:)) }
-    return args["url"]?.string.flatMap(host(ofURL:))
-  }
-
   /// With its variables filled in, as far as they are known.
-  package static func url(ofFlow args: JSONValue?) -> String? {
-    args.flatMap { args in FlowOutline.steps(of: args).flatMap { firstURL(of: $0, args) } }
-  }
-
-  private static func firstURL(of steps: [JSONValue], _ args: JSONValue) -> String? {
-    for step in steps {
-      for verb in ["get", "head", "post", "put", "patch", "delete"] {
-        if let url = (step[verb] ?? step["poll"]?[verb])?.string { return substituting(args["vars"], in: url) }
+  package var firstURL: String? {
+    for request in requests {
+      for verb in RequestStep.Verb.allCases {
+        if let url = request[verb.rawValue]?.string { return Self.substituting(variables, in: url) }
       }
     }
     return nil
@@ -55,6 +44,4 @@ package enum FirstURL {
     }
     return String(decoding: result, as: UTF8.self)
   }
-
-  package static func host(ofURL url: String) -> String? { URLDestination(url)?.name }
 }

@@ -1,7 +1,7 @@
+import Batch
 import JSON
+import Messages
 import Testing
-
-@testable import Messages
 
 @Suite("Redaction of credentials")
 struct RedactionTests {
@@ -44,6 +44,10 @@ struct RedactionTests {
       #""vars":{"a":"s3cret"},"steps":[{"set":{"b":"{{a}}"}},{"get":"http://a/?token={{b|url}}"}]"#,
       #""vars":{"a":{"b":"s3cret"}},"steps":[{"get":"http://a/","headers":{"X-Shop":"{{a/b}}"}}]"#,
       #""vars":{"a":["s3cret"]},"steps":[{"for_each":"{{a}}","as":"b","do":[{"get":"http://a/?token={{b}}"}]}]"#,
+      #""steps":[{"add":{"task":"http","args":{"url":"http://a/","auth":{"bearer":"s3cret"}}}}]"#,
+      #""vars":{"a":"s3cret"},"steps":[{"add":{"task":"mine","args":{"password":"{{a}}"}}}]"#,
+      #""vars":{"a":""},"steps":[{"get":"http://a/?token={{a}}"},{"again":{"a":"s3cret"}}]"#,
+      #""steps":[{"add":{"task":"flow","args":{"vars":{"a":"s3cret"},"steps":[{"get":"http://a/?key={{a}}"}]}}}]"#,
       #""steps":[{"for_each":["s3cret"],"as":"b","do":[{"get":"http://a/","auth":{"bearer":"{{b}}"}}]}]"#,
       #""steps":[{"for_each":[{"password":"s3cret"}],"as":"u","do":[{"post":"http://a/","json":"{{u}}"}]}]"#,
     ])
