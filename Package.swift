@@ -67,6 +67,7 @@ let package = Package(
     machine("Postgres", ["Clockwork", "HTTP", "COpenSSL"]),
     machine("Swim", ["Clockwork"]),
     machine("Messages", ["Clockwork", "JSON", "HTTP"]),
+    machine("Pagination", ["JSON", "HTTP", "Messages"]),
     machine("Gate", ["Clockwork", "HTTP", "Messages"]),
     machine("Crawl", ["JSON", "HTML", "XML", "Pattern", "HTTP", "Messages"]),
     target("Checksum"),
@@ -86,7 +87,7 @@ let package = Package(
       "Ignareo",
       [
         "Clockwork", "JSON", "Flow", "HTTP", "Messages", "Gate", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role",
-        "HTML", "Crawl", "Pattern", "CLinux", "COpenSSL",
+        "HTML", "Crawl", "Pagination", "Pattern", "CLinux", "COpenSSL",
       ]),
     target(
       "Coordinator",
@@ -99,7 +100,7 @@ let package = Package(
       name: "Main",
       dependencies: [
         "Clockwork", "JSON", "HTTP", "Messages", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role", "Ignareo",
-        "Batch", "Coordinator", "Simulation", "Tables", "Crawl", "Flow",
+        "Batch", "Coordinator", "Simulation", "Tables", "Crawl", "Flow", "Pagination",
       ],
       swiftSettings: settings, plugins: ["Commit"]),
     .plugin(name: "Commit", capability: .buildTool, path: "Cluster/packaging/commit"),
@@ -125,6 +126,7 @@ let package = Package(
     tests(of: "Postgres", ["Postgres", "PostgresServer", "Certificates", "Net", "Loop"]),
     tests(of: "Swim", ["Swim", "Clockwork"], resources: [.copy("Vectors")]),
     tests(of: "Messages", ["Messages", "Clockwork", "JSON", "HTTP"]),
+    tests(of: "Pagination", ["Pagination", "JSON", "HTTP", "Messages"]),
     tests(of: "Gate", ["Gate", "Clockwork", "HTTP", "Messages"]),
     tests(of: "Crawl", ["Crawl", "HTML", "JSON", "Messages", "Pattern"]),
     tests(of: "Checksum", ["Checksum"]),

@@ -43,6 +43,17 @@ import Testing
     #expect(try step(failed: 0, input: "b", retries: true) == .refuse(""))
   }
 
+  @Test("a job that has grown retries only with the same input, where its tasks are")
+  func grown() throws {
+    var record = try #require(JobRecord(JSONValue.parse(Self.stored)))
+    (record.failed, record.grownInRound, record.retryOf) = (1, 0, "b")
+    #expect(JobRecord(record.json) == record)
+    func retries(_ input: String, _ coordinator: String?) -> Bool {
+      record.next(input: input, isRepeatable: true, coordinator: coordinator, retriesFailed: true) == .retryFailed
+    }
+    #expect(retries("a", nil) && !retries("b", nil) && !retries("a", "http://127.0.0.1:1"))
+  }
+
   @Test("a clock time is the next one, in any time zone", arguments: ["0:00", "12:00:00", "23:59:59.5"])
   func clockTime(text: String) throws {
     let now = try #require(Timestamp(rfc3339: "2027-01-15T12:00:01Z"))

@@ -1,5 +1,6 @@
 import Clockwork
 import Glibc
+import JSON
 import Testing
 
 @testable import Main
@@ -170,6 +171,16 @@ import Testing
     var log = ProgressLog(from: .zero)
     let told = (1...10_000).filter { log.isDue(at: .zero + .seconds($0)) }
     #expect(told.prefix(4) == [10, 30, 70, 150] && told.count < 25)
+  }
+
+  @Test("a growing total has no bar, percentage or time left, until the batch has ended")
+  func growing() throws {
+    func line(_ state: String) throws -> String {
+      let json = #"{"id":"b","state":"\#(state)","total":5,"added":4,"ok":4,"eta_s":1}"#
+      return ProgressBar(try #require(BatchStatus(JSONValue.parse(json)))).line(width: 80)
+    }
+    #expect(try line("running") == "4/5 so far (the total grows)")
+    #expect(try line("cancelled").hasSuffix("4/5  80%"))
   }
 
   @Test("why nothing moves is said")

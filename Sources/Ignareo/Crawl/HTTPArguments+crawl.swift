@@ -5,7 +5,7 @@ internal import Net
 
 extension HTTPArguments {
   /// Each request of a crawl inherits the arguments of the first.
-  private static let excludedByCrawl: [Name] = [.query, .body, .bodyBase64, .json, .form, .files, .maxRedirects]
+  private static let excludedByCrawl: [Name] = [.query, .body, .bodyBase64, .json, .form, .files, .maxRedirects, .next]
 
   /// The defaults of a crawl, and what it cannot be combined with.
   mutating func configureCrawl(_ members: [(name: String, argument: Argument)]) throws(TaskFailure) {

@@ -22,6 +22,8 @@ struct ExpectedStatus: Sendable, Equatable {
     guard !ranges.isEmpty else { throw argument.refused("must not be empty: no answer could ever be right") }
   }
 
+  mutating func insert(_ status: Int) { if !contains(status) { ranges.append(status...status) } }
+
   func contains(_ status: Int) -> Bool { ranges.contains { $0.contains(status) } }
 
   var text: String {

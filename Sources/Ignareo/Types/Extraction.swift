@@ -48,6 +48,8 @@ struct Extraction: Sendable {
     self.fields = fields
   }
 
+  var names: [String] { fields.map(\.name) }
+
   /// An object with the fields. A large page, or one that takes the selectors long, is read off the event loop.
   func fields(of response: HTTPClientResponse, _ context: TaskContext) async throws -> JSONValue {
     let text = try await BodyText.read(response, context) ?? []

@@ -56,6 +56,11 @@ extension HTTPArguments {
         "follows links, each as a task of the same batch; the tasks that it adds have a list here",
         #"{"within":["/docs/"],"depth":3}"#
       )
+    case .next:
+      (
+        "adds the task for the next page: by link, a URL's JSON pointer, cursor=/meta/cursor or page=+1",
+        #""cursor=/meta/cursor""#
+      )
     case .extract:
       (
         "fields of the value by CSS selector, instead of the body; a name that ends in [] lists all matches",

@@ -15,6 +15,7 @@ extension HTTPArguments {
     schema.array("allOf") { rules in
       rules.raw(bodyLimit.utf8)
       rules.object { rule in rule.object("not") { write(together: [.save, .extract], into: &$0) } }
+      rules.object { rule in rule.object("not") { write(together: [.save, .next], into: &$0) } }
       let bodies = RequestContent.names
       for (place, first) in bodies.enumerated() {
         for second in bodies[(place + 1)...] where RequestContent.exclude(first, second) {
@@ -65,6 +66,11 @@ extension HTTPArguments {
       #"{"type":["object","null"],"properties":{"store":{"type":"string"},"path":{"type":["string","null"]}},"#
         + #""required":["store"],"additionalProperties":false}"#
     case .crawl: CrawlArgument.schema
+    case .next:
+      #"{"type":["string","object","null"],"minLength":1,"properties":{"by":{"type":"string"},"#
+        + #""rows":{"type":["string","null"]},"while":{"type":["string","null"]},"#
+        + #""max_pages":{"type":["integer","null"],"minimum":1,"maximum":100000000},"#
+        + #""state":{"type":["object","null"],"readOnly":true}},"required":["by"],"additionalProperties":false}"#
     case .extract:
       #"{"type":["object","null"],"minProperties":1,"additionalProperties":{"type":"string"},"#
         + #""propertyNames":{"pattern":"^[^.\\[\\]]+(\\[\\])?$"}}"#

@@ -1,6 +1,7 @@
 internal import HTTP
 internal import JSON
 internal import Net
+internal import Pagination
 
 /// The arguments of `http`, read and checked.
 struct HTTPArguments: Sendable {
@@ -19,7 +20,7 @@ struct HTTPArguments: Sendable {
     case clientCertificate = "client_cert"
     case httpVersion = "http_version"
     case expectStatus = "expect_status"
-    case want, save, extract, crawl
+    case want, save, extract, crawl, next
   }
 
   struct Wants: OptionSet, Sendable {
@@ -44,11 +45,12 @@ struct HTTPArguments: Sendable {
   var save: SaveArgument?
   private(set) var extraction: Extraction?
   private(set) var crawl: CrawlArgument?
+  private(set) var paginator: Paginator?
 
   var isRepeatable: Bool { HTTPMethod.isIdempotent(request.method) }
 
   /// What becomes of the answer's body where nobody but the task's value wants it.
-  var bodyUse: HTTPClientRequest.BodyUse { extraction == nil ? wantedBodyUse : .kept }
+  var bodyUse: HTTPClientRequest.BodyUse { extraction == nil && paginator == nil ? wantedBodyUse : .kept }
 
   /// The same by `want` alone.
   var wantedBodyUse: HTTPClientRequest.BodyUse {
@@ -56,8 +58,14 @@ struct HTTPArguments: Sendable {
     return wants.contains(.bytes) ? .counted : .dropped
   }
 
+  var withoutBody: HTTPArguments {
+    var arguments = self
+    arguments.wants.subtract([.body, .json])
+    return arguments
+  }
+
   /// Those of a request in a flow, which cannot save a file, and extracts in a step of its own.
-  static let names = Name.allCases.filter { ![.save, .extract, .crawl].contains($0) }.map(\.rawValue)
+  static let names = Name.allCases.filter { ![.save, .extract, .crawl, .next].contains($0) }.map(\.rawValue)
   private static let allNames = Name.allCases.map(\.rawValue)
 
   init(_ value: JSONValue) throws(TaskFailure) {
@@ -74,7 +82,8 @@ struct HTTPArguments: Sendable {
     if let argument = members.first(where: { $0.name == Name.save.rawValue })?.argument, !argument.value.isNull {
       save = try SaveArgument(argument)
     }
-    request.maxBodyBytes = save == nil ? 1 << 20 : nil
+    let next = members.first { $0.name == Name.next.rawValue && !$0.argument.value.isNull }?.argument
+    request.maxBodyBytes = save != nil ? nil : next != nil ? NextArgument.defaultBodyBytes : 1 << 20
     // The attempt's own limit ends it, unless the arguments say otherwise.
     request.timeout = nil
     var content = RequestContent()
@@ -94,7 +103,31 @@ struct HTTPArguments: Sendable {
       try configureExtraction(hasWant: members.contains { $0.name == Name.want.rawValue && !$0.argument.value.isNull })
     }
     if crawl != nil { try configureCrawl(members) }
+    if let next { try configurePaging(next) }
     if save != nil { try configureDownload() }
+  }
+
+  /// Turns the first page's request into this page's.
+  private mutating func configurePaging(_ next: Argument) throws(TaskFailure) {
+    guard save == nil else { throw next.refused("excludes save; list the URLs first, then download them") }
+    guard request.method != "HEAD" else { throw next.refused("needs a response body, which HEAD does not have") }
+    if let name = extraction?.names.first(where: PageOutcome.fieldNames.contains) {
+      throw next.refused("sets \(name) in the value; give the extracted field another name")
+    }
+    let body: [UInt8]? = if case .bytes(let bytes) = request.body { bytes } else { nil }
+    let first = PageRequest(url: request.url, body: body ?? [], contentType: request.headers["content-type"])
+    let paginator: Paginator
+    do { paginator = try Paginator(NextArgument(next.value), first: first) } catch {
+      throw TaskFailure(.badArguments, "/next: \(error.message)", pointer: next.pointer)
+    }
+    self.paginator = paginator
+    try retarget(paginator.request.url)
+    if body != nil { request.body = .bytes(paginator.request.body) }
+    for status in paginator.extraStatuses { expected.insert(status) }
+    guard paginator.request.isForeign else { return }
+    let negotiation = request.headers.all.filter { ["accept", "accept-language"].contains($0.name.lowercased()) }
+    dropCredentials()
+    for field in negotiation { request.headers.add(field.name, field.value) }
   }
 
   private mutating func configureExtraction(hasWant: Bool) throws(TaskFailure) {
@@ -122,7 +155,7 @@ struct HTTPArguments: Sendable {
     switch name {
     // Read behind the header fields, which may speak of the same.
     case .url, .auth: break
-    case .save, .crawl: break
+    case .save, .crawl, .next: break
     case .method: request.method = try HTTPFields.method(argument)
     case .query: request.url = URLTarget.adding(try FormBody.pairs(argument, isQuery: true), to: request.url)
     case .headers: try HTTPFields.read(argument, into: &request.headers)

@@ -13,7 +13,7 @@ enum HTTPTask {
     value throws(TaskFailure) in
     let arguments = try HTTPArguments(value)
     var task =
-      CrawlTask.prepare(arguments) ?? Download.prepare(arguments)
+      CrawlTask.prepare(arguments) ?? Download.prepare(arguments) ?? PageFetch.prepare(arguments)
       ?? PreparedTask(
         isRepeatable: arguments.isRepeatable, boundsDepth: true, waitsForPlace: true, authority: arguments.host
       ) {
@@ -27,13 +27,21 @@ enum HTTPTask {
     try await result(of: try await response(arguments, context, body: arguments.bodyUse), arguments, context)
   }
 
-  /// The task's value, within the node's memory budget.
   static func result(
     of response: HTTPClientResponse, _ arguments: HTTPArguments, _ context: TaskContext
   ) async throws -> JSONValue {
-    guard let share = response.share else { return try await value(response, arguments, context) }
+    try await withinBudget(response, context) {
+      try await value(response, arguments, arguments.extraction?.fields(of: response, context), context)
+    }
+  }
+
+  /// Makes the task's value within the node's memory budget.
+  static func withinBudget(
+    _ response: HTTPClientResponse, _ context: TaskContext, value: () async throws -> JSONValue
+  ) async throws -> JSONValue {
+    guard let share = response.share else { return try await value() }
     try await waitForRoom(share, bytes: response.body.count, context)
-    let value = try await value(response, arguments, context)
+    let value = try await value()
     share.hold(value.bytes.count)
     context.run.shared.share = share
     return value
@@ -48,10 +56,10 @@ enum HTTPTask {
     repeat { try await context.sleep(Limits.roomLook) } while !share.holdIfRoom(7 * bytes)
   }
 
-  private static func value(
-    _ response: HTTPClientResponse, _ arguments: HTTPArguments, _ context: TaskContext
+  /// - Parameter extracted: an object with further members for the value.
+  static func value(
+    _ response: HTTPClientResponse, _ arguments: HTTPArguments, _ extracted: JSONValue?, _ context: TaskContext
   ) async throws -> JSONValue {
-    let extracted = try await arguments.extraction?.fields(of: response, context)
     if response.body.count > Limits.answerReadAtOnce, let reader = context.runner.reader {
       return try await reader.run(on: context.runner.loop) { valueAtOnce(response, arguments, extracted) }.get()
     }
@@ -255,7 +263,7 @@ enum HTTPTask {
     }
   }
 
-  private static func json(
+  static func json(
     _ text: [UInt8], _ response: HTTPClientResponse, _ arguments: HTTPArguments
   ) throws(TaskFailure) -> JSONValue {
     do { return try JSONValue.parse(text, depthLimit: Limits.valueDepth - 1) } catch {

@@ -55,10 +55,10 @@ struct ResultsPlan {
     id = try BatchID(flags)
     after = try flags.integer("after", in: 0...Int.max) ?? 0
     (follow, folder) = (flags.has("follow"), flags.text("data"))
-    (statuses, isInOrder) = (flags.texts("status"), flags.has("in-order"))
-    choice = try OutputChoice(flags)
+    (statuses, choice) = (flags.texts("status"), try OutputChoice(flags))
+    isInOrder = flags.has("in-order") || choice.needsInputOrder && !flags.has("after")
     conditions = try FailConditions(flags)
-    mayBeTable = !flags.has("json") && choice.path == nil && choice.format == .lines
+    mayBeTable = !flags.has("json") && choice.path == nil && choice.format == .lines && choice.elements == nil
     if flags.has("json"), choice.format != .lines {
       throw flags.error("json", "the results cannot be JSON and a table of \(choice.format) at once")
     }
@@ -143,7 +143,7 @@ struct ResultsPlan {
   private func finish(_ writer: ResultWriter, _ output: OutputFile) throws(Failure) {
     writer.end()
     if let failure = output.failure { throw failure }
-    guard !output.isStandardOutput, let path = choice.path else { return }
+    guard !output.isStandardOutput, choice.elements == nil, let path = choice.path else { return }
     Terminal.say("\(Quantity.counted(writer.count, "result")) in \(Table.printable(path))")
   }
 }

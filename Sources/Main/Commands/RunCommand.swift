@@ -11,6 +11,7 @@ extension Command {
         ignareo run urls.txt -o out.csv
         ignareo run urls.txt --save img/ -o saved.csv
         ignareo run urls.txt --extract 'title=h1::text' -o titles.csv
+        ignareo run https://api.example/items --next link --rows /data -o items.csv
         ignareo run rows.csv --template task.json --secret API_KEY --keep-columns -o out.csv
 
       FILE is as for `ignareo submit`: URLs, a table (CSV, TSV, JSON, .xlsx), a sitemap, or tasks in JSON.

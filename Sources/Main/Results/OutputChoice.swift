@@ -1,4 +1,5 @@
 import Flags
+import Pagination
 
 /// Where results go and in which form: `--output`, `--columns` and their kind, for every command that writes results.
 struct OutputChoice: Equatable {
@@ -13,12 +14,15 @@ struct OutputChoice: Equatable {
   let keepsColumns: Bool
   /// One JSON array instead of a value per line.
   let isArray: Bool
+  /// `--rows`: each element there is a row, instead of each result.
+  let elements: PagePointer?
 
   static let flags = [
     Flag(
       "output", .value("FILE"), "write the results to a .csv, .tsv or .ndjson file; - is standard output",
       short: "o"),
     Flag("columns", .list("FIELD"), "only these fields of each result, such as id,value.status,error.code"),
+    Flag("rows", .value("POINTER"), "one row for each element at /data in each response; / is the whole body"),
     Flag("csv", .toggle, "the results as CSV, whatever the file's name is"),
     Flag("semicolons", .toggle, "CSV for a spreadsheet that writes 1,5: semicolons between cells, decimal commas"),
   ]
@@ -37,12 +41,20 @@ struct OutputChoice: Equatable {
       flags.has("semicolons")
       ? .semicolons : flags.has("csv") ? .csv : path.flatMap(ResultFormat.init(fileName:)) ?? .lines
     let names = flags.texts("columns").map { String($0.trimmed) }.filter { !$0.isEmpty }
-    for name in names {
+    elements = try flags.pointer("rows")
+    for name in names where elements == nil {
       if let problem = ResultField.problem(of: name) { throw flags.error("columns", Table.printable(problem)) }
     }
     columns = names.isEmpty ? nil : names
     isArray = isJob && format == .lines && path?.lowercased().hasSuffix(".json") == true
   }
+
+  /// Rows keep the order of the input, so that repeating a job gives the same file.
+  var needsInputOrder: Bool { keepsColumns || elements != nil && path ?? "-" != "-" }
+
+  /// A file is opened by double-clicking it, and what comes through a pipe is read by a program, for which a mark would
+  /// be part of the first heading.
+  var hasByteOrderMark: Bool { [.csv, .semicolons].contains(format) && path ?? "-" != "-" }
 
   /// For a file whose name promises something else.
   var formatNote: String? {
@@ -50,13 +62,7 @@ struct OutputChoice: Equatable {
     return "\(Table.printable(path)) gets JSON Lines (NDJSON), one result per line; `jq -s` makes one array of them"
   }
 
-  /// A file is opened by double-clicking it, and what comes through a pipe is read by a program, for which a mark would
-  /// be part of the first heading.
-  var rows: ResultRows {
-    ResultRows(
-      format, columns: columns, hasMark: [.csv, .semicolons].contains(format) && path != nil && path != "-",
-      keepsColumns: keepsColumns)
-  }
+  var rows: ResultRows { ResultRows(format, columns: columns, hasMark: hasByteOrderMark, keepsColumns: keepsColumns) }
 }
 
 extension String {

@@ -4,7 +4,8 @@
 final class ResultWriter: @unchecked Sendable {
   private let output: OutputFile
   private var isCrawl = false
-  /// One of the two is there.
+  /// One of the three is there.
+  private var pages: PageWriter?
   private var rows: ResultRows?
   private var table: ResultTable?
   private(set) var count = 0
@@ -12,7 +13,9 @@ final class ResultWriter: @unchecked Sendable {
   private var elements: Int?
 
   init(_ choice: OutputChoice, _ output: OutputFile) {
-    (rows, self.output, elements) = (choice.rows, output, choice.isArray ? 0 : nil)
+    (self.output, elements) = (output, choice.isArray ? 0 : nil)
+    pages = choice.elements.map { PageWriter(rowsAt: $0, choice) }
+    rows = pages == nil ? choice.rows : nil
     if let note = choice.formatNote { Terminal.say(note) }
     isCrawl = choice.isCrawl
   }
@@ -32,6 +35,7 @@ final class ResultWriter: @unchecked Sendable {
     }
     count += 1
     guard parsesLines || elements != nil else { return output.add(line) }
+    writePages { pages throws(Failure) in try pages.add(line, write: write) }
     table?.take(line)
     var bytes: [UInt8] = []
     let remarks = rows?.take(line, into: &bytes)
@@ -48,11 +52,17 @@ final class ResultWriter: @unchecked Sendable {
   /// No more results come.
   func end() {
     var bytes: [UInt8] = []
-    let remarks = rows?.end(into: &bytes)
+    writePages { pages throws(Failure) in try pages.end(write: write) }
+    let remarks = rows?.end(into: &bytes) ?? pages?.remarks
     write(bytes)
     if let elements = elements.take() { output.write(Array((elements == 0 ? "[]\n" : "\n]\n").utf8)) }
     flush()
     say(remarks)
+  }
+
+  private func writePages(_ body: (PageWriter) throws(Failure) -> Void) {
+    guard let pages, output.failure == nil else { return }
+    do { try body(pages) } catch { output.fail(error) }
   }
 
   private func write(_ lines: [UInt8]) {

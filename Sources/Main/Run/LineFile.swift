@@ -28,6 +28,8 @@ final class LineFile: @unchecked Sendable {
 
   deinit { if let descriptor { close(descriptor) } }
 
+  var byteCount: Int { fileBytes + tail.count }
+
   /// - Parameter line: without its line break.
   func append(_ line: ArraySlice<UInt8>) throws(Failure) {
     tail += line
@@ -68,9 +70,11 @@ final class LineFile: @unchecked Sendable {
   }
 
   /// Empty at the end.
-  private func piece(at offset: Int) throws(Failure) -> ArraySlice<UInt8> {
-    guard offset < fileBytes, let descriptor else { return tail.dropFirst(offset - fileBytes).prefix(Self.pieceBytes) }
-    var piece = [UInt8](repeating: 0, count: min(Self.pieceBytes, fileBytes - offset))
+  private func piece(at offset: Int, before end: Int) throws(Failure) -> ArraySlice<UInt8> {
+    let limit = min(Self.pieceBytes, end - offset)
+    guard limit > 0 else { return [] }
+    guard offset < fileBytes, let descriptor else { return tail.dropFirst(offset - fileBytes).prefix(limit) }
+    var piece = [UInt8](repeating: 0, count: min(limit, fileBytes - offset))
     let count = pread(descriptor, &piece, piece.count, offset)
     guard count > 0 else { throw Failure(count < 0 ? errno : EIO, "cannot read \(name)") }
     return piece[..<count]
@@ -81,14 +85,17 @@ final class LineFile: @unchecked Sendable {
   /// Guarded by: the loop's thread, on which the command runs.
   final class Reader: @unchecked Sendable {
     private let file: LineFile
-    private var offset = 0
+    private var offset: Int
+    private let end: Int
     private var unread: ArraySlice<UInt8> = []
 
-    init(_ file: LineFile) { self.file = file }
+    init(_ file: LineFile, bytes: Range<Int> = 0..<Int.max) {
+      (self.file, offset, end) = (file, bytes.lowerBound, bytes.upperBound)
+    }
 
     /// Any number of bytes; nil at the end. Do not mix it with `nextLine`.
     func nextPiece() throws(Failure) -> [UInt8]? {
-      let piece = try file.piece(at: offset)
+      let piece = try file.piece(at: offset, before: end)
       offset += piece.count
       return piece.isEmpty ? nil : Array(piece)
     }

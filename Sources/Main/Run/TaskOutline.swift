@@ -51,7 +51,9 @@ struct TaskOutline {
       if key == "method" { isRead = ["GET", "HEAD"].contains(value.string?.uppercased() ?? "GET") }
       guard !(key == "want" || key == "proxy" || key == "timeout_s" || key == "max_body_bytes") else { return }
       identity.take(slice: Array("\n\(key.string):".utf8)[...])
-      identity.take(slice: value.bytes)
+      guard key == "next", value.kind == .object else { return identity.take(slice: value.bytes) }
+      // `rows` comes from `--rows`, which is a choice of columns.
+      for name in ["by", "while", "max_pages"] { identity.take(slice: (value[name] ?? .null).bytes) }
     }
   }
 

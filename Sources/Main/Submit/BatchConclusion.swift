@@ -31,6 +31,7 @@ struct BatchConclusion {
       if hasResultsOnStandardOutput { Terminal.say(String(text.dropLast())) } else { Terminal.write(text) }
     }
     lateness.notes.forEach(Terminal.say)
+    if plan.request.paginates { await PagingAdvice.notes(for: batch, client).forEach(Terminal.say) }
     if summary["errors"]?["http_status"] != nil {
       let errors = try? await client.ask("/batches/\(batch.id)/errors")
       if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { Terminal.say(advice) }

@@ -36,7 +36,7 @@ struct FollowedBatch: Sendable {
     guard let output else { return try await progress.follow(expectsWake: false) }
     let writer = ResultWriter(choice, output)
     let reader = ResultReader(
-      client, id, after: 0, isInOrder: choice.keepsColumns, validates: writer.parsesLines, line: writer.add,
+      client, id, after: 0, isInOrder: choice.needsInputOrder, validates: writer.parsesLines, line: writer.add,
       pause: writer.flush)
     let reading = client.loop.spawn {
       defer { progress.wake() }

@@ -91,6 +91,9 @@ final class OutputFile: @unchecked Sendable {
     throw Failure("cannot write \(path): \(String(cString: strerror(errno)))")
   }
 
+  /// Records that what was to be written is lost.
+  func fail(_ cause: Failure) { failure = failure ?? cause }
+
   func add(_ line: ArraySlice<UInt8>) {
     pending += line
     write([UInt8(ascii: "\n")])

@@ -42,7 +42,7 @@ final class RepeatablePieces: @unchecked Sendable {
 
   /// Whether it begins anew; it does not when too much has gone by.
   func rewind() -> Bool {
-    replay = kept.map(LineFile.Reader.init)
+    replay = kept.map { LineFile.Reader($0) }
     return kept != nil
   }
 }

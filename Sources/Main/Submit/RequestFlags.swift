@@ -6,32 +6,36 @@ import Loop
 
 /// The flags that change every task, so that common jobs need no template.
 struct RequestFlags: Sendable {
-  static let flags = [
-    Flag(
-      "header", .repeated("'NAME: VALUE'"), "a request header; may hold {{column}} and {{$secret.NAME}}", short: "H"),
-    Flag("method", .value("METHOD"), "the request method (default GET)", short: "X"),
-    Flag("attempts", .value("N"), "how often a task may be tried in all, with backoff"),
-    Flag("timeout", .value("SECONDS"), "the time limit of one attempt (default 60)"),
-    Flag("proxy", .value("URL"), "send requests through an http, https, socks4a or socks5h proxy"),
-    Flag(
-      "at", .value("TIME"), "start no earlier than 12:00:00 (local) or an RFC 3339 time", isFromEnvironment: false),
-    Flag("save", .value("PATH"), "stream each body to a file: DIR/, 'img/{{name}}' or s3://bucket/prefix/"),
-    Flag("store", .value("NAME"), "with --save on a cluster: a store that its nodes declare", isFromEnvironment: false),
-    Flag(
-      "extract", .repeated("'NAME=SELECTOR'"),
-      "a field by CSS selector, instead of the body: 'title=h1::text', or a list: 'links[]=a::attr(href)'"),
-  ]
+  static let flags =
+    [
+      Flag(
+        "header", .repeated("'NAME: VALUE'"), "a request header; may hold {{column}} and {{$secret.NAME}}", short: "H"),
+      Flag("method", .value("METHOD"), "the request method (default GET)", short: "X"),
+      Flag("attempts", .value("N"), "how often a task may be tried in all, with backoff"),
+      Flag("timeout", .value("SECONDS"), "the time limit of one attempt (default 60)"),
+      Flag("proxy", .value("URL"), "send requests through an http, https, socks4a or socks5h proxy"),
+      Flag(
+        "at", .value("TIME"), "start no earlier than 12:00:00 (local) or an RFC 3339 time", isFromEnvironment: false),
+      Flag("save", .value("PATH"), "stream each body to a file: DIR/, 'img/{{name}}' or s3://bucket/prefix/"),
+      Flag(
+        "store", .value("NAME"), "with --save on a cluster: a store that its nodes declare", isFromEnvironment: false),
+      Flag(
+        "extract", .repeated("'NAME=SELECTOR'"),
+        "a field by CSS selector, instead of the body: 'title=h1::text', or a list: 'links[]=a::attr(href)'"),
+    ] + PagingFlags.flags
 
   /// A partial task; nil if no flag is given.
   let overrides: JSONValue?
   let startAt: Timestamp?
   let save: SavePattern?
+  let paginates: Bool
 
   init(_ flags: ScannedFlags, isEmbedded: Bool) throws(UsageError) {
     let (attempts, timeout) = (try flags.integer("attempts", in: 1...1_000), try flags.seconds("timeout"))
     if timeout == .zero { throw flags.error("timeout", "must be more than 0") }
     let (headers, save) = (try Self.headers(flags), try SavePattern(flags, isEmbedded: isEmbedded))
-    let extract = try ExtractFlag.argument(flags)
+    let (extract, next) = (try ExtractFlag.argument(flags), try PagingFlags.argument(flags))
+    paginates = next != nil
     let startAt = try flags.text("at").map { text throws(UsageError) in
       guard let time = ClockTime.parse(text, now: WallClock.now) else {
         throw flags.error(
@@ -44,6 +48,7 @@ struct RequestFlags: Sendable {
       args.member("proxy", ifPresent: flags.text("proxy"))
       if let save { args.member("save", save.argument) }
       if let extract { args.member("extract", extract) }
+      args.member("next", ifPresent: next)
       guard !headers.isEmpty else { return }
       args.object("headers") { object in
         for (name, values) in headers {

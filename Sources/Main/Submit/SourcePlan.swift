@@ -59,7 +59,7 @@ struct SourcePlan: Sendable {
     if !areURLs { try flags.expectOperands(atMost: 1) }
     try self.init(flags, file: flags.operands.first.flatMap { $0.isEmpty ? nil : $0 })
     (order.overrides, order.keepsColumns) = (overrides, flags.has("keep-columns"))
-    order.skipsInvalid = flags.has("skip-invalid")
+    (order.skipsInvalid, order.defaults) = (flags.has("skip-invalid"), PagingFlags.defaults(flags))
     if areURLs { (urls, order.format) = (flags.operands, .urls) }
   }
 

@@ -1,6 +1,8 @@
 import HTTP
+import Pagination
 
-/// Responses: the pieces make no difference, and what is parsed and written parses again to the same.
+/// Responses: the pieces make no difference, and what is parsed and written parses again to the same. So do
+/// the links of a `Link` field.
 @c(LLVMFuzzerTestOneInput)
 public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
@@ -12,7 +14,22 @@ public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     let (events, text) = rewritten(whole)
     require(said(text, .whole, method) == events, "what was written reads otherwise")
   }
+  checkLinks(in: String(decoding: bytes, as: UTF8.self))
   return 0
+}
+
+private func checkLinks(in field: String) {
+  func quoted(_ text: String) -> [UInt8] {
+    [0x22] + text.utf8.flatMap { $0 == 0x22 || $0 == 0x5c ? [0x5c, $0] : [$0] } + [0x22]
+  }
+  let links = LinkHeader.links(in: field)
+  var written: [UInt8] = []
+  for link in links {
+    written += Array("<\(link.target)>; rel=".utf8) + quoted(link.relations.joined(separator: " "))
+    if let anchor = link.anchor { written += Array("; anchor=".utf8) + quoted(anchor) }
+    written += ", ".utf8
+  }
+  require(LinkHeader.links(in: String(decoding: written, as: UTF8.self)) == links, "written links read otherwise")
 }
 
 private enum Said: Equatable {

@@ -38,6 +38,14 @@ import Testing
     #expect(lines[7].hasPrefix("BATCH  NAME    STATE    DONE") && lines[8].contains("46%") && lines.count == 10)
   }
 
+  @Test("a growing batch has counts instead of a percentage and an estimate")
+  func growing() throws {
+    let row = #"{"id":"b","state":"running","total":9,"added":8,"queued":2,"eta_s":40}"#
+    let lines = TopPage(picture: try Self.picture(#"{"full":true,"batches":{"rows":[\#(row)]}}"#)).lines()
+    let cells = try #require(lines.last).split(separator: " ")
+    #expect(cells[3...4] == ["7", "9+"] && cells[7] == "grows")
+  }
+
   @Test("what has changed takes the place of what was there")
   func changes() throws {
     let picture = try Self.picture(

@@ -1,0 +1,43 @@
+import JSON
+
+/// Holds pages in a temporary file, and returns each listing's pages together, in the order of the first pages.
+///
+/// Memory grows only with the pages of listings that are interleaved.
+struct PageSpool {
+  private let file = LineFile()
+  /// Runs of the file; those of a lower rank come first.
+  private var extents: [(rank: Int, bytes: Range<Int>)] = []
+  /// Of the listings that have more pages.
+  private var ranks: [String: Int] = [:]
+  private var lastRank = 0
+  /// The listing that has `lastRank`. Once it has ended, the next one can share that rank.
+  private var lastListing: String?
+
+  mutating func append(_ page: PageReader.Page) throws(Failure) {
+    let rank = page.listing.flatMap { ranks[$0] } ?? nextRank(for: page.listing)
+    if let listing = page.listing { ranks[listing] = page.isLast ? nil : rank }
+    let start = file.byteCount
+    try file.append((page.meta ?? .null).bytes)
+    try file.append(page.rows.bytes)
+    if let last = extents.last, last.rank == rank {
+      extents[extents.count - 1].bytes = last.bytes.lowerBound..<file.byteCount
+    } else {
+      extents.append((rank, start..<file.byteCount))
+    }
+  }
+
+  func forEach(_ body: (_ rows: JSONValue, _ meta: JSONValue) -> Void) throws(Failure) {
+    for extent in extents.sorted(by: { ($0.rank, $0.bytes.lowerBound) < ($1.rank, $1.bytes.lowerBound) }) {
+      let reader = LineFile.Reader(file, bytes: extent.bytes)
+      while let meta = try reader.nextLine(), let rows = try reader.nextLine() {
+        body(JSONValue(trusted: rows), JSONValue(trusted: meta))
+      }
+    }
+  }
+
+  private mutating func nextRank(for listing: String?) -> Int {
+    if let lastListing, ranks[lastListing] != nil { lastRank += 1 }
+    lastListing = listing
+    return lastRank
+  }
+}

@@ -1,0 +1,50 @@
+import Flags
+import JSON
+import Pagination
+
+/// `--next` and its options, and what `--rows` asks of the tasks.
+enum PagingFlags {
+  static let flags = [
+    Flag(
+      "next", .value("RULE"),
+      "fetch all pages: link (the Link header), /paging/next (a URL), cursor=/meta/cursor or page=+1"),
+    Flag("next-while", .value("POINTER"), "with --next: continue only while this is true, such as /has_more"),
+    Flag("max-pages", .value("N"), "with --next: at most N pages from each first page (default 100,000)"),
+  ]
+
+  /// The `next` of `http`; nil without the flag.
+  static func argument(_ flags: ScannedFlags) throws(UsageError) -> JSONValue? {
+    guard let rule = flags.text("next") else {
+      guard let option = ["next-while", "max-pages"].first(where: flags.isOnCommandLine) else { return nil }
+      throw flags.error(option, "needs --next, such as --next link")
+    }
+    if flags.has("save") { throw flags.error("next", "excludes --save; list the URLs first, then download them") }
+    do { _ = try NextRule(rule) } catch { throw flags.error("next", Table.printable(error.message)) }
+    let (rows, condition) = (try flags.pointer("rows"), try flags.pointer("next-while"))
+    let maxPages = try flags.integer("max-pages", in: NextArgument.maxPagesRange)
+    return .object {
+      $0.member("by", rule)
+      $0.member("rows", ifPresent: rows?.description)
+      $0.member("while", ifPresent: condition?.description)
+      $0.member("max_pages", ifPresent: maxPages)
+    }
+  }
+
+  /// A partial task for `--rows`, so that a body that is not JSON fails its task; nil without the flag.
+  static func defaults(_ flags: ScannedFlags) -> JSONValue? {
+    guard flags.has("rows"), !flags.has("extract"), !flags.has("save") else { return nil }
+    return .object { task in
+      task.object("args") { args in
+        args.member("want", ["status", "json"])
+        args.member("max_body_bytes", NextArgument.defaultBodyBytes)
+      }
+    }
+  }
+}
+
+extension ScannedFlags {
+  func pointer(_ name: String) throws(UsageError) -> PagePointer? {
+    guard let text = text(name) else { return nil }
+    do { return try PagePointer(text) } catch { throw self.error(name, Table.printable(error.message)) }
+  }
+}

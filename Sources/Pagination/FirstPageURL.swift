@@ -1,0 +1,54 @@
+import HTTP
+
+/// The first page's URL, whose origin alone may receive the request's credentials.
+struct FirstPageURL {
+  private let url: ParsedURL
+
+  init(_ text: String) throws(PagingError) {
+    guard let url = ParsedURL(text) else { throw PagingError("the first page's URL is not valid") }
+    self.url = url
+  }
+
+  /// A next URL as the next task stores it: without userinfo and fragment, and on the first origin without that too.
+  ///
+  /// - Parameter base: the URL of the response that has the reference.
+  func stored(_ reference: String, base: String, isSecret: (String) -> Bool) throws(PagingError) -> String {
+    guard let next = ParsedURL(reference, base: ParsedURL(base) ?? url), next.isHTTP else {
+      throw PagingError("the previous page's next URL is not a valid http or https URL")
+    }
+    // An API behind a TLS proxy often writes its own URLs with http.
+    let isOwn = next.hasSameOrigin(as: url) || Self.differInTLS(plain: next, secure: url)
+    var pairs = Self.pairs(of: next)
+    if isOwn || isTrusted(next) {
+      // Some APIs repeat the key in their next URLs, and others expect the client to add it.
+      let names = Set(pairs.map(Self.name))
+      pairs += Self.pairs(of: url).filter { isSecret($0) && !names.contains(Self.name(of: $0)) }
+    } else {
+      pairs.removeAll(where: isSecret)
+      guard !isSecret(next.path) else {
+        throw PagingError("the previous page's next URL would take a secret to another origin")
+      }
+    }
+    return (isOwn ? "" : next.origin) + next.path + (pairs.isEmpty ? "" : "?" + pairs.joined(separator: "&"))
+  }
+
+  /// The inverse of `stored`.
+  func resolved(_ stored: String) throws(PagingError) -> (url: String, isForeign: Bool) {
+    // Not as a relative reference: a path that begins with two slashes would become a host.
+    let start = stored.utf8.first == UInt8(ascii: "/") ? (ParsedURL("/", base: url)?.text ?? "").dropLast() : ""
+    guard let next = ParsedURL(start + stored), next.isHTTP else { throw PagingError("the next URL is not valid") }
+    return (next.text, !isTrusted(next))
+  }
+
+  /// As for redirects, an upgrade to TLS on the default ports keeps the credentials.
+  private func isTrusted(_ next: ParsedURL) -> Bool {
+    next.hasSameOrigin(as: url) || Self.differInTLS(plain: url, secure: next) && url.port == nil
+  }
+
+  private static func differInTLS(plain: ParsedURL, secure: ParsedURL) -> Bool {
+    (plain.scheme, secure.scheme) == ("http", "https") && plain.host == secure.host && plain.port == secure.port
+  }
+
+  private static func pairs(of url: ParsedURL) -> [String] { (url.query ?? "").split(separator: "&").map(String.init) }
+  private static func name(of pair: String) -> String? { Query(pair.utf8).items.first?.name }
+}

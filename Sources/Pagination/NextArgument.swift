@@ -1,0 +1,63 @@
+package import JSON
+
+/// The argument `next` of `http`: a rule, or an object with the rule as `by` and with options.
+package struct NextArgument: Sendable {
+  package static let defaultMaxPages = 100_000
+  package static let maxPagesRange = 1...100_000_000
+  /// The default of `max_body_bytes` for pages of rows, many of which exceed the usual 1 MiB.
+  package static let defaultBodyBytes = 32 << 20
+  private static let names = ["by", "rows", "while", "max_pages", "state"]
+
+  package let rule: NextRule
+  /// Where a page has its rows; nil takes all arrays near the top.
+  private(set) var rows: PagePointer?
+  /// Pagination continues only while this is true.
+  private(set) var condition: PagePointer?
+  private(set) var maxPages: Int?
+  private(set) var state = PageState()
+  private let ruleText: String
+
+  package init(_ value: JSONValue) throws(PagingError) {
+    guard let text = value.string ?? value["by"]?.string else {
+      throw PagingError("must be a rule such as \"link\" or \"page=+1\", or an object that has one as by")
+    }
+    (ruleText, rule) = (text, try NextRule(text))
+    for (key, member) in value.members ?? [] where !member.isNull {
+      switch key {
+      case "by": break
+      case "rows": rows = try PagePointer(member.string ?? member.text)
+      case "while": condition = try PagePointer(member.string ?? member.text)
+      case "max_pages":
+        guard let count = member.int, Self.maxPagesRange.contains(count) else {
+          throw PagingError("max_pages must be an integer from 1 to \(Self.maxPagesRange.upperBound)")
+        }
+        maxPages = count
+      case "state":
+        guard let state = PageState(json: member) else { throw PagingError("state is set by the previous page only") }
+        self.state = state
+      default:
+        throw PagingError("has no member '\(key.shown)'; known: \(Self.names.dropLast().joined(separator: ", "))")
+      }
+    }
+  }
+
+  /// From 1.
+  package var pageNumber: Int { state.number }
+
+  /// Whether a body that is not JSON fails the page.
+  package var needsDocument: Bool {
+    if case .body = rule.source { true } else { rows != nil || condition != nil }
+  }
+
+  /// The changes that make this task the one for another page.
+  func changes(for state: PageState) -> JSONValue {
+    .object { task in
+      task.object("args") { args in
+        args.object("next") { next in
+          next.member("by", ruleText)
+          next.member("state", state.json)
+        }
+      }
+    }
+  }
+}

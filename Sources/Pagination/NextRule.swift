@@ -1,0 +1,57 @@
+import HTTP
+
+/// How a response leads to the next page: the text of `--next`.
+package enum NextRule: Equatable, Sendable {
+  /// Where a response has the next URL or cursor.
+  package enum Source: Equatable, Sendable {
+    case link
+    case header(String)
+    case body(PagePointer)
+  }
+
+  case url(Source)
+  case cursor(PageParameter, Source)
+  /// A step of nil is the number of rows on the page.
+  case counter(PageParameter, step: Int?)
+
+  private static let headerPrefix = "header:"
+
+  package init(_ text: String) throws(PagingError) {
+    let sign = ["=/", "=+", "=" + Self.headerPrefix].compactMap { text.firstRange(of: $0)?.lowerBound }.min()
+    guard let sign else {
+      self = .url(text == "link" ? .link : try Self.source(text[...]))
+      return
+    }
+    let (parameter, rest) = (try PageParameter(String(text[..<sign])), text[sign...].dropFirst())
+    if !rest.hasPrefix("+") {
+      self = .cursor(parameter, try Self.source(rest))
+    } else if rest == "+rows" {
+      self = .counter(parameter, step: nil)
+    } else if let step = Int(rest), step > 0 {
+      self = .counter(parameter, step: step)
+    } else {
+      throw PagingError("a counter's step is a positive integer or rows, as in page=+1, offset=+100 or offset=+rows")
+    }
+  }
+
+  package var isCounter: Bool { if case .counter = self { true } else { false } }
+
+  var source: Source? {
+    switch self {
+    case .url(let source), .cursor(_, let source): source
+    case .counter: nil
+    }
+  }
+
+  private static func source(_ text: Substring) throws(PagingError) -> Source {
+    if text.hasPrefix("/") { return .body(try PagePointer(text)) }
+    guard text.hasPrefix(headerPrefix), case let name = String(text.dropFirst(headerPrefix.count)),
+      HTTPHeaders.isName(name)
+    else {
+      throw PagingError(
+        "'\(text)' is none of link, /paging/next (a URL at a JSON pointer), cursor=/meta/cursor, "
+          + "cursor=header:X-Next-Cursor and page=+1")
+    }
+    return .header(name)
+  }
+}

@@ -1,0 +1,50 @@
+package import JSON
+
+/// A JSON pointer into a page. Beyond RFC 6901, `/` is the whole page and the index `-1` is an array's last element.
+package struct PagePointer: Equatable, Sendable, CustomStringConvertible {
+  private static let searchDepth = 3
+  private static let searchedMembers = 200
+
+  package let tokens: [String]
+
+  package init(_ text: some StringProtocol) throws(PagingError) {
+    guard let pointer = try? JSONPointer(text == "/" ? "" : String(text)) else {
+      let guess = "/" + text.split { $0 == "." || $0 == "$" || $0 == "/" }.joined(separator: "/")
+      throw PagingError(
+        "'\(text)' is not a JSON pointer, such as \((try? JSONPointer(guess)) == nil ? "/data" : guess)")
+    }
+    tokens = pointer.tokens
+  }
+
+  private init(tokens: [String]) { self.tokens = tokens }
+
+  package var description: String { tokens.isEmpty ? "/" : JSONPointer(tokens: tokens).description }
+
+  package func value(in page: JSONValue) -> JSONValue? {
+    var value: JSONValue? = page
+    for token in tokens {
+      guard let parent = value else { break }
+      value = parent.at(JSONPointer(tokens: [token]))
+      if token == "-1" { parent.forEachElement { value = $0 } }
+    }
+    return value
+  }
+
+  /// The page itself and the members of its objects, a few levels deep. It does not look into arrays.
+  package static func outline(of page: JSONValue) -> [(pointer: PagePointer, value: JSONValue)] {
+    var found = [(pointer: PagePointer(tokens: []), value: page)]
+    var index = 0
+    while index < found.count {
+      let (pointer, value) = found[index]
+      index += 1
+      guard pointer.tokens.count < searchDepth else { continue }
+      value.forEachMember { key, member in
+        guard found.count < searchedMembers || member.kind == .array && found.count < 2 * searchedMembers else {
+          return
+        }
+        found.append((PagePointer(tokens: pointer.tokens + [key.string]), member))
+      }
+    }
+    return found
+  }
+}

@@ -1,0 +1,12 @@
+/// The parts of a request that differ from page to page.
+package struct PageRequest: Equatable, Sendable {
+  package var url: String
+  package var body: [UInt8]
+  package let contentType: String
+  /// The URL has another origin than the first page, so the request must not carry credentials.
+  package var isForeign = false
+
+  package init(url: String, body: [UInt8] = [], contentType: String? = nil) {
+    (self.url, self.body, self.contentType) = (url, body, contentType?.lowercased() ?? "")
+  }
+}

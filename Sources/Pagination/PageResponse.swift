@@ -1,0 +1,51 @@
+package import HTTP
+package import JSON
+
+/// What pagination reads of a response.
+package struct PageResponse: Sendable {
+  let status: Int
+  /// After redirects.
+  let url: String
+  let headers: HTTPHeaders
+  let body: [UInt8]
+  /// What pointers refer to: the parsed body, or the fields extracted from it.
+  let document: JSONValue?
+
+  package init(status: Int, url: String, headers: HTTPHeaders, body: [UInt8], document: JSONValue?) {
+    (self.status, self.url, self.headers, self.body, self.document) = (status, url, headers, body, document)
+  }
+
+  /// Nil if the response does not have it; null if it says that nothing follows.
+  func value(at source: NextRule.Source) -> JSONValue? {
+    switch source {
+    case .link: headers["link"].map { LinkHeader.target(of: "next", in: $0).map(JSONValue.string) ?? .null }
+    case .header(let name): headers.values(name).first.map(JSONValue.string)
+    case .body(let pointer): document.flatMap(pointer.value)
+    }
+  }
+
+  /// For a first page that lacks `source`: says so, and names what looks like a way to the next page.
+  func note(lacking source: NextRule.Source) -> String {
+    let what =
+      switch source {
+      case .link: "no Link header"
+      case .header(let name): "no \(name) header"
+      case .body(let pointer): "nothing at \(pointer)"
+      }
+    let outline = document.map(PagePointer.outline) ?? []
+    var guesses = value(at: .link)?.kind == .string ? ["link"] : []
+    for (pointer, value) in outline where value.kind == .string || value.kind == .number {
+      let path = pointer.description.lowercased()
+      guard path.utf8.count <= 100, ["next", "cursor", "token", "after"].contains(where: { path.contains($0) })
+      else { continue }
+      let isURL = value.string.map { $0.hasPrefix("http") || $0.hasPrefix("/") || $0.hasPrefix("?") } == true
+      guesses.append(isURL ? "\(pointer)" : "PARAMETER=\(pointer)")
+    }
+    let members = outline.filter { $0.pointer.tokens.count == 1 }.prefix(12).map { "\($0.pointer)".prefix(40) }
+    let hint =
+      !guesses.isEmpty
+      ? "; try --next \(guesses.prefix(3).joined(separator: " or --next "))"
+      : members.isEmpty ? "" : "; its body has \(members.joined(separator: ", "))"
+    return "the first page has \(what), so it was taken for the only one\(hint)"
+  }
+}

@@ -1,0 +1,182 @@
+import JSON
+import Messages
+
+/// Makes one page's request from the first page's, and decides from the response whether another page follows.
+///
+/// Every page's task has the arguments of the first, with their placeholders; only `next.state` differs.
+package struct Paginator: Sendable {
+  /// The statuses with which a server says that a counter has passed the end.
+  private static let endStatuses = [404, 410, 416]
+  /// Of consecutive empty pages, unless the arguments state an end or a cap.
+  static let emptyPageLimit = 100
+  static let positionByteLimit = 64 << 10
+  /// Longer cycles end by their once keys.
+  private static let recentPositions = 6
+
+  package let argument: NextArgument
+  /// This page's.
+  package private(set) var request: PageRequest
+  private let first: PageRequest
+  /// The cursor or count of this page, if it has one.
+  private var current: JSONValue?
+
+  package init(_ argument: NextArgument, first: PageRequest) throws(PagingError) {
+    (self.argument, self.first, request, current) = (argument, first, first, argument.state.position)
+    if let problem = argument.state.problem { throw PagingError(problem) }
+    switch argument.rule {
+    case .url:
+      guard let stored = current?.string else { break }
+      (request.url, request.isForeign) = try FirstPageURL(first.url).resolved(stored)
+      guard request.isForeign, !request.body.isEmpty else { break }
+      throw PagingError("the next URL has another origin than the first page, and must not get the request's body")
+    case .cursor(let parameter, _), .counter(let parameter, _):
+      if let current { try parameter.set(current, in: &request) } else { current = try parameter.value(in: first) }
+    }
+    if argument.rule.isCounter, let text = current.map(Self.text), !text.isEmpty, Int(text) == nil {
+      throw PagingError("counts with a parameter whose value in the request is not an integer")
+    }
+  }
+
+  /// Statuses that succeed on this page, besides those that the task expects.
+  package var extraStatuses: [Int] { Self.endStatuses.filter(isPastEnd) }
+
+  package func isPastEnd(status: Int) -> Bool { argument.rule.isCounter && argument.pageNumber > 1 && status >= 300 }
+
+  /// - Parameters:
+  ///   - listing: a random number, which a first page passes on. It keeps equal first pages apart.
+  ///   - isSecret: whether a text contains a secret, which only the first page's origin may receive.
+  package func outcome(of response: PageResponse, listing: UInt64, isSecret: (String) -> Bool) -> PageOutcome {
+    var state = argument.state
+    if state.number == 1 { (state.listing, state.visited) = (listing, firstPositions(response, isSecret)) }
+    var outcome = PageOutcome(number: state.number, listing: state.listing)
+    let content = PageContent(
+      body: response.body, document: response.document, rows: argument.rows, hadRows: state.rowCount != nil)
+    let position = Result { () throws(PagingError) in try nextPosition(response, content, isSecret) }
+    let positionHash = (try? position.get()).map(Self.hash) ?? 0
+    // Where the server names the next page, equal rows are a repetition only if they lead to the same one.
+    let contentHash = content.hash ^ (argument.rule.isCounter ? 0 : positionHash)
+
+    if isPastEnd(status: response.status) {
+      outcome.end = .pastEnd
+    } else if !content.isEmpty, state.contents.contains(contentHash) {
+      outcome.end = .repeated
+    } else {
+      if skipsRows(before: content) { outcome.skipped.append("offset_gap") }
+      state.emptyPages = content.isEmpty ? state.emptyPages + 1 : 0
+      outcome.end = end(response, content, position, state)
+    }
+    outcome.hasBody = outcome.end?.isBeyondLastPage != true && !(content.isEmpty && response.document == nil)
+    if let end = outcome.end {
+      if [.cycle, .maxPages, .emptyPages].contains(end) { outcome.skipped.append(end.rawValue) }
+      if state.number == 1 { outcome.note = note(response) }
+      return outcome
+    }
+    (state.number, state.rowCount) = (state.number + 1, content.rowCount ?? state.rowCount)
+    state.contents = state.contents.prefix(1) + [contentHash]
+    state.visited = state.visited.prefix(2) + state.visited.dropFirst(2).suffix(Self.recentPositions) + [positionHash]
+    switch position {
+    case .success(let position): state.position = position
+    case .failure(let error): (state.position, state.problem) = (nil, error.message)
+    }
+    let once = OnceKey(hash: TaskKey.mix(state.listing) ^ positionHash)
+    outcome.child = ChildTask(.again(argument.changes(for: state)), once: once)
+    return outcome
+  }
+
+  // MARK: The end
+
+  /// Nil if a page follows, even one that can only fail.
+  private func end(
+    _ response: PageResponse, _ content: PageContent, _ position: Result<JSONValue?, PagingError>, _ state: PageState
+  ) -> PageOutcome.End? {
+    if hasMore(response) == false { return .last }
+    if argument.rule.isCounter, content.isEmpty, hasMore(response) == nil { return .empty }
+    if case .success(let position) = position {
+      guard let position else { return .last }
+      // A feed that has nothing new hands out its current cursor again.
+      if state.visited.contains(Self.hash(position)) { return content.isEmpty ? .last : .cycle }
+    }
+    if state.number >= argument.maxPages ?? NextArgument.defaultMaxPages { return .maxPages }
+    let isBounded = argument.maxPages != nil || argument.condition != nil
+    return !isBounded && state.emptyPages >= Self.emptyPageLimit ? .emptyPages : nil
+  }
+
+  /// What the response says at `while`; nil without that option.
+  private func hasMore(_ response: PageResponse) -> Bool? {
+    argument.condition.map { pointer in
+      let value = response.document.flatMap(pointer.value) ?? .null
+      return !["false", "null", "0", ""].contains(Self.text(value))
+    }
+  }
+
+  /// A server that caps its page size below an offset's step never sends the rows in between.
+  private func skipsRows(before content: PageContent) -> Bool {
+    guard case .counter(_, let step?) = argument.rule, let previous = argument.state.rowCount else { return false }
+    return (1..<step).contains(previous) && !content.isEmpty
+  }
+
+  private func note(_ response: PageResponse) -> String? {
+    let pointers = [argument.condition, argument.rule.isCounter ? argument.rows : nil].compactMap(\.self)
+    if let pointer = pointers.first(where: { response.value(at: .body($0)) == nil }) {
+      return "the first page has nothing at \(pointer), so it was taken for the only one"
+    }
+    guard hasMore(response) != false, let source = argument.rule.source, response.value(at: source) == nil else {
+      return nil
+    }
+    return response.note(lacking: source)
+  }
+
+  // MARK: Positions
+
+  /// Nil if the response names no next page.
+  private func nextPosition(_ response: PageResponse, _ content: PageContent, _ isSecret: (String) -> Bool)
+    throws(PagingError) -> JSONValue?
+  {
+    if case .counter(let parameter, let step) = argument.rule { return try count(parameter, step, content) }
+    guard let source = argument.rule.source else { return nil }
+    let hasMore = hasMore(response) == true
+    // An empty cursor usually marks the end; it is a cursor only where the response says that more follows.
+    guard var position = response.value(at: source), !position.isNull, position.bool != false,
+      hasMore || !position.isString("")
+    else {
+      guard hasMore else { return nil }
+      throw PagingError("the previous page says that more follows, but has no next URL or cursor")
+    }
+    if position.bytes.count > Self.positionByteLimit {
+      throw PagingError("the previous page's next URL or cursor is longer than 64 KiB")
+    }
+    if case .url = argument.rule {
+      guard let reference = position.string ?? position["href"]?.string, Self.isReference(reference) else {
+        throw PagingError("the previous page's next URL is not a URL; for a cursor, write PARAMETER= before its source")
+      }
+      position = .string(try FirstPageURL(first.url).stored(reference, base: response.url, isSecret: isSecret))
+    }
+    return position.detached
+  }
+
+  /// A bare word is far more likely a cursor than a relative URL.
+  private static func isReference(_ text: String) -> Bool { text.utf8.contains(where: "/?.".utf8.contains) }
+
+  private func count(_ parameter: PageParameter, _ step: Int?, _ content: PageContent) throws(PagingError) -> JSONValue
+  {
+    guard let increment = step ?? content.rowCount else {
+      throw PagingError("the previous page has no array, whose rows +rows could count")
+    }
+    let isPageNumber = step == 1 && !["offset", "skip", "start", "from"].contains(parameter.name.lowercased())
+    let (next, overflows) = (current.flatMap { Int(Self.text($0)) } ?? (isPageNumber ? 1 : 0))
+      .addingReportingOverflow(increment)
+    guard !overflows else { throw PagingError("the counter exceeds 64 bits") }
+    return current?.kind == .string ? .string(String(next)) : .int(next)
+  }
+
+  /// By which a later page could lead back to the first.
+  private func firstPositions(_ response: PageResponse, _ isSecret: (String) -> Bool) -> [UInt64] {
+    guard case .url = argument.rule else { return current.map { [Self.hash($0)] } ?? [] }
+    return [first.url, response.url].compactMap { url in
+      (try? FirstPageURL(first.url).stored(url, base: url, isSecret: isSecret)).map { Self.hash(.string($0)) }
+    }
+  }
+
+  private static func text(_ value: JSONValue) -> String { value.string ?? value.text }
+  private static func hash(_ position: JSONValue) -> UInt64 { TaskKey(text(position).utf8).hash }
+}
