@@ -1,7 +1,7 @@
 /// The bounds of a crawl. Cluster/docs/crawl.md states each.
 package enum CrawlLimits {
   /// Without `max_pages`.
-  package static let defaultPages = 100_000
+  package static let defaultPages = 1_000_000
   /// Without `depth`.
   package static let defaultDepth = 10_000
   /// Of the start URLs and the `within` prefixes together. One task fetches the robots.txt of each.

@@ -1,7 +1,7 @@
 package import JSON
 
 /// The `crawl` argument of a task that a crawl has added. Every such task carries one, so it is a short list:
-/// `["page",CRAWL,DEPTH,REDIRECTS,RUN,DIGEST]`, where the last three may be missing.
+/// `["page",CRAWL,DEPTH,REDIRECTS,RUN,DIGEST,FIRST_KEY,FIRST_URL]`, where those after the depth may be missing.
 package struct CrawlStep: Equatable, Sendable {
   package enum Kind: String, Sendable {
     /// A start URL, or where one redirects to.
@@ -21,17 +21,21 @@ package struct CrawlStep: Equatable, Sendable {
   /// How many pages of this URL's shape in a row had the same other links, and the digest of those.
   var run = 0
   var digest = 0
+  /// After a redirect, 32-bit hashes of the chain's first URL: of its key, and as it was requested.
+  var firstKey = 0
+  var firstURL = 0
 
   init(_ kind: Kind, crawl: Int, depth: Int = 0) { (self.kind, self.crawl, self.depth) = (kind, crawl, depth) }
 
   package init?(json: JSONValue) {
-    guard let elements = json.elements, (2...6).contains(elements.count),
+    guard let elements = json.elements, (2...8).contains(elements.count),
       let kind = elements[0].string.flatMap(Kind.init), case let numbers = elements.dropFirst().compactMap(\.int),
       numbers.count == elements.count - 1, numbers.allSatisfy((0...Int(UInt32.max)).contains)
     else { return nil }
     func number(_ index: Int) -> Int { index < numbers.count ? numbers[index] : 0 }
     self.init(kind, crawl: numbers[0], depth: number(1))
     (redirects, run, digest) = (number(2), number(3), number(4))
+    (firstKey, firstURL) = (number(5), number(6))
   }
 
   func write(into writer: inout JSONWriter) {
@@ -43,6 +47,9 @@ package struct CrawlStep: Equatable, Sendable {
       list.int(redirects)
       list.int(run)
       list.int(digest)
+      guard redirects != 0 else { return }
+      list.int(firstKey)
+      list.int(firstURL)
     }
   }
 }

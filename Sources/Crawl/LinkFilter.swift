@@ -83,12 +83,16 @@ package struct LinkFilter: Sendable {
     guard step.kind != .external else { return nil }
     var next = step
     next.redirects += 1
-    let objection: SkipReason? = next.redirects > CrawlLimits.redirects ? .redirects : nil
+    func short(_ key: OnceKey) -> Int { Int(key.hash >> 32) }
+    if step.redirects == 0 { (next.firstKey, next.firstURL) = (short(url.key), short(OnceKey(url.bytes))) }
+    let isLoop = target == url || short(OnceKey(target.bytes)) == next.firstURL
+    let objection: SkipReason? = isLoop || next.redirects > CrawlLimits.redirects ? .redirects : nil
     guard step.kind != .sitemap else {
       return add(sitemap: target, next, meta: nil, obeysRobots: true, objection: objection)
     }
-    // A redirect that only adds a session id leads to this task's own key, and the page would be lost.
-    let key = target.key == url.key && target != url ? OnceKey(Array("exactly ".utf8) + target.bytes) : target.key
+    // Redirects that only change a session id lead back to a key of their own chain, and the page would be lost.
+    let isOwnKey = target.key == url.key || short(target.key) == next.firstKey
+    let key = isOwnKey ? OnceKey(Array("exactly ".utf8) + target.bytes) : target.key
     let verdict = add(page: target, next, once: key, meta: nil, objection: objection)
     return verdict ?? (plan.isInScope(target) ? nil : .scope)
   }

@@ -54,6 +54,21 @@ struct LinkFilterTests {
     #expect(crawl.paths.last == "/hop/10" && crawl.skipped == [.depth: 1, .redirects: 1])
   }
 
+  @Test mutating func aDetourBackToTheSamePageLosesNothing() throws {
+    try crawl.run { path in
+      switch path {
+      case "/": .links(["/a;jsessionid=1", "/b"])
+      case "/a;jsessionid=1": .redirect("/login")
+      case "/login": .redirect("/a;jsessionid=2")
+      case "/b": .redirect("/c")
+      case "/c": .redirect("/b")
+      default: .links([])
+      }
+    }
+    #expect(crawl.paths == ["/", "/a;jsessionid=1", "/b", "/login", "/c", "/a;jsessionid=2"])
+    #expect(crawl.skipped == [.redirects: 1])
+  }
+
   @Test(arguments: [(nil, 0.5, 1_000_000), (0.1, nil, nil), (4, 0.5, 4)] as [(Double?, Double?, Double?)])
   mutating func aDelayOnlyTightensTheLimit(own: Double?, atSite: Double?, elsewhere: Double?) throws {
     (crawl.rate, crawl.sites[0].delay, crawl.options.checksExternal) = (own, 2, true)

@@ -3,8 +3,9 @@ import Messages
 
 /// What the results of a batch have added to it, as far as that is durable.
 package struct BatchGrowth: Sendable, Equatable {
-  /// The additions of all results up to this `seq` are in the task log.
-  var through = 0
+  /// The additions of all results up to this `seq` are in the task log; breadth-first ones, up to that one.
+  private var through = 0
+  private var breadthFirstThrough = 0
   /// Tasks that results have added.
   package internal(set) var added = 0
   /// Those of them that had a quota, including those of the batch that this one retries.
@@ -19,6 +20,7 @@ package struct BatchGrowth: Sendable, Equatable {
       [through, added, used].allSatisfy((0...Int(UInt32.max)).contains)
     else { return nil }
     (self.through, self.added, quotaUsed) = (through, added, used)
+    breadthFirstThrough = json["breadth_first_through"]?.int ?? 0
     json["skipped"]?.forEachMember { reason, count in
       if let count = count.int, (1...1 << 48).contains(count) { countSkipped(count, for: reason.string) }
     }
@@ -29,6 +31,12 @@ package struct BatchGrowth: Sendable, Equatable {
     var growth = BatchGrowth()
     growth.quotaUsed = quotaUsed
     return growth
+  }
+
+  func hasExpanded(_ seq: Int, isBreadthFirst: Bool) -> Bool { seq <= (isBreadthFirst ? breadthFirstThrough : through) }
+
+  mutating func advance(to cursor: Expansion.Cursor) {
+    if cursor.isBreadthFirst { breadthFirstThrough = cursor.seq } else { through = cursor.seq }
   }
 
   /// A reason beyond the limit is not counted.
@@ -47,6 +55,7 @@ package struct BatchGrowth: Sendable, Equatable {
   package var json: JSONValue {
     .object {
       $0.member("through", through)
+      if breadthFirstThrough > 0 { $0.member("breadth_first_through", breadthFirstThrough) }
       $0.member("added", added)
       $0.member("quota_used", quotaUsed)
       writeSkipped(into: &$0)

@@ -5,13 +5,28 @@ package import Messages
 /// The durable additions of some results, which are to become tasks. Any thread can do that, since it means parsing
 /// thousands of them.
 package struct Expansion: Sendable {
+  /// How far one of the `Outbox`'s queues is expanded.
+  struct Cursor: Sendable {
+    let seq: Int
+    let isBreadthFirst: Bool
+  }
+
+  /// Of the tasks that one result adds. Each `again` child is a whole copy of its parent, so they can be far larger than
+  /// their additions.
+  private static let bytesPerResult = 128 << 20
   /// A child lies a few levels deep in its additions.
   static let depthLimit = JSONLimits.depth + 8
 
   package let batch: UUIDv7
-  let group: [PendingAdditions]
+  private let group: [PendingAdditions]
+  /// Once an offer has so many bytes of tasks, further results wait for the next expansion.
+  private let offerBytes: Int
 
-  init(batch: UUIDv7, _ group: [PendingAdditions]) { (self.batch, self.group) = (batch, group) }
+  init(batch: UUIDv7, _ group: [PendingAdditions], offerBytes: Int) {
+    (self.batch, self.group, self.offerBytes) = (batch, group, offerBytes)
+  }
+
+  var isBreadthFirst: Bool { group.first?.isBreadthFirst == true }
 
   /// The indexes of the tasks whose results these are.
   package var parents: [Int] { group.map(\.parent) }
@@ -27,25 +42,41 @@ package struct Expansion: Sendable {
 
   /// - Parameter resolver: for a parent's index, the function that makes tasks of its children.
   package func offer(resolver: (Int) -> (ChildTask) throws(TaskSpecError) -> TaskSpec) -> TaskOffer {
-    var offer = TaskOffer(expandingThrough: group.last?.seq ?? 0)
-    for entry in group {
+    var (offer, bytes) = (TaskOffer(), 0)
+    for entry in group where bytes < offerBytes {
+      offer.cursor = Cursor(seq: entry.seq, isBreadthFirst: entry.isBreadthFirst)
       guard let json = try? JSONValue.parse(entry.json, depthLimit: Self.depthLimit),
         let additions = TaskAdditions(json: json)
       else { continue }
-      let resolve = resolver(entry.parent)
-      for child in additions.children {
-        do throws(TaskSpecError) {
-          offer.append(try resolve(child), once: child.once, quota: child.quota)
-        } catch {
-          let message = "task \(entry.parent) added an invalid task: \(error.detail)"
-          offer.append(
-            Self.standIn(for: child), once: child.once, quota: child.quota,
-            refusal: .failure(.badArguments, message: message))
-        }
-      }
+      bytes += Self.append(additions.children, of: entry.parent, resolver(entry.parent), to: &offer)
       offer.append(additions.skipped, context: additions.context)
     }
     return offer
+  }
+
+  /// - Returns: the size of the tasks.
+  private static func append(
+    _ children: [ChildTask], of parent: Int, _ resolve: (ChildTask) throws(TaskSpecError) -> TaskSpec,
+    to offer: inout TaskOffer
+  ) -> Int {
+    var bytes = 0
+    for child in children {
+      func refuse(_ code: ErrorCode, _ why: String) {
+        let refusal = TaskEnd.Detail.failure(code, message: "task \(parent) added \(why)")
+        offer.append(standIn(for: child), once: child.once, quota: child.quota, refusal: refusal)
+      }
+      guard bytes < bytesPerResult else {
+        refuse(
+          .tooLarge, "more than 128 MiB of tasks, counting what they inherit; add fewer at a time, or smaller ones")
+        continue
+      }
+      do throws(TaskSpecError) {
+        let task = try resolve(child)
+        bytes += task.bytes.count
+        offer.append(task, once: child.once, quota: child.quota)
+      } catch { refuse(.badArguments, "an invalid task: \(error.detail)") }
+    }
+    return bytes
   }
 
   /// An invalid child gets an index and a result like any other, with its `id` if that is valid.

@@ -8,10 +8,10 @@ struct GrowthRecovery: Sendable {
   /// What the records since the last acceptance change, if another acceptance follows.
   private var staged = Frontier.Update()
   private var hasAcceptance = false
-  /// Ascending by `seq`. A standby may read a result before the tasks that were made of it.
-  private var unexpanded = Fifo<PendingAdditions>()
+  /// The `Outbox`'s two queues. A standby may read a result before the tasks that were made of it.
+  private var queues = [Fifo<PendingAdditions>(), Fifo<PendingAdditions>()]
 
-  var pending: [PendingAdditions] { Array(unexpanded.prefix(unexpanded.count)) }
+  var pending: [PendingAdditions] { queues.flatMap { $0.prefix($0.count) } }
 
   mutating func take(keys: some Sequence<OnceKey>) {
     guard !hasAcceptance else { return staged.restore(keys) }
@@ -33,11 +33,19 @@ struct GrowthRecovery: Sendable {
   mutating func accept() {
     hasAcceptance = true
     frontier.commit(exchange(&staged, with: Frontier.Update()))
-    while let first = unexpanded.first, first.seq <= frontier.growth.through { _ = unexpanded.popFirst() }
+    for queue in queues.indices {
+      while let first = queues[queue].first,
+        frontier.growth.hasExpanded(first.seq, isBreadthFirst: first.isBreadthFirst)
+      {
+        _ = queues[queue].popFirst()
+      }
+    }
   }
 
   mutating func take(_ result: JournalRecord.ResultRecord) {
-    guard !result.additions.isEmpty, result.seq > frontier.growth.through else { return }
-    unexpanded.append(PendingAdditions(seq: Int(result.seq), parent: Int(result.index), json: result.additions))
+    guard !result.additions.isEmpty else { return }
+    let (seq, isBreadthFirst) = (Int(result.seq), TaskAdditions.isBreadthFirst(result.additions))
+    guard !frontier.growth.hasExpanded(seq, isBreadthFirst: isBreadthFirst) else { return }
+    queues[isBreadthFirst ? 1 : 0].append(PendingAdditions(seq: seq, parent: Int(result.index), json: result.additions))
   }
 }

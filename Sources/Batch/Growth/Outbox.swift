@@ -1,52 +1,62 @@
 import Clockwork
-import JSON
 import Messages
-
-/// The additions of one result, from its arrival until they are in the task log.
-struct PendingAdditions: Sendable {
-  let seq: Int
-  /// The index of the result's task.
-  let parent: Int
-  /// `TaskAdditions`, as the result's record has them.
-  let json: [UInt8]
-  let isBreadthFirst: Bool
-  /// Empty after a restart, which costs only the early removal of duplicates.
-  fileprivate var keys: [OnceKey] = []
-
-  /// From the result log.
-  init(seq: Int, parent: Int, json: ArraySlice<UInt8>) {
-    (self.seq, self.parent, self.json) = (seq, parent, Array(json))
-    isBreadthFirst = (try? JSONValue.parse(json, depthLimit: Expansion.depthLimit))?["breadth_first"]?.bool == true
-  }
-
-  fileprivate init(seq: Int, parent: Int, _ additions: TaskAdditions) {
-    (self.seq, self.parent, isBreadthFirst) = (seq, parent, additions.isBreadthFirst)
-    json = Array(JSONValue.writing { additions.write(into: &$0) }.bytes)
-    keys = additions.children.compactMap(\.once)
-  }
-}
 
 /// Carries additions from a batch's result log to its task log, exactly once: a transactional outbox.
 ///
 /// A result's record contains its additions, so both are durable together. They are then expanded into tasks, one group
-/// at a time and in the order of `seq`. The task log names the last `seq` that it has, and recovery continues after it.
+/// at a time. Breadth-first additions wait for their level, and the others overtake them: a redirect's target belongs
+/// to the current level. Each of the two queues keeps the order of `seq`. The task log names the last `seq` that it has
+/// of each, and recovery continues after those.
 struct Outbox {
+  private struct Queue {
+    var entries = Fifo<PendingAdditions>()
+    /// Of the entries' children.
+    var keys: Set<OnceKey> = []
+    var byteCount = 0
+
+    mutating func append(_ additions: PendingAdditions) {
+      entries.append(additions)
+      byteCount += additions.json.count
+    }
+
+    /// The first entries up to that `seq`, with about so many bytes.
+    func prefix(through seq: Int, bytes limit: Int) -> [PendingAdditions] {
+      var bytes = 0
+      return Array(
+        entries.prefix(entries.count).prefix { entry in
+          defer { bytes += entry.json.count }
+          return entry.seq <= seq && bytes < limit
+        })
+    }
+
+    /// - Returns: how many entries it has removed.
+    mutating func remove(through seq: Int) -> Int {
+      let count = entries.count
+      while let first = entries.first, first.seq <= seq {
+        _ = entries.popFirst()
+        byteCount -= first.json.count
+        for key in first.keys { keys.remove(key) }
+      }
+      // A queue keeps some of what it has handed out.
+      if entries.isEmpty { self = Queue() }
+      return count - entries.count
+    }
+  }
+
   private let limits: JournalMachine.Limits
-  private var pending = Fifo<PendingAdditions>()
-  /// Of the children that are pending or being expanded.
-  private var keys: Set<OnceKey> = []
-  private var byteCount = 0
+  private var immediate = Queue()
+  private var nextLevel = Queue()
   private(set) var underWay: Expansion?
-  /// The last `seq` of the latest breadth-first level that was complete.
+  /// The last `seq` of the latest level that was complete.
   private var levelEnd = 0
 
-  init(_ restored: [PendingAdditions] = [], _ limits: JournalMachine.Limits) {
+  init(_ restored: [PendingAdditions], _ limits: JournalMachine.Limits) {
     self.limits = limits
     for additions in restored { append(additions) }
   }
 
   /// What waits for the store, and not for other tasks.
-  var backlogBytes: Int { underWay == nil ? 0 : byteCount }
+  var backlogBytes: Int { immediate.byteCount + (underWay?.isBreadthFirst == true ? nextLevel.byteCount : 0) }
 
   /// Queues what is new among a result's additions. Most links of a page lead to known pages.
   ///
@@ -54,7 +64,7 @@ struct Outbox {
   mutating func add(_ additions: TaskAdditions, seq: Int, parent: Int, _ frontier: borrowing Frontier) -> [UInt8]? {
     var children: [ChildTask] = []
     for child in additions.children {
-      if let key = child.once, frontier.hasTaken(key) || !keys.insert(key).inserted { continue }
+      if let key = child.once, frontier.hasTaken(key) || !reserve(key, additions.isBreadthFirst) { continue }
       children.append(child)
     }
     var skipped: [TaskAdditions.Skipped] = []
@@ -70,43 +80,39 @@ struct Outbox {
     return entry.json
   }
 
+  /// - Returns: false if a child with the key will be expanded before this one.
+  private mutating func reserve(_ key: OnceKey, _ isBreadthFirst: Bool) -> Bool {
+    isBreadthFirst
+      ? !immediate.keys.contains(key) && nextLevel.keys.insert(key).inserted : immediate.keys.insert(key).inserted
+  }
+
   private mutating func append(_ additions: PendingAdditions) {
-    pending.append(additions)
-    byteCount += additions.json.count
+    if additions.isBreadthFirst { nextLevel.append(additions) } else { immediate.append(additions) }
   }
 
   /// Begins the next expansion, if one is due.
   ///
   /// - Parameters:
   ///   - durable: the last `seq` that is durable.
-  ///   - isLevelComplete: whether every task of the batch has a durable result.
-  mutating func next(of batch: UUIDv7, durable: Int, isLevelComplete: Bool) -> Expansion? {
-    guard underWay == nil, !pending.isEmpty else { return nil }
-    if isLevelComplete { levelEnd = durable }
-    let isOverfull = byteCount > limits.breadthFirstBytes
-    var (group, bytes) = ([PendingAdditions](), 0)
-    while let first = pending.first, first.seq <= durable, bytes < limits.expansionBytes,
-      !first.isBreadthFirst || first.seq <= levelEnd || isOverfull
-    {
-      _ = pending.popFirst()
-      group.append(first)
-      bytes += first.json.count
+  ///   - haveAllEnded: whether every task of the batch has a durable result.
+  mutating func next(of batch: UUIDv7, durable: Int, haveAllEnded: Bool) -> Expansion? {
+    guard underWay == nil, immediate.byteCount + nextLevel.byteCount > 0 else { return nil }
+    var group = immediate.prefix(through: durable, bytes: limits.expansionBytes)
+    if group.isEmpty {
+      let isLevelComplete = haveAllEnded && nextLevel.entries.first?.seq ?? 0 > levelEnd
+      if isLevelComplete { levelEnd = durable }
+      let last = nextLevel.byteCount > limits.breadthFirstBytes ? durable : levelEnd
+      group = nextLevel.prefix(through: last, bytes: limits.expansionBytes)
     }
-    // A queue keeps some of what it has handed out.
-    if pending.isEmpty { pending = Fifo() }
-    if !group.isEmpty { underWay = Expansion(batch: batch, group) }
+    if !group.isEmpty { underWay = Expansion(batch: batch, group, offerBytes: limits.offerBytes) }
     return underWay
   }
 
-  /// The expansion is durable in the task log.
+  /// The expansion is durable in the task log, as far as its offer went.
   ///
   /// - Returns: how many results it was for.
-  mutating func settle() -> Int {
-    guard let group = underWay.take()?.group else { return 0 }
-    for additions in group {
-      byteCount -= additions.json.count
-      for key in additions.keys { keys.remove(key) }
-    }
-    return group.count
+  mutating func settle(through cursor: Expansion.Cursor) -> Int {
+    underWay = nil
+    return cursor.isBreadthFirst ? nextLevel.remove(through: cursor.seq) : immediate.remove(through: cursor.seq)
   }
 }

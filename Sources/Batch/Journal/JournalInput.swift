@@ -157,6 +157,7 @@ extension JournalMachine {
   package struct Limits: Sendable {
     /// Of an offer, how much is written in one turn of the loop.
     package var tasksPerTurn = 2_000
+    package var taskBytesPerTurn = 4 << 20
     package var itemBytesPerTurn = 1 << 20
     /// So many results, or bytes of them, do not wait for more.
     package var coalescedResults = 256
@@ -164,8 +165,9 @@ extension JournalMachine {
     /// Results that have waited are encoded together up to about these sizes.
     package var groupResults = 2_000
     package var groupBytes = 1 << 20
-    /// Additions are expanded together up to about this size.
+    /// Additions are expanded together up to about this size, and up to about that size of the tasks that they make.
     package var expansionBytes = 1 << 20
+    package var offerBytes = 8 << 20
     /// Beyond so many bytes, breadth-first additions do not wait for their level to be complete.
     package var breadthFirstBytes = 48 << 20
 

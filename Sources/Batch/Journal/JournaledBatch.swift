@@ -83,9 +83,9 @@ struct JournaledBatch {
   mutating func settleOffer(at time: Timestamp, into output: inout JournalOutput) {
     var entry = intake.settle()
     if let staged = entry.offer.take() {
-      let isExpansion = staged.offer.expandedThrough != nil
+      let cursor = staged.offer.cursor
       schedule(staged, from: entry.first, at: time, into: &output)
-      if isExpansion { output.emit(.schedule(.parentsSettled(id, count: outbox.settle()))) }
+      if let cursor { output.emit(.schedule(.parentsSettled(id, count: outbox.settle(through: cursor)))) }
     } else {
       output.emit(.schedule(.batchClosed(id)))
     }
@@ -113,7 +113,7 @@ struct JournaledBatch {
 
   /// No client would send the children of results again, so they are expanded anew.
   mutating func rollBack(into output: inout JournalOutput) {
-    let hasChildren = intake.offers.contains { $0.offer.expandedThrough != nil }
+    let hasChildren = intake.offers.contains { $0.offer.cursor != nil }
     intake.rollBack(retry: hasChildren ? outbox.underWay.map { .expand($0) } : nil, into: &output)
     cancelIfDue(into: &output)
   }
@@ -121,7 +121,7 @@ struct JournaledBatch {
   // MARK: Tasks that results add
 
   mutating func expandIfDue(into output: inout JournalOutput) {
-    if let next = outbox.next(of: id, durable: published, isLevelComplete: published >= total) {
+    if let next = outbox.next(of: id, durable: published, haveAllEnded: published >= total) {
       output.emit(.expand(next))
     }
     output.outboxBytes += outbox.backlogBytes - exchange(&backlogBytes, with: outbox.backlogBytes)

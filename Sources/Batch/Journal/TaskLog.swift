@@ -107,12 +107,16 @@ package struct TaskLog: IntakeLog {
   mutating func write(
     _ staged: inout StagedOffer, from start: Int, _ limits: JournalMachine.Limits, into output: inout JournalOutput
   ) -> Int? {
-    if start == 0, let seq = staged.offer.expandedThrough {
+    if start == 0, let cursor = staged.offer.cursor {
       (staged.update.growth, staged.update.context) = (frontier.growth, staged.offer.context)
-      staged.update.growth?.through = seq
+      staged.update.growth?.advance(to: cursor)
     }
-    let end = min(start + limits.tasksPerTurn, staged.offer.entries.count)
-    for position in start..<end { output.append(write(staged.offer.entries[position], of: &staged)) }
+    let (last, offset) = (min(start + limits.tasksPerTurn, staged.offer.entries.count), writer.mark.offset)
+    var end = start
+    while end < last, writer.mark.offset - offset < limits.taskBytesPerTurn {
+      output.append(write(staged.offer.entries[end], of: &staged))
+      end += 1
+    }
     guard end == staged.offer.entries.count else { return end }
     writeAcceptance(of: &staged)
     staged.offer.removeEntries()
@@ -127,7 +131,7 @@ package struct TaskLog: IntakeLog {
     case .task(let spec, let once, let quota, let refusal):
       let position = staged.table.count
       let isTaken =
-        staged.offer.expandedThrough == nil
+        staged.offer.cursor == nil
         ? frontier.take(once, staging: &staged.update)
         : frontier.takeChild(once, quota: quota, fits: position < staged.capacity, staging: &staged.update)
       guard isTaken else { return nil }

@@ -19,16 +19,14 @@ package struct TaskOffer: Sendable {
   package var addition: BatchManifest.Addition?
   /// What each task took from pools; empty for other tasks.
   package var taken: [[ItemUse]] = []
-  /// For the children of results, the last `seq` among those.
-  private(set) var expandedThrough: Int?
+  /// For the children of results, the last of those results.
+  var cursor: Expansion.Cursor?
   private(set) var context: JSONValue?
 
   package init(_ tasks: [TaskSpec] = []) {
     entries.reserveCapacity(tasks.count)
     for task in tasks { append(task) }
   }
-
-  init(expandingThrough seq: Int) { expandedThrough = seq }
 
   package mutating func append(_ task: TaskSpec, refusal: TaskEnd.Detail? = nil) {
     append(task, once: nil, quota: nil, refusal: refusal)

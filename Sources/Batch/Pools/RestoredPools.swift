@@ -56,6 +56,8 @@ extension BatchRecovery {
     guard !damage.isEmpty, let sources = manifest?.joining?.sources,
       let place = sources.firstIndex(where: { $0.pool == pool })
     else { return nil }
-    return unpromisedTasks + seqs.indices.count { taken[$0 * sources.count + place].use == 0 }
+    let withoutItem = seqs.indices.count { taken[$0 * sources.count + place].use == 0 }
+    // The tasks that results added never had one.
+    return unpromisedTasks + max(0, withoutItem - growth.frontier.growth.added)
   }
 }

@@ -28,7 +28,7 @@ enum CrawlArgument: Sendable {
     + #""within":\#(texts),"exclude":\#(texts),"depth":{"type":["integer","null"],"minimum":0},"#
     + #""max_pages":{"type":["integer","null"],"minimum":1,"default":\#(CrawlLimits.defaultPages)},"#
     + #""sitemap":\#(toggle),"check_external":\#(toggle),"ignore_robots":\#(toggle)},"#
-    + #""minItems":2,"maxItems":6,"items":{"type":["string","integer"]}}"#
+    + #""minItems":2,"maxItems":8,"items":{"type":["string","integer"]}}"#
   private static let texts = #"{"type":["array","null"],"items":{"type":"string"}}"#
   private static let toggle = #"{"type":["boolean","null"]}"#
   private static let names = [

@@ -103,7 +103,7 @@ struct CrawlVisit {
     case .scope: "which is outside the scope; start there, or add --within \(target.origin)/"
     case .robots, .robotsUnreachable: "which robots.txt forbids; for your own site, use --ignore-robots"
     case .excluded: "which --exclude matches"
-    case .redirects: "after too many redirects"
+    case .redirects: "in a loop or after too many redirects; if the site needs a cookie, pass it with -H 'Cookie: …'"
     default: "which is skipped as \(reason.rawValue)"
     }
   }

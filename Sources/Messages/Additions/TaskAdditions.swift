@@ -67,6 +67,12 @@ package final class TaskAdditions: Sendable {
     else { return nil }
   }
 
+  /// Of the JSON that `write` has written, without parsing it.
+  package static func isBreadthFirst(_ json: ArraySlice<UInt8>) -> Bool {
+    let ending = Array(#","breadth_first":true}"#.utf8)
+    return json.suffix(ending.count).elementsEqual(ending)
+  }
+
   package func write(into writer: inout JSONWriter) {
     writer.object { additions in
       additions.array("tasks") { list in for child in children { child.write(into: &list) } }

@@ -52,6 +52,7 @@ struct VirtualSite {
       return ChildTask(.task(.string(name)), once: isPage ? OnceKey(name.utf8) : nil, quota: isPage ? quota : nil)
     }
     let robots = TaskAdditions.Skipped(reason: "robots", keys: skipped.map { OnceKey($0.utf8) })
-    return TaskAdditions(children: children, skipped: [robots], isBreadthFirst: isBreadthFirst)
+    // Some overtake the next level, as redirects do.
+    return TaskAdditions(children: children, skipped: [robots], isBreadthFirst: isBreadthFirst && added.count != 2)
   }
 }

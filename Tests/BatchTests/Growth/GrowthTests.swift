@@ -130,4 +130,30 @@ import Testing
     settle(bench)
     #expect(names(bench) == ["a", "b", "c"])
   }
+
+  @Test("a redirect's target overtakes the next level, and wins its key")
+  func overtaking() {
+    accept(["a", "b"])
+    end(0, TaskAdditions(children: [Self.child("next"), Self.child("target")], isBreadthFirst: true))
+    end(1, TaskAdditions(children: [Self.child("target")]))
+    settle(bench)
+    #expect(names(bench) == ["a", "b", "target"] && names(restart()) == ["a", "b", "target"])
+    end(2, nil)
+    bench.commit(.results)
+    #expect(names(restart()) == ["a", "b", "target", "next"])
+  }
+
+  @Test("copies of a large parent are bounded for one offer, and for one result")
+  func large() throws {
+    let parent = JSONValue.object {
+      $0.member("task", "t")
+      $0.member("args", String(repeating: "x", count: 1_000_000))
+    }
+    let task = try TaskSpec(parent)
+    let additions = TaskAdditions(children: Array(repeating: ChildTask(.again(.null)), count: 140))
+    let group = (1...2).map { PendingAdditions(seq: $0, parent: 0, additions) }
+    let offer = Expansion(batch: batch, group, offerBytes: 8 << 20).offer(resolver: { _ in { _ in task } })
+    let refused = offer.entries.count { if case .task(_, _, _, .failure(.tooLarge, _)?) = $0 { true } else { false } }
+    #expect(offer.cursor?.seq == 1 && offer.count == 140 && refused == 5)
+  }
 }
