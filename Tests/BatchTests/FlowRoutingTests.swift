@@ -22,6 +22,12 @@ import Testing
     #expect(try Self.spec(step).traits.constraint.tags.contains(.scraping) == isNew)
   }
 
+  @Test("pagination needs a current node")
+  func pagination() throws {
+    let spec = try TaskSpec(parsing: Array(#"{"task":"http","args":{"url":"http://a/","next":"link"}}"#.utf8)[...])
+    #expect(spec.traits.constraint.tags.contains(.scraping))
+  }
+
   @Test("adding tasks can be repeated and hedged, whatever those tasks do")
   func additions() throws {
     let post = #"{"add":{"task":"flow","args":{"steps":[{"post":"http://other.example/"}]}},"once":"a"}"#

@@ -72,6 +72,7 @@ struct OpenAPITests {
       #"{"task":"http","args":{"url":"HTTPS://a?x","body":null,"form":{"a":[1,null]},"method":null,"proxy":null}}"#,
       #"{"task":"http","args":{"url":"http://a/","crawl":{"within":["/d/"],"depth":null,"sitemap":true}}}"#,
       #"{"task":"http","args":{"url":"http://a/","crawl":["page",7,2]}}"#,
+      #"{"task":"http","args":{"url":"http://a/","next":{"by":"page=+1","rows":"/data","max_pages":9}}}"#,
       #"{"task":"http","args":{"url":"http://a/","json":null,"form":null,"timeout_s":null,"want":null}}"#,
       #"{"task":"http","args":{"url":"http://a/","extract":{"title":"h1","links[]":"a::attr(href)"},"save":null}}"#,
       #"{"task":"flow","args":{"vars":{"b":"http://a"},"steps":[{"get":"{{b}}/x","headers":{"X":"{{b}}"}}]}}"#,
