@@ -33,8 +33,10 @@ package struct PageOutcome: Sendable {
   /// The members that the page's value gets.
   package static let fieldNames = ["page", "listing", "page_end", "page_note"]
 
-  /// Makes the batch count each reason in `skipped` once for this listing.
-  package var skipKey: OnceKey { OnceKey(hash: listing) }
+  /// Makes the batch count a reason once for this listing. A batch counts a key only under its first reason.
+  package func skipKey(for reason: String) -> OnceKey {
+    OnceKey(hash: TaskKey.mix(listing ^ TaskKey(reason.utf8).hash))
+  }
 
   package func write(into value: inout JSONWriter) {
     value.member("page", number)

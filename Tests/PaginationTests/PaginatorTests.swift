@@ -143,6 +143,7 @@ private func link(_ target: String) -> String { "<\(target)>; rel=next" }
     #expect(try Walk(rule, [page("1", "1"), page("2")]).end == .last)
     let endless = try Walk("c=/next", (0..<200).map { page("", "\($0)") })
     #expect(endless.requests.count == 100 && endless.end == .emptyPages)
+    #expect(endless.outcomes[0].skipKey(for: "offset_gap") != endless.outcomes[0].skipKey(for: "max_pages"))
   }
 
   @Test func aFirstPageWithoutThePointerNamesCandidates() throws {

@@ -38,9 +38,7 @@ struct TaskNeeds {
       case "url": break
       case "method": forbidsHedging = forbidsHedging || ["POST", "PATCH"].contains(value.string?.uppercased())
       case "auth": usesJobFeatures = usesJobFeatures || value["oauth2"] != nil
-      case "extract": usesScraping = true
-      case "crawl": usesScraping = true
-      case "next" where !isStep: usesScraping = true
+      case "extract", "crawl", "next": usesScraping = true
       case "save":
         (usesJobFeatures, forbidsHedging) = (true, true)
         store = value["store"]?.string.map { String($0.prefix(TaskLimits.nameBytes)) }

@@ -49,7 +49,7 @@ enum PageFetch {
         outcome = try decide().get()
       }
       if let child = outcome.child { try additions.add(child) }
-      for reason in outcome.skipped { additions.skip(outcome.skipKey, reason: reason) }
+      for reason in outcome.skipped { additions.skip(outcome.skipKey(for: reason), reason: reason) }
       let fields = JSONValue.object { fields in
         outcome.write(into: &fields)
         if outcome.hasBody { extracted?.forEachMember { fields.member($0.string, $1) } }
