@@ -71,6 +71,9 @@ def test_a_page_cannot_obtain_a_secret_and_none_is_stored(cluster):
     assert [row["status"] for row in results(running.call(f"/batches/{name}/results?follow=true")[1])] == ["ok"] * 3
     assert site.paths() == ["/?key=s3cret-value"] * 3
     assert [request.body.decode() for request in site.requests] == ["", bait, bait]
+    # A running coordinator may remove a file between the listing and the read.
+    running.coordinator.kill()
+    running.coordinator.wait()
     logs = [
         path.read_bytes() for path in pathlib.Path("data").rglob("*") if path.is_file() and "secret" not in str(path)
     ]

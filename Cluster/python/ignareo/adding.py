@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import os
 import threading
 from collections.abc import Callable, Iterator
 from concurrent.futures import Future
@@ -30,6 +31,8 @@ def add(fn: str | Callable[..., Any], /, *args: Any, once: str | None = None, **
             "ignareo.add works only inside a task that a node runs; elsewhere use Cluster.submit. A thread that the "
             "task starts needs the task's context: asyncio.to_thread, or contextvars.copy_context().run"
         )
+    if "IGNAREO_WORKER_CAN_ADD" not in os.environ:
+        raise TaskError("this node is too old for ignareo.add and would drop the task; upgrade it", retryable=False)
     if once is not None and not isinstance(once, str):
         raise TypeError(f"once must be a str, not {type(once).__name__}")
     additions.append(task_of(fn, args, kwargs, {} if once is None else {"once": once}), once)

@@ -103,6 +103,8 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
       environment: ProcessCommand.environment(
         setting: [
           ("IGNAREO_WORKER", specification.name), ("IGNAREO_WORKER_NUMBER", "\(number)"), WorkerPools.mark.variable,
+          // Released nodes ignore a response's `add`.
+          ("IGNAREO_WORKER_CAN_ADD", "1"),
         ],
         without: specification.bounds.environment == nil ? ["IGNAREO_TOKEN"] : [],
         only: specification.bounds.environment

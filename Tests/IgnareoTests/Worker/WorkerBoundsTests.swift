@@ -42,7 +42,7 @@ import Testing
       let names = Set(value.elements?[0].elements?.compactMap(\.string) ?? [])
       #expect(
         names.isSubset(of: [
-          "HOME", "IGNAREO_WORKER", "IGNAREO_WORKER_NUMBER", "IGNAREO_NODE_PROCESS", "PWD",
+          "HOME", "IGNAREO_WORKER", "IGNAREO_WORKER_NUMBER", "IGNAREO_WORKER_CAN_ADD", "IGNAREO_NODE_PROCESS", "PWD",
           "LC_CTYPE", "SHLVL", "_", "OLDPWD",
         ]), "\(names)")
       #expect(names.contains("IGNAREO_WORKER") && !names.contains("PATH") && value.elements?[1].int == 64)
