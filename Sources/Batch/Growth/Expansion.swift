@@ -11,8 +11,8 @@ package struct Expansion: Sendable {
     let isBreadthFirst: Bool
   }
 
-  /// Of the tasks that one result adds. Each `again` child is a whole copy of its parent, so they can be far larger than
-  /// their additions.
+  /// Of the tasks that one result adds. Each `again` child is a whole copy of its parent, so they can be far larger
+  /// than their additions.
   private static let bytesPerResult = 128 << 20
   /// A child lies a few levels deep in its additions.
   static let depthLimit = JSONLimits.depth + 8
@@ -26,28 +26,38 @@ package struct Expansion: Sendable {
     (self.batch, self.group, self.offerBytes) = (batch, group, offerBytes)
   }
 
-  var isBreadthFirst: Bool { group.first?.isBreadthFirst == true }
-
   /// The indexes of the tasks whose results these are.
   package var parents: [Int] { group.map(\.parent) }
-  package var byteCount: Int { group.reduce(0) { $0 + $1.json.count } }
+  /// Of those results, ascending.
+  package var seqs: [Int] { group.map(\.seq) }
+  package var byteCount: Int { group.reduce(0) { $0 + $1.byteCount } }
 
-  /// - Parameter parent: a task as it was submitted; nil if its record is corrupt.
-  package func offer(parent: (Int) -> JSONValue?) -> TaskOffer {
-    offer { index in
+  /// - Parameters:
+  ///   - results: the records with these `seqs`.
+  ///   - parent: a task as it was submitted; nil if its record is corrupt.
+  package func offer(of results: [JournalRecord], parent: (Int) -> JSONValue?) -> TaskOffer {
+    offer(of: results) { index in
       let parent = ParentTask(parent(index))
       return { child throws(TaskSpecError) in try parent.spec(of: child) }
     }
   }
 
   /// - Parameter resolver: for a parent's index, the function that makes tasks of its children.
-  package func offer(resolver: (Int) -> (ChildTask) throws(TaskSpecError) -> TaskSpec) -> TaskOffer {
+  package func offer(
+    of results: [JournalRecord], resolver: (Int) -> (ChildTask) throws(TaskSpecError) -> TaskSpec
+  ) -> TaskOffer {
+    var stored: [Int: ArraySlice<UInt8>] = [:]
+    for case .result(let result) in results { stored[Int(result.seq)] = result.additions }
     var (offer, bytes) = (TaskOffer(), 0)
     for entry in group where bytes < offerBytes {
       offer.cursor = Cursor(seq: entry.seq, isBreadthFirst: entry.isBreadthFirst)
-      guard let json = try? JSONValue.parse(entry.json, depthLimit: Self.depthLimit),
+      guard let json = try? JSONValue.parse(stored[entry.seq] ?? [], depthLimit: Self.depthLimit),
         let additions = TaskAdditions(json: json)
-      else { continue }
+      else {
+        let lost = "the journal has lost the tasks that task \(entry.parent) added: its result's record is corrupt"
+        offer.append(Self.standIn(id: nil), refusal: .failure(.internal, message: lost))
+        continue
+      }
       bytes += Self.append(additions.children, of: entry.parent, resolver(entry.parent), to: &offer)
       offer.append(additions.skipped, context: additions.context)
     }
@@ -63,7 +73,7 @@ package struct Expansion: Sendable {
     for child in children {
       func refuse(_ code: ErrorCode, _ why: String) {
         let refusal = TaskEnd.Detail.failure(code, message: "task \(parent) added \(why)")
-        offer.append(standIn(for: child), once: child.once, quota: child.quota, refusal: refusal)
+        offer.append(standIn(id: child.json["id"]), once: child.once, quota: child.quota, refusal: refusal)
       }
       guard bytes < bytesPerResult else {
         refuse(
@@ -80,10 +90,10 @@ package struct Expansion: Sendable {
   }
 
   /// An invalid child gets an index and a result like any other, with its `id` if that is valid.
-  private static func standIn(for child: ChildTask) -> TaskSpec {
+  private static func standIn(id: JSONValue?) -> TaskSpec {
     let named = JSONValue.object {
       $0.member("task", "invalid")
-      $0.member("id", ifPresent: child.json["id"])
+      $0.member("id", ifPresent: id)
     }
     return (try? TaskSpec(named))
       ?? TaskSpec(TaskTraits(NodeConstraint(type: "invalid")), attempts: 1, isRepeatable: false, followsType: false)

@@ -46,6 +46,9 @@ struct GrowthRecovery: Sendable {
     guard !result.additions.isEmpty else { return }
     let (seq, isBreadthFirst) = (Int(result.seq), TaskAdditions.isBreadthFirst(result.additions))
     guard !frontier.growth.hasExpanded(seq, isBreadthFirst: isBreadthFirst) else { return }
-    queues[isBreadthFirst ? 1 : 0].append(PendingAdditions(seq: seq, parent: Int(result.index), json: result.additions))
+    queues[isBreadthFirst ? 1 : 0].append(
+      PendingAdditions(
+        seq: seq, parent: Int(result.index), byteCount: result.additions.count + result.line.count,
+        isBreadthFirst: isBreadthFirst))
   }
 }

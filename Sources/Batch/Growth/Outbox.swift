@@ -1,4 +1,5 @@
 import Clockwork
+import JSON
 import Messages
 
 /// Carries additions from a batch's result log to its task log, exactly once: a transactional outbox.
@@ -10,21 +11,15 @@ import Messages
 struct Outbox {
   private struct Queue {
     var entries = Fifo<PendingAdditions>()
-    /// Of the entries' children.
+    /// Of the entries' children, as many as `keyLimit` allows. They only keep duplicates out of the result log.
     var keys: Set<OnceKey> = []
-    var byteCount = 0
-
-    mutating func append(_ additions: PendingAdditions) {
-      entries.append(additions)
-      byteCount += additions.json.count
-    }
 
     /// The first entries up to that `seq`, with about so many bytes.
     func prefix(through seq: Int, bytes limit: Int) -> [PendingAdditions] {
       var bytes = 0
       return Array(
         entries.prefix(entries.count).prefix { entry in
-          defer { bytes += entry.json.count }
+          defer { bytes += entry.byteCount }
           return entry.seq <= seq && bytes < limit
         })
     }
@@ -34,7 +29,6 @@ struct Outbox {
       let count = entries.count
       while let first = entries.first, first.seq <= seq {
         _ = entries.popFirst()
-        byteCount -= first.json.count
         for key in first.keys { keys.remove(key) }
       }
       // A queue keeps some of what it has handed out.
@@ -42,6 +36,8 @@ struct Outbox {
       return count - entries.count
     }
   }
+
+  private static let keyLimit = 100_000
 
   private let limits: JournalMachine.Limits
   private var immediate = Queue()
@@ -55,16 +51,16 @@ struct Outbox {
     for additions in restored { append(additions) }
   }
 
-  /// What waits for the store, and not for other tasks.
-  var backlogBytes: Int { immediate.byteCount + (underWay?.isBreadthFirst == true ? nextLevel.byteCount : 0) }
-
   /// Queues what is new among a result's additions. Most links of a page lead to known pages.
   ///
   /// - Returns: what the result's record has to contain; nil if nothing is new.
-  mutating func add(_ additions: TaskAdditions, seq: Int, parent: Int, _ frontier: borrowing Frontier) -> [UInt8]? {
-    var children: [ChildTask] = []
+  mutating func add(_ additions: TaskAdditions, of end: TaskEnd, seq: Int, _ frontier: borrowing Frontier) -> [UInt8]? {
+    var (children, reserved) = ([ChildTask](), [OnceKey]())
     for child in additions.children {
-      if let key = child.once, frontier.hasTaken(key) || !reserve(key, additions.isBreadthFirst) { continue }
+      if let key = child.once {
+        if frontier.hasTaken(key) || isQueued(key, before: additions) { continue }
+        if reserve(key, for: additions) { reserved.append(key) }
+      }
       children.append(child)
     }
     var skipped: [TaskAdditions.Skipped] = []
@@ -75,19 +71,26 @@ struct Outbox {
     let new = TaskAdditions(
       children: children, skipped: skipped, context: additions.context, isBreadthFirst: additions.isBreadthFirst)
     guard !new.isEmpty else { return nil }
-    let entry = PendingAdditions(seq: seq, parent: parent, new)
-    append(entry)
-    return entry.json
+    var writer = JSONWriter()
+    new.write(into: &writer)
+    append(
+      PendingAdditions(
+        seq: seq, parent: end.index, byteCount: writer.bytes.count + end.detail.byteCount,
+        isBreadthFirst: new.isBreadthFirst, keys: reserved))
+    return writer.bytes
   }
 
-  /// - Returns: false if a child with the key will be expanded before this one.
-  private mutating func reserve(_ key: OnceKey, _ isBreadthFirst: Bool) -> Bool {
-    isBreadthFirst
-      ? !immediate.keys.contains(key) && nextLevel.keys.insert(key).inserted : immediate.keys.insert(key).inserted
+  private func isQueued(_ key: OnceKey, before additions: TaskAdditions) -> Bool {
+    immediate.keys.contains(key) || additions.isBreadthFirst && nextLevel.keys.contains(key)
+  }
+
+  private mutating func reserve(_ key: OnceKey, for additions: TaskAdditions) -> Bool {
+    guard immediate.keys.count + nextLevel.keys.count < Self.keyLimit else { return false }
+    return additions.isBreadthFirst ? nextLevel.keys.insert(key).inserted : immediate.keys.insert(key).inserted
   }
 
   private mutating func append(_ additions: PendingAdditions) {
-    if additions.isBreadthFirst { nextLevel.append(additions) } else { immediate.append(additions) }
+    if additions.isBreadthFirst { nextLevel.entries.append(additions) } else { immediate.entries.append(additions) }
   }
 
   /// Begins the next expansion, if one is due.
@@ -96,13 +99,12 @@ struct Outbox {
   ///   - durable: the last `seq` that is durable.
   ///   - haveAllEnded: whether every task of the batch has a durable result.
   mutating func next(of batch: UUIDv7, durable: Int, haveAllEnded: Bool) -> Expansion? {
-    guard underWay == nil, immediate.byteCount + nextLevel.byteCount > 0 else { return nil }
+    guard underWay == nil, !immediate.entries.isEmpty || !nextLevel.entries.isEmpty else { return nil }
     var group = immediate.prefix(through: durable, bytes: limits.expansionBytes)
     if group.isEmpty {
       let isLevelComplete = haveAllEnded && nextLevel.entries.first?.seq ?? 0 > levelEnd
       if isLevelComplete { levelEnd = durable }
-      let last = nextLevel.byteCount > limits.breadthFirstBytes ? durable : levelEnd
-      group = nextLevel.prefix(through: last, bytes: limits.expansionBytes)
+      group = nextLevel.prefix(through: levelEnd, bytes: limits.expansionBytes)
     }
     if !group.isEmpty { underWay = Expansion(batch: batch, group, offerBytes: limits.offerBytes) }
     return underWay

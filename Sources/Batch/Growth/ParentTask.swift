@@ -3,7 +3,13 @@ import Messages
 
 /// A task as it was submitted, from which its children inherit.
 struct ParentTask {
-  private typealias Member = (name: String, value: JSONValue)
+  /// Split once, since a result may have thousands of children.
+  private struct Member {
+    let name: String
+    let value: JSONValue
+    /// Nil unless it is an object that changes are merged into.
+    let members: [Member]?
+  }
 
   /// A task's fields, its arguments, and the members of an argument such as `vars`.
   private static let mergeDepth = 3
@@ -12,7 +18,9 @@ struct ParentTask {
   /// Nil if its record is corrupt.
   private let fields: [Member]?
 
-  init(_ task: JSONValue?) { fields = task.map { Self.members(of: $0).filter { !Self.uninherited.contains($0.name) } } }
+  init(_ task: JSONValue?) {
+    fields = task.map { Self.members(of: $0, depth: Self.mergeDepth).filter { !Self.uninherited.contains($0.name) } }
+  }
 
   func spec(of child: ChildTask) throws(TaskSpecError) -> TaskSpec {
     guard child.json.kind == .object else { return try TaskSpec(child.json) }
@@ -20,7 +28,7 @@ struct ParentTask {
     case .task(let task): return try spec(ofNew: task)
     case .again(let changes):
       guard let fields else { throw TaskSpecError(at: JSONPointer(), "its parent's journal record is corrupt") }
-      return try TaskSpec(JSONValue.writing { Self.merge(changes, over: fields, depth: Self.mergeDepth, into: &$0) })
+      return try TaskSpec(JSONValue.writing { Self.merge(changes, over: fields, into: &$0) })
     }
   }
 
@@ -39,26 +47,33 @@ struct ParentTask {
     return try TaskSpec(task, defaults: TaskFields(inherited))
   }
 
-  private static func members(of object: JSONValue) -> [Member] {
-    var members: [Member] = []
-    object.forEachMember { members.append(($0.string, $1)) }
-    return members
+  private static func members(of object: JSONValue, depth: Int) -> [Member] {
+    var found: [Member] = []
+    object.forEachMember { key, value in
+      let isMerged = depth > 1 && value.kind == .object
+      found.append(
+        Member(name: key.string, value: value, members: isMerged ? members(of: value, depth: depth - 1) : nil))
+    }
+    return found
   }
 
-  private static func merge(_ changes: JSONValue, over base: [Member], depth: Int, into writer: inout JSONWriter) {
-    let changes = members(of: changes)
-    var unused = Dictionary(changes.map { ($0.name, $0.value) }) { $1 }
+  private static func merge(_ changes: JSONValue, over base: [Member], into writer: inout JSONWriter) {
+    var (names, unused) = ([String](), [String: JSONValue](minimumCapacity: 4))
+    changes.forEachMember { key, value in
+      let name = key.string
+      if unused.updateValue(value, forKey: name) == nil { names.append(name) }
+    }
     writer.object { object in
-      for (name, value) in base {
-        object.key(name)
-        let change = unused.removeValue(forKey: name)
-        if let change, depth > 1, change.kind == .object, value.kind == .object {
-          merge(change, over: members(of: value), depth: depth - 1, into: &object)
+      for member in base {
+        object.key(member.name)
+        let change = unused.isEmpty ? nil : unused.removeValue(forKey: member.name)
+        if let change, change.kind == .object, let members = member.members {
+          merge(change, over: members, into: &object)
         } else {
-          object.value(change ?? value)
+          object.value(change ?? member.value)
         }
       }
-      for (name, _) in changes { object.member(name, ifPresent: unused.removeValue(forKey: name)) }
+      for name in names where !unused.isEmpty { object.member(name, ifPresent: unused.removeValue(forKey: name)) }
     }
   }
 }

@@ -107,7 +107,7 @@ extension JournalMachine {
     /// Offers the values of the first of these results to the batch's `results_to` pool, with `ItemOrigin.results`.
     /// Responds with `Input.delivered` once they are acknowledged.
     case deliver(UUIDv7, after: Int, through: Int)
-    /// Responds with `Input.expanded`.
+    /// Reads the records of these results and of their tasks. Responds with `Input.expanded`.
     case expand(Expansion)
     /// All results are published and delivered. Responds with `Input.concluded` once the batch's items are settled and
     /// its `results_to` pool is closed, if that is due.
@@ -168,8 +168,6 @@ extension JournalMachine {
     /// Additions are expanded together up to about this size, and up to about that size of the tasks that they make.
     package var expansionBytes = 1 << 20
     package var offerBytes = 8 << 20
-    /// Beyond so many bytes, breadth-first additions do not wait for their level to be complete.
-    package var breadthFirstBytes = 48 << 20
 
     package init() {}
   }

@@ -55,9 +55,6 @@ package struct JournalMachine {
   /// Results that have arrived and are not appended yet, and the bytes of their values.
   package var queued: (results: Int, bytes: Int) { output.queued }
 
-  /// Of additions that wait to become tasks.
-  package var outboxBytes: Int { output.outboxBytes }
-
   // MARK: Inputs
 
   /// Takes one input, and appends its effects in the order in which they are to be performed.

@@ -24,11 +24,8 @@ struct JournalOutput {
   /// Results that have arrived and are not appended yet, and the bytes of their values.
   private(set) var queued = (results: 0, bytes: 0)
 
-  /// Of additions that wait to become tasks.
-  var outboxBytes = 0
-
   /// Whether nothing waits for the store.
-  var isIdle: Bool { steps.isEmpty && erasures.isEmpty && queued.results == 0 && outboxBytes == 0 }
+  var isIdle: Bool { steps.isEmpty && erasures.isEmpty && queued.results == 0 }
 
   mutating func didQueue(_ group: ResultGroup) {
     queued = (queued.results + group.ends.count, queued.bytes + group.byteCount)

@@ -22,8 +22,6 @@ struct JournaledBatch {
   private var intake: Intake<TaskLog>
   private var results: ResultLog
   private var outbox: Outbox
-  /// This batch's part of `JournalOutput.outboxBytes`.
-  private var backlogBytes = 0
   /// Durable tasks, and the last durable `seq`.
   private var total: Int
   private var published = 0
@@ -124,7 +122,6 @@ struct JournaledBatch {
     if let next = outbox.next(of: id, durable: published, haveAllEnded: published >= total) {
       output.emit(.expand(next))
     }
-    output.outboxBytes += outbox.backlogBytes - exchange(&backlogBytes, with: outbox.backlogBytes)
   }
 
   mutating func addChildren(_ offer: consuming TaskOffer, at time: Timestamp, into output: inout JournalOutput) {
@@ -177,7 +174,7 @@ struct JournaledBatch {
 
   mutating func add(_ group: consuming ResultGroup, into output: inout JournalOutput) {
     let (firstSeq, frontier) = (results.received + 1, frontier)
-    let childless = group.stageAdditions { outbox.add($0, seq: firstSeq + $1, parent: $2, frontier) }
+    let childless = group.stageAdditions { outbox.add($0, of: $1, seq: firstSeq + $2, frontier) }
     results.add(group, of: total, into: &output)
     if childless > 0 { output.emit(.schedule(.parentsSettled(id, count: childless))) }
   }

@@ -22,14 +22,14 @@ package struct ResultGroup: Sendable {
 
   /// Replaces each result's additions with what its record is to contain.
   ///
-  /// - Parameter transform: gets them with the result's position and index.
+  /// - Parameter transform: gets them with their result and its position.
   /// - Returns: for how many results it returned nil.
-  mutating func stageAdditions(_ transform: (TaskAdditions, _ position: Int, _ index: Int) -> [UInt8]?) -> Int {
+  mutating func stageAdditions(_ transform: (TaskAdditions, TaskEnd, _ position: Int) -> [UInt8]?) -> Int {
     guard exchange(&hasAdditions, with: false) else { return 0 }
     var dropped = 0
     for position in ends.indices {
       guard let found = ends[position].additions.take() else { continue }
-      let json = transform(found, position, ends[position].index)
+      let json = transform(found, ends[position], position)
       additions[ends[position].index] = json
       byteCount += json?.count ?? 0
       if json == nil { dropped += 1 }
@@ -131,7 +131,7 @@ extension TaskEnd {
 }
 
 extension TaskEnd.Detail {
-  fileprivate var byteCount: Int {
+  var byteCount: Int {
     switch self {
     case .none: 0
     case .value(let bytes), .error(let bytes): bytes.count

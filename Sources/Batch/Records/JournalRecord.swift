@@ -5,7 +5,7 @@ package import Messages
 ///
 /// The log of tasks holds lanes, tasks, and behind those of one call of a submitter `accepted`: what has no such end
 /// was never promised to anybody. The log of results holds the rest.
-package enum JournalRecord {
+package enum JournalRecord: Sendable {
   enum Kind: UInt8 {
     case accepted = 1, lane, task, closed, taken, keys, context, growth
     case node = 16, result, attempt, sent, returned, cancelled, lost, paused, suspended, changed

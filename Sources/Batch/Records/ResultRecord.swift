@@ -1,5 +1,5 @@
 extension JournalRecord {
-  package struct ResultRecord {
+  package struct ResultRecord: Sendable {
     package var seq: UInt32
     package var index: UInt32
     package var status: TaskState

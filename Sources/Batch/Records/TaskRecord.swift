@@ -1,7 +1,7 @@
 package import Messages
 
 extension JournalRecord {
-  package struct TaskRecord {
+  package struct TaskRecord: Sendable {
     package var index: UInt32
     package var lane: UInt32
     package var attempts: UInt16

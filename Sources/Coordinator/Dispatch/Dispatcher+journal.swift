@@ -1,6 +1,5 @@
 import Batch
 import Clockwork
-import JSON
 import Loop
 
 /// The journal machine's effects on running batches.
@@ -31,21 +30,16 @@ extension Dispatcher {
     delivery.deliver(after: seq, through: last)
   }
 
-  /// Children inherit from their parents, so they wait until those can be read.
+  /// The children wait for as long as the journal cannot be read.
   private func expand(_ expansion: Expansion) {
     guard let batch = book[expansion.batch] else { return }
-    batch.journal.readTasks(expansion.parents) { [weak self] read in
+    batch.journal.readOffer(of: expansion, on: loop) { [weak self] read in
       guard let self else { return }
-      guard case .success(let parents) = read else {
+      guard case .success(let offer) = read else {
         loop.schedule(after: CoordinatorLimits.readRetry) { [weak self] in self?.expand(expansion) }
         return
       }
-      SideThread.compute(expansion.byteCount + parents.byteCount, on: loop) {
-        expansion.offer { parents[$0].map { JSONValue(trusted: $0.bytes) } }
-      } then: { [weak self] offer in
-        guard let self else { return }
-        writer.feed(.expanded(batch.id, offer, at: batch.timestamp(of: loop.now)))
-      }
+      writer.feed(.expanded(batch.id, offer, at: batch.timestamp(of: loop.now)))
     }
   }
 

@@ -38,8 +38,8 @@ final class ResultKeeper {
     writer.onResultsAppended = { [weak self] in self?.onStored() }
   }
 
-  /// Of values that have come and are not in the journal yet, and of additions that are not tasks yet.
-  var waitingBytes: Int { writer.machine.queued.bytes + writer.machine.outboxBytes }
+  /// Of values that have come and are not in the journal yet.
+  var waitingBytes: Int { writer.machine.queued.bytes }
   /// Whether results have come that are not in the journal yet.
   var isWriting: Bool { writer.machine.queued.results > 0 }
 

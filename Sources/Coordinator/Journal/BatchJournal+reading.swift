@@ -1,6 +1,7 @@
 import Batch
 import Clockwork
 import JSON
+import Loop
 
 /// Finding records again: from the nearest place on, record by record.
 extension BatchJournal {
@@ -27,6 +28,28 @@ extension BatchJournal {
       fetch.start { [self] fetched in
         nextTask = fetch.end ?? nextTask
         then(fetched)
+      }
+    }
+  }
+
+  /// The tasks that some results add, made of those results' records and their parents'.
+  func readOffer(of expansion: Expansion, on loop: EventLoop, _ then: @escaping (Readout<TaskOffer>) -> Void) {
+    readTasks(expansion.parents) { [self] read in
+      guard case .success(let parents) = read, case .known(_, let places) = index else {
+        return then(.failure(UnreadableLog()))
+      }
+      RecordFetch(engine, results, expansion.seqs, in: places) { record in
+        guard case .result(let result) = record else { return nil }
+        return Int(result.seq)
+      } make: {
+        $0.records
+      }.start { fetched in
+        guard case .success(let records) = fetched else { return then(.failure(UnreadableLog())) }
+        SideThread.compute(expansion.byteCount + parents.byteCount, on: loop) {
+          expansion.offer(of: records, parent: { parents[$0].map { JSONValue(trusted: $0.bytes) } })
+        } then: {
+          then(.success($0))
+        }
       }
     }
   }

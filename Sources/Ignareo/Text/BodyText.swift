@@ -52,10 +52,27 @@ enum BodyText {
     return (named ?? own ?? guess(body, kind)).map { .coded($0, from: 0) } ?? .none
   }
 
+  /// Validates only the runs of words that are not ASCII, since the standard library looks at each byte. No character
+  /// crosses an ASCII word.
   private static func look(_ body: [UInt8]) -> (isUTF8: Bool, isASCII: Bool) {
-    guard let text = try? UTF8Span(validating: body.span) else { return (false, false) }
-    return (true, text.isKnownASCII)
+    let (bytes, lastWord) = (body.span.bytes, body.count - 8)
+    var (start, isASCII) = (0, true)
+    while start < body.count {
+      while start <= lastWord, bytes.unsafeLoadUnaligned(fromByteOffset: start, as: UInt64.self) & highBits == 0 {
+        start += 8
+      }
+      var end = start
+      while end <= lastWord, bytes.unsafeLoadUnaligned(fromByteOffset: end, as: UInt64.self) & highBits != 0 {
+        end += 8
+      }
+      if end > lastWord { end = body.count }
+      guard let run = try? UTF8Span(validating: body.span.extracting(start..<end)) else { return (false, false) }
+      (start, isASCII) = (end, isASCII && run.isKnownASCII)
+    }
+    return (true, isASCII)
   }
+
+  private static let highBits: UInt64 = 0x8080_8080_8080_8080
 
   private static func hasEscape(_ body: [UInt8]) -> Bool {
     body.withUnsafeBytes { $0.baseAddress.map { start in memchr(start, 0x1b, body.count) != nil } ?? false }

@@ -24,12 +24,12 @@ extension BatchWorld {
 
   mutating func expand(_ expansion: Expansion) {
     guard let site = numbers[expansion.batch].flatMap({ batches[$0].site }) else { return }
-    let offer = expansion.offer(resolver: { _ in
-      { child in
-        let task = site.task(named: child.json.string ?? "")
-        return task.spec(task.traits)
-      }
-    })
+    func resolve(_ child: ChildTask) throws(TaskSpecError) -> TaskSpec {
+      let task = site.task(named: child.json.string ?? "")
+      return task.spec(task.traits)
+    }
+    let results = JournalRecord.all(in: disk.bytes(of: LogID(expansion.batch, .results)) ?? [])
+    let offer = expansion.offer(of: results, resolver: { _ in resolve })
     record(.expanded(expansion.batch, offer, at: wallClock), after: delay())
   }
 

@@ -108,7 +108,7 @@ final class VirtualCoordinator {
     // Small enough for simulated batches to reach them.
     var limits = JournalMachine.Limits()
     (limits.tasksPerTurn, limits.itemBytesPerTurn, limits.coalescedResults, limits.groupResults) = (16, 4_000, 16, 32)
-    (limits.expansionBytes, limits.offerBytes, limits.breadthFirstBytes) = (600, 60, 1_500)
+    (limits.expansionBytes, limits.offerBytes) = (600, 60)
     journal = JournalMachine(limits: limits)
   }
 

@@ -125,7 +125,7 @@ import Testing
     accept(["a", "b"])
     end(0, TaskAdditions(children: [Self.child("c")], isBreadthFirst: true))
     settle(bench)
-    #expect(names(bench) == ["a", "b"] && bench.machine.outboxBytes == 0)
+    #expect(names(bench) == ["a", "b"])
     end(1, nil)
     settle(bench)
     #expect(names(bench) == ["a", "b", "c"])
@@ -151,9 +151,16 @@ import Testing
     }
     let task = try TaskSpec(parent)
     let additions = TaskAdditions(children: Array(repeating: ChildTask(.again(.null)), count: 140))
-    let group = (1...2).map { PendingAdditions(seq: $0, parent: 0, additions) }
-    let offer = Expansion(batch: batch, group, offerBytes: 8 << 20).offer(resolver: { _ in { _ in task } })
+    let record = JournalRecord.ResultRecord(
+      seq: 1, index: 0, status: .ok, node: nil, attempts: 1, durationMicroseconds: 0,
+      additions: JSONValue.writing { additions.write(into: &$0) }.bytes, line: [])
+    func resolve(_ child: ChildTask) throws(TaskSpecError) -> TaskSpec { task }
+    let group = (1...2).map { PendingAdditions(seq: $0, parent: 0, byteCount: 1, isBreadthFirst: false) }
+    let expansion = Expansion(batch: batch, group, offerBytes: 8 << 20)
+    let offer = expansion.offer(of: [.result(record)], resolver: { _ in resolve })
     let refused = offer.entries.count { if case .task(_, _, _, .failure(.tooLarge, _)?) = $0 { true } else { false } }
     #expect(offer.cursor?.seq == 1 && offer.count == 140 && refused == 5)
+    // A record that cannot be read becomes an error, not silence.
+    #expect(expansion.offer(of: [], resolver: { _ in resolve }).count == 2)
   }
 }

@@ -135,7 +135,8 @@ final class JournalBench {
       for case .task(let task) in Self.records(in: durable(expansion.batch, .tasks)) {
         parents[Int(task.index)] = JSONValue(trusted: task.bytes)
       }
-      responses.append(.expanded(expansion.batch, expansion.offer(parent: { parents[$0] }), at: Self.time))
+      let offer = expansion.offer(of: Self.records(in: durable(expansion.batch, .results)), parent: { parents[$0] })
+      responses.append(.expanded(expansion.batch, offer, at: Self.time))
     case .conclude: events.append("conclude")
     case .intakeStopped: events.append("stop")
     case .publish(_, .tasks(let tasks)): events.append("publish tasks \(tasks.indexes)")
