@@ -22,7 +22,7 @@ package enum CrawlLimits {
   /// Different URLs of one page or sitemap, and the JSON of their tasks.
   static let links = 50_000
   static let childBytes = 30 << 20
-  static let redirects = 10
+  package static let redirects = 10
 
   static let urlBytes = 2_048
   static let pathSegments = 20

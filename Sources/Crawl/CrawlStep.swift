@@ -17,7 +17,7 @@ package struct CrawlStep: Equatable, Sendable {
   package let crawl: Int
   /// Links from a start URL; for a sitemap, the indexes that led to it.
   var depth = 0
-  var redirects = 0
+  package internal(set) var redirects = 0
   /// How many pages of this URL's shape in a row had the same other links, and the digest of those.
   var run = 0
   var digest = 0

@@ -183,7 +183,8 @@ package struct LinkFilter: Sendable {
       }
       bytesLeft -= parsed.bytes.count
       guard let url = CrawlURL(parsed), case let key = url.key, key != own else { continue }
-      if let index = indexes[key] {
+      // Of two spellings of one page, robots.txt or a pattern may forbid only the first.
+      if let index = indexes[key], resolved[index].url == url {
         if !link.isNofollow { resolved[index].isNofollow = false }
       } else {
         indexes[key] = resolved.count

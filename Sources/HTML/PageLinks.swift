@@ -1,6 +1,7 @@
 /// The links that a crawler follows from a page, found without building a tree.
 ///
-/// They are the `href` of `a`, `area` and `<link rel=next>` or `prev`, and the `src` of `frame` and `iframe`.
+/// They are the `href` of `a`, `area` and `<link rel=next>` or `prev`, the `src` of `frame` and `iframe`, and the URL of
+/// `<meta http-equiv=refresh>`.
 package struct PageLinks: Sendable {
   package struct Link: Equatable, Sendable {
     /// Not resolved. Character references are decoded, and surrounding whitespace is removed.
@@ -14,9 +15,10 @@ package struct PageLinks: Sendable {
   /// In source order, with duplicates.
   package let links: [Link]
 
-  package init(_ utf8: [UInt8]) {
+  /// - Parameter isXML: for XHTML, where `<script/>` has no content.
+  package init(_ utf8: [UInt8], isXML: Bool = false) {
     (base, links) = utf8.withUnsafeBufferPointer { source in
-      var scanner = LinkScanner(source)
+      var scanner = LinkScanner(source, isXML: isXML)
       return scanner.scan()
     }
   }
@@ -29,8 +31,9 @@ private struct LinkScanner {
   private var isPageNofollow = false
   /// How many `svg` and `math` elements are open. In them, `<title/>` and `<script/>` have no content.
   private var foreignDepth = 0
+  private let isXML: Bool
 
-  init(_ source: Bytes) { tokenizer = Tokenizer(source) }
+  init(_ source: Bytes, isXML: Bool) { (tokenizer, self.isXML) = (Tokenizer(source), isXML) }
 
   mutating func scan() -> (base: String?, links: [PageLinks.Link]) {
     while true {
@@ -55,13 +58,32 @@ private struct LinkScanner {
     } else if name.equals("base") {
       base = base ?? tokenizer.attribute("href").map(url)
     } else if name.equals("meta") {
+      if lists("refresh", in: "http-equiv") { add(tokenizer.attribute("content").flatMap(refreshTarget)) }
       guard lists("robots", in: "name") else { return }
       isPageNofollow = isPageNofollow || lists("nofollow", in: "content") || lists("none", in: "content")
     } else if isForeignRoot(name), !isSelfClosing {
       foreignDepth += 1
       tokenizer.allowsCDATA = true
     }
-    if foreignDepth == 0 || !isSelfClosing { tokenizer.state = contentState(of: name) }
+    if foreignDepth == 0 && !isXML || !isSelfClosing { tokenizer.state = contentState(of: name) }
+  }
+
+  /// Of `5; url='/next'`, in which the name and the quotes are optional. Nil for a page that only reloads itself.
+  private func refreshTarget(_ content: Bytes) -> Bytes? {
+    var start = content.skipSpaces(from: 0)
+    while start < content.count, content[start] &- 0x30 < 10 || content.has(".", at: start) { start += 1 }
+    start = content.skipSpaces(from: start)
+    if content.has(";", at: start) || content.has(",", at: start) { start = content.skipSpaces(from: start + 1) }
+    if content.has(word: "url", at: start), case let equals = content.skipSpaces(from: start + 3),
+      content.has("=", at: equals)
+    {
+      start = content.skipSpaces(from: equals + 1)
+    }
+    guard start < content.count else { return nil }
+    guard content.has("'", at: start) || content.has("\"", at: start) else {
+      return content.part(start..<content.count)
+    }
+    return content.part(start + 1..<content.find(Unicode.Scalar(content[start]), from: start + 1))
   }
 
   private func isForeignRoot(_ name: Bytes) -> Bool { name.equals("svg") || name.equals("math") }

@@ -58,6 +58,9 @@ package struct Paginator: Sendable {
 
     if isPastEnd(status: response.status) {
       outcome.end = .pastEnd
+    } else if content.isEmpty, content.rowCount == nil, let error = Self.error(in: response.document) {
+      outcome.error = error
+      return outcome
     } else if !content.isEmpty, state.contents.contains(contentHash) {
       outcome.end = .repeated
     } else {
@@ -99,6 +102,11 @@ package struct Paginator: Sendable {
     if state.number >= argument.maxPages ?? NextArgument.defaultMaxPages { return .maxPages }
     let isBounded = argument.maxPages != nil || argument.condition != nil
     return !isBounded && state.emptyPages >= Self.emptyPageLimit ? .emptyPages : nil
+  }
+
+  private static func error(in document: JSONValue?) -> String? {
+    let error = (document?["error"] ?? document?["errors"]).map(text) ?? ""
+    return ["", "null", "false", "0", "[]", "{}"].contains(error) ? nil : String(error.prefix(200))
   }
 
   /// What the response says at `while`; nil without that option.

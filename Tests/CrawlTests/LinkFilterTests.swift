@@ -54,6 +54,13 @@ struct LinkFilterTests {
     #expect(crawl.paths.last == "/hop/10" && crawl.skipped == [.depth: 1, .redirects: 1])
   }
 
+  @Test mutating func anExcludedSpellingDoesNotHideThePage() throws {
+    crawl.options.exclude = [try Pattern("utm_")]
+    let others = ["/b?session=2026-spring", "/b?session=2026-autumn", "/b?sid=10000001", "/b?sid=10000002"]
+    try crawl.run { _ in .links(["/a?utm_source=x", "/a"] + others) }
+    #expect(crawl.paths == ["/", "/a"] + others && crawl.skipped.isEmpty)
+  }
+
   @Test mutating func aDetourBackToTheSamePageLosesNothing() throws {
     try crawl.run { path in
       switch path {

@@ -18,6 +18,17 @@ import Testing
     #expect(page(source).links.map(\.href) == ["yes"])
   }
 
+  @Test func followsARefresh() {
+    let contents = ["0;url=1", " 2.5 , URL = '2' x", "0; 3", "5", "0;url='4", "0;url="]
+    let source = contents.map { "<meta http-equiv=Refresh content=\"\($0)\">" }.joined() + "<meta content='0;no'>"
+    #expect(page(source).links.map(\.href) == ["1", "2", "3", "4"])
+  }
+
+  @Test func anyElementClosesItselfInXHTML() {
+    let source = "<script src='a.js'/><a href='1'/><script><a href='no'/></script>"
+    #expect(PageLinks(Array(source.utf8), isXML: true).links.map(\.href) == ["1"])
+  }
+
   @Test func onlyForeignElementsCloseThemselves() {
     let source = "<svg><title/><a href=1></svg><script/><a href=no></script><noscript><a href=2>"
     #expect(page(source).links.map(\.href) == ["1", "2"])

@@ -147,6 +147,11 @@ def test_traps_end():
     assert (len(rows), summary["skipped"]) == (4 + 6 + 11, {"repeating_path": 1, "calendar": 1, "redirects": 1})
 
 
+def test_a_link_that_redirects_to_itself_is_an_error():
+    rows, _ = crawl(site_of({"/": page("self"), "/self": moved("/self")}))
+    assert "in a loop" in rows["/self"]["error"]["message"]
+
+
 def test_a_binary_costs_its_headers_and_a_long_page_is_cut():
     # The video's body never comes, so a crawl that waited for it would not end.
     video = 200, "", {"Content-Type": "video/mp4", "Content-Length": 10**10}

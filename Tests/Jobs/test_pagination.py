@@ -81,6 +81,13 @@ def test_a_counter_ends(beyond):
     assert "had nothing" not in done.stderr
 
 
+def test_an_error_in_place_of_rows_is_retried_and_does_not_end_the_listing():
+    bodies = iter([{"data": [{"id": 1}]}, {"error": "busy"}, {"data": [{"id": 2}]}, {"data": [], "error": None}])
+    site = Site(lambda _: (200, next(bodies)))
+    done = ignareo("run", site.url, "--next", "page=+1", *ROWS)
+    assert (done.returncode, ids(), site.paths()) == (0, ["1", "2"], ["/", "/?page=2", "/?page=2", "/?page=3"])
+
+
 def test_a_cycle_and_a_cap_are_reported():
     pages = {"": ([1], "a+"), "a+": ([], "b"), "b": ([2], "a+")}
     site = Site(lambda request: (200, dict(zip(["data", "next"], pages[query(request).get("c", "")], strict=True))))

@@ -33,13 +33,17 @@ extension CrawlURL {
     "jsessionid", "phpsessid", "sessionid", "session_id", "sessid", "oscsid", "zenid", "cfid", "cftoken", "gclid",
     "fbclid", "msclkid",
   ]
-  /// With a short value, `sid` is as often a story's number, and `session` one of a conference.
-  private static let shortestSessionID = 8
-
   /// Whether `name=value` identifies the visit and not the page.
   private static func isIncidental(_ parameter: ArraySlice<UInt8>) -> Bool {
     let name = parameter.prefix { $0 != .equals }.lowercased
-    if name == "sid" || name == "session" { return parameter.count - name.utf8.count > shortestSessionID }
+    if name == "sid" || name == "session" { return isSessionID(parameter.dropFirst(name.utf8.count + 1)) }
     return incidentalNames.contains(name) || name.hasPrefix("utm_") || name.hasPrefix("aspsessionid")
+  }
+
+  /// `sid` and `session` also name content, as in `sid=10000001` or `session=2026-spring`.
+  private static func isSessionID(_ value: ArraySlice<UInt8>) -> Bool {
+    let (letters, digits) = (value.count(where: \.isLetter), value.count(where: \.isDigit))
+    guard value.count < 16 else { return true }
+    return letters + digits == value.count && digits > 0 && value.count >= (letters > 0 ? 8 : 10)
   }
 }

@@ -108,7 +108,8 @@ struct CrawlSeed: Sendable {
     let retried = context.run.shared.attemptsLeft > 0 ? transient : nil
     guard var failure = retried ?? (isHopeless ? failures.first : nil) else { return }
     failure.isRetryable = transient != nil
-    failure.message = "robots.txt is unreachable, which forbids the site: \(failure.message)"
+    let cause = failure.answer.map { "\($0.url) responded with \($0.status)" } ?? failure.message
+    failure.message = "robots.txt is unreachable, which forbids the site: \(cause)"
     if failure.code == .httpStatus { failure.message += "; for your own site, use --ignore-robots" }
     throw failure
   }

@@ -75,7 +75,8 @@ struct CrawlVisit {
     let isNofollow = response.headers.values("x-robots-tag").contains {
       RobotsTag.isNofollow($0, agents: CrawlTask.agents(of: arguments))
     }
-    try await expand(inputBytes: text.count) { $0.follow(PageLinks(text), isNofollow: isNofollow) }
+    let isXML = PageCapture.mediaType(response.head) == "application/xhtml+xml"
+    try await expand(inputBytes: text.count) { $0.follow(PageLinks(text, isXML: isXML), isNofollow: isNofollow) }
     additions.isBreadthFirst = plan.options.depth != nil
   }
 
@@ -88,7 +89,9 @@ struct CrawlVisit {
     var filter = LinkFilter(plan, at: url, step: step, masks: context.run.shared.masks, steps: .max)
     let reason = target.map { filter.redirect(to: $0) } ?? .scope
     let text = target?.text ?? head.headers.texts("location")[0]
-    if let reason, step.kind == .start || step.kind == .sitemap {
+    // A loop is a dead link, whereas a long chain is a trap.
+    let isLoop = reason == .redirects && step.redirects < CrawlLimits.redirects
+    if let reason, step.kind == .start || step.kind == .sitemap || isLoop {
       var failure = TaskFailure(.httpStatus, "\(url.text) redirects to \(text), \(Self.explanation(reason, target))")
       failure.answer = TaskFailure.Answer(url: url.text, status: head.status)
       throw failure

@@ -48,6 +48,9 @@ enum PageFetch {
       } else {
         outcome = try decide().get()
       }
+      if let error = outcome.error {
+        throw TaskFailure(.assertion, "the response has an error instead of rows: \(error)", isRetryable: true)
+      }
       if let child = outcome.child { try additions.add(child) }
       for reason in outcome.skipped { additions.skip(outcome.skipKey(for: reason), reason: reason) }
       let fields = JSONValue.object { fields in
