@@ -4,8 +4,10 @@ import Testing
 @testable import Ignareo
 
 @Suite("What a worker's process may use", .timeLimit(.minutes(2))) struct WorkerBoundsTests {
-  @Test("one whose child takes too much memory, and one that computes for too long, are ended with the figure")
-  func excess() async throws {
+  @Test(
+    "one whose child takes too much memory, and one that computes for too long, are ended with the figure",
+    arguments: [("memory", "--worker-memory"), ("time", "--worker-cpu")])
+  func excess(kind: String, flag: String) async throws {
     let greedy = """
       import subprocess
       for task in tasks():
@@ -15,14 +17,13 @@ import Testing
           answer(task, value=1)
       """
     let change: (inout WorkerSpecification) -> Void = { worker in
-      (worker.bounds.memoryBytes, worker.bounds.processorTime) = (100 << 20, .milliseconds(300))
+      // On a slow machine, filling the memory takes more CPU time than the other case allows.
+      (worker.bounds.memoryBytes, worker.bounds.processorTime) = (100 << 20, .seconds(kind == "time" ? 0.3 : 60))
       worker.bounds.lookedAtEvery = .milliseconds(50)
     }
     try await withWorker(greedy, change: change) { bench async throws in
-      for (kind, flag) in [("memory", "--worker-memory"), ("time", "--worker-cpu")] {
-        let failure = try #require(try await bench.run("\"\(kind)\"").failure)
-        #expect(failure.code == .workerCrashed && failure.message.contains(flag), "\(failure.message)")
-      }
+      let failure = try #require(try await bench.run("\"\(kind)\"").failure)
+      #expect(failure.code == .workerCrashed && failure.message.contains(flag), "\(failure.message)")
       #expect(try await bench.run("1").value?.int == 1)
     }
   }
