@@ -84,10 +84,17 @@ struct WebSocketPressureTests {
       for _ in 0..<8 { client.send(flood) }
       while echoes.all[0].socket?.isCongested != true { await loop.yield() }
       for _ in 0..<100 { await loop.yield() }
+      // The kernel's buffers may have grown to hold all of that.
+      var floods = 8
+      while client.queuedBytes == 0, floods < 64 {
+        client.send(flood)
+        floods += 1
+        for _ in 0..<100 { await loop.yield() }
+      }
       #expect(client.queuedBytes > 0)
       #expect(echoes.all[0].socket?.queuedBytes ?? .max < 1 << 20)
       client.goOnReading()
-      #expect(await client.hear(80_000).count == 80_000)
+      #expect(await client.hear(floods * 10_000).count == floods * 10_000)
     }
   }
 
