@@ -1,7 +1,7 @@
 /// The links that a crawler follows from a page, found without building a tree.
 ///
-/// They are the `href` of `a`, `area` and `<link rel=next>` or `prev`, the `src` of `frame` and `iframe`, and the URL of
-/// `<meta http-equiv=refresh>`.
+/// They are the `href` of `a`, `area` and `<link rel=next>` or `prev`, the `src` of `frame` and `iframe`, and the URL
+/// of `<meta http-equiv=refresh>`.
 package struct PageLinks: Sendable {
   package struct Link: Equatable, Sendable {
     /// Not resolved. Character references are decoded, and surrounding whitespace is removed.
