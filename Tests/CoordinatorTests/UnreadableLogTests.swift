@@ -92,7 +92,7 @@ import Testing
       func add() async throws -> TestCoordinator.Answer {
         try await coordinator.send("POST", "\(path)/tasks", body: #"[{"id":"b","task":"echo"}]"#, headers: Self.key)
       }
-      // The coordinator learns the lengths of the logs when it first loads the batch.
+      // The dashboard loads batches in the background, and would take a log that is being blocked for a missing one.
       #expect(try await coordinator.get(path).status == 200)
       for log in ["tasks", "results"].map({ "\(folder.path)\(path)/\($0).log" }) {
         for batch in coordinator.service.dispatcher.book.all { batch.journal.forgetIndex() }
@@ -117,17 +117,14 @@ import Testing
   }
 
   @Test("a directory in the place of a log is an error, whatever size the file system gives it")
-  func directory() async throws {
+  func directory() throws {
     let folder = TemporaryFolder()
     defer { folder.remove() }
-    let path = try await TestCoordinator.run(in: folder.path) { try await Self.ended($0) }
-    try await TestCoordinator.run(in: folder.path) { coordinator in
-      Self.block("\(folder.path)\(path)/tasks.log")
-      let blocked = try await coordinator.get(path)
-      #expect(blocked.status == 503)
-      Self.unblock("\(folder.path)\(path)/tasks.log")
-      #expect(try await coordinator.get("\(path)/tasks/1").json["id"]?.string == "b")
-    }
+    let opening = try JournalOpening(folder.path)
+    defer { opening.close() }
+    let log = LogID(JournalEngineTests.log.owner, .tasks)
+    for path in [opening.folder.path(of: log.owner), opening.folder.path(of: log)] { #expect(mkdir(path, 0o700) == 0) }
+    #expect(throws: JournalError.self) { _ = try opening.folder.byteCount(of: log) }
   }
 
   @Test("a task of a batch that has ended is found without reading its log in one piece, whatever becomes of the index")
