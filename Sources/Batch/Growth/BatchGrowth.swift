@@ -1,14 +1,14 @@
 package import JSON
 import Messages
 
-/// What the results of a batch have added to it, as far as that is durable.
+/// The durable counts of the tasks that a batch's results have added or skipped.
 package struct BatchGrowth: Sendable, Equatable {
   /// The additions of all results up to this `seq` are in the task log; breadth-first ones, up to that one.
   private var through = 0
   private var breadthFirstThrough = 0
   /// Tasks that results have added.
   package internal(set) var added = 0
-  /// Those of them that had a quota, including those of the batch that this one retries.
+  /// Added tasks that had a quota, including those of the batch that this one retries.
   var quotaUsed = 0
   /// By reason, how many distinct tasks were not added.
   package private(set) var skipped: [String: Int] = [:]
@@ -26,7 +26,7 @@ package struct BatchGrowth: Sendable, Equatable {
     }
   }
 
-  /// What a batch starts with that retries this one's failures.
+  /// The initial counts of a batch that retries this one.
   package var forRetry: BatchGrowth {
     var growth = BatchGrowth()
     growth.quotaUsed = quotaUsed

@@ -28,7 +28,7 @@ package struct Expansion: Sendable {
 
   /// The indexes of the tasks whose results these are.
   package var parents: [Int] { group.map(\.parent) }
-  /// Of those results, ascending.
+  /// The `seq`s of those results, ascending.
   package var seqs: [Int] { group.map(\.seq) }
   package var byteCount: Int { group.reduce(0) { $0 + $1.byteCount } }
 

@@ -6,7 +6,7 @@ import Messages
 /// Its state is a function of the task log. Changes are staged until their offer is durable, because a result may drop
 /// a child as a duplicate only if the other task cannot be rolled back.
 struct Frontier: Sendable {
-  /// What one offer changes.
+  /// The staged changes of one offer.
   struct Update: Sendable {
     fileprivate(set) var takenKeys: [OnceKey] = []
     /// Each is derived from a task's key and a reason, so that a skipped task can still be taken later.
@@ -52,7 +52,7 @@ struct Frontier: Sendable {
 
   func hasTaken(_ key: OnceKey) -> Bool { keys.contains(key) }
 
-  /// Those of the keys that are neither taken nor counted as skipped.
+  /// The keys that are neither in the batch nor counted as skipped.
   func unseen(among skipped: [OnceKey]) -> [OnceKey] {
     let salts = growth.skipped.keys.map(Self.salt)
     return skipped.filter { key in !keys.contains(key) && !salts.contains { keys.contains(Self.skipKey(key, $0)) } }

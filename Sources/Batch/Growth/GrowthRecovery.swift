@@ -5,7 +5,7 @@ import Messages
 /// Rebuilds a batch's `Frontier` from its task log, and finds the additions in its result log that are not tasks yet.
 struct GrowthRecovery: Sendable {
   private(set) var frontier = Frontier()
-  /// What the records since the last acceptance change, if another acceptance follows.
+  /// The changes since the last `accepted` record. They apply only if another one follows.
   private var staged = Frontier.Update()
   private var hasAcceptance = false
   /// The `Outbox`'s two queues. A standby may read a result before the tasks that were made of it.
