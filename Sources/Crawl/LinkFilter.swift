@@ -176,7 +176,16 @@ package struct LinkFilter: Sendable {
     var indexes = [OnceKey: Int](minimumCapacity: min(links.count, 1_024))
     // Every link is at least as long as its base, so a long one would multiply the page's size.
     var bytesLeft = 2 * CrawlLimits.childBytes
+    // Navigation bars and tables of contents repeat their links, and parsing is most of a link's cost.
+    var spellings = [OnceKey: Int?](minimumCapacity: min(links.count, 1_024))
     for link in links where resolved.count < TaskAdditions.countLimit && bytesLeft > 0 {
+      let spelling = Self.spelling(of: link.href)
+      if let known = spellings[spelling] {
+        if let known, !link.isNofollow { resolved[known].isNofollow = false }
+        continue
+      }
+      var position: Int?
+      defer { spellings[spelling] = .some(position) }
       guard let parsed = ParsedURL(link.href, base: base) else {
         bytesLeft -= CrawlLimits.urlBytes
         continue
@@ -186,11 +195,19 @@ package struct LinkFilter: Sendable {
       // Of two spellings of one page, robots.txt or a pattern may forbid only the first.
       if let index = indexes[key], resolved[index].url == url {
         if !link.isNofollow { resolved[index].isNofollow = false }
+        position = index
       } else {
-        indexes[key] = resolved.count
+        (indexes[key], position) = (resolved.count, resolved.count)
         resolved.append(Link(url: url, key: key, isNofollow: link.isNofollow))
       }
     }
     return resolved
+  }
+
+  /// The same for links that differ only in their fragments.
+  private static func spelling(of href: String) -> OnceKey {
+    var bytes = Array(href.utf8)
+    if let mark = bytes.firstIndex(of: UInt8(ascii: "#")) { bytes.removeSubrange((mark + 1)...) }
+    return OnceKey(bytes)
   }
 }
