@@ -87,7 +87,7 @@ let package = Package(
       "Ignareo",
       [
         "Clockwork", "JSON", "Flow", "HTTP", "Messages", "Gate", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role",
-        "HTML", "Crawl", "Pagination", "Pattern", "CLinux", "COpenSSL",
+        "HTML", "Crawl", "Pagination", "Pattern", "CLinux",
       ]),
     target(
       "Coordinator",

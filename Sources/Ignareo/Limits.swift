@@ -153,6 +153,15 @@ package enum Limits {
   /// SIGKILL. All of it fits into what `up` grants a member beyond its drain.
   static let workerExitPatience = Duration.seconds(2)
   static let workerKillPatience = Duration.seconds(2)
+  /// A task that still runs so long after a cancel message gets its process retired.
+  static let workerCancelPatience = Duration.seconds(2)
+  /// For the `hello` of a process that starts on demand.
+  static let workerHelloPatience = Duration.seconds(120)
+  /// Retired processes of one worker that still finish other tasks.
+  static let workersRetiring = 8
+  /// Of a task's traceback and of its exception, and of the end of its output.
+  static let workerDiagnosticBytes = 16 << 10
+  static let workerOutputBytes = 4 << 10
   static let workerReapPatience = Duration.milliseconds(500)
   /// Of a line that a worker says, and of its lines in a second: the rest is counted.
   static let workerLogLineBytes = 2_048

@@ -23,8 +23,8 @@ struct Command: Sendable {
 
   /// In the order of the help page.
   static let all: [Command] = [
-    .runJob, .crawl, .node, .coordinator, .up, .submit, .add, .close, .batches, .batch, .results, .errors, .report,
-    .why, .retry, .pause, .resume, .change, .cancel, .top, .pools, .pool, .nodes, .drain, .backup, .restore,
+    .runJob, .crawl, .node, .coordinator, .up, .local, .submit, .add, .close, .batches, .batch, .results, .errors,
+    .report, .why, .retry, .pause, .resume, .change, .cancel, .top, .pools, .pool, .nodes, .drain, .backup, .restore,
     .importJournal, .takeover, .tasks, .keygen, .keys, .certs, .token, .doctor, .simulate, .completion, .version, .help,
   ]
 

@@ -41,6 +41,7 @@ package struct AttemptEnd: Sendable {
   package var stepRetries = 0
   /// Only of an attempt that succeeded.
   package var additions: TaskAdditions?
+  package var worker: WorkerReport?
 
   package init(
     index: Int, outcome: Outcome, startedMilliseconds: Double = 0, durationMilliseconds: Double = 0,

@@ -69,7 +69,7 @@ package struct MemberLoad: Equatable, Sendable {
     connectionsPerHost = status["connections_per_host"]?.int.map { max(1, Self.sane($0)) }
     for worker in status["workers"]?.elements ?? [] {
       guard let name = worker["name"]?.string, let processes = worker["processes"]?.int, processes > 0 else { continue }
-      places[name] = Self.sane(Self.sane(processes) * min(1000, max(1, worker["tasks_per_process"]?.int ?? 1)))
+      places[name] = Self.sane(Self.sane(processes) * min(10_000, max(1, worker["tasks_per_process"]?.int ?? 1)))
     }
   }
 

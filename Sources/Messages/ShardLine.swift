@@ -103,6 +103,7 @@ package enum ShardLine: Sendable {
     var lateMilliseconds: Double?
     var stepRetries = 0
     var additions: JSONValue?
+    var worker: WorkerReport?
     var isLoad = false
     var isEnd = false
 
@@ -126,6 +127,7 @@ package enum ShardLine: Sendable {
       case "late_ms": lateMilliseconds = value.double
       case "step_retries": stepRetries = min(max(0, value.int ?? 0), 1_000)
       case "add": additions = value
+      case "worker": worker = WorkerReport(json: value)
       case "load": isLoad = true
       case "end": isEnd = value.bool == true
       default: break
@@ -152,7 +154,7 @@ package enum ShardLine: Sendable {
       var end = AttemptEnd(
         index: index, outcome: outcome, startedMilliseconds: startedMilliseconds + heldMilliseconds,
         durationMilliseconds: durationMilliseconds, heldMilliseconds: heldMilliseconds)
-      (end.lateMilliseconds, end.stepRetries) = (lateMilliseconds, stepRetries)
+      (end.lateMilliseconds, end.stepRetries, end.worker) = (lateMilliseconds, stepRetries, worker)
       guard case .ok = outcome, let additions else { return end }
       // A result must not count without its children.
       end.additions = TaskAdditions(json: additions)
@@ -233,6 +235,7 @@ extension AttemptEnd {
       if heldMilliseconds >= 1 { line.member("held_ms", Self.rounded(heldMilliseconds)) }
       if let lateMilliseconds { line.member("late_ms", Self.rounded(lateMilliseconds)) }
       if stepRetries > 0 { line.member("step_retries", stepRetries) }
+      worker?.write(into: &line)
       if let additions { line.member("add") { additions.write(into: &$0) } }
     }
     writer.endLine()

@@ -13,6 +13,8 @@ extension DispatchMachine {
     case batchClosed(UUIDv7)
     /// Nothing more of the batch is wanted.
     case cancel(UUIDv7)
+    /// Ignored while `takeover` holds the batch.
+    case cancelTasks(UUIDv7, TaskCancellation)
     /// Whether the batch is paused: nothing new of it is sent then.
     case pause(UUIDv7, Bool)
     /// New terms for the batch's tasks, safe in the journal.

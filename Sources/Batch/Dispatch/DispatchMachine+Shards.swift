@@ -17,11 +17,15 @@ extension DispatchMachine {
   ) {
     guard awaitsTasks(of: id), let shard = ways[id]?.shard else { return }
     var entries = shard.entries
-    if !reading.lost.isEmpty {
-      let (lost, error) = (Set(reading.lost), AttemptError.internal(BatchRecovery.lostTaskMessage).json)
-      tell(.attempts(id, reading.lost.map { AttemptEnd(index: $0, outcome: .lostTask(error)) }))
-      entries.removeAll { lost.contains(Int($0.index)) }
+    func refuse(_ indexes: [Int], _ error: @autoclosure () -> ArraySlice<UInt8>) {
+      guard !indexes.isEmpty else { return }
+      let (refused, error) = (Set(indexes), error())
+      tell(.attempts(id, indexes.map { AttemptEnd(index: $0, outcome: .lostTask(error)) }))
+      entries.removeAll { refused.contains(Int($0.index)) }
     }
+    refuse(reading.lost, AttemptError.internal(BatchRecovery.lostTaskMessage).json)
+    let missing = "the batch does not have the code that this task names; PUT /batches/{id}/code/{hash} stores it"
+    refuse(reading.withoutCode, TaskResult.error(.badArguments, missing))
     guard reading.count > 0 else {
       ways[id] = nil
       if !entries.isEmpty { effects.append(.tell(.withheld(shard))) }

@@ -70,6 +70,7 @@ package struct DispatchMachine: Sendable {
       if !takeover.settleParents(count, of: id) { tell(.parentsSettled(id, count: count)) }
     case .batchClosed(let id): if !takeover.close(id) { tell(.batchClosed(id)) }
     case .cancel(let id): cancelBatch(id, into: &effects)
+    case .cancelTasks(let id, let request): if !takeover.holds(id) { tell(.cancelTasks(id, request)) }
     case .pause(let id, let isPaused): if !takeover.pause(id, isPaused) { tell(.pause(id, isPaused)) }
     case .change(let id, let change):
       if change.doubt != nil { intents.remove(id) }

@@ -37,6 +37,8 @@ package struct ShardReading: Sendable {
   package var wireID: UUIDv7
   /// Tasks whose record is damaged: no later try would find them.
   package var lost: [Int]
+  /// Tasks that name code which their batch does not have.
+  package var withoutCode: [Int] = []
   /// How many of the others, from the first on, its request holds: none where the journal cannot be read now.
   package var count: Int
 

@@ -79,7 +79,7 @@ package struct Takeover: Sendable {
   }
 
   /// Whether the scheduler does not have it yet.
-  func holds(_ id: UUIDv7) -> Bool { waiting[id] != nil }
+  package func holds(_ id: UUIDv7) -> Bool { waiting[id] != nil }
 
   mutating func add(_ part: TaskTable, to id: UUIDv7, at now: Instant) {
     var part = part

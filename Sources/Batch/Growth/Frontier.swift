@@ -14,6 +14,7 @@ struct Frontier: Sendable {
     /// Nil for a client's offer.
     var growth: BatchGrowth?
     var context: JSONValue?
+    var code: [ShippedCode] = []
 
     init() {}
 
@@ -27,9 +28,10 @@ struct Frontier: Sendable {
   private var stagedKeys: Set<OnceKey> = []
   private(set) var growth = BatchGrowth()
   private(set) var context: BatchContext?
+  private(set) var code = BatchCode()
 
   /// Whether a retry of the batch has anything to inherit.
-  var hasHistory: Bool { keys.count > 0 || context != nil }
+  var hasHistory: Bool { keys.count > 0 || context != nil || !code.isEmpty }
 
   // MARK: Durable state
 
@@ -45,6 +47,7 @@ struct Frontier: Sendable {
     }
     growth = update.growth ?? growth
     if let value = update.context { context = BatchContext(value.detached) }
+    for added in update.code { code.insert(added) }
   }
 
   /// Forgets all offers that are not committed.

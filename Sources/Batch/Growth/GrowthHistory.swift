@@ -2,7 +2,8 @@ import Clockwork
 import JSON
 import Messages
 
-/// Copies what a retry inherits from the task log of the original batch, so that it adds no task a second time.
+/// Copies what a retry inherits from the task log of the original batch, so that it adds no task a second time
+/// and has the code of its tasks.
 package struct GrowthHistory {
   /// How many keys one record of the retry's log holds.
   private static let keysPerRecord = 8_192
@@ -22,6 +23,7 @@ package struct GrowthHistory {
     case .keys(let more): keys += more
     case .context(let json): context = Array(json)
     case .growth(let json): growth = (try? JSONValue.parse(json)).flatMap(BatchGrowth.init) ?? growth
+    case .code: return record
     default: break
     }
     return keys.count < Self.keysPerRecord ? nil : .keys(exchange(&keys, with: []))

@@ -30,6 +30,8 @@ struct GrowthRecovery: Sendable {
     return staged.context != nil
   }
 
+  mutating func take(_ code: ShippedCode) { staged.code.append(code) }
+
   mutating func accept() {
     hasAcceptance = true
     frontier.commit(exchange(&staged, with: Frontier.Update()))

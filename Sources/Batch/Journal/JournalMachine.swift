@@ -43,6 +43,12 @@ package struct JournalMachine {
 
   package func context(of id: UUIDv7) -> BatchContext? { batches[id]?.frontier.context }
 
+  /// Empty for a batch that has ended.
+  package func code(of id: UUIDv7) -> BatchCode { batches[id]?.frontier.code ?? BatchCode() }
+
+  /// The memory that the code of all running batches takes.
+  package var codeBytes: Int { batches.values.reduce(0) { $0 + $1.frontier.code.byteCount } }
+
   /// Whether a retry of a running batch has a `GrowthHistory` to inherit.
   package func hasHistory(_ id: UUIDv7) -> Bool { batches[id]?.frontier.hasHistory ?? false }
 

@@ -5,7 +5,7 @@ import Messages
 package struct ResultGroup: Sendable {
   package private(set) var ends: [TaskEnd]
   package private(set) var counts = TaskCounts()
-  /// Of their values, errors and additions.
+  /// Of their values, errors, output and additions.
   package private(set) var byteCount = 0
   private var hasAdditions = false
   /// By task index, the additions that its record is to contain.
@@ -15,7 +15,7 @@ package struct ResultGroup: Sendable {
     self.ends = ends
     for end in ends {
       counts.count(end.status)
-      byteCount += end.detail.byteCount
+      byteCount += end.detail.byteCount + (end.worker?.byteCount ?? 0)
       hasAdditions = hasAdditions || end.additions != nil
     }
   }

@@ -59,6 +59,7 @@ package struct TaskLog: IntakeLog {
     case .keys(let keys): update.restore(keys)
     case .context(let json): update.context = JSONValue(trusted: json)
     case .growth(let json): update.growth = BatchGrowth(JSONValue(trusted: json))
+    case .code(let code): update.code = [code]
     default: preconditionFailure("a batch does not inherit \(record)")
     }
     frontier.commit(update)
@@ -152,6 +153,10 @@ package struct TaskLog: IntakeLog {
     if !update.skipKeys.isEmpty { writer.append(.keys(update.skipKeys)) }
     if let context = update.context { writer.append(.context(context.bytes)) }
     if let growth = update.growth { writer.append(.growth(growth.json.bytes)) }
+    if let code = staged.offer.code {
+      writer.append(.code(code))
+      staged.update.code = [code]
+    }
     staged.manifest.addition = staged.offer.addition
     staged.manifest.addition?.receipt = TaskReceipt(first: first, duplicates: staged.offer.count - staged.table.count)
     writer.append(.accepted(total: writer.total, manifest: staged.manifest.bytes[...]))

@@ -1,5 +1,5 @@
 import JSON
-import Messages
+package import Messages
 
 /// Tasks that are offered to a batch together: by a client, by its pools, or by its own results. Either all of them are
 /// accepted, apart from duplicates, or none.
@@ -22,6 +22,8 @@ package struct TaskOffer: Sendable {
   /// For the children of results, the last of those results.
   var cursor: Expansion.Cursor?
   private(set) var context: JSONValue?
+  /// For the batch's later tasks.
+  package var code: ShippedCode?
 
   package init(_ tasks: [TaskSpec] = []) {
     entries.reserveCapacity(tasks.count)

@@ -103,6 +103,7 @@ package struct BatchRecovery: Sendable {
     case .keys(let keys)?: growth.take(keys: keys)
     case .context(let json)?: if !growth.take(context: json) { strays += 1 }
     case .growth(let json)?: if !growth.take(growth: json) { strays += 1 }
+    case .code(let code)?: growth.take(code)
     case .closed?:
       isClosed = true
       promisedEnd = offset + RecordFrame.headBytes + payload.count

@@ -7,7 +7,7 @@ package import Messages
 /// was never promised to anybody. The log of results holds the rest.
 package enum JournalRecord: Sendable {
   enum Kind: UInt8 {
-    case accepted = 1, lane, task, closed, taken, keys, context, growth
+    case accepted = 1, lane, task, closed, taken, keys, context, growth, code
     case node = 16, result, attempt, sent, returned, cancelled, lost, paused, suspended, changed
     case ended = 32, called, gone
     case pool = 48, item, itemsAccepted, poolClosed, itemsSettled
@@ -28,6 +28,8 @@ package enum JournalRecord: Sendable {
   case context(ArraySlice<UInt8>)
   /// The batch's new `BatchGrowth`, as JSON.
   case growth(ArraySlice<UInt8>)
+  /// Code that the batch's tasks may name.
+  case code(ShippedCode)
   /// A node's name, which results then give by its number.
   case node(number: UInt16, name: String)
   case result(ResultRecord)
@@ -93,6 +95,7 @@ package enum JournalRecord: Sendable {
     case .keys: self = .keys(Self.list(&reader, bytes: 8) { OnceKey(hash: $0.uint64()) })
     case .context: self = .context(reader.rest)
     case .growth: self = .growth(reader.rest)
+    case .code: self = .code(ShippedCode(hash: reader.text(), bytes: Array(reader.rest)))
     case .closed: self = .closed
     case .taken:
       let (first, width) = (reader.uint32(), Int(reader.uint8()))
@@ -169,6 +172,11 @@ package enum JournalRecord: Sendable {
       }
     case .context(let json): writer.record(.context) { $0.raw(json) }
     case .growth(let json): writer.record(.growth) { $0.raw(json) }
+    case .code(let code):
+      writer.record(.code) {
+        $0.text(code.hash)
+        $0.raw(code.bytes[...])
+      }
     case .closed: writer.record(.closed) { _ in }
     case .taken(let first, let width, let items):
       writer.record(.taken) {

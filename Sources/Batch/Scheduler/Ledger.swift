@@ -252,7 +252,7 @@ struct Ledger: Sendable {
       queuedMilliseconds: (origin - batches[batch].addedAt).inMilliseconds + (end?.startedMilliseconds ?? 0),
       durationMilliseconds: end?.durationMilliseconds ?? (now - origin).inMilliseconds,
       target: batches[batch].lanes[task.lane.offset].target)
-    result.lateMilliseconds = end?.lateMilliseconds
+    (result.lateMilliseconds, result.worker) = (end?.lateMilliseconds, end?.worker)
     if status == .ok { result.additions = end?.additions }
     return result
   }

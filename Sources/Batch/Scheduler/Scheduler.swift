@@ -72,6 +72,8 @@ package struct Scheduler: Sendable {
       ledger.batches[batch].close()
       ledger.endIfDone(batch)
     case .cancel(let id): if let batch = findActive(id) { BatchControl.cancel(batch, &ledger) }
+    case .cancelTasks(let id, let request):
+      if let batch = findActive(id) { request.apply(to: batch, recaller, &ledger) }
     case .pause(let id, let isPaused): if let batch = findActive(id) { setPaused(isPaused, batch) }
     case .change(let id, let change):
       guard let batch = findActive(id) else { return }

@@ -108,6 +108,7 @@ package struct TaskEnd: Sendable {
   package var lateMilliseconds: Double?
   /// The batch does not end before `Input.parentsSettled` has counted this result.
   package var additions: TaskAdditions?
+  package var worker: WorkerReport?
 
   package init(
     batch: UUIDv7, index: Int, status: TaskState, detail: Detail, node: String? = nil, attempts: Int = 0,

@@ -25,6 +25,7 @@ extension Scheduler {
     /// others wait for their results or for `shardEnded`.
     case shardStranded(ShardID)
     case cancel(UUIDv7)
+    case cancelTasks(UUIDv7, TaskCancellation)
     /// Whether the batch is paused: nothing new of it is sent then.
     case pause(UUIDv7, Bool)
     /// What is left of a `Retry-After` that an earlier coordinator got.

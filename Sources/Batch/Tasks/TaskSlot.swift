@@ -50,6 +50,9 @@ struct TaskSlot: Sendable {
   /// Whether its node has reported that it has not started.
   var isHeld: Bool { state == .running && stage.holdReason != nil }
 
+  /// Whether an attempt is known to have started, or may have in a shard that was lost.
+  var hasStarted: Bool { attempts > 0 || hasFailed || mayHaveActed || state == .running && stage == .started }
+
   mutating func assign(to shard: ShardID, _ stage: Stage) { link = stage.code << Self.stageShift | shard.slot }
 
   /// The same task in an open batch that was accepted so much earlier.
@@ -112,7 +115,7 @@ struct TaskSlot: Sendable {
     set { self[Self.noHedgingBit] = newValue }
   }
 
-  /// Whether its deadline has come while a node had it: it does not go out again.
+  /// Whether its deadline or its cancellation has come while a node had it: it does not go out again.
   var isOverdue: Bool {
     get { self[Self.overdueBit] }
     set { self[Self.overdueBit] = newValue }

@@ -38,8 +38,7 @@ final class BatchEndpoints {
     BatchListing(exchange, dispatcher, state: state, limit: limit, after: after).go()
   }
 
-  func showTask(_ id: UUIDv7?, index text: String, _ exchange: HTTPExchange) throws(Problem) {
-    let batch = try find(id, exchange)
+  func index(_ text: String, in batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) -> Int {
     guard let index = Int(text), index >= 0, index < batch.total else {
       throw Problem(
         status: 404, code: "no_task", title: "No such task",
@@ -47,6 +46,12 @@ final class BatchEndpoints {
           ? "The batch has no task yet." : "The batch has \(batch.total) tasks, from index 0 to \(batch.total - 1).",
         instance: exchange.request.path)
     }
+    return index
+  }
+
+  func showTask(_ id: UUIDv7?, index text: String, _ exchange: HTTPExchange) throws(Problem) {
+    let batch = try find(id, exchange)
+    let index = try index(text, in: batch, exchange)
     TaskDocument.read(index, of: batch, dispatcher, redactsValue: exchange.needsRedaction) { document in
       if let document { exchange.respond(json: document) } else { exchange.respond(.unreadable) }
     }

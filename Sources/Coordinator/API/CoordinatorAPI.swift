@@ -29,6 +29,8 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
   private let batches: BatchEndpoints
   private let submissions: SubmissionEndpoint
   private let additions: AdditionEndpoint
+  private let cancellations: CancellationEndpoint
+  private let code: CodeEndpoint
   private let results: ResultEndpoints
   private let pools: PoolEndpoints
   private let hosts: HostListing
@@ -48,6 +50,8 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     batches = BatchEndpoints(dispatcher: dispatcher)
     submissions = SubmissionEndpoint(dispatcher: dispatcher, journal: journal, callbacks: callbacks, pools: book)
     additions = AdditionEndpoint(dispatcher: dispatcher, journal: journal, room: room)
+    cancellations = CancellationEndpoint(dispatcher: dispatcher)
+    code = CodeEndpoint(dispatcher: dispatcher, journal: journal, room: room)
     results = ResultEndpoints(dispatcher: dispatcher)
     pools = PoolEndpoints(book, journal: journal, room: room)
     backups = BackupEndpoint(folder: folder, pools: book)
@@ -166,7 +170,14 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     case (.dashboard, _): DashboardPage.respond(to: exchange)
     case (.asset(let name), _): try DashboardPage.respond(to: exchange, asset: name)
     case (.events(let id), _): EventStream.start(try batches.find(id, exchange), batches.dispatcher, exchange)
+    case (.task(let id, let index), "DELETE"):
+      let batch = try batches.find(id, exchange)
+      try cancellations.cancel(batches.index(index, in: batch, exchange), of: batch, exchange)
     case (.task(let id, let index), _): try batches.showTask(id, index: index, exchange)
+    case (.tasks(let id), "DELETE"): try cancellations.cancelMany(of: batches.find(id, exchange), exchange)
+    case (.code(let id, let hash), _):
+      guard !isDraining else { throw .drainingOpen }
+      try code.store(hash, in: batches.find(id, exchange), exchange)
     case (.tasks(let id), "GET"), (.tasks(let id), "HEAD"): try TaskSearch(batches.find(id, exchange), exchange).go()
     case (.tasks(let id), _):
       guard !isDraining else { throw .drainingOpen }

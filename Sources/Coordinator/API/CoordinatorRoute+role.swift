@@ -7,11 +7,10 @@ extension CoordinatorRoute.Template {
   func role(isSafe: Bool) -> AccessRole? {
     switch self {
     case .alive, .ready, .login: nil
-    case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .task,
-      .pools, .nodes, .node,
-      .taskTypes, .status, .metrics, .openAPI:
+    case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .pools,
+      .nodes, .node, .taskTypes, .status, .metrics, .openAPI:
       .read
-    case .batches, .batch, .tasks, .close, .retry, .poolItems, .poolClose: isSafe ? .read : .submit
+    case .batches, .batch, .task, .tasks, .close, .code, .retry, .poolItems, .poolClose: isSafe ? .read : .submit
     // Pools are nobody's own: who deletes one takes it from all.
     case .pool, .nodeDrain, .keys, .takeover: isSafe ? .read : .operate
     // It has the credentials of every task.

@@ -24,6 +24,7 @@ enum CoordinatorRoute: Equatable {
   /// More tasks for an open batch; or the one with a name.
   case tasks(UUIDv7?)
   case close(UUIDv7?)
+  case code(UUIDv7?, hash: String)
   case pools
   case pool(String)
   case poolItems(String)
@@ -61,6 +62,7 @@ enum CoordinatorRoute: Equatable {
     case (3, "batches") where parts[2] == "tasks": self = .tasks(UUIDv7(parts[1]))
     case (3, "batches") where parts[2] == "close": self = .close(UUIDv7(parts[1]))
     case (4, "batches") where parts[2] == "tasks": self = .task(UUIDv7(parts[1]), index: parts[3])
+    case (4, "batches") where parts[2] == "code": self = .code(UUIDv7(parts[1]), hash: parts[3])
     case (1, "pools"): self = .pools
     case (2, "pools"): self = .pool(parts[1])
     case (3, "pools") where parts[2] == "items": self = .poolItems(parts[1])
@@ -86,7 +88,7 @@ enum CoordinatorRoute: Equatable {
   var batch: UUIDv7? {
     switch self {
     case .batch(let id), .results(let id), .summary(let id), .events(let id), .task(let id, _), .tasks(let id),
-      .close(let id), .errors(let id), .retry(let id), .activity(let id), .report(let id):
+      .close(let id), .errors(let id), .retry(let id), .activity(let id), .report(let id), .code(let id, _):
       id
     default: nil
     }
@@ -110,6 +112,7 @@ enum CoordinatorRoute: Equatable {
     case .task: .task
     case .tasks: .tasks
     case .close: .close
+    case .code: .code
     case .pools: .pools
     case .pool: .pool
     case .poolItems: .poolItems
@@ -132,7 +135,7 @@ enum CoordinatorRoute: Equatable {
 
   /// A route without what stands in it: what `/openapi.json` describes.
   enum Template: CaseIterable {
-    case dashboard, asset, clusterEvents, hosts, activity, report
+    case dashboard, asset, clusterEvents, hosts, activity, report, code
     case batches, batch, tasks, close, results, summary, errors, retry, events, task, pools, pool, poolItems, poolClose
     case nodes, node, nodeDrain, keys, backup, takeover, taskTypes, status, metrics, alive, ready, openAPI, login
 
@@ -154,6 +157,7 @@ enum CoordinatorRoute: Equatable {
       case .task: "/batches/{id}/tasks/{index}"
       case .tasks: "/batches/{id}/tasks"
       case .close: "/batches/{id}/close"
+      case .code: "/batches/{id}/code/{hash}"
       case .pools: "/pools"
       case .pool: "/pools/{name}"
       case .poolItems: "/pools/{name}/items"
@@ -176,14 +180,14 @@ enum CoordinatorRoute: Equatable {
 
     var methods: [String] {
       switch self {
-      case .batches, .keys, .tasks: ["GET", "HEAD", "POST"]
+      case .batches, .keys: ["GET", "HEAD", "POST"]
+      case .code: ["PUT"]
       case .batch: ["GET", "HEAD", "PATCH", "DELETE"]
-      case .pool: ["GET", "HEAD", "DELETE"]
-      case .login: ["GET", "HEAD", "POST", "DELETE"]
+      case .pool, .task: ["GET", "HEAD", "DELETE"]
+      case .login, .tasks: ["GET", "HEAD", "POST", "DELETE"]
       case .close, .retry, .poolItems, .poolClose, .nodeDrain, .takeover: ["POST"]
-      case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .task,
-        .pools, .nodes, .node,
-        .backup, .taskTypes, .status, .metrics, .alive, .ready, .openAPI:
+      case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .pools,
+        .nodes, .node, .backup, .taskTypes, .status, .metrics, .alive, .ready, .openAPI:
         ["GET", "HEAD"]
       }
     }

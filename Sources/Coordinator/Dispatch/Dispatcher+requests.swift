@@ -11,11 +11,16 @@ extension Dispatcher {
 
   func read(_ shard: Shard) {
     guard let batch = book[shard.batch] else { return }
-    let (entries, chosen) = (shard.entries, loop.now)
-    keeper.ids.readTasks(entries.map { Int($0.index) }, of: batch, make: { ShardBody(entries, $0, chosen: chosen) }) {
-      [weak self] read in
-      guard let self, machine.awaitsTasks(of: shard.id) else { return }
-      take(try? read.get(), of: shard)
+    let (entries, code, chosen) = (shard.entries, writer.machine.code(of: batch.id), loop.now)
+    let make: @Sendable (JournalTasks) -> ShardBody = { ShardBody(entries, $0, code: code, chosen: chosen) }
+    keeper.ids.readTasks(entries.map { Int($0.index) }, of: batch, make: make) { [weak self] read in
+      guard let self else { return }
+      guard let body = try? read.get(), !body.code.isEmpty, let authority = authorities[shard.node] else {
+        return take(try? read.get(), of: shard)
+      }
+      distributor.provide(Array(body.code.values)[...], to: ask(shard.node, at: authority)) { [weak self] in
+        self?.take(body, of: shard)
+      }
     }
   }
 
@@ -23,13 +28,16 @@ extension Dispatcher {
   ///
   /// - Parameter body: nil where the journal cannot be read now.
   private func take(_ body: ShardBody?, of shard: Shard) {
+    guard machine.awaitsTasks(of: shard.id) else { return }
     if let lost = body?.lost, !lost.isEmpty {
       book[shard.batch]?.noteLost(lost.count, first: lost[0])
       log.warning("tasks_lost", ["batch": shard.batch.text, "count": "\(lost.count)", "first": "\(lost[0])"])
     }
     if let body, body.count > 0 { bodies[shard.id] = body }
     let wireID = UUIDv7(at: WallClock.now, using: &random)
-    feed(.read(shard.id, ShardReading(wireID: wireID, lost: body?.lost ?? [], count: body?.count ?? 0)))
+    var reading = ShardReading(wireID: wireID, lost: body?.lost ?? [], count: body?.count ?? 0)
+    reading.withoutCode = body?.withoutCode ?? []
+    feed(.read(shard.id, reading))
   }
 
   func intend(_ shard: Shard, _ wireID: UUIDv7, _ indexes: [UInt32]) {

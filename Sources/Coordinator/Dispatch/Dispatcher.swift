@@ -22,6 +22,9 @@ final class Dispatcher: @unchecked Sendable {
   let keeper: ResultKeeper
   let secrets: SecretStore
   let acknowledgements: Acknowledgements
+  let distributor: CodeDistributor
+  /// Otherwise no node gets code to run from here.
+  var authenticatesClients = false
   private(set) lazy var receipts = makeReceipts()
   private(set) lazy var leases = LeaseBroker(
     on: loop, client: control, calls: calls, log: log,
@@ -73,6 +76,7 @@ final class Dispatcher: @unchecked Sendable {
     self.calls = calls
     readingBudget = TurnBudget(of: CoordinatorLimits.resultBytesInTurn, on: loop)
     acknowledgements = Acknowledgements(client: control, calls: calls)
+    distributor = CodeDistributor(client: client, on: loop, log: log)
     machine = DispatchMachine(seed: random.next())
     keeper = ResultKeeper(loop: loop, log: log, writer: book.journal.writer) { book.worked.now }
     secrets = SecretStore(vault)
@@ -116,6 +120,7 @@ final class Dispatcher: @unchecked Sendable {
     var report = NodeReport(
       name: node, availability: availability, capacity: load.capacity, load: load.running + load.queued,
       coordinators: load.coordinators, taskTypes: load.taskTypes, workerSlots: load.places)
+    if !authenticatesClients { report.taskTypes.removeAll { $0 == ShippedCode.taskType } }
     (report.version, report.connectionsPerHost) = (load.version, load.connectionsPerHost)
     (report.enforcesLimits, report.shardHistory) = (load.version >= MessageVersion.leases, load.shardHistory)
     (report.repeatableTypes, report.tags) = (load.repeatableTypes, tags.merging(NodeTag.features(of: load)) { $1 })

@@ -10,15 +10,19 @@ struct ShardBody: Sendable {
   /// How many of those that are there it holds, from the first on; the others go elsewhere.
   private(set) var count = 0
   /// Tasks whose records are damaged.
-  let lost: [Int]
+  private(set) var lost: [Int] = []
+  /// The code that its tasks name, and the tasks that are left out because their batch lacks theirs.
+  private(set) var code: [String: ShippedCode] = [:]
+  private(set) var withoutCode: [Int] = []
   private(set) var usesSecrets = false
   /// When the node was chosen.
   let chosen: Instant
 
-  init(_ entries: [Shard.Entry], _ tasks: JournalTasks, chosen: Instant) {
+  private static let codeMarker = Array("\"\(ShippedCode.taskType)\"".utf8)
+
+  init(_ entries: [Shard.Entry], _ tasks: JournalTasks, code stored: BatchCode, chosen: Instant) {
     self.chosen = chosen
     bytes.reserveCapacity(min(tasks.byteCount + tasks.count * 32, CoordinatorLimits.shardBodyBytes))
-    var lost: [Int] = []
     var isFull = false
     for entry in entries {
       guard let task = tasks[Int(entry.index)] else {
@@ -27,14 +31,29 @@ struct ShardBody: Sendable {
       }
       isFull = isFull || count > 0 && bytes.count + task.bytes.count > CoordinatorLimits.shardBodyBytes
       guard !isFull else { continue }
+      guard addCode(of: task.sentBytes, from: stored) else {
+        withoutCode.append(Int(entry.index))
+        continue
+      }
       ShardTask.write(index: entry.index, attempt: entry.attempt, task: task.sentBytes, into: &bytes)
       count += 1
     }
-    self.lost = lost
     guard Secrets.areUsed(in: bytes[...]) else { return }
     usesSecrets = bytes.split(separator: 0x0a).contains {
       JSONValue(trusted: $0)["args"].map { Secrets.areUsed(in: $0.bytes) } ?? false
     }
+  }
+
+  /// - Returns: false if some of the task's code is missing.
+  private mutating func addCode(of bytes: ArraySlice<UInt8>, from stored: BatchCode) -> Bool {
+    guard bytes.firstMatch(of: Self.codeMarker) != nil, case let task = JSONValue(trusted: bytes),
+      task["task"]?.string == ShippedCode.taskType
+    else { return true }
+    for hash in ShippedCode.hashes(in: task["args"] ?? .null) where code[hash] == nil {
+      guard let found = stored[hash] else { return false }
+      code[hash] = found
+    }
+    return true
   }
 
   /// Leaves out the lines of these tasks.

@@ -60,6 +60,19 @@ struct ShardRequest {
     return request
   }
 
+  func findCode(_ hash: String) -> HTTPClientRequest {
+    var request = request("/code/\(hash)", [])
+    request.timeout = CoordinatorLimits.nodeAnswer
+    return request
+  }
+
+  func upload(_ code: ShippedCode) -> HTTPClientRequest {
+    var request = request("/code/\(code.hash)", [], method: "PUT")
+    request.headers.add("Content-Type", "application/octet-stream")
+    (request.body, request.timeout) = (.bytes(code.bytes), .seconds(60))
+    return request
+  }
+
   /// Reads what the node has seen from an identity.
   func inspect(_ identity: String, probes: Bool) -> HTTPClientRequest {
     var request = request(

@@ -39,6 +39,28 @@ extension CoordinatorDescription {
             "404":{"$ref":"#/components/responses/NotFound"}
           }
         },
+        "delete":{
+          "operationId":"delete_batch_tasks",
+          "summary":"cancels up to 10,000 tasks, without waiting",
+          "tags":["batches"],
+          "parameters":[
+            {
+              "name":"index","in":"query","required":true,"description":"indexes and ranges of them",
+              "schema":{"type":"string","pattern":"^[0-9]+(-[0-9]+)?(,[0-9]+(-[0-9]+)?)*$"},"example":"3,10-99"
+            },
+            {
+              "name":"if","in":"query","schema":{"enum":["queued"]},
+              "description":"`queued`: a task that has started keeps running"
+            }
+          ],
+          "responses":{
+            "202":{
+              "description":"The results of the tasks show which were cancelled.",
+              "content":{"application/json":{"schema":{"$ref":"#/components/schemas/Batch"}}}
+            },
+            "404":{"$ref":"#/components/responses/NotFound"}
+          }
+        },
         "post":{
           "operationId":"post_batch_tasks",
           "summary":"brings an open batch more tasks",
@@ -105,6 +127,31 @@ extension CoordinatorDescription {
             "415":{"$ref":"#/components/responses/UnsupportedMediaType"},
             "422":{"$ref":"#/components/responses/KeyReused"},
             "507":{"$ref":"#/components/responses/NoSpace"}
+          }
+        }
+      },
+      "/batches/{id}/code/{hash}":{
+        "parameters":[
+          {
+            "name":"id","in":"path","required":true,"description":"the batch's, a UUIDv7",
+            "schema":{"$ref":"#/components/schemas/Identifier"}
+          },
+          {
+            "name":"hash","in":"path","required":true,"description":"the SHA-256 of the body",
+            "schema":{"type":"string","pattern":"^[0-9a-f]{64}$"}
+          }
+        ],
+        "put":{
+          "operationId":"put_batch_code",
+          "summary":"stores code for the `python.call` tasks of an open batch",
+          "description":"At most 16 MiB. A coordinator that does not authenticate its clients responds with 403.",
+          "tags":["batches"],
+          "requestBody":{"required":true,"content":{"application/octet-stream":{"schema":{"type":"string"}}}},
+          "responses":{
+            "204":{"description":"The code is durable."},
+            "404":{"$ref":"#/components/responses/NotFound"},
+            "409":{"$ref":"#/components/responses/Conflict"},
+            "413":{"$ref":"#/components/responses/TooLarge"}
           }
         }
       },

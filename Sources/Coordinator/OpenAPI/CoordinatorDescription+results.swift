@@ -131,6 +131,29 @@ extension CoordinatorDescription {
             },
             "404":{"$ref":"#/components/responses/NotFound"}
           }
+        },
+        "delete":{
+          "operationId":"delete_batch_task",
+          "summary":"cancels one task",
+          "tags":["batches"],
+          "parameters":[
+            {
+              "name":"if","in":"query","schema":{"enum":["queued"]},
+              "description":"`queued`: a task that has started keeps running"
+            }
+          ],
+          "responses":{
+            "200":{
+              "description":"The task has a durable result: `cancelled`, unless it ended otherwise first.",
+              "content":{"application/json":{"schema":{"$ref":"#/components/schemas/BatchTask"}}}
+            },
+            "202":{
+              "description":"Its node has not responded within two seconds. Repeat the request to wait longer.",
+              "content":{"application/json":{"schema":{"$ref":"#/components/schemas/BatchTask"}}}
+            },
+            "404":{"$ref":"#/components/responses/NotFound"},
+            "409":{"$ref":"#/components/responses/Conflict"}
+          }
         }
       }
     },

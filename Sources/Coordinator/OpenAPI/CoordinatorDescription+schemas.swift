@@ -174,6 +174,7 @@ extension CoordinatorDescription {
           "id":{"type":"string","description":"the submitter's own name for the task"},
           "meta":{"description":"the task's `meta`"},
           "late_ms":{"type":"number","minimum":0,"description":"how late it acted after `start_at` or `wait_until`"},
+          "worker":{"$ref":"#/components/schemas/WorkerReport"},
           "status":{"$ref":"#/components/schemas/ResultStatus"},
           "value":{"description":"what it gave"},
           "error":{"$ref":"#/components/schemas/TaskError"},

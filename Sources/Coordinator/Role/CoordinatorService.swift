@@ -80,7 +80,16 @@ final class CoordinatorService: @unchecked Sendable {
     let server = try HTTPServer(loop: loop, address: address, names: names, limits: serverLimits, handler: api)
     self.server = server
     locks?.close(server)
+    dispatcher.authenticatesClients = locks?.isLocked ?? false
     return server.localAddress
+  }
+
+  /// Opens the API's port for the holders of these tokens only, without TLS.
+  func listen(_ address: SocketAddress, tokens: TokenList) throws(LoopError) -> SocketAddress {
+    let bound = try listen(address)
+    server?.lock = ServerLock(door: Doorkeeper(tokens: tokens, log: log))
+    dispatcher.authenticatesClients = true
+    return bound
   }
 
   var connectionCount: Int { server?.connectionCount ?? 0 }

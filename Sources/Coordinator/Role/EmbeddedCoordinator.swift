@@ -5,15 +5,22 @@ import HTTP
 import JSON
 package import Loop
 import Messages
-import Net
+package import Net
 
-/// A coordinator inside another command's process, which only that process can reach. Its one node is there too, so it
-/// does not gossip. Secrets stay in memory.
+/// A coordinator inside another command's process, with its one node, so it does not gossip. Secrets stay in memory.
 ///
 /// Guarded by: the loop's thread.
 package final class EmbeddedCoordinator: @unchecked Sendable {
+  package enum Access: Sendable {
+    /// Only from this process, which dials this port.
+    case inProcess(port: UInt16)
+    /// On a free loopback port, for the holders of these tokens.
+    case loopback(TokenList)
+  }
+
   private static let name = "embedded"
 
+  package let address: SocketAddress
   private let service: CoordinatorService
   private let opening: JournalOpening?
   private var node: (name: String, load: MemberLoad)?
@@ -21,7 +28,7 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
   /// Call it on `loop`. Blocks while it reads the journal.
   ///
   /// - Parameter directory: that of the journal; nil keeps it in memory.
-  package init(directory: String?, port: UInt16, memory: Int, on loop: EventLoop, log: Log) throws {
+  package init(directory: String?, access: Access, memory: Int, on loop: EventLoop, log: Log) throws {
     do throws(JournalOpening.Refusal) { opening = try directory.map(JournalOpening.init) } catch {
       throw StartError(error.text)
     }
@@ -34,7 +41,11 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
     if opening == nil { keep.bytes = memory }
     service = CoordinatorService(
       loop: loop, journal: Journal(engine), log: log, keep: keep, memory: memory, isEmbedded: true)
-    _ = try service.listen(.inProcess(port: port))
+    switch access {
+    case .inProcess(let port): address = try service.listen(.inProcess(port: port))
+    case .loopback(let tokens):
+      address = try service.listen(SocketAddress(ipBytes: [127, 0, 0, 1], port: 0)!, tokens: tokens)
+    }
     service.dispatcher.expectedNodes = { [weak self] in self?.node.map { [$0.name] } }
     if let opening { service.restore(opening.readBatches()) }
     let absent = { (exchange: HTTPExchange) in exchange.respond(.notFound(exchange.request.path)) }

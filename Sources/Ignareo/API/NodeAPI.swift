@@ -129,6 +129,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     case (.leases, _): shards.pollLeases(exchange)
     case (.claims, "POST"): shards.claims.claim(exchange)
     case (.claims, _): shards.inspectClaim(exchange)
+    case (.code(let hash), _): CodeEndpoint(store: pool.types.python?.store, log: pool.log).handle(exchange, hash: hash)
     case (.nodes, _): surroundings.nodes(exchange)
     case (.node(let name), _): surroundings.node(exchange, name)
     case (.nodeDrain(let name), _): surroundings.nodeDrain(exchange, name)

@@ -12,7 +12,7 @@ extension NodeRoute.Template {
     // Tasks come in by it, though opening it is a GET.
     case .socket: .submit
     // The coordinators' own words.
-    case .shards, .shard, .leases, .claims: .operate
+    case .shards, .shard, .leases, .claims, .code: .operate
     case .nodeDrain, .drain, .keys: isSafe ? .read : .operate
     }
   }

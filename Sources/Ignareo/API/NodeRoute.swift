@@ -8,6 +8,7 @@ enum NodeRoute: Equatable {
   case shard(String)
   case leases
   case claims
+  case code(String)
   case nodes
   case node(String)
   case nodeDrain(String)
@@ -31,6 +32,7 @@ enum NodeRoute: Equatable {
     case (2, "shards"): self = .shard(parts[1])
     case (1, "leases"): self = .leases
     case (1, "claims"): self = .claims
+    case (2, "code"): self = .code(parts[1])
     case (1, "nodes"): self = .nodes
     case (2, "nodes"): self = .node(parts[1])
     case (3, "nodes") where parts[2] == "drain": self = .nodeDrain(parts[1])
@@ -56,6 +58,7 @@ enum NodeRoute: Equatable {
     case .shard: .shard
     case .leases: .leases
     case .claims: .claims
+    case .code: .code
     case .nodes: .nodes
     case .node: .node
     case .nodeDrain: .nodeDrain
@@ -72,7 +75,7 @@ enum NodeRoute: Equatable {
 
   /// A route without what stands in it: what answers are counted by, and what `/openapi.json` describes.
   enum Template: Int, CaseIterable {
-    case tasks, task, taskTypes, socket, shards, shard, leases, claims, nodes, node, nodeDrain, keys
+    case tasks, task, taskTypes, socket, shards, shard, leases, claims, code, nodes, node, nodeDrain, keys
     case status, drain, alive, ready, metrics, openAPI, login
 
     var path: String {
@@ -85,6 +88,7 @@ enum NodeRoute: Equatable {
       case .shard: "/shards/{id}"
       case .leases: "/leases"
       case .claims: "/claims"
+      case .code: "/code/{hash}"
       case .nodes: "/nodes"
       case .node: "/nodes/{name}"
       case .nodeDrain: "/nodes/{name}/drain"
@@ -107,6 +111,7 @@ enum NodeRoute: Equatable {
       case .login: ["GET", "HEAD", "POST", "DELETE"]
       case .socket: ["GET"]
       case .claims: ["GET", "POST"]
+      case .code: ["GET", "PUT"]
       case .drain, .nodeDrain, .leases: ["POST"]
       case .shard: ["GET", "DELETE"]
       case .taskTypes, .nodes, .node, .status, .alive, .ready, .metrics, .openAPI: ["GET", "HEAD"]

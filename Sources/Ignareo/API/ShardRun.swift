@@ -70,7 +70,8 @@ final class ShardRun: @unchecked Sendable {
     isRepeatable = lines.allSatisfy { (try? $0.draft.get())?.isRepeatable == true }
     let takesAdditions = heading.batch != nil && heading.version >= MessageVersion.scraping
     startLine = StartLine(
-      sender: heading.sender.name, trace: heading.trace, batch: takesAdditions ? contents.batch : nil)
+      sender: heading.sender.name, batchID: heading.batch, trace: heading.trace,
+      batch: takesAdditions ? contents.batch : nil)
     receivedAt = MonotonicClock.now
     if let time = heading.beginWithin { beginBy = receivedAt + time }
   }
@@ -309,6 +310,7 @@ final class ShardRun: @unchecked Sendable {
       startedMilliseconds: ((startedAt ?? MonotonicClock.now) - receivedAt).inMilliseconds,
       durationMilliseconds: duration.inMilliseconds, heldMilliseconds: held.inMilliseconds)
     (end.lateMilliseconds, end.stepRetries) = (remarks.lateMilliseconds, remarks.stepRetries)
+    end.worker = remarks.worker
     if case .ok = outcome { end.additions = remarks.additions }
     guard end.largeValueBytes > Limits.answerReadAtOnce else { return writer.write(end) }
     writer.writeLong(end) { [self] in endIfDone() }

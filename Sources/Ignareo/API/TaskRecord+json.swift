@@ -1,6 +1,7 @@
 internal import Clockwork
 internal import JSON
 internal import Loop
+internal import Messages
 
 /// A task's state as the API names it; a node's own states are finer.
 enum TaskStateName: String, CaseIterable {
@@ -93,6 +94,7 @@ extension TaskRecord {
     object.member("queued_ms", result.queued.inMilliseconds.rounded(toPlaces: 3))
     object.member("duration_ms", result.duration.inMilliseconds.rounded(toPlaces: 3))
     if let late = remarks.lateMilliseconds { object.member("late_ms", late.rounded(toPlaces: 3)) }
+    remarks.worker?.write(into: &object)
   }
 
   private func writeProgress(into object: inout JSONWriter) {
@@ -115,6 +117,7 @@ extension TaskFailure {
       error.member("retryable", isRetryable)
       if withEffect { error.member("effect", mayHaveTakenEffect) }
       error.member("pointer", ifPresent: pointer)
+      if let diagnostics { JSONValue(trusted: diagnostics[...]).forEachMember { error.member($0.string, $1) } }
       guard let answer else { return }
       error.object("http") {
         $0.member("url", answer.url)

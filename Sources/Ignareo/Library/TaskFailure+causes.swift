@@ -1,3 +1,4 @@
+internal import JSON
 internal import Messages
 internal import Net
 
@@ -30,6 +31,7 @@ extension TaskFailure {
     var failure = self
     failure.message = mask.text(message, mayBeCut: true)
     failure.pointer = pointer.map { mask.text($0) }
+    failure.diagnostics = diagnostics.map { Array(mask.value(JSONValue(trusted: $0[...])).bytes) }
     failure.responseText = responseText.map { mask.text($0, mayBeCut: true) }
     if let answer { failure.answer = Answer(url: mask.text(answer.url, mayBeCut: true), status: answer.status) }
     return failure

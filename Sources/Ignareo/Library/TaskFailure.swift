@@ -57,6 +57,8 @@ public struct TaskFailure: Error, Sendable, Equatable {
   var isAccessDenied = false
   /// The start of the body of `answer`.
   var responseText: String?
+  /// A JSON object with a worker's `traceback` and `exception`.
+  var diagnostics: [UInt8]?
 
   /// As results tell it.
   var codeName: String { isForbiddenTarget ? "forbidden_target" : code.rawValue }

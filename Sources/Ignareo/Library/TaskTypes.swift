@@ -1,4 +1,5 @@
 internal import JSON
+internal import Loop
 
 /// The task types that a node can run, by name.
 ///
@@ -10,6 +11,7 @@ public struct TaskTypes: Sendable {
   private var types: [String: TaskType] = [:]
   /// Whose processes a node starts.
   private(set) var workers: [WorkerSpecification] = []
+  private(set) var python: PythonRuntime?
 
   /// No type at all.
   public init() {}
@@ -61,6 +63,15 @@ public struct TaskTypes: Sendable {
   mutating func add(_ worker: WorkerSpecification) {
     add(WorkerTask.type(worker))
     workers.append(worker)
+  }
+
+  /// The types that a node's flags add.
+  mutating func addTypes(of configuration: NodeConfiguration) throws(LoopError) {
+    for worker in configuration.workers { add(worker) }
+    guard let settings = configuration.python else { return }
+    let runtime = PythonRuntime(settings: settings, store: try CodeStore())
+    add(runtime.taskType)
+    python = runtime
   }
 
   subscript(name: String) -> TaskType? { types[name] }

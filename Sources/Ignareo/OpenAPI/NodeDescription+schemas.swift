@@ -22,6 +22,7 @@ extension NodeDescription {
           "submitted_id":{"type":"string","description":"the submitter's name for it"},
           "meta":{"description":"the task's `meta`"},
           "late_ms":{"type":"number","minimum":0,"description":"how late it acted after `start_at` or `wait_until`"},
+          "worker":{"$ref":"#/components/schemas/WorkerReport"},
           "batch":{"type":"string","description":"of a coordinator's task: its batch"},
           "index":{"type":"integer","minimum":0,"description":"of a coordinator's task: its place in the batch"},
           "state":{"$ref":"#/components/schemas/TaskStateName"},

@@ -265,6 +265,7 @@ extension NodeDescription {
             "denied":{"const":true,"description":"the server refused the credentials; counts toward `stop_after`"},
             "pauses":{"const":true,"description":"no task can succeed until an operator acts, so the batch pauses"},
             "late_ms":{"type":"number","minimum":0,"description":"how late it acted after its start time"},
+            "worker":{"$ref":"#/components/schemas/WorkerReport"},
             "add":{"type":"object","required":["tasks"],"description":"what a successful attempt adds to its batch"},
             "step_retries":{"type":"integer","minimum":1,"description":"further attempts that a flow used on steps"},
             "retry_after_ms":{"type":"number","minimum":0,"description":"how long the server asked to be left alone"},

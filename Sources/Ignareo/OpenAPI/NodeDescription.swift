@@ -15,6 +15,7 @@ enum NodeDescription {
     document.add(shardsSection)
     document.add(leasesSection)
     document.add(claimsSection)
+    document.add(codeSection)
     document.add(statusSection)
     document.add(NodesReport.openAPISection)
     document.add(KeysView.openAPISection)

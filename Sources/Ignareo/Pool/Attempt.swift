@@ -68,6 +68,8 @@ final class Attempt: @unchecked Sendable {
   let place: Int
   /// Those among which it waits there for its start.
   let startLine: StartLine
+  /// Its index in its batch; nil for a task that no coordinator sent.
+  let index: UInt32?
 
   var isPickedUp = false
   var phase = Phase.waiting
@@ -77,6 +79,7 @@ final class Attempt: @unchecked Sendable {
   init(record: TaskRecord, draft: CheckedTask, number: Int, place: Int, pass: TaskPass?) {
     self.record = record
     startLine = record.startLine
+    index = if case .shard(_, let index) = record.owner { UInt32(clamping: index) } else { nil }
     typeName = draft.type.name
     prepared = draft.prepared
     (timeout, saysRepeatable) = (draft.timeout, draft.saysRepeatable)
@@ -137,6 +140,7 @@ struct AttemptRemarks: Sendable {
   var stepRetries = 0
   /// Only of an attempt that succeeded.
   var additions: TaskAdditions?
+  var worker: WorkerReport?
 
   mutating func recordLateness(_ late: Duration) { lateMilliseconds = max(lateMilliseconds ?? 0, late.inMilliseconds) }
 }

@@ -117,6 +117,7 @@ package final class LoopRunner: @unchecked Sendable {
           runner: runner, attempt: attempt.number, saysRepeatable: attempt.saysRepeatable,
           pass: attempt.pass, trace: attempt.startLine.trace))
       (shared.attemptsLeft, shared.batch) = (attempt.attemptsLeft, attempt.startLine.batch)
+      shared.origin = attempt.index.map { (attempt.startLine, $0) }
     }
 
     override var deadline: Instant { attempt.deadline + shared.heldTime(at: runner.loop.now) }

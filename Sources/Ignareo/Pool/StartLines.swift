@@ -6,7 +6,8 @@ internal import Synchronization
 final class StartLine: Sendable {
   /// The coordinator's name; none for the node itself.
   let sender: String?
-  /// The story that they belong to, which their requests tell on.
+  let batchID: String?
+  /// W3C trace context, propagated to outgoing requests.
   let trace: TraceParent?
   /// Nil unless they belong to a batch that takes additions.
   let batch: ShardBatch?
@@ -14,8 +15,8 @@ final class StartLine: Sendable {
   private let inTransit = Atomic<Int>(0)
   private let isWatched = Atomic<Bool>(false)
 
-  init(sender: String?, trace: TraceParent? = nil, batch: ShardBatch? = nil) {
-    (self.sender, self.trace, self.batch) = (sender, trace, batch)
+  init(sender: String?, batchID: String? = nil, trace: TraceParent? = nil, batch: ShardBatch? = nil) {
+    (self.sender, self.batchID, self.trace, self.batch) = (sender, batchID, trace, batch)
   }
 
   var isPickedUp: Bool { inTransit.load(ordering: .acquiring) == 0 }

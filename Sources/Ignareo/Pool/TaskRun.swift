@@ -62,6 +62,8 @@ class TaskRun: Carried, @unchecked Sendable {
     /// The secrets and tokens that must not appear in its result or in the log.
     var masks: [SecretMask] = []
 
+    /// Its shard and its index in the batch, for the log.
+    var origin: (line: StartLine, index: UInt32)?
     /// Nil unless it belongs to a batch that takes additions.
     var batch: ShardBatch?
     /// Nil until it adds something.

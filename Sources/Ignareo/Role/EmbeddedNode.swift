@@ -14,7 +14,7 @@ package final class EmbeddedNode: Sendable {
   /// Call it on `loop`, which becomes the node's first.
   package init(_ configuration: NodeConfiguration, port: UInt16, on loop: EventLoop, log: Log) throws {
     var types = TaskTypes.builtIn
-    for worker in configuration.workers { types.add(worker) }
+    try types.addTypes(of: configuration)
     let rules = configuration.cluster.targets
     service = NodeService(
       loops: try NodeRole.loops(configuration.loops, first: loop), capacity: configuration.capacity, types: types,

@@ -2,6 +2,7 @@ package import Flags
 internal import Glibc
 internal import Gossip
 internal import HTTP
+internal import Messages
 package import Role
 
 /// What a node is told at its start.
@@ -16,6 +17,8 @@ package struct NodeConfiguration: Sendable {
   package var connectionsPerHost = Limits.connectionsPerHost
   /// Task types that local processes run.
   package var workers: [WorkerSpecification]
+  /// Nil: it runs no code that clients send.
+  package var python: PythonSettings?
   package var stores = Stores()
 
   /// The contract's defaults.
@@ -40,8 +43,19 @@ package struct NodeConfiguration: Sendable {
       try flags.integer("connections-per-host", in: 1...Limits.mostConnectionsPerHost) ?? connectionsPerHost
     tags = Dictionary(try flags.pairs("tag").map { ($0.key, $0.value) }) { _, last in last }
     workers = try WorkerFlags.specifications(from: flags, besides: types)
+    if flags.has("python") { python = try pythonSettings(flags, types) }
     stores = try Stores(try flags.pairs("store"))
     try meta(http: cluster.http).checkFits()
+  }
+
+  private func pythonSettings(_ flags: ScannedFlags, _ types: TaskTypes) throws(UsageError) -> PythonSettings {
+    guard cluster.locks.authorities != nil else {
+      throw flags.error("python", "anyone who reaches this node could run code here; add --secure DIR (security.md)")
+    }
+    guard types[ShippedCode.taskType] == nil, !workers.contains(where: { $0.name == ShippedCode.taskType }) else {
+      throw flags.error("python", "another task type is named '\(ShippedCode.taskType)'; rename it")
+    }
+    return try PythonSettings(flags)
   }
 
   /// The cluster's flags and a node's own.
@@ -55,7 +69,7 @@ package struct NodeConfiguration: Sendable {
         "requests at once to one host and port (default \(Limits.connectionsPerHost)); more wait their turn"),
       Flag("tag", .repeated("K=V"), "what others see beside this node's name, and what a task's `where` can ask for"),
       Stores.flag,
-    ] + WorkerFlags.declarations
+    ] + WorkerFlags.declarations + PythonSettings.declarations
   }
 
   /// Those that make sense for a node inside another command.

@@ -13,9 +13,9 @@ package enum NodeRole {
   package static func run(
     _ configuration: NodeConfiguration, _ types: TaskTypes, started: @escaping @Sendable (Node) -> Void = { _ in }
   ) -> Int32 {
-    var types = types
-    for worker in configuration.workers { types.add(worker) }
-    return RoleLifecycle.run(configuration.cluster, role: .node) { [types] lifecycle in
+    RoleLifecycle.run(configuration.cluster, role: .node) { lifecycle in
+      var types = types
+      do throws(LoopError) { try types.addTypes(of: configuration) } catch { throw StartError("--python: \(error)") }
       let service = NodeService(
         loops: try loops(configuration.loops, first: lifecycle.loop), capacity: configuration.capacity, types: types,
         connectionsPerHost: configuration.connectionsPerHost, memory: configuration.cluster.memory,

@@ -60,7 +60,7 @@ package final class NodeService: @unchecked Sendable {
     http.isCongested = { window.isFull }
     var shards = shards
     shards.window = window
-    let workers = WorkerPools(types.workers, on: loops, log: log)
+    let workers = WorkerPools(types.workers, python: types.python, on: loops, log: log)
     let tokens = TokenCache()
     let runners = loops.map {
       LoopRunner(loop: $0, types: types, log: log, http: http, workers: workers, stores: stores, tokens: tokens)

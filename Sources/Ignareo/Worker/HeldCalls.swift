@@ -6,6 +6,8 @@ struct HeldCalls {
   var count: Int { calls.count }
   var hasStopped: Bool { calls.values.contains(where: \.call.isStopped) }
 
+  subscript(id: Int) -> WorkerCall? { calls[id]?.call }
+
   mutating func add(_ call: WorkerCall, id: Int, lineEnd: Int) { calls[id] = (call, lineEnd) }
 
   /// Nil for an identifier that the process does not have: a second answer, or a slip.

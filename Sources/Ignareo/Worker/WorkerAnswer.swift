@@ -3,6 +3,11 @@ internal import JSON
 /// One line of a worker's standard output: `{"id":"…","value":…}` or `{"id":"…","error":{"message":"…"}}`.
 enum WorkerAnswer {
   case answer(id: Int, Result<WorkerSuccess, TaskFailure>)
+  case hello(WorkerHello)
+  /// A line that a task has printed.
+  case log(id: Int, String)
+  /// After a cancel message: the task cannot be stopped yet. With `TaskFailure.diagnostics`.
+  case stillRunning(id: Int, [UInt8]?)
   /// No answer, and why.
   case noise(String)
 
@@ -30,13 +35,45 @@ enum WorkerAnswer {
       }
     }
     guard let text = id?.string, let number = Int(text) else {
-      self = .noise("it has no id, which is a string and that of a task")
+      let hello = whole["hello"].flatMap(WorkerHello.init)
+      self = hello.map(Self.hello) ?? .noise("it has no id, which is a string and that of a task")
+      return
+    }
+    if value == nil, error == nil, let progress = Self.progress(of: number, whole) {
+      self = progress
       return
     }
     let result = Self.result(value, error, whole).flatMap { value in
       Result { () throws(TaskFailure) in try WorkerSuccess(value: value, add: add) }
     }
     self = .answer(id: number, result)
+  }
+
+  private static func progress(of id: Int, _ line: JSONValue) -> WorkerAnswer? {
+    if let text = line["log"]?.string {
+      let isCut = text.utf8.count > Limits.workerLogLineBytes
+      return .log(
+        id: id, String(decoding: text.utf8.prefix(Limits.workerLogLineBytes), as: UTF8.self) + (isCut ? "…" : ""))
+    }
+    return line["running"]?.bool == true ? .stillRunning(id: id, diagnostics(in: line)) : nil
+  }
+
+  /// The last lines of a traceback, which name the cause, and an exception unless it is too large.
+  private static func diagnostics(in error: JSONValue) -> [UInt8]? {
+    let limit = Limits.workerDiagnosticBytes
+    let traceback = error["traceback"]?.string.map { text in
+      text.utf8.count <= limit
+        ? text : "…" + String(decoding: text.utf8.suffix(limit).drop { $0 != 0x0a }, as: UTF8.self)
+    }
+    let exception = error["exception"].flatMap {
+      $0.kind == .object && $0.bytes.count <= limit && !$0.isNested(deeperThan: 32) ? $0 : nil
+    }
+    guard traceback != nil || exception != nil else { return nil }
+    return Array(
+      JSONValue.object {
+        $0.member("traceback", ifPresent: traceback)
+        $0.member("exception", ifPresent: exception)
+      }.bytes)
   }
 
   private static func result(
@@ -76,8 +113,10 @@ enum WorkerAnswer {
       message += " (the worker's retryable \(retryable.text) is neither true nor false)"
     }
     // What the worker did before, whatever its last step failed with, only the worker can say.
-    return TaskFailure(
+    var failure = TaskFailure(
       code, message, isRetryable: retryable?.bool, mayHaveTakenEffect: error["effect"]?.bool ?? true)
+    failure.diagnostics = diagnostics(in: error)
+    return failure
   }
 
   /// Its task would else wait for another answer until its time is over.

@@ -10,7 +10,7 @@ enum WorkerOutcome: Sendable {
 
 /// One attempt at a task, as its worker's pool sees it, and the suspension of the task that waits for it.
 ///
-/// Guarded by: the thread of the pool's loop.
+/// Guarded by: the thread of the pool's loop; once it is over, the task that waited for it.
 final class WorkerCall: @unchecked Sendable {
   typealias Continuation = UnsafeContinuation<WorkerOutcome, Never>
 
@@ -33,6 +33,16 @@ final class WorkerCall: @unchecked Sendable {
   private(set) var returns = 0
   /// Paces the hand-over to a process; nil without a rate limit.
   var ticket: GateTicket?
+  /// For the log; nil for a task that no coordinator sent.
+  var origin: (batch: String, index: UInt32)?
+  /// Nil unless it is for `PythonPrograms`.
+  var program: PythonProgram?
+  /// Its id in the process that holds it.
+  private(set) var id = 0
+  /// What that process has reported: as in `WorkerReport`, and as in `TaskFailure` where it was interrupted.
+  var output = OutputTail()
+  var source: String?
+  var diagnostics: [UInt8]?
   /// Called when a process first has it.
   private var whenHeld: (() -> Void)?
 
@@ -62,9 +72,10 @@ final class WorkerCall: @unchecked Sendable {
 
   func park(at index: Int?) { if let continuation { state = .parked(continuation, index: index) } }
 
-  func hold(by process: WorkerProcess) {
+  func hold(by process: WorkerProcess, id: Int) {
     guard let continuation else { preconditionFailure("a call was given away in the state \(state)") }
     state = .held(continuation, by: process, isStopped: false)
+    self.id = id
     whenHeld?()
     whenHeld = nil
   }

@@ -47,7 +47,7 @@ enum WorkerFlags {
     return workers
   }
 
-  private static func bounds(_ flags: ScannedFlags) throws(UsageError) -> WorkerBounds {
+  static func bounds(_ flags: ScannedFlags) throws(UsageError) -> WorkerBounds {
     var bounds = WorkerBounds()
     bounds.memoryBytes = try flags.bytes("worker-memory")
     bounds.processorTime = try flags.seconds("worker-cpu")

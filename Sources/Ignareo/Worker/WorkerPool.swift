@@ -7,13 +7,15 @@ internal import Synchronization
 ///
 /// It lives on one loop; tasks of every loop leave it their calls and are resumed where they are.
 /// Guarded by: the thread of its loop; each entry asserts it, or goes there.
-final class WorkerPool: @unchecked Sendable {
+final class WorkerPool: WorkerCallTaker, @unchecked Sendable {
   let specification: WorkerSpecification
   let loop: EventLoop
   let log: Log
   var generator = SplitMix64(seed: UInt64.random(in: .min ... .max))
 
   private(set) var processes: [WorkerProcess] = []
+  /// Replaced, and still finishing their other calls.
+  private var retired: [WorkerProcess] = []
   private let watch: WorkerWatch
   private var queue = WorkerQueue()
   private var paced = PacedCalls()
@@ -34,7 +36,7 @@ final class WorkerPool: @unchecked Sendable {
   init(_ specification: WorkerSpecification, on loop: EventLoop, log: Log) {
     (self.specification, self.loop, self.log) = (specification, loop, log)
     watch = WorkerWatch(specification.bounds, on: loop)
-    processes = (1...specification.processes).map { WorkerProcess($0, of: self) }
+    if !specification.startsOnDemand { processes = (1...specification.processes).map { WorkerProcess($0, of: self) } }
   }
 
   /// Any thread.
@@ -42,7 +44,7 @@ final class WorkerPool: @unchecked Sendable {
     startNext(0)
     loop.execute { [self] in
       watch.start { [weak self] in
-        (self?.processes ?? []).compactMap { process in
+        (self.map { $0.processes + $0.retired } ?? []).compactMap { process in
           if case .up(let child) = process.state { (process, child) } else { nil }
         }
       }
@@ -70,38 +72,22 @@ final class WorkerPool: @unchecked Sendable {
 
   // MARK: Calls
 
-  /// Waits, in a task of any loop, until a process has answered. Cancelling the task ends the process that has it.
-  func outcome(of call: WorkerCall, isolation: isolated (any Actor)? = #isolation) async -> WorkerOutcome {
-    await withTaskCancellationHandler {
-      _ = isolation  // Mentioned, so that the closure is isolated like its caller: else it costs two enqueues.
-      return await withUnsafeContinuation { (continuation: WorkerCall.Continuation) in
-        onLoop { $0.take(call, continuation) }
-      }
-    } onCancel: {
-      onLoop { $0.stop(call) }
-    }
-  }
-
-  /// At once when already there.
-  private func onLoop(_ work: @escaping @Sendable (WorkerPool) -> Void) {
-    if loop.isCurrent { work(self) } else { loop.execute { [self] in work(self) } }
-  }
-
-  private func take(_ call: WorkerCall, _ continuation: WorkerCall.Continuation) {
+  func take(_ call: WorkerCall, _ continuation: WorkerCall.Continuation) {
     let wasStopped = if case .stopped = call.state { true } else { false }
     call.wait(continuation, at: queue.append(call))
     if wasStopped { stop(call) }
     fill()
   }
 
-  private func stop(_ call: WorkerCall) {
+  func stop(_ call: WorkerCall) {
+    guard !call.isStopped else { return }
     call.markStopped()
     switch call.state {
     case .waiting(_, let place):
       queue.remove(at: place)
       drop(call)
     case .parked: drop(call)
-    case .held(_, let process, _): process.stop()
+    case .held(_, let process, _): process.stop(call)
     case .new, .stopped, .over: break
     }
   }
@@ -131,9 +117,39 @@ final class WorkerPool: @unchecked Sendable {
 
   private func endPacing(of call: WorkerCall) { if let next = paced.remove(call) { unpark(next) } }
 
+  /// Queued, or held by a process.
+  var callCount: Int { (processes + retired).reduce(queue.count) { $0 + $1.heldCount } }
+
+  /// Starts a process for each call, up to their number, and one per call of this function to bound the turn.
+  private func startOnDemand() {
+    guard specification.startsOnDemand, !isClosing, processes.count < specification.processes,
+      processes.count < callCount
+    else { return }
+    let process = WorkerProcess(processes.count + 1, of: self)
+    processes.append(process)
+    loop.execute { [self] in withExtendedLifetime(self) { process.start() } }
+  }
+
+  /// Replaces a process that runs a task which cannot be stopped. Beyond the limit, it serves on until there is room.
+  func retire(_ process: WorkerProcess) {
+    guard !isClosing, retired.count < Limits.workersRetiring,
+      let slot = processes.firstIndex(where: { $0 === process })
+    else { return }
+    process.isRetired = true
+    retired.append(process)
+    processes[slot] = WorkerProcess(process.number, of: self)
+    restarts.wrappingAdd(1, ordering: .relaxed)
+    processes[slot].start()
+  }
+
   /// The process with the fewest calls among those that can take this one.
   private func process(for call: WorkerCall) -> WorkerProcess? {
-    let free = processes.filter(\.hasRoom)
+    var free = processes.filter(\.hasRoom)
+    if specification.startsOnDemand, processes.contains(where: \.isLoading) {
+      // The first process to load must not take the share of the others: tasks that compute would use one core.
+      let share = (callCount + processes.count - 1) / processes.count
+      free.removeAll { $0.heldCount >= share }
+    }
     guard call.ticket != nil, !free.isEmpty else { return free.min { $0.heldCount < $1.heldCount } }
     if let process = free.sorted(by: { $0.heldCount < $1.heldCount }).first(where: { $0.isReading() }) {
       return process
@@ -151,6 +167,7 @@ final class WorkerPool: @unchecked Sendable {
   /// Gives away what waits, each call to the process that has the fewest.
   func fill() {
     loop.assertCurrent()
+    startOnDemand()
     while let next = queue.peek(), let process = process(for: next) {
       guard let call = queue.popFirst(), mayStart(call) else { continue }
       guard call.claim.start() else {
@@ -168,7 +185,7 @@ final class WorkerPool: @unchecked Sendable {
   private func failIfHopeless() {
     if isClosing {
       failAll(TaskFailure(.rejected, "the node closes and its worker '\(specification.name)' has ended"))
-    } else if processes.allSatisfy(\.isHopeless) {
+    } else if !processes.isEmpty, processes.allSatisfy(\.isHopeless) {
       tellFailing()
       failAll(
         TaskFailure(
@@ -216,7 +233,7 @@ final class WorkerPool: @unchecked Sendable {
     }
   }
 
-  private func close(_ done: @escaping @Sendable () -> Void) {
+  func close(_ done: @escaping @Sendable () -> Void) {
     guard !isClosing else { return done() }
     isClosing = true
     whenClosed = done
@@ -226,13 +243,15 @@ final class WorkerPool: @unchecked Sendable {
       log.error("worker_does_not_end", ["worker": specification.name, "processes": "\(counts.running)"])
       finishClosing()
     }
-    for process in processes { process.close() }
+    for process in processes + retired { process.close() }
     fill()
     noteClosed()
   }
 
   func noteClosed() {
-    if isClosing, processes.allSatisfy(\.isClosed) { finishClosing() }
+    retired.removeAll(where: \.isClosed)
+    for process in processes where process.cancels.hasOverdue { retire(process) }
+    if isClosing, retired.isEmpty, processes.allSatisfy(\.isClosed) { finishClosing() }
   }
 
   private func finishClosing() {

@@ -7,6 +7,8 @@ internal import Synchronization
 final class WorkerPools: Sendable {
   private let pools: [WorkerPool]
   private let byName: [String: WorkerPool]
+  /// Nil without `--python`.
+  let python: PythonPrograms?
   private let log: Log
   /// For what the workers have started, where this process is killed. Guarded by: the first loop's thread.
   nonisolated(unsafe) private var keeper: StrayKeeper?
@@ -22,7 +24,8 @@ final class WorkerPools: Sendable {
   static let none = WorkerPools([], on: [], log: .silent)
 
   /// Each worker has one of the loops for its home, from the last one on: the first one has the API to serve.
-  init(_ specifications: [WorkerSpecification], on loops: [EventLoop], log: Log) {
+  init(_ specifications: [WorkerSpecification], python: PythonRuntime? = nil, on loops: [EventLoop], log: Log) {
+    self.python = python.map { PythonPrograms($0, on: loops[loops.count - 1], log: log) }
     pools = specifications.enumerated().map { number, specification in
       WorkerPool(specification, on: loops[loops.count - 1 - number % loops.count], log: log)
     }
@@ -36,23 +39,26 @@ final class WorkerPools: Sendable {
   ///
   /// - Parameter loop: the first one.
   func start(on loop: EventLoop) {
-    guard !pools.isEmpty else { return }
+    guard !pools.isEmpty || python != nil else { return }
     do throws(LoopError) { keeper = try StrayKeeper(of: Self.mark, on: loop) } catch {
       log.warning(
         "strays_unwatched", ["cause": "\(error)", "effect": "what workers start may outlive a node that is killed"])
     }
     for pool in pools { pool.start() }
+    python?.start()
   }
 
   func close() async {
     await withDiscardingTaskGroup { group in
       for pool in pools { group.addTask { await pool.close() } }
+      if let python { group.addTask { await python.close() } }
     }
   }
 
   /// What workers have started and left behind, in sessions of their own as browsers' drivers do, ends with the node.
   func endStrays(on loop: EventLoop) async {
-    guard let patience = pools.map(\.specification.limits.killPatience).max() else { return }
+    guard !pools.isEmpty || python != nil else { return }
+    let patience = pools.map(\.specification.limits.killPatience).max() ?? Limits.workerKillPatience
     try? await BlockingCall.run("worker-strays", on: loop) {
       StrayProcesses.end(with: Self.mark, patience: patience)
     }
@@ -76,6 +82,7 @@ final class WorkerPools: Sendable {
   /// A member of `GET /status`.
   func writeStatus(into object: inout JSONWriter) {
     object.array("workers") { array in
+      python?.writeStatus(into: &array)
       for pool in pools {
         let counts = pool.counts
         array.object {

@@ -43,7 +43,17 @@ extension WorkerProcess {
   private func take(_ answer: WorkerAnswer, of line: ArraySlice<UInt8>) {
     switch answer {
     case .noise(let why): ignore(line, because: why)
+    case .hello(let hello): greeted(by: hello)
+    case .log(let id, let text):
+      guard let call = held[id] else { return }
+      call.output.append(text)
+      speech.relay(text, of: call)
+    case .stillRunning(let id, let diagnostics):
+      guard let call = held[id], call.isStopped else { return }
+      call.diagnostics = diagnostics
+      abandon(call)
     case .answer(let id, let result):
+      guard !cancels.remove(id) else { return slotFreed() }
       guard let call = held.take(id) else {
         return ignore(line, because: "this process has no task with the id \(id), or has answered it already")
       }
@@ -51,14 +61,20 @@ extension WorkerProcess {
       answers += 1
       backoff.noteAnswer()
       pool.noteAnswer()
+      call.source = hello?.source
       switch result {
       case .success(var success):
         // The value would keep in memory the other lines of a short one's piece, or the added tasks.
         if line.count < 65_536 || success.value.bytes.count < 65_536 { success.value = success.value.detached }
         call.finish(.answered(success))
-      case .failure(let failure): call.finish(.failed(failure))
+      case .failure(let failure) where call.isStopped && hello?.takesCancel == true:
+        call.diagnostics = failure.diagnostics
+        call.finish(.stopped(mayHaveTakenEffect: true, message: "the worker '\(specification.name)' has stopped it"))
+      case .failure(let failure):
+        speech.relayTraceback(of: failure, of: call)
+        call.finish(.failed(failure))
       }
-      pool.fill()
+      slotFreed()
     }
   }
 

@@ -12,6 +12,7 @@ extension WorkerProcess {
 
   private func settle(_ child: ChildProcess, _ end: ProcessEnd) {
     speech.end()
+    cancels.removeAll()
     let calls = held.takeAll(readBytes: child.writtenBytes - child.unreadBytes)
     let (before, story) = (state, WorkerStory(specification.name, number, child.pid, end, speech.lastLine))
     if case .leaving(_, let timer) = before { timer.cancel() }
@@ -44,8 +45,9 @@ extension WorkerProcess {
   }
 
   private func startAgain(after before: State, _ story: WorkerStory, lost: Int) {
-    if pool.isClosing {
-      tellLog(story, because: "the node closes", lost: lost)
+    if pool.isClosing || isRetired {
+      let closing = specification.startsOnDemand ? "it is idle, or the node closes" : "the node closes"
+      tellLog(story, because: isRetired ? "it ran a task that could not be stopped" : closing, lost: lost)
       state = .closed
       pool.noteClosed()
     } else if case .stop? = before.cause {

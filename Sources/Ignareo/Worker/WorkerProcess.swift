@@ -21,7 +21,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   }
 
   enum Cause {
-    /// A call that it held was told to stop.
+    /// A call that it held was told to stop, and could not be stopped otherwise.
     case stop
     /// What it did, without its subject.
     case misbehaviour(String)
@@ -35,6 +35,12 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   let speech: WorkerSpeech
   var state = State.new
   var held = HeldCalls()
+  var cancels = PendingCancels()
+  /// Of its present life.
+  private(set) var hello: WorkerHello?
+  private var helloTimer: LoopTimer?
+  /// It has been replaced in its pool, and ends when its other calls have.
+  var isRetired = false
   var lines: LineSplitter
   /// Long ones that are read beside the loop, and what has to wait for them: the process has ended, or is to end for a
   /// call that one of them may answer.
@@ -73,8 +79,16 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
 
   /// Whether it takes one more call just now: one that does not read what it was given takes none.
   var hasRoom: Bool {
-    guard case .up(let child) = state, whenRead == nil, !stopsWhenRead else { return false }
-    return held.count < specification.tasksPerProcess && !child.isCongested
+    guard case .up(let child) = state, whenRead == nil, !stopsWhenRead, !isLoading else { return false }
+    return held.count + cancels.abandonedCount < specification.tasksPerProcess && !child.isCongested
+  }
+
+  /// Whether it starts on demand, and will take calls after its `WorkerHello`.
+  var isLoading: Bool {
+    switch state {
+    case .new, .up: specification.startsOnDemand && hello == nil
+    case .leaving, .ending, .backingOff, .closed: false
+    }
   }
 
   /// Whether a call would start soon. A process that is loading or blocked would later read its calls in one burst.
@@ -105,6 +119,8 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
           ("IGNAREO_WORKER", specification.name), ("IGNAREO_WORKER_NUMBER", "\(number)"), WorkerPools.mark.variable,
           // Released nodes ignore a response's `add`.
           ("IGNAREO_WORKER_CAN_ADD", "1"),
+          // Released nodes take `hello` for noise, and a `log` line for a response.
+          ("IGNAREO_WORKER_PROTOCOL", "2"),
         ],
         without: specification.bounds.environment == nil ? ["IGNAREO_TOKEN"] : [],
         only: specification.bounds.environment
@@ -115,13 +131,14 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     (command.input, command.output, command.errors) = (.pipe, .pipe, .pipe)
     command.signalAtOurEnd = SIGTERM
     lines = LineSplitter(limit: specification.limits.lineBytes)
-    noise = 0
+    (noise, hello) = (0, nil)
     do throws(LoopError) {
       let child = try ChildProcess(command, on: pool.loop)
       child.delegate = self
       state = .up(child)
       speech.begin(pid: child.pid)
       log.info("worker_started", ["worker": specification.name, "number": "\(number)", "pid": "\(child.pid)"])
+      if specification.startsOnDemand { awaitHello(from: child) }
       pool.noteStart(isFirst: starts == 0)
       starts += 1
     } catch {
@@ -129,11 +146,25 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     }
   }
 
+  private func awaitHello(from child: ChildProcess) {
+    helloTimer?.cancel()
+    helloTimer = pool.loop.schedule(after: Limits.workerHelloPatience) { [weak self, weak child] in
+      guard child?.hasEnded == false else { return }
+      self?.end(.misbehaviour("had not loaded its code after \(Int(Limits.workerHelloPatience.inSeconds)) s"))
+    }
+  }
+
+  func greeted(by hello: WorkerHello) {
+    helloTimer?.cancel()
+    self.hello = hello
+    pool.fill()
+  }
+
   // MARK: Calls
 
   func give(_ call: WorkerCall, id: Int) {
     guard case .up(let child) = state else { preconditionFailure("a call was given to a process that is \(state)") }
-    call.hold(by: self)
+    call.hold(by: self, id: id)
     child.write { bytes in
       var writer = JSONWriter()
       writer.object {
@@ -148,9 +179,34 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
 
   // MARK: Ending
 
-  /// One of its calls is to stop, which ends the process; not while it may have answered that call already.
-  func stop() {
-    if linesBeingRead == 0 { end(.stop) } else { stopsWhenRead = true }
+  /// Sends a cancel message. A process that takes none is ended, but not while it may have answered the call already.
+  func stop(_ call: WorkerCall) {
+    guard hello?.takesCancel == true, case .up(let child) = state else {
+      if linesBeingRead == 0 { end(.stop) } else { stopsWhenRead = true }
+      return
+    }
+    let id = call.id
+    child.write { $0 += "{\"cancel\":\"\(id)\"}\n".utf8 }
+    let timer = pool.loop.schedule(after: specification.limits.cancelPatience) { [weak self] in
+      guard let self else { return }
+      if let call = held[id] { abandon(call) }
+      if held.count > 0 { pool.retire(self) } else { end(.stop) }
+    }
+    cancels.add(id, timer: timer)
+  }
+
+  /// Gives a stopped call its result, although the process still runs it.
+  func abandon(_ call: WorkerCall) {
+    _ = held.take(call.id)
+    cancels.abandon(call.id)
+    let message = "the worker '\(specification.name)' could not stop it at once; its process ends after its other tasks"
+    call.finish(.stopped(mayHaveTakenEffect: true, message: message))
+    slotFreed()
+  }
+
+  func slotFreed() {
+    if held.count == 0, isRetired || cancels.hasOverdue { end(.stop) }
+    pool.fill()
   }
 
   /// Ends the process, unless it ends already.

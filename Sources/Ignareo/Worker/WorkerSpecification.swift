@@ -4,8 +4,10 @@ package struct WorkerSpecification: Sendable {
   /// A line for `/bin/sh -c`.
   package let command: String
   package var processes = WorkerSpecification.processesByDefault
-  /// How many tasks one process holds at once. With more than one, ending a process for one task's sake costs others.
+  /// How many tasks one process holds at once. Unless it takes cancel messages, stopping one ends them all.
   package var tasksPerProcess = 1
+  /// Whether processes start as calls arrive, and get calls only after their `WorkerHello`.
+  var startsOnDemand = false
   var isRepeatable = false
   var summary = "runs in local processes that read and write lines of JSON"
   var timeout = Duration.seconds(3600)
@@ -38,6 +40,7 @@ struct WorkerLimits: Sendable {
   var firstBackoff = Limits.workerFirstBackoff
   var longestBackoff = Limits.workerLongestBackoff
   var exitPatience = Limits.workerExitPatience
+  var cancelPatience = Limits.workerCancelPatience
   var killPatience = Limits.workerKillPatience
   var lineBytes = Limits.workerLineBytes
   var logLinesASecond = Limits.workerLogLinesASecond

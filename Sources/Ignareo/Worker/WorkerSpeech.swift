@@ -1,3 +1,4 @@
+internal import JSON
 internal import Loop
 
 /// What one process of a worker says besides its answers goes into the node's log, line by line, a flood as a count.
@@ -40,6 +41,18 @@ final class WorkerSpeech: @unchecked Sendable {
     lastLine = line
     guard mayLog() else { return }
     log.relay("worker_says", ["worker": worker, "number": "\(number)", "pid": "\(pid)", "line": line])
+  }
+
+  /// A line that one task has printed.
+  func relay(_ line: String, of call: WorkerCall) {
+    guard mayLog() else { return }
+    guard let (batch, index) = call.origin else { return log.relay("worker_says", ["worker": worker, "line": line]) }
+    log.relay("worker_says", ["worker": worker, "batch": batch, "task": "\(index)", "line": line])
+  }
+
+  func relayTraceback(of failure: TaskFailure, of call: WorkerCall) {
+    guard let json = failure.diagnostics, let text = JSONValue(trusted: json[...])["traceback"]?.string else { return }
+    for line in text.split(separator: "\n") { relay(String(line), of: call) }
   }
 
   /// A line of its standard output that is no answer.

@@ -17,19 +17,32 @@ enum WorkerTask {
     guard let pool = context.runner.workers[name] else {
       throw TaskFailure(.rejected, "the worker '\(name)' runs in the processes of a node, and here is none")
     }
+    return try await run(arguments, in: pool, context)
+  }
+
+  static func run(
+    _ arguments: JSONValue, of program: PythonProgram? = nil, in pool: some WorkerCallTaker, _ context: TaskContext
+  ) async throws -> JSONValue {
     let (attempt, loop) = (context.run.shared, context.runner.loop)
     let call = WorkerCall(arguments) { loop.execute { attempt.begin() } }
+    call.program = program
+    if let (line, index) = attempt.origin, let batch = line.batchID { call.origin = (batch, index) }
     call.ticket = attempt.pass?.delegateStart(to: pool.loop)
     attempt.startClaim = call.claim
-    switch await pool.outcome(of: call) {
+    let outcome = await pool.outcome(of: call)
+    let output = call.output.text.map { attempt.masks.reduce($0) { $1.text($0, mayBeCut: true) } }
+    attempt.remarks.worker = WorkerReport(output: output, source: call.source)
+    switch outcome {
     case .answered(let success):
       if !success.children.isEmpty { try await add(success.children, context) }
       return success.value
     case .failed(let failure): throw failure
     case .stopped(let mayHaveTakenEffect, let message):
       guard context.cancellation == .timeout else { throw CancellationError() }
-      throw TaskFailure(
+      var failure = TaskFailure(
         .timeout, "the attempt's timeout_s was over: \(message)", mayHaveTakenEffect: mayHaveTakenEffect)
+      failure.diagnostics = call.diagnostics
+      throw failure
     }
   }
 

@@ -32,7 +32,7 @@ extension Command {
           if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { text.append(advice) }
         }
         let lines = text.map { Explained.folded(Table.printable($0), to: Terminal.outputColumns) + "\n" }
-        Terminal.write(lines.joined())
+        Terminal.write(lines.joined() + WhyCommand.diagnostics(answer))
       }
       return .well
     }
@@ -110,6 +110,16 @@ enum WhyCommand {
       lines.append("\(error["code"]?.string ?? ""): \(error["message"]?.string ?? "")")
     }
     return lines
+  }
+
+  /// A worker's traceback and output, which must not be folded; empty for other tasks.
+  static func diagnostics(_ task: JSONValue) -> String {
+    let error = task["result"]?["error"] ?? task["attempts"]?.elements?.compactMap { $0["error"] }.last
+    let blocks = [("", error?["traceback"]), ("Last output:\n", task["result"]?["worker"]?["output"])]
+    return blocks.compactMap { heading, block in
+      guard let lines = block?.string?.split(separator: "\n") else { return nil }
+      return "\n" + heading + lines.map { Table.printable(String($0)) + "\n" }.joined()
+    }.joined()
   }
 
   /// `shop.example: 5/s allowed, 1,204 ahead, about 4 min 01 s`; nil for a task that waits at no limit.

@@ -17,8 +17,16 @@ final class EmbeddedCluster: @unchecked Sendable {
   private let tags: [String: String]
   private var heartbeat: LoopTimer?
 
-  /// - Parameter journal: a directory; nil keeps the journal in memory.
-  init(_ configuration: NodeConfiguration, journal: String?) async throws {
+  var address: SocketAddress { coordinator.address }
+
+  /// - Parameters:
+  ///   - journal: a directory; nil keeps the journal in memory.
+  ///   - logLevel: of the node.
+  init(
+    _ configuration: NodeConfiguration, journal: String?,
+    access: EmbeddedCoordinator.Access = .inProcess(port: EmbeddedCluster.coordinatorPort),
+    logLevel: Log.Level = .warning
+  ) async throws {
     ProcessSetup.raiseOpenFileLimit()
     ProcessSetup.retainFreedPages()
     ProcessSetup.growHeapsInLargeSteps()
@@ -26,24 +34,26 @@ final class EmbeddedCluster: @unchecked Sendable {
     // The command itself reports what the coordinator's warnings would.
     let coordinator = loop.spawn {
       try EmbeddedCoordinator(
-        directory: journal, port: Self.coordinatorPort, memory: configuration.cluster.memory, on: loop,
+        directory: journal, access: access, memory: configuration.cluster.memory, on: loop,
         log: Log(level: .error, format: .text))
     }
     let node = nodeLoop.spawn {
-      try EmbeddedNode(configuration, port: Self.nodePort, on: nodeLoop, log: Log(level: .warning, format: .text))
+      try EmbeddedNode(configuration, port: Self.nodePort, on: nodeLoop, log: Log(level: logLevel, format: .text))
     }
     (self.coordinator, self.node, tags) = (try await coordinator.value, try await node.value, configuration.tags)
   }
 
   /// No task is dispatched before this, so a resumed batch can get its secrets and limits first.
-  func connect() { node.loop.execute { [self] in reportLoad() } }
+  func connect(reportingEvery interval: Duration = .seconds(1)) {
+    node.loop.execute { [self] in reportLoad(every: interval) }
+  }
 
-  private func reportLoad() {
+  private func reportLoad(every interval: Duration) {
     let status = node.status
     coordinator.loop.execute { [self] in
       coordinator.update(node: EmbeddedNode.name, port: Self.nodePort, status: status, tags: tags)
     }
-    heartbeat = node.loop.schedule(after: .seconds(1)) { [self] in reportLoad() }
+    heartbeat = node.loop.schedule(after: interval) { [self] in reportLoad(every: interval) }
   }
 
   /// Waits until the node has no task of a paused batch left, or the time is up.

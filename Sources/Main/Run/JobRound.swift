@@ -85,7 +85,7 @@ final class JobRound: @unchecked Sendable {
       node.stores = try Stores([(key: save.store, value: location)])
     }
     if directory == nil, tasks.mayGrow || tasks.count > node.cluster.memory / 2 / Self.resultBytes {
-      scratch = try ScratchDirectory.create()
+      do { scratch = try ScratchDirectory.create() } catch { throw Failure("cannot \(error)") }
     }
     cluster = try await EmbeddedCluster(node, journal: directory?.journal(of: record) ?? scratch)
   }

@@ -1,4 +1,5 @@
 import Glibc
+import Loop
 import Net
 
 /// Lines that are written once and then read, in any number of passes. Few of them stay in memory.

@@ -46,7 +46,7 @@ package struct Redactor: Sendable {
     document.mapChildren { name, child in
       switch name {
       case "value" where keepsValue: child["url"] == nil ? child : child.mapChildren { $0 == "url" ? data($1) : $1 }
-      case "value", "id", "submitted_id", "message", "url", "body": data(child)
+      case "value", "id", "submitted_id", "message", "url", "body", "traceback", "exception", "output": data(child)
       default: self.document(child, keepsValue: keepsValue)
       }
     }

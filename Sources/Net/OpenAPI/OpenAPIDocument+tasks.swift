@@ -70,6 +70,14 @@ extension OpenAPIDocument {
         "timeout","lost","unknown_task","bad_arguments","connect","dns","tls","http_status","too_large","assertion",
         "worker_crashed","rejected","deadline","forbidden_target","internal"
       ]},
+      "WorkerReport":{
+        "description":"What a worker has reported about the last attempt.",
+        "type":"object",
+        "properties":{
+          "output":{"type":"string","description":"the last 4 KiB that the task has printed"},
+          "source":{"type":"string","description":"a fingerprint of the worker's code"}
+        }
+      },
       "TaskError":{
         "description":"Why a task failed.",
         "type":"object",
@@ -86,6 +94,8 @@ extension OpenAPIDocument {
               "body":{"type":"string","description":"the first 4 KiB of the response"}
             }
           },
+          "traceback":{"type":"string","description":"from a worker: where the task failed or was interrupted"},
+          "exception":{"type":"object","description":"from a worker: the exception's class and data"},
           "may_have_executed":{"type":"boolean","description":"of a non-repeatable task: false is safe to resend"},
           "not_retried":{"enum":["not_repeatable","not_retryable"],"description":"why attempts were left unused"},
           "effect":{"type":"boolean","description":"in a shard's results: whether it may have taken effect"}

@@ -18,6 +18,9 @@ export function task(context, id, index) {
   const asked = h("pre");
   const answered = h("pre");
   const result = h("section", h("h2", t("result")), answered);
+  const [trace, printed] = [h("pre"), h("pre")];
+  const traceback = h("section", h("h2", t("traceback")), trace);
+  const output = h("section", h("h2", t("last_output")), printed);
   const tries = h("section", h("h2", t("attempts")), attempts);
   const again = button(t("run_again"), async () => {
     const body = { name: t("task_n", { n: index }), tasks: [now.task] };
@@ -30,7 +33,7 @@ export function task(context, id, index) {
     h("section.head",
       h("div.title", title, state),
       h("div.actions", again, copyButton(t("copy_curl"), () => curl(now.task)))),
-    sentence, tries, result,
+    sentence, tries, traceback, output, result,
     h("section", h("h2", t("task")), asked));
   context.title(t("task_n", { n: index }));
   show(page, false);
@@ -46,7 +49,12 @@ export function task(context, id, index) {
     drawAttempts(attempts, now.attempts);
     show(tries, now.attempts.length > 0);
     text(asked, JSON.stringify(now.task, null, 2));
-    const came = now.result?.error ?? now.result?.value;
+    const { traceback: frames, ...error } = now.result?.error ?? now.attempts.findLast(one => one.error)?.error ?? {};
+    text(trace, frames ?? "");
+    show(traceback, Boolean(frames));
+    text(printed, now.result?.worker?.output ?? "");
+    show(output, Boolean(now.result?.worker?.output));
+    const came = now.result?.error ? error : now.result?.value;
     text(answered, beginning(JSON.stringify(came, null, 2) ?? ""));
     show(result, came !== undefined);
     show(again, hasEnded && isWhole(now.task));

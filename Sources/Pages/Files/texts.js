@@ -248,6 +248,8 @@ const texts = {
   run_again: ["Run again", "重新运行"],
   attempts: ["Attempts", "尝试"],
   result: ["Result", "结果"],
+  traceback: ["Traceback", "调用栈"],
+  last_output: ["Last output", "最后的输出"],
   ended_once: ["Ended on {node} after {time}.", "在 {node} 上用时 {time}。"],
   ended_after: ["Ended on {node} after {n} attempts; the last took {time}.", "在 {node} 上经 {n} 次尝试结束，最后一次用时 {time}。"],
   runs_on: ["Runs on {node}, for {time}.", "正在 {node} 上运行，已 {time}。"],

@@ -21,7 +21,7 @@ enum Deadlines {
     return ledger.batches[batch].moment(first)
   }
 
-  /// Ends a task that came back from its node after its deadline.
+  /// Ends a task that came back from its node after its deadline or its `TaskCancellation`.
   ///
   /// - Returns: false for any other task.
   static func finishIfOverdue(
@@ -30,6 +30,10 @@ enum Deadlines {
     let batch = ledger.shards[shard].batch
     guard ledger.batches[batch].tasks[index].isOverdue, !ledger.batches[batch].isCancelled else { return false }
     if mayHaveActed { ledger.batches[batch].countAttempt(of: index) }
+    guard ledger.batches[batch].cancellation(of: index) != .always else {
+      ledger.finish(index, of: shard, .cancelled, .none, end)
+      return true
+    }
     let (status, when): (TaskState, String) =
       switch (ledger.batches[batch].tasks[index].isRepeatable, mayHaveActed) {
       case (true, _): (.cancelled, "while a node had it")

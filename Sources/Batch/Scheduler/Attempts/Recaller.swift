@@ -2,7 +2,7 @@ import Clockwork
 import Messages
 
 /// Asks nodes to hand back tasks that they hold:
-/// - at once, if their batch is paused, or their key is paused and the node's gate does not know it;
+/// - at once, if they are to be cancelled, their batch is paused, or their key is and the node's gate does not know it;
 /// - if far more wait for a worker or a connection than will start soon, because tasks turned out slower than before;
 /// - if they wait for a worker that is idle on another node, unless they have a key.
 ///
@@ -21,7 +21,8 @@ struct Recaller: Sendable {
     var tasks: [Int] = []
     for task in held where ledger.isOutstanding(task.index, in: shard) {
       let isPaused = task.reason != .backoff && ledger.isPaused(ledger.target(of: task.index, in: batch))
-      if isPaused || ledger.batches[batch].isPaused { tasks.append(task.index) }
+      let isCancelled = ledger.batches[batch].cancellation(of: task.index) == .ifQueued
+      if isPaused || isCancelled || ledger.batches[batch].isPaused { tasks.append(task.index) }
     }
     recall(tasks, from: shard, &ledger)
     guard held.contains(where: { $0.reason == .capacity || $0.reason == .connection }) else { return }
@@ -136,7 +137,7 @@ struct Recaller: Sendable {
   }
 
   /// Only tasks that are reported as held, and that were not asked for yet.
-  private func recall(_ candidates: [Int], from shard: ShardID, _ ledger: inout Ledger) {
+  func recall(_ candidates: [Int], from shard: ShardID, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     guard !candidates.isEmpty, !ledger.batches[batch].isCancelled else { return }
     let tasks = candidates.filter {

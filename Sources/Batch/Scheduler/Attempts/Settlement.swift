@@ -243,7 +243,7 @@ struct Settlement: Sendable {
   private func giveBack(_ index: Int, of shard: ShardID, _ end: AttemptEnd?, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     ledger.refund(index, of: shard)
-    if ledger.batches[batch].isCancelled {
+    if ledger.batches[batch].isCancelled || ledger.batches[batch].cancellation(of: index) != nil {
       ledger.finish(index, of: shard, .cancelled, .none, nil)
     } else if !Deadlines.finishIfOverdue(index, of: shard, mayHaveActed: false, end, &ledger) {
       ledger.requeue(index, in: batch, atFront: true)

@@ -35,6 +35,8 @@ struct BatchState: Sendable {
   private var isWithheld = false
   /// The next index to cancel; nil unless the batch is cancelled.
   private var cancelCursor: Int?
+  /// Running tasks that a client has asked to cancel.
+  private var cancellations: [Int: TaskCancellation.Condition] = [:]
   private var changedPriority: Int8?
   private var changedLimits: [TaskKey: TaskLimit] = [:]
 
@@ -108,6 +110,8 @@ struct BatchState: Sendable {
     while tasks[index].state != .queued { index = Int(tasks[index].link) }
     return index
   }
+
+  func cancellation(of index: Int) -> TaskCancellation.Condition? { cancellations.isEmpty ? nil : cancellations[index] }
 
   func isSuspect(_ index: Int) -> Bool { tasks[index].hasLosses && losses.isSuspect(index) }
 
@@ -195,6 +199,7 @@ struct BatchState: Sendable {
     let (waited, waits) = (task.state == .queued || task.state == .backoff, state == .queued || state == .backoff)
     if task.state == .running, let reason = task.stage.holdReason { held[reason] -= 1 }
     tasks[index].state = state
+    if !cancellations.isEmpty { cancellations[index] = nil }
     counts.add(task.state, -1)
     counts.add(state)
     if waited != waits { countWaiting(waits ? 1 : -1, in: task.lane) }
@@ -219,6 +224,7 @@ struct BatchState: Sendable {
     if let reason = tasks[index].stage.holdReason { held[reason] -= 1 }
     if let reason = stage.holdReason { held[reason] += 1 }
     tasks[index].stage = stage
+    if stage == .started, cancellation(of: index) == .ifQueued { cancellations[index] = nil }
   }
 
   mutating func backOff(_ index: Int, until due: Instant) {
@@ -240,6 +246,10 @@ struct BatchState: Sendable {
   mutating func forbidHedging(_ index: Int) { tasks[index].forbidsHedging = true }
   mutating func markOverdue(_ index: Int) { tasks[index].isOverdue = true }
   mutating func allowCopy(of index: Int) { tasks[index].wasCopied = false }
+
+  mutating func setCancellation(_ condition: TaskCancellation.Condition, of index: Int) {
+    cancellations[index] = condition
+  }
 
   mutating func recordLoss(of index: Int, _ loss: NodeLoss, trialSize: Int?) {
     tasks[index].hasLosses = true

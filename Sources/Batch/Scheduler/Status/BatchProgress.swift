@@ -90,6 +90,8 @@ package struct TaskProgress: Sendable, Equatable {
   package let secondNode: String?
   package let secondSentAt: Instant?
   package let waitingFor: WaitingReason?
+  /// Whether a `TaskCancellation` waits for the response of its node.
+  package let isBeingCancelled: Bool
 
   init(_ index: Int, in batch: BatchID, _ ledger: Ledger) {
     let task = ledger.batches[batch].tasks[index]
@@ -99,5 +101,6 @@ package struct TaskProgress: Sendable, Equatable {
     (node, sentAt) = (first.map { ledger.nodes[$0.node].name }, first?.sentAt)
     (secondNode, secondSentAt) = (second.map { ledger.nodes[$0.node].name }, second?.sentAt)
     waitingFor = WaitingReason(of: task, in: batch, ledger)
+    isBeingCancelled = ledger.batches[batch].cancellation(of: index) != nil
   }
 }

@@ -1,5 +1,6 @@
 internal import Glibc
 internal import Loop
+internal import Net
 
 /// A failed system call.
 struct FileError: Error {

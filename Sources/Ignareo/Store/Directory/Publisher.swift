@@ -1,5 +1,6 @@
 internal import CLinux
 internal import Glibc
+internal import Net
 
 /// Gives synced files their names for one group commit, and replaces no file but a download's own. All calls block.
 ///

@@ -2,6 +2,7 @@ internal import CLinux
 internal import Glibc
 internal import JSON
 internal import Loop
+internal import Net
 
 /// The unfinished file of one download. It is created by the first write. All calls but `begin` block.
 ///

@@ -1,20 +1,20 @@
-import Flags
 import Glibc
-import Loop
 
-/// Directories that a job deletes when it no longer needs them.
-enum ScratchDirectory {
-  static var parent: String { FlagScanner.environment("TMPDIR").flatMap { $0.isEmpty ? nil : $0 } ?? "/tmp" }
+/// Directories that a process deletes when it no longer needs them.
+package enum ScratchDirectory {
+  package static var parent: String {
+    getenv("TMPDIR").map { String(cString: $0) }.flatMap { $0.isEmpty ? nil : $0 } ?? "/tmp"
+  }
 
   private static let prefix = "ignareo-run-"
 
   /// A private directory that stays locked until the process ends. Deletes those that killed processes have left.
-  static func create() throws(Failure) -> String {
+  package static func create() throws(LoopError) -> String {
     for name in DirectoryListing.names(in: parent) where name.hasPrefix(prefix) {
       removeIfAbandoned("\(parent)/\(name)")
     }
     var template = Array("\(parent)/\(prefix)XXXXXX".utf8CString)
-    guard mkdtemp(&template) != nil else { throw Failure(errno, "cannot create a directory in \(parent)") }
+    guard mkdtemp(&template) != nil else { throw LoopError(errno: errno, "create a directory in \(parent)") }
     _ = flock(open(template, O_RDONLY | O_DIRECTORY | O_CLOEXEC), LOCK_EX)
     return String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
   }
@@ -32,7 +32,7 @@ enum ScratchDirectory {
   }
 
   /// With all that it holds. Symbolic links are deleted, not followed.
-  static func remove(_ path: String) {
+  package static func remove(_ path: String) {
     guard unlink(path) != 0, errno == EISDIR else { return }
     for name in DirectoryListing.names(in: path) { remove("\(path)/\(name)") }
     rmdir(path)

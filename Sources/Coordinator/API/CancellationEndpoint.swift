@@ -1,0 +1,82 @@
+import Batch
+import Clockwork
+import HTTP
+import Loop
+import Net
+
+/// `DELETE /batches/{id}/tasks/{index}` and `DELETE /batches/{id}/tasks`.
+///
+/// Guarded by: the loop's thread.
+final class CancellationEndpoint {
+  private static let tasksPerRequest = 10_000
+  private static let longestPoll = Duration.milliseconds(20)
+
+  private let dispatcher: Dispatcher
+
+  init(dispatcher: Dispatcher) { self.dispatcher = dispatcher }
+
+  /// Responds with the task once it is known how the cancellation went, or after a while with 202.
+  func cancel(_ index: Int, of batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
+    try cancel([index], of: batch, exchange)
+    awaitOutcome(of: index, in: batch, exchange, until: dispatcher.loop.now + CoordinatorLimits.cancelAnswer)
+  }
+
+  /// Does not wait: the tasks' results show how it went.
+  func cancelMany(of batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
+    try cancel(try Self.indexes(RequestQuery(exchange)["index"] ?? ""), of: batch, exchange)
+    exchange.respond(status: 202, json: BatchDocument.bytes(of: batch, dispatcher))
+  }
+
+  private func cancel(_ indexes: [Int], of batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
+    let isConditional = try RequestQuery(exchange).choice("if", of: ["queued"]) != nil
+    guard !dispatcher.machine.takeover.holds(batch.id) else {
+      throw Problem(
+        status: 503, code: "starting", title: "The batch is being recovered",
+        detail: "The coordinator has not yet heard which of its tasks the nodes run; retry in a second.", retryAfter: 1)
+    }
+    guard batch.outcome == nil else { return }
+    dispatcher.feed(.cancelTasks(batch.id, TaskCancellation(indexes, isConditional ? .ifQueued : .always)))
+  }
+
+  /// Polls, because a node's report that the task has started is no event of the batch.
+  private func awaitOutcome(
+    of index: Int, in batch: BatchRecord, _ exchange: HTTPExchange, until deadline: Instant,
+    pause: Duration = .milliseconds(1)
+  ) {
+    guard let progress = dispatcher.task(index, of: batch), !progress.state.hasEnded else {
+      dispatcher.keeper.mark(batch) { [self] in respond(200, index, batch, exchange) }
+      return dispatcher.keeper.flush(batch)
+    }
+    guard progress.isBeingCancelled || dispatcher.progress(of: batch).isCancelled else {
+      return exchange.respond(
+        Problem(
+          status: 409, code: "task_started", title: "The task has started",
+          detail: "It keeps running; without ?if=queued it is interrupted.", instance: exchange.request.path))
+    }
+    guard dispatcher.loop.now < deadline else { return respond(202, index, batch, exchange) }
+    dispatcher.loop.schedule(after: pause) { [self] in
+      awaitOutcome(of: index, in: batch, exchange, until: deadline, pause: min(pause * 2, Self.longestPoll))
+    }
+  }
+
+  private func respond(_ status: Int, _ index: Int, _ batch: BatchRecord, _ exchange: HTTPExchange) {
+    TaskDocument.read(index, of: batch, dispatcher, redactsValue: false) { document in
+      if let document { exchange.respond(status: status, json: document) } else { exchange.respond(.unreadable) }
+    }
+  }
+
+  /// Of a list such as `3,10-99`.
+  private static func indexes(_ text: String) throws(Problem) -> [Int] {
+    var indexes: [Int] = []
+    for range in text.split(separator: ",", omittingEmptySubsequences: false) {
+      let bounds = range.split(separator: "-", maxSplits: 1, omittingEmptySubsequences: false).map { UInt32($0) }
+      guard let first = bounds[0], let last = bounds[bounds.count - 1], first <= last,
+        indexes.count + Int(last - first) < tasksPerRequest
+      else {
+        throw .badParameter("index", String(range), "a list such as 3,10-99, of at most \(tasksPerRequest) tasks")
+      }
+      indexes += Int(first)...Int(last)
+    }
+    return indexes
+  }
+}

@@ -1,0 +1,69 @@
+import Batch
+import Clockwork
+import HTTP
+import Loop
+import Messages
+import Net
+
+/// `PUT /batches/{id}/code/{hash}`: stores code in an open batch's task log.
+///
+/// Guarded by: the loop's thread.
+final class CodeEndpoint {
+  /// The code of running batches stays in memory.
+  private static let totalBytes = 256 << 20
+
+  private let dispatcher: Dispatcher
+  private let journal: Journal
+  private let room: CallRoom
+
+  init(dispatcher: Dispatcher, journal: Journal, room: CallRoom) {
+    (self.dispatcher, self.journal, self.room) = (dispatcher, journal, room)
+  }
+
+  func store(_ hash: String, in batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
+    guard dispatcher.authenticatesClients else { throw .unauthenticatedCode }
+    guard !room.isFull else { throw .callsHoldTooMuch }
+    room.held += ShippedCode.byteLimit
+    let finish = { [room] (problem: Problem?) in
+      room.held -= ShippedCode.byteLimit
+      if let problem { exchange.respond(problem) } else { exchange.respond(status: 204) }
+    }
+    exchange.collectBody(upTo: ShippedCode.byteLimit) { [self] body in
+      switch body {
+      case .failure(let error): finish(Problem(error))
+      case .success(let bytes):
+        SideThread.compute(bytes.count, on: dispatcher.loop, { Digest.sha256(bytes) }) { [self] actual in
+          guard actual == hash else { return finish(.badRequest("The body's SHA-256 is \(actual); use that path.")) }
+          store(ShippedCode(hash: hash, bytes: bytes), in: batch, finish)
+        }
+      }
+    }
+  }
+
+  private func store(_ code: ShippedCode, in batch: BatchRecord, _ finish: @escaping (Problem?) -> Void) {
+    let stored = journal.writer.machine.code(of: batch.id)
+    guard stored[code.hash] == nil else { return finish(nil) }
+    guard let intake = batch.intake else { return finish(.closedBatch(batch)) }
+    if let trouble = journal.engine.trouble { return finish(.noSpace(trouble)) }
+    guard stored.hasCapacity(forBytes: code.bytes.count) else { return finish(.tooMuchCode) }
+    guard journal.writer.machine.codeBytes + code.bytes.count <= Self.totalBytes else { return finish(.codeMemoryFull) }
+    var offer = TaskOffer()
+    offer.code = code
+    intake.add(offer, finish)
+  }
+}
+
+extension Problem {
+  fileprivate static let unauthenticatedCode = Problem(
+    status: 403, code: "forbidden", title: "An unauthenticated coordinator takes no code",
+    detail: "Anyone who reaches it could run code on the nodes. Start it with --secure; see security.md.")
+
+  fileprivate static let tooMuchCode = Problem(
+    status: 413, code: "too_large", title: "The batch has too much code",
+    detail: "A batch stores at most \(ShippedCode.batchLimit.count) uploads, of "
+      + "\(ShippedCode.batchLimit.bytes >> 20) MiB in total; start another batch.")
+
+  fileprivate static let codeMemoryFull = Problem(
+    status: 503, code: "full", title: "The coordinator is full",
+    detail: "The code of running batches takes 256 MiB; retry when one has ended.", retryAfter: 10)
+}

@@ -1,0 +1,66 @@
+package import Flags
+internal import Glibc
+
+/// How a node runs the Python code that clients send: `--python` and its flags.
+package struct PythonSettings: Sendable {
+  /// All that the code sees of the node's environment, unless `--worker-env` names more.
+  private static let minimalEnvironment = [
+    "PATH", "HOME", "LANG", "LC_ALL", "TZ", "TMPDIR", "SSL_CERT_FILE", "SSL_CERT_DIR",
+  ]
+  private static let threadsPerProcess = 100
+  private static let coroutinesPerProcess = 5_000
+
+  static let declarations =
+    [Flag("python", .toggle, "run Python code that clients with the role submit send; needs --secure")]
+    + tuningDeclarations
+
+  package static let tuningDeclarations = [
+    Flag("python-interpreter", .value("PATH"), "default: the virtual environment with this program, else python3"),
+    Flag("python-processes", .value("N"), "processes for each program, started on demand (default: the cores)"),
+    Flag(
+      "python-tasks", .value("N"),
+      "tasks per process (default \(threadsPerProcess) with threads, \(coroutinesPerProcess) with gevent or asyncio)"),
+  ]
+
+  let interpreter: String
+  let processes: Int
+  let bounds: WorkerBounds
+  private let tasks: Int?
+
+  /// - Parameter inheritsEnvironment: for code that comes from the user who has started the node.
+  package init(_ flags: ScannedFlags, inheritsEnvironment: Bool = false) throws(UsageError) {
+    let name = flags.text("python-interpreter") ?? Self.ownInterpreter ?? "python3"
+    guard let path = Self.executable(name) else {
+      throw UsageError(origin: "flag --python-interpreter", why: "'\(name)' is not an executable; name a Python 3.9+")
+    }
+    interpreter = path
+    processes = try flags.integer("python-processes", in: Limits.workerProcesses) ?? NodeConfiguration.cores
+    tasks = try flags.integer("python-tasks", in: Limits.workerTasks)
+    var bounds = try WorkerFlags.bounds(flags)
+    if !inheritsEnvironment { bounds.environment = Self.minimalEnvironment + (bounds.environment ?? []) }
+    self.bounds = bounds
+  }
+
+  func tasksPerProcess(_ engine: PythonProgram.Engine) -> Int {
+    tasks ?? (engine == .threads ? Self.threadsPerProcess : Self.coroutinesPerProcess)
+  }
+
+  /// That of the virtual environment into which pip has installed this program.
+  private static var ownInterpreter: String? {
+    guard let resolved = realpath("/proc/self/exe", nil) else { return nil }
+    defer { free(resolved) }
+    let program = String(cString: resolved)
+    let directory = program[..<(program.lastIndex(of: "/") ?? program.startIndex)]
+    return access("\(directory)/../pyvenv.cfg", F_OK) == 0 ? "\(directory)/python3" : nil
+  }
+
+  /// Symbolic links stay, because they are what makes a virtual environment.
+  private static func executable(_ name: String) -> String? {
+    let directories = (FlagScanner.environment("PATH") ?? "/usr/bin").split(separator: ":")
+    let candidates = name.contains("/") ? [name] : directories.map { "\($0)/\(name)" }
+    return candidates.first { path in
+      var facts = stat()
+      return stat(path, &facts) == 0 && facts.st_mode & S_IFMT == S_IFREG && access(path, X_OK) == 0
+    }
+  }
+}

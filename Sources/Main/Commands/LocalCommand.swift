@@ -1,0 +1,39 @@
+import Coordinator
+import Flags
+import Glibc
+import Ignareo
+import JSON
+import Loop
+import Net
+
+extension Command {
+  static let local = Command(
+    "local", "", "a private cluster for the program that starts it, as Python's Cluster.local() does",
+    details: """
+      Prints one line of JSON with the coordinator's URL and the only token that it accepts. The node runs Python code \
+      that is sent with that token. Batches are kept in memory. Everything ends when standard input does.
+      """,
+    flags: NodeConfiguration.tuningDeclarations + PythonSettings.tuningDeclarations
+  ) { flags in
+    try flags.expectOperands(atMost: 0)
+    var configuration = try NodeConfiguration(tuning: flags)
+    configuration.python = try PythonSettings(flags, inheritsEnvironment: true)
+    let token = AccessToken.generate()
+    let tokens = try TokenList(TokenList.line(token, name: "local", role: .operate))
+    return try runOnLoop { [configuration] loop in
+      // The client shows what tasks print, and raises their errors.
+      let cluster = try await EmbeddedCluster(configuration, journal: nil, access: .loopback(tokens), logLevel: .error)
+      // Often, because the node has far more slots once a program with an event loop runs there.
+      cluster.connect(reportingEvery: .milliseconds(200))
+      let ready = JSONValue.object {
+        $0.member("event", "ready")
+        $0.member("coordinator", "http://\(cluster.address)")
+        $0.member("token", token.text)
+      }
+      Terminal.write(ready.bytes + [0x0a])
+      try await BlockingCall.run("parent", on: loop) { while getchar() != EOF {} }
+      await cluster.close()
+      return .well
+    }
+  }
+}
