@@ -4,16 +4,20 @@ from __future__ import annotations
 
 import argparse
 import contextlib
+import importlib
 import os
 import shlex
-import shutil
 import signal
 import sys
 from collections.abc import Callable
 from typing import Any, NoReturn
 
-from ignareo import loading
+from ignareo import classes, loading
+from ignareo.errors import ClusterError
 from ignareo.tasks import MARK, declaration
+from ignareo.worker.functions import Preinstalled
+from ignareo.worker.pipes import Pipes
+from ignareo.worker.server import serve
 
 THREADS = 1_000
 
@@ -27,7 +31,9 @@ def main() -> None:
         description='A worker for: ignareo node --worker "square=python3 -m ignareo work my.module:square"',
     )
     work.add_argument("function", metavar="MODULE:FUNCTION", help="the module's name or its file")
-    work.add_argument("--threads", type=positive, default=THREADS, help=f"calls at once at most (default {THREADS})")
+    work.add_argument(
+        "--threads", type=positive, default=THREADS, help=f"threads for blocking calls (default {THREADS})"
+    )
     work.add_argument("--reload", action="store_true", help="load the module again when its file has changed")
     up = commands.add_parser(
         "up",
@@ -73,10 +79,8 @@ def imported(target: str) -> Any:
 
 
 def run_worker(target: str, threads: int, reloads: bool) -> None:
-    # Before anything of the user's runs, so that what it prints goes astray neither.
-    from ignareo.worker import Worker, claim_pipes  # noqa: PLC0415
-
-    tasks, answers = claim_pipes()
+    # Before anything of the user's runs, so that what it prints does not go astray either.
+    pipes = Pipes()
     module, colon, name = target.rpartition(":")
     if not colon:
         give_up(f"{target!r} is not of the form MODULE:FUNCTION")
@@ -84,10 +88,8 @@ def run_worker(target: str, threads: int, reloads: bool) -> None:
     function = getattr(loaded, name, None)
     if not callable(function):
         give_up(f"{module!r} has no function {name!r}")
-    if not reloads:
-        return Worker(function, answers, threads).run(tasks)
-    watch = loading.Watch(loaded)
-    return Worker(function, answers, threads, lambda: getattr(watch.current(), name)).run(tasks)
+    classes.script_alias = loaded.__name__
+    serve(pipes, Preinstalled(loaded, name, reloads=reloads), threads)
 
 
 def start_cluster(options: argparse.Namespace, flags: list[str]) -> None:
@@ -133,12 +135,11 @@ def tasks_of(module: Any) -> dict[str, str]:
 
 
 def find_program() -> str:
-    given = os.environ.get("IGNAREO")
-    program = shutil.which(given or "ignareo")
-    if program is None:
-        where = f"IGNAREO={given} is none" if given else "none is in PATH; build it as the README says"
-        give_up(f"the program `ignareo` is needed to start a cluster: {where}, or set IGNAREO=/path/to/ignareo")
-    return program
+    local = importlib.import_module("ignareo.local")
+    try:
+        return str(local.find_program())
+    except ClusterError as error:
+        give_up(str(error))
 
 
 if __name__ == "__main__":

@@ -1,17 +1,15 @@
-"""Tasks that a running task adds to its batch, and their results."""
+"""Tasks that a running task adds to its batch."""
 
 from __future__ import annotations
 
-import contextlib
 import os
 import threading
-from collections.abc import Callable, Iterator
-from concurrent.futures import Future
+from collections.abc import Callable, Mapping
 from contextvars import ContextVar
 from typing import Any
 
 from ignareo.errors import TaskError
-from ignareo.tasks import task_of
+from ignareo.tasks import Callee, Prepared, with_partial
 
 ADDED_TASKS = 100_000
 ADDED_BYTES = 32 << 20
@@ -25,7 +23,7 @@ def add(fn: str | Callable[..., Any], /, *args: Any, once: str | None = None, **
         fn: a function or a task type's name, as in `Cluster.submit`.
         once: the batch takes only the first task with this text, such as a URL.
     """
-    additions = _current.get(None)
+    additions = current.get(None)
     if additions is None:
         raise RuntimeError(
             "ignareo.add works only inside a task that a node runs; elsewhere use Cluster.submit. A thread that the "
@@ -35,16 +33,8 @@ def add(fn: str | Callable[..., Any], /, *args: Any, once: str | None = None, **
         raise TaskError("this node is too old for ignareo.add and would drop the task; upgrade it", retryable=False)
     if once is not None and not isinstance(once, str):
         raise TypeError(f"once must be a str, not {type(once).__name__}")
-    additions.append(task_of(fn, args, kwargs, {} if once is None else {"once": once}), once)
-
-
-class AddedResult(Future):  # type: ignore[type-arg]
-    """The finished future of an added task. `GET /batches/BATCH/tasks/INDEX` shows the task itself."""
-
-    def __init__(self, batch: str, index: int) -> None:
-        super().__init__()
-        self.batch = batch
-        self.index = index
+    fields = {} if once is None else {"once": once}
+    additions.append(with_partial(lambda callee: additions.prepare(callee, fields), fn).encode(args, kwargs), once)
 
 
 class Additions:
@@ -53,7 +43,8 @@ class Additions:
     Guarded by: `_lock`.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, prepare: Callable[[Callee, Mapping[str, Any]], Prepared]) -> None:
+        self.prepare = prepare
         self._lock = threading.Lock()
         self._tasks: list[bytes] = []
         self._keys: set[str] = set()
@@ -84,15 +75,5 @@ class Additions:
             return b',"add":[%b]' % b",".join(self._tasks) if self._tasks else b""
 
 
-_current: ContextVar[Additions] = ContextVar("ignareo.additions")
-
-
-@contextlib.contextmanager
-def collecting() -> Iterator[Additions]:
-    """Directs `add` to a new `Additions`, in this context and in the asyncio tasks that it starts."""
-    additions = Additions()
-    token = _current.set(additions)
-    try:
-        yield additions
-    finally:
-        _current.reset(token)
+current: ContextVar[Additions] = ContextVar("ignareo.additions")
+"""Set in the context of each task, from which its asyncio tasks inherit it."""

@@ -4,21 +4,23 @@ from __future__ import annotations
 
 import os
 import sys
-import threading
 import time
-from collections import deque
-from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence
+import weakref
+from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence, Sized
 from concurrent.futures import Executor, Future
-from types import TracebackType
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, overload
+from types import FunctionType, TracebackType
+from typing import TYPE_CHECKING, Any, TypeVar, overload
 
-from ignareo import loading
-from ignareo.adding import AddedResult
+from ignareo import loading, tasks
 from ignareo.addresses import Coordinator
-from ignareo.batch import Batch, Closed, log
-from ignareo.connection import Line, Refusal, Unavailable
-from ignareo.errors import ClusterError
-from ignareo.tasks import check_fields, task_of
+from ignareo.batch import Settings
+from ignareo.batches import Batches
+from ignareo.futures import AddedResult, TaskFuture
+from ignareo.handles import Handle
+from ignareo.local import LocalCluster
+from ignareo.mapping import Inputs, Results
+from ignareo.shipping import Shipper
+from ignareo.tasks import Callee, Prepared, check_fields
 
 if TYPE_CHECKING:
     from typing_extensions import ParamSpec, Self
@@ -27,9 +29,10 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 BUFFER = 10_000
-"""Tasks that `map` has under way, or ended and not yet asked for."""
-HEAD_START_S = 1.0
-"""A `map` reads its first inputs for so long before it gives the first result, if that is there."""
+"""Tasks that a lazy `map` has under way, or ended and not yet asked for."""
+EAGER_INPUTS = 1_000_000
+"""A `map` of more inputs is lazy until the cluster shuts down, because each future takes memory."""
+PREPARED_FUNCTIONS = 256
 
 
 class Cluster(Executor):
@@ -38,15 +41,17 @@ class Cluster(Executor):
         with Cluster("http://127.0.0.1:55555") as cluster:
             future = cluster.submit(square, 3)
 
-    The nodes know a function by its name; what goes there is the name and the arguments as JSON, never code. Leaving
-    the block waits for all tasks; an exception, such as that of Ctrl-C, cancels them.
+    Leaving the block waits for all tasks; an exception, such as that of Ctrl-C, cancels them.
 
     Args:
         url: the coordinator's, or those of it and its standbys as a list or with commas; else the environment's
             IGNAREO_COORDINATOR, or http://127.0.0.1:55555.
         token: an API token; else the environment's IGNAREO_TOKEN.
-        ca: a file with who vouches for the coordinator's certificate; else the environment's IGNAREO_CA.
-        secure: a locked cluster's folder, which holds both; else the environment's IGNAREO_SECURE.
+        ca: the CA bundle for the coordinator's certificate; else the environment's IGNAREO_CA.
+        secure: a secured cluster's credentials directory, which holds both; else the environment's IGNAREO_SECURE.
+        ship: send the script and its local modules to nodes that run with `--python`. Otherwise the nodes must have
+            each function as a worker, and only its name is sent.
+        max_workers: how many submitted tasks run at once; by default as many as the nodes have slots for.
         timeout: seconds for which a coordinator that has gone away is awaited before futures fail.
         on_added: called with the result of each task that another task has added with `ignareo.add`.
         fields: fields of all tasks, such as `attempts=3`, `timeout_s=30` or `repeatable=True`.
@@ -59,26 +64,81 @@ class Cluster(Executor):
         token: str | None = None,
         ca: str | None = None,
         secure: str | None = None,
+        ship: bool = False,
+        max_workers: int | None = None,
         timeout: float = 60,
         on_added: Callable[[AddedResult], object] | None = None,
         **fields: Any,
     ) -> None:
-        if loading.module:
-            raise RuntimeError(
-                f"a worker imports {loading.module!r} for its tasks, and that makes a Cluster meanwhile: put what the "
-                'program does under `if __name__ == "__main__":`'
-            )
+        check_creation(max_workers)
         check_fields(fields)
         self._fields = fields
-        self._batches = _Batches(Coordinator(url, token, ca, secure), timeout, on_added)
+        self._prepared: dict[Callee, Prepared] = {}
+        self._shipper = Shipper() if ship else None
+        self._coordinator = Coordinator(url, token, ca, secure)
+        self._local: LocalCluster | None = None
+        self._batches = Batches(Settings(self._coordinator, program_name(), timeout, max_workers, on_added))
+
+    @classmethod
+    def local(
+        cls, max_workers: int | None = None, *, processes: int | None = None, ship: bool = True, **options: Any
+    ) -> Self:
+        """Starts a cluster on this machine that only this program can use, and that ends with it or at `shutdown`.
+
+        Args:
+            processes: how many Python processes run the tasks; by default one for each core.
+            options: as for `Cluster`.
+        """
+        check_creation(max_workers)
+        local = LocalCluster(processes, max_workers)
+        try:
+            cluster = cls(local.url, token=local.token, ship=ship, max_workers=max_workers, **options)
+        except BaseException:
+            local.stop()
+            raise
+        cluster._local = local
+        # Unfinished tasks keep the coordinator's address alive, and so the cluster.
+        weakref.finalize(cluster._coordinator, local.release).atexit = False
+        return cluster
+
+    @property
+    def url(self) -> str:
+        return self._coordinator.url
+
+    @property
+    def token(self) -> str | None:
+        """That of a local cluster, for its dashboard and for commands such as `ignareo why`."""
+        return self._local.token if self._local else None
 
     def options(self, **fields: Any) -> Self:
         """The same cluster with other fields for the tasks: `cluster.options(attempts=3).submit(square, 3)`."""
         check_fields(fields)
         other = object.__new__(type(self))
-        other._fields = {**self._fields, **fields}
-        other._batches = self._batches
+        vars(other).update(vars(self), _fields={**self._fields, **fields}, _prepared={})
         return other
+
+    def _prepare(self, fn: Callee, *, is_repeated: bool = False) -> Prepared:
+        shipper = self._shipper
+        is_plain = type(fn) in (str, FunctionType)
+        if is_plain and (prepared := self._prepared.get(fn)):
+            return prepared
+
+        def prepare(callee: Callee) -> Prepared:
+            if shipper is None or isinstance(callee, str):
+                return tasks.prepare(callee, self._fields)
+            return shipper.prepare(callee, self._fields, is_repeated=is_repeated)
+
+        prepared = tasks.with_partial(prepare, fn)
+        # What a pickled function refers to may change between two calls.
+        if is_plain and (shipper is None or isinstance(fn, str) or shipper.pickler.is_importable(fn)):
+            if len(self._prepared) >= PREPARED_FUNCTIONS:
+                self._prepared.clear()
+            self._prepared[fn] = prepared
+        return prepared
+
+    def _submit(self, fn: Callee, args: tuple[Any, ...], kwargs: dict[str, Any]) -> TaskFuture:
+        kind, encode = self._prepare(fn)
+        return self._batches.add(encode(args, kwargs), kind)
 
     @overload
     def submit(self, fn: Callable[P, Coroutine[Any, Any, T]], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]: ...
@@ -90,10 +150,20 @@ class Cluster(Executor):
         """Starts a task and gives its future.
 
         Args:
-            fn: a function that the nodes know, or a task type's name: `submit("http", url="http://…")`. A type's
+            fn: a function, or a task type's name: `submit("http", url="http://…")`. A type's
                 arguments are named, or one value that is all of its args.
         """
-        return self._batches.add(task_of(fn, args, kwargs, self._fields))
+        return self._submit(fn, args, kwargs)
+
+    @overload
+    def spawn(self, fn: Callable[P, Coroutine[Any, Any, T]], /, *args: P.args, **kwargs: P.kwargs) -> Handle[T]: ...
+    @overload
+    def spawn(self, fn: Callable[P, T], /, *args: P.args, **kwargs: P.kwargs) -> Handle[T]: ...
+    @overload
+    def spawn(self, fn: str, /, *args: Any, **kwargs: Any) -> Handle[Any]: ...
+    def spawn(self, fn: str | Callable[..., Any], /, *args: Any, **kwargs: Any) -> Handle[Any]:
+        """`submit` with a handle that behaves like gevent's greenlet. `ignareo.joinall` waits for many."""
+        return Handle(self._submit(fn, args, kwargs))
 
     @overload
     def map(
@@ -102,7 +172,7 @@ class Cluster(Executor):
         *iterables: Iterable[Any],
         timeout: float | None = None,
         chunksize: int = 1,
-        buffersize: int = BUFFER,
+        buffersize: int | None = None,
     ) -> Iterator[T]: ...
     @overload
     def map(
@@ -111,7 +181,7 @@ class Cluster(Executor):
         *iterables: Iterable[Any],
         timeout: float | None = None,
         chunksize: int = 1,
-        buffersize: int = BUFFER,
+        buffersize: int | None = None,
     ) -> Iterator[T]: ...
     @overload
     def map(
@@ -120,7 +190,7 @@ class Cluster(Executor):
         *iterables: Iterable[Any],
         timeout: float | None = None,
         chunksize: int = 1,
-        buffersize: int = BUFFER,
+        buffersize: int | None = None,
     ) -> Iterator[Any]: ...
     def map(
         self,
@@ -128,27 +198,38 @@ class Cluster(Executor):
         *iterables: Iterable[Any],
         timeout: float | None = None,
         chunksize: int = 1,
-        buffersize: int = BUFFER,
+        buffersize: int | None = None,
     ) -> Iterator[Any]:
         """The results of `fn` over the inputs, in their order.
 
-        At most `buffersize` inputs are read ahead of the results that were taken, so an endless generator is fine.
-        Where nobody takes results, no more tasks than that are started.
+        All inputs of a list, a range or anything else with a length run, whether or not the results are read. An
+        iterator is read at most `buffersize` inputs (10,000) ahead of the results, so it may be endless.
         `chunksize` is there for the sake of other executors.
         """
-        if buffersize < 1:
+        if buffersize is not None and buffersize < 1:
             raise ValueError(f"buffersize must be at least 1, not {buffersize}")
         if not iterables:
             raise TypeError("map needs at least one iterable of inputs")
         deadline = None if timeout is None else time.monotonic() + timeout
-        return _Results((self.submit(fn, *args) for args in zip(*iterables)), buffersize, deadline)
+        (kind, encode), add = self._prepare(fn, is_repeated=True), self._batches.add
+        inputs = Inputs(zip(*iterables), lambda args: add(encode(args, {}), kind))
+        count = min(map(length, iterables))
+        if count <= EAGER_INPUTS and buffersize is None:
+            inputs.submit_all()
+        results: Results[Any] = Results(inputs, buffersize or BUFFER, deadline, is_sized=count < sys.maxsize)
+        self._batches.track(inputs, results, is_sized=count < sys.maxsize)
+        return results
 
     def shutdown(self, wait: bool = True, *, cancel_futures: bool = False) -> None:
         """Takes no more tasks, and waits for those that there are; with `cancel_futures` it cancels them all."""
-        if cancel_futures:
-            self._batches.cancel()
-        else:
-            self._batches.close(wait)
+        try:
+            if cancel_futures:
+                self._batches.cancel()
+            else:
+                self._batches.close(wait)
+        finally:
+            if self._local is not None and (wait or cancel_futures):
+                self._local.stop()
 
     def __exit__(
         self,
@@ -156,7 +237,27 @@ class Cluster(Executor):
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
+        if kind is not None:
+            self._batches.cancel(reports=True)
         self.shutdown(cancel_futures=kind is not None)
+
+
+def check_creation(max_workers: int | None) -> None:
+    if loading.module:
+        raise RuntimeError(
+            f"a worker imports {loading.module!r} for its tasks, and that makes a Cluster meanwhile: put what the "
+            'program does under `if __name__ == "__main__":`'
+        )
+    if max_workers is not None and max_workers < 1:
+        raise ValueError("max_workers must be greater than 0")
+
+
+def length(inputs: Iterable[Any]) -> int:
+    """`sys.maxsize` for what may be endless."""
+    try:
+        return len(inputs) if isinstance(inputs, Sized) else sys.maxsize
+    except (OverflowError, TypeError):  # A huge range, or a progress bar around a generator.
+        return sys.maxsize
 
 
 def program_name() -> str:
@@ -165,144 +266,3 @@ def program_name() -> str:
     if name == "__main__.py":
         name = os.path.basename(folder)
     return name[:60] if name.strip("-c") else "python"
-
-
-class _Batches:
-    """The batch that takes the tasks now, and those before it that have not ended.
-
-    Guarded by: `_lock`.
-    """
-
-    def __init__(
-        self, coordinator: Coordinator, patience: float, on_added: Callable[[AddedResult], object] | None
-    ) -> None:
-        self._coordinator = coordinator
-        self._on_added = on_added
-        self._patience = patience
-        self._lock = threading.Lock()
-        self._pid = os.getpid()
-        self._all = [self._new()]
-        # Whoever misspells the URL hears of it here, and not from the first future.
-        line = Line(coordinator)
-        try:
-            try:
-                line.call("GET", "/batches?limit=1")
-            except Unavailable:
-                line.call("GET", "/batches?limit=1", patience=patience)
-        except Refusal as refusal:
-            if refusal.status != 404:
-                raise
-            raise ClusterError(f"{coordinator.url} is no coordinator; a node has another port than those") from None
-        finally:
-            line.close()
-
-    def _new(self) -> Batch:
-        return Batch(self._coordinator, program_name(), self._patience, self._on_added)
-
-    def add(self, task: bytes) -> Future[Any]:
-        if os.getpid() != self._pid:
-            raise RuntimeError("a Cluster does not work in a forked process: make a new one there")
-        while True:
-            with self._lock:
-                if self._all[-1].is_full or self._all[-1].is_lost:
-                    self._all[-1].close()
-                    kept = [batch for batch in self._all if batch.has_losses or not batch.is_over]
-                    self._all = [*kept, self._new()]
-                batch = self._all[-1]
-            try:
-                return batch.add(task)
-            except Closed:
-                # Another thread may have filled it up meanwhile, and holds the lock until it has replaced it.
-                with self._lock:
-                    if batch is self._all[-1]:
-                        raise
-
-    def __del__(self) -> None:
-        for batch in getattr(self, "_all", ()):
-            batch.abandon()
-
-    def close(self, wait: bool) -> None:
-        if os.getpid() != self._pid:
-            return
-        with self._lock:
-            batches = list(self._all)
-        for batch in batches:
-            # Whoever does not wait has the program wait at its end, as with any Executor.
-            batch.finishes = True
-        try:
-            batches[-1].close()
-            for batch in batches if wait else ():
-                batch.wait()
-            for batch in batches if wait else ():
-                batch.check()
-        except BaseException:
-            self.cancel()
-            raise
-
-    def cancel(self) -> None:
-        if os.getpid() != self._pid:
-            return
-        with self._lock:
-            batches = list(self._all)
-        for batch in batches:
-            # What was lost may run on there.
-            if batch.has_losses or not batch.is_over:
-                batch.cancel()
-
-
-class _Results(Iterator[T], Generic[T]):
-    """The results of a `map`, which reads its inputs while they are taken.
-
-    Guarded by: only one thread uses it.
-    """
-
-    def __init__(self, futures: Iterator[Future[T]], size: int, deadline: float | None) -> None:
-        self._futures = futures
-        self._size = size
-        self._deadline = deadline
-        self._ahead: deque[Future[T]] = deque()
-        self._is_read = False
-        self._failure: Exception | None = None
-        self._is_begun = False
-        self._read(time.monotonic() + HEAD_START_S)
-
-    def _read(self, until: float = 0) -> None:
-        """Starts one more task at least, and more until that time or while the next result is not there yet."""
-        while not self._is_read and len(self._ahead) < self._size:
-            try:
-                self._ahead.append(next(self._futures))
-            except StopIteration:
-                self._is_read = True
-            except Exception as error:
-                # The results of the inputs before it come first.
-                self._is_read, self._failure = True, error
-            if self._ahead and self._ahead[0].done() and time.monotonic() >= until:
-                break
-
-    def __next__(self) -> T:
-        self._is_begun = True
-        if not self._ahead:
-            failure, self._failure = self._failure, None
-            raise failure or StopIteration
-        future = self._ahead.popleft()
-        self._read()
-        try:
-            return future.result(None if self._deadline is None else self._deadline - time.monotonic())
-        except BaseException:
-            self.close()
-            raise
-        finally:
-            # An error's traceback holds this frame, and that its future.
-            del future
-
-    def close(self) -> None:
-        """Starts no more, and cancels what has not been sent."""
-        self._is_read = True
-        while self._ahead:
-            self._ahead.pop().cancel()
-
-    def __del__(self) -> None:
-        if self._is_begun:
-            self.close()
-        elif not self._is_read:
-            log.warning("map has left inputs unread: it reads %d, and more as its results are taken", len(self._ahead))

@@ -22,6 +22,7 @@ PIECE_BYTES = 1 << 18
 SENT_BYTES = 1 << 16
 """A socket's timeout covers a whole `sendall`, so a body goes in pieces that a slow link takes in time."""
 REDIRECTS = (301, 302, 307, 308)
+BODY_TYPES = {"POST": "application/x-ndjson", "PUT": "application/octet-stream"}
 
 
 class Refusal(ClusterError):
@@ -29,7 +30,7 @@ class Refusal(ClusterError):
 
     def __init__(self, status: int, problem: dict[str, Any]) -> None:
         text = problem.get("detail") or problem.get("title") or f"the coordinator answered with status {status}"
-        if status in (401, 403) and "IGNAREO_TOKEN" not in text:
+        if status in (401, 403) and "IGNAREO_TOKEN" not in text and "--secure" not in text:
             text += " (the token is taken from the environment's IGNAREO_TOKEN)"
         super().__init__(text)
         self.status = status
@@ -151,8 +152,8 @@ class Line:
 
     def _exchange(self, address: Address, method: str, path: str, body: bytes, key: str | None) -> dict[str, Any]:
         headers = dict(self._coordinator.headers)
-        if method == "POST":
-            headers.update({"Content-Type": "application/x-ndjson", "Content-Length": str(len(body))})
+        if method in BODY_TYPES:
+            headers.update({"Content-Type": BODY_TYPES[method], "Content-Length": str(len(body))})
         if key:
             headers["Idempotency-Key"] = key
         if address != self._address:
@@ -179,12 +180,14 @@ class Line:
             raise Redirect(answer.status, target)
         if answer.status >= 300:
             raise Refusal(answer.status, document if isinstance(document, dict) else {})
+        if answer.status == 204:
+            return {}
         if not isinstance(document, dict):
             raise ClusterError(f"the answer is no coordinator's: {text[:80]!r}")
         return document
 
-    def lines(self, path: str) -> Iterator[bytes]:
-        """The lines of a stream as they come, without heartbeats, from the coordinator that served the last call.
+    def lines(self, path: str) -> Iterator[list[bytes]]:
+        """The lines of a stream, in the groups in which they come, from the coordinator that served the last call.
 
         Raises OSError or HTTPException when the connection breaks.
         """
@@ -200,8 +203,11 @@ class Line:
                     first, *others = piece.split(b"\n")
                     rest.append(first)
                     if others:
-                        yield from filter(None, [b"".join(rest), *others[:-1]])
-                        rest = others[-1:]
+                        # Heartbeats are empty lines.
+                        lines, rest = list(filter(None, [b"".join(rest), *others[:-1]])), others[-1:]
+                        if lines:
+                            yield lines
+                        del lines
         except (OSError, http.client.HTTPException):
             self._coordinator.record_interruption(address)
             # Behind a proxy, the idle connection may lead to the same frozen coordinator.
@@ -225,7 +231,7 @@ class Line:
                 "names the file with your authority's certificate"
             )
         advice = (
-            "; start a cluster on this machine with `ignareo up`, or name yours with Cluster(URL) or "
+            "; use Cluster.local(), start a cluster with `ignareo up`, or name yours with Cluster(URL) or "
             "IGNAREO_COORDINATOR"
         )
         return f"no coordinator answers at {url} ({cause}){advice if len(self._coordinator.listed) == 1 else ''}"

@@ -12,6 +12,11 @@ class TaskError(Exception):
     that nothing came of the task, so that it may run again though it is not repeatable.
     """
 
+    node: str | None = None
+    """Where the last attempt ran."""
+    details: dict[str, Any] | None = None
+    """The `error` object of the task's result."""
+
     def __init__(
         self,
         message: str,

@@ -2,24 +2,32 @@
 
 from __future__ import annotations
 
+import contextlib
 import importlib
 import importlib.util
 import os
 import sys
+from collections.abc import Iterator
 from types import ModuleType
 
 module = ""
 """The module that is being imported for its tasks. Guarded by: the main thread, before it starts others."""
 
 
+@contextlib.contextmanager
+def importing(target: str) -> Iterator[None]:
+    global module
+    outer, module = module, target
+    try:
+        yield
+    finally:
+        module = outer
+
+
 def load(target: str) -> ModuleType:
     """Raises ImportError when there is no such module; what the module itself raises comes through."""
-    global module
-    module = target
-    try:
+    with importing(target):
         return _load_file(target) if target.endswith(".py") else importlib.import_module(target)
-    finally:
-        module = ""
 
 
 class Watch:

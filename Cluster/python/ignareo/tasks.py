@@ -2,22 +2,26 @@
 
 from __future__ import annotations
 
-import difflib
 import functools
+import importlib
 import inspect
 import json
 import re
-from collections.abc import Callable, Mapping
-from typing import Any, NamedTuple, TypeVar, overload
+import zlib
+from collections.abc import Callable, KeysView, Mapping
+from typing import Any, NamedTuple, TypeVar, Union, overload
+
+from ignareo import values
 
 F = TypeVar("F", bound=Callable[..., Any])
+Callee = Union[str, Callable[..., Any]]
 Parameter = inspect.Parameter
 
 FIELDS = (
     *("attempts", "deadline_s", "delay_s", "key", "limit"),
     *("priority", "repeatable", "timeout_s", "where"),
 )
-ENCODER = json.JSONEncoder(allow_nan=False, ensure_ascii=False, separators=(",", ":"))
+TAGGED_ARGUMENTS = "$arguments"
 MARK = "__ignareo_task__"
 TASK_BYTES = 1 << 20
 """A task's size that the coordinator takes."""
@@ -28,6 +32,34 @@ class Declaration(NamedTuple):
 
     name: str
     fields: dict[str, Any]
+
+
+class Code(NamedTuple):
+    """What a batch stores once for all tasks that name it."""
+
+    hash: str
+    data: bytes
+
+
+class Kind(NamedTuple):
+    """What the tasks of one function have in common, and how their results are read."""
+
+    name: str
+    is_function: bool = False
+    source: str | None = None
+    """The fingerprint that a preinstalled worker should have."""
+    code: tuple[Code, ...] = ()
+    """Empty unless the function is shipped."""
+
+
+class Prepared(NamedTuple):
+    kind: Kind
+    encode: Callable[[tuple[Any, ...], Mapping[str, Any]], bytes]
+    """Makes a task in JSON of a call's arguments."""
+
+
+PLAIN = Kind("")
+to_json = values.Encoder(is_exact=False).dump
 
 
 @overload
@@ -54,7 +86,7 @@ def task(function: F | None = None, /, *, name: str | None = None, **fields: Any
 def check_fields(fields: Mapping[str, Any]) -> None:
     for name in fields:
         if name not in FIELDS:
-            near = difflib.get_close_matches(name, FIELDS, 1)
+            near = importlib.import_module("difflib").get_close_matches(name, FIELDS, 1)
             hint = f"; did you mean {near[0]!r}?" if near else ""
             raise TypeError(f"a task has no field {name!r}{hint} (its fields: {', '.join(FIELDS)})")
 
@@ -69,7 +101,7 @@ def plain_name(function: Callable[..., Any]) -> str:
 @functools.lru_cache(maxsize=256)
 def checked_name(name: str) -> str:
     if name == "<lambda>":
-        raise TypeError("a lambda has no name under which a worker could know it; use a function made with def")
+        raise TypeError("a lambda has no name under which a worker could know it; use def, or Cluster(ship=True)")
     if not re.fullmatch(r"[A-Za-z0-9_.-]{1,64}", name):
         raise ValueError(f"{name!r} cannot name a task: 1 to 64 letters (a to z), digits, '-', '_' and '.'")
     return name
@@ -85,11 +117,23 @@ def signature(function: Callable[..., Any]) -> inspect.Signature:
     return inspect.signature(function)
 
 
+@functools.lru_cache(maxsize=256)
+def simple_parameters(function: Callable[..., Any]) -> KeysView[str] | None:
+    """The names of the parameters, if each can be passed by position and by name. Such calls need no binding."""
+    parameters = signature(function).parameters
+    return (
+        parameters.keys() if all(one.kind is Parameter.POSITIONAL_OR_KEYWORD for one in parameters.values()) else None
+    )
+
+
 def arguments(function: Callable[..., Any], args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> dict[str, Any]:
     """A call's arguments by their parameters' names. Defaults are left to the worker.
 
     Raises TypeError for a call that the function itself would refuse.
     """
+    names = simple_parameters(function)
+    if names is not None and not kwargs and len(args) == len(names):
+        return dict(zip(names, args))
     bound = signature(function).bind(*args, **kwargs)
     given = dict(bound.arguments)
     for parameter in bound.signature.parameters.values():
@@ -102,28 +146,64 @@ def arguments(function: Callable[..., Any], args: tuple[Any, ...], kwargs: Mappi
     return given
 
 
-def task_of(
-    fn: str | Callable[..., Any], args: tuple[Any, ...], kwargs: dict[str, Any], fields: Mapping[str, Any]
-) -> bytes:
-    """A call as a task in JSON. `fields` override those of the function's `@task`."""
-    while isinstance(fn, functools.partial):
-        part: functools.partial[Any] = fn
-        fn, args, kwargs = part.func, part.args + args, {**part.keywords, **kwargs}
-    declared: dict[str, Any] = {}
-    given: Any
+def prepare(fn: Callee, fields: Mapping[str, Any]) -> Prepared:
+    """For a task type's name, or a function that nodes have as a worker. `fields` override those of its `@task`."""
+    declared: dict[str, Any]
     if isinstance(fn, str):
+        name, declared, kind = checked_name(fn), {}, PLAIN
+    else:
+        name, declared = declaration(fn)
+        kind = Kind(name, is_function=True, source=fingerprint(fn))
+    head = task_head(name, {**declared, **fields})
+
+    def encode(args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> bytes:
+        if not isinstance(fn, str):
+            return finished(name, head, function_arguments, arguments(fn, args, kwargs))
         if len(args) > 1 or (args and kwargs):
             raise TypeError(f"the task type {fn!r} takes named arguments, or one value that is all of its args")
-        name, given = checked_name(fn), args[0] if args else kwargs
-    else:
-        (name, declared), given = declaration(fn), arguments(fn, args, kwargs)
+        return finished(name, head, values.dump, args[0] if args else kwargs)
+
+    return Prepared(kind, encode)
+
+
+def with_partial(prepare: Callable[[Callee], Prepared], fn: Callee) -> Prepared:
+    """Prepares the function inside of a `functools.partial`, whose arguments go with each call."""
+    if not isinstance(fn, functools.partial):
+        return prepare(fn)
+    part: functools.partial[Any] = fn
+    kind, encode = with_partial(prepare, part.func)
+    return Prepared(kind, lambda args, kwargs: encode(part.args + args, {**part.keywords, **kwargs}))
+
+
+def task_head(name: str, fields: Mapping[str, Any]) -> bytes:
+    """A task's JSON up to its args."""
+    return values.dump({"task": name, **fields})[:-1] + b',"args":'
+
+
+def finished(name: str, head: bytes, dump: Callable[[Any], bytes], given: Any) -> bytes:
     try:
-        text = to_json({"task": name, "args": given, **declared, **fields})
+        text = b"%b%b}" % (head, dump(given))
     except (TypeError, ValueError) as error:
         raise type(error)(f"{name}: {error}") from None
     if len(text) > TASK_BYTES:
         raise ValueError(f"{name}: the task has {len(text)} bytes as JSON, of {TASK_BYTES} that it may have")
     return text
+
+
+def function_arguments(given: dict[str, Any]) -> bytes:
+    """Tagged values move the arguments into one member, which an older worker refuses instead of misreading them."""
+    text = to_json(given)
+    return b'{"%b":%b}' % (TAGGED_ARGUMENTS.encode(), text) if values.TAG_BYTES in text else text
+
+
+@functools.lru_cache(maxsize=256)
+def fingerprint(function: Callable[..., Any]) -> str | None:
+    """Of the file that defines a function; None if there is none."""
+    try:
+        with open(inspect.unwrap(function).__code__.co_filename, "rb") as file:
+            return format(zlib.crc32(b"\n".join(file.read().splitlines())), "08x")
+    except (AttributeError, OSError):
+        return None
 
 
 def call_of(function: Callable[..., Any], given: Any) -> tuple[list[Any], dict[str, Any]]:
@@ -133,6 +213,9 @@ def call_of(function: Callable[..., Any], given: Any) -> tuple[list[Any], dict[s
     """
     if not isinstance(given, dict):
         raise TypeError(f"the args must be an object with the parameters' names, not {json.dumps(given)[:80]}")
+    given = values.decode(given[TAGGED_ARGUMENTS]) if TAGGED_ARGUMENTS in given else given
+    if given.keys() == simple_parameters(function):
+        return [], given
     parameters = signature(function).parameters.values()
     left = dict(given)
     rest: list[Any] = []
@@ -158,21 +241,3 @@ def call_of(function: Callable[..., Any], given: Any) -> tuple[list[Any], dict[s
     args += rest
     signature(function).bind(*args, **left)
     return args, left
-
-
-def to_json(value: Any) -> bytes:
-    """One line of JSON. Raises TypeError or ValueError that names what JSON cannot hold."""
-    try:
-        return ENCODER.encode(value).encode()
-    except TypeError as error:
-        found = re.search(r"Object of type (\S+) is not", str(error))
-        raise TypeError(f"JSON cannot hold a {found.group(1)}" if found else f"JSON cannot hold it: {error}") from None
-    except UnicodeEncodeError as error:
-        raise ValueError(
-            f"JSON cannot hold a str with the lone surrogate {error.object[error.start]!r}, which is no text"
-        ) from None
-    except RecursionError:
-        raise ValueError("JSON cannot hold what nests so deep") from None
-    except ValueError as error:
-        what = "a float that is no finite number" if "float" in str(error) else f"it: {error}"
-        raise ValueError(f"JSON cannot hold {what}") from None

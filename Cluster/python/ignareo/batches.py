@@ -1,0 +1,145 @@
+"""The batches of one `Cluster`, from its first task to the end of the program."""
+
+from __future__ import annotations
+
+import atexit
+import os
+import threading
+import weakref
+from typing import Any
+
+from ignareo import local
+from ignareo.batch import Batch, Closed, Settings, open_batches
+from ignareo.connection import Line, Refusal, Unavailable
+from ignareo.errors import ClusterError
+from ignareo.futures import TaskFuture, log
+from ignareo.mapping import Inputs, Results
+from ignareo.tasks import Kind
+
+_open: weakref.WeakSet[Batches] = weakref.WeakSet()
+
+
+class Batches:
+    """The batch that takes the tasks now, and those before it that have not ended.
+
+    Guarded by: `_lock`.
+    """
+
+    def __init__(self, settings: Settings) -> None:
+        self._settings = settings
+        coordinator, patience = settings.coordinator, settings.patience
+        # Maps of sized inputs that have more to submit or an error to raise, and maps of iterators.
+        self._sized_maps: list[Inputs] = []
+        self._lazy_maps: weakref.WeakSet[Results[Any]] = weakref.WeakSet()
+        self._lock = threading.Lock()
+        self._pid = os.getpid()
+        self._is_closed = False
+        self._all = [Batch(settings)]
+        _open.add(self)
+        # Whoever misspells the URL hears of it here, and not from the first future.
+        line = Line(coordinator)
+        try:
+            try:
+                line.call("GET", "/batches?limit=1")
+            except Unavailable:
+                line.call("GET", "/batches?limit=1", patience=patience)
+        except Refusal as refusal:
+            if refusal.status != 404:
+                raise
+            raise ClusterError(f"{coordinator.url} is no coordinator; a node has another port than those") from None
+        finally:
+            line.close()
+
+    def track(self, inputs: Inputs, results: Results[Any], *, is_sized: bool) -> None:
+        with self._lock:
+            if is_sized:
+                self._sized_maps = [
+                    one for one in (*self._sized_maps, inputs) if one.unreported or not one.is_exhausted
+                ]
+            else:
+                self._lazy_maps.add(results)
+
+    def report_unsubmitted(self) -> None:
+        """The program ends."""
+        if os.getpid() != self._pid:
+            return
+        for results in list(self._lazy_maps):
+            results.report_unread()
+        for inputs in self._sized_maps:
+            if inputs.unreported or not inputs.is_exhausted:
+                log.warning("map has not submitted all inputs: %r", inputs.unreported or "call shutdown() for the rest")
+
+    def add(self, task: bytes, kind: Kind) -> TaskFuture:
+        if os.getpid() != self._pid:
+            raise RuntimeError("a Cluster does not work in a forked process: make a new one there")
+        while True:
+            batch = self._all[-1]
+            if batch.is_full or batch.is_lost:
+                batch = self._replace(batch)
+            try:
+                return batch.add(task, kind)
+            except Closed:
+                # Another thread may have filled it up meanwhile, and holds the lock until it has replaced it.
+                with self._lock:
+                    if batch is self._all[-1]:
+                        raise
+
+    def _replace(self, last: Batch) -> Batch:
+        with self._lock:
+            if last is self._all[-1] and not self._is_closed:
+                last.close()
+                kept = [batch for batch in self._all if batch.has_losses or not batch.is_over]
+                self._all = [*kept, Batch(self._settings, last)]
+            return self._all[-1]
+
+    def __del__(self) -> None:
+        for batch in getattr(self, "_all", ()):
+            batch.abandon()
+
+    def close(self, wait: bool) -> None:
+        if os.getpid() != self._pid:
+            return
+        try:
+            with self._lock:
+                maps, self._sized_maps = self._sized_maps, []
+            for inputs in maps:
+                inputs.submit_all()
+            with self._lock:
+                batches, self._is_closed = list(self._all), True
+            for batch in batches:
+                # Whoever does not wait has the program wait at its end, as with any Executor.
+                batch.finishes = True
+            batches[-1].close()
+            for batch in batches if wait else ():
+                batch.wait()
+            for batch in batches if wait else ():
+                batch.check()
+        except BaseException:
+            self.cancel(reports=True)
+            raise
+        for inputs in maps:
+            error, inputs.unreported = inputs.unreported, None
+            if error is not None:
+                raise error
+
+    def cancel(self, *, reports: bool = False) -> None:
+        if os.getpid() != self._pid:
+            return
+        with self._lock:
+            batches, self._sized_maps, self._is_closed = list(self._all), [], True
+        if reports and (unfinished := sum(batch.unfinished for batch in batches)):
+            log.warning("%d unfinished tasks are cancelled because of an exception", unfinished)
+        for batch in batches:
+            # What was lost may run on there.
+            if batch.has_losses or not batch.is_over:
+                batch.cancel()
+
+
+@atexit.register
+def _end_with_program() -> None:
+    for batches in list(_open):
+        batches.report_unsubmitted()
+    for batch in list(open_batches):
+        batch.end_with_program()
+    for cluster in list(local.running):
+        cluster.stop()

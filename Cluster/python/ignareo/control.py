@@ -1,0 +1,61 @@
+"""Requests about single tasks of a batch, made by the threads of the program."""
+
+from __future__ import annotations
+
+import itertools
+import threading
+from collections.abc import Iterator
+from typing import Any
+
+from ignareo.addresses import Coordinator
+from ignareo.connection import Line, Refusal
+from ignareo.errors import ClusterError
+
+PATIENCE_S = 5.0
+TASKS_PER_REQUEST = 10_000
+RANGES_PER_REQUEST = 300
+"""Keeps the URL within what proxies take."""
+
+
+class TaskControl:
+    """A failed request leaves the task as it is, so it raises nothing.
+
+    Guarded by: `_lock`.
+    """
+
+    def __init__(self, coordinator: Coordinator) -> None:
+        self._lock = threading.Lock()
+        self._line = Line(coordinator)
+
+    def state(self, batch: str, index: int) -> str | None:
+        return self._call("GET", f"/batches/{batch}/tasks/{index}").get("state")
+
+    def cancel(self, batch: str, index: int, *, interrupts: bool) -> str | None:
+        """Returns the task's state afterwards."""
+        return self._call("DELETE", f"/batches/{batch}/tasks/{index}{'' if interrupts else '?if=queued'}").get("state")
+
+    def cancel_queued(self, batch: str, indexes: list[int]) -> None:
+        indexes = sorted(indexes)
+        for start in range(0, len(indexes), TASKS_PER_REQUEST):
+            ranges = list(_ranges(indexes[start : start + TASKS_PER_REQUEST]))
+            for first in range(0, len(ranges), RANGES_PER_REQUEST):
+                listed = ",".join(ranges[first : first + RANGES_PER_REQUEST])
+                if not self._call("DELETE", f"/batches/{batch}/tasks?if=queued&index={listed}"):
+                    return
+
+    def close(self) -> None:
+        with self._lock:
+            self._line.close()
+
+    def _call(self, method: str, path: str) -> dict[str, Any]:
+        with self._lock:
+            try:
+                return self._line.call(method, path, patience=PATIENCE_S)
+            except ClusterError as error:
+                return {"state": "running"} if isinstance(error, Refusal) and error.code == "task_started" else {}
+
+
+def _ranges(indexes: list[int]) -> Iterator[str]:
+    for _, run in itertools.groupby(enumerate(indexes), lambda pair: pair[1] - pair[0]):
+        consecutive = [index for _, index in run]
+        yield f"{consecutive[0]}-{consecutive[-1]}"

@@ -1,0 +1,107 @@
+"""Exceptions as JSON, and as instances of their own classes again, without running any of their code."""
+
+from __future__ import annotations
+
+import contextlib
+import functools
+from typing import Any
+
+from ignareo import classes, responses, values
+
+BYTE_LIMIT = 12_000
+"""Of arguments and attributes together. A node drops a description of more than 16 KiB."""
+TEXT_LIMIT = 500
+BODY_LIMIT = 2_000
+DEPTH_LIMIT = 24
+SLOTS = {OSError: ("errno", "strerror", "filename"), ImportError: ("name", "path")}
+"""Attributes that are not in `vars`."""
+CONTROL_FLOW = ("SystemExit", "KeyboardInterrupt", "GeneratorExit", "StopIteration", "StopAsyncIteration")
+"""Raised in the client, these would end a loop or the program without a word."""
+ENCODER = values.Encoder(is_exact=True)
+
+
+def describe(error: BaseException) -> dict[str, Any]:
+    """What does not fit into the limit, or into JSON, is described by the start of its `repr`."""
+    bytes_left = BYTE_LIMIT
+
+    def bounded(value: Any) -> Any:
+        nonlocal bytes_left
+        encoded = _encode(value)
+        if encoded is None or len(values.dump(encoded)) > bytes_left:
+            encoded = [printable(repr, value)[: min(TEXT_LIMIT, max(0, bytes_left) // 4)]]
+        bytes_left -= len(values.dump(encoded))
+        return encoded[0]
+
+    slots = [name for kind, names in SLOTS.items() if isinstance(error, kind) for name in names]
+    attributes = {**{name: getattr(error, name) for name in slots}, **vars(error)}
+    return {
+        "classes": [classes.name_of(kind) for kind in type(error).__mro__ if issubclass(kind, BaseException)][:16],
+        "text": printable(str, error)[:TEXT_LIMIT],
+        "attributes": {name: bounded(attributes[name]) for name in list(attributes)[:32] if not name.startswith("_")},
+        "args": [bounded(argument) for argument in error.args[:16]],
+    }
+
+
+def _encode(value: Any) -> list[Any] | None:
+    """The encoded value in a list; None if there is none."""
+    # Errors refer to each other in cycles.
+    if isinstance(value, BaseException):
+        return None
+    try:
+        if classes.name_of(type(value)) == "requests.models:Response":
+            return [values.tagged("requests.Response", ENCODER.encode(responses.describe_response(value, BODY_LIMIT)))]
+        encoded = [ENCODER.encode(value)]
+        return encoded if _depth(encoded) <= DEPTH_LIMIT and values.dump(encoded) else None
+    except Exception:  # Any object may be here, with any `__getattr__`.
+        return None
+
+
+def _depth(value: Any) -> int:
+    children = value.values() if isinstance(value, dict) else value if isinstance(value, list) else ()
+    return 1 + max(map(_depth, children), default=0)
+
+
+def printable(convert: Any, value: Any) -> str:
+    try:
+        return str(convert(value)).encode(errors="backslashreplace").decode()
+    except Exception:
+        return f"<unprintable {type(value).__name__}>"
+
+
+def rebuild(description: dict[str, Any], also: type = BaseException) -> BaseException:
+    """An instance of `also` and of the nearest class that this program has imported."""
+    for name in description["classes"]:
+        own: Any = classes.find_class(name)
+        if own is None or not issubclass(own, BaseException) or own.__name__ in (*CONTROL_FLOW, "CancelledError"):
+            continue
+        try:
+            kind = _combined(own, also)
+            builtin = next(base for base in kind.__mro__ if base.__module__ == "builtins")
+            error: BaseException = builtin.__new__(kind)  # type: ignore[call-overload]
+        except Exception:  # The class takes no subclass, or no instance without arguments.
+            continue
+        break
+    else:
+        error = _combined(Exception, also)()
+    vars(error)["_ignareo"] = (description, also)
+    with contextlib.suppress(Exception):
+        error.args = tuple(values.decode(description["args"]))
+    for name, value in description["attributes"].items():
+        with contextlib.suppress(Exception):
+            if not name.startswith("_"):
+                object.__setattr__(error, name, values.decode(value))
+    return error
+
+
+@functools.lru_cache(maxsize=256)
+def _combined(own: type, also: type) -> type[BaseException]:
+    bases = (own,) if issubclass(own, also) else (also,) if issubclass(also, own) else (own, also)
+    members = {
+        "__module__": bases[0].__module__,
+        "__qualname__": bases[0].__qualname__,
+        # The class's own methods may need attributes that stayed behind.
+        "__str__": lambda self: vars(self)["_ignareo"][0]["text"],
+        "__repr__": BaseException.__repr__,
+        "__reduce__": lambda self: (rebuild, vars(self)["_ignareo"], {**vars(self), "args": self.args}),
+    }
+    return type(bases[0].__name__, bases, members)

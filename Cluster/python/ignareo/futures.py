@@ -1,0 +1,126 @@
+"""The futures of tasks, and how results settle them."""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+import threading
+from concurrent.futures import CancelledError, Future, InvalidStateError
+from typing import TYPE_CHECKING, Any
+
+from ignareo import exceptions, values
+from ignareo.errors import TaskError, UnknownOutcome
+from ignareo.tasks import PLAIN, Kind
+
+if TYPE_CHECKING:
+    from ignareo.batch import Batch
+
+log = logging.getLogger("ignareo")
+_notifying = threading.Lock()
+
+
+class TaskFuture(Future):  # type: ignore[type-arg]
+    """Stays pending until its result comes. `running` and `cancel` ask the coordinator.
+
+    Guarded by: its batch's lock, for the fields below; `_notifying` for `_is_notified`.
+    """
+
+    owner: Batch
+    kind = PLAIN
+    is_sent = False
+    index: int | None = None
+    """In its batch; None until the coordinator has the task, and for good with an older coordinator."""
+    is_withdrawn = False
+    """This program has asked to cancel it."""
+    has_started = False
+    _is_notified = False
+
+    def running(self) -> bool:
+        return not self.done() and self.owner.is_running(self)
+
+    def cancel(self) -> bool:
+        if self.done() or not self.owner.withdraw(self):
+            return self.cancelled()
+        self.set_cancelled()
+        return self.cancelled()
+
+    def cancelled(self) -> bool:
+        return super().cancelled() or (self.done() and type(self.exception()) is CancelledError)
+
+    def fail(self, error: BaseException) -> None:
+        """Unless its cancellation came first."""
+        with contextlib.suppress(InvalidStateError):
+            self.set_exception(error)
+
+    def set_cancelled(self) -> None:
+        """Its result and the response to its cancellation may both call this."""
+        if not super().cancel():
+            return
+        with _notifying:
+            is_notified, self._is_notified = self._is_notified, True
+        if not is_notified:
+            self.set_running_or_notify_cancel()
+
+
+class AddedResult(Future):  # type: ignore[type-arg]
+    """The finished future of an added task. `GET /batches/BATCH/tasks/INDEX` shows the task itself."""
+
+    def __init__(self, batch: str, index: int) -> None:
+        super().__init__()
+        self.batch = batch
+        self.index = index
+
+
+class RemoteTraceback(Exception):
+    """The `__cause__` of a task's error, so that Python prints the worker's frames before the client's."""
+
+
+def resolve(future: Future[Any], result: dict[str, Any], kind: Kind, may_have_tags: bool) -> None:
+    if result["status"] != "ok":
+        return future.set_exception(error_of(result, kind))
+    value = result.get("value")
+    if may_have_tags and kind.is_function:
+        try:
+            value = values.decode(value)
+        except Exception as error:  # Such as a package that only the node has.
+            return future.set_exception(error)
+    return future.set_result(value)
+
+
+def error_of(result: dict[str, Any], kind: Kind = PLAIN) -> BaseException:
+    details = result.get("error")
+    if details is None:
+        return CancelledError() if result["status"] == "cancelled" else UnknownOutcome("nobody knows how it ended")
+    base = UnknownOutcome if result["status"] == "unknown" else TaskError
+    error = base(details["message"], code=details["code"], retryable=details.get("retryable"), http=details.get("http"))
+    error.node, error.details = result.get("node"), details
+    raised = _with_own_class(error, details["exception"], kind) if _is_description(details.get("exception")) else error
+    if "traceback" in details:
+        raised.__cause__ = RemoteTraceback(f"on node {error.node}\n{details['traceback'].rstrip()}")
+    return raised
+
+
+def _is_description(value: Any) -> bool:
+    """A worker in another language may describe its exceptions in its own way."""
+    types = {"classes": list, "text": str, "attributes": dict, "args": list}
+    has_members = isinstance(value, dict) and all(isinstance(value.get(name), types[name]) for name in types)
+    return has_members and all(isinstance(name, str) for name in value["classes"])
+
+
+def _with_own_class(error: TaskError, description: dict[str, Any], kind: Kind) -> BaseException:
+    """Where both have an attribute, a shipped function's exception keeps its own, as with a thread pool. For a
+    preinstalled worker, programs rely on those of `TaskError`."""
+    is_shipped = bool(kind.code)
+    text = description["text"] if is_shipped else error.message
+    if "builtins:ImportError" in description["classes"]:
+        advice = f" (on node {error.node}; install the package there)"
+        text, error.message = text + advice, error.message + advice
+    raised = exceptions.rebuild({**description, "text": text}, type(error))
+    if is_shipped and type(raised).__qualname__ != description["classes"][0].partition(":")[2]:
+        # This program lacks the class, so the text has to name it.
+        raised = exceptions.rebuild({**description, "text": error.message}, type(error))
+    own = description["attributes"] if is_shipped and "ignareo.errors:TaskError" not in description["classes"] else ()
+    vars(raised).update({name: value for name, value in vars(error).items() if name not in own})
+    if not is_shipped:
+        raised.args = error.args
+    return raised

@@ -1,0 +1,78 @@
+"""gevent's vocabulary for tasks: `Cluster.spawn` gives a `Handle`, and `joinall` waits for many."""
+
+from __future__ import annotations
+
+import concurrent.futures
+import contextlib
+from collections.abc import Callable, Iterable
+from typing import Any, Generic, TypeVar
+
+from ignareo.futures import TaskFuture
+
+T = TypeVar("T")
+
+
+class Handle(Generic[T]):
+    """A task, with the attributes and methods of a greenlet. `future` is the same task for `concurrent.futures`."""
+
+    def __init__(self, future: TaskFuture) -> None:
+        self.future = future
+
+    @property
+    def value(self) -> T | None:
+        """None until the task has succeeded."""
+        return self.get() if self.successful() else None
+
+    @property
+    def exception(self) -> BaseException | None:
+        """None unless the task has failed or was cancelled."""
+        if not self.ready():
+            return None
+        return concurrent.futures.CancelledError() if self.future.cancelled() else self.future.exception()
+
+    def ready(self) -> bool:
+        return self.future.done()
+
+    def successful(self) -> bool:
+        return self.ready() and self.exception is None
+
+    def get(self, timeout: float | None = None) -> T:
+        """Waits for the value, or raises the task's error."""
+        value: T = self.future.result(timeout)
+        return value
+
+    def join(self, timeout: float | None = None) -> None:
+        concurrent.futures.wait([self.future], timeout)
+
+    def kill(self, block: bool = True, timeout: float | None = None) -> None:
+        """Cancels the task, also if it is running."""
+        if not self.ready() and self.future.owner.withdraw(self.future, interrupts=True):
+            self.future.set_cancelled()
+        if block:
+            self.join(timeout)
+
+    def link(self, callback: Callable[[Handle[T]], object]) -> None:
+        """Calls back when the task has ended, on the thread that reads results."""
+        self.future.add_done_callback(lambda _: callback(self))
+
+
+def joinall(
+    handles: Iterable[Handle[T]], timeout: float | None = None, raise_error: bool = False, count: int | None = None
+) -> list[Handle[T]]:
+    """Waits for all tasks, for `count` of them, or until the timeout. Returns those that have ended, in that order.
+
+    With `raise_error`, the first failure is raised.
+    """
+    by_future: dict[Any, Handle[T]] = {handle.future: handle for handle in handles}
+    ended: list[Handle[T]] = []
+    completed = concurrent.futures.as_completed(by_future, timeout)
+    while len(ended) != count:
+        future = None
+        with contextlib.suppress(concurrent.futures.TimeoutError):
+            future = next(completed, None)
+        if future is None:
+            break
+        ended.append(by_future[future])
+        if raise_error and not future.cancelled():
+            future.result()
+    return ended

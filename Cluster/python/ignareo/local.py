@@ -1,0 +1,140 @@
+"""A private cluster on this machine, which ends with the program that has started it."""
+
+from __future__ import annotations
+
+import codecs
+import contextlib
+import json
+import os
+import select
+import shutil
+import subprocess
+import sys
+import sysconfig
+import threading
+from collections.abc import Callable
+from typing import TextIO
+
+from ignareo.errors import ClusterError
+
+START_S = 30.0
+STOP_S = 15.0
+TASKS_PER_PROCESS = 10_000
+
+running: set[LocalCluster] = set()
+"""Guarded by: the GIL."""
+
+
+def find_program() -> str:
+    """The one that the environment names, that pip has installed with this package, or that is in PATH."""
+    given = os.environ.get("IGNAREO")
+    installed = [sysconfig.get_path("scripts"), sysconfig.get_path("scripts", "posix_user")]
+    program = shutil.which(given) if given else shutil.which("ignareo", path=os.pathsep.join(installed))
+    program = program or (None if given else shutil.which("ignareo"))
+    if program is None:
+        where = f"IGNAREO={given} is none" if given else "none is in PATH; install the wheel, which contains it"
+        raise ClusterError(
+            f"the program `ignareo` is needed to start a cluster: {where}, or set IGNAREO=/path/to/ignareo"
+        )
+    return program
+
+
+class Relay:
+    """Copies what workers write into a pipe to one of this program's streams, which a notebook may have replaced."""
+
+    def __init__(self, stream: Callable[[], TextIO]) -> None:
+        self._reading, self._writing = os.pipe()
+        self.path = f"/proc/{os.getpid()}/fd/{self._writing}"
+        self._thread = threading.Thread(target=self._copy, args=(stream,), name="ignareo-output", daemon=True)
+        self._thread.start()
+
+    def _copy(self, stream: Callable[[], TextIO]) -> None:
+        decoder = codecs.getincrementaldecoder("utf-8")("replace")
+        poll = select.poll()
+        poll.register(self._reading, select.POLLIN)
+        # gevent patches the poll, but not the read.
+        while poll.poll() and (data := os.read(self._reading, 1 << 16)):
+            with contextlib.suppress(OSError, ValueError):  # The stream is closed; workers must not block for that.
+                stream().write(decoder.decode(data))
+        os.close(self._reading)
+
+    def close(self) -> None:
+        os.close(self._writing)
+
+    def wait(self) -> None:
+        self._thread.join(1)
+
+
+class LocalCluster:
+    """The process `ignareo local`. It ends when its standard input does, so also when this program is killed.
+
+    Guarded by: whoever removes it from `running` stops it.
+    """
+
+    def __init__(self, processes: int | None, max_workers: int | None) -> None:
+        command = [find_program(), "local", f"--python-interpreter={sys.executable}"]
+        if processes is not None:
+            command.append(f"--python-processes={processes}")
+        if max_workers is not None:
+            command += [
+                f"--python-tasks={min(max_workers, TASKS_PER_PROCESS)}",
+                f"--capacity={max(max_workers, 10_000)}",
+            ]
+        self._relays = [Relay(lambda: sys.stdout), Relay(lambda: sys.stderr)]
+        # A worker's own variables would be read as flags.
+        environment = {name: value for name, value in os.environ.items() if not name.startswith("IGNAREO_WORKER")}
+        environment["IGNAREO_PYTHON_OUTPUT"] = os.pathsep.join(relay.path for relay in self._relays)
+        # In its own session, so that Ctrl-C reaches only this program, which then cancels its tasks.
+        self._process = subprocess.Popen(
+            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0, env=environment, start_new_session=True
+        )
+        running.add(self)
+        try:
+            ready = self._read_ready_line(command[0])
+        except BaseException:
+            self.stop()
+            raise
+        self.url, self.token = ready["coordinator"], ready["token"]
+
+    def _read_ready_line(self, program: str) -> dict[str, str]:
+        assert self._process.stdout is not None
+        with self._process.stdout as output:
+            poll = select.poll()
+            poll.register(output, select.POLLIN)
+            line = os.read(output.fileno(), 4096) if poll.poll(START_S * 1000) else b""
+        if not line:
+            raise ClusterError(f"`{program} local` did not start; see its message above, and check that it is as new")
+        ready: dict[str, str] = json.loads(line)
+        return ready
+
+    def release(self) -> bool:
+        """Lets the process end, without waiting for that. False if that has been done."""
+        try:
+            running.remove(self)
+        except KeyError:
+            return False
+        assert self._process.stdin is not None
+        self._process.stdin.close()
+        for relay in self._relays:
+            relay.close()
+        return True
+
+    def stop(self) -> None:
+        if not self.release():
+            return
+        try:
+            self._process.wait(STOP_S)
+        except subprocess.TimeoutExpired:
+            self._process.kill()
+            self._process.wait()
+        for relay in self._relays:
+            relay.wait()
+
+
+def _release_in_child() -> None:
+    """A forked child must not keep the cluster alive after its parent."""
+    for cluster in list(running):
+        cluster.release()
+
+
+os.register_at_fork(after_in_child=_release_in_child)

@@ -1,0 +1,50 @@
+"""Warnings about a batch that no future would show."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from ignareo.futures import log
+from ignareo.shipping import TASK_TYPE
+from ignareo.tasks import Kind
+
+
+class Notices:
+    """Logs each warning once.
+
+    Guarded by: the GIL; at worst a warning appears twice.
+    """
+
+    def __init__(self) -> None:
+        self._logged: set[tuple[str, ...]] = set()
+
+    def check_waiting(self, batch: dict[str, Any]) -> None:
+        for name in batch.get("missing_task_types", ()):
+            if name == TASK_TYPE:
+                self._warn("tasks wait: no node runs code that clients send; start nodes with --python")
+            else:
+                self._warn(
+                    "tasks wait: no node has the task type %r; Cluster(ship=True) sends your functions to nodes with "
+                    "--python, `python3 -m ignareo up FILE.py` starts nodes that have those of FILE.py, and "
+                    "`ignareo tasks` lists what there is",
+                    name,
+                )
+
+    def check_source(self, kind: Kind, result: dict[str, Any]) -> None:
+        source = result["worker"].get("source")
+        if source and kind.source and source != kind.source:
+            self._warn(
+                "node %s runs %r from a file that differs from this program's (%s there, %s here); copy the file to "
+                "the node and restart it, or use Cluster(ship=True)",
+                *(result["node"], kind.name, source, kind.source),
+            )
+
+    def added_task_failed(self, error: BaseException) -> None:
+        if ("added",) not in self._logged:
+            self._logged.add(("added",))
+            log.warning("an added task failed: %r; Cluster(on_added=...) gets all their results", error)
+
+    def _warn(self, message: str, *args: str) -> None:
+        if (message, *args) not in self._logged:
+            self._logged.add((message, *args))
+            log.warning(message, *args)

@@ -1,0 +1,131 @@
+"""One task in a worker, from its request to its response."""
+
+from __future__ import annotations
+
+import sys
+from collections.abc import Awaitable, Callable, Mapping
+from typing import Any, NamedTuple
+
+from ignareo import adding, values
+from ignareo.errors import TaskError
+from ignareo.tasks import Callee, Prepared
+from ignareo.worker import failures, pipes
+
+VALUE_BYTES = 64 << 20
+"""What a task may return; a node ends a worker that writes a longer line."""
+LINE_CHARACTERS = 2_048
+
+
+class Cancelled(BaseException):
+    """Raised in a task that has timed out or was cancelled. Like KeyboardInterrupt, `except Exception` lets it pass."""
+
+
+class Function(NamedTuple):
+    """What a task runs, and how its value and the tasks that it adds are encoded."""
+
+    call: Callable[..., Any]
+    is_async: bool
+    dump: Callable[[Any], bytes]
+    prepare: Callable[[Callee, Mapping[str, Any]], Prepared]
+
+
+class Call:
+    """Guarded by: its engine, for `interrupt`. `is_cancelled` only ever becomes true."""
+
+    is_cancelled = False
+    interrupt: Callable[[], object] | None = None
+    """Set by its engine while the task's code runs."""
+    awaitable: Awaitable[Any] | None = None
+    """What the function has returned instead of a value."""
+    response: bytes | None = None
+    _unfinished_line = ""
+
+    def __init__(self, name: str, function: Function, args: Any, kwargs: Any, send: Callable[[bytes], None]) -> None:
+        self.name = name
+        self.function = function
+        self._args = args
+        self._kwargs = kwargs
+        self._send = send
+        self._additions = adding.Additions(function.prepare)
+
+    def run(self) -> None:
+        """Sets `response` or `awaitable`."""
+        try:
+            self._enter()
+            value = self.function.call(*self._args, **self._kwargs)
+            if hasattr(type(value), "__await__"):
+                self.awaitable = value
+            else:
+                self._succeed(value)
+        except BaseException as error:  # SystemExit, too, is this task's own and not the worker's.
+            self.fail(error)
+
+    async def run_async(self) -> None:
+        """Sets `response`."""
+        try:
+            self._enter()
+            self._succeed(await (self.awaitable or self.function.call(*self._args, **self._kwargs)))
+        except BaseException as error:
+            self.fail(error)
+
+    def _enter(self) -> None:
+        if self.is_cancelled:
+            raise Cancelled
+        adding.current.set(self._additions)
+        pipes.listener.set(self)
+
+    def _succeed(self, value: Any) -> None:
+        try:
+            text = self.function.dump(value) + self._additions.close()
+        except (TypeError, ValueError) as error:
+            raise TaskError(f"{self._label} returned what no result can hold: {error}", retryable=False) from None
+        if len(text) > VALUE_BYTES:
+            raise TaskError(
+                f"{self._label} returned {len(text)} bytes as JSON, of {VALUE_BYTES} that a result may have",
+                code="too_large",
+            )
+        self.response = b'{"id":"%b","value":%b}\n' % (self.name.encode(), text)
+
+    @property
+    def _label(self) -> str:
+        return getattr(self.function.call, "__name__", "the function")
+
+    def fail(self, error: BaseException) -> None:
+        self._additions.close()
+        self.response = error_response(self.name, error)
+
+    def printed(self, text: str) -> None:
+        *lines, rest = (self._unfinished_line + text).split("\n")
+        self._unfinished_line = rest[: LINE_CHARACTERS + 1]
+        for line in lines:
+            text = line[: LINE_CHARACTERS + 1].encode(errors="backslashreplace").decode()
+            if self.response is None:
+                self._send(values.dump({"id": self.name, "log": text}) + b"\n")
+            elif sys.__stderr__ is not None:  # From something that the task has left running.
+                print(text, file=sys.__stderr__)
+
+    def respond(self) -> None:
+        assert self.response is not None
+        if self._unfinished_line:
+            text = self._unfinished_line.encode(errors="backslashreplace").decode()
+            self._send(values.dump({"id": self.name, "log": text}) + b"\n")
+        self._send(self.response)
+        # A thread's context keeps its last call alive.
+        self.response, self._args, self._kwargs, self._unfinished_line = b"", (), {}, ""
+
+    def report_running(self, stack: str) -> None:
+        if self.response is None:
+            self._send(values.dump({"id": self.name, "running": True, "traceback": stack}) + b"\n")
+
+
+def error_response(name: str, error: BaseException, **overrides: Any) -> bytes:
+    try:
+        described = {**failures.describe(error), **overrides}
+        line = values.dump({"id": name, "error": described})
+    except Exception:  # The error is an object of the user's, and the task needs a response whatever it does.
+        described = {"message": f"{type(error).__name__} (it cannot be described)"}
+        line = values.dump({"id": name, "error": described})
+    if not isinstance(sys.stderr, pipes.TaskStream):
+        # An older node logs no traceback by itself.
+        print(described.get("traceback", ""), end="", file=sys.stderr, flush=True)
+    return line + b"\n"

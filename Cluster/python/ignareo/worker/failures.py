@@ -1,0 +1,87 @@
+"""An exception as the `error` of a worker's response."""
+
+from __future__ import annotations
+
+import os
+import traceback
+from collections.abc import Iterable, Iterator
+from typing import Any
+
+from ignareo import classes, exceptions
+from ignareo.errors import TaskError
+
+MESSAGE_CHARACTERS = 10_000
+PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
+CODES = {
+    **dict.fromkeys(("Timeout", "TimeoutError", "TimeoutException", "timeout"), "timeout"),
+    **dict.fromkeys(("gaierror", "NameResolutionError", "ClientConnectorDNSError"), "dns"),
+    **dict.fromkeys(("SSLError", "CertificateError", "ClientSSLError"), "tls"),
+    **dict.fromkeys(
+        ("ConnectionRefusedError", "ConnectError", "NewConnectionError", "ClientConnectorError"), "connect"
+    ),
+    **dict.fromkeys(("ConnectionResetError", "BrokenPipeError", "IncompleteRead", "ServerDisconnectedError"), "lost"),
+}
+"""By the names of classes, those of requests, urllib3, httpx and aiohttp too."""
+WRAPPING_LIBRARIES = ("urllib", "urllib3", "requests", "httpx", "httpcore", "aiohttp")
+CHAIN_LIMIT = 16
+
+
+def describe(error: BaseException) -> dict[str, Any]:
+    described: dict[str, Any]
+    if isinstance(error, TaskError) and "_ignareo" not in vars(error) and hasattr(error, "effect"):
+        described = {"message": error.message, "code": error.code, "retryable": error.retryable, "effect": error.effect}
+    else:
+        described = {"message": "".join(traceback.format_exception_only(type(error), error)).strip(), **_code(error)}
+    # The worker's own frames would say nothing.
+    frames = error.__traceback__
+    while frames is not None and frames.tb_frame.f_code.co_filename.startswith(PACKAGE):
+        frames = frames.tb_next
+    described["message"] = readable([str(described["message"])])[:MESSAGE_CHARACTERS]
+    described["traceback"] = readable(traceback.format_exception(type(error), error, frames))
+    if type(error) is not TaskError:
+        described["exception"] = exceptions.describe(error)
+    return described
+
+
+def readable(lines: Iterable[str]) -> str:
+    """Without the directory into which shipped code was extracted."""
+    text = exceptions.printable(str, "".join(lines)).replace(f"{classes.SCRIPT}.", "")
+    return text.replace(os.path.dirname(PACKAGE[:-1]) + os.sep, "") if classes.may_import else text
+
+
+def _code(error: BaseException) -> dict[str, Any]:
+    status = _status(error)
+    if status is not None:
+        return {"code": "http_status", "retryable": status in (408, 429) or status >= 500}
+    codes = [code for link in _chain(error) if (code := _own_code(link))]
+    # A wrapper says that no connection was made, and its cause says why.
+    return {"code": next((code for code in codes if code != "connect"), "connect") if codes else None}
+
+
+def _own_code(error: BaseException) -> str | None:
+    kinds = [kind for kind in type(error).__mro__ if kind.__name__ in CODES]
+    return CODES[kinds[0].__name__] if kinds else None
+
+
+def _is_wrapper(error: BaseException) -> bool:
+    return any(kind.__module__.partition(".")[0] in WRAPPING_LIBRARIES for kind in type(error).__mro__)
+
+
+def _status(error: BaseException) -> int | None:
+    names = {kind.__name__ for kind in type(error).__mro__}
+    if not _is_wrapper(error) or not names & {"HTTPError", "HTTPStatusError", "ClientResponseError"}:
+        return None
+    fields = vars(error)
+    status = getattr(fields.get("response"), "status_code", None) or fields.get("status") or fields.get("code")
+    return status if isinstance(status, int) and status >= 300 else None
+
+
+def _chain(error: BaseException) -> Iterator[BaseException]:
+    """The error and what it wraps. An error that merely happened while another was handled does not wrap that one."""
+    for _ in range(CHAIN_LIMIT):
+        yield error
+        implicit = [vars(error).get("reason"), *error.args, error.__context__] if _is_wrapper(error) else []
+        cause = next((one for one in (error.__cause__, *implicit) if isinstance(one, BaseException)), None)
+        if cause is None:
+            return
+        error = cause

@@ -1,0 +1,66 @@
+"""The process's standard streams: the protocol gets the pipes, and what a task prints is attributed to it."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import sys
+from contextvars import ContextVar
+from typing import Any, Protocol, TextIO
+
+
+class Listener(Protocol):
+    def printed(self, text: str) -> None: ...
+
+
+listener: ContextVar[Listener] = ContextVar("ignareo.listener")
+"""The task whose code runs in this context."""
+
+
+class Pipes:
+    """Takes standard input and output. Everything else, subprocesses and libraries in C too, finds an empty input and
+    writes into the node's log, or to the client of a local cluster."""
+
+    def __init__(self) -> None:
+        self.requests = os.dup(0)
+        self.responses = os.dup(1)
+        self.has_extensions = "IGNAREO_WORKER_PROTOCOL" in os.environ
+        """Whether the node knows `hello`, `log` and `cancel`."""
+        _replace(0, os.devnull, os.O_RDONLY)
+        os.dup2(2, 1)
+        relays = os.environ.pop("IGNAREO_PYTHON_OUTPUT", "")
+        for descriptor, path in enumerate(filter(None, relays.split(os.pathsep)), 1):
+            with contextlib.suppress(OSError):
+                _replace(descriptor, path, os.O_WRONLY)
+        # In a pipe it would keep what is printed until there are 8 KiB of it.
+        sys.stdout.reconfigure(line_buffering=True)  # type: ignore[union-attr]
+        if self.has_extensions:
+            sys.stdout, sys.stderr = (TaskStream(stream, bool(relays)) for stream in (sys.stdout, sys.stderr))
+
+
+def _replace(descriptor: int, path: str, flags: int) -> None:
+    opened = os.open(path, flags)
+    os.dup2(opened, descriptor)
+    os.close(opened)
+
+
+class TaskStream:
+    """Stands in for `sys.stdout` or `sys.stderr`."""
+
+    def __init__(self, stream: TextIO, echoes: bool) -> None:
+        self._stream = stream
+        self._echoes = echoes
+
+    def write(self, text: str) -> int:
+        task = listener.get(None)
+        if task is None or self._echoes or not isinstance(text, str):
+            self._stream.write(text)
+        if task is not None:
+            task.printed(text)
+        return len(text)
+
+    def writelines(self, lines: list[str]) -> None:
+        self.write("".join(lines))
+
+    def __getattr__(self, name: str) -> Any:
+        return getattr(self._stream, name)
