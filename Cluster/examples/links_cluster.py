@@ -3,10 +3,9 @@
 import sys
 
 import requests
-from ignareo import Cluster, task
+from ignareo import Cluster
 
 
-@task
 def status(url):
     try:
         return requests.get(url, timeout=10).status_code
@@ -17,7 +16,7 @@ def status(url):
 def main():
     with open(sys.argv[1]) as file:
         urls = file.read().split()
-    with Cluster() as pool:
+    with Cluster.local(50) as pool:
         for url, answer in zip(urls, pool.map(status, urls)):
             print(answer, url)
 

@@ -46,6 +46,9 @@ def main() -> int:
 
 def ignareo(arguments: list[str]) -> int:
     program = os.environ["STANDINS_PROGRAM"]
+    if "--python" in arguments:
+        # The `python3` in PATH is a stand-in, which does not work in the minimal environment of shipped code.
+        os.environ["IGNAREO_PYTHON_INTERPRETER"] = sys.executable
     if arguments and arguments[0] in MEMBERS:
         return start([program, *arguments])
     if arguments[:1] == ["keys"]:
