@@ -2,9 +2,12 @@
 
 import json
 import os
+import pathlib
+import shlex
 import shutil
 import signal
 import subprocess
+import sys
 import threading
 import urllib.request
 
@@ -15,6 +18,7 @@ from selenium.webdriver.chrome.service import Service
 from selenium.webdriver.common.by import By
 from selenium.webdriver.support.ui import WebDriverWait
 
+HERE = pathlib.Path(__file__).resolve().parent
 PROGRAM = shutil.which(os.environ.get("IGNAREO") or "ignareo")
 # Far more than any step takes: a machine that is busy with a build may be slow.
 PATIENCE_S = 40
@@ -42,6 +46,12 @@ def cluster(tmp_path_factory):
         pytest.skip("needs the program: set IGNAREO=/path/to/ignareo, or put ignareo into PATH")
     folder = tmp_path_factory.mktemp("cluster")
     kept = {name: value for name, value in os.environ.items() if not name.startswith("IGNAREO")}
+    worker = shlex.join([sys.executable, "-m", "ignareo", "work", f"{HERE}/prices.py:price"])
+    kept.update(
+        PYTHONPATH=str(HERE.parents[1] / "Cluster/python"),
+        IGNAREO_WORKER=f"price=exec {worker}",
+        IGNAREO_WORKER_PROCESSES="price=1",
+    )
     with open(folder / "log", "wb") as log:
         command = [PROGRAM, "up", "--nodes", "3", "--http-port", "0"]
         up = subprocess.Popen(command, cwd=folder, env=kept, stdout=subprocess.PIPE, stderr=log)

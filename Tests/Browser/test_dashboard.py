@@ -108,6 +108,19 @@ def test_a_task_is_found_by_its_own_id(page, cluster):
     page.sees("h1", "Task 3")
 
 
+def test_a_task_shows_its_traceback_and_output(page, cluster):
+    batch = cluster.submit(*({"task": "price", "args": {"text": text}} for text in (MARKUP, "1.5")))
+    page.open(f"/batches/{batch}/tasks/0")
+    traceback = page.sees("section", "Traceback (most recent call last):\n")
+    assert "in price\n    return float(text)" in traceback
+    assert "ValueError: could not convert string to float: '<img" in traceback
+    assert f"parsing {MARKUP}" in page.sees("section", "Last output")
+    assert page.count("main img") == 0
+    page.open(f"/batches/{batch}/tasks/1")
+    assert "parsing 1.5" in page.sees("section", "Last output")
+    assert "Traceback" not in page.texts("h2")
+
+
 def test_a_batch_is_one_file(page, cluster, tmp_path):
     batch = cluster.submit(echo(1), name=MARKUP)
     page.open(f"/batches/{batch}")

@@ -5,18 +5,33 @@ import importlib
 import json
 import pathlib
 import signal
+import subprocess
+import sys
 import urllib.request
 
 import pytest
 from database import PASSWORD
 from group import assert_ran_once, posts
-from harness import TIMEOUT_S, Site, finish, ignareo, results, start, write
+from harness import ENVIRONMENT, TIMEOUT_S, Site, finish, ignareo, results, start, write
 from machine import wait_until
+
+PACKAGE = pathlib.Path(__file__).parents[2] / "Cluster" / "python"
+SHIPPING_SCRIPT = """
+import sys
+from ignareo import Cluster
+
+def double(x):
+    return 2 * x
+
+if __name__ == "__main__":
+    with Cluster(sys.argv[1], secure="ca", ship=True) as cluster:
+        print(cluster.submit(double, 21).result())
+"""
 
 
 @pytest.fixture
 def package(monkeypatch):
-    monkeypatch.syspath_prepend(pathlib.Path(__file__).parents[2] / "Cluster" / "python")
+    monkeypatch.syspath_prepend(PACKAGE)
     return importlib.import_module("ignareo")
 
 
@@ -60,6 +75,30 @@ def test_a_token_follows_a_redirect_that_the_clusters_ca_verifies(group, package
     assert done.returncode == 0, done.stderr
     assert json.loads(done.stdout)["total"] == 10
     package.Cluster(standby.http, secure="ca", timeout=5).shutdown()
+
+
+def test_shipped_code_survives_a_takeover(group):
+    """The only node starts after the takeover, so its code can only come from the standby's journal."""
+    ignareo("certs", "init", "ca")
+    ignareo("certs", "issue", "first", "second", "node", "--secure", "ca")
+    first, second = (group.coordinator(name, "--secure", f"ca/{name}") for name in ("first", "second"))
+    urls = f"{first.http},{second.http}"
+
+    def totals():
+        listed = ignareo("batches", "--json", "--secure", "ca", "--coordinator", urls)
+        assert listed.returncode == 0, listed.stderr
+        return [batch["total"] for batch in json.loads(listed.stdout)["batches"]]
+
+    command = [sys.executable, write("job.py", [SHIPPING_SCRIPT]), urls]
+    job = subprocess.Popen(command, env={**ENVIRONMENT, "PYTHONPATH": str(PACKAGE)}, stdout=subprocess.PIPE, text=True)
+    try:
+        wait_until(lambda: totals() == [1], "the task is submitted")
+        first.stop()
+        group.member("node", "node", ["--secure", "ca/node", "--python", "--python-interpreter", sys.executable])
+        assert finish(job).stdout == "42\n"
+    finally:
+        job.kill()
+    assert totals() == [1]
 
 
 def test_a_backup_of_a_group_is_imported_paused(group):
