@@ -1,0 +1,102 @@
+"""Python functions on `Cluster.local()`. CPU time is that of all processes: client, coordinator, node and workers.
+
+PYTHON_PARTS=sessions,tasks,start in the environment chooses some of the parts:
+
+sessions  10,000 concurrent `requests` sessions of three requests, compared with plain gevent, from start to exit
+tasks     tasks that return their argument, per CPU second of a warm cluster, compared with Dask and Celery
+start     from the start of the interpreter to the first result, compared with Dask
+"""
+
+import os
+import resource
+import time
+from functools import partial
+
+from . import dispatch, workshop
+from .contest import Contest
+from .crawl import needs_module
+from .figure import Figure, Goal
+from .jobs import Measures
+
+SESSIONS = 10_000
+REQUESTS = 3
+BODY_BYTES = 1_000
+ENVIRONMENT = {
+    "IGNAREO": workshop.product("ignareo"),
+    "PYTHONPATH": os.path.join(workshop.ROOT, "Cluster", "python"),
+    # An installed package has its bytecode, as the peers do.
+    "PYTHONDONTWRITEBYTECODE": "",
+}
+
+
+def measure(rounds: int, quiet: bool) -> list[Figure]:
+    parts = {"sessions": sessions, "tasks": tasks, "start": start}
+    chosen = os.environ.get("PYTHON_PARTS", ",".join(parts)).split(",")
+    if unknown := [name for name in chosen if name not in parts]:
+        raise SystemExit(f"PYTHON_PARTS has no part {unknown[0]}; there are {', '.join(parts)}")
+    if need := needs_module("gevent") or needs_module("requests"):
+        workshop.Missing.note("python", need)
+        return []
+    workshop.output([workshop.PYTHON, "-c", "from ignareo import Cluster"], environment=ENVIRONMENT)
+    return [figure for name in chosen for figure in parts[name](Contest(rounds, quiet))]
+
+
+def command(script: str, *arguments: object) -> list[str]:
+    return [workshop.PYTHON, os.path.join(workshop.PEERS, script), *map(str, arguments)]
+
+
+def run(script: str, *arguments: object) -> tuple[str, float]:
+    """Its output, and the CPU seconds of its process tree, in which each process waits for its children."""
+    text, cpu = workshop.output(command(script, *arguments), environment=ENVIRONMENT, limit=600)
+    return text, cpu
+
+
+def sessions(contest: Contest) -> list[Figure]:
+    _, limit = resource.getrlimit(resource.RLIMIT_NOFILE)
+    if limit < SESSIONS + 100:
+        raise SystemExit(f"{SESSIONS} sessions need more than {limit} open files; raise `ulimit -Hn`")
+    resource.setrlimit(resource.RLIMIT_NOFILE, (limit, limit))
+
+    def once(runner: str) -> Measures:
+        with workshop.Process(command("python_barrier.py", SESSIONS, BODY_BYTES)) as server:
+            url, started = f"http://127.0.0.1:{int(server.first_line)}/", time.monotonic()
+            text, cpu = run("python_sessions.py", runner, SESSIONS, REQUESTS, url)
+            seconds = time.monotonic() - started
+        if int(text) != SESSIONS * REQUESTS * BODY_BYTES:
+            raise SystemExit(f"{runner} has not received all responses, but {text.strip()} bytes")
+        return {"cpu": cpu, "wall": seconds}
+
+    contest.run({runner: partial(once, runner) for runner in ("ignareo", "gevent")})
+    return [
+        contest.figure("python-sessions-cpu", "cpu", "s", [Goal("gevent", 1 / 1.25)]),
+        contest.figure("python-sessions", "wall", "s"),
+    ]
+
+
+def tasks(contest: Contest) -> list[Figure]:
+    def once(name: str, *arguments: str) -> Measures:
+        count = dispatch.FEWER.get(name, dispatch.TASKS)
+        seconds, cpu = map(float, run(f"dispatch_{name}.py", count, *arguments)[0].split()[-2:])
+        return {"cpu": count / cpu, "rate": count / seconds}
+
+    redis = workshop.program("redis-server")
+    contenders = {
+        "ignareo": (None, partial(once, "ignareo")),
+        "dask": (needs_module("distributed"), partial(once, "dask")),
+        "celery": (needs_module("celery") if redis else "redis-server", partial(once, "celery", redis)),
+    }
+    contest.run(workshop.available(contenders))
+    return [
+        contest.figure("python-tasks-cpu", "cpu", "tasks per CPU second", [Goal("dask", 30)], higher_is_better=True),
+        contest.figure("python-tasks", "rate", "tasks/s", higher_is_better=True),
+    ]
+
+
+def start(contest: Contest) -> list[Figure]:
+    def once(name: str) -> Measures:
+        started = time.monotonic()
+        return {"wall": float(run("python_start.py", name)[0]) - started}
+
+    needs = {"ignareo": None, "dask": needs_module("distributed")}
+    contest.run(workshop.available({name: (need, partial(once, name)) for name, need in needs.items()}))
+    return [contest.figure("python-start", "wall", "s", [Goal(limit=1)])]
