@@ -80,3 +80,17 @@ struct RedactionTests {
     #expect(Redactor().document(parsed, keepsValue: true).text == result)
   }
 }
+
+@Suite struct PythonRedactionTests {
+  @Test("a Python call hides its pickles, and the positional arguments that are named like credentials")
+  func call() throws {
+    let arguments =
+      #"{"pickle":"gASV","parameters":["user","password","session"],"#
+      + #""args":["bob","hunter22",[{"$python":"pickle","value":"gASV"}]],"kwargs":{"token":"abcdef"}}"#
+    let task = RedactedTask(try JSONValue.parse(#"{"task":"python.call","args":\#(arguments)}"#))
+    #expect(task.document["args"]?["args"]?.text == #"["bob","…",["…"]]"#)
+    #expect(!["gASV", "abcdef"].contains { task.document.text.contains($0) })
+    let result = try JSONValue.parse(#"{"error":{"traceback":"login(hunter22)"},"worker":{"output":"hunter22"}}"#)
+    #expect(!task.redactor.document(result).text.contains("hunter22"))
+  }
+}

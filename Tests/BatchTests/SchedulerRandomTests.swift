@@ -23,6 +23,7 @@ import Testing
       if step % 40 == 39 { world.disturb() }
       if step % 70 == 69 { world.addTasks() }
       if seed % 2 == 0, step % 30 == 29 { world.changeTerms() }
+      if seed % 3 == 1, step % 10 == 9 { world.cancelTasks() }
       if step % 200 == 199 { world.closeOne() }
       if step % 900 == 899 { world.cancelSome() }
       guard world.complaints.isEmpty, world.step() || step < 2_900 else { break }

@@ -117,6 +117,12 @@ struct World {
     return (table, flags)
   }
 
+  mutating func cancelTasks() {
+    guard let (id, size) = sizes.sorted(by: { $0.key < $1.key }).suffix(2).randomElement(using: &random) else { return }
+    let indexes = (0..<3).map { _ in Int.random(in: 0...size, using: &random) }
+    take(.cancelTasks(id, TaskCancellation(indexes, Bool.random(using: &random) ? .always : .ifQueued)))
+  }
+
   mutating func cancelSome() {
     guard let id = sizes.keys.sorted().randomElement(using: &random) else { return }
     open.remove(id)

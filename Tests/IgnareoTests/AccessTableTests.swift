@@ -11,7 +11,7 @@ import Testing
     #expect(
       NodeRoute.Template.tasks.role(isSafe: false) == .submit && NodeRoute.Template.socket.role(isSafe: true) == .submit
     )
-    for template in [NodeRoute.Template.shards, .shard] { #expect(template.role(isSafe: true) == .operate) }
+    for template in [NodeRoute.Template.shards, .shard, .code] { #expect(template.role(isSafe: true) == .operate) }
     for template in [NodeRoute.Template.drain, .nodeDrain, .keys, .leases] {
       #expect(template.role(isSafe: false) == .operate)
     }

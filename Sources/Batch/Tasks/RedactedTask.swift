@@ -29,12 +29,31 @@ package struct RedactedTask: Sendable {
     return task.mapChildren { name, value in
       switch (name, type) {
       case ("args", "http"), ("args", "flow"): request(value)
+      case ("args", ShippedCode.taskType): call(value)
       // Its arguments are its result, and are sent nowhere.
       case ("args", "echo"): value
       case ("args", _), ("id", _), ("once", _): data(value)
       default: value
       }
     }
+  }
+
+  /// A Python call. Its `parameters` name its positional arguments.
+  private mutating func call(_ call: JSONValue) -> JSONValue {
+    var names = (call["parameters"]?.elements?.compactMap(\.string) ?? [])[...]
+    return Self.withoutPickles(call).mapChildren { name, value in
+      switch name {
+      case "code", "attachment", "function", "parameters": value
+      case "pickle": .string(Redactor.mask)
+      case "args": value.mapChildren { member(names.popFirst() ?? "", $1) }
+      default: data(value)
+      }
+    }
+  }
+
+  /// Nothing can tell what credentials a pickle holds.
+  private static func withoutPickles(_ value: JSONValue) -> JSONValue {
+    value["$python"]?.string == "pickle" ? .string(Redactor.mask) : value.mapChildren { withoutPickles($1) }
   }
 
   private mutating func request(_ arguments: JSONValue) -> JSONValue {

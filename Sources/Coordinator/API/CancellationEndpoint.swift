@@ -47,13 +47,16 @@ final class CancellationEndpoint {
       dispatcher.keeper.mark(batch) { [self] in respond(200, index, batch, exchange) }
       return dispatcher.keeper.flush(batch)
     }
-    guard progress.isBeingCancelled || dispatcher.progress(of: batch).isCancelled else {
+    guard exchange.isOpen else { return }
+    guard progress.isBeingCancelled || !progress.hasStarted || dispatcher.progress(of: batch).isCancelled else {
       return exchange.respond(
         Problem(
           status: 409, code: "task_started", title: "The task has started",
           detail: "It keeps running; without ?if=queued it is interrupted.", instance: exchange.request.path))
     }
     guard dispatcher.loop.now < deadline else { return respond(202, index, batch, exchange) }
+    // A task that is queued again has lost the request.
+    if !progress.isBeingCancelled { try? cancel([index], of: batch, exchange) }
     dispatcher.loop.schedule(after: pause) { [self] in
       awaitOutcome(of: index, in: batch, exchange, until: deadline, pause: min(pause * 2, Self.longestPoll))
     }

@@ -11,11 +11,12 @@ import Net
 final class CodeDistributor {
   private enum Copy {
     case checking(waiters: [() -> Void])
-    case confirmed(at: Instant)
+    /// The node has it, or its upload has failed.
+    case settled(at: Instant)
   }
 
-  /// A node may restart or evict code, so its confirmation is renewed.
-  private static let confirmationLifetime = Duration.seconds(5)
+  /// A node may restart, evict code or recover, so it is asked again after this.
+  private static let recheckInterval = Duration.seconds(5)
 
   private let client: HTTPClient
   private let loop: EventLoop
@@ -27,7 +28,7 @@ final class CodeDistributor {
 
   /// Calls `done` exactly once; at once if nothing is missing.
   func provide(_ code: ArraySlice<ShippedCode>, to node: ShardRequest, done: @escaping () -> Void) {
-    guard let index = code.firstIndex(where: { !isConfirmed(copies[node.node]?[$0.hash]) }) else { return done() }
+    guard let index = code.firstIndex(where: { !isSettled(copies[node.node]?[$0.hash]) }) else { return done() }
     let (next, resume) = (
       code[index], { [weak self] in self?.provide(code[(index + 1)...], to: node, done: done) ?? () }
     )
@@ -42,8 +43,8 @@ final class CodeDistributor {
     }
   }
 
-  private func isConfirmed(_ copy: Copy?) -> Bool {
-    if case .confirmed(let time)? = copy { loop.now - time < Self.confirmationLifetime } else { false }
+  private func isSettled(_ copy: Copy?) -> Bool {
+    if case .settled(let time)? = copy { loop.now - time < Self.recheckInterval } else { false }
   }
 
   /// - Parameter done: gets the cause if the request has failed.
@@ -59,13 +60,10 @@ final class CodeDistributor {
 
   private func settle(_ code: ShippedCode, on node: String, failure: String?) {
     guard case .checking(let waiters)? = copies[node]?.removeValue(forKey: code.hash) else { return }
-    if let failure {
-      log.warning("code_not_sent", ["node": node, "hash": code.hash, "cause": failure])
-    } else {
-      copies[node]?[code.hash] = .confirmed(at: loop.now)
-    }
+    if let failure { log.warning("code_not_sent", ["node": node, "hash": code.hash, "cause": failure]) }
+    copies[node]?[code.hash] = .settled(at: loop.now)
     copies = copies.compactMapValues { known in
-      let current = known.filter { if case .checking = $0.value { true } else { isConfirmed($0.value) } }
+      let current = known.filter { if case .checking = $0.value { true } else { isSettled($0.value) } }
       return current.isEmpty ? nil : current
     }
     for resume in waiters { resume() }

@@ -39,6 +39,8 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
     // The command deletes the journal when the job has ended, and no sooner.
     var keep = Retention.forever
     if opening == nil { keep.bytes = memory }
+    // Its client reads results as they come, and may run for months.
+    if case .loopback = access { keep = Retention(age: .seconds(600), bytes: keep.bytes) }
     service = CoordinatorService(
       loop: loop, journal: Journal(engine), log: log, keep: keep, memory: memory, isEmbedded: true)
     switch access {

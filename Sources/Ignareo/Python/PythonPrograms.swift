@@ -7,7 +7,7 @@ internal import Synchronization
 /// A `WorkerPool` for each program that has had tasks lately, so that versions of a script run side by side.
 ///
 /// Guarded by: the thread of its loop, except for `summary`.
-final class PythonPrograms: WorkerCallTaker, @unchecked Sendable {
+final class PythonPrograms: WorkerBackend, @unchecked Sendable {
   private struct Entry {
     let pool: WorkerPool
     var usedAt: Instant
@@ -29,6 +29,8 @@ final class PythonPrograms: WorkerCallTaker, @unchecked Sendable {
   private var entries: [PythonProgram: Entry] = [:]
   /// Pools whose processes are ending. Each leaves when they have.
   private var closing: [ObjectIdentifier: WorkerPool] = [:]
+  /// Calls of programs beyond the limit. Each tick submits them again.
+  private var waiting: [(WorkerCall, WorkerCall.Continuation)] = []
   private var onClosed: (() -> Void)?
   private var isClosed = false
   private var timer: LoopTimer?
@@ -43,24 +45,25 @@ final class PythonPrograms: WorkerCallTaker, @unchecked Sendable {
   /// Any thread.
   func start() { loop.execute { [self] in tick() } }
 
-  func take(_ call: WorkerCall, _ continuation: WorkerCall.Continuation) {
-    guard let program = call.program, let pool = pool(for: program, firstCall: call) else {
-      let cause = isClosed ? "is shutting down" : "runs \(Self.limit) other Python programs; retry when one has ended"
-      return continuation.resume(returning: .failed(TaskFailure(.rejected, "the node \(cause)")))
+  func submit(_ call: WorkerCall, _ continuation: WorkerCall.Continuation) {
+    if case .stopped = call.state {
+      return continuation.resume(returning: .stopped(mayHaveTakenEffect: false, message: "no process had it"))
     }
-    pool.take(call, continuation)
+    guard !isClosed, let program = call.program else {
+      return continuation.resume(returning: .failed(TaskFailure(.rejected, "the node is shutting down")))
+    }
+    pool(for: program, firstCall: call)?.submit(call, continuation) ?? waiting.append((call, continuation))
   }
 
   func stop(_ call: WorkerCall) { call.program.flatMap { entries[$0] }?.pool.stop(call) ?? call.markStopped() }
 
   private func pool(for program: PythonProgram, firstCall: WorkerCall) -> WorkerPool? {
-    guard !isClosed else { return nil }
     if let pool = entries[program]?.pool {
       entries[program]?.usedAt = loop.now
       return pool
     }
     if entries.count == Self.limit {
-      let idle = entries.filter { $0.value.pool.callCount == 0 }
+      let idle = entries.filter { $0.value.pool.isIdle }
       guard let oldest = idle.min(by: { $0.value.usedAt < $1.value.usedAt }) else { return nil }
       close(oldest.key)
     }
@@ -88,15 +91,21 @@ final class PythonPrograms: WorkerCallTaker, @unchecked Sendable {
     guard !isClosed else { return }
     for (program, entry) in entries {
       _ = store.touch(program.code)
-      if entry.pool.callCount > 0 {
+      if !entry.pool.isIdle {
         entries[program]?.usedAt = loop.now
       } else if loop.now - entry.usedAt > Self.idleLifetime {
         close(program)
       }
     }
-    store.evictUnused()
+    resubmitWaiting()
+    // A queued call may still need an attachment that was last touched long ago.
+    if entries.isEmpty { store.evictUnused() }
     summarize()
     timer = loop.schedule(after: .seconds(1)) { [weak self] in self?.tick() }
+  }
+
+  private func resubmitWaiting() {
+    for (call, continuation) in exchange(&waiting, with: []) { submit(call, continuation) }
   }
 
   /// The coordinator sees one worker, with the slots of the widest program.
@@ -138,6 +147,7 @@ final class PythonPrograms: WorkerCallTaker, @unchecked Sendable {
       loop.execute { [self] in
         isClosed = true
         timer?.cancel()
+        resubmitWaiting()
         for program in Array(entries.keys) { close(program) }
         if closing.isEmpty { continuation.resume() } else { onClosed = { continuation.resume() } }
       }

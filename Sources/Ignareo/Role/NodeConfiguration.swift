@@ -49,7 +49,7 @@ package struct NodeConfiguration: Sendable {
   }
 
   private func pythonSettings(_ flags: ScannedFlags, _ types: TaskTypes) throws(UsageError) -> PythonSettings {
-    guard cluster.locks.authorities != nil else {
+    guard cluster.locks.authorities != nil, cluster.locks.certificate != nil, cluster.locks.key != nil else {
       throw flags.error("python", "anyone who reaches this node could run code here; add --secure DIR (security.md)")
     }
     guard types[ShippedCode.taskType] == nil, !workers.contains(where: { $0.name == ShippedCode.taskType }) else {

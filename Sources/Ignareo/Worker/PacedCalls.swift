@@ -16,6 +16,8 @@ struct PacedCalls {
   private var leaders: [Lane: WorkerCall] = [:]
   private var followers: [Lane: WorkerQueue] = [:]
 
+  var isEmpty: Bool { leaders.isEmpty }
+
   /// Whether it is this call's turn to ask the gate. If not, `remove` returns it when it is.
   mutating func leads(_ call: WorkerCall, _ ticket: GateTicket) -> Bool {
     let lane = Lane(ticket)

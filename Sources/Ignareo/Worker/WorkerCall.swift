@@ -1,4 +1,5 @@
 internal import JSON
+internal import Messages
 
 /// How a worker's pool has dealt with one attempt at a task.
 enum WorkerOutcome: Sendable {
@@ -35,6 +36,8 @@ final class WorkerCall: @unchecked Sendable {
   var ticket: GateTicket?
   /// For the log; nil for a task that no coordinator sent.
   var origin: (batch: String, index: UInt32)?
+  /// The secrets that must not appear in what it prints.
+  var masks: [SecretMask] = []
   /// Nil unless it is for `PythonPrograms`.
   var program: PythonProgram?
   /// Its id in the process that holds it.
@@ -79,6 +82,8 @@ final class WorkerCall: @unchecked Sendable {
     whenHeld?()
     whenHeld = nil
   }
+
+  func masked(_ line: String) -> String { masks.reduce(line) { $1.text($0, mayBeCut: true) } }
 
   func markStopped() {
     switch state {

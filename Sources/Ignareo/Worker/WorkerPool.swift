@@ -7,7 +7,7 @@ internal import Synchronization
 ///
 /// It lives on one loop; tasks of every loop leave it their calls and are resumed where they are.
 /// Guarded by: the thread of its loop; each entry asserts it, or goes there.
-final class WorkerPool: WorkerCallTaker, @unchecked Sendable {
+final class WorkerPool: WorkerBackend, @unchecked Sendable {
   let specification: WorkerSpecification
   let loop: EventLoop
   let log: Log
@@ -72,7 +72,7 @@ final class WorkerPool: WorkerCallTaker, @unchecked Sendable {
 
   // MARK: Calls
 
-  func take(_ call: WorkerCall, _ continuation: WorkerCall.Continuation) {
+  func submit(_ call: WorkerCall, _ continuation: WorkerCall.Continuation) {
     let wasStopped = if case .stopped = call.state { true } else { false }
     call.wait(continuation, at: queue.append(call))
     if wasStopped { stop(call) }
@@ -117,8 +117,10 @@ final class WorkerPool: WorkerCallTaker, @unchecked Sendable {
 
   private func endPacing(of call: WorkerCall) { if let next = paced.remove(call) { unpark(next) } }
 
+  var isIdle: Bool { callCount == 0 && paced.isEmpty }
+
   /// Queued, or held by a process.
-  var callCount: Int { (processes + retired).reduce(queue.count) { $0 + $1.heldCount } }
+  private var callCount: Int { (processes + retired).reduce(queue.count) { $0 + $1.heldCount } }
 
   /// Starts a process for each call, up to their number, and one per call of this function to bound the turn.
   private func startOnDemand() {

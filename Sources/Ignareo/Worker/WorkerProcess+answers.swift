@@ -21,7 +21,9 @@ extension WorkerProcess {
     linesBeingRead += 1
     // What it writes meanwhile would pile up without a bound.
     child?.pauseOutput()
-    SideThread.compute(line.count, on: pool.loop, { WorkerAnswer(line, isCut: isCut) }) { [self] answer in
+    SideThread.compute(line.count, on: pool.loop, { WorkerAnswer(line, isCut: isCut) }) { [self, pool] answer in
+      // An idle pool may have been closed and released meanwhile.
+      defer { withExtendedLifetime(pool) {} }
       linesBeingRead -= 1
       if state.isUnderstood { take(answer, of: line) }
       if linesBeingRead == 0 { wasRead() }
@@ -46,8 +48,9 @@ extension WorkerProcess {
     case .hello(let hello): greeted(by: hello)
     case .log(let id, let text):
       guard let call = held[id] else { return }
-      call.output.append(text)
-      speech.relay(text, of: call)
+      let line = call.masked(text)
+      call.output.append(line)
+      speech.relay(line, of: call)
     case .stillRunning(let id, let diagnostics):
       guard let call = held[id], call.isStopped else { return }
       call.diagnostics = diagnostics

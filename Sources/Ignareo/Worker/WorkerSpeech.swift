@@ -45,14 +45,16 @@ final class WorkerSpeech: @unchecked Sendable {
 
   /// A line that one task has printed.
   func relay(_ line: String, of call: WorkerCall) {
+    guard let (batch, index) = call.origin else { return say(line) }
     guard mayLog() else { return }
-    guard let (batch, index) = call.origin else { return log.relay("worker_says", ["worker": worker, "line": line]) }
-    log.relay("worker_says", ["worker": worker, "batch": batch, "task": "\(index)", "line": line])
+    log.relay(
+      "worker_says",
+      ["worker": worker, "number": "\(number)", "pid": "\(pid)", "batch": batch, "task": "\(index)", "line": line])
   }
 
   func relayTraceback(of failure: TaskFailure, of call: WorkerCall) {
     guard let json = failure.diagnostics, let text = JSONValue(trusted: json[...])["traceback"]?.string else { return }
-    for line in text.split(separator: "\n") { relay(String(line), of: call) }
+    for line in text.split(separator: "\n") { relay(call.masked(String(line)), of: call) }
   }
 
   /// A line of its standard output that is no answer.

@@ -21,17 +21,16 @@ enum WorkerTask {
   }
 
   static func run(
-    _ arguments: JSONValue, of program: PythonProgram? = nil, in pool: some WorkerCallTaker, _ context: TaskContext
+    _ arguments: JSONValue, of program: PythonProgram? = nil, in pool: some WorkerBackend, _ context: TaskContext
   ) async throws -> JSONValue {
     let (attempt, loop) = (context.run.shared, context.runner.loop)
     let call = WorkerCall(arguments) { loop.execute { attempt.begin() } }
-    call.program = program
+    (call.program, call.masks) = (program, attempt.masks)
     if let (line, index) = attempt.origin, let batch = line.batchID { call.origin = (batch, index) }
     call.ticket = attempt.pass?.delegateStart(to: pool.loop)
     attempt.startClaim = call.claim
     let outcome = await pool.outcome(of: call)
-    let output = call.output.text.map { attempt.masks.reduce($0) { $1.text($0, mayBeCut: true) } }
-    attempt.remarks.worker = WorkerReport(output: output, source: call.source)
+    attempt.remarks.worker = WorkerReport(output: call.output.text, source: call.source)
     switch outcome {
     case .answered(let success):
       if !success.children.isEmpty { try await add(success.children, context) }

@@ -10,8 +10,9 @@ extension Command {
   static let local = Command(
     "local", "", "a private cluster for the program that starts it, as Python's Cluster.local() does",
     details: """
-      Prints one line of JSON with the coordinator's URL and the only token that it accepts. The node runs Python code \
-      that is sent with that token. Batches are kept in memory. Everything ends when standard input does.
+      Prints one line of JSON with the coordinator's URL and the only token that it accepts.
+      The node runs the Python code that is sent with that token.
+      Batches are kept in a temporary directory. Everything ends when standard input does.
       """,
     flags: NodeConfiguration.tuningDeclarations + PythonSettings.tuningDeclarations
   ) { flags in
@@ -20,9 +21,12 @@ extension Command {
     configuration.python = try PythonSettings(flags, inheritsEnvironment: true)
     let token = AccessToken.generate()
     let tokens = try TokenList(TokenList.line(token, name: "local", role: .operate))
+    let journal = try ScratchDirectory.create()
+    defer { ScratchDirectory.remove(journal) }
     return try runOnLoop { [configuration] loop in
       // The client shows what tasks print, and raises their errors.
-      let cluster = try await EmbeddedCluster(configuration, journal: nil, access: .loopback(tokens), logLevel: .error)
+      let cluster = try await EmbeddedCluster(
+        configuration, journal: journal, access: .loopback(tokens), logLevel: .error)
       // Often, because the node has far more slots once a program with an event loop runs there.
       cluster.connect(reportingEvery: .milliseconds(200))
       let ready = JSONValue.object {

@@ -28,11 +28,12 @@ export function task(context, id, index) {
     notice(t("runs_again", { tasks: t("one_task") }));
     context.go(path("batches", made.id));
   });
+  const actions = h("div.actions", again, copyButton(t("copy_curl"), () => curl(now.task)));
   const page = h("div",
     h("p.crumb", h("a", { href: path("batches", id) }, t("to_batch"))),
     h("section.head",
       h("div.title", title, state),
-      h("div.actions", again, copyButton(t("copy_curl"), () => curl(now.task)))),
+      actions),
     sentence, tries, traceback, output, result,
     h("section", h("h2", t("task")), asked));
   context.title(t("task_n", { n: index }));
@@ -57,6 +58,8 @@ export function task(context, id, index) {
     const came = now.result?.error ? error : now.result?.value;
     text(answered, beginning(JSON.stringify(came, null, 2) ?? ""));
     show(result, came !== undefined);
+    // Shipped code belongs to its batch, so a new batch could not run the task.
+    show(actions, now.task?.task !== "python.call");
     show(again, hasEnded && isWhole(now.task));
     return hasEnded ? "end" : null;
   });

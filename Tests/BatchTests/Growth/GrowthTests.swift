@@ -52,6 +52,21 @@ import Testing
     return next
   }
 
+  @Test("code is acknowledged once it is durable, and a restart and a retry have it")
+  func code() throws {
+    accept([], isOpen: true)
+    var offer = TaskOffer()
+    offer.code = ShippedCode(hash: "h", bytes: [1, 2, 3])
+    bench.feed(.addTasks(batch, offer, at: JournalBench.time, bench.request()))
+    #expect(bench.takeEvents().isEmpty && bench.machine.code(of: batch).isEmpty && restart().machine.codeBytes == 0)
+    bench.commit(.tasks)
+    #expect(bench.machine.code(of: batch)["h"]?.bytes == [1, 2, 3] && bench.machine.hasHistory(batch))
+    #expect(restart().machine.code(of: batch)["h"]?.bytes == [1, 2, 3])
+    var (history, retry) = (GrowthHistory(), TaskLog(JournalBench.id(2)))
+    if let code = offer.code, let record = history.take(.code(code)) { _ = retry.inherit(record) }
+    #expect(retry.frontier.code.byteCount == 3)
+  }
+
   @Test("a crash at any step leaves a result with all its children once, or neither")
   func atomic() {
     accept(["a"])

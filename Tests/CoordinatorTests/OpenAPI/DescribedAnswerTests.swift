@@ -34,6 +34,7 @@ struct DescribedAnswerTests {
       let asker = Asker(coordinator)
       try await asker.askOfBatches()
       try await asker.askOfOpenBatches()
+      try await asker.askOfCodeAndCancelling()
       try await asker.askOfFailures()
       try await asker.askOfPools()
       try await asker.askOfProcess()
@@ -195,6 +196,32 @@ private final class Asker: @unchecked Sendable {
     let closed = try await ask("POST", "/batches", #"{"tasks":[{"task":"echo"}]}"#, is: 202)
     try await ask("POST", "\(closed)/close", is: 409)
     for path in ["tasks", "close"] { try await ask("POST", "/batches/\(nobody)/\(path)", "[]", is: 404) }
+  }
+
+  func askOfCodeAndCancelling() async throws {
+    let batch = try await ask("POST", "/batches?open=true", #"{"tasks":[{"task":"none"},{"task":"stuck"}]}"#, is: 202)
+    let (code, type) = ("code/\(Digest.sha256([0x78]))", "application/octet-stream")
+    try await ask("PUT", "\(batch)/\(code)", "x", type: type, is: 403)
+    coordinator.service.dispatcher.authenticatesClients = true
+    try await ask("PUT", "\(batch)/\(code)", "y", type: type, is: 400)
+    try await ask("PUT", "\(batch)/\(code)", "x", type: type, is: 204)
+    try await ask("PUT", "\(batch)/\(code)", String(repeating: "x", count: 16 << 20 + 1), type: type, is: 413)
+    try await ask("PUT", "/batches/\(nobody)/\(code)", "x", type: type, is: 404)
+    try await ask("POST", "\(batch)/close", is: 200)
+    try await ask("PUT", "\(batch)/code/\(Digest.sha256([0x79]))", "y", type: type, is: 409)
+
+    let node = try coordinator.node("stuck", types: ["stuck"]) { $0.begin() }
+    node.unknownCancels = .max
+    try await coordinator.until { !node.shards.isEmpty }
+    try await ask("DELETE", "\(batch)/tasks/0?if=queued", is: 200)
+    try await ask("DELETE", "\(batch)/tasks/1?if=queued", is: 409)
+    try await ask("DELETE", "\(batch)/tasks/1", is: 202)
+    try await ask("DELETE", "\(batch)/tasks/2", is: 404)
+    for list in ["", "1-", "5-4", "0-10000"] { try await ask("DELETE", "\(batch)/tasks?index=\(list)", is: 400) }
+    try await ask("DELETE", "\(batch)/tasks?index=0,1-9", is: 202)
+    try await ask("DELETE", "/batches/\(nobody)/tasks?index=0", is: 404)
+    node.unknownCancels = 0
+    _ = try await coordinator.wait(for: batch) { $0["cancelled"]?.int == 2 }
   }
 
   func askOfFailures() async throws {

@@ -60,6 +60,7 @@ struct DescribedAnswerTests {
       try await ask("POST", "/leases?coordinator=l&epoch=1", poll, is: 409)
       try await ask("PATCH", "/shards?coordinator=l&epoch=2", is: 204)
       try await ask("PATCH", "/shards?coordinator=l&epoch=1", is: 409)
+      for method in ["GET", "PUT"] { try await ask(method, "/code/\(Digest.sha256([]))", is: 404) }
       try await ask("GET", "/claims?coordinator=l", is: 200)
       try await ask("POST", "/claims?coordinator=l&epoch=3&term=a&revision=0", is: 409)
       try await ask("POST", "/claims?coordinator=m&epoch=3&term=a", is: 204)
@@ -97,6 +98,8 @@ struct DescribedAnswerTests {
       "HEAD /nodes/{name} 404", "GET /metrics 200", "GET /keys 409", "HEAD /keys 409", "POST /keys 200",
       "POST /keys 409", "POST /nodes/{name}/drain 404", "POST /nodes/{name}/drain 409", "POST /nodes/{name}/drain 502",
       "DELETE /shards/{id} 409", "POST /login 303", "GET /login 200", "HEAD /login 200", "DELETE /login 204",
+      // In PythonNodeTests.
+      "GET /code/{hash} 204", "PUT /code/{hash} 204",
     ]
     let api = try DescribedAPI.of(.builtIn)
     let common = Set(["400", "401", "403", "408", "414", "417", "431", "501", "503", "505"])

@@ -92,6 +92,8 @@ package struct TaskProgress: Sendable, Equatable {
   package let waitingFor: WaitingReason?
   /// Whether a `TaskCancellation` waits for the response of its node.
   package let isBeingCancelled: Bool
+  /// In this attempt or an earlier one.
+  package let hasStarted: Bool
 
   init(_ index: Int, in batch: BatchID, _ ledger: Ledger) {
     let task = ledger.batches[batch].tasks[index]
@@ -102,5 +104,6 @@ package struct TaskProgress: Sendable, Equatable {
     (secondNode, secondSentAt) = (second.map { ledger.nodes[$0.node].name }, second?.sentAt)
     waitingFor = WaitingReason(of: task, in: batch, ledger)
     isBeingCancelled = ledger.batches[batch].cancellation(of: index) != nil
+    hasStarted = task.hasStarted
   }
 }
