@@ -257,9 +257,9 @@ class Batch:
         if has_tasks and not self.finishes:
             if unfinished := self.unfinished:
                 log.warning(
-                    "the program has ended with %d unfinished tasks, which are cancelled; to wait for them, use "
-                    "`with Cluster(...)` or call shutdown()",
-                    unfinished,
+                    "the program has ended and cancels %s; to wait for tasks, use `with Cluster(...)` or call "
+                    "shutdown()",
+                    "1 unfinished task" if unfinished == 1 else f"{unfinished} unfinished tasks",
                 )
             self.cancel()
             return

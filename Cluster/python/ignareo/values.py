@@ -43,7 +43,7 @@ def dump(value: Any) -> bytes:
         return ENCODER.encode(value).encode()
     except TypeError as error:
         kind = str(error).removeprefix("Object of type ").removesuffix(" is not JSON serializable")
-        raise TypeError(f"JSON cannot hold {'it: ' if ' ' in kind else 'a '}{kind}") from None
+        raise TypeError(f"JSON cannot hold {f'it: {kind}' if ' ' in kind else _with_article(kind)}") from None
     except UnicodeEncodeError as error:
         raise ValueError(
             f"JSON cannot hold a str with the lone surrogate {error.object[error.start]!r}, which is no text"
@@ -53,6 +53,10 @@ def dump(value: Any) -> bytes:
     except ValueError as error:
         what = "a float that is no finite number" if "float" in str(error) else f"it: {error}"
         raise ValueError(f"JSON cannot hold {what}") from None
+
+
+def _with_article(name: str) -> str:
+    return f"{'an' if name[:1].lower() in 'aeio' else 'a'} {name}"
 
 
 class Encoder:
@@ -113,7 +117,9 @@ class Encoder:
         for base, convert in BASES.items():
             if isinstance(value, base):
                 return self.encode(convert(value))
-        raise TypeError(f"JSON cannot hold a {kind.__name__}; convert it to a dict, a dataclass or another plain value")
+        raise TypeError(
+            f"JSON cannot hold {_with_article(kind.__name__)}; convert it to a dict, a dataclass or another plain value"
+        )
 
     def _instance(self, value: Any) -> Any:
         """One of a class that the other side finds by its name."""

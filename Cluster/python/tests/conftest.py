@@ -1,6 +1,6 @@
 """One cluster on this machine for all tests, started as a user would."""
 
-import importlib.util
+import contextlib
 import json
 import os
 import shutil
@@ -8,10 +8,13 @@ import signal
 import socket
 import subprocess
 import sys
+import textwrap
 import threading
+import time
 from pathlib import Path
 
 import pytest
+import site_server
 
 from ignareo import Cluster
 
@@ -19,6 +22,7 @@ HERE = Path(__file__).parent
 EXAMPLES = HERE.parents[1] / "examples"
 PROGRAM = shutil.which(os.environ.get("IGNAREO") or "ignareo")
 START_S = 60
+WAIT_S = 60
 
 
 def environment(**more):
@@ -27,15 +31,80 @@ def environment(**more):
     return {**kept, "PYTHONPATH": str(HERE.parent), "IGNAREO": PROGRAM or "", "IGNAREO_JOURNAL": "memory", **more}
 
 
+def until(condition):
+    """For what happens in other processes, which send no event."""
+    deadline = time.monotonic() + WAIT_S
+    while not (outcome := condition()):
+        assert time.monotonic() < deadline
+        time.sleep(0.005)
+    return outcome
+
+
+def is_alive(pid):
+    """A zombie is not: a container's first process may never reap it."""
+    try:
+        return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
+    except OSError:
+        return False
+
+
+def write_files(directory, files):
+    for name, text in files.items():
+        (directory / name).parent.mkdir(parents=True, exist_ok=True)
+        (directory / name).write_text(textwrap.dedent(text))
+
+
+def python(directory, *arguments, **variables):
+    """Runs a user's program, which must succeed."""
+    done = subprocess.run(
+        [sys.executable, *arguments],
+        cwd=directory,
+        env=environment(**variables),
+        capture_output=True,
+        text=True,
+        timeout=2 * WAIT_S,
+        check=False,
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done
+
+
 @pytest.fixture(scope="session")
-def url(tmp_path_factory):
+def program():
     if PROGRAM is None:
         pytest.skip("needs a cluster: set IGNAREO=/path/to/ignareo, or put ignareo into PATH")
-    folder = tmp_path_factory.mktemp("cluster")
-    modules = [HERE / "functions.py"]
-    if importlib.util.find_spec("requests"):
-        modules.append(EXAMPLES / "links_cluster.py")
-    command = [sys.executable, "-m", "ignareo", "up", *modules, "--nodes", "2", "--http-port", "0"]
+    return PROGRAM
+
+
+@pytest.fixture(scope="session")
+def url(program, tmp_path_factory):
+    with preinstalled(tmp_path_factory.mktemp("cluster"), HERE / "functions.py", "--nodes", "2") as url:
+        yield url
+
+
+@pytest.fixture(scope="session")
+def local(program):
+    """Runs shipped code. Tests open their own `Cluster` on it."""
+    with Cluster.local(processes=1) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def shipping(local):
+    with Cluster(local.url, token=local.token, ship=True) as cluster:
+        yield cluster
+
+
+@pytest.fixture
+def local_variables(local):
+    """With which a program's `Cluster(ship=True)` uses `local`."""
+    return {"IGNAREO_COORDINATOR": local.url, "IGNAREO_TOKEN": local.token}
+
+
+@contextlib.contextmanager
+def preinstalled(folder, *arguments):
+    """The URL of a cluster whose nodes have the tasks of some modules. Its log is the file `log`."""
+    command = [sys.executable, "-m", "ignareo", "up", *arguments, "--http-port", "0"]
     with open(folder / "log", "wb") as log:
         up = subprocess.Popen(command, cwd=folder, env=environment(), stdout=subprocess.PIPE, stderr=log)
     with up:
@@ -53,6 +122,12 @@ def url(tmp_path_factory):
                 up.wait(START_S)
             except subprocess.TimeoutExpired:
                 up.kill()
+
+
+@pytest.fixture(scope="session")
+def website():
+    with site_server.serving() as url:
+        yield url
 
 
 @pytest.fixture

@@ -1,10 +1,12 @@
 """What the tests' nodes can run."""
 
 import asyncio
+import dataclasses
 import functools
 import os
 import sys
 import threading
+from decimal import Decimal
 
 import ignareo
 from ignareo import TaskError, task
@@ -13,9 +15,20 @@ meeting = threading.Condition()
 begun = {"together": 0, "meet": 0}
 
 
+@dataclasses.dataclass
+class Price:
+    item: str
+    amount: Decimal
+
+
 @task
 def square(x):
     return x * x
+
+
+@task
+def identity(value):
+    return value
 
 
 @task(name="math.sum", repeatable=True)
@@ -59,8 +72,8 @@ def fails(how):
         "refuse": lambda: (_ for _ in ()).throw(TaskError("sold out", code="assertion", retryable=False)),
         "bad text": lambda: (_ for _ in ()).throw(ValueError("\udc80")),
         "timeout": lambda: (_ for _ in ()).throw(TimeoutError("too slow")),
-        "set": lambda: {1},
-        "nan": lambda: [float("nan")],
+        "object": object,
+        "circle": lambda: (circle := []).append(circle) or circle,
         "surrogate": lambda: "\udc80",
         "generator": lambda: (n for n in range(3)),
     }

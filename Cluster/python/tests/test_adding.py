@@ -1,11 +1,13 @@
 """Tasks that add tasks."""
 
+import contextvars
+
 import pytest
 from functions import fan, square, tree
 
 import ignareo
-from ignareo import Cluster, TaskError
-from ignareo.adding import ADDED_BYTES, collecting
+from ignareo import Cluster, TaskError, tasks
+from ignareo.adding import ADDED_BYTES, Additions, current
 
 
 def test_added_results_stay_apart_from_those_of_submitted_tasks(url):
@@ -45,17 +47,22 @@ def test_a_failure_that_nobody_reads_is_logged(url, caplog):
 def test_misuse_is_refused(monkeypatch):
     with pytest.raises(RuntimeError, match="only inside a task"):
         ignareo.add(square, 1)
-    with collecting() as additions:
-        monkeypatch.delenv("IGNAREO_WORKER_CAN_ADD", raising=False)
-        with pytest.raises(TaskError, match="too old"):
-            ignareo.add(square, 1)
-        monkeypatch.setenv("IGNAREO_WORKER_CAN_ADD", "1")
-        with pytest.raises(TypeError, match="once must be a str"):
-            ignareo.add(square, 1, once=1)
-        for _ in range(ADDED_BYTES // 1_000_000):
-            ignareo.add("echo", "x" * 1_000_000)
-        with pytest.raises(TaskError, match="at most"):
-            ignareo.add("echo", "x" * 1_000_000)
-        additions.close()
-        with pytest.raises(RuntimeError, match="had returned"):
-            ignareo.add(square, 1)
+    contextvars.copy_context().run(misuse_inside_a_task, monkeypatch)
+
+
+def misuse_inside_a_task(monkeypatch):
+    additions = Additions(tasks.prepare)
+    current.set(additions)
+    monkeypatch.delenv("IGNAREO_WORKER_CAN_ADD", raising=False)
+    with pytest.raises(TaskError, match="too old"):
+        ignareo.add(square, 1)
+    monkeypatch.setenv("IGNAREO_WORKER_CAN_ADD", "1")
+    with pytest.raises(TypeError, match="once must be a str"):
+        ignareo.add(square, 1, once=1)
+    for _ in range(ADDED_BYTES // 1_000_000):
+        ignareo.add("echo", "x" * 1_000_000)
+    with pytest.raises(TaskError, match="at most"):
+        ignareo.add("echo", "x" * 1_000_000)
+    additions.close()
+    with pytest.raises(RuntimeError, match="had returned"):
+        ignareo.add(square, 1)

@@ -8,7 +8,7 @@ import pytest
 from functions import add, square, wrapped
 
 from ignareo import TaskError, UnknownOutcome, task
-from ignareo.batch import error_of
+from ignareo.futures import error_of
 from ignareo.tasks import arguments, call_of, declaration, to_json
 
 
@@ -63,7 +63,7 @@ def test_names_that_no_worker_could_know():
 
 @pytest.mark.parametrize(
     ("value", "told"),
-    [({1}, "a set"), (b"", "a bytes"), (float("inf"), "a float"), ("\ud800", "a lone surrogate|surrogate")],
+    [(object(), "an object"), (len, "a builtin_function"), ({iter(()): 1}, "a tuple_iterator"), ("\ud800", "surrogate")],
 )
 def test_json_errors_name_the_type(value, told):
     with pytest.raises((TypeError, ValueError), match=told):

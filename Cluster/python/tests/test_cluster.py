@@ -6,10 +6,10 @@ import gc
 import itertools
 import logging
 import threading
-import time
 from concurrent.futures import CancelledError, ThreadPoolExecutor, as_completed, wait
 
 import pytest
+from conftest import until
 from functions import add, fails, inner, loud, meet, square, together, wrapped
 
 import ignareo.batch
@@ -24,14 +24,6 @@ def newest(url):
     return Line(Coordinator(url)).call("GET", "/batches?limit=1")["batches"][0]
 
 
-def until(condition):
-    """For what happens in other processes, and tells nobody here."""
-    deadline = time.monotonic() + WAIT_S
-    while not condition():
-        assert time.monotonic() < deadline
-        time.sleep(0.005)
-
-
 def test_submit_and_map(cluster):
     assert cluster.submit(square, 3).result(WAIT_S) == 9
     assert cluster.submit("echo", text="a\nü").result(WAIT_S) == {"text": "a\nü"}
@@ -44,6 +36,7 @@ def test_submit_and_map(cluster):
 
 def test_results_come_as_tasks_end(cluster):
     slow = cluster.submit("sleep", seconds=30)
+    until(slow.running)
     quick = [cluster.submit(square, n) for n in range(5)]
     assert sorted(future.result() for future in as_completed(quick, WAIT_S)) == [0, 1, 4, 9, 16]
     assert not slow.done()
@@ -72,8 +65,8 @@ def test_print_does_not_corrupt_answers(cluster):
         ("refuse", "assertion", "sold out"),
         ("bad text", "internal", r"ValueError: \udc80"),
         ("timeout", "timeout", "TimeoutError: too slow"),
-        ("set", "internal", "fails returned what no result can hold: JSON cannot hold a set"),
-        ("nan", "internal", "float"),
+        ("object", "internal", "fails returned what no result can hold: JSON cannot hold an object"),
+        ("circle", "internal", "Circular reference"),
         ("surrogate", "internal", "surrogate"),
         ("generator", "internal", "generator"),
     ],
@@ -88,8 +81,8 @@ def test_a_failure_is_raised_with_its_cause(cluster, how, code, message):
 def test_bad_calls_are_refused_before_anything_is_sent(cluster):
     with pytest.raises(TypeError, match="missing"):
         cluster.submit(square)
-    with pytest.raises(TypeError, match="square: JSON cannot hold a set"):
-        cluster.submit(square, {1})
+    with pytest.raises(TypeError, match="square: JSON cannot hold an Event"):
+        cluster.submit(square, threading.Event())
     with pytest.raises(ValueError, match="bytes as JSON"):
         cluster.submit(square, "x" * (1 << 20))
     with pytest.raises(TypeError, match="one value"):
@@ -146,6 +139,10 @@ def test_map_runs_though_nobody_takes_the_results(url, caplog):
     assert newest(url)["ok"] == 500
     with Cluster(url) as cluster:
         cluster.map("echo", range(500), buffersize=100)
+    assert newest(url)["ok"] == 500
+    assert caplog.text == ""
+    with Cluster(url) as cluster:
+        cluster.map("echo", iter(range(500)), buffersize=100)
     assert newest(url)["ok"] == 100
     assert "map has left inputs unread: it reads 100" in caplog.text
 

@@ -6,7 +6,8 @@ import socket
 import threading
 
 import pytest
-from test_cluster import newest, until
+from conftest import until
+from test_cluster import newest
 
 from ignareo import Cluster, Unreachable
 

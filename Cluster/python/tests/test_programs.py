@@ -1,22 +1,23 @@
 """Whole programs: how they end, and what becomes of their tasks."""
 
-import difflib
-import http.server
 import json
 import signal
 import socket
 import subprocess
 import sys
-import threading
 import urllib.request
 
 import pytest
-from conftest import EXAMPLES, HERE, PROGRAM, environment
-from test_cluster import newest, until
+from conftest import HERE, PROGRAM, environment, until
+from test_cluster import newest
 
 from ignareo import __version__
 
 WAIT_S = 60
+ONE_CANCELLED = (
+    "the program has ended and cancels 1 unfinished task; to wait for tasks, use `with Cluster(...)` or call "
+    "shutdown()\n"
+)
 
 
 def ignareo(arguments, url, redirection=""):
@@ -55,7 +56,7 @@ cluster.submit("sleep", seconds=30)
 print(cluster.submit(square, 4).result())
 """)
     output, errors = program.communicate(timeout=WAIT_S)
-    assert (program.returncode, output, errors) == (0, "16\n", "")
+    assert (program.returncode, output, errors) == (0, "16\n", ONE_CANCELLED)
     assert newest(url)["state"] == "cancelled"
 
 
@@ -76,7 +77,7 @@ with Cluster() as cluster:
 
 def test_a_program_that_ends_at_once(script, url):
     program = script('Cluster().submit("sleep", seconds=30)')
-    assert program.communicate(timeout=WAIT_S) == ("", "")
+    assert program.communicate(timeout=WAIT_S) == ("", ONE_CANCELLED)
     assert newest(url)["state"] == "cancelled"
 
 
@@ -288,39 +289,3 @@ def test_a_module_that_makes_a_cluster_when_imported(tmp_path, silent_url):
     (tmp_path / "careless.py").write_text(f"from ignareo import Cluster\nCluster({silent_url!r})\n")
     done = worker(f"{tmp_path}/careless.py:f", [])
     assert 'put what the program does under `if __name__ == "__main__":`' in done.stderr.splitlines()[-1]
-
-
-class Site(http.server.BaseHTTPRequestHandler):
-    def do_GET(self):
-        self.send_response(200 if self.path == "/" else 404)
-        self.send_header("Content-Length", "0")
-        self.end_headers()
-
-    def log_message(self, *_):
-        pass
-
-
-def test_the_examples_say_the_same(url, tmp_path, silent_url):
-    """A script on a pool of threads, and the same on a cluster."""
-    pytest.importorskip("requests")
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Site) as server:
-        threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
-        site = f"http://127.0.0.1:{server.server_port}"
-        (tmp_path / "urls").write_text(f"{site}/\n{site}/gone\n{silent_url}\n")
-        said = [
-            subprocess.check_output(
-                [sys.executable, EXAMPLES / f"links_{kind}.py", tmp_path / "urls"],
-                env=environment(IGNAREO_COORDINATOR=url),
-                text=True,
-                timeout=WAIT_S,
-            )
-            for kind in ("threads", "cluster")
-        ]
-        server.shutdown()
-    assert said[0] == f"200 {site}/\n404 {site}/gone\nConnectionError {silent_url}\n"
-    assert said[1] == said[0]
-
-
-def test_five_lines_of_the_example_change():
-    before, after = ((EXAMPLES / f"links_{kind}.py").read_text().splitlines() for kind in ("threads", "cluster"))
-    assert len([line for line in difflib.ndiff(before, after) if line.startswith("+ ") and line != "+ "]) == 5

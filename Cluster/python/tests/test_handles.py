@@ -1,0 +1,67 @@
+"""`spawn` and `joinall`, and the cancellation of tasks that the coordinator already has."""
+
+import queue
+from concurrent.futures import CancelledError, ThreadPoolExecutor, wait
+
+import calls
+import pytest
+from conftest import WAIT_S, until
+
+from ignareo import joinall
+
+
+def test_joinall_returns_while_other_tasks_run(shipping, tmp_path):
+    slow = shipping.spawn(calls.hold, tmp_path, "slow")
+    good, bad = shipping.spawn(calls.multiply, 2), shipping.spawn(calls.buy, "tea")
+    assert set(joinall([slow, good, bad], WAIT_S, count=2)) == {good, bad}
+    assert (good.value, good.successful(), good.exception) == (4, True, None)
+    assert (bad.value, bad.successful(), bad.exception.item) == (None, False, "tea")
+    assert (slow.value, slow.ready(), slow.exception) == (None, False, None)
+    assert joinall([slow, good], timeout=0.01) == [good]
+    with pytest.raises(calls.SoldOut):
+        joinall([slow, bad], WAIT_S, raise_error=True)
+    linked = queue.SimpleQueue()
+    slow.link(linked.put)
+    (tmp_path / "go").touch()
+    assert linked.get(timeout=WAIT_S).get() == "slow"
+
+
+def test_a_task_that_is_queued_at_the_coordinator_can_be_cancelled(shipping, tmp_path):
+    queued = shipping.options(delay_s=3600).submit(calls.touch, tmp_path / "queued")
+    assert shipping.submit(calls.multiply, 2).result(WAIT_S) == 4
+    assert not queued.running()
+    assert queued.cancel()
+    assert wait([queued], WAIT_S).done == {queued}
+    shipping.shutdown()
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_closing_a_map_cancels_its_queued_tasks(shipping, tmp_path):
+    results = shipping.options(delay_s=3600).map(calls.touch, [tmp_path / str(n) for n in range(20)])
+    assert shipping.submit(calls.multiply, 2).result(WAIT_S) == 4
+    results.close()
+    shipping.shutdown()
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_cancel_is_true_only_for_tasks_that_never_run(shipping, tmp_path):
+    shipping.submit(calls.multiply, 2).result(WAIT_S)
+    verdicts = {}
+    for group in range(10):
+        futures = {f"{group}-{n}": shipping.submit(calls.touch, tmp_path / f"{group}-{n}") for n in range(5)}
+        next(iter(futures.values())).running()
+        verdicts.update({name: future.cancel() for name, future in futures.items()})
+    shipping.shutdown()
+    assert {path.name for path in tmp_path.iterdir()} == {name for name, verdict in verdicts.items() if not verdict}
+
+
+def test_threads_that_cancel_and_kill_at_once_leave_other_tasks_alone(shipping, tmp_path):
+    other, *handles = (shipping.spawn(calls.hold, tmp_path, str(n)) for n in range(11))
+    until(lambda: len(list(tmp_path.iterdir())) == 11)
+    with ThreadPoolExecutor(4) as threads:
+        list(threads.map(lambda stop: stop(), [stop for one in handles for stop in (one.future.cancel, one.kill)]))
+    for handle in handles:
+        with pytest.raises(CancelledError):
+            handle.get(0)
+    (tmp_path / "go").touch()
+    assert other.get(WAIT_S) == "0"
