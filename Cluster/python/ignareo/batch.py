@@ -58,6 +58,9 @@ class Settings(NamedTuple):
 class Closed(RuntimeError):
     """The batch takes no more tasks; the cluster may have a newer one."""
 
+    def __str__(self) -> str:
+        return "cannot submit to a cluster that was shut down"
+
 
 class Batch:
     """Guarded by: `_lock`. Without it, fields are read only where an old value does no harm."""
@@ -136,7 +139,7 @@ class Batch:
             if self._failure:
                 raise self._failure()
             if self._closing:
-                raise Closed("cannot submit to a cluster that was shut down")
+                raise Closed
             if kind is not self._added_kind and kind.is_function:
                 self._add_kind(kind)
             self._count += 1

@@ -13,6 +13,7 @@ from ignareo.batch import Batch, Closed, Settings, open_batches
 from ignareo.connection import Line, Refusal, Unavailable
 from ignareo.errors import ClusterError
 from ignareo.futures import TaskFuture, log
+from ignareo.links import Links
 from ignareo.mapping import Inputs, Results
 from ignareo.tasks import Kind
 
@@ -27,6 +28,7 @@ class Batches:
 
     def __init__(self, settings: Settings) -> None:
         self._settings = settings
+        self.links = Links()
         coordinator, patience = settings.coordinator, settings.patience
         # Maps of sized inputs that have more to submit or an error to raise, and maps of iterators.
         self._sized_maps: list[Inputs] = []
@@ -36,7 +38,7 @@ class Batches:
         self._is_closed = False
         self._all = [Batch(settings)]
         _open.add(self)
-        # Whoever misspells the URL hears of it here, and not from the first future.
+        # A misspelled URL raises here, and not in the first future.
         line = Line(coordinator)
         try:
             try:
@@ -49,6 +51,10 @@ class Batches:
             raise ClusterError(f"{coordinator.url} is no coordinator; a node has another port than those") from None
         finally:
             line.close()
+
+    def check_open(self) -> None:
+        if self._is_closed:
+            raise Closed
 
     def track(self, inputs: Inputs, results: Results[Any], *, is_sized: bool) -> None:
         with self._lock:
@@ -100,6 +106,8 @@ class Batches:
         if os.getpid() != self._pid:
             return
         try:
+            if wait:
+                self.links.wait()
             with self._lock:
                 maps, self._sized_maps = self._sized_maps, []
             for inputs in maps:
@@ -107,7 +115,7 @@ class Batches:
             with self._lock:
                 batches, self._is_closed = list(self._all), True
             for batch in batches:
-                # Whoever does not wait has the program wait at its end, as with any Executor.
+                # Without `wait`, the program waits at its end, as with any Executor.
                 batch.finishes = True
             batches[-1].close()
             for batch in batches if wait else ():

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import ast
 import hashlib
 import importlib.machinery
 import importlib.util
@@ -10,46 +9,32 @@ import io
 import json
 import os
 import sys
-import sysconfig
 import zipfile
-from collections.abc import Iterator
 from pathlib import Path
 from types import ModuleType
 
+from ignareo.sources import READS_ARGUMENTS, Script, imports, is_local
 from ignareo.tasks import Code
 
 BYTE_LIMIT = 16 << 20
 LIBRARIES = ("ignareo", "cloudpickle")
 """Shipped wherever they are installed, so that nodes need neither, and have the client's versions."""
-STANDARD_LIBRARY = os.path.realpath(sysconfig.get_path("stdlib")) + os.sep
 
 
 def code_of(data: bytes) -> Code:
     return Code(hashlib.sha256(data).hexdigest(), data)
 
 
-class Script:
-    """The program's `__main__`. A worker imports it only if it has a `__main__` block, which keeps the job out."""
-
-    def __init__(self, module: ModuleType) -> None:
-        self.package = getattr(module, "__package__", None) or ""
-        path = getattr(module, "__file__", None) or ""
-        self.source = Path(path).read_bytes() if path and _is_local(path) and os.path.isfile(path) else b""
-        self.archive_name = "/".join([*filter(None, self.package.split(".")), os.path.basename(path)])
-        blocks = [node for node in _parse(self.source).body if _is_main_block(node)]
-        self.is_importable = bool(blocks)
-        self.hidden_names = {name for block in blocks for name in _defined_in(block)}
-        """What the `__main__` block defines, which an import does not."""
-
-
 class Bundle:
     """The script, the local modules that are imported or that their source imports, and the `LIBRARIES`."""
 
-    def __init__(self, script: Script) -> None:
+    def __init__(self, script: Script, *, keeps_paths: bool) -> None:
+        """`keeps_paths` is for nodes on this machine: modules keep their `__file__`, and so find their data files."""
         self._files: dict[str, bytes] = {}
+        self._paths: dict[str, str] = {}
         self._specs, compiled = _local_modules()
         self._module_count = len(sys.modules)
-        pending = [*self._specs, *_imports(script.source, script.package)]
+        pending = [*self._specs, *imports(script.source, script.package)]
         seen: set[str] = set()
         excluded = {*LIBRARIES, *compiled}
         while pending:
@@ -58,16 +43,23 @@ class Bundle:
                 continue
             seen.add(name)
             spec = _find(name)
-            if spec is not None and spec.origin and spec.origin.endswith(".py") and _is_local(spec.origin):
+            if spec is not None and spec.origin and spec.origin.endswith(".py") and is_local(spec.origin):
                 self._add(spec)
-                pending += _imports(Path(spec.origin).read_bytes(), spec.parent or "")
+                pending += imports(Path(spec.origin).read_bytes(), spec.parent or "")
+        # Each command line needs its own archive and processes, so only code that may read it gets it.
+        reads_arguments = script.reads_arguments or any(map(READS_ARGUMENTS.search, self._files.values()))
+        manifest = {
+            "script": script.archive_name if script.is_importable else None,
+            "package": script.package,
+            "arguments": sys.argv[1:] if reads_arguments else [],
+            "paths": {**self._paths, script.archive_name: script.path} if keeps_paths else {},
+        }
         for spec in filter(None, map(importlib.util.find_spec, LIBRARIES)):
             self._add(spec)
-        manifest = {"script": script.archive_name if script.is_importable else None, "package": script.package}
         entries = {f"code/{name}": data for name, data in self._files.items()}
         if script.is_importable:
             entries[f"code/{script.archive_name}"] = script.source
-        entries["manifest.json"] = json.dumps(manifest).encode()
+        entries["manifest.json"] = json.dumps(manifest, sort_keys=True).encode()
         entries["__main__.py"] = self._files["ignareo/worker/bootstrap.py"]
         self.code = code_of(_archive(entries))
 
@@ -84,13 +76,16 @@ class Bundle:
         """A package goes whole, because it may import its parts by computed names."""
         path, origin = spec.name.replace(".", "/"), Path(spec.origin or "")
         if spec.submodule_search_locations is None:
-            self._files[f"{path}.py"] = origin.read_bytes()
+            self._add_file(f"{path}.py", origin)
         elif f"{path}/__init__.py" not in self._files:
             for directory, subdirectories, names in os.walk(origin.parent):
                 subdirectories[:] = [name for name in subdirectories if Path(directory, name, "__init__.py").exists()]
                 for file in (Path(directory, name) for name in names if name.endswith(".py")):
                     if file.is_file():
-                        self._files[f"{path}/{file.relative_to(origin.parent)}"] = file.read_bytes()
+                        self._add_file(f"{path}/{file.relative_to(origin.parent)}", file)
+
+    def _add_file(self, name: str, file: Path) -> None:
+        self._files[name], self._paths[name] = file.read_bytes(), os.path.abspath(file)
 
 
 def _archive(entries: dict[str, bytes]) -> bytes:
@@ -108,11 +103,6 @@ def _archive(entries: dict[str, bytes]) -> bytes:
     return buffer.getvalue()
 
 
-def _is_local(path: str) -> bool:
-    path = os.path.realpath(path)
-    return not path.startswith(STANDARD_LIBRARY) and not {"site-packages", "dist-packages"} & set(path.split(os.sep))
-
-
 def _local_modules() -> tuple[dict[str, importlib.machinery.ModuleSpec], set[str]]:
     """Those that are imported; and the packages with compiled parts, which must be installed on the nodes."""
     found, compiled = {}, set()
@@ -123,7 +113,7 @@ def _local_modules() -> tuple[dict[str, importlib.machinery.ModuleSpec], set[str
             continue
         directory = os.path.dirname(spec.origin)
         if directory not in verdicts:
-            verdicts[directory] = _is_local(spec.origin)
+            verdicts[directory] = is_local(spec.origin)
         if verdicts[directory] and spec.origin.endswith(".py"):
             found[name] = spec
         elif verdicts[directory]:
@@ -140,45 +130,10 @@ def _find(name: str) -> importlib.machinery.ModuleSpec | None:
     package = _find(parent) if parent else None
     if parent and (package is None or package.submodule_search_locations is None):
         return None
-    try:
-        return importlib.machinery.PathFinder.find_spec(name, package.submodule_search_locations if package else None)
-    except KeyError:  # A namespace package inside of a package that is not imported.
-        return None
-
-
-def _parse(source: bytes) -> ast.Module:
-    try:
-        return ast.parse(source)
-    except (SyntaxError, ValueError):  # Whoever imports it gets that error.
-        return ast.Module([], [])
-
-
-def _imports(source: bytes, package: str) -> Iterator[str]:
-    """All modules that the source may import, in functions too, with their parents."""
-    for node in ast.walk(_parse(source)):
-        names = []
-        if isinstance(node, ast.Import):
-            names = [alias.name for alias in node.names]
-        elif isinstance(node, ast.ImportFrom) and (package or not node.level):
-            base = package.rsplit(".", node.level - 1)[0] if node.level else ""
-            names = [".".join(filter(None, (base, node.module, alias.name))) for alias in node.names]
-        for parts in (name.split(".") for name in names):
-            yield from (".".join(parts[:end]) for end in range(1, len(parts) + 1))
-
-
-def _is_main_block(node: ast.stmt) -> bool:
-    if not isinstance(node, ast.If):
-        return False
-    parts = list(ast.walk(node.test))
-    names_main = any(isinstance(part, ast.Constant) and part.value == "__main__" for part in parts)
-    return names_main and any(isinstance(part, ast.Name) and part.id == "__name__" for part in parts)
-
-
-def _defined_in(node: ast.AST) -> Iterator[str]:
-    for child in ast.iter_child_nodes(node):
-        if isinstance(child, (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)):
-            yield child.name
-        elif isinstance(child, ast.Name) and isinstance(child.ctx, ast.Store):
-            yield child.id
-        else:
-            yield from _defined_in(child)
+    # By the last part of its name, because a namespace package would look for its parent in `sys.modules`.
+    locations = list(package.submodule_search_locations or ()) if package else None
+    spec = importlib.machinery.PathFinder.find_spec(name.rpartition(".")[2], locations)
+    if spec is not None:
+        spec.submodule_search_locations = spec.submodule_search_locations and list(spec.submodule_search_locations)
+        spec.name = name
+    return spec

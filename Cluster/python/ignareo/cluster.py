@@ -97,6 +97,8 @@ class Cluster(Executor):
             local.stop()
             raise
         cluster._local = local
+        if cluster._shipper is not None:
+            cluster._shipper.keeps_paths = True
         # Unfinished tasks keep the coordinator's address alive, and so the cluster.
         weakref.finalize(cluster._coordinator, local.release).atexit = False
         return cluster
@@ -163,7 +165,7 @@ class Cluster(Executor):
     def spawn(self, fn: str, /, *args: Any, **kwargs: Any) -> Handle[Any]: ...
     def spawn(self, fn: str | Callable[..., Any], /, *args: Any, **kwargs: Any) -> Handle[Any]:
         """`submit` with a handle that behaves like gevent's greenlet. `ignareo.joinall` waits for many."""
-        return Handle(self._submit(fn, args, kwargs))
+        return Handle(self._submit(fn, args, kwargs), self._batches.links)
 
     @overload
     def map(
@@ -210,6 +212,7 @@ class Cluster(Executor):
             raise ValueError(f"buffersize must be at least 1, not {buffersize}")
         if not iterables:
             raise TypeError("map needs at least one iterable of inputs")
+        self._batches.check_open()
         deadline = None if timeout is None else time.monotonic() + timeout
         (kind, encode), add = self._prepare(fn, is_repeated=True), self._batches.add
         inputs = Inputs(zip(*iterables), lambda args: add(encode(args, {}), kind))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import functools
+from contextvars import ContextVar
 from typing import Any
 
 from ignareo import classes, responses, values
@@ -13,15 +14,34 @@ BYTE_LIMIT = 12_000
 TEXT_LIMIT = 500
 BODY_LIMIT = 2_000
 DEPTH_LIMIT = 24
-SLOTS = {OSError: ("errno", "strerror", "filename"), ImportError: ("name", "path")}
+NESTING_LIMIT = 3
+"""Exceptions refer to each other, also in cycles."""
+SLOTS = {
+    OSError: ("errno", "strerror", "filename", "filename2"),
+    ImportError: ("name", "path"),
+    SyntaxError: ("msg", "filename", "lineno", "offset", "text"),
+    UnicodeDecodeError: ("encoding", "start", "end", "reason"),
+    UnicodeEncodeError: ("encoding", "start", "end", "reason"),
+}
 """Attributes that are not in `vars`."""
 CONTROL_FLOW = ("SystemExit", "KeyboardInterrupt", "GeneratorExit", "StopIteration", "StopAsyncIteration")
 """Raised in the client, these would end a loop or the program without a word."""
 ENCODER = values.Encoder(is_exact=True)
+_nesting = ContextVar("ignareo.nesting", default=0)
 
 
 def describe(error: BaseException) -> dict[str, Any]:
     """What does not fit into the limit, or into JSON, is described by the start of its `repr`."""
+    if _nesting.get() == NESTING_LIMIT:
+        raise ValueError("exceptions are nested too deep")
+    outer = _nesting.set(_nesting.get() + 1)
+    try:
+        return _describe(error)
+    finally:
+        _nesting.reset(outer)
+
+
+def _describe(error: BaseException) -> dict[str, Any]:
     bytes_left = BYTE_LIMIT
 
     def bounded(value: Any) -> Any:
@@ -44,9 +64,6 @@ def describe(error: BaseException) -> dict[str, Any]:
 
 def _encode(value: Any) -> list[Any] | None:
     """The encoded value in a list; None if there is none."""
-    # Errors refer to each other in cycles.
-    if isinstance(value, BaseException):
-        return None
     try:
         if classes.name_of(type(value)) == "requests.models:Response":
             return [values.tagged("requests.Response", ENCODER.encode(responses.describe_response(value, BODY_LIMIT)))]
@@ -77,7 +94,8 @@ def rebuild(description: dict[str, Any], also: type = BaseException) -> BaseExce
         try:
             kind = _combined(own, also)
             builtin = next(base for base in kind.__mro__ if base.__module__ == "builtins")
-            error: BaseException = builtin.__new__(kind)  # type: ignore[call-overload]
+            members = values.decode(description["args"]) if builtin.__name__.endswith("ExceptionGroup") else ()
+            error: BaseException = builtin.__new__(kind, *members)
         except Exception:  # The class takes no subclass, or no instance without arguments.
             continue
         break

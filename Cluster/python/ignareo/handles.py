@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable
 from typing import Any, Generic, TypeVar
 
 from ignareo.futures import TaskFuture
+from ignareo.links import Links
 
 T = TypeVar("T")
 
@@ -15,8 +16,9 @@ T = TypeVar("T")
 class Handle(Generic[T]):
     """A task, with the attributes and methods of a greenlet. `future` is the same task for `concurrent.futures`."""
 
-    def __init__(self, future: TaskFuture) -> None:
+    def __init__(self, future: TaskFuture, links: Links) -> None:
         self.future = future
+        self._links = links
 
     @property
     def value(self) -> T | None:
@@ -52,8 +54,8 @@ class Handle(Generic[T]):
             self.join(timeout)
 
     def link(self, callback: Callable[[Handle[T]], object]) -> None:
-        """Calls back when the task has ended, on the thread that reads results."""
-        self.future.add_done_callback(lambda _: callback(self))
+        """Calls back when the task has ended, on a new thread. The cluster's shutdown waits for the callback."""
+        self._links.add(self.future, lambda: callback(self))
 
 
 def joinall(

@@ -68,7 +68,7 @@ class Relay:
 class LocalCluster:
     """The process `ignareo local`. It ends when its standard input does, so also when this program is killed.
 
-    Guarded by: whoever removes it from `running` stops it.
+    Guarded by: the thread that removes it from `running` stops it.
     """
 
     def __init__(self, processes: int | None, max_workers: int | None) -> None:
@@ -85,9 +85,14 @@ class LocalCluster:
         environment = {name: value for name, value in os.environ.items() if not name.startswith("IGNAREO_WORKER")}
         environment["IGNAREO_PYTHON_OUTPUT"] = os.pathsep.join(relay.path for relay in self._relays)
         # In its own session, so that Ctrl-C reaches only this program, which then cancels its tasks.
-        self._process = subprocess.Popen(
-            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0, env=environment, start_new_session=True
-        )
+        pipe = subprocess.PIPE
+        try:
+            self._process = subprocess.Popen(
+                command, stdin=pipe, stdout=pipe, bufsize=0, env=environment, start_new_session=True
+            )
+        except BaseException:
+            self._close_relays()
+            raise
         running.add(self)
         try:
             ready = self._read_ready_line(command[0])
@@ -107,34 +112,50 @@ class LocalCluster:
         ready: dict[str, str] = json.loads(line)
         return ready
 
-    def release(self) -> bool:
-        """Lets the process end, without waiting for that. False if that has been done."""
+    def stop(self) -> None:
+        if self._close_input():
+            self._wait()
+
+    def release(self) -> None:
+        """`stop` without waiting."""
+        if self._close_input():
+            with contextlib.suppress(RuntimeError):  # The interpreter is exiting.
+                threading.Thread(target=self._wait, name="ignareo-local", daemon=True).start()
+
+    def disown(self) -> None:
+        """A forked child must not keep the cluster alive after its parent."""
+        if self._close_input():
+            self._close_relays()
+
+    def _close_input(self) -> bool:
+        """Lets the process end. False if that has been done."""
         try:
             running.remove(self)
         except KeyError:
             return False
         assert self._process.stdin is not None
         self._process.stdin.close()
-        for relay in self._relays:
-            relay.close()
         return True
 
-    def stop(self) -> None:
-        if not self.release():
-            return
+    def _wait(self) -> None:
         try:
             self._process.wait(STOP_S)
         except subprocess.TimeoutExpired:
             self._process.kill()
             self._process.wait()
+        # Only now, because a worker that starts opens them by their numbers.
+        self._close_relays()
         for relay in self._relays:
             relay.wait()
 
+    def _close_relays(self) -> None:
+        for relay in self._relays:
+            relay.close()
 
-def _release_in_child() -> None:
-    """A forked child must not keep the cluster alive after its parent."""
+
+def _disown_all() -> None:
     for cluster in list(running):
-        cluster.release()
+        cluster.disown()
 
 
-os.register_at_fork(after_in_child=_release_in_child)
+os.register_at_fork(after_in_child=_disown_all)

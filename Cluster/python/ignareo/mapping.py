@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections import deque
 from collections.abc import Callable, Iterator
-from concurrent.futures import Future
+from concurrent.futures import Future, wait
 from typing import Any, Generic, TypeVar
 
 from ignareo.futures import TaskFuture, log
@@ -25,6 +25,8 @@ class Inputs:
         self._calls = calls
         self._submit = submit
         self.is_exhausted = False
+        self.window: int | None = None
+        """Set when the results can no longer be read: only so many futures are kept."""
         self.ahead: deque[Future[Any]] = deque()
         self.unreported: Exception | None = None
         """The first input that could not be sent, until the results are read."""
@@ -45,6 +47,8 @@ class Inputs:
     def submit_all(self) -> None:
         while not self.is_exhausted:
             self.submit_next(stops_at_error=False)
+            while self.window is not None and len(self.ahead) > self.window:
+                wait([self.ahead.popleft()])
 
 
 class Results(Iterator[T], Generic[T]):
@@ -99,7 +103,9 @@ class Results(Iterator[T], Generic[T]):
     def __del__(self) -> None:
         if self._is_begun:
             self.close()
-        elif not self._is_sized:
+        elif self._is_sized:
+            self._inputs.window = self._size
+        else:
             self.report_unread()
 
     def report_unread(self) -> None:

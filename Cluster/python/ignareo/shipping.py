@@ -59,7 +59,8 @@ class Pickler:
         except ImportError:
             raise TypeError(
                 f"{cause}. Define functions and classes at the top level of a module, or of a script whose job runs "
-                """under `if __name__ == "__main__":`; or install cloudpickle: pip install 'ignareo[cloudpickle]'"""
+                """under `if __name__ == "__main__":`, and pass what that block sets as arguments; or install """
+                "cloudpickle: pip install 'ignareo[cloudpickle]'"
             ) from None
         try:
             return b"%b\n%b" % (PYTHON.encode(), cloudpickle.dumps(value))
@@ -114,16 +115,30 @@ def prepare(
         shared["pickle"] = base64.b64encode(pickled).decode()
     declared = getattr(fn, tasks.MARK, None)
     fields = {**declared.fields, **fields} if isinstance(declared, tasks.Declaration) else fields
-    head = tasks.task_head(TASK_TYPE, fields) + values.dump(shared)[:-1] + b',"args":'
+    head = tasks.task_head(TASK_TYPE, fields) + values.dump(shared)[:-1] + b","
     encoder = values.Encoder(is_exact=True, pickler=pickler)
+    # Arguments go by name where they can, so that the coordinator masks those such as `password`.
+    parameters = _named_parameters(fn)
+    one_argument = parameters and b'"kwargs":{%b:%%b}}' % values.dump(parameters[0])
 
     def dump(call: tuple[tuple[Any, ...], Mapping[str, Any]]) -> bytes:
         args, kwargs = call
-        text = b"[%b]" % encoder.dump(args[0]) if len(args) == 1 else encoder.dump(list(args))
-        return b'%b,"kwargs":%b}' % (text, encoder.dump(dict(kwargs))) if kwargs else text + b"}"
+        if one_argument and len(args) == 1 and not kwargs:
+            return one_argument % encoder.dump(args[0])
+        named = {**dict(zip(parameters, args)), **kwargs}
+        if len(named) == len(args) + len(kwargs):
+            return b'"kwargs":%b}' % encoder.dump(named)
+        return b'"args":%b,"kwargs":%b}' % (encoder.dump(list(args)), encoder.dump(dict(kwargs)))
 
     kind = Kind(name, is_function=True, code=(bundle, attachment) if attachment else (bundle,))
     return Prepared(kind, lambda args, kwargs: tasks.finished(name, head, dump, (args, kwargs)))
+
+
+def _named_parameters(fn: Callable[..., Any]) -> tuple[str, ...]:
+    """Those that the function itself, and not one that it wraps, takes both by position and by name."""
+    if not isinstance(fn, FunctionType) or fn.__code__.co_posonlyargcount:
+        return ()
+    return fn.__code__.co_varnames[: fn.__code__.co_argcount]
 
 
 class Shipper:
@@ -131,6 +146,9 @@ class Shipper:
 
     Guarded by: `_lock`.
     """
+
+    keeps_paths = False
+    """As in `Bundle`. Set before the first task."""
 
     def __init__(self) -> None:
         # Workers import this module too, and need no bundler.
@@ -144,7 +162,7 @@ class Shipper:
     def prepare(self, fn: Callable[..., Any], fields: Mapping[str, Any], *, is_repeated: bool) -> Prepared:
         with self._lock:
             if self._bundle is None or self._bundle.is_outdated(getattr(fn, "__module__", "")):
-                self._bundle = self._bundling.Bundle(self._script)
+                self._bundle = self._bundling.Bundle(self._script, keeps_paths=self.keeps_paths)
             bundle = self._bundle.code
         return prepare(fn, fields, bundle, self.pickler, lambda pickled: self._attach(pickled, is_repeated))
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import collections
+import contextlib
 import datetime
 import enum
 import importlib
@@ -130,12 +131,25 @@ class Encoder:
             form, data = "namedtuple", dict(zip(kind._fields, value))
         elif hasattr(kind, "__dataclass_fields__"):
             fields = [field.name for field in importlib.import_module("dataclasses").fields(value)]
-            form, data = "dataclass", {name: getattr(value, name) for name in fields if hasattr(value, name)}
+            return self._dataclass(value, fields)
         elif isinstance(value, BaseException) and self._pickler is None:
             return tagged("exception", importlib.import_module("ignareo.exceptions").describe(value))
         else:
             return None
         return {TAG: form, "class": classes.name_of(kind), "value": self.encode(data)}
+
+    def _dataclass(self, value: Any, fields: list[str]) -> Any:
+        """Attributes beyond the fields, such as those of `__post_init__`, are pickled; in a result, they are kept as
+        far as JSON can hold them."""
+        others = {name: item for name, item in getattr(value, "__dict__", {}).items() if name not in fields}
+        if others and self._pickler is not None:
+            return None
+        data = {name: getattr(value, name) for name in fields if hasattr(value, name)}
+        encoded = {TAG: "dataclass", "class": classes.name_of(type(value)), "value": self.encode(data)}
+        for name, item in others.items():
+            with contextlib.suppress(TypeError, ValueError):
+                encoded["attributes"] = {**encoded.get("attributes", {}), name: self.encode(item)}
+        return encoded
 
     def _library(self, value: Any) -> Any:
         numpy = sys.modules.get("numpy")
@@ -144,6 +158,8 @@ class Encoder:
                 return None
             shape = {"shape": list(value.shape)} if isinstance(value, numpy.ndarray) else {}
             return {TAG: "numpy", "dtype": str(value.dtype), **shape, "value": self.encode(value.tolist())}
+        if classes.name_of(type(value)) == "http.client:HTTPMessage":
+            return tagged("http.headers", [[name, str(text)] for name, text in value.items()])
         found = responses.describe(value)
         return found and tagged(found[0], self.encode(found[1]))
 
@@ -200,7 +216,19 @@ def _decode_tagged(value: dict[str, Any], unpickle: Callable[[bytes], Any] | Non
 
 def _datetime(text: str, tags: dict[str, Any]) -> datetime.datetime:
     moment = datetime.datetime.fromisoformat(text)
-    return moment.astimezone(importlib.import_module("zoneinfo").ZoneInfo(tags["zone"])) if "zone" in tags else moment
+    if "zone" not in tags:
+        return moment
+    zone = importlib.import_module("zoneinfo").ZoneInfo(tags["zone"])
+    # `astimezone` would move a time that the change to summer time skips.
+    local = moment.replace(tzinfo=zone)
+    return local if local.utcoffset() == moment.utcoffset() else moment.astimezone(zone)
+
+
+def _http_headers(pairs: list[list[str]]) -> Any:
+    headers = importlib.import_module("http.client").HTTPMessage()
+    for name, text in pairs:
+        headers[name] = text
+    return headers
 
 
 def _dataclass(fields: dict[str, Any], tags: dict[str, Any]) -> Any:
@@ -211,6 +239,7 @@ def _dataclass(fields: dict[str, Any], tags: dict[str, Any]) -> Any:
     instance: Any = object.__new__(kind)
     for name, item in fields.items():
         object.__setattr__(instance, name, item)
+    getattr(instance, "__dict__", {}).update(decode(tags.get("attributes", {})))
     return instance
 
 
@@ -240,6 +269,7 @@ DECODERS: dict[str, Callable[[Any], Any]] = {
     **MAPPINGS,
     **responses.DECODERS,
     "dict": dict,
+    "http.headers": _http_headers,
     "float": float,
     "complex": complex,
     "bytes": base64.b64decode,

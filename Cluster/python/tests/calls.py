@@ -4,9 +4,14 @@ import asyncio
 import collections
 import dataclasses
 import enum
+import logging
+import multiprocessing
+import os
 import socket
+import sys
 import time
 import urllib.request
+from decimal import Decimal
 from pathlib import Path
 from unittest import mock
 
@@ -23,6 +28,14 @@ class Colour(enum.Enum):
 class Order:
     item: str
     parts: tuple = ()
+
+
+@dataclasses.dataclass
+class Bill:
+    count: int
+
+    def __post_init__(self):
+        self.total = Decimal(3) * self.count
 
 
 class Plain:
@@ -57,6 +70,44 @@ def buy(item):
 def complain(item):
     print("looking for", item)
     buy(item)
+
+
+def login(user, password):
+    return len(user + password)
+
+
+def throw_in_a_cycle():
+    error = ValueError("cycle")
+    error.causes = error.others = [error, error]
+    raise error
+
+
+def crash(words):
+    print(words, file=sys.stderr)
+    os._exit(3)
+
+
+def print_in_a_child(lines):
+    child = multiprocessing.get_context("fork").Process(target=print, args=("\n" * lines,))
+    child.start()
+    child.join()
+    return child.exitcode
+
+
+class HoldingHandler(logging.Handler):
+    """Keeps its lock until the file `go` exists."""
+
+    def emit(self, record):
+        hold(record.msg, "emitting")
+
+
+LOGGER = logging.Logger("holding")
+LOGGER.addHandler(HoldingHandler())
+
+
+def log(directory, name):
+    Path(directory, name).touch()
+    LOGGER.error(directory)
 
 
 def throw(kind, *args):

@@ -39,7 +39,7 @@ class Members:
 
     def start_node(self, name, *, runs_python=True, **variables):
         flags = ["--python", "--python-interpreter", sys.executable, "--python-processes", "1"] if runs_python else []
-        self._start("node", name, "node-any", "--label", f"host={name}", *flags, **variables)
+        self._start("node", name, "node-any", "--tag", f"host={name}", *flags, **variables)
 
     def _start(self, role, name, certificate, *flags, **variables):
         command = [PROGRAM, role, "--name", name, "--secure", self.credentials / certificate, *flags]

@@ -63,7 +63,12 @@ def test_names_that_no_worker_could_know():
 
 @pytest.mark.parametrize(
     ("value", "told"),
-    [(object(), "an object"), (len, "a builtin_function"), ({iter(()): 1}, "a tuple_iterator"), ("\ud800", "surrogate")],
+    [
+        (object(), "an object"),
+        (len, "a builtin_function"),
+        ({iter(()): 1}, "a tuple_iterator"),
+        ("\ud800", "surrogate"),
+    ],
 )
 def test_json_errors_name_the_type(value, told):
     with pytest.raises((TypeError, ValueError), match=told):

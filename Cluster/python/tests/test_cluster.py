@@ -16,6 +16,7 @@ import ignareo.batch
 from ignareo import Cluster, TaskError, Unreachable
 from ignareo.addresses import Coordinator
 from ignareo.connection import Line
+from ignareo.futures import TaskFuture
 
 WAIT_S = 60
 
@@ -145,6 +146,22 @@ def test_map_runs_though_nobody_takes_the_results(url, caplog):
         cluster.map("echo", iter(range(500)), buffersize=100)
     assert newest(url)["ok"] == 100
     assert "map has left inputs unread: it reads 100" in caplog.text
+
+
+def test_a_lazy_map_that_nobody_can_read_keeps_few_futures(url):
+    alive = []
+
+    class Counting(list):
+        def __iter__(self):
+            yield from range(299)
+            gc.collect()
+            alive.append(sum(type(one) is TaskFuture for one in gc.get_objects()))
+
+    before = sum(type(one) is TaskFuture for one in gc.get_objects())
+    with Cluster(url) as cluster:
+        cluster.map("echo", Counting(range(299)), buffersize=30)
+    assert newest(url)["ok"] == 299
+    assert alive[0] - before <= 100
 
 
 def test_many_threads_submit(cluster, monkeypatch):

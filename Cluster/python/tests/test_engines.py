@@ -2,9 +2,13 @@
 
 import importlib.util
 import json
+import select
+import subprocess
+import sys
 
+import calls
 import pytest
-from conftest import HERE, WAIT_S, is_alive, preinstalled, python, until
+from conftest import HERE, WAIT_S, environment, is_alive, preinstalled, python, until, write_files
 from engines import with_threads
 
 from ignareo import Cluster
@@ -38,7 +42,8 @@ def ordered(directory):
 @pytest.mark.parametrize("engine", ENGINES)
 def test_a_timeout_and_a_kill_stop_one_task_each(engine, mode, variables, tmp_path):
     done = python(HERE / "engines", "scenario.py", engine, mode, tmp_path, **variables)
-    expected = {"killed": "CancelledError", "late": "timeout", "shows_where": True, "ended_early": 0, "processes": 1}
+    expected = {"killed": "CancelledError", "late": "timeout", "ended_early": 0}
+    expected.update(shows_where=True, kept_process=True)
     assert (json.loads(done.stdout), done.stderr) == (expected, "")
     assert ordered(tmp_path) == {"other0", "other1", "other2", "after"}
 
@@ -66,3 +71,45 @@ def test_the_process_of_a_stuck_thread_ends_after_its_other_tasks(mode, variable
         assert other.get(WAIT_S) == first
     until(lambda: not is_alive(first))
     assert ordered(tmp_path) == {"other"}
+
+
+def test_a_thread_that_is_interrupted_while_it_waits_to_log_leaves_the_lock_free(shipping, tmp_path):
+    first = shipping.spawn(calls.log, tmp_path, "first")
+    until((tmp_path / "emitting").exists)
+    victim, other = (shipping.spawn(calls.log, tmp_path, name) for name in ("victim", "other"))
+    until(lambda: (tmp_path / "victim").exists() and (tmp_path / "other").exists())
+    victim.kill(timeout=WAIT_S)
+    (tmp_path / "go").touch()
+    try:
+        assert (first.get(WAIT_S), other.get(WAIT_S)) == (None, None)
+    finally:
+        shipping.shutdown(cancel_futures=True)
+
+
+def test_a_forked_child_of_a_task_may_print_much(shipping):
+    assert shipping.options(timeout_s=WAIT_S).submit(calls.print_in_a_child, 21_000).result() == 0
+
+
+def test_a_greenlet_responds_before_the_next_one_yields(tmp_path):
+    pytest.importorskip("gevent")
+    module = """
+    import os, time
+    from gevent import monkey
+    blocking_sleep = time.sleep
+    monkey.patch_all()
+
+    def work(path):
+        blocking_sleep(0.01)
+        while not os.path.exists(path):
+            blocking_sleep(0.01)
+    """
+    write_files(tmp_path, {"busy.py": module})
+    command = [sys.executable, "-m", "ignareo", "work", "busy.py:work"]
+    pipe = subprocess.PIPE
+    with subprocess.Popen(command, cwd=tmp_path, env=environment(), stdin=pipe, stdout=pipe) as worker:
+        worker.stdin.write(b'{"id":"1","args":{"path":"."}}\n{"id":"2","args":{"path":"go"}}\n')
+        worker.stdin.close()
+        has_responded = select.select([worker.stdout], [], [], WAIT_S)[0]
+        (tmp_path / "go").touch()
+        assert [json.loads(line)["id"] for line in worker.stdout] == ["1", "2"]
+    assert has_responded

@@ -1,5 +1,6 @@
 """What a client learns about a failed task, beyond what a thread pool would show."""
 
+import builtins
 import pickle
 import traceback
 
@@ -69,3 +70,10 @@ def test_a_huge_exception_keeps_its_class(shipping):
         assert isinstance(error, ValueError)
         assert str(error).startswith(text[:100])
         assert "in throw" in str(error.__cause__)
+
+
+def test_exceptions_that_refer_to_themselves_or_are_groups(shipping):
+    assert str(shipping.submit(calls.throw_in_a_cycle).exception(WAIT_S)) == "cycle"
+    if group := getattr(builtins, "ExceptionGroup", None):
+        error = shipping.submit(calls.throw, group, "both", [KeyError("a"), ValueError("b")]).exception(WAIT_S)
+        assert [type(member).__name__ for member in error.exceptions] == ["KeyError", "ValueError"]

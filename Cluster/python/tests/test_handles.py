@@ -65,3 +65,12 @@ def test_threads_that_cancel_and_kill_at_once_leave_other_tasks_alone(shipping, 
             handle.get(0)
     (tmp_path / "go").touch()
     assert other.get(WAIT_S) == "0"
+
+
+def test_a_link_may_spawn_and_wait_and_the_shutdown_waits_for_it(shipping):
+    ordered = []
+    shipping.spawn(calls.multiply, 2).link(
+        lambda monitor: ordered.append(shipping.spawn(calls.multiply, monitor.value).get(WAIT_S))
+    )
+    shipping.shutdown()
+    assert ordered == [8]

@@ -132,6 +132,35 @@ def test_prints_reach_the_script_and_tasks_start_in_its_directory(program, tmp_p
     assert (done.stdout, done.stderr) == ("out 1 tée open\nsubprocess\nunfinished", "err 1\n")
 
 
+def test_modules_find_their_data_files_and_run_as_they_were_shipped(program, tmp_path):
+    job = """
+    import pathlib
+    from ignareo import Cluster
+
+    HERE = pathlib.Path(__file__).parent
+
+    def read():
+        import shop.prices
+        return (HERE / "job.txt").read_text(), *shop.prices.read()
+
+    if __name__ == "__main__":
+        with Cluster.local(processes=1) as cluster:
+            cluster.submit(abs, 1).result()
+            (HERE / "shop/prices.py").write_text("edited meanwhile")
+            print(*cluster.submit(read).result())
+    """
+    prices = """
+    import importlib.resources, pathlib
+
+    def read():
+        places = pathlib.Path(__file__).parent, importlib.resources.files("shop")
+        return [(place / "prices.txt").read_text() for place in places]
+    """
+    files = {"job.py": job, "job.txt": "a", "shop/__init__.py": "", "shop/prices.py": prices, "shop/prices.txt": "b"}
+    write_files(tmp_path / "project", files)
+    assert python(tmp_path, "project/job.py").stdout == "a b b\n"
+
+
 def test_a_missing_program_is_reported(monkeypatch):
     monkeypatch.setenv("IGNAREO", "/no/such/program")
     with pytest.raises(ClusterError, match="IGNAREO=/no/such/program is none"):

@@ -44,8 +44,8 @@ def test_code_arrives_once_at_each_node(members, tmp_path):
     """
     write_files(tmp_path, {"job.py": job})
     before = [len(members.events(node, "code_received")) for node in NODES]
-    for _ in range(2):
-        assert python(tmp_path, "job.py", **members.variables).stdout == "5050 5050\n"
+    for argument in ("monday", "tuesday"):
+        assert python(tmp_path, "job.py", argument, **members.variables).stdout == "5050 5050\n"
         os.utime(tmp_path / "job.py", (0, 0))
     until(lambda: all(len(members.events(node, "code_received")) > count for node, count in zip(NODES, before)))
     assert [len(members.events(node, "code_received")) - count for node, count in zip(NODES, before)] == [1, 1]
@@ -123,6 +123,17 @@ def test_why_and_the_log_show_the_traceback_and_output_of_each_task(members, rem
         assert other not in shown
         expected = {"batch": batch, "task": str(index), "line": f"looking for {item}"}.items()
         until(lambda expected=expected: any(expected <= one.items() for one in members.events("node-a", "worker_says")))
+
+
+def test_a_positional_password_is_masked(members, remote):
+    assert remote.submit(calls.login, "ann", "s3cret").result(WAIT_S) == 9
+    shown = json.dumps(members.get(f"/batches/{members.newest_batch()}/tasks/0"))
+    assert ('"ann"' in shown, "s3cret" in shown) == (True, False)
+
+
+def test_the_last_words_of_a_crash_are_kept(members, remote):
+    assert remote.submit(calls.crash, "out of tea").exception(WAIT_S)
+    assert "Last output:\nout of tea\n" in members.command("why", members.newest_batch(), "0")
 
 
 def test_code_waits_for_a_node_with_python_and_outlasts_the_coordinator(program, tmp_path):

@@ -171,6 +171,49 @@ if __name__ == "__main__":
     assert run({}, "-c", job) == ["4 2"]
 
 
+def test_a_function_sees_the_command_line_and_the_globals_of_its_client(run, cloudpickle):
+    job = """
+    import argparse
+    from ignareo import Cluster
+
+    parser = argparse.ArgumentParser()
+    parser.add_argument("--dry-run", action="store_true")
+    OPTIONS = parser.parse_args()
+    LIVE, LIMIT, CONFIG = True, 100, {"shop": "real"}
+
+    def option():
+        return OPTIONS.dry_run
+
+    def is_live():
+        return LIVE
+
+    def indirect():
+        return [is_live() for _ in range(1)]
+
+    def limit():
+        return LIMIT
+
+    def shop():
+        return CONFIG["shop"]
+
+    def late_import():
+        return json.dumps(None)
+
+    def main():
+        global LIMIT
+        LIMIT = 1
+        with Cluster(ship=True) as cluster:
+            print(*(cluster.submit(function).result() for function in (option, indirect, limit, shop, late_import)))
+
+    if __name__ == "__main__":
+        import json
+        LIVE = False
+        CONFIG["shop"] = "mock"
+        main()
+    """
+    assert run({"job.py": job}, "job.py", "--dry-run") == ["True [False] 1 mock null"]
+
+
 def test_without_cloudpickle(run):
     job = """
     import functools, sys
@@ -184,19 +227,23 @@ def test_without_cloudpickle(run):
         def __call__(self, n):
             return self.table[n]
 
+    def stale(n):
+        return LIVE
+
     def closure(table):
         return lambda n: table[n]
 
     if __name__ == "__main__":
         with Cluster(ship=True) as cluster:
             print(*cluster.map(Rate(list(range(100_000))), [1, 99_999]))
-            for function in (lambda n: n, closure([1]), closure(list(range(100_000)))):
+            LIVE = False
+            for function in (stale, lambda n: n, closure([1]), closure(list(range(100_000)))):
                 try:
                     cluster.submit(function, 0)
                 except TypeError as error:
                     print("pip install 'ignareo[cloudpickle]'" in str(error))
     """
-    assert run({"job.py": job}) == ["1 99999", "True", "True", "True"]
+    assert run({"job.py": job}) == ["1 99999", "True", "True", "True", "True"]
 
 
 def test_lambdas_and_closures(shipping, cloudpickle):

@@ -31,19 +31,17 @@ ORDINARY = [
     datetime.datetime(2024, 2, 29, tzinfo=datetime.timezone(datetime.timedelta(hours=-3.5))),
     *(datetime.date(1, 1, 1), datetime.time(23, 59), datetime.timedelta(-1, 2, 3)),
     *(uuid.UUID(int=7), Path("/a/b c"), PurePosixPath("a"), {1}, set(), frozenset([(1, b"a")])),
-    *(collections.deque([1]), collections.Counter("aab"), collections.OrderedDict(b=1, a=2)),
+    *(collections.deque([1]), {"a": [set()]}),
     *({"$python": "bytes", "value": "AA=="}, {"$arguments": 1}, {b"key": {"deep": [Decimal(1)]}}),
 ]
 OWN_CLASSES = [calls.Order("tea", (calls.Order("cup"), b"a")), calls.Row("tea", Decimal(2)), calls.Colour.RED]
-EXACT = [(), (1, [2, (3,)]), {1: "a", None: "b", (1, 2): "c"}]
+EXACT = [(), (1, [2, (3,)]), {1: "a", None: "b", (1, 2): "c"}, collections.Counter("aab"), collections.OrderedDict(b=1)]
 """What a preinstalled worker converts as `json` does, for the programs that rely on it."""
 
 
 @pytest.fixture(params=["shipped", "preinstalled"])
 def round_trip(request):
-    cluster, function = (
-        ("shipping", calls.identity) if request.param == "shipped" else ("cluster", functions.identity)
-    )
+    cluster, function = ("shipping", calls.identity) if request.param == "shipped" else ("cluster", functions.identity)
     return lambda inputs: list(request.getfixturevalue(cluster).map(function, inputs, timeout=WAIT_S))
 
 
@@ -78,6 +76,11 @@ def test_own_classes_and_tuples_of_shipped_code(shipping):
 
 def test_a_preinstalled_worker_leaves_plain_json_as_it_is(cluster):
     assert cluster.submit(functions.identity, {1: (2, 3)}).result(WAIT_S) == {"1": [2, 3]}
+
+
+def test_a_dataclass_keeps_what_its_post_init_sets(shipping):
+    assert shipping.submit(getattr, calls.Bill(2), "total").result(WAIT_S) == Decimal(6)
+    assert vars(shipping.submit(calls.Bill, 2).result(WAIT_S)) == {"count": 2, "total": Decimal(6)}
 
 
 def test_numpy(round_trip):

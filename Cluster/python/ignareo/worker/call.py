@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Awaitable, Callable, Mapping
-from typing import Any, NamedTuple
+from typing import Any, NamedTuple, Protocol
 
 from ignareo import adding, values
 from ignareo.errors import TaskError
@@ -29,6 +29,13 @@ class Function(NamedTuple):
     prepare: Callable[[Callee, Mapping[str, Any]], Prepared]
 
 
+class Output(Protocol):
+    """The pipe to the node."""
+
+    def send(self, line: bytes) -> None: ...
+    def flush(self) -> None: ...
+
+
 class Call:
     """Guarded by: its engine, for `interrupt`. `is_cancelled` only ever becomes true."""
 
@@ -39,13 +46,15 @@ class Call:
     """What the function has returned instead of a value."""
     response: bytes | None = None
     _unfinished_line = ""
+    _has_unflushed_lines = False
 
-    def __init__(self, name: str, function: Function, args: Any, kwargs: Any, send: Callable[[bytes], None]) -> None:
+    def __init__(self, name: str, function: Function, args: Any, kwargs: Any, output: Output) -> None:
         self.name = name
         self.function = function
         self._args = args
         self._kwargs = kwargs
-        self._send = send
+        self._send = output.send
+        self._flush = output.flush
         self._additions = adding.Additions(function.prepare)
 
     def run(self) -> None:
@@ -101,8 +110,14 @@ class Call:
             text = line[: LINE_CHARACTERS + 1].encode(errors="backslashreplace").decode()
             if self.response is None:
                 self._send(values.dump({"id": self.name, "log": text}) + b"\n")
+                self._has_unflushed_lines = True
             elif sys.__stderr__ is not None:  # From something that the task has left running.
                 print(text, file=sys.__stderr__)
+
+    def flush(self) -> None:
+        if self._has_unflushed_lines:
+            self._has_unflushed_lines = False
+            self._flush()
 
     def respond(self) -> None:
         assert self.response is not None

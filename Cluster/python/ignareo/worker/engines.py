@@ -18,24 +18,24 @@ from collections.abc import Callable
 from typing import Any, Protocol
 
 from ignareo.worker import failures
-from ignareo.worker.call import Call, Cancelled
+from ignareo.worker.call import Call, Cancelled, Output
 
 READ_BYTES = 1 << 18
 BACKLOG_LINES = 20_000
 """Beyond so many unwritten lines, tasks wait for the node."""
+FLUSH_S = 0.001
+"""Greenlets that never yield delay the hub's callbacks, so lines are written at once if the last write is so old."""
 STOP_S = 0.1
 """A thread that runs for so long after its interruption is in a blocking call."""
 
 
-class Engine(Protocol):
+class Engine(Output, Protocol):
     """For functions that block. It also does the process's I/O, which has to cooperate with them."""
 
     def start(self, call: Call, active: int) -> None: ...
     def cancel(self, call: Call) -> None: ...
     def background(self, run: Callable[[], object]) -> None: ...
     def read(self, descriptor: int) -> bytes: ...
-    def send(self, line: bytes) -> None: ...
-    def flush(self) -> None: ...
 
 
 def write_all(descriptor: int, lines: list[bytes]) -> None:
@@ -57,7 +57,7 @@ class Threads:
         self._count = 0
         self._calls: queue.SimpleQueue[Call] = queue.SimpleQueue()
         # Tasks do not write themselves: an interruption could cut a line, and one write takes many responses.
-        self._lines: queue.SimpleQueue[bytes | threading.Event] = queue.SimpleQueue()
+        self._lines: queue.SimpleQueue[bytes | queue.SimpleQueue[None]] = queue.SimpleQueue()
         self._interrupting = threading.Lock()
         self.background(self._write)
 
@@ -73,9 +73,10 @@ class Threads:
             time.sleep(0.001)
 
     def flush(self) -> None:
-        written = threading.Event()
+        # An interruption could leave the lock of an `Event` locked, and the writer waiting for it.
+        written: queue.SimpleQueue[None] = queue.SimpleQueue()
         self._lines.put(written)
-        written.wait()
+        written.get()
 
     def _write(self) -> None:
         while True:
@@ -83,8 +84,8 @@ class Threads:
             items += [self._lines.get() for _ in range(self._lines.qsize())]
             write_all(self._responses, [item for item in items if isinstance(item, bytes)])
             for item in items:
-                if isinstance(item, threading.Event):
-                    item.set()
+                if not isinstance(item, bytes):
+                    item.put(None)
             del items, item
 
     def start(self, call: Call, active: int) -> None:
@@ -111,6 +112,8 @@ class Threads:
                 call.interrupt = None
                 if call.response is None:
                     call.fail(error)
+            if call.is_cancelled:
+                _release_logging_locks()
             self._finish(call)
 
     def cancel(self, call: Call) -> None:
@@ -135,6 +138,15 @@ class Threads:
             _set_async_exception(thread, None)
 
 
+def _release_logging_locks() -> None:
+    """A thread that waited for one of them is interrupted right after it got it, before the `try` that releases it."""
+    logging = sys.modules.get("logging")
+    handlers = [reference() for reference in list(getattr(logging, "_handlerList", ()))]
+    for lock in (getattr(logging, "_lock", None), *(getattr(handler, "lock", None) for handler in handlers)):
+        while lock is not None and hasattr(lock, "_is_owned") and lock._is_owned():
+            lock.release()
+
+
 def _set_async_exception(thread: int, kind: type[BaseException] | None) -> None:
     ctypes = importlib.import_module("ctypes")
     ctypes.pythonapi.PyThreadState_SetAsyncExc(ctypes.c_ulong(thread), kind and ctypes.py_object(kind))
@@ -150,6 +162,7 @@ class Greenlets:
         self._responses = responses
         self._finish = finish
         self._lines: list[bytes] = []
+        self._flushed_at = 0.0
 
     def background(self, run: Callable[[], object]) -> None:
         self._gevent.spawn(run)
@@ -160,14 +173,15 @@ class Greenlets:
 
     def send(self, line: bytes) -> None:
         self._lines.append(line)
-        if len(self._lines) == 1:
-            self._loop.run_callback(self.flush)
-        elif len(self._lines) > BACKLOG_LINES:
+        if time.monotonic() - self._flushed_at > FLUSH_S:
             self.flush()
+        elif len(self._lines) == 1:
+            self._loop.run_callback(self.flush)
 
     def flush(self) -> None:
         lines, self._lines = self._lines, []
         write_all(self._responses, lines)
+        self._flushed_at = time.monotonic()
 
     def start(self, call: Call, active: int) -> None:
         self._gevent.spawn_raw(self._run, call)

@@ -11,6 +11,7 @@ from ignareo import classes, exceptions
 from ignareo.errors import TaskError
 
 MESSAGE_CHARACTERS = 10_000
+ENTRY_CHARACTERS = 2_000
 PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
 CODES = {
     **dict.fromkeys(("Timeout", "TimeoutError", "TimeoutException", "timeout"), "timeout"),
@@ -37,7 +38,11 @@ def describe(error: BaseException) -> dict[str, Any]:
     while frames is not None and frames.tb_frame.f_code.co_filename.startswith(PACKAGE):
         frames = frames.tb_next
     described["message"] = readable([str(described["message"])])[:MESSAGE_CHARACTERS]
-    described["traceback"] = readable(traceback.format_exception(type(error), error, frames))
+    # A node keeps only the end of a traceback, which a long message would fill.
+    entries = traceback.format_exception(type(error), error, frames)
+    described["traceback"] = readable(
+        entry if len(entry) <= ENTRY_CHARACTERS else f"{entry[:ENTRY_CHARACTERS]}…\n" for entry in entries
+    )
     if type(error) is not TaskError:
         described["exception"] = exceptions.describe(error)
     return described

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import os
+import stat
 import sys
 from contextvars import ContextVar
 from typing import Any, Protocol, TextIO
@@ -11,9 +12,10 @@ from typing import Any, Protocol, TextIO
 
 class Listener(Protocol):
     def printed(self, text: str) -> None: ...
+    def flush(self) -> None: ...
 
 
-listener: ContextVar[Listener] = ContextVar("ignareo.listener")
+listener: ContextVar[Listener | None] = ContextVar("ignareo.listener")
 """The task whose code runs in this context."""
 
 
@@ -31,11 +33,16 @@ class Pipes:
         relays = os.environ.pop("IGNAREO_PYTHON_OUTPUT", "")
         for descriptor, path in enumerate(filter(None, relays.split(os.pathsep)), 1):
             with contextlib.suppress(OSError):
-                _replace(descriptor, path, os.O_WRONLY)
+                # The client may have ended, and another process may have its number.
+                if stat.S_ISFIFO(os.stat(path).st_mode):
+                    _replace(descriptor, path, os.O_WRONLY)
         # In a pipe it would keep what is printed until there are 8 KiB of it.
         sys.stdout.reconfigure(line_buffering=True)  # type: ignore[union-attr]
         if self.has_extensions:
-            sys.stdout, sys.stderr = (TaskStream(stream, bool(relays)) for stream in (sys.stdout, sys.stderr))
+            sys.stdout = TaskStream(sys.stdout, echoes=bool(relays), flushes_lines=False)
+            sys.stderr = TaskStream(sys.stderr, echoes=bool(relays), flushes_lines=True)
+            # A task's child process has no thread that would write the messages.
+            os.register_at_fork(after_in_child=lambda: listener.set(None))
 
 
 def _replace(descriptor: int, path: str, flags: int) -> None:
@@ -45,9 +52,10 @@ def _replace(descriptor: int, path: str, flags: int) -> None:
 
 
 class TaskStream:
-    """Stands in for `sys.stdout` or `sys.stderr`."""
+    """Replaces `sys.stdout` or `sys.stderr`. What is flushed reaches the node even if the process then crashes."""
 
-    def __init__(self, stream: TextIO, echoes: bool) -> None:
+    def __init__(self, stream: TextIO, *, echoes: bool, flushes_lines: bool) -> None:
+        self._flushes_lines = flushes_lines
         self._stream = stream
         self._echoes = echoes
 
@@ -57,7 +65,14 @@ class TaskStream:
             self._stream.write(text)
         if task is not None:
             task.printed(text)
+            if self._flushes_lines and "\n" in text:
+                task.flush()
         return len(text)
+
+    def flush(self) -> None:
+        self._stream.flush()
+        if task := listener.get(None):
+            task.flush()
 
     def writelines(self, lines: list[str]) -> None:
         self.write("".join(lines))

@@ -104,7 +104,7 @@ class Server:
             return None
         if self._functions.source != self._source:
             self._greet()
-        return Call(request["id"], function, args, kwargs, self._engine.send)
+        return Call(request["id"], function, args, kwargs, self._engine)
 
     def _event_loop(self) -> EventLoop:
         with self._lock:

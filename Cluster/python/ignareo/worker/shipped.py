@@ -16,6 +16,7 @@ from typing import Any
 from ignareo import classes, loading, shipping, tasks, values
 from ignareo.tasks import Callee, Code, Prepared
 from ignareo.worker.call import Function
+from ignareo.worker.origins import Origins
 from ignareo.worker.pipes import Pipes
 from ignareo.worker.server import serve
 
@@ -32,8 +33,11 @@ def run(archive: str, directory: str, first_function: str, failure: BaseExceptio
     with open(os.path.join(directory, "manifest.json"), "rb") as file:
         manifest = json.load(file)
     path = manifest["script"] and os.path.join(sys.path[0], manifest["script"])
-    sys.argv = [path or ""]
-    sys.modules["__main__"] = sys.modules[classes.SCRIPT] = lazy_script(path, manifest["package"])
+    origin = manifest["paths"].get(manifest["script"], path or "")
+    if manifest["paths"]:
+        sys.meta_path.insert(0, Origins(sys.path[0], manifest["paths"]))
+    sys.argv = [origin, *manifest["arguments"]]
+    sys.modules["__main__"] = sys.modules[classes.SCRIPT] = lazy_script(path, origin, manifest["package"])
     classes.may_import = True
     functions = Shipped(archive, has_script=bool(path), failure=failure)
     if first_function:
@@ -43,12 +47,12 @@ def run(archive: str, directory: str, first_function: str, failure: BaseExceptio
     serve(pipes, functions, THREADS)
 
 
-def lazy_script(path: str | None, package: str) -> ModuleType:
+def lazy_script(path: str | None, origin: str, package: str) -> ModuleType:
     """The client's script, which runs when something of it is first needed: it may import what only the client has."""
     module = ModuleType(classes.SCRIPT)
     if path is None:
         return module
-    blank = {**vars(module), "__file__": path, "__package__": package}
+    blank = {**vars(module), "__file__": origin, "__package__": package}
     errors: list[tuple[BaseException, Any]] = []
 
     def load(name: str) -> Any:
@@ -59,7 +63,7 @@ def lazy_script(path: str | None, package: str) -> ModuleType:
         del module.__dict__["__getattr__"]
         try:
             with open(path, "rb") as source, loading.importing(os.path.basename(path)):
-                exec(compile(source.read(), path, "exec", dont_inherit=True), vars(module))
+                exec(compile(source.read(), origin, "exec", dont_inherit=True), vars(module))
         except BaseException as error:
             errors.append((error, error.__traceback__))
             vars(module).clear()

@@ -41,7 +41,8 @@ def main(engine, mode, directory):
         "late": late.exception.code,
         "shows_where": "in monitor" in str(late.exception.__cause__),
         "ended_early": len(ended_early),
-        "processes": len({after, *(handle.value for handle in others)}),
+        # A slow thread may get its process retired.
+        "kept_process": engine == "threads" or {handle.value for handle in others} == {after},
     }
     print(json.dumps(report))
 
