@@ -9,12 +9,14 @@ import weakref
 from typing import Any
 
 from ignareo import local
-from ignareo.batch import Batch, Closed, Settings, open_batches
+from ignareo.backlog import Closed
+from ignareo.batch import Batch, open_batches
 from ignareo.connection import Line, Refusal, Unavailable
 from ignareo.errors import ClusterError
 from ignareo.futures import TaskFuture, log
 from ignareo.links import Links
 from ignareo.mapping import Inputs, Results
+from ignareo.settings import Settings
 from ignareo.tasks import Kind
 
 _open: weakref.WeakSet[Batches] = weakref.WeakSet()

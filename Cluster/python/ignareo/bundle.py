@@ -6,17 +6,23 @@ import hashlib
 import importlib.machinery
 import importlib.util
 import io
+import itertools
 import json
 import os
 import sys
 import zipfile
+from collections.abc import Iterator
 from pathlib import Path
 from types import ModuleType
 
+from ignareo.futures import log
 from ignareo.sources import READS_ARGUMENTS, Script, imports, is_local
 from ignareo.tasks import Code
 
 BYTE_LIMIT = 16 << 20
+DATA_BYTE_LIMIT = 8 << 20
+DATA_FILE_LIMIT = 2_000
+"""Of one package."""
 LIBRARIES = ("ignareo", "cloudpickle")
 """Shipped wherever they are installed, so that nodes need neither, and have the client's versions."""
 
@@ -54,6 +60,8 @@ class Bundle:
             "arguments": sys.argv[1:] if reads_arguments else [],
             "paths": {**self._paths, script.archive_name: script.path} if keeps_paths else {},
         }
+        if not keeps_paths:
+            self._add_package_data()
         for spec in filter(None, map(importlib.util.find_spec, LIBRARIES)):
             self._add(spec)
         entries = {f"code/{name}": data for name, data in self._files.items()}
@@ -84,8 +92,31 @@ class Bundle:
                     if file.is_file():
                         self._add_file(f"{path}/{file.relative_to(origin.parent)}", file)
 
+    def _add_package_data(self) -> None:
+        """The smallest files first, so that a large download in a package's directory does not displace templates."""
+        sizes = {}
+        packages = {os.path.dirname(name) for name in self._paths if name.endswith("/__init__.py")}
+        for package in sorted(name for name in packages if os.path.dirname(name) not in packages):
+            directory = Path(self._paths[f"{package}/__init__.py"]).parent
+            for file in itertools.islice(_data_files(directory), DATA_FILE_LIMIT):
+                sizes[f"{package}/{file.relative_to(directory)}", file] = file.stat().st_size
+        ordered = sorted(sizes, key=lambda entry: (sizes[entry], entry))
+        for (name, file), total in zip(ordered, itertools.accumulate(sizes[entry] for entry in ordered)):
+            if total > DATA_BYTE_LIMIT:
+                log.warning("package data exceeds %d MiB: %s and larger files stay here", DATA_BYTE_LIMIT >> 20, name)
+                break
+            self._files[name] = file.read_bytes()
+
     def _add_file(self, name: str, file: Path) -> None:
         self._files[name], self._paths[name] = file.read_bytes(), os.path.abspath(file)
+
+
+def _data_files(package: Path) -> Iterator[Path]:
+    """Without hidden files, such as `.env`."""
+    for directory, subdirectories, names in os.walk(package):
+        subdirectories[:] = sorted(name for name in subdirectories if not name.startswith((".", "__pycache__")))
+        files = (Path(directory, name) for name in sorted(names) if not name.startswith("."))
+        yield from (file for file in files if file.suffix != ".py" and file.is_file() and os.access(file, os.R_OK))
 
 
 def _archive(entries: dict[str, bytes]) -> bytes:

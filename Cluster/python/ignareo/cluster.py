@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING, Any, TypeVar, overload
 
 from ignareo import loading, tasks
 from ignareo.addresses import Coordinator
-from ignareo.batch import Settings
 from ignareo.batches import Batches
 from ignareo.futures import AddedResult, TaskFuture
 from ignareo.handles import Handle
 from ignareo.local import LocalCluster
 from ignareo.mapping import Inputs, Results
+from ignareo.settings import Settings
 from ignareo.shipping import Shipper
 from ignareo.tasks import Callee, Prepared, check_fields
 

@@ -12,6 +12,7 @@ from ignareo.connection import Line, Refusal
 from ignareo.errors import ClusterError
 
 PATIENCE_S = 5.0
+CANCEL_REQUESTS = 5
 TASKS_PER_REQUEST = 10_000
 RANGES_PER_REQUEST = 300
 """Keeps the URL within what proxies take."""
@@ -31,8 +32,14 @@ class TaskControl:
         return self._call("GET", f"/batches/{batch}/tasks/{index}").get("state")
 
     def cancel(self, batch: str, index: int, *, interrupts: bool) -> str | None:
-        """Returns the task's state afterwards."""
-        return self._call("DELETE", f"/batches/{batch}/tasks/{index}{'' if interrupts else '?if=queued'}").get("state")
+        """Returns the task's state afterwards, or "started" if only an interruption would cancel it."""
+        path = f"/batches/{batch}/tasks/{index}"
+        # The state stays "running" while the task's node has not said whether it has started.
+        for _ in range(1 if interrupts else CANCEL_REQUESTS):
+            state: str | None = self._call("DELETE", path if interrupts else f"{path}?if=queued").get("state")
+            if state != "running":
+                break
+        return state
 
     def cancel_queued(self, batch: str, indexes: list[int]) -> None:
         indexes = sorted(indexes)
@@ -52,7 +59,7 @@ class TaskControl:
             try:
                 return self._line.call(method, path, patience=PATIENCE_S)
             except ClusterError as error:
-                return {"state": "running"} if isinstance(error, Refusal) and error.code == "task_started" else {}
+                return {"state": "started"} if isinstance(error, Refusal) and error.code == "task_started" else {}
 
 
 def _ranges(indexes: list[int]) -> Iterator[str]:

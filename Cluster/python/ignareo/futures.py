@@ -22,7 +22,7 @@ _notifying = threading.Lock()
 class TaskFuture(Future):  # type: ignore[type-arg]
     """Stays pending until its result comes. `running` and `cancel` ask the coordinator.
 
-    Guarded by: its batch's lock, for the fields below; `_notifying` for `_is_notified`.
+    Guarded by: its backlog's lock, for the fields below; `_notifying` for `_is_notified`.
     """
 
     owner: Batch
@@ -30,8 +30,8 @@ class TaskFuture(Future):  # type: ignore[type-arg]
     is_sent = False
     index: int | None = None
     """In its batch; None until the coordinator has the task, and for good with an older coordinator."""
-    is_withdrawn = False
-    """This program has asked to cancel it."""
+    cancel_requests = 0
+    """Of this program, without those that came after its start."""
     has_started = False
     _is_notified = False
 

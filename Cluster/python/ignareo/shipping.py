@@ -121,6 +121,8 @@ def prepare(
     parameters = _named_parameters(fn)
     one_argument = parameters and b'"kwargs":{%b:%%b}}' % values.dump(parameters[0])
 
+    names = functools.cache(lambda: values.dump(_positional_parameters(fn)))
+
     def dump(call: tuple[tuple[Any, ...], Mapping[str, Any]]) -> bytes:
         args, kwargs = call
         if one_argument and len(args) == 1 and not kwargs:
@@ -128,7 +130,7 @@ def prepare(
         named = {**dict(zip(parameters, args)), **kwargs}
         if len(named) == len(args) + len(kwargs):
             return b'"kwargs":%b}' % encoder.dump(named)
-        return b'"args":%b,"kwargs":%b}' % (encoder.dump(list(args)), encoder.dump(dict(kwargs)))
+        return b'"parameters":%b,"args":%b,"kwargs":%b}' % (names(), encoder.dump([*args]), encoder.dump({**kwargs}))
 
     kind = Kind(name, is_function=True, code=(bundle, attachment) if attachment else (bundle,))
     return Prepared(kind, lambda args, kwargs: tasks.finished(name, head, dump, (args, kwargs)))
@@ -139,6 +141,14 @@ def _named_parameters(fn: Callable[..., Any]) -> tuple[str, ...]:
     if not isinstance(fn, FunctionType) or fn.__code__.co_posonlyargcount:
         return ()
     return fn.__code__.co_varnames[: fn.__code__.co_argcount]
+
+
+def _positional_parameters(fn: Callable[..., Any]) -> list[str]:
+    try:
+        parameters = inspect.signature(fn).parameters.values()
+    except (TypeError, ValueError):  # Many built-in functions have no signature.
+        return []
+    return [one.name for one in parameters if one.kind in (one.POSITIONAL_ONLY, one.POSITIONAL_OR_KEYWORD)]
 
 
 class Shipper:

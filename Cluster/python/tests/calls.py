@@ -9,6 +9,7 @@ import multiprocessing
 import os
 import socket
 import sys
+import threading
 import time
 import urllib.request
 from decimal import Decimal
@@ -98,11 +99,23 @@ class HoldingHandler(logging.Handler):
     """Keeps its lock until the file `go` exists."""
 
     def emit(self, record):
-        hold(record.msg, "emitting")
+        hold(record.msg, "locked")
 
 
 LOGGER = logging.Logger("holding")
 LOGGER.addHandler(HoldingHandler())
+
+
+LOCK = threading.Lock()
+
+
+def lock_and_hold(directory, name):
+    Path(directory, name).touch()
+    LOCK.acquire()
+    try:
+        hold(directory, "locked")
+    finally:
+        LOCK.release()
 
 
 def log(directory, name):

@@ -1,7 +1,6 @@
 """The coordinators and nodes of a secured cluster, each a process with its own log."""
 
 import json
-import signal
 import subprocess
 import sys
 
@@ -25,14 +24,9 @@ class Members:
         return self
 
     def __exit__(self, *_):
-        # Nodes end their workers and delete their code. A coordinator would wait for its open batches.
-        for name, process in self._processes.items():
-            process.send_signal(signal.SIGKILL if name.startswith("boss") else signal.SIGTERM)
-        for process in self._processes.values():
-            try:
-                process.wait(WAIT_S)
-            finally:
-                process.kill()
+        # Workers end with their nodes, whose temporary files are in the directory.
+        for name in list(self._processes):
+            self.kill(name)
 
     def start_coordinator(self, name):
         self.address = self._start("coordinator", name, "boss-any", "--journal", "files", "--data", "data")["http"]
@@ -45,9 +39,10 @@ class Members:
         command = [PROGRAM, role, "--name", name, "--secure", self.credentials / certificate, *flags]
         command += ["--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--profile", "lan", "--log-format", "json"]
         command += [word for address in self._gossip.values() for word in ("--join", address)]
+        variables = environment(TMPDIR=str(self.directory), **variables)
         with open(self.directory / f"{name}.log", "wb") as log:
             self._processes[name] = process = subprocess.Popen(
-                command, cwd=self.directory, env=environment(**variables), stdout=subprocess.PIPE, stderr=log
+                command, cwd=self.directory, env=variables, stdout=subprocess.PIPE, stderr=log
             )
         with process.stdout:
             line = process.stdout.readline()

@@ -12,7 +12,9 @@ import pytest
 from conftest import until
 from functions import add, fails, inner, loud, meet, square, together, wrapped
 
+import ignareo.backlog
 import ignareo.batch
+import ignareo.sender
 from ignareo import Cluster, TaskError, Unreachable
 from ignareo.addresses import Coordinator
 from ignareo.connection import Line
@@ -197,7 +199,7 @@ def test_leaving_the_block_waits_and_ends_the_batch(url):
 
 
 def test_a_cluster_that_nobody_closes(url, monkeypatch):
-    monkeypatch.setattr(ignareo.batch, "WATCH_S", 0.02)
+    monkeypatch.setattr(ignareo.sender, "WATCH_S", 0.02)
     before = threading.active_count()
     future = Cluster(url).submit("sleep", seconds=0.1)
     assert future.result(WAIT_S) == {"seconds": 0.1}
@@ -206,7 +208,7 @@ def test_a_cluster_that_nobody_closes(url, monkeypatch):
 
 
 def test_callbacks_may_submit_and_fail(cluster, monkeypatch):
-    monkeypatch.setattr(ignareo.batch, "QUEUED_BYTES", 1)
+    monkeypatch.setattr(ignareo.backlog, "QUEUED_BYTES", 1)
     last = threading.Event()
 
     def again(future):
@@ -237,7 +239,7 @@ def test_a_batch_that_is_full_is_followed_by_another(cluster, monkeypatch):
 
 
 def test_a_type_that_no_node_has_is_told(cluster, monkeypatch, caplog):
-    monkeypatch.setattr(ignareo.batch, "WATCH_S", 0.02)
+    monkeypatch.setattr(ignareo.sender, "WATCH_S", 0.02)
     told = threading.Event()
     monkeypatch.setattr(logging.getLogger("ignareo"), "warning", lambda *_: told.set())
     cluster.submit("sqare", x=1)

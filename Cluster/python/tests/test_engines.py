@@ -73,10 +73,11 @@ def test_the_process_of_a_stuck_thread_ends_after_its_other_tasks(mode, variable
     assert ordered(tmp_path) == {"other"}
 
 
-def test_a_thread_that_is_interrupted_while_it_waits_to_log_leaves_the_lock_free(shipping, tmp_path):
-    first = shipping.spawn(calls.log, tmp_path, "first")
-    until((tmp_path / "emitting").exists)
-    victim, other = (shipping.spawn(calls.log, tmp_path, name) for name in ("victim", "other"))
+@pytest.mark.parametrize("function", [calls.log, calls.lock_and_hold])
+def test_a_thread_that_is_interrupted_while_it_waits_for_a_lock_leaves_it_free(shipping, tmp_path, function):
+    first = shipping.spawn(function, tmp_path, "first")
+    until((tmp_path / "locked").exists)
+    victim, other = (shipping.spawn(function, tmp_path, name) for name in ("victim", "other"))
     until(lambda: (tmp_path / "victim").exists() and (tmp_path / "other").exists())
     victim.kill(timeout=WAIT_S)
     (tmp_path / "go").touch()

@@ -87,6 +87,27 @@ def test_files_that_nothing_imports_stay_behind(run):
     assert run({"job.py": job, "passwords.py": "", ".env": ""}) == ["['ignareo', 'job.py']"]
 
 
+def test_the_data_files_of_a_package_travel_within_a_limit(tmp_path, local_variables):
+    job = """
+    import pathlib, shop
+    from ignareo import Cluster
+
+    def files():
+        directory = pathlib.Path(shop.__file__).parent
+        return sorted(str(file.relative_to(directory)) for file in directory.rglob("*.txt"))
+
+    if __name__ == "__main__":
+        with Cluster(ship=True) as cluster:
+            print(cluster.submit(files).result())
+    """
+    files = {"shop/__init__.py": "", "shop/a.txt": "", "shop/forms/b.txt": "", "shop/.secret.txt": ""}
+    write_files(tmp_path, {"job.py": job, **files})
+    (tmp_path / "shop/huge.txt").write_bytes(bytes(9 << 20))
+    done = python(tmp_path, "job.py", **local_variables)
+    assert done.stdout == "['a.txt', 'forms/b.txt']\n"
+    assert done.stderr == "package data exceeds 8 MiB: shop/huge.txt and larger files stay here\n"
+
+
 def test_a_package_that_runs_with_dash_m(run):
     main = """
     from ignareo import Cluster

@@ -8,6 +8,7 @@ from __future__ import annotations
 import functools
 import importlib
 import itertools
+import linecache
 import os
 import queue
 import sys
@@ -25,6 +26,7 @@ BACKLOG_LINES = 20_000
 """Beyond so many unwritten lines, tasks wait for the node."""
 FLUSH_S = 0.001
 """Greenlets that never yield delay the hub's callbacks, so lines are written at once if the last write is so old."""
+RETRY_S = 0.002
 STOP_S = 0.1
 """A thread that runs for so long after its interruption is in a blocking call."""
 
@@ -128,14 +130,38 @@ class Threads:
         own = list(itertools.takewhile(lambda entry: entry[0].f_code is not Call.run.__code__, frames))
         lines = traceback.StackSummary.extract(reversed(own)).format()
         stack = failures.readable(["Interrupted at (most recent call last):\n", *lines])
-        _set_async_exception(thread, Cancelled)
+        if not _try_to_interrupt(thread):
+            self.background(functools.partial(self._interrupt_later, thread, call))
         timer = threading.Timer(STOP_S, call.report_running, [stack])
         timer.daemon = True
         timer.start()
 
+    def _interrupt_later(self, thread: int, call: Call) -> None:
+        """Ends with the call, or with the process, which the node retires if the call does not stop."""
+        while True:
+            time.sleep(RETRY_S)
+            with self._interrupting:
+                if call.interrupt is None or _try_to_interrupt(thread):
+                    return
+
     def _withdraw_interruption(self, thread: int) -> None:
         with self._interrupting:
             _set_async_exception(thread, None)
+
+
+def _try_to_interrupt(thread: int) -> bool:
+    """Not while it acquires a lock: the exception would come before the `try` that releases it, and block other tasks.
+
+    `wait` acquires a lock of its own, and `_release_logging_locks` repairs logging, so that polling loops do stop.
+    """
+    frame = sys._current_frames()[thread]
+    module, function = frame.f_globals.get("__name__"), frame.f_code.co_name
+    line = linecache.getline(frame.f_code.co_filename, frame.f_lineno or 0)
+    is_entering_condition = (module, function) == ("threading", "__enter__")
+    if is_entering_condition or (module not in ("threading", "logging") and ".acquire(" in line):
+        return False
+    _set_async_exception(thread, Cancelled)
+    return True
 
 
 def _release_logging_locks() -> None:

@@ -1,0 +1,18 @@
+"""What the batches of one `Cluster` have in common."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+from ignareo.addresses import Coordinator
+from ignareo.futures import AddedResult
+
+
+class Settings(NamedTuple):
+    coordinator: Coordinator
+    name: str
+    patience: float
+    """Seconds for which requests are retried."""
+    max_workers: int | None
+    on_added: Callable[[AddedResult], object] | None
