@@ -110,7 +110,7 @@ def test_only_its_token_is_accepted(local, monkeypatch):
         assert caught.value.status == 401
 
 
-def test_prints_reach_the_script_and_tasks_start_in_its_directory(program, tmp_path):
+def test_prints_reach_the_script_and_tasks_start_in_its_directory(program, tmp_path, silent_url):
     job = """
     import os, sys
     from ignareo import Cluster
@@ -127,7 +127,7 @@ def test_prints_reach_the_script_and_tasks_start_in_its_directory(program, tmp_p
     """
     write_files(tmp_path, {"job.py": job, "input.txt": "tée"})
     # Settings for another cluster must not reach this one.
-    other = {"IGNAREO_COORDINATOR": "elsewhere.invalid", "IGNAREO_TOKEN": "other", "IGNAREO_SECURE": str(tmp_path)}
+    other = {"IGNAREO_COORDINATOR": silent_url, "IGNAREO_TOKEN": "other", "IGNAREO_SECURE": str(tmp_path)}
     done = python(tmp_path, "job.py", SHOP="open", **other)
     assert (done.stdout, done.stderr) == ("out 1 tée open\nsubprocess\nunfinished", "err 1\n")
 
