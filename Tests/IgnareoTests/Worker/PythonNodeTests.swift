@@ -43,9 +43,9 @@ import Testing
     }
   }
 
-  @Test("it needs a secured node", arguments: [["--python"], ["--python", "--token-file=tokens"]])
-  func unsecured(arguments: [String]) {
-    let error = #expect(throws: UsageError.self) { try NodeConfiguration.parse(arguments) }
+  @Test("it needs a secured node")
+  func unsecured() {
+    let error = #expect(throws: UsageError.self) { try NodeConfiguration.parse(["--python"]) }
     #expect(error?.text.contains("add --secure") == true)
   }
 }

@@ -4,6 +4,7 @@ enum Layout {
   /// Folders of Tests that are no test target.
   static let besides: Set = [
     "Scenarios", "Interop", "Fuzz", "Browser", "Jobs", "Standins", "run", "fuzz", "simulate", "upgrade", "soak",
+    "wheel",
     "manifests",
     "pages", "api",
     "api.released", "package", "Failover", "failovers",
