@@ -58,7 +58,7 @@ final class CancellationEndpoint {
     // A task that is queued again has lost the request.
     if !progress.isBeingCancelled { try? cancel([index], of: batch, exchange) }
     dispatcher.loop.schedule(after: pause) { [self] in
-      awaitOutcome(of: index, in: batch, exchange, until: deadline, pause: min(pause * 2, Self.longestPoll))
+      awaitOutcome(of: index, in: batch, exchange, until: deadline, pause: min(pause * 5 / 4, Self.longestPoll))
     }
   }
 
