@@ -6,6 +6,7 @@ import errno
 import functools
 import queue
 import subprocess
+import sys
 import traceback
 import urllib.error
 from concurrent.futures import FIRST_COMPLETED, FIRST_EXCEPTION, CancelledError, ThreadPoolExecutor, as_completed, wait
@@ -80,6 +81,8 @@ def test_map_raises_a_failure_in_its_place(executor):
 
 def test_a_timeout_of_map_cancels_what_is_queued(executor, tmp_path):
     with executor(1) as pool:
+        if isinstance(pool, ThreadPoolExecutor) and sys.version_info < (3, 10):
+            pytest.skip("this Python's map does not cancel the future that it waits for")
         first = started(pool, tmp_path)
         with pytest.raises(concurrent.futures.TimeoutError):
             next(pool.map(calls.touch, [tmp_path / "a", tmp_path / "b"], timeout=0.01))
