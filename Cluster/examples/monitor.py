@@ -34,4 +34,4 @@ if __name__ == "__main__":
         jobs = {sku: cluster.spawn(buy, shop, sku) for sku in skus}
         joinall(jobs.values())
     for sku, job in jobs.items():
-        print(sku, job.value or job.exception)
+        print(sku, job.exception or job.value)

@@ -7,7 +7,7 @@ import contextlib
 from collections.abc import Callable, Iterable
 from typing import Any, Generic, TypeVar
 
-from ignareo.futures import TaskFuture
+from ignareo.futures import TaskFuture, log
 from ignareo.links import Links
 
 T = TypeVar("T")
@@ -19,10 +19,13 @@ class Handle(Generic[T]):
     def __init__(self, future: TaskFuture, links: Links) -> None:
         self.future = future
         self._links = links
+        self._is_failure_known = False
 
     @property
     def value(self) -> T | None:
-        """None until the task has succeeded."""
+        """None until the task has succeeded. A failure that the program has not asked about is logged, once."""
+        if not self._is_failure_known and (error := self.exception) is not None and not self.future.cancelled():
+            log.warning("a spawned task has failed, so its value is None", exc_info=error)
         return self.get() if self.successful() else None
 
     @property
@@ -30,6 +33,7 @@ class Handle(Generic[T]):
         """None unless the task has failed or was cancelled."""
         if not self.ready():
             return None
+        self._is_failure_known = True
         return concurrent.futures.CancelledError() if self.future.cancelled() else self.future.exception()
 
     def ready(self) -> bool:

@@ -13,6 +13,7 @@ from types import ModuleType
 
 STANDARD_LIBRARY = os.path.realpath(sysconfig.get_path("stdlib")) + os.sep
 READS_ARGUMENTS = re.compile(rb"argv|parse_\w*args|docopt|getopt")
+MUTATORS = ("update", "setdefault", "append", "extend", "insert", "add", "remove", "discard", "pop", "clear", "mount")
 DEFINITIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)
 
 
@@ -79,6 +80,8 @@ def _hidden_names(blocks: list[ast.stmt], imported: list[ast.stmt]) -> set[str]:
     called = [definitions[name] for name in _reachable(_called_in(blocks), calls) & definitions.keys()]
     changed = {
         *(name for block in blocks for name in _assigned_in(block)),
+        # A module is not pickled with its state, so `os.environ["A"] = ...` is no reason to pickle what uses `os`.
+        *(set(_mutated_in([*blocks, *called])) - _imported_in(imported)),
         *(_imported_in(blocks) - _imported_in(node for node in imported if not isinstance(node, DEFINITIONS))),
         *(name for one in called for node in ast.walk(one) if isinstance(node, ast.Global) for name in node.names),
     }
@@ -108,16 +111,27 @@ def _imported_in(nodes: Iterable[ast.AST]) -> set[str]:
 
 
 def _assigned_in(node: ast.AST) -> Iterator[str]:
-    """Also names whose items or attributes are assigned, as in `CONFIG["live"] = False`."""
     for child in ast.iter_child_nodes(node):
         if isinstance(child, DEFINITIONS):
             yield child.name
-        elif isinstance(child, (ast.Name, ast.Attribute, ast.Subscript)) and isinstance(child.ctx, ast.Store):
-            target = child if isinstance(child, ast.Name) else child.value
-            if isinstance(target, ast.Name):
-                yield target.id
+        elif isinstance(child, ast.Name) and isinstance(child.ctx, ast.Store):
+            yield child.id
         elif not isinstance(child, ast.comprehension):
             yield from _assigned_in(child)
+
+
+def _mutated_in(nodes: Iterable[ast.AST]) -> Iterator[str]:
+    """As in `CONFIG["live"] = False` or `SESSION.headers.update(...)`."""
+    for part in (part for node in nodes for part in ast.walk(node)):
+        if not isinstance(part, (ast.Attribute, ast.Subscript)):
+            continue
+        if isinstance(part.ctx, ast.Load) and getattr(part, "attr", None) not in MUTATORS:
+            continue
+        target = part.value
+        while isinstance(target, (ast.Attribute, ast.Subscript)):
+            target = target.value
+        if isinstance(target, ast.Name):
+            yield target.id
 
 
 def _globals_of(scope: symtable.SymbolTable) -> Iterator[str]:

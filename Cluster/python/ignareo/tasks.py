@@ -191,9 +191,9 @@ def finished(name: str, head: bytes, dump: Callable[[Any], bytes], given: Any) -
 
 
 def function_arguments(given: dict[str, Any]) -> bytes:
-    """Tagged values move the arguments into one member, which an older worker refuses instead of misreading them."""
+    """Tagged values put the arguments into a list, which an older worker refuses instead of misreading them."""
     text = to_json(given)
-    return b'{"%b":%b}' % (TAGGED_ARGUMENTS.encode(), text) if values.TAG_BYTES in text else text
+    return b'["%b",%b]' % (TAGGED_ARGUMENTS.encode(), text) if values.TAG_BYTES in text else text
 
 
 @functools.lru_cache(maxsize=256)
@@ -211,9 +211,10 @@ def call_of(function: Callable[..., Any], given: Any) -> tuple[list[Any], dict[s
 
     Raises TypeError when they do not fit.
     """
+    if isinstance(given, list) and len(given) == 2 and given[0] == TAGGED_ARGUMENTS and isinstance(given[1], dict):
+        given = values.decode(given[1])
     if not isinstance(given, dict):
         raise TypeError(f"the args must be an object with the parameters' names, not {json.dumps(given)[:80]}")
-    given = values.decode(given[TAGGED_ARGUMENTS]) if TAGGED_ARGUMENTS in given else given
     if given.keys() == simple_parameters(function):
         return [], given
     parameters = signature(function).parameters.values()

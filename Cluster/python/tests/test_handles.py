@@ -10,12 +10,14 @@ from conftest import WAIT_S, until
 from ignareo import joinall
 
 
-def test_joinall_returns_while_other_tasks_run(shipping, tmp_path):
+def test_joinall_returns_while_other_tasks_run(shipping, tmp_path, caplog):
     slow = shipping.spawn(calls.hold, tmp_path, "slow")
     good, bad = shipping.spawn(calls.multiply, 2), shipping.spawn(calls.buy, "tea")
     assert set(joinall([slow, good, bad], WAIT_S, count=2)) == {good, bad}
     assert (good.value, good.successful(), good.exception) == (4, True, None)
     assert (bad.value, bad.successful(), bad.exception.item) == (None, False, "tea")
+    assert bad.value is None
+    assert [type(record.exc_info[1]).__name__ for record in caplog.records] == ["SoldOut"]
     assert (slow.value, slow.ready(), slow.exception) == (None, False, None)
     assert joinall([slow, good], timeout=0.01) == [good]
     with pytest.raises(calls.SoldOut):

@@ -201,6 +201,10 @@ def test_a_function_sees_the_command_line_and_the_globals_of_its_client(run, clo
     parser.add_argument("--dry-run", action="store_true")
     OPTIONS = parser.parse_args()
     LIVE, LIMIT, CONFIG = True, 100, {"shop": "real"}
+    SETTINGS = {"order": {"dry": False}}
+
+    def is_dry():
+        return SETTINGS["order"]["dry"]
 
     def option():
         return OPTIONS.dry_run
@@ -223,7 +227,9 @@ def test_a_function_sees_the_command_line_and_the_globals_of_its_client(run, clo
     def main():
         global LIMIT
         LIMIT = 1
+        SETTINGS["order"].update(dry=True)
         with Cluster(ship=True) as cluster:
+            assert cluster.submit(is_dry).result()
             print(*(cluster.submit(function).result() for function in (option, indirect, limit, shop, late_import)))
 
     if __name__ == "__main__":

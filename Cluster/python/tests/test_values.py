@@ -122,8 +122,8 @@ def test_a_time_zone_keeps_its_rules():
 
 
 def test_results_stay_readable(cluster):
-    arguments = {"$arguments": {"value": [{"$python": "date", "value": "2024-02-29"}, 1]}}
-    assert cluster.submit("identity", arguments).result(WAIT_S) == arguments["$arguments"]["value"]
+    arguments = ["$arguments", {"value": [{"$python": "date", "value": "2024-02-29"}, 1]}]
+    assert cluster.submit("identity", arguments).result(WAIT_S) == arguments[1]["value"]
 
 
 def test_any_object_is_an_argument_of_shipped_code_but_not_a_result(shipping):
