@@ -8,12 +8,14 @@ import importlib.util
 import io
 import itertools
 import json
+import logging
 import os
 import sys
 import zipfile
 from collections.abc import Iterator
 from pathlib import Path
 from types import ModuleType
+from typing import Any
 
 from ignareo.futures import log
 from ignareo.sources import READS_ARGUMENTS, Script, imports, is_local
@@ -58,6 +60,8 @@ class Bundle:
             "script": script.archive_name if script.is_importable else None,
             "package": script.package,
             "arguments": sys.argv[1:] if reads_arguments else [],
+            "run": script.run_id,
+            "logging": _logging_configuration(),
             "paths": {**self._paths, script.archive_name: script.path} if keeps_paths else {},
         }
         if not keeps_paths:
@@ -117,6 +121,14 @@ def _data_files(package: Path) -> Iterator[Path]:
         subdirectories[:] = sorted(name for name in subdirectories if not name.startswith((".", "__pycache__")))
         files = (Path(directory, name) for name in sorted(names) if not name.startswith("."))
         yield from (file for file in files if file.suffix != ".py" and file.is_file() and os.access(file, os.R_OK))
+
+
+def _logging_configuration() -> dict[str, Any] | None:
+    """Arguments for `logging.basicConfig`, because most scripts call that in their `__main__` block."""
+    root = logging.getLogger()
+    if not root.handlers:
+        return None
+    return {"level": root.level, "format": getattr(root.handlers[0].formatter, "_fmt", None) or "%(message)s"}
 
 
 def _archive(entries: dict[str, bytes]) -> bytes:

@@ -7,8 +7,11 @@ import os
 import sys
 from typing import Any
 
-SCRIPT = "__ignareo_main__"
-"""The `__name__` of a client's script in a worker, where its `__main__` block must not run."""
+SCRIPT = "__mp_main__"
+"""The `__name__` of a client's script in a worker, where its `__main__` block must not run.
+
+It is that of `multiprocessing`, so that processes which a task spawns find the script's functions.
+"""
 
 script_alias = "__main__"
 """The module that stands for the client's script. Guarded by: a worker sets it before it runs tasks."""

@@ -132,7 +132,7 @@ class Cluster(Executor):
 
         prepared = tasks.with_partial(prepare, fn)
         # What a pickled function refers to may change between two calls.
-        if is_plain and (shipper is None or isinstance(fn, str) or shipper.pickler.is_importable(fn)):
+        if is_plain and (shipper is None or isinstance(fn, str) or shipper.pickler.is_named(fn)):
             if len(self._prepared) >= PREPARED_FUNCTIONS:
                 self._prepared.clear()
             self._prepared[fn] = prepared

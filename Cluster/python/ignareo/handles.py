@@ -42,9 +42,17 @@ class Handle(Generic[T]):
     def successful(self) -> bool:
         return self.ready() and self.exception is None
 
-    def get(self, timeout: float | None = None) -> T:
-        """Waits for the value, or raises the task's error."""
-        value: T = self.future.result(timeout)
+    @property
+    def dead(self) -> bool:
+        return self.ready()
+
+    def __bool__(self) -> bool:
+        """True until the task has ended."""
+        return not self.ready()
+
+    def get(self, block: bool = True, timeout: float | None = None) -> T:
+        """Waits for the value, or raises the task's error, or the TimeoutError of `concurrent.futures`."""
+        value: T = self.future.result(timeout if block else 0)
         return value
 
     def join(self, timeout: float | None = None) -> None:
@@ -60,6 +68,12 @@ class Handle(Generic[T]):
     def link(self, callback: Callable[[Handle[T]], object]) -> None:
         """Calls back when the task has ended, on a new thread. The cluster's shutdown waits for the callback."""
         self._links.add(self.future, lambda: callback(self))
+
+    def link_value(self, callback: Callable[[Handle[T]], object]) -> None:
+        self.link(lambda handle: handle.successful() and callback(handle))
+
+    def link_exception(self, callback: Callable[[Handle[T]], object]) -> None:
+        self.link(lambda handle: handle.successful() or callback(handle))
 
 
 def joinall(

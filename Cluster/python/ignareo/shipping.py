@@ -6,8 +6,6 @@ import base64
 import functools
 import importlib
 import inspect
-import io
-import pickle
 import sys
 import threading
 from collections.abc import Callable, Mapping
@@ -15,10 +13,10 @@ from types import FunctionType
 from typing import Any
 
 from ignareo import classes, tasks, values
+from ignareo.pickling import Pickler
 from ignareo.tasks import Code, Kind, Prepared
 
 TASK_TYPE = "python.call"
-PYTHON = "{}.{}".format(*sys.version_info)
 INLINE_BYTES = 2 << 10
 """A larger pickled function is stored once with the batch, from its second use on."""
 LARGEST_INLINE_BYTES = 256 << 10
@@ -28,69 +26,6 @@ REMEMBERED = 256
 def uses_gevent() -> bool:
     monkey = sys.modules.get("gevent.monkey")
     return monkey is not None and bool(monkey.is_module_patched("socket"))
-
-
-class Pickler:
-    """Pickles by reference what a worker can import, and anything else by value."""
-
-    def __init__(self, has_script_name: Callable[[str], bool]) -> None:
-        """`has_script_name` says whether importing the script defines a name."""
-        self._has_script_name = has_script_name
-
-    def is_importable(self, item: Any) -> bool:
-        module, name = getattr(item, "__module__", None), getattr(item, "__qualname__", None)
-        if not isinstance(module, str) or not isinstance(name, str) or "<" in name:
-            return False
-        if module == "__main__" and not self._has_script_name(name.partition(".")[0]):
-            return False
-        try:
-            return functools.reduce(getattr, name.split("."), sys.modules[module]) is item
-        except (KeyError, AttributeError):
-            return False
-
-    def dumps(self, value: Any) -> bytes:
-        """The client's Python version if it contains bytecode, a line break, and the pickle."""
-        try:
-            return b"\n" + self._by_reference(value)
-        except (pickle.PicklingError, AttributeError, TypeError) as error:
-            cause = error
-        try:
-            cloudpickle = importlib.import_module("cloudpickle")
-        except ImportError:
-            raise TypeError(
-                f"{cause}. Define functions and classes at the top level of a module, or of a script whose job runs "
-                """under `if __name__ == "__main__":`, and pass what that block sets as arguments; or install """
-                "cloudpickle: pip install 'ignareo[cloudpickle]'"
-            ) from None
-        try:
-            return b"%b\n%b" % (PYTHON.encode(), cloudpickle.dumps(value))
-        except (pickle.PicklingError, TypeError) as error:
-            raise TypeError(f"{error}; create such an object inside of the function that runs on the node") from None
-
-    def _by_reference(self, value: Any) -> bytes:
-        is_importable = self.is_importable
-
-        class Checking(pickle.Pickler):
-            def reducer_override(self, item: Any) -> Any:
-                is_named = isinstance(item, (type, FunctionType)) and item.__module__ != "builtins"
-                if is_named and not is_importable(item):
-                    raise pickle.PicklingError(f"a node cannot import {item.__qualname__}")
-                return NotImplemented
-
-        buffer = io.BytesIO()
-        Checking(buffer, protocol=4).dump(value)
-        return buffer.getvalue()
-
-
-def unpickle(data: bytes) -> Any:
-    """The reverse of `Pickler.dumps`. Only a worker calls it."""
-    version, _, pickled = data.partition(b"\n")
-    if version and version.decode() != PYTHON:
-        raise RuntimeError(
-            f"the function was pickled by Python {version.decode()}, and this node has {PYTHON}; define it in a "
-            "module, or give the node another --python-interpreter"
-        )
-    return pickle.loads(pickled)
 
 
 def prepare(
@@ -107,9 +42,9 @@ def prepare(
     engine = "gevent" if uses_gevent() else "asyncio" if inspect.iscoroutinefunction(fn) else "threads"
     shared = {"code": bundle.hash, "engine": engine}
     attachment = None
-    if pickler.is_importable(fn):
+    if pickler.is_named(fn):
         shared["function"] = classes.name_of(fn)
-    elif attachment := attach(pickled := pickler.dumps(fn)):
+    elif attachment := attach(pickled := pickler.dumps(fn, is_function=True)):
         shared["attachment"] = attachment.hash
     else:
         shared["pickle"] = base64.b64encode(pickled).decode()
@@ -167,7 +102,7 @@ class Shipper:
         self._script = self._bundling.Script(sys.modules["__main__"])
         self._bundle: Any = None
         self._seen_pickles: set[str] = set()
-        self.pickler = Pickler(lambda name: self._script.is_importable and name not in self._script.hidden_names)
+        self.pickler = Pickler(self._script)
 
     def prepare(self, fn: Callable[..., Any], fields: Mapping[str, Any], *, is_repeated: bool) -> Prepared:
         with self._lock:

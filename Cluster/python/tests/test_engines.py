@@ -68,7 +68,7 @@ def test_the_process_of_a_stuck_thread_ends_after_its_other_tasks(mode, variable
         until(lambda: serving_process() != first)
         assert (is_alive(first), other.ready()) == (True, False)
         (tmp_path / "go").touch()
-        assert other.get(WAIT_S) == first
+        assert other.get(timeout=WAIT_S) == first
     until(lambda: not is_alive(first))
     assert ordered(tmp_path) == {"other"}
 
@@ -82,7 +82,7 @@ def test_a_thread_that_is_interrupted_while_it_waits_for_a_lock_leaves_it_free(s
     victim.kill(timeout=WAIT_S)
     (tmp_path / "go").touch()
     try:
-        assert (first.get(WAIT_S), other.get(WAIT_S)) == (None, None)
+        assert (first.get(timeout=WAIT_S), other.get(timeout=WAIT_S)) == (None, None)
     finally:
         shipping.shutdown(cancel_futures=True)
 

@@ -23,7 +23,10 @@ def test_joinall_returns_while_other_tasks_run(shipping, tmp_path, caplog):
     with pytest.raises(calls.SoldOut):
         joinall([slow, bad], WAIT_S, raise_error=True)
     linked = queue.SimpleQueue()
-    slow.link(linked.put)
+    assert (bool(slow), slow.dead, bool(good), good.dead) == (True, False, False, True)
+    slow.link_value(linked.put)
+    bad.link_value(linked.put)
+    good.link_exception(linked.put)
     (tmp_path / "go").touch()
     assert linked.get(timeout=WAIT_S).get() == "slow"
 
@@ -66,13 +69,13 @@ def test_threads_that_cancel_and_kill_at_once_leave_other_tasks_alone(shipping, 
         with pytest.raises(CancelledError):
             handle.get(0)
     (tmp_path / "go").touch()
-    assert other.get(WAIT_S) == "0"
+    assert other.get(timeout=WAIT_S) == "0"
 
 
 def test_a_link_may_spawn_and_wait_and_the_shutdown_waits_for_it(shipping):
     ordered = []
     shipping.spawn(calls.multiply, 2).link(
-        lambda monitor: ordered.append(shipping.spawn(calls.multiply, monitor.value).get(WAIT_S))
+        lambda monitor: ordered.append(shipping.spawn(calls.multiply, monitor.value).get(timeout=WAIT_S))
     )
     shipping.shutdown()
     assert ordered == [8]

@@ -241,6 +241,71 @@ def test_a_function_sees_the_command_line_and_the_globals_of_its_client(run, clo
     assert run({"job.py": job}, "job.py", "--dry-run") == ["True [False] 1 mock null"]
 
 
+def test_changed_globals_keep_classes_locks_and_caches_whole(run, cloudpickle):
+    job = """
+    import enum, functools, logging, multiprocessing, threading
+    import helper, ignareo
+
+    LOCK = threading.Lock()
+
+    class Color(enum.Enum):
+        RED = 1
+
+    @functools.lru_cache
+    def rate():
+        return RATE
+
+    def price(color):
+        with LOCK:
+            return color is Color.RED, rate(), helper.SHOP, logging.getLogger().level
+
+    def page():
+        return PAGE
+
+    def parent():
+        ignareo.add(price, Color.RED)
+
+    def in_child():
+        with multiprocessing.get_context("spawn").Pool(1) as pool:
+            return pool.apply(double, [2])
+
+    def double(n):
+        return 2 * n
+
+    if __name__ == "__main__":
+        logging.basicConfig(level=logging.INFO)
+        RATE, helper.SHOP = 3, "mock"
+        with ignareo.Cluster(ship=True, on_added=lambda added: print(*added.result())) as cluster:
+            print(*cluster.submit(price, Color.RED).result())
+            print(cluster.submit(lambda color: color is Color.RED and rate(), Color.RED).result())
+            for PAGE in (1, 2, 1):
+                print(cluster.submit(page).result())
+            print(cluster.submit(in_child).result())
+            cluster.submit(parent)
+    """
+    priced = "True 3 mock 20"
+    assert run({"job.py": job, "helper.py": "SHOP = 'real'"}) == [priced, "3", "1", "2", "1", "4", priced]
+
+
+def test_a_script_that_overwrites_a_file_is_not_run_again(run, tmp_path, cloudpickle):
+    job = """
+    import os
+    from ignareo import Cluster
+
+    OUT = open(os.path.join(os.environ["OUT"], "out.txt"), "w")
+
+    def double(n):
+        return 2 * n
+
+    if __name__ == "__main__":
+        print("header", file=OUT, flush=True)
+        with Cluster.local() as cluster:
+            print(cluster.submit(double, 2).result(), file=OUT, flush=True)
+    """
+    run({"job.py": job}, OUT=str(tmp_path))
+    assert (tmp_path / "out.txt").read_text() == "header\n4\n"
+
+
 def test_without_cloudpickle(run):
     job = """
     import functools, sys
@@ -264,13 +329,14 @@ def test_without_cloudpickle(run):
         with Cluster(ship=True) as cluster:
             print(*cluster.map(Rate(list(range(100_000))), [1, 99_999]))
             LIVE = False
-            for function in (stale, lambda n: n, closure([1]), closure(list(range(100_000)))):
+            print(cluster.submit(stale, 0).result())
+            for function in (lambda n: n, closure([1]), closure(list(range(100_000)))):
                 try:
                     cluster.submit(function, 0)
                 except TypeError as error:
                     print("pip install 'ignareo[cloudpickle]'" in str(error))
     """
-    assert run({"job.py": job}) == ["1 99999", "True", "True", "True", "True"]
+    assert run({"job.py": job}) == ["1 99999", "False", "True", "True", "True"]
 
 
 def test_lambdas_and_closures(shipping, cloudpickle):
@@ -295,7 +361,7 @@ def test_a_closure_may_be_larger_than_a_task(shipping, cloudpickle):
 
 def test_what_cannot_travel_is_refused_at_once(shipping, cloudpickle):
     lock, huge = threading.Lock(), bytes(17 << 20)
-    with pytest.raises(TypeError, match=r"lock.*create such an object inside"):
+    with pytest.raises(TypeError, match=r"lock.*create such an object in the task"):
         shipping.submit(lambda: lock.locked())  # noqa: PLW0108
     with pytest.raises(ValueError, match="17 MiB, of 16 at most"):
         shipping.submit(lambda: len(huge))

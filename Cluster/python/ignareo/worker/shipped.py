@@ -5,15 +5,16 @@ from __future__ import annotations
 import base64
 import contextlib
 import faulthandler
+import importlib
 import inspect
 import json
 import os
 import sys
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from types import ModuleType
 from typing import Any
 
-from ignareo import classes, loading, shipping, tasks, values
+from ignareo import classes, loading, pickling, shipping, tasks, values
 from ignareo.tasks import Callee, Code, Prepared
 from ignareo.worker.call import Function
 from ignareo.worker.origins import Origins
@@ -44,6 +45,10 @@ def run(archive: str, directory: str, first_function: str, failure: BaseExceptio
         # Its tasks get the error.
         with contextlib.suppress(BaseException):
             functions.resolve({"function": first_function}, may_have_tags=False)
+    if manifest["logging"]:
+        # Without effect if the script's import has configured it. The format may be in a style other than `%`.
+        with contextlib.suppress(ValueError):
+            importlib.import_module("logging").basicConfig(**manifest["logging"])
     serve(pipes, functions, THREADS)
 
 
@@ -83,7 +88,9 @@ class Shipped:
     def __init__(self, archive: str, *, has_script: bool, failure: BaseException | None) -> None:
         self._store, name = os.path.split(archive)
         self._bundle = Code(name, b"")
-        self._pickler = shipping.Pickler(lambda _: has_script)
+        self._pickler = pickling.Pickler(self)
+        self._has_script = has_script
+        self._last_pickled = ""
         self._failure = failure
         self._functions: dict[str, Function] = {}
         # A module that cannot be imported is not run again for each task.
@@ -91,9 +98,14 @@ class Shipped:
 
     def resolve(self, args: Any, may_have_tags: bool) -> tuple[Function, Any, Any]:
         key = args.get("function") or args.get("attachment") or args["pickle"]
+        if "function" not in args and key != self._last_pickled:
+            self._last_pickled = key
+            if pickling.applied:
+                # Another function's overrides may have replaced its own.
+                self._functions.pop(key, None)
         function = self._functions.get(key) or self._load(key, args)
         given = [args.get("args", ()), args.get("kwargs", {})]
-        positional, named = values.decode(given, shipping.unpickle) if may_have_tags else given
+        positional, named = values.decode(given, pickling.unpickle) if may_have_tags else given
         return function, positional, named
 
     def _load(self, key: str, args: dict[str, Any]) -> Function:
@@ -106,7 +118,7 @@ class Shipped:
             self._functions, self._errors = {}, {}
         try:
             with loading.importing(args.get("function", "a pickled function").partition(":")[0]):
-                call = classes.load(key) if "function" in args else shipping.unpickle(self._pickled(args))
+                call = classes.load(key) if "function" in args else pickling.unpickle(self._pickled(args))
         except BaseException as error:
             self._errors[key] = (error, error.__traceback__)
             raise
@@ -118,6 +130,16 @@ class Shipped:
             return base64.b64decode(args["pickle"])
         with open(os.path.join(self._store, args["attachment"]), "rb") as file:
             return file.read()
+
+    def defines(self, name: str) -> bool:
+        return self._has_script
+
+    def overrides_for(self, names: Iterable[str]) -> pickling.Overrides:
+        return {}
+
+    def common_overrides(self) -> pickling.Overrides:
+        """An added task may run in a process that has none yet."""
+        return dict(pickling.applied)
 
     def _prepare(self, fn: Callee, fields: Mapping[str, Any]) -> Prepared:
         """For `ignareo.add`. The batch has this archive already, and a worker cannot store more."""
