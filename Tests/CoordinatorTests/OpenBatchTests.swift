@@ -166,9 +166,9 @@ import Testing
       _ = try await coordinator.done(path)
       try await refusal(path, "closed")
       let nobody = "/batches/0197a000-0000-7000-8000-000000000001"
-      for (end, allowed) in ["/tasks": "GET, HEAD, POST", "/close": "POST"] {
+      for (end, allowed) in ["/tasks": "GET, HEAD, POST, DELETE", "/close": "POST"] {
         #expect(try await coordinator.send("POST", nobody + end, body: "[]").status == 404)
-        #expect(try await coordinator.send("DELETE", path + end).headers["Allow"] == allowed)
+        #expect(try await coordinator.send("PATCH", path + end).headers["Allow"] == allowed)
       }
     }
   }
