@@ -159,7 +159,7 @@ package enum Limits {
   static let workerHelloPatience = Duration.seconds(120)
   /// Retired processes of one worker that still finish other tasks.
   static let workersRetiring = 8
-  /// Of a task's traceback and of its exception, and of the end of its output.
+  /// Size limits for a task's traceback or exception, and for the tail of its output.
   static let workerDiagnosticBytes = 16 << 10
   static let workerOutputBytes = 4 << 10
   static let workerReapPatience = Duration.milliseconds(500)

@@ -5,7 +5,7 @@ package struct ShippedCode: Sendable {
   /// The task type that runs it. Only nodes with `--python` have it.
   package static let taskType = "python.call"
   package static let byteLimit = 16 << 20
-  /// Of one batch.
+  /// The most code that one batch stores.
   package static let batchLimit = (count: 1_000, bytes: 64 << 20)
 
   /// In lower-case hexadecimal.
@@ -19,7 +19,7 @@ package struct ShippedCode: Sendable {
     text.utf8.count == 64 && text.utf8.allSatisfy { (0x30...0x39).contains($0) || (0x61...0x66).contains($0) }
   }
 
-  /// What the arguments of a task of `taskType` name: the program, and a pickled function if it is large.
+  /// The hashes in the arguments of a `taskType` task: the program, and a pickled function if it is large.
   package static func hashes(in arguments: JSONValue) -> [String] {
     var hashes: [String] = []
     arguments.forEachMember { key, value in

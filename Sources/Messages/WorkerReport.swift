@@ -1,6 +1,6 @@
 package import JSON
 
-/// What a worker has reported about an attempt, whatever its outcome: the member `worker` of a result.
+/// A worker's report on an attempt, whatever its outcome: the member `worker` of a result.
 ///
 /// A class, so that the many results without one pay one pointer for it.
 package final class WorkerReport: Sendable {

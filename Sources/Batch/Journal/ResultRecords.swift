@@ -5,7 +5,7 @@ import Messages
 package struct ResultGroup: Sendable {
   package private(set) var ends: [TaskEnd]
   package private(set) var counts = TaskCounts()
-  /// Of their values, errors, output and additions.
+  /// The size of their values, errors, output and additions.
   package private(set) var byteCount = 0
   private var hasAdditions = false
   /// By task index, the additions that its record is to contain.

@@ -68,7 +68,7 @@ final class CancellationEndpoint {
     }
   }
 
-  /// Of a list such as `3,10-99`.
+  /// Parses a list such as `3,10-99`.
   private static func indexes(_ text: String) throws(Problem) -> [Int] {
     var indexes: [Int] = []
     for range in text.split(separator: ",", omittingEmptySubsequences: false) {

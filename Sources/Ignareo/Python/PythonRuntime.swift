@@ -1,7 +1,7 @@
 internal import JSON
 internal import Messages
 
-/// What the tasks of one group of processes have in common.
+/// Identifies a worker pool: tasks with the same code and engine share processes.
 struct PythonProgram: Hashable, Sendable {
   enum Engine: String, Sendable { case threads, asyncio, gevent }
 

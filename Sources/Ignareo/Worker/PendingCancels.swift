@@ -5,7 +5,7 @@ internal import Loop
 /// Guarded by: the thread of the pool's loop.
 struct PendingCancels {
   private var timers: [Int: LoopTimer] = [:]
-  /// Those that have their results already. They still take slots of the process.
+  /// Tasks that already have their results, but still occupy slots of the process.
   private var abandoned: Set<Int> = []
 
   var abandonedCount: Int { abandoned.count }

@@ -42,7 +42,7 @@ final class WorkerCall: @unchecked Sendable {
   var program: PythonProgram?
   /// Its id in the process that holds it.
   private(set) var id = 0
-  /// What that process has reported: as in `WorkerReport`, and as in `TaskFailure` where it was interrupted.
+  /// The process's output and fingerprint for `WorkerReport`, and the traceback of an interrupted call.
   var output = OutputTail()
   var source: String?
   var diagnostics: [UInt8]?

@@ -36,7 +36,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   var state = State.new
   var held = HeldCalls()
   var cancels = PendingCancels()
-  /// Of its present life.
+  /// Nil until the current child process has sent its hello.
   private(set) var hello: WorkerHello?
   private var helloTimer: LoopTimer?
   /// It has been replaced in its pool, and ends when its other calls have.
