@@ -21,7 +21,7 @@ extension DispatchMachine {
   mutating func cancelShard(_ id: ShardID, into effects: inout [Effect]) {
     switch ways[id]?.phase {
     case .reading, .intending:
-      give(up: id, .recalled, "it is not wanted any more", into: &effects)
+      give(up: id, .recalled, "it is no longer needed", into: &effects)
     case .posting, .attaching, .waiting: askToCancel(Cancellation(shard: id), into: &effects)
     case .unseen: ways[id]?.isUnwanted = true
     case nil: break
@@ -75,7 +75,7 @@ extension DispatchMachine {
       timers.set(now + DispatchLimits.cancelRetry, .cancel(number))
     } else {
       effects.append(.breakOff(cancellation.shard))
-      end(cancellation.shard, .broken, "it could not be told to cancel", into: &effects)
+      end(cancellation.shard, .broken, "the cancellation could not be delivered", into: &effects)
     }
   }
 }

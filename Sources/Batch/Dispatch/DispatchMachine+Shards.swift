@@ -66,7 +66,7 @@ extension DispatchMachine {
     let (entries, batch) = (way.shard.entries, way.shard.batch)
     let left = entries.filter { way.leftOut.contains($0.index) }
     guard left.count < entries.count else {
-      give(up: id, .recalled, "none of it is wanted any more", into: &effects)
+      give(up: id, .recalled, "none of its tasks is still needed", into: &effects)
       return false
     }
     guard !left.isEmpty else { return true }
@@ -98,7 +98,8 @@ extension DispatchMachine {
     case .unreadable(let index, let why, let isCut):
       guard let index = index ?? scheduler.onlyTask(of: id) else { return give(up: id, .garbled, why, into: &effects) }
       ways[id]?.hear(1)
-      let error = AttemptError.internal("the node's result could not be read: it is too long, too deep, or no JSON")
+      let error = AttemptError.internal(
+        "the node's result could not be read: it is too long, too deeply nested, or not valid JSON")
       tell(.attempts(id, [AttemptEnd(index: index, outcome: .error(error))]))
       guard isCut else { return }
       effects.append(.breakOff(id))
@@ -121,7 +122,7 @@ extension DispatchMachine {
     ways[id]?.sentAt = nil
     guard case .attaching? = ways[id]?.phase, let shard = ways[id]?.shard else { return }
     if let number, ways[id]?.skip(to: number) == false {
-      return give(up: id, .garbled, "it begins behind result \(number), which cannot be", into: &effects)
+      return give(up: id, .garbled, "it resumes after result \(number), which is impossible", into: &effects)
     }
     guard ways[id]?.outage.isTold == true else { return }
     ways[id]?.outage.isTold = false
@@ -146,14 +147,14 @@ extension DispatchMachine {
     case .refused(let status, let why, _, _, _) where status >= 500 || status == 429:
       interrupt(id, why, isRefused: false, at: now, into: &effects)
     case .refused(404, _, _, _, let history?) where history == recipient(of: way):
-      end(id, .notSent, "it never got the shard", into: &effects)
+      end(id, .notSent, "it never received the shard", into: &effects)
     case .refused(404, _, _, let knowledge, _):
       // A node that does not know the shard was started anew, or forgot it, and what its tasks did is not known; unless
       // it knows all that it took since before this was sent: it was never read, and never will be.
       if let sentAt = way.sentAt, let knowledge, knowledge * DispatchLimits.clockAgreement > now - sentAt {
-        return end(id, .notSent, "it never got the shard", into: &effects)
+        return end(id, .notSent, "it never received the shard", into: &effects)
       }
-      end(id, .died, "it does not know the shard any more", into: &effects)
+      end(id, .died, "it no longer has the shard", into: &effects)
     case .refused(_, let why, _, _, _): end(id, .broken, why, into: &effects)
     }
   }

@@ -84,7 +84,7 @@ package struct PoolRecovery: Sendable {
 
   private mutating func note(_ scanner: RecordScanner, in log: String) {
     guard let first = scanner.damage.first else { return }
-    damage.append("\(scanner.damagedBytes) bytes of \(log) are damaged, from byte \(first.offset) on")
+    damage.append("\(scanner.damagedBytes) bytes of \(log) are corrupt, starting at byte \(first.offset)")
   }
 
   /// What a running batch tells of an item that one of its tasks took. Once the batch has ended nobody reads it again:

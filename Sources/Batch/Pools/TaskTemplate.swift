@@ -31,7 +31,7 @@ package struct TaskTemplate: Sendable {
   /// - Parameter names: of the pools, in their order.
   package init(_ value: JSONValue, taking names: [String], defaults: TaskFields? = nil) throws(TaskSpecError) {
     guard value.kind == .object else {
-      throw TaskSpecError(at: JSONPointer(), "a template is a task object, not \(value.kind.article)")
+      throw TaskSpecError(at: JSONPointer(), "a template must be a task object, not \(value.kind.article)")
     }
     let task = value["task"] ?? defaults?.task.map { .string($0) } ?? .null
     guard let type = task.string, !type.isEmpty, type.utf8.count <= TaskLimits.nameBytes else {
@@ -44,11 +44,11 @@ package struct TaskTemplate: Sendable {
     }
     guard !Self.hasPlace(task) else {
       throw TaskSpecError(
-        at: JSONPointer(tokens: ["task"]), "task is one type for all tasks, and has no {{place}}")
+        at: JSONPointer(tokens: ["task"]), "task must be the same for all tasks and cannot contain a {{placeholder}}")
     }
     guard value.bytes.count <= TaskLimits.bytes else {
       throw TaskSpecError(
-        .tooLarge, at: JSONPointer(), "a template is at most \(TaskLimits.bytes) bytes (1 MiB), as a task is")
+        .tooLarge, at: JSONPointer(), "a template must be at most \(TaskLimits.bytes) bytes (1 MiB), like a task")
     }
     let reader = Reader(names: names, isFlow: type == "flow")
     (self.type, self.names, isFlow, self.defaults) = (type, names, reader.isFlow, defaults)
@@ -83,7 +83,8 @@ package struct TaskTemplate: Sendable {
     _ = try TaskFields(constants)
     let own = members.map(\.name)
     guard !own.contains("limit") || own.contains("key") || defaults?.key != nil else {
-      throw TaskSpecError(at: JSONPointer(tokens: ["limit"]), "a limit needs a key: the tasks that share it")
+      throw TaskSpecError(
+        at: JSONPointer(tokens: ["limit"]), "a limit needs a key, which groups the tasks that share it")
     }
   }
 
@@ -135,7 +136,7 @@ package struct TaskTemplate: Sendable {
     }
     // An item may be a megabyte, and stand in many places.
     guard writer.bytes.count <= 2 * TaskLimits.bytes else {
-      throw Refusal(message: "with its items the task grows beyond \(TaskLimits.bytes) bytes (1 MiB)", source: nil)
+      throw Refusal(message: "with its items the task exceeds \(TaskLimits.bytes) bytes (1 MiB)", source: nil)
     }
   }
 
@@ -181,7 +182,7 @@ package struct TaskTemplate: Sendable {
       return value
     }
     guard let value = items[source].at(JSONPointer(tokens: reference.tokens)) else {
-      throw Refusal(message: "{{\(reference.text)}} is not there", source: source)
+      throw Refusal(message: "{{\(reference.text)}} does not exist", source: source)
     }
     guard !reference.functions.isEmpty else { return value }
     do throws(TextFunction.Failure) { return try reference.changed(value) } catch {
@@ -238,8 +239,8 @@ extension TaskTemplate {
         case .reference(let reference):
           throw TaskSpecError(
             at: place,
-            "{{\(reference.text)}} names no pool that the batch takes from: \(names.joined(separator: ", ")); the "
-              + "braces themselves are written \\{{")
+            "{{\(reference.text)}} names no pool that the batch takes from: \(names.joined(separator: ", ")); "
+              + "write literal braces as \\{{")
         }
       }
       guard isOwn else {

@@ -41,7 +41,7 @@ extension BatchRecovery {
   }
 
   /// What their submitter is told of tasks whose record is damaged.
-  package static let lostTaskMessage = "the journal has lost this task: its record is damaged; submit it again"
+  package static let lostTaskMessage = "the journal has lost this task: its record is corrupt; submit it again"
 
   /// Tasks whose record is damaged end here.
   private func endsOfLostTasks(_ batch: UUIDv7, _ table: inout TaskTable) -> [TaskEnd] {
@@ -57,7 +57,7 @@ extension BatchRecovery {
     let why =
       manifest?.joining == nil
       ? "another task added this one, and it is not a valid task"
-      : "the template cannot be filled in with the items that the task took, or what comes of it is no task"
+      : "the template cannot be filled in with the task's items, or the result is not a valid task"
     return refusedTasks.filter { seqs[$0] == 0 }.map { index in
       table.restore(index, as: .error, attempts: 0)
       return TaskEnd(batch: batch, index: index, status: .error, detail: .failure(.badArguments, message: why))
@@ -82,8 +82,8 @@ extension BatchRecovery {
       let attempts = table.attempts(of: Int(index)) + 1
       table.restore(Int(index), as: .unknown, attempts: UInt16(clamping: attempts))
       let why =
-        "the coordinator was started again while the task may have acted on node \(sent.node), which has forgotten it, "
-        + "and it is not repeatable; submit it again if that does no harm"
+        "the coordinator restarted while the task may have executed on node \(sent.node), which no longer has it, "
+        + "and it is not repeatable; submit it again if that is safe"
       ends.append(
         TaskEnd(
           batch: batch, index: Int(index), status: .unknown, detail: .failure(.lost, message: why),

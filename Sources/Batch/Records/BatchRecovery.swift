@@ -285,7 +285,7 @@ package struct BatchRecovery: Sendable {
 
   mutating func endResults(_ scanner: RecordScanner) {
     note(scanner, in: "results.log")
-    if strays > 0 { damage.append("\(strays) records mean nothing in their place") }
+    if strays > 0 { damage.append("\(strays) records are out of place") }
     if strays > 0 || !scanner.damage.isEmpty { distrustIntents() }
   }
 
@@ -296,6 +296,6 @@ package struct BatchRecovery: Sendable {
 
   private mutating func note(_ scanner: RecordScanner, in log: String) {
     guard let first = scanner.damage.first else { return }
-    damage.append("\(scanner.damagedBytes) bytes of \(log) are damaged, from byte \(first.offset) on")
+    damage.append("\(scanner.damagedBytes) bytes of \(log) are corrupt, starting at byte \(first.offset)")
   }
 }

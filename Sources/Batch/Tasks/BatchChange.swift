@@ -37,7 +37,7 @@ package struct BatchChange: Sendable, Equatable {
       switch key {
       case "priority":
         guard let priority = value.int, TaskLimits.priority.contains(priority) else {
-          throw TaskFields.wrong("priority", "a whole number from -100 to 100", value)
+          throw TaskFields.wrong("priority", "an integer from -100 to 100", value)
         }
         self.priority = Int8(priority)
       case "limits": try takeLimits(value)

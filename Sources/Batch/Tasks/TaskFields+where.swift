@@ -9,7 +9,7 @@ extension TaskFields {
     try value.forEachMember { key, value throws(TaskSpecError) in
       let name = key.string
       guard let text = value.string, text.utf8.count <= TaskLimits.nameBytes, name.utf8.count <= TaskLimits.nameBytes
-      else { throw wrong(name, "a tag's value, a string", value).inside(JSONPointer(tokens: ["where"])) }
+      else { throw wrong(name, "a string (the tag's value)", value).inside(JSONPointer(tokens: ["where"])) }
       tags.append(NodeTag(name: name, value: text))
     }
     guard (1...TaskLimits.tags).contains(tags.count) else { throw wrong("where", wanted, value) }

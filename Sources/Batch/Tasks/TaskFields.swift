@@ -58,7 +58,8 @@ package struct TaskFields: Sendable {
 
   private static func noObject(_ value: JSONValue) -> TaskSpecError {
     TaskSpecError(
-      at: JSONPointer(), "a task is a JSON object such as {\"task\":\"echo\",\"args\":{}}, not \(value.kind.article)")
+      at: JSONPointer(),
+      "a task must be a JSON object such as {\"task\":\"echo\",\"args\":{}}, not \(value.kind.article)")
   }
 
   /// Null counts as absent, except for `args`.
@@ -159,13 +160,13 @@ package struct TaskFields: Sendable {
     _ value: JSONValue, at name: String, in range: ClosedRange<Int>
   ) throws(TaskSpecError) -> Int {
     guard let number = value.int, range.contains(number) else {
-      throw wrong(name, "a whole number from \(range.lowerBound) to \(range.upperBound)", value)
+      throw wrong(name, "an integer from \(range.lowerBound) to \(range.upperBound)", value)
     }
     return number
   }
 
   private static func twice(_ key: JSONKey) -> TaskSpecError {
-    TaskSpecError(at: JSONPointer(tokens: [key.string]), "\(key.string) stands here twice; say it once")
+    TaskSpecError(at: JSONPointer(tokens: [key.string]), "\(key.string) appears twice; specify it once")
   }
 
   static func wrong(_ name: String, _ wanted: String, _ value: JSONValue) -> TaskSpecError {

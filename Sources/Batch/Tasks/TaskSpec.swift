@@ -71,7 +71,7 @@ package struct TaskSpec: Sendable {
     if limit != nil, key == nil {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["limit"]),
-        "a limit needs a key: the tasks that share it; \"@host\" is their URL's host")
+        "a limit needs a key, which groups the tasks that share it; \"@host\" uses the URL's host")
     }
     if key == "@host" {
       guard let host = FirstURL.host(type: type, args: args) else {
@@ -93,7 +93,7 @@ package struct TaskSpec: Sendable {
     guard traits.deadline == 0 || traits.deadline > traits.delay else {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["deadline_s"]),
-        "the task would end before it may begin: deadline_s must be more than delay_s")
+        "the task would expire before it starts: deadline_s must be greater than delay_s")
     }
     concernsCoordinator = fields.concernsCoordinator || defaults?.concernsCoordinator ?? false
     bytes = TaskDefaults.bytes(of: fields, args: args, over: defaults)
@@ -119,8 +119,8 @@ package struct TaskSpec: Sendable {
   private static func tooLarge(_ count: Int) -> TaskSpecError {
     TaskSpecError(
       .tooLarge, at: JSONPointer(),
-      "a task is at most \(TaskLimits.bytes) bytes (1 MiB), and this one has \(count); "
-        + "let it name where the data is instead of carrying it")
+      "a task must be at most \(TaskLimits.bytes) bytes (1 MiB), but this one has \(count); "
+        + "pass a reference to the data instead")
   }
 }
 

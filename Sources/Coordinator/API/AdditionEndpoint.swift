@@ -21,8 +21,8 @@ final class AdditionEndpoint {
     guard options.name == nil, options.callbackURL == nil, options.resultsTo == nil, !options.follows, !options.isOpen
     else {
       throw .badRequest(
-        "?name=, ?callback_url=, ?results_to=, ?open= and ?follow= belong to POST /batches; here are only tasks and "
-          + "their defaults.")
+        "?name=, ?callback_url=, ?results_to=, ?open= and ?follow= apply only to POST /batches; this endpoint "
+          + "accepts tasks and their defaults.")
     }
     guard batch.manifest.joining == nil else { throw .fedByPools(batch) }
     guard let intake = batch.intake else { return try answerAgain(exchange, options, of: batch) }
@@ -135,7 +135,7 @@ private final class Addition: TaskTaker {
 
   func taken(from reading: TaskReading<Addition>) {}
 
-  let smallerForm = "send the tasks in several calls."
+  let smallerForm = "send the tasks in several requests."
 
   let purpose = SubmissionDocument.Purpose.addition
 
@@ -172,16 +172,16 @@ extension Problem {
   fileprivate static func fedByPools(_ batch: BatchRecord) -> Problem {
     let names = batch.manifest.joining?.sources.map(\.name).joined(separator: ", ") ?? ""
     return Problem(
-      status: 409, code: "batch_closed", title: "The batch takes no more tasks",
-      detail: "Its tasks are made of what is in pools: bring items to \(names) with POST /pools/{name}/items.")
+      status: 409, code: "batch_closed", title: "The batch accepts no more tasks",
+      detail: "Its tasks are created from pool items: add items to \(names) with POST /pools/{name}/items.")
   }
 
   fileprivate static let callTooLarge = Problem(
-    status: 413, code: "too_large", title: "The call is too large; nothing was kept",
-    detail: "One call brings an open batch at most \(CoordinatorLimits.callBytes) bytes of tasks (64 MiB), "
-      + "\(CoordinatorLimits.gatheredTaskBytes) more counted for each; send them in several calls.")
+    status: 413, code: "too_large", title: "The request is too large; nothing was stored",
+    detail: "One request can add at most \(CoordinatorLimits.callBytes) bytes of tasks (64 MiB), "
+      + "counting \(CoordinatorLimits.gatheredTaskBytes) extra bytes for each; send them in several requests.")
 
   static let callsHoldTooMuch = Problem(
-    status: 503, code: "busy", title: "Too many tasks are on their way",
-    detail: "The calls under way hold all that is allowed; nothing was kept, send it again in a moment.", retryAfter: 1)
+    status: 503, code: "busy", title: "Too many tasks are being submitted",
+    detail: "Requests in progress have reached the memory limit. Nothing was stored; retry shortly.", retryAfter: 1)
 }

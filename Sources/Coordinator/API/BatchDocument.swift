@@ -90,7 +90,7 @@ enum BatchDocument {
         $0.member(count, 0)
       }
       $0.member("damaged", true)
-      $0.member("damage", "the record of its end cannot be read: its numbers are not known")
+      $0.member("damage", "its completion record cannot be read: its counts are unknown")
       $0.member("rate_per_s", 0)
       $0.member("eta_s", 0)
       $0.member("created_at", birth)

@@ -32,7 +32,7 @@ final class BatchEndpoints {
       "limit", in: 1...CoordinatorLimits.listedBatchesMost, otherwise: CoordinatorLimits.listedBatches)
     var after: UUIDv7?
     if let text = query["after"] {
-      guard let id = UUIDv7(text) else { throw .badParameter("after", text, "the id of a batch") }
+      guard let id = UUIDv7(text) else { throw .badParameter("after", text, "a batch ID") }
       after = id
     }
     BatchListing(exchange, dispatcher, state: state, limit: limit, after: after).go()
@@ -43,7 +43,7 @@ final class BatchEndpoints {
       throw Problem(
         status: 404, code: "no_task", title: "No such task",
         detail: batch.total == 0
-          ? "The batch has no task yet." : "The batch has \(batch.total) tasks, from index 0 to \(batch.total - 1).",
+          ? "The batch has no tasks yet." : "The batch has \(batch.total) tasks, from index 0 to \(batch.total - 1).",
         instance: exchange.request.path)
     }
     return index
@@ -66,8 +66,8 @@ final class BatchEndpoints {
     if isPurge {
       guard batch.outcome != nil else {
         throw Problem(
-          status: 409, code: "batch_runs", title: "The batch still runs",
-          detail: "Only an ended batch can be purged; cancel it first with DELETE and no ?purge=.",
+          status: 409, code: "batch_runs", title: "The batch is still running",
+          detail: "Only a finished batch can be purged; cancel it first with DELETE and no ?purge=.",
           instance: exchange.request.path)
       }
       return book.remove(batch.id) { exchange.respond(status: 204) }
@@ -127,8 +127,8 @@ extension Problem {
   fileprivate static func cancelNotKept(_ trouble: JournalTrouble) -> Problem {
     Problem(
       status: trouble == .full ? 507 : 503, code: trouble.code,
-      title: "The batch is being cancelled, and that is not kept yet",
-      detail: "Its tasks are stopped. A coordinator that is started again before the journal can be written would not "
-        + "know of it: \(trouble.text); then ask again.", retryAfter: 10)
+      title: "The cancellation is not durable yet",
+      detail: "Its tasks are stopped. The cancellation is lost if the coordinator restarts before the journal is "
+        + "writable: \(trouble.text); then retry.", retryAfter: 10)
   }
 }

@@ -32,7 +32,7 @@ final class CancellationEndpoint {
     guard !dispatcher.machine.takeover.holds(batch.id) else {
       throw Problem(
         status: 503, code: "starting", title: "The batch is being recovered",
-        detail: "The coordinator has not yet heard which of its tasks the nodes run; retry in a second.", retryAfter: 1)
+        detail: "The coordinator does not know yet which of its tasks are running; retry in a second.", retryAfter: 1)
     }
     guard batch.outcome == nil else { return }
     dispatcher.feed(.cancelTasks(batch.id, TaskCancellation(indexes, isConditional ? .ifQueued : .always)))

@@ -27,7 +27,7 @@ struct ChangeDocument: Equatable {
     let known = ["paused", "priority", "limits", "stop_after", "secrets", "resend"]
     if let other = members.first(where: { !known.contains($0.key.string) }) {
       throw .badRequest(
-        "\(other.key.string) is not known here; of a running batch \(known.joined(separator: ", ")) can be changed.",
+        "\(other.key.string) is not a known field; these can be changed: \(known.joined(separator: ", ")).",
         pointer: JSONPointer(tokens: [other.key.string]).description)
     }
     if let paused = value["paused"] {
@@ -36,7 +36,7 @@ struct ChangeDocument: Equatable {
     }
     if let resend = value["resend"] {
       guard let flag = resend.bool, isPaused == false else {
-        throw .badRequest("resend must be true or false, and goes with \"paused\":false.", pointer: "/resend")
+        throw .badRequest("resend must be true or false, and requires \"paused\":false.", pointer: "/resend")
       }
       resends = flag
     }
@@ -68,7 +68,7 @@ extension BatchEndpoints {
     guard batch.outcome == nil else {
       throw Problem(
         status: 409, code: "batch_ended", title: "The batch has ended",
-        detail: "Only a batch that runs can be changed.",
+        detail: "Only a running batch can be changed.",
         instance: exchange.request.path)
     }
     if let trouble = dispatcher.book.journal.engine.trouble { throw .noSpace(trouble) }
@@ -77,7 +77,7 @@ extension BatchEndpoints {
     let keys = named.filter { !dispatcher.leases.isLeased(key: $0) }.sorted()
     if let key = dispatcher.machine.scheduler.unknownKeys(among: keys, in: batch.id).first {
       throw .badRequest(
-        "No task of the batch has the key '\(key)'. A task's `key` says it; where that is \"@host\", and with --limit, "
+        "No task of the batch has the key '\(key)'. The key is a task's `key` field; with \"@host\" or --limit, "
           + "it is the host of the task's URL, without the port.",
         pointer: JSONPointer(tokens: ["limits", key]).description)
     }
@@ -121,7 +121,7 @@ extension BatchEndpoints {
 extension Problem {
   /// For a disk that is slow.
   fileprivate static let unkeptChange = Problem(
-    status: 503, code: "busy", title: "The change is not on the disk yet",
-    detail: "It holds now, and a coordinator that is started again may not know of it; send it once more in a moment.",
+    status: 503, code: "busy", title: "The change is not durable yet",
+    detail: "It is in effect, but may be lost if the coordinator restarts; retry shortly.",
     retryAfter: 1)
 }

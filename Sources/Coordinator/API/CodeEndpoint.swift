@@ -55,7 +55,7 @@ final class CodeEndpoint {
 
 extension Problem {
   fileprivate static let unauthenticatedCode = Problem(
-    status: 403, code: "forbidden", title: "An unauthenticated coordinator takes no code",
+    status: 403, code: "forbidden", title: "An unauthenticated coordinator accepts no code",
     detail: "Anyone who reaches it could run code on the nodes. Start it with --secure; see security.md.")
 
   fileprivate static let tooMuchCode = Problem(

@@ -221,42 +221,42 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
 extension Problem {
   static let starting = Problem(
     status: 503, code: "starting", title: "The coordinator is starting",
-    detail: "It has not joined its cluster yet; ask again in a second.", retryAfter: 1)
+    detail: "It has not joined its cluster yet; retry in a second.", retryAfter: 1)
 
   static let draining = Problem(
     status: 503, code: "draining", title: "The coordinator is draining",
-    detail: "It takes no new batch because it is going down; send it to another coordinator, or again once it is back.",
+    detail: "It is shutting down and accepts no new batches; use another coordinator, or retry after it restarts.",
     retryAfter: 10)
 
   fileprivate static func othersBatch(_ caller: Caller) -> Problem {
     Problem(
-      status: 403, code: "forbidden", title: "The batch is somebody else's",
-      detail: "'\(caller.name)' may change what was submitted with the same token; a token with the role 'operate' "
-        + "changes everything.")
+      status: 403, code: "forbidden", title: "The batch belongs to another token",
+      detail: "'\(caller.name)' may change only batches submitted with the same token; a token with the role 'operate' "
+        + "may change any batch.")
   }
 
   static func tooManyBatches(_ caller: Caller) -> Problem {
     Problem(
       status: 429, code: "too_many_batches", title: "Too many batches",
-      detail: "\(CoordinatorLimits.batchesByToken) batches of '\(caller.name)' run already; submit again when one has "
-        + "ended, or put more tasks into one.", retryAfter: 10)
+      detail: "\(CoordinatorLimits.batchesByToken) batches of '\(caller.name)' are already running; retry when one has "
+        + "finished, or use fewer, larger batches.", retryAfter: 10)
   }
 
   static let drainingOpen = Problem(
     status: 503, code: "draining", title: "The coordinator is draining",
-    detail: "It takes no more tasks because it is going down; the batch stays open: send them again once it is back.",
+    detail: "It is shutting down and accepts no more tasks. The batch stays open; retry after it restarts.",
     retryAfter: 10)
 
   static let drainingPool = Problem(
     status: 503, code: "draining", title: "The coordinator is draining",
-    detail: "It takes no more items because it is going down; the pool stays: send them again once it is back.",
+    detail: "It is shutting down and accepts no more items. The pool is kept; retry after it restarts.",
     retryAfter: 10)
 
   static func noSpace(_ trouble: JournalTrouble) -> Problem {
     Problem(
       status: trouble == .full ? 507 : 503, code: trouble.code,
       title: trouble == .full ? "The disk is full" : "The journal cannot be written",
-      detail: "Nothing was kept: \(trouble.text). Running batches pause and go on by themselves.", retryAfter: 10)
+      detail: "Nothing was stored: \(trouble.text). Running batches pause and resume automatically.", retryAfter: 10)
   }
 
   /// For `/readyz`: a request of another kind may still be served.
@@ -269,7 +269,7 @@ extension Problem {
   static let full = Problem(
     status: 503, code: "full", title: "The coordinator is full",
     detail:
-      "Running batches hold all that --keep allows; send the batch again when one has ended.",
+      "Running batches use all the space that --keep allows; retry when one has finished.",
     retryAfter: 10)
 
   static func badRequest(_ detail: String, pointer: String? = nil) -> Problem {
@@ -285,6 +285,6 @@ extension Problem {
   static func noBatch(_ path: String) -> Problem {
     Problem(
       status: 404, code: "no_batch", title: "No such batch",
-      detail: "No batch has this id here; GET /batches lists those that are kept.", instance: path)
+      detail: "No batch has this ID; GET /batches lists the retained batches.", instance: path)
   }
 }

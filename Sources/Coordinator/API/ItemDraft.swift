@@ -63,6 +63,7 @@ final class ItemDraft: LineDraft {
 extension TaskSpecError {
   fileprivate static func itemTooLarge(_ count: Int) -> TaskSpecError {
     TaskSpecError(
-      .tooLarge, at: JSONPointer(), "an item is at most \(TaskLimits.bytes) bytes (1 MiB), and this one has \(count)")
+      .tooLarge, at: JSONPointer(),
+      "an item must be at most \(TaskLimits.bytes) bytes (1 MiB), but this one has \(count)")
   }
 }

@@ -32,7 +32,7 @@ final class PoolEndpoints {
     let limit = try query.whole(
       "limit", in: 1...CoordinatorLimits.listedBatchesMost, otherwise: CoordinatorLimits.listedBatches)
     let after = query["after"] ?? ""
-    guard after.isEmpty || PoolName.isValid(after) else { throw .badParameter("after", after, "the name of a pool") }
+    guard after.isEmpty || PoolName.isValid(after) else { throw .badParameter("after", after, "a pool name") }
     let rest = book.all.drop { $0.name <= after }
     var writer = JSONWriter()
     writer.object { document in
@@ -126,7 +126,7 @@ private final class ItemCall: TaskTaker {
 
   func taken(from reading: TaskReading<ItemCall>) {}
 
-  let smallerForm = "send the items in several calls."
+  let smallerForm = "send the items in several requests."
 
   let purpose = SubmissionDocument.Purpose.items
 
@@ -157,32 +157,32 @@ private final class ItemCall: TaskTaker {
 
 extension Problem {
   fileprivate static func badPoolName(_ name: String) -> Problem {
-    .badRequest("'\(name)' is no name of a pool: \(PoolName.rule).")
+    .badRequest("'\(name)' is not a valid pool name: \(PoolName.rule).")
   }
 
   fileprivate static func noPool(_ path: String) -> Problem {
     Problem(
       status: 404, code: "no_pool", title: "No such pool",
-      detail: "GET /pools lists those that there are; POST /pools/{name}/items makes one.", instance: path)
+      detail: "GET /pools lists the pools; POST /pools/{name}/items creates one.", instance: path)
   }
 
   fileprivate static func poolInUse(_ path: String, by batches: [String]) -> Problem {
-    let who = batches.isEmpty ? "A call to it is under way" : "It is used by \(batches.joined(separator: ", "))"
+    let who = batches.isEmpty ? "A request to it is in progress" : "It is used by \(batches.joined(separator: ", "))"
     return Problem(
       status: 409, code: "pool_in_use", title: "The pool is in use",
-      detail: "\(who). Wait until that has ended, or cancel it.", instance: path)
+      detail: "\(who). Wait for that to finish, or cancel it.", instance: path)
   }
 
   /// What the batch gives later would be lost.
   fileprivate static func poolIsFed(_ name: String, by batch: UUIDv7) -> Problem {
     Problem(
-      status: 409, code: "pool_in_use", title: "The pool gets the results of a batch",
+      status: 409, code: "pool_in_use", title: "The pool receives the results of a batch",
       detail: "The batch \(batch.text) puts its results into \(name), and closes it when it ends. To end it now, "
         + "cancel that batch.")
   }
 
   fileprivate static let itemsTooLarge = Problem(
-    status: 413, code: "too_large", title: "The call is too large; nothing was kept",
-    detail: "One call brings a pool at most \(CoordinatorLimits.callBytes) bytes of items (64 MiB), "
-      + "\(CoordinatorLimits.gatheredTaskBytes) more counted for each; send them in several calls.")
+    status: 413, code: "too_large", title: "The request is too large; nothing was stored",
+    detail: "One request can add at most \(CoordinatorLimits.callBytes) bytes of items (64 MiB), "
+      + "counting \(CoordinatorLimits.gatheredTaskBytes) extra bytes for each; send them in several requests.")
 }

@@ -24,7 +24,7 @@ struct RequestQuery {
     guard let text = query[name] else { return otherwise }
     guard let number = Int(text), range.contains(number) else {
       let most = range.upperBound == .max ? "" : " to \(range.upperBound)"
-      throw .badParameter(name, text, "a whole number from \(range.lowerBound)\(most)")
+      throw .badParameter(name, text, "an integer from \(range.lowerBound)\(most)")
     }
     return number
   }

@@ -21,15 +21,15 @@ final class ResultEndpoints {
     var order = ResultStream.Order.completion(after: after)
     if try query.choice("order", of: ["completion", "index"]) == "index" {
       guard query["after"] == nil else {
-        throw .badRequest("?after= counts in the order of completion; leave it out with ?order=index.")
+        throw .badRequest("?after= applies to completion order; omit it with ?order=index.")
       }
       order = .index(from: try query.whole("from", in: 0...Int.max, otherwise: 0))
     } else if query["from"] != nil {
-      throw .badRequest("?from= is an index and needs ?order=index; in the order of completion, use ?after=.")
+      throw .badRequest("?from= is an index and requires ?order=index; for completion order, use ?after=.")
     }
     let sendsHeartbeats = try query.flag("heartbeat")
     guard !sendsHeartbeats || selection.format == .lines else {
-      throw .badRequest("?heartbeat= sends empty lines, which would be rows in CSV; leave it out with ?format=csv.")
+      throw .badRequest("?heartbeat= sends empty lines, which would be rows in CSV; omit it with ?format=csv.")
     }
     ResultStream(exchange, batch, dispatcher, order: order, selection: selection, follows: follows)
       .start(sendsHeartbeats: sendsHeartbeats)

@@ -40,7 +40,7 @@ struct RetryChoice: Sendable {
           }
           codes.insert(code)
         case "host":
-          guard !word.isEmpty else { throw .badParameter("host", item.value, "a host's name") }
+          guard !word.isEmpty else { throw .badParameter("host", item.value, "a host name") }
           hosts.insert(word.lowercased())
         default: break
         }
@@ -79,7 +79,7 @@ struct RetryChoice: Sendable {
     let codes = codes?.map(\.rawValue).sorted().joined(separator: " or ")
     return ends + (codes.map { " with the code \($0)" } ?? "")
       + (hosts.map { " at \($0.sorted().joined(separator: " or "))" } ?? "")
-      + (isResendableOnly ? " and is safe to resend" : "") + (ranAgain == nil ? "" : " and did not run again before")
+      + (isResendableOnly ? " and is safe to resend" : "") + (ranAgain == nil ? "" : " and has not been retried yet")
   }
 }
 
@@ -174,8 +174,8 @@ final class RetriedTasks: @unchecked Sendable {
     if let lost {
       batch.journal.onLostTasks(batch.id, lost.count, lost.first)
       draft.journal.missing =
-        "\(lost.count) of the tasks that were to run again are lost: the journal's records of them in batch "
-        + "\(batch.id.text) are damaged, the first of them that of task \(lost.first)"
+        "\(lost.count) of the tasks to retry are lost: their journal records in batch "
+        + "\(batch.id.text) are corrupt, starting with task \(lost.first)"
     }
     guard draft.tasks.count == 0 else { return inheritHistory() }
     done(.nothingToRetry(choice, draft.journal.missing, unknown: choice.statuses.contains(.unknown) ? 0 : unknown))
@@ -200,16 +200,16 @@ final class RetriedTasks: @unchecked Sendable {
 extension Problem {
   /// Nobody hears it.
   fileprivate static let submitterLeft = Problem(
-    status: 400, code: "bad_request", title: "The submitter has gone", detail: "Nothing was kept.")
+    status: 400, code: "bad_request", title: "The client disconnected", detail: "Nothing was stored.")
 
   /// - Parameter unknown: how many ended so and were not meant.
   fileprivate static func nothingToRetry(_ choice: RetryChoice, _ missing: String?, unknown: Int) -> Problem {
     let others =
       unknown == 0
-      ? "?status=, ?code= and ?host= choose others: GET /batches/{id}/errors shows what failed."
-      : "\(unknown) ended unknown, so that they may have taken effect: ?status=unknown runs those again."
+      ? "?status=, ?code= and ?host= select other tasks; GET /batches/{id}/errors shows what failed."
+      : "\(unknown) ended as unknown and may have taken effect; ?status=unknown retries them."
     return Problem(
-      status: 409, code: "nothing_to_retry", title: "There is nothing to run again",
+      status: 409, code: "nothing_to_retry", title: "There is nothing to retry",
       detail: missing ?? "So far no task of this batch ended as \(choice.text). \(others)")
   }
 }

@@ -52,11 +52,12 @@ struct SubmissionDocument: Sendable {
       return
     }
     if case .items = purpose {
-      throw .badRequest("A JSON body is an array of items; send NDJSON for an item a line.", pointer: "")
+      throw .badRequest("A JSON body must be an array of items; use NDJSON for one item per line.", pointer: "")
     }
     guard value.kind == .object else {
       throw .badRequest(
-        "A submission is an object such as {\"tasks\":[{\"task\":\"echo\"}]}, not \(value.kind.article).", pointer: "")
+        "A submission must be an object such as {\"tasks\":[{\"task\":\"echo\"}]}, not \(value.kind.article).",
+        pointer: "")
     }
     try value.forEachMember { key, value throws(Problem) in try take(key, value) }
     if template != nil || take != nil {
@@ -71,15 +72,15 @@ struct SubmissionDocument: Sendable {
   private func checkJoining(_ value: JSONValue) throws(Problem) {
     guard template != nil else {
       throw .badRequest(
-        "take names pools, and template, the task that is made of their items, is missing.", pointer: "/template")
+        "template is missing: take requires a task template for the pools' items.", pointer: "/template")
     }
     guard take != nil else {
       throw .badRequest(
-        "template is a task that is made of pools' items, and take, their names, is missing.", pointer: "/take")
+        "take is missing: template requires the names of the pools that supply its items.", pointer: "/take")
     }
     for (name, isThere) in [("tasks", value["tasks"] != nil), ("open", isOpen)] where isThere {
       throw .badRequest(
-        "\(name) does not go with a template: the batch's tasks are made of its pools' items alone.",
+        "\(name) cannot be combined with template: all tasks of the batch are created from pool items.",
         pointer: "/\(name)")
     }
   }
@@ -110,12 +111,12 @@ struct SubmissionDocument: Sendable {
   private mutating func take(_ key: JSONKey, _ value: JSONValue) throws(Problem) {
     guard seen.insert(key.shown).inserted else {
       throw .badRequest(
-        "\(key.shown) stands there twice; say once what holds.", pointer: JSONPointer(tokens: [key.shown]).description)
+        "\(key.shown) appears twice; specify it once.", pointer: JSONPointer(tokens: [key.shown]).description)
     }
     switch key {
     case _ where isAddition && !(key == "tasks" || key == "defaults"):
       throw .badRequest(
-        "\(key.shown) is not taken here; a call that adds to a batch has tasks and defaults.",
+        "\(key.shown) is not allowed here; a request that adds to a batch accepts tasks and defaults.",
         pointer: JSONPointer(tokens: [key.shown]).description)
     case "name" where value.isNull, "defaults" where value.isNull, "callback_url" where value.isNull,
       "results_to" where value.isNull, "open" where value.isNull, "template" where value.isNull,
@@ -151,7 +152,7 @@ struct SubmissionDocument: Sendable {
       tasks = elements(of: value)
     case "defaults":
       // Each task is made with them: what is longer than a task can be none.
-      try Self.checkSize(of: value, "what defaults hold", at: key)
+      try Self.checkSize(of: value, "the defaults object", at: key)
       do throws(TaskSpecError) {
         defaults = try TaskFields(value)
       } catch {
@@ -161,7 +162,7 @@ struct SubmissionDocument: Sendable {
     default:
       let name = key.shown
       throw .badRequest(
-        "\(name) is not known here; a submission has name, tasks, defaults, callback_url, results_to, open, "
+        "\(name) is not a known field; a submission has name, tasks, defaults, callback_url, results_to, open, "
           + "template, take, secrets and stop_after.",
         pointer: JSONPointer(tokens: [name]).description)
     }
@@ -169,15 +170,15 @@ struct SubmissionDocument: Sendable {
 
   private static func checkSize(of value: JSONValue, _ what: String, at key: JSONKey) throws(Problem) {
     guard value.bytes.count > TaskLimits.bytes else { return }
-    let detail = "/\(key.string): \(what) is at most \(TaskLimits.bytes) bytes (1 MiB), as a task is"
+    let detail = "/\(key.string): \(what) must be at most \(TaskLimits.bytes) bytes (1 MiB), like a task"
     throw Problem(
-      status: 413, code: "too_large", title: "A task is too large; nothing was kept", detail: detail,
+      status: 413, code: "too_large", title: "A task is too large; nothing was stored", detail: detail,
       faults: [Problem.Fault(pointer: "/\(key.string)", detail: detail)])
   }
 
   private static func names(_ value: JSONValue) throws(Problem) -> [String] {
     guard let elements = value.elements, 1...PoolLimits.sources ~= elements.count else {
-      throw .badRequest("take must be an array of 1 to \(PoolLimits.sources) names of pools.", pointer: "/take")
+      throw .badRequest("take must be an array of 1 to \(PoolLimits.sources) pool names.", pointer: "/take")
     }
     var names: [String] = []
     for (place, element) in elements.enumerated() {

@@ -295,7 +295,7 @@ private final class Submission: TaskTaker {
     }
   }
 
-  let smallerForm = "send the tasks as application/x-ndjson, which may be as long as it likes."
+  let smallerForm = "send the tasks as application/x-ndjson, which has no size limit."
 
   func accept(_ digest: BodyDigest) { endpoint.accept(exchange, options, batch, digest) }
 

@@ -52,7 +52,7 @@ struct SubmissionOptions {
   init(ofItems exchange: HTTPExchange) throws(Problem) {
     let (headers, query) = (exchange.request.headers, RequestQuery(exchange))
     if let other = query.items.first(where: { $0.name != "reuse" }) {
-      throw .badRequest("?\(other.name)= is not known here; a call that brings items takes ?reuse= alone.")
+      throw .badRequest("?\(other.name)= is not a known parameter; adding items accepts only ?reuse=.")
     }
     coding = try Self.coding(headers)
     form = try Self.form(headers, of: "an item")
@@ -68,7 +68,7 @@ struct SubmissionOptions {
     let known = ["status", "code", "host", "new", "resendable", "name"]
     if let other = query.items.first(where: { !known.contains($0.name) }) {
       throw .badRequest(
-        "?\(other.name)= is not known here; this call takes ?status=, ?code=, ?host=, ?new=, ?resendable= and ?name=.")
+        "?\(other.name)= is not a known parameter; use ?status=, ?code=, ?host=, ?new=, ?resendable= and ?name=.")
     }
     (coding, form, reuse) = (try Self.coding(headers), .lines, nil)
     (follows, callbackURL, resultsTo, isOpen, defaults) = (false, nil, nil, false, nil)
@@ -96,14 +96,14 @@ struct SubmissionOptions {
     if let coding = ContentCoding(headers) { return coding }
     throw Problem(
       status: 415, code: "unsupported_encoding", title: "Unsupported content encoding",
-      detail: "Content-Encoding '\(headers["Content-Encoding"] ?? "")' is not taken here; send the body with gzip, "
-        + "or as it is without Content-Encoding.", acceptEncoding: "gzip")
+      detail: "Content-Encoding '\(headers["Content-Encoding"] ?? "")' is not supported; send the body with gzip, "
+        + "or uncompressed without Content-Encoding.", acceptEncoding: "gzip")
   }
 
   private static func key(_ headers: HTTPHeaders) throws(Problem) -> String? {
     try headers["Idempotency-Key"].map { key throws(Problem) in
       guard !key.isEmpty, key.utf8.count <= CoordinatorLimits.idempotencyKeyBytes else {
-        throw .badRequest("Idempotency-Key must have 1 to \(CoordinatorLimits.idempotencyKeyBytes) bytes.")
+        throw .badRequest("Idempotency-Key must be 1 to \(CoordinatorLimits.idempotencyKeyBytes) bytes.")
       }
       return key
     }
@@ -116,7 +116,7 @@ struct SubmissionOptions {
 
   static func checked(name: String) throws(Problem) -> String {
     guard !name.isEmpty, name.utf8.count <= CoordinatorLimits.nameBytes else {
-      throw .badRequest("A batch's name has 1 to \(CoordinatorLimits.nameBytes) bytes.", pointer: "/name")
+      throw .badRequest("A batch name must be 1 to \(CoordinatorLimits.nameBytes) bytes.", pointer: "/name")
     }
     return name
   }
@@ -131,15 +131,15 @@ struct SubmissionOptions {
   static func checked(callbackURL url: String) throws(Problem) -> String {
     guard url.utf8.count <= CoordinatorLimits.callbackURLBytes else {
       throw .badRequest(
-        "callback_url has at most \(CoordinatorLimits.callbackURLBytes) bytes.", pointer: "/callback_url")
+        "callback_url must be at most \(CoordinatorLimits.callbackURLBytes) bytes.", pointer: "/callback_url")
     }
     do throws(URLFlaw) {
       return try WebURL(url).text
     } catch {
       throw .badRequest(
         // It is not repeated, for it may hold a password or a token.
-        "callback_url must be an http or https URL that can be called, such as https://shop.example/ended; of this "
-          + "one is said: \(error.text).", pointer: "/callback_url")
+        "callback_url must be a valid http or https URL, such as https://shop.example/ended: \(error.text).",
+        pointer: "/callback_url")
     }
   }
 
@@ -149,7 +149,7 @@ struct SubmissionOptions {
     case "application/x-ndjson", "application/ndjson", "application/jsonl": return .lines
     default:
       throw .unsupportedMediaType(
-        headers["Content-Type"], expected: "application/json, or application/x-ndjson with \(one) a line")
+        headers["Content-Type"], expected: "application/json, or application/x-ndjson with \(one) per line")
     }
   }
 
@@ -160,7 +160,7 @@ struct SubmissionOptions {
     for item in query.items where !own.contains(item.name) {
       guard TaskFields.defaultable.contains(item.name) else {
         throw .badRequest(
-          "?\(item.name)= is not known here; a submission takes name, callback_url, results_to, open, follow, "
+          "?\(item.name)= is not a known parameter; a submission accepts name, callback_url, results_to, open, follow, "
             + "stop_after, and the task fields \(TaskFields.defaultable.joined(separator: ", ")) as defaults.")
       }
       if ["task", "id", "key", "start_at"].contains(item.name) {
@@ -207,7 +207,7 @@ extension SubmissionOptions {
 extension Problem {
   static let keyInUse = Problem(
     status: 409, code: "key_in_use", title: "The submission is still being read",
-    detail: "Another request with this Idempotency-Key is under way; ask again when it has ended.", retryAfter: 1)
+    detail: "Another request with this Idempotency-Key is in progress; retry when it has finished.", retryAfter: 1)
 
   /// What the batch did is done: the same again would do it twice.
   static func batchGone(_ key: String) -> Problem {
@@ -218,8 +218,8 @@ extension Problem {
   }
 
   static let otherBody = Problem(
-    status: 422, code: "key_reused", title: "The Idempotency-Key was used for another submission",
-    detail: "This key came before with another body or query; use a new key for what is new.")
+    status: 422, code: "key_reused", title: "The Idempotency-Key was used for a different submission",
+    detail: "This key was already used with a different body or query; use a new key for a new submission.")
 }
 
 extension Problem {

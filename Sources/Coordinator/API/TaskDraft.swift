@@ -67,7 +67,7 @@ final class TaskDraft: LineDraft {
   var problem: Problem? {
     guard let first = faults.first else {
       guard count == 0, !mayBeEmpty else { return nil }
-      return .badRequest("There must be at least one task; here is none.", pointer: "/tasks")
+      return .badRequest("There must be at least one task.", pointer: "/tasks")
     }
     return .faults(faults, first, isTooLarge: isTooLarge, one: "A task")
   }
@@ -80,12 +80,12 @@ extension Problem {
     let more = faults.count == 1 ? "" : " (and \(faults.count - 1) more, see errors)"
     return Problem(
       status: isTooLarge ? 413 : 400, code: isTooLarge ? "too_large" : one == "A task" ? "bad_tasks" : "bad_items",
-      title: isTooLarge ? "\(one) is too large; nothing was kept" : "The submission has faults; nothing was kept",
+      title: isTooLarge ? "\(one) is too large; nothing was stored" : "The submission is invalid; nothing was stored",
       detail: "\(place): \(first.detail)\(more)", faults: faults)
   }
 }
 
 extension TaskSpecError {
   static let lineTooLong = TaskSpecError(
-    .tooLarge, at: JSONPointer(), "the line is longer than a task may be, which is \(TaskLimits.bytes) bytes (1 MiB)")
+    .tooLarge, at: JSONPointer(), "the line exceeds the task size limit of \(TaskLimits.bytes) bytes (1 MiB)")
 }

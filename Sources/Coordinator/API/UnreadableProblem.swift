@@ -3,6 +3,6 @@ import Net
 extension Problem {
   static let unreadable = Problem(
     status: 503, code: "busy", title: "The journal cannot be read now",
-    detail: "The coordinator's disk did not give what it holds, its log says why; nothing is known to be lost, ask "
-      + "again in a moment.", retryAfter: 1)
+    detail: "A disk read failed; see the coordinator's log. No data is known to be lost; "
+      + "retry shortly.", retryAfter: 1)
 }

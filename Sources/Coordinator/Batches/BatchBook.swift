@@ -237,7 +237,7 @@ final class BatchBook {
   /// be read until then. Running ones never do.
   func makeRoom() -> Bool {
     var dropped = 0
-    defer { tellDropped(dropped, "--keep has no more room") }
+    defer { tellDropped(dropped, "the size limit of --keep was reached") }
     while journal.byteCount > keep.bytes, dropped < CoordinatorLimits.droppedAtOnce {
       guard !dropUsedUp() else { continue }
       guard let oldest = oldestEnded() else { return false }
@@ -285,7 +285,7 @@ final class BatchBook {
     let isMany = dropped == CoordinatorLimits.droppedAtOnce
     // Compacted meanwhile, the order begins anew.
     swept = end >= order.count ? 0 : end
-    tellDropped(dropped, "they ended longer ago than --keep says")
+    tellDropped(dropped, "they are older than --keep allows")
     while let first = goneKeys.first, first.until <= now, dropped < CoordinatorLimits.droppedAtOnce {
       dropped += 1
       _ = goneKeys.popFirst()

@@ -61,18 +61,18 @@ extension Problem {
   static func closedBatch(_ batch: BatchRecord) -> Problem {
     let why =
       if !batch.manifest.isOpen {
-        "It was not submitted open: that is said with \"open\":true, or ?open=true, when a batch begins."
+        "It was not submitted as an open batch (\"open\":true or ?open=true)."
       } else if batch.intake?.state == .cancelled || batch.outcome?.progress.isCancelled == true {
         "It was cancelled."
       } else {
         "It was closed."
       }
     return Problem(
-      status: 409, code: "batch_closed", title: "The batch takes no more tasks",
-      detail: "\(why) Nothing was added; submit these tasks as a batch of their own with POST /batches.")
+      status: 409, code: "batch_closed", title: "The batch accepts no more tasks",
+      detail: "\(why) Nothing was added; submit these tasks as a new batch with POST /batches.")
   }
 
   static let batchFull = Problem(
     status: 409, code: "batch_full", title: "The batch is full",
-    detail: "A batch has at most \(TaskTable.countLimit) tasks; submit these as a batch of their own.")
+    detail: "A batch has at most \(TaskTable.countLimit) tasks; submit these as a new batch.")
 }

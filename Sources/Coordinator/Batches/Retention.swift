@@ -40,6 +40,7 @@ package struct Retention: Sendable, Equatable {
   }
 
   private static func wrong(_ text: String) -> UsageError {
-    UsageError("--keep '\(text)': say an age (s, m, h, d), a size (MB, GB, MiB, GiB, TiB), or both, such as 7d,20GiB")
+    UsageError(
+      "--keep '\(text)': expected an age (s, m, h, d), a size (MB, GB, MiB, GiB, TiB), or both, such as 7d,20GiB")
   }
 }

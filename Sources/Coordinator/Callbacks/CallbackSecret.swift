@@ -28,7 +28,7 @@ package struct CallbackSecret: Sendable, Equatable {
     guard line.count < fileBytes else { throw complaint("has a first line of more than \(fileBytes - 1) bytes") }
     if line.last == 0x0d { line.removeLast() }
     guard let secret = CallbackSecret(Array(line)) else {
-      throw complaint("has an empty first line, where the secret belongs: `openssl rand -hex 32` makes one")
+      throw complaint("has no secret on its first line; `openssl rand -hex 32` generates one")
     }
     return secret
   }

@@ -99,7 +99,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
   func close() {
     isClosed = true
     if !callbacks.isEmpty {
-      let effect = dispatcher.book.journal.engine.isDurable ? "the next start goes on with them" : "they are lost"
+      let effect = dispatcher.book.journal.engine.isDurable ? "they resume at the next start" : "they are lost"
       log.warning("callbacks_cut_off", ["callbacks": "\(callbacks.count)", "effect": effect])
     }
     for callback in callbacks.values { if case .pausing(let timer) = callback.place { timer.cancel() } }
@@ -115,7 +115,7 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
       enqueue(callback)
     } catch {
       // It was checked when it came: another version of libcurl may read it otherwise.
-      end(batch, calls: 0, error: "the URL cannot be read any more: \(error.text)")
+      end(batch, calls: 0, error: "the stored URL is invalid: \(error.text)")
     }
   }
 
@@ -189,9 +189,10 @@ final class Callbacks: BatchFollower, @unchecked Sendable {
     switch result {
     // No later call could go there either.
     case .failure(let failure) where failure.code == .forbidden: return end(callback, error: failure.message)
-    case .success: error = "it answered \(status) \(HTTPStatus.reason(of: status))"
+    case .success: error = "it responded with \(status) \(HTTPStatus.reason(of: status))"
     case .failure(let failure) where status == 0: error = failure.message
-    case .failure(let failure): error = "it answered \(status) \(HTTPStatus.reason(of: status)); \(failure.message)"
+    case .failure(let failure):
+      error = "it responded with \(status) \(HTTPStatus.reason(of: status)); \(failure.message)"
     }
     retry(callback, error: error, rest: rest)
   }

@@ -87,7 +87,7 @@ final class DashboardFeed: @unchecked Sendable {
 
 extension Problem {
   fileprivate static let manyViewers = Problem(
-    status: 503, code: "busy", title: "Too many look at this already",
-    detail: "At most \(CoordinatorLimits.viewers) streams of events are open at once; close one, or ask again later.",
+    status: 503, code: "busy", title: "Too many event streams",
+    detail: "At most \(CoordinatorLimits.viewers) event streams can be open at once; close one, or retry later.",
     retryAfter: 10)
 }

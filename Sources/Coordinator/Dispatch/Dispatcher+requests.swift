@@ -192,7 +192,7 @@ extension Dispatcher {
       onEnd: { result in
         switch result {
         case .failure(let error): then(.failure(KeptShard.ListError(message: error.message)))
-        case .success where status != 200: then(.failure(KeptShard.ListError(message: "it answered \(status)")))
+        case .success where status != 200: then(.failure(KeptShard.ListError(message: "it responded with \(status)")))
         case .success: then(Result { () throws(KeptShard.ListError) in try KeptShard.list(body) })
         }
       })

@@ -285,7 +285,7 @@ final class Dispatcher: @unchecked Sendable {
     case .attached(let shard): log.info("shard_attached", ["node": shard.node, "batch": shard.batch.text])
     case .over(let shard, let end, let why): tell(end, why, of: shard)
     case .withheld(let shard):
-      book[shard.batch]?.refusal = "the coordinator cannot read the batch's tasks from its journal now, and tries again"
+      book[shard.batch]?.refusal = "the coordinator cannot read the batch's tasks from its journal and is retrying"
     case .notAsked(let node, let why):
       log.warning("node_not_asked", ["node": node, "cause": why, "effect": "it is asked again"])
     case .ignored(let why): log.debug("input_ignored", ["why": "\(why)"])
@@ -300,7 +300,7 @@ final class Dispatcher: @unchecked Sendable {
       refusals[shard.node] = nil
       book[shard.batch]?.refusal = nil
     case .refused, .notSent, .withheld:
-      book[shard.batch]?.refusal = "node \(shard.node) took nothing: \(why)"
+      book[shard.batch]?.refusal = "node \(shard.node) accepted no tasks: \(why)"
       if refusals.updateValue(why, forKey: shard.node) != why { log.warning("shard_refused", fields) }
     case .broken, .died, .left, .garbled: log.warning("shard_lost", fields)
     case .recalled: break
@@ -314,8 +314,8 @@ final class Dispatcher: @unchecked Sendable {
     guard isFull else { return nil }
     let engine = book.journal.engine
     if let trouble = engine.trouble { return trouble.text }
-    if pendingBytes > JournalLimits.waitingBytes { return "the disk does not keep up with the results" }
-    return "results fill the coordinator's room: cancel batches, purge ended ones, or raise --keep"
+    if pendingBytes > JournalLimits.waitingBytes { return "the disk cannot keep up with the results" }
+    return "results have reached the storage limit: cancel batches, purge finished ones, or raise --keep"
   }
 
   /// Of results that are on their way to the disk, those included that the journal has not got yet.
@@ -330,9 +330,9 @@ final class Dispatcher: @unchecked Sendable {
       self.isFull = isFull
       if isFull, engine.trouble == nil {
         if lags {
-          log.info("journal_lags", ["pending_bytes": "\(pendingBytes)", "effect": "no task is sent"])
+          log.info("journal_lags", ["pending_bytes": "\(pendingBytes)", "effect": "dispatch is paused"])
         } else {
-          log.warning("no_room", ["bytes": "\(book.journal.byteCount)", "effect": "no task is sent"])
+          log.warning("no_room", ["bytes": "\(book.journal.byteCount)", "effect": "dispatch is paused"])
         }
       }
       feed(.full(isFull))

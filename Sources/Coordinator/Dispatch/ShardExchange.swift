@@ -64,7 +64,7 @@ final class ShardExchange: @unchecked Sendable {
     guard status == 200 else { return }
     guard let start = head.headers[ShardAnswerField.after] else { return onNews(.taken(after: nil)) }
     guard let number = Int(start) else {
-      return onNews(.senseless(why: "it begins behind result '\(start.prefix(20))', which is no number"))
+      return onNews(.senseless(why: "it resumes after result '\(start.prefix(20))', which is not a number"))
     }
     onNews(.taken(after: number))
   }
@@ -149,7 +149,7 @@ final class ShardExchange: @unchecked Sendable {
     }
     switch result {
     case .success where sawEnd: return .whole
-    case .success: return .broken(why: "its answer ended before its last line", isRefused: false)
+    case .success: return .broken(why: "its response ended before its last line", isRefused: false)
     case .failure(let error) where error.surelyNoEffect && status == 0:
       return .unsent(why: error.message, isRefused: error.isRefused)
     case .failure(let error): return .broken(why: error.message, isRefused: error.isRefused)
@@ -158,7 +158,7 @@ final class ShardExchange: @unchecked Sendable {
 
   private var detail: String? { (try? JSONValue.parse(refusal))?["detail"]?.string }
 
-  private var refusalText: String { "it answered \(status)" + (detail.map { ": \($0)" } ?? "") }
+  private var refusalText: String { "it responded with \(status)" + (detail.map { ": \($0)" } ?? "") }
 
   /// The process that the node obeys, if it has refused this one.
   var holder: ClaimHolder? { ClaimHolder(status: status, headers: headers, body: refusal) }

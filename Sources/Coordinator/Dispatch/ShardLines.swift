@@ -42,7 +42,7 @@ final class ShardLines: @unchecked Sendable {
     var found: [Found] = []
     found.reserveCapacity(cost(of: bytes) / Self.usualLineBytes)
     do throws(LineSplitter.TooLong) { try lines.take(bytes) { line, _ in found.append(Self.read(line)) } } catch {
-      let why = "it answered with a line of more than \(lines.limit) bytes"
+      let why = "it responded with a line of more than \(lines.limit) bytes"
       found.append(.senseless(index: ShardLine.index(atBeginningOf: error.beginning), why: why, isCut: true))
     }
     return found
@@ -50,7 +50,7 @@ final class ShardLines: @unchecked Sendable {
 
   private static func read(_ line: ArraySlice<UInt8>) -> Found {
     if let read = ShardLine(line) { return .line(read) }
-    let why = "it answered with a line that is no result"
+    let why = "it responded with a line that is not a valid result"
     return .senseless(index: ShardLine.index(atBeginningOf: line), why: why, isCut: false)
   }
 }

@@ -37,10 +37,10 @@ extension Fence.Standing {
       "Node \(node) still works for a coordinator with a copy of the same data, so this one has paused its batches "
         + "and uses no node. Use the other one, or stop it and then run `ignareo takeover` here."
     case .deposed(let node) where isElected:
-      "This coordinator was deposed: node \(node) obeys a newer one. It sends no more tasks or webhooks, and becomes a "
-        + "standby by itself."
+      "This coordinator was deposed: node \(node) follows a newer one. It sends no more tasks or webhooks, and becomes "
+        + "a standby automatically."
     case .deposed(let node):
-      "This coordinator was deposed: node \(node) obeys a newer one with a copy of the same data. It sends no more "
+      "This coordinator was deposed: node \(node) follows a newer one with a copy of the same data. It sends no more "
         + "tasks or webhooks, and its data is stale. Stop it and use the newer one."
     }
   }

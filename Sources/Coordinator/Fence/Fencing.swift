@@ -124,7 +124,7 @@ final class Fencing: @unchecked Sendable {
       }
       hold(false)
     case .skip(let node):
-      let cause = "it obeys a coordinator with a copy of this data"
+      let cause = "it follows a coordinator with a copy of this data"
       dispatcher.log.warning("node_skipped", ["node": node, "cause": cause, "way_out": "restart the node"])
     case .doubt(let cause): pauseInherited(cause)
     case .store(let term): raiseEpoch?(term) { [weak self] in self?.noteStored(failure: $0) }

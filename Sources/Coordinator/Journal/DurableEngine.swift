@@ -214,7 +214,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
     guard new != trouble else { return }
     trouble = new
     if let new {
-      log.warning("journal_trouble", ["cause": new.text, "effect": "no task is sent, no batch is taken"])
+      log.warning("journal_trouble", ["cause": new.text, "effect": "dispatch is paused, batches are rejected"])
     } else {
       log.info("journal_well", [:])
     }

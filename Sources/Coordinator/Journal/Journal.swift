@@ -181,7 +181,7 @@ extension ResultLine {
   static func lost(_ seq: Int, of task: Int, in batch: UUIDv7) -> ResultLine {
     let end = TaskEnd(
       batch: batch, index: task, status: .unknown,
-      detail: .failure(.internal, message: "the journal has lost this result: its record is damaged"))
+      detail: .failure(.internal, message: "the journal has lost this result: its record is corrupt"))
     var line: [UInt8] = []
     TaskResult.write(end, seq: seq, id: nil, created: Timestamp(milliseconds: 0), into: &line)
     return ResultLine(seq: seq, status: .unknown, bytes: line[...])

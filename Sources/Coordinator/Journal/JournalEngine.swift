@@ -90,7 +90,7 @@ enum JournalTrouble: Equatable, Sendable {
 
   var text: String {
     switch self {
-    case .full: "the disk that holds --data is full: free some room, or drop ended batches"
+    case .full: "the disk that holds --data is full: free some space, or drop finished batches"
     case .failing(let cause): "the journal cannot be written: \(cause)"
     }
   }

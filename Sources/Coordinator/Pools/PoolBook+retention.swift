@@ -29,7 +29,7 @@ extension PoolBook {
       return pool.usedUpSince.map { $0 < time } == true && isUsedUp(pool)
     }.min { $0.id < $1.id }
     guard let pool else { return false }
-    log.info("pool_dropped", ["pool": pool.name, "why": "it is closed and used up"])
+    log.info("pool_dropped", ["pool": pool.name, "why": "it is closed and exhausted"])
     remove(pool)
     return true
   }

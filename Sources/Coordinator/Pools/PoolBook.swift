@@ -157,7 +157,7 @@ final class PoolBook: @unchecked Sendable {
     feed(.batchAdded(batch.id, pools: joining.sources.map(\.pool)))
     if batch.intake?.state != .open { feed(.stopped(batch.id)) }
     if template == nil {
-      log.error("template_unreadable", ["batch": batch.id.text, "effect": "no more tasks are made for it"])
+      log.error("template_unreadable", ["batch": batch.id.text, "effect": "no more tasks are created for it"])
       feeder.close()
     }
     planRefill()

@@ -217,7 +217,7 @@ private struct Making {
     bytes += items.reduce(0) { $0 + ($1?.count ?? 0) }
     func name(_ place: Int) -> String { "item \(uses[place].item) of pool \(sources[place]?.name ?? "?")" }
     if let lost = items.firstIndex(where: { $0 == nil }) {
-      return refuse(.failure(.internal, message: "the journal has lost \(name(lost)); bring it again"))
+      return refuse(.failure(.internal, message: "the journal has lost \(name(lost)); add it again"))
     }
     do throws(TaskTemplate.Refusal) {
       append(try template.spec(of: items.compactMap { $0.map { JSONValue(trusted: $0) } }))

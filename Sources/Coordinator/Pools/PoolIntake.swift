@@ -35,12 +35,12 @@ struct PoolIntake {
 extension Problem {
   static func closedPool(_ name: String) -> Problem {
     Problem(
-      status: 409, code: "pool_closed", title: "The pool takes no more items",
-      detail: "The pool \(name) was closed. Nothing was added; use a pool of another name, or delete this one first: "
+      status: 409, code: "pool_closed", title: "The pool is closed",
+      detail: "The pool \(name) was closed. Nothing was added; use another pool, or delete this one first: "
         + "`ignareo pool \(name) drop`.")
   }
 
   static let poolFull = Problem(
     status: 409, code: "pool_full", title: "The pool is full",
-    detail: "A pool takes at most \(PoolLimits.items) items; bring these to another one.")
+    detail: "A pool holds at most \(PoolLimits.items) items; add these to another pool.")
 }

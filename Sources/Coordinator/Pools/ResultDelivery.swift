@@ -140,7 +140,7 @@ extension PoolBook {
     guard let pool = self[target.name], pool.id == target.pool else {
       log.error(
         "results_pool_missing",
-        ["batch": batch.id.text, "pool": target.name, "effect": "its results are kept with the batch alone"])
+        ["batch": batch.id.text, "pool": target.name, "effect": "its results are stored only in the batch"])
       return
     }
     let delivery = ResultDelivery(of: batch, to: pool, self)
@@ -158,7 +158,7 @@ extension Problem {
   fileprivate static func feedsItself(_ name: String) -> Problem {
     Problem(
       status: 409, code: "never_ends", title: "The batch would never end",
-      detail: "Its results would go to \(name), from which its own tasks are made, by itself or by other batches: a "
+      detail: "Its results would go to \(name), which feeds its own tasks, directly or through other batches: a "
         + "pool is closed when the batch that feeds it ends. Name another pool in results_to.")
   }
 }

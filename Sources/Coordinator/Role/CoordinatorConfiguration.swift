@@ -28,7 +28,7 @@ package struct CoordinatorConfiguration: Sendable {
   package init(flags: ScannedFlags) throws(UsageError) {
     self.init(cluster: try ClusterFlags.options(from: flags, role: .coordinator))
     if let folder = flags.text("data") {
-      guard !folder.isEmpty else { throw flags.error("data", "needs a folder") }
+      guard !folder.isEmpty else { throw flags.error("data", "requires a directory") }
       dataFolder = folder
     }
     journal = try Self.journal(flags)
@@ -55,16 +55,16 @@ package struct CoordinatorConfiguration: Sendable {
   /// The cluster's flags and a coordinator's own.
   package static var declarations: [Flag] {
     ClusterFlags.declarations(for: .coordinator) + [
-      Flag("data", .value("DIR"), "the folder for batches and results (default ignareo-data in the working folder)"),
-      Flag("keep", .value("AGE,SIZE"), "how long ended batches are kept, and how much at most (default 7d,20GiB)"),
-      Flag("callback-secret-file", .value("FILE"), "its first line signs the calls to batches' callback URLs"),
-      Flag("journal", .value("KIND"), "files (default), memory (lost at a restart), or postgres://… for failover"),
+      Flag("data", .value("DIR"), "data directory for batches and results (default ./ignareo-data)"),
+      Flag("keep", .value("AGE,SIZE"), "retention of finished batches: maximum age and size (default 7d,20GiB)"),
+      Flag("callback-secret-file", .value("FILE"), "file whose first line is the secret for signing webhooks"),
+      Flag("journal", .value("KIND"), "files (default), memory (lost on restart), or postgres://… for failover"),
     ] + DatabaseOptions.declarations
   }
 
   package static func parse(_ arguments: [String]) throws(UsageError) -> CoordinatorConfiguration {
     let flags = try FlagScanner(declarations).scan(arguments)
-    if let operand = flags.operands.first { throw UsageError("'\(operand)': a coordinator takes flags alone") }
+    if let operand = flags.operands.first { throw UsageError("'\(operand)': a coordinator accepts only flags") }
     return try CoordinatorConfiguration(flags: flags)
   }
 }

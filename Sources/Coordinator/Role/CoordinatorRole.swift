@@ -47,7 +47,7 @@ package enum CoordinatorRole {
     _ opening: JournalOpening?, _ configuration: CoordinatorConfiguration, _ lifecycle: RoleLifecycle
   ) throws(LoopError) -> any JournalEngine {
     guard let opening else {
-      lifecycle.log.warning("batches_in_memory", ["why": "--journal memory: a restart forgets all batches"])
+      lifecycle.log.warning("batches_in_memory", ["why": "--journal memory: all batches are lost on restart"])
       return try MemoryEngine(on: lifecycle.loop)
     }
     return try DurableEngine(folder: opening.folder, on: lifecycle.loop, log: lifecycle.log)

@@ -24,12 +24,12 @@ extension CoordinatorService {
     for path in contents.removed {
       log.warning(
         "batch_removed",
-        ["path": path, "cause": "nothing in it says of a batch: its submission was cut off, or its files were deleted"])
+        ["path": path, "cause": "it has no batch record: the submission was interrupted, or its files were deleted"])
     }
     if let change = contents.clockChange {
       log.warning(
         "clock_set",
-        ["by_s": "\(change / 1_000)", "effect": "none for batches that are younger than the machine's start"])
+        ["by_s": "\(change / 1_000)", "effect": "none for batches created since the machine booted"])
     }
     for (key, left) in contents.pauses { dispatcher.feed(.keyPaused(key, left: left)) }
     for (key, left, interval) in contents.paces { dispatcher.feed(.keyPaced(key, left: left, interval: interval)) }

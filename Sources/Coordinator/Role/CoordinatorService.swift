@@ -173,7 +173,7 @@ final class CoordinatorService: @unchecked Sendable {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       loop.execute { [self] in
         if dispatcher.runningBatches > 0 {
-          let effect = journal.engine.isDurable ? "the next start goes on with them" : "they are lost"
+          let effect = journal.engine.isDurable ? "they resume at the next start" : "they are lost"
           log.warning("batches_cut_off", ["batches": "\(dispatcher.runningBatches)", "effect": effect])
         }
         if let retention {

@@ -7,8 +7,8 @@ import Messages
 /// ends here only if it comes back to be sent again.
 struct Abandonment: Sendable {
   private static let message =
-    "the coordinator's data is older than the batch's progress, so the task may have acted, and it is not repeatable; "
-    + "submit it again if that does no harm"
+    "the coordinator's data is older than the batch's progress, so the task may have executed, and it is not "
+    + "repeatable; submit it again if that is safe"
   /// How soon to look again whether a node has the type of a task that is as repeatable as its type.
   private static let typeWait = Duration.milliseconds(250)
 

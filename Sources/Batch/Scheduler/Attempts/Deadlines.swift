@@ -37,10 +37,10 @@ enum Deadlines {
     let (status, when): (TaskState, String) =
       switch (ledger.batches[batch].tasks[index].isRepeatable, mayHaveActed) {
       case (true, _): (.cancelled, "while a node had it")
-      case (false, true): (.unknown, "while it ran: it may have acted, and it is not repeatable")
-      case (false, false): (.cancelled, "before it began")
+      case (false, true): (.unknown, "while it ran: it may have executed, and it is not repeatable")
+      case (false, false): (.cancelled, "before it started")
       }
-    ledger.finish(index, of: shard, status, .failure(.deadline, message: "its deadline_s was over \(when)"), end)
+    ledger.finish(index, of: shard, status, .failure(.deadline, message: "its deadline_s expired \(when)"), end)
     return true
   }
 
@@ -81,7 +81,7 @@ enum Deadlines {
   }
 
   private static func expiry(while cause: String) -> TaskEnd.Detail {
-    .failure(.deadline, message: "its deadline_s was over while it waited (\(cause))")
+    .failure(.deadline, message: "its deadline_s expired while it waited (\(cause))")
   }
 
   /// The task's end waits for the node's response if it is not repeatable, or was only just adopted: it may have
@@ -105,7 +105,7 @@ enum Deadlines {
       return ledger.finish(index, of: shard, .cancelled, expiry(while: reason.rawValue), nil)
     }
     if ledger.shards[shard].isTransmitted { ledger.batches[batch].countAttempt(of: index) }
-    let message = "its deadline_s was over while a node had it"
+    let message = "its deadline_s expired while a node had it"
     ledger.finish(index, of: shard, .cancelled, .failure(.deadline, message: message), nil)
   }
 }

@@ -14,7 +14,7 @@ struct Settlement: Sendable {
       case .inherited: "an earlier coordinator sent it to node \(node), which no longer has it,"
       case .nodeLeft: "node \(node) left the cluster"
       case .cancelledByNode:
-        "node \(node) cancelled it by itself, on shutdown or after --grace without its coordinator,"
+        "node \(node) cancelled it, on shutdown or after --grace without its coordinator,"
       }
     }
   }
@@ -139,7 +139,7 @@ struct Settlement: Sendable {
     ledger.batches[batch].withhold(index)
     guard ledger.batches[batch].denials.add(result) else { return true }
     let count = ledger.batches[batch].denials.threshold
-    stopReason = "\(count) consecutive requests were denied (--stop-after 0 would go on): \(error.message)"
+    stopReason = "\(count) consecutive requests were denied (--stop-after 0 disables this): \(error.message)"
     ledger.batches[batch].denials.end()
     for result in ledger.batches[batch].denials.takeWithheld().reversed()
     where ledger.batches[batch].tasks[result.index].state == .backoff {
@@ -334,7 +334,7 @@ struct Settlement: Sendable {
     if mayHaveActed && !task.isRepeatable {
       ledger.batches[batch].countAttempt(of: index)
       let message =
-        "\(cause) while the task may have acted, and it is not repeatable; submit it again if that does no harm"
+        "\(cause) while the task may have executed, and it is not repeatable; submit it again if that is safe"
       ledger.finish(index, of: shard, .unknown, .failure(.lost, message: message), nil)
     } else if ledger.batches[batch].isCancelled {
       ledger.finish(index, of: shard, .cancelled, .none, nil)
@@ -354,7 +354,7 @@ struct Settlement: Sendable {
     ledger.batches[batch].markActed(index)
     ledger.batches[batch].countAttempt(of: index)
     let node = ledger.nodes[ledger.shards[shard].node].name
-    let error = AttemptError.internal("the answer of node \(node) could not be understood; is it of another version?")
+    let error = AttemptError.internal("the response of node \(node) could not be parsed; check its version")
     guard task.attempts + 1 < max(task.attemptsAllowed, SchedulerLimits.garbledAttempts) else {
       return ledger.finish(index, of: shard, .error, .error(error.json), nil)
     }

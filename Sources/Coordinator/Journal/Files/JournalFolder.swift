@@ -114,7 +114,7 @@ struct JournalFolder: Sendable {
     if log.kind.isOfPool { mkdir(pools, 0o700) }
     let path = folder(of: log)
     let isMade = mkdir(path, 0o700) == 0
-    guard isMade || errno == EEXIST else { throw JournalError("make the folder \(path)", errno) }
+    guard isMade || errno == EEXIST else { throw JournalError("create the directory \(path)", errno) }
     guard isMade || log.kind == .tasks || log.kind == .items else { return [path] }
     return log.kind.isOfPool ? [path, pools, self.path] : [path, "\(self.path)/batches"]
   }
@@ -144,7 +144,7 @@ struct JournalFolder: Sendable {
 
   /// Why nothing could be written now; nil where that is not known to be so.
   var trouble: JournalTrouble? {
-    if access(batches, F_OK) != 0, errno == ENOENT { return .failing("the folder \(path) is gone") }
+    if access(batches, F_OK) != 0, errno == ENOENT { return .failing("the directory \(path) is missing") }
     return freeBytes > JournalLimits.spareBytes ? nil : .full
   }
 
@@ -161,7 +161,9 @@ struct JournalFolder: Sendable {
     let file = open(path, O_WRONLY | O_CLOEXEC)
     guard file >= 0 else { throw JournalError("open \(path)", errno) }
     defer { Glibc.close(file) }
-    guard ftruncate(file, off_t(offset)) == 0, fdatasync(file) == 0 else { throw JournalError("cut \(path)", errno) }
+    guard ftruncate(file, off_t(offset)) == 0, fdatasync(file) == 0 else {
+      throw JournalError("truncate \(path)", errno)
+    }
   }
 
   // MARK: Reading
@@ -183,7 +185,7 @@ struct JournalFolder: Sendable {
       guard status.st_mode & S_IFMT != S_IFDIR else { throw JournalError("read \(path(of: log))", EISDIR) }
       return Int(status.st_size)
     }
-    guard errno == ENOENT else { throw JournalError("look at \(path(of: log))", errno) }
+    guard errno == ENOENT else { throw JournalError("stat \(path(of: log))", errno) }
     return nil
   }
 

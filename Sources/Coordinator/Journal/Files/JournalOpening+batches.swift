@@ -53,8 +53,8 @@ extension JournalOpening {
   }
 
   private static let wayOut =
-    "put the folder back from a copy and start again, or read what results it has with "
-    + "`ignareo results ID --data FOLDER` and delete it"
+    "restore the directory from a backup and restart, or read its remaining results with "
+    + "`ignareo results ID --data DIR` and delete it"
 
   /// Nil unless its log of tasks tells that it was accepted.
   private func readRunning(
@@ -105,7 +105,7 @@ extension JournalOpening {
     if let damage = try damage(of: LogID(id, .tasks)) { return damage }
     for kind in [LogID.Kind.results, .ended] {
       guard let bytes = try folder.byteCount(of: LogID(id, kind)), bytes > 0 else { continue }
-      return "tasks.log says of no batch, and there are \(bytes) bytes of its \(kind.rawValue)"
+      return "tasks.log has no batch record, but there are \(bytes) bytes of its \(kind.rawValue)"
     }
     return nil
   }
@@ -115,7 +115,8 @@ extension JournalOpening {
   /// What of a log may have been a promise; nil where it is whole but for a torn tail, or not there.
   func damage(of log: LogID) throws(JournalError) -> String? {
     guard let read = try folder.scan(log, { _, _ in true }), let first = read.scanner.damage.first else { return nil }
-    return "\(read.scanner.damagedBytes) bytes of \(log.kind.rawValue).log are damaged, from byte \(first.offset) on"
+    return
+      "\(read.scanner.damagedBytes) bytes of \(log.kind.rawValue).log are corrupt, starting at byte \(first.offset)"
   }
 
   /// Cuts a log off behind what is to stay. What is damaged there may have been a promise: a copy of it stays.

@@ -37,7 +37,7 @@ extension JournalOpening {
     let isSure = contents.unreadable.allSatisfy { $0.kind != .batch }
     for id in neverMade {
       if known.contains(id) {
-        leave(id, "items.log says of no pool, and batches take from it", &contents)
+        leave(id, "items.log has no pool record, but batches take from the pool", &contents)
       } else if isSure {
         do throws(JournalError) { try folder.remove(id) } catch {
           contents.unreadable.append(Unreadable(kind: .pool, path: folder.path(ofPool: id), why: error.text))
@@ -47,7 +47,7 @@ extension JournalOpening {
   }
 
   private func leave(_ id: UUIDv7, _ why: String, _ contents: inout Contents) {
-    let wayOut = "put the folder back from a copy and start again, or delete it"
+    let wayOut = "restore the directory from a backup and restart, or delete it"
     contents.unreadable.append(Unreadable(kind: .pool, path: folder.path(ofPool: id), why: "\(why); \(wayOut)"))
   }
 
@@ -82,6 +82,6 @@ extension JournalOpening {
   private func promise(ofPool id: UUIDv7) throws(JournalError) -> String? {
     if let damage = try damage(of: LogID(id, .items)) { return damage }
     guard let bytes = try folder.byteCount(of: LogID(id, .uses)), bytes > 0 else { return nil }
-    return "items.log says of no pool, and there are \(bytes) bytes of its uses"
+    return "items.log has no pool record, but there are \(bytes) bytes of its uses"
   }
 }

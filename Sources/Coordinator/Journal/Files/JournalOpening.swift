@@ -108,7 +108,7 @@ struct JournalOpening: Sendable {
     } catch {
       guard error.errno == EWOULDBLOCK else { throw Refusal(text: error.text) }
       throw Refusal(
-        text: "another coordinator\(Self.owner(of: folder)) uses the folder \(path); give each its own with --data")
+        text: "another coordinator\(Self.owner(of: folder)) uses the directory \(path); give each its own with --data")
     }
     do throws(Refusal) {
       isNew = try Self.checkFormat(of: folder)
@@ -128,7 +128,9 @@ struct JournalOpening: Sendable {
       mkdir(String(path.prefix(place)), 0o700)
     }
     for folder in [path, "\(path)/batches"] {
-      guard mkdir(folder, 0o700) == 0 || errno == EEXIST else { throw JournalError("make the folder \(folder)", errno) }
+      guard mkdir(folder, 0o700) == 0 || errno == EEXIST else {
+        throw JournalError("create the directory \(folder)", errno)
+      }
     }
   }
 
@@ -160,8 +162,8 @@ struct JournalOpening: Sendable {
     if let text = try content(at: path), !text.isEmpty {
       guard text.split(separator: "\n").first.map(String.init) == format else {
         throw Refusal(
-          text: "\(path) says '\(text.prefix(60).split(separator: "\n").first ?? "")', and this program reads "
-            + "'\(format)': use the version that wrote the folder, or another folder with --data")
+          text: "\(path) contains '\(text.prefix(60).split(separator: "\n").first ?? "")', but this version reads "
+            + "'\(format)': use the version that wrote the directory, or another directory with --data")
       }
       return false
     }

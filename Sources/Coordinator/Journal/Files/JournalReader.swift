@@ -29,18 +29,18 @@ package enum JournalReader {
     }
     // A batch that has lost the log of its tasks has its results still.
     guard read != nil || access(folder.path(of: id), F_OK) == 0 else {
-      throw Failure(text: "\(path) holds no batch \(id.text); `ls \(path)/batches` lists those that it holds")
+      throw Failure(text: "\(path) contains no batch \(id.text); `ls \(path)/batches` lists its batches")
     }
     if ended?.isGone == true {
-      throw Failure(text: "the results of batch \(id.text) were deleted, as --keep says")
+      throw Failure(text: "the results of batch \(id.text) were deleted by retention (--keep)")
     }
     // Who wants no more is told nothing of the rest.
     guard !found.isBrokenOff else { return nil }
     var damage: [String] = []
     if let scanner = read?.scanner {
       if let first = scanner.damage.first {
-        let place = "\(scanner.damagedBytes) bytes of results.log are damaged, from byte \(first.offset) on"
-        damage.append("\(place): what they held is lost")
+        let place = "\(scanner.damagedBytes) bytes of results.log are corrupt, starting at byte \(first.offset)"
+        damage.append("\(place): their records are lost")
       }
     } else {
       damage.append("results.log is missing")

@@ -25,7 +25,7 @@ package struct DatabaseOptions: Sendable {
     name = flags.text("journal-name") ?? "default"
     guard (1...63).contains(name.utf8.count),
       name.allSatisfy({ $0.isASCII && ($0.isLetter || $0.isNumber || "-_.".contains($0)) })
-    else { throw flags.error("journal-name", "must have 1 to 63 letters, digits, hyphens, underscores or dots") }
+    else { throw flags.error("journal-name", "must be 1 to 63 letters, digits, hyphens, underscores or dots") }
     keyFile = flags.text("journal-key-file")
     key = if let keyFile { try JournalKey(file: keyFile, flag: "journal-key-file") } else { nil }
   }
