@@ -222,6 +222,7 @@ import Testing
         ]))
     driver.drain()
     #expect((0..<3).map { driver.status(id, $0) } == [.ok, .unknown, .ok])
-    #expect(driver.failed.allSatisfy { String(decoding: $0.error, as: UTF8.self).contains("cancelled it by itself") })
+    #expect(
+      driver.failed.allSatisfy { String(decoding: $0.error, as: UTF8.self).contains("cancelled it, on shutdown") })
   }
 }

@@ -99,7 +99,7 @@ import Testing
       (#"{"task":"a","key":"k","limit":{"rate":1}}"#, "/limit/rate", "rate_per_s"),
       (#"{"task":"echo","key":"@host"}"#, "/key", "URL"),
       (#"{"task":"http","key":"@host","args":{"url":"nowhere"}}"#, "/key", "URL"),
-      (#"{"task":"a","delay_s":5,"deadline_s":5}"#, "/deadline_s", "more than delay_s"),
+      (#"{"task":"a","delay_s":5,"deadline_s":5}"#, "/deadline_s", "greater than delay_s"),
     ])
   func refused(text: String, pointer: String, word: String) {
     do throws(TaskSpecError) {

@@ -132,7 +132,7 @@ import Testing
       ["submit", "-", "--detach"] + flags, environment: ["IGNAREO_TOKEN": ann], input: #"{"task":"none"}"#)
     let id = detached.outputLines[0]
     let foreign = try Program(["cancel", id] + flags, environment: ["IGNAREO_TOKEN": bob])
-    #expect(try await foreign.exitStatus() == 1 && foreign.errors.contains("somebody else's"), "\(foreign.errors)")
+    #expect(try await foreign.exitStatus() == 1 && foreign.errors.contains("another token"), "\(foreign.errors)")
     _ = try await run(["cancel", id] + flags, environment: ["IGNAREO_TOKEN": ann])
     _ = try await run(["token", "remove", "bob", "--secure", cluster])
     boss.program.send(SIGHUP)

@@ -78,7 +78,7 @@ import Testing
       try Self.open(["tasks.log": damaged]) { contents, path in
         #expect(contents.batches.isEmpty && contents.cuts.isEmpty && contents.unreadable.count == 1)
         #expect(contents.unreadable.first?.path == path)
-        #expect(contents.unreadable.first?.why.contains("from byte \(last) on") == true, "\(contents.unreadable)")
+        #expect(contents.unreadable.first?.why.contains("starting at byte \(last)") == true, "\(contents.unreadable)")
         #expect(Self.names(path) == ["tasks.log"], "byte \(place)")
       }
     }

@@ -67,7 +67,7 @@ import Testing
       truncate("\(path)/tasks.log", 0)
     } _: { coordinator, path in
       let answer = try await coordinator.send("POST", "\(path)/retry")
-      #expect(answer.status == 409 && answer.text.contains("20 of the tasks that were to run again are lost"))
+      #expect(answer.status == 409 && answer.text.contains("20 of the tasks to retry are lost"))
     }
   }
 

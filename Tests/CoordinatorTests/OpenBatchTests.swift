@@ -153,7 +153,7 @@ import Testing
         #expect(detail.contains(word) && detail.contains("POST /batches"), "\(detail)")
       }
       let plain = try await coordinator.submit(#"[{"task":"echo"}]"#)
-      try await refusal(plain, "not submitted open")
+      try await refusal(plain, "not submitted as an open batch")
       #expect(try await coordinator.send("POST", "\(plain)/close").status == 409)
       let path = try await Self.open(coordinator, #"{"open":true,"tasks":[{"task":"echo"}]}"#)
       _ = try await coordinator.send("POST", "\(path)/close")

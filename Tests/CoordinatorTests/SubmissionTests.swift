@@ -33,7 +33,7 @@ import Testing
     arguments: [
       ("{", nil, "line 1, column 2"), ("", nil, "ends"), ("[]", "", "an array"), ("{}", "/tasks", "missing"),
       (#"{"tasks":{}}"#, "/tasks", "array"), (#"{"tasks":[]}"#, "/tasks", "at least one"),
-      (#"{"tasks":[{"task":"echo"}],"nam":"x"}"#, "/nam", "not known"),
+      (#"{"tasks":[{"task":"echo"}],"nam":"x"}"#, "/nam", "not a known field"),
       (#"{"tasks":[{"task":"echo"}],"open":7}"#, "/open", "true or false"),
       (#"{"tasks":[{"task":"echo"}],"tasks":[{"task":"echo"}]}"#, "/tasks", "twice"),
       (#"{"tasks":[{"task":"echo"}],"template":{}}"#, "/take", "names"),

@@ -216,4 +216,4 @@ def test_posts_that_were_journaled_as_sent_but_never_left_run_once(group, server
     new = group.coordinator("b")
     new.wait_until_active()
     assert_ran_once(site, "order", 10, new.final_results(orders))
-    assert "it never got the shard" in new.log
+    assert "it never received the shard" in new.log

@@ -79,7 +79,7 @@ def test_rows_to_an_llm_api(is_killed):
     assert [row["First name"] for row in rows] == [f"user{n}" for n in range(ROWS)]
     for row in rows:
         is_answered = row["value.json.choices.0.message.content"] == f"Hello {row['First name']}"
-        assert is_answered or (is_killed and "may have acted" in row["error.message"])
+        assert is_answered or (is_killed and "may have executed" in row["error.message"])
     assert (max(paid.values()), done.returncode) == (1, int(is_killed))
 
 
