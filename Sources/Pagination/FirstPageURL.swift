@@ -26,7 +26,7 @@ struct FirstPageURL {
     } else {
       pairs.removeAll(where: isSecret)
       guard !isSecret(next.path) else {
-        throw PagingError("the previous page's next URL would take a secret to another origin")
+        throw PagingError("the previous page's next URL would send a secret to another origin")
       }
     }
     return (isOwn ? "" : next.origin) + next.path + (pairs.isEmpty ? "" : "?" + pairs.joined(separator: "&"))

@@ -19,7 +19,7 @@ package struct NextArgument: Sendable {
 
   package init(_ value: JSONValue) throws(PagingError) {
     guard let text = value.string ?? value["by"]?.string else {
-      throw PagingError("must be a rule such as \"link\" or \"page=+1\", or an object that has one as by")
+      throw PagingError("must be a rule such as \"link\" or \"page=+1\", or an object with a rule in by")
     }
     (ruleText, rule) = (text, try NextRule(text))
     for (key, member) in value.members ?? [] where !member.isNull {

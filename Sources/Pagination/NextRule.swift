@@ -49,8 +49,8 @@ package enum NextRule: Equatable, Sendable {
       HTTPHeaders.isName(name)
     else {
       throw PagingError(
-        "'\(text)' is none of link, /paging/next (a URL at a JSON pointer), cursor=/meta/cursor, "
-          + "cursor=header:X-Next-Cursor and page=+1")
+        "'\(text)' is not a valid rule; use link, /paging/next (a URL at a JSON pointer), cursor=/meta/cursor, "
+          + "cursor=header:X-Next-Cursor or page=+1")
     }
     return .header(name)
   }

@@ -46,6 +46,6 @@ package struct PageResponse: Sendable {
       !guesses.isEmpty
       ? "; try --next \(guesses.prefix(3).joined(separator: " or --next "))"
       : members.isEmpty ? "" : "; its body has \(members.joined(separator: ", "))"
-    return "the first page has \(what), so it was taken for the only one\(hint)"
+    return "the first page has \(what), so it was treated as the only page\(hint)"
   }
 }

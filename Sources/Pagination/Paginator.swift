@@ -28,7 +28,8 @@ package struct Paginator: Sendable {
       guard let stored = current?.string else { break }
       (request.url, request.isForeign) = try FirstPageURL(first.url).resolved(stored)
       guard request.isForeign, !request.body.isEmpty else { break }
-      throw PagingError("the next URL has another origin than the first page, and must not get the request's body")
+      throw PagingError(
+        "the next URL has a different origin from the first page, and must not receive the request's body")
     case .cursor(let parameter, _), .counter(let parameter, _):
       if let current { try parameter.set(current, in: &request) } else { current = try parameter.value(in: first) }
     }
@@ -126,7 +127,7 @@ package struct Paginator: Sendable {
   private func note(_ response: PageResponse) -> String? {
     let pointers = [argument.condition, argument.rule.isCounter ? argument.rows : nil].compactMap(\.self)
     if let pointer = pointers.first(where: { response.value(at: .body($0)) == nil }) {
-      return "the first page has nothing at \(pointer), so it was taken for the only one"
+      return "the first page has nothing at \(pointer), so it was treated as the only page"
     }
     guard hasMore(response) != false, let source = argument.rule.source, response.value(at: source) == nil else {
       return nil
@@ -168,7 +169,7 @@ package struct Paginator: Sendable {
   private func count(_ parameter: PageParameter, _ step: Int?, _ content: PageContent) throws(PagingError) -> JSONValue
   {
     guard let increment = step ?? content.rowCount else {
-      throw PagingError("the previous page has no array, whose rows +rows could count")
+      throw PagingError("the previous page has no array for +rows to count")
     }
     let isPageNumber = step == 1 && !["offset", "skip", "start", "from"].contains(parameter.name.lowercased())
     let (next, overflows) = (current.flatMap { Int(Self.text($0)) } ?? (isPageNumber ? 1 : 0))

@@ -16,14 +16,14 @@ struct Columns: Sendable {
       throw TableError(
         .usage,
         "{{\(place.column)}} may mean column \(counted + 1), or column \(other + 1), whose heading is "
-          + "'\(place.column)': call that one {{\(other + 1)}}, or change the heading")
+          + "'\(place.column)': refer to the latter as {{\(other + 1)}}, or change the heading")
     }
     if let counted { return counted }
     guard let first = named.first else { throw missing(place) }
     if named.count > 1 {
       let all = named.map { "\($0 + 1)" }.joined(separator: ", ")
       throw TableError(
-        .usage, "columns \(all) are all called '\(place.column)': name one by its place, such as {{\(first + 1)}}")
+        .usage, "columns \(all) are all called '\(place.column)': select one by its position, such as {{\(first + 1)}}")
     }
     return first
   }

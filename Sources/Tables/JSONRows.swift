@@ -61,7 +61,8 @@ struct JSONRows: Sendable {
         next = text.endIndex
         let limit = form == .lines ? TableLimits.rowBytes : TableLimits.documentBytes
         guard held.count <= limit else {
-          throw TableError(line: line, "\(form == .lines ? "a row" : "a JSON list") is at most \(limit >> 20) MiB")
+          throw TableError(
+            line: line, "\(form == .lines ? "a row" : "a JSON array") must not exceed \(limit >> 20) MiB")
         }
         return nil
       }

@@ -28,7 +28,7 @@ final class RowFiller: Sendable {
     guard !places.isEmpty || mayBeConstant else {
       throw TableError(
         .usage,
-        "the template names no column, so that all of its tasks would be the same: "
+        "the template names no column, so all of its tasks would be identical: "
           + #"{{url}} is the cell below the heading "url", {{2}} the second one"#)
     }
     self.places = places
@@ -113,7 +113,7 @@ final class RowFiller: Sendable {
   private static func cause(_ failure: TextFunction.Failure) -> String {
     if let end = failure.cause.firstRange(of: ": take the digits") {
       return failure.cause[..<end.lowerBound]
-        + ", and no other number of the file tells: save the column without marks between thousands"
+        + ", and no other number in the file shows which: save the column without thousands separators"
     }
     return failure.cause.firstRange(of: ": take that out").map { String(failure.cause[..<$0.lowerBound]) }
       ?? failure.cause

@@ -69,7 +69,7 @@ package struct RowReader: Sendable {
     if place == .quoted {
       throw TableError(
         line: quoteLine,
-        "a cell begins with a quote and has no closing one. A quote that is text is written twice, in "
+        "a quoted cell has no closing quote. A literal quote is written twice, in "
           + #"a cell with quotes of its own: """Hello"", she said""#)
     }
     if place == .malformed(isInQuotes: true) { throw TableError(line: line, row.problem ?? "") }
@@ -166,17 +166,17 @@ package struct RowReader: Sendable {
     place = .plain
     row.endCell()
     guard row.count <= TableLimits.columns else {
-      throw TableError(line: row.line, "a row has at most \(TableLimits.columns) cells")
+      throw TableError(line: row.line, "a row may have at most \(TableLimits.columns) cells")
     }
   }
 
   private func tooLong() -> TableError {
-    let cause = place == .quoted ? "; a cell's quote in line \(quoteLine) is perhaps never closed" : ""
-    return TableError(line: row.line, "a row is at most 1 MiB\(cause)")
+    let cause = place == .quoted ? "; the quote opened on line \(quoteLine) may be unclosed" : ""
+    return TableError(line: row.line, "a row must not exceed 1 MiB\(cause)")
   }
 
   private var textBehindQuote: String {
-    "text stands behind the closing quote of cell \(row.count + 1). A quote inside a quoted cell is "
+    "unexpected text after the closing quote of cell \(row.count + 1). A quote inside a quoted cell is "
       + #"written twice: "5"" pipe""#
   }
 }

@@ -131,8 +131,8 @@ struct RowSource: Sendable {
     let byte = "0x" + (flaw < 16 ? "0" : "") + String(flaw, radix: 16)
     throw TableError(
       .content,
-      "\(line.map { "line \($0): " } ?? "")the byte \(byte) is no text in \(reader.coding.name ?? "UTF-8"), "
-        + "as the file's beginning is: the file mixes two codings, or is damaged. Save it anew as UTF-8")
+      "\(line.map { "line \($0): " } ?? "")the byte \(byte) is not valid in \(reader.coding.name ?? "UTF-8"), "
+        + "the encoding that the file starts in: the file mixes encodings or is corrupt. Save it again as UTF-8")
   }
 
   /// Whether the current record is a row, valid or not, and not a heading, a comment or empty.
@@ -148,7 +148,7 @@ struct RowSource: Sendable {
       guard filled > 0 else { return false }
       if let most = shape?.mostCells, filled > most {
         problem =
-          "the row has \(filled) cells and the headings are \(most): a cell that contains a "
+          "the row has \(filled) cells but the header has \(most): a cell that contains a "
           + "\(Self.noun(of: cells.separator)) must be quoted"
       }
     }
@@ -288,8 +288,8 @@ extension RowSource {
       let line = text.drop { Blank.isPlain($0) }.prefix { $0 != 0x0a && $0 != 0x0d }
       throw TableError(
         .content,
-        "\(TableError.quoted(line)) is neither a URL, such as http://example.com/a, nor a task in JSON. Where each "
-          + "line is a text of its own, {{line}} stands for it: --task TYPE --arg 'word={{line}}'")
+        "\(TableError.quoted(line)) is neither a URL, such as http://example.com/a, nor a task in JSON. To use each "
+          + "line as a string, write {{line}}: --task TYPE --arg 'word={{line}}'")
     }
     let cause =
       found.isEmpty
@@ -316,12 +316,12 @@ extension RowSource {
     #"--template '{"task":"http","args":{"url":"{{\#(column)}}"}}'"#
   }
 
-  /// `a table of 3 columns parted by semicolons: url, name, amount`.
+  /// `a table of 3 columns separated by semicolons: url, name, amount`.
   private func table(_ shape: TableShape) -> String {
     let headings = shape.columns.headings.map { $0.isEmpty ? "(no heading)" : $0 }
     let count = headings.count == 1 ? "1 column" : "\(headings.count) columns"
     let parted =
-      (origin == .file ? shape.separator : nil).map { _ in " parted by \(Self.noun(of: shape.separator))s" } ?? ""
+      (origin == .file ? shape.separator : nil).map { _ in " separated by \(Self.noun(of: shape.separator))s" } ?? ""
     let more = headings.count > 8 ? ", …" : ""
     return "a table\(codingNote) of \(count)\(parted)"
       + (shape.columns.areNamed ? ": \(headings.prefix(8).joined(separator: ", "))\(more)" : " without headings")
@@ -346,7 +346,7 @@ extension RowSource {
       if origin == .sitemap { return "a sitemap" }
       return "a list\(needsURLs ? " of URLs" : "")\(codingNote)"
         + (listHeading.map {
-          " below the heading \(TableError.quoted($0))" + (needsURLs ? "" : " (else: --no-headings)")
+          " below the heading \(TableError.quoted($0))" + (needsURLs ? "" : " (otherwise use --no-headings)")
         } ?? "")
     case .lines: return "lines of text\(codingNote)"
     case .rows: return "rows of JSON\(codingNote)"
@@ -355,8 +355,8 @@ extension RowSource {
       let above =
         shape.rowsAbove == 1 ? "the row above the headings is" : "\(shape.rowsAbove) rows above the headings are"
       let guess =
-        guessesHeadings && shape.columns.areNamed ? "; these are taken for headings (else: --no-headings)" : ""
-      return table(shape) + (shape.rowsAbove == 0 ? "" : "; \(above) passed over") + guess
+        guessesHeadings && shape.columns.areNamed ? "; these are treated as headings (otherwise use --no-headings)" : ""
+      return table(shape) + (shape.rowsAbove == 0 ? "" : "; \(above) skipped") + guess
     }
   }
 }

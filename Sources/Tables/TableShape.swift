@@ -75,7 +75,7 @@ struct TableShape: Sendable {
   ) throws(TableError) -> TableShape {
     let named = names.filter { $0.number == nil }
     let start = sample.start
-    guard sample.rows.indices.contains(start) else { throw TableError(.content, "there is no row in it") }
+    guard sample.rows.indices.contains(start) else { throw TableError(.content, "it contains no rows") }
     var row = hasNoHeadings ? start : sample.headings(named) ?? start
     let isData =
       hasNoHeadings || named.isEmpty && (sample.isData(row) || sample.isLikeOthers(row) || sample.hasHost(row))

@@ -17,7 +17,7 @@ struct TaskLayers: Sendable {
       _ = try Place.replaced(in: layer) { place throws(TableError) in
         throw TableError(
           .usage,
-          "{{\(place.column)}} in a flag stands for a cell of a table, but this input holds complete tasks; literal "
+          "{{\(place.column)}} in a flag refers to a table cell, but this input contains complete tasks; literal "
             + #"braces are written \{{"#)
       }
       return JSONValue(trusted: Array(layer.text.replacing(#"\\{{"#, with: "{{").utf8)[...])

@@ -94,7 +94,7 @@ package struct TaskMaker: Sendable {
       if order.format == .auto, source.columns.headings.count < 2, !isNamedTable {
         throw TableError(
           .usage,
-          "these lines are neither URLs nor a table: write each as JSON, \"ann\", or say --format csv if the first "
+          "these lines are neither URLs nor a table: write each as JSON, \"ann\", or pass --format csv if the first "
             + "line is a heading")
       }
     }

@@ -44,9 +44,9 @@ package enum TextCoding: Equatable, Sendable {
       throw Self.mixes(letters)
         ? TableError(
           .content,
-          "some of its letters are UTF-8 and others are not, as where one file was put behind another: save it anew "
+          "the text mixes UTF-8 with another encoding, as when files are concatenated: save it again "
             + "as UTF-8")
-        : TableError(.charset, "the text is neither UTF-8 nor, for sure, Windows-1252")
+        : TableError(.charset, "the text is not UTF-8, and not clearly Windows-1252")
     }
   }
 

@@ -23,15 +23,15 @@ enum URLLine: Equatable {
       let scheme = text[..<colon].map { $0 | 0x20 }
       guard scheme == Self.http || scheme == Self.https else {
         let shown = Self.quoted(text)
-        self = .refused("\(shown) begins with none of http:// and https://, which alone are fetched")
+        self = .refused("\(shown) must start with http:// or https://")
         return
       }
       if Self.hasAnother(text[(colon + 3)...]) {
-        self = .refused("\(Self.quoted(text)) holds two URLs: give each a line")
+        self = .refused("\(Self.quoted(text)) contains two URLs: put each on its own line")
         return
       }
       let isWhole = Self.isHost(Self.authority(text[(colon + 3)...]))
-      self = isWhole ? .url(Array(text)) : .refused("\(Self.quoted(text)) names no host behind its scheme")
+      self = isWhole ? .url(Array(text)) : .refused("\(Self.quoted(text)) has no host after its scheme")
       return
     }
     let rest = text.starts(with: [Self.slash, Self.slash]) ? text.dropFirst(2) : text

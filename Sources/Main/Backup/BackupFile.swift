@@ -25,7 +25,7 @@ final class BackupFile {
     }
     var template = Array("\(path).partial-XXXXXX".utf8CString)
     descriptor = mkstemp(&template)
-    guard descriptor >= 0 else { throw Failure(errno, "cannot create a file beside \(path)") }
+    guard descriptor >= 0 else { throw Failure(errno, "cannot create a temporary file for \(path)") }
     temporary = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
   }
 

@@ -16,8 +16,8 @@ struct ClusterAccess: Sendable {
   private(set) var flags = ""
 
   static let flags = [
-    Flag("secure", .value("DIR"), "a locked cluster's folder, from which token and authority are taken"),
-    Flag("ca", .value("FILE"), "who vouches for the coordinator's certificate; a token comes from IGNAREO_TOKEN"),
+    Flag("secure", .value("DIR"), "a secured cluster's directory, with its token and CA certificate"),
+    Flag("ca", .value("FILE"), "CA bundle for verifying the coordinator; the token comes from IGNAREO_TOKEN"),
   ]
 
   init() {}

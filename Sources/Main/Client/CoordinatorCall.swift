@@ -48,7 +48,8 @@ struct CoordinatorCall: Sendable {
     client.group.recordActive(url)
     client.group.recordInterruption(url)
     throw Failure(
-      "the response of the coordinator at \(url) broke off: \((probe.failure ?? error).message)", status: .unreachable,
+      "the response of the coordinator at \(url) was cut off: \((probe.failure ?? error).message)",
+      status: .unreachable,
       code: error.code == .timeout ? ClusterClient.silent : nil)
   }
 }

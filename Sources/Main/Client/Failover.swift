@@ -119,7 +119,7 @@ struct Failover {
     guard let target = CoordinatorURL(location: location, of: request.url) else {
       let shown = Table.printable(String(location.prefix { $0 != "?" }.prefix(200)))
       throw Failure(
-        "\(url) redirects to '\(shown)', which is not a coordinator: is the URL right?", status: .unreachable)
+        "\(url) redirects to '\(shown)', which is not a coordinator: check the URL", status: .unreachable)
     }
     isWorthWaiting = true
     causes.append("\(url) redirects to \(target)")
@@ -143,7 +143,7 @@ struct Failover {
   }
 
   private var unavailable: Failure {
-    let start = "Start a cluster with `ignareo up`, or say where it is: --coordinator URL or IGNAREO_COORDINATOR."
+    let start = "Start a cluster with `ignareo up`, or set its address: --coordinator URL or IGNAREO_COORDINATOR."
     let advice = advice ?? (isWorthWaiting ? nil : start)
     return Failure((causes + [advice].compactMap(\.self)).joined(separator: "\n"), status: .unreachable)
   }
@@ -156,9 +156,9 @@ struct Failover {
   private static func refusal(_ response: Response, from url: CoordinatorURL) -> Failure {
     let status = response.status
     guard let problem = try? JSONValue.parse(response.body), problem.kind == .object else {
-      return status == 404 ? .notACoordinator(url.description) : Failure("the coordinator answered \(status)")
+      return status == 404 ? .notACoordinator(url.description) : Failure("the coordinator returned \(status)")
     }
-    let wait = response.headers["Retry-After"].map { " (worth another try in \(Table.printable($0)) s)" } ?? ""
+    let wait = response.headers["Retry-After"].map { " (retry in \(Table.printable($0)) s)" } ?? ""
     // A gateway's errors may be problem documents too, of its own types.
     let prefix = "urn:ignareo:problem:"
     let code = problem["type"]?.string.flatMap { $0.hasPrefix(prefix) ? String($0.dropFirst(prefix.count)) : nil }
@@ -169,6 +169,6 @@ struct Failover {
 
 extension Failure {
   static func notACoordinator(_ url: String) -> Failure {
-    Failure("\(url) answers, but not as a coordinator does: is the URL right?", status: .unreachable)
+    Failure("\(url) responds, but is not a coordinator: check the URL", status: .unreachable)
   }
 }

@@ -16,7 +16,7 @@ struct Refusal {
 
   /// The title and the detail, then a line for each of the bad tasks that the problem lists.
   init(status: Int, problem: JSONValue) {
-    let title = problem["title"]?.string ?? "the coordinator answered \(status)"
+    let title = problem["title"]?.string ?? "the coordinator returned \(status)"
     var text = Table.printable(title)
     if let detail = problem["detail"]?.string, detail != title { text += ": \(Table.printable(detail))" }
     let faults = problem["errors"]?.elements ?? []
@@ -33,6 +33,6 @@ struct Refusal {
     let pointer = entry["pointer"]?.string.flatMap { $0.isEmpty ? nil : $0 }
     let place = [line, pointer].compactMap { $0 }.joined(separator: ", ")
     guard !place.isEmpty else { return nil }
-    return Table.printable("\(place): \(entry["detail"]?.string ?? "is wrong")")
+    return Table.printable("\(place): \(entry["detail"]?.string ?? "is invalid")")
   }
 }

@@ -107,6 +107,6 @@ final class ResultReader: @unchecked Sendable {
       throw error
     }
     // A proxy that ends a response by closing the connection hides that it was cut off.
-    guard !lines.isWithinLine else { throw Failure("the results broke off within a line", status: .unreachable) }
+    guard !lines.isWithinLine else { throw Failure("the result stream ended in mid-line", status: .unreachable) }
   }
 }

@@ -8,8 +8,8 @@ enum CrawlFlags {
   private static let own = [
     Flag(
       "within", .repeated("PREFIX"),
-      "follow only URLs that start like this: https://host/docs/ or /docs/ (default: each start URL's origin)"),
-    Flag("exclude", .repeated("REGEX"), "skip URLs in which this regular expression matches"),
+      "follow only URLs with this prefix: https://host/docs/ or /docs/ (default: each start URL's origin)"),
+    Flag("exclude", .repeated("REGEX"), "skip URLs that match this regular expression"),
     Flag("depth", .value("N"), "follow at most N links from a start URL"),
     Flag("max-pages", .value("N"), "request at most N URLs (default \(Quantity.count(CrawlLimits.defaultPages)))"),
     Flag("sitemap", .toggle, "also crawl the pages of the sitemaps that robots.txt names, or else of /sitemap.xml"),

@@ -41,7 +41,7 @@ enum ClusterHealth {
       // A node is ready, too, and knows no batches.
       let batches = try await get("/batches?limit=1")
       if batches.status == 404 {
-        return (.ill("coordinator", "\(url) is none, perhaps a node", "name the coordinator's: --coordinator URL"), nil)
+        return (.ill("coordinator", "\(url) is not a coordinator, perhaps a node", "pass --coordinator URL"), nil)
       }
       let location = batches.status == 307 ? batches.headers["Location"] : nil
       if let active = location.flatMap({ CoordinatorURL(location: $0, of: "/batches") }) {
@@ -49,24 +49,24 @@ enum ClusterHealth {
       }
       return (ready(url.description, readiness.status, readiness.body), readiness)
     } catch {
-      let fix = "start one with `ignareo up`, or say where it is: --coordinator URL"
+      let fix = "start one with `ignareo up`, or set its address: --coordinator URL"
       return (.ill("coordinator", "\(url) cannot be reached: \(error.message)", fix), nil)
     }
   }
 
   static func ready(_ base: String, _ status: Int, _ body: [UInt8]) -> Diagnosis {
-    guard status != 200 else { return .well("coordinator", "\(base) takes batches") }
+    guard status != 200 else { return .well("coordinator", "\(base) accepts batches") }
     let detail = (try? JSONValue.parse(body))?["detail"]?.string
     return .ill(
-      "coordinator", "\(base) answers \(status)",
-      detail ?? "is this a coordinator's URL? Name another with --coordinator")
+      "coordinator", "\(base) responds with \(status)",
+      detail ?? "check that this is a coordinator's URL, or pass another with --coordinator")
   }
 
   static func clock(_ date: String?, now: Int) -> Diagnosis? {
     guard let theirs = date.flatMap({ HTTPDate.unixSeconds($0) }) else { return nil }
     let apart = abs(Int(theirs) - now)
-    guard apart > clocksApart else { return .well("clock", "as the coordinator's") }
-    return .ill("clock", "\(apart) s apart from the coordinator's", "let both machines follow a time server (NTP)")
+    guard apart > clocksApart else { return .well("clock", "in sync with the coordinator") }
+    return .ill("clock", "\(apart) s offset from the coordinator", "synchronize both machines with NTP")
   }
 
   private static func nodes(_ client: ClusterClient) async -> [Diagnosis] {
@@ -91,7 +91,7 @@ enum ClusterHealth {
     let coordinator = answer["nodes"]?.elements?.first { node in
       node["role"]?.string == "coordinator" && node["state"]?.string == "alive"
     }
-    let lock = isLocked ? " --secure FOLDER-OF-THE-NODE" : ""
+    let lock = isLocked ? " --secure NODE-DIR" : ""
     return "ignareo node --join \(coordinator?["gossip"]?.string ?? "HOST:PORT")\(lock)"
   }
 }

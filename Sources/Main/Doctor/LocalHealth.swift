@@ -42,10 +42,10 @@ enum LocalHealth {
     let taken = ports.filter { port in
       bounds.count == 2 && bounds[0] <= port && port <= bounds[1] && !left.contains { $0.contains(port) }
     }
-    guard !taken.isEmpty else { return .well("ports", "no outgoing connection takes a member's") }
+    guard !taken.isEmpty else { return .well("ports", "no conflict with ephemeral ports") }
     let list = taken.map(String.init).joined(separator: ",")
     return .advice(
-      "ports", "outgoing connections of this machine may take \(list): a start then waits",
+      "ports", "outgoing connections may use \(list) as ephemeral ports, which delays startup",
       PortUse.reservation(of: taken, beside: reserved))
   }
 
@@ -54,14 +54,14 @@ enum LocalHealth {
     // One that is not there yet will lie beside what is.
     guard statvfs(folder, &facts) == 0 || statvfs(".", &facts) == 0 else {
       return .ill(
-        "disk", "\(folder) cannot be read: \(String(cString: strerror(errno)))", "name a folder with --data DIR")
+        "disk", "\(folder) cannot be read: \(String(cString: strerror(errno)))", "specify a directory with --data DIR")
     }
     return disk(folder, free: Int(facts.f_bavail) * Int(facts.f_frsize))
   }
 
   static func disk(_ folder: String, free: Int) -> Diagnosis {
-    let text = "\(free >> 20) MiB are free for \(folder)"
+    let text = "\(free >> 20) MiB free for \(folder)"
     guard free < 1 << 30 else { return .well("disk", text) }
-    return .ill("disk", text, "free some room, or keep less: ignareo coordinator --keep 1d,500MiB")
+    return .ill("disk", text, "free disk space, or reduce retention: ignareo coordinator --keep 1d,500MiB")
   }
 }

@@ -52,7 +52,7 @@ struct FailCondition: Equatable {
       throw Misspelling("'\(signs)': write it as '\(name)\(right)\(rest.dropFirst(2))'")
     }
     guard let comparison = Comparison.allCases.first(where: { rest.hasPrefix($0.rawValue) }) else {
-      throw Misspelling("'\(signs)' compares with none of >, >=, <, <=, == and !=, as in 'error>1%'")
+      throw Misspelling("'\(signs)' is not a valid operator; use >, >=, <, <=, == or !=, as in 'error>1%'")
     }
     guard let measure = Measure(rawValue: name) else { throw Self.unknown(name) }
     (self.measure, self.comparison) = (measure, comparison)
@@ -81,21 +81,21 @@ struct FailCondition: Equatable {
 extension FailCondition {
   private static func withoutComparison(_ text: String) -> Misspelling {
     guard Measure(rawValue: text.lowercased()) != nil else {
-      return Misspelling("'\(text)' is no condition, such as 'error>1%', 'p99>500ms' or 'rate<100/s'")
+      return Misspelling("'\(text)' is not a valid condition, such as 'error>1%', 'p99>500ms' or 'rate<100/s'")
     }
     return Misspelling(
-      "'\(text)' compares with nothing. A shell takes > and < for itself: write quotes, as in '\(text)>…'")
+      "'\(text)' has no comparison. The shell treats > and < as redirections: use quotes, as in '\(text)>…'")
   }
 
   private static func unknown(_ name: String) -> Misspelling {
     let all = Measure.allCases.map(\.rawValue)
     // The coordinator keeps four percentiles.
     if name.hasPrefix("p"), name.dropFirst().first?.isNumber == true || name.hasPrefix("p(") {
-      return Misspelling("'\(name)' is not measured; there are p50, p90, p99 and max")
+      return Misspelling("'\(name)' is not measured; use p50, p90, p99 or max")
     }
     let hint =
-      NearestName.of(name, among: all).map { "did you mean \($0)?" } ?? "there are \(all.joined(separator: ", "))"
-    return Misspelling("nothing measures '\(name)'; \(hint)")
+      NearestName.of(name, among: all).map { "did you mean \($0)?" } ?? "known: \(all.joined(separator: ", "))"
+    return Misspelling("unknown metric '\(name)'; \(hint)")
   }
 
   private static func limit(

@@ -33,7 +33,7 @@ struct FailConditions: Equatable {
   /// What is odd about the conditions, to be told before anything is sent.
   var doubts: [String] {
     all.filter(\.isMetByTheBest).map {
-      "--fail-if '\($0.text)' fails a batch that goes well; a condition says what is too bad, as in 'error>1%'"
+      "--fail-if '\($0.text)' fails a healthy batch; a condition describes failure, as in 'error>1%'"
     }
   }
 

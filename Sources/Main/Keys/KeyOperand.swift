@@ -19,7 +19,7 @@ enum KeyOperand {
     }
     let keyring = operand == "-" ? try standardInput() : try file(operand)
     guard keyring.keys.count == 1 else {
-      throw UsageError(origin: "KEY", why: "\(keyring.keys.count) keys are there, and one is meant: give it alone")
+      throw UsageError(origin: "KEY", why: "\(keyring.keys.count) keys were given; pass exactly one")
     }
     return keyring.keys[0]
   }
@@ -37,7 +37,7 @@ enum KeyOperand {
       CommandLineWiper.wipe(path)
       throw UsageError(
         origin: "KEY",
-        why: "is no file, nor a key (16, 24 or 32 bytes in base64; `ignareo keygen` makes one), nor, to use or remove, "
+        why: "is not a file, a key (16, 24 or 32 bytes in base64; see `ignareo keygen`) or, for use and remove, "
           + "a fingerprint (16 hex digits; `ignareo keys list` shows them)")
     }
     return try Keyring.reading(file: path, origin: "KEY")

@@ -30,12 +30,12 @@ struct KeysPlan {
       let change = try KeyOperand.change(verb, flags.operands[1])
       let inFolder = flags.text("secure").map { "\($0)/\(LockFiles.Name.gossipKey)" }
       guard let file = flags.text("gossip-key-file") ?? inFolder else {
-        throw flags.error("gossip-key-file", "is needed: a key that the cluster has now proves that you may change it")
+        throw flags.error("gossip-key-file", "is required: one of the cluster's current keys authorizes the change")
       }
       work = .change(change, held: try Keyring.reading(file: file), file: file)
-    case "": throw UsageError("list, install KEY, use KEY or remove KEY?")
+    case "": throw UsageError("specify list, install KEY, use KEY or remove KEY")
     default:
-      throw UsageError(origin: "'\(Table.printable(verb))'", why: "none of list, install, use and remove")
+      throw UsageError(origin: "'\(Table.printable(verb))'", why: "must be list, install, use or remove")
     }
   }
 }

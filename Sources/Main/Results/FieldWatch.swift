@@ -50,7 +50,7 @@ struct FieldWatch {
       let name = watched.field.name
       let there = names.filter { $0.hasPrefix((watched.field.parent ?? "") + ".") }
       let hint = NearestName.of(name, among: there).map { "; did you mean \($0)?" } ?? ""
-      let list = there.isEmpty ? "" : " There is \(there.joined(separator: ", "))."
+      let list = there.isEmpty ? "" : " Available: \(there.joined(separator: ", "))."
       return Table.printable(
         "column \(name) is empty so far: none of \(Quantity.counted(watched.lacking, "result")) has it"
           + (hint.isEmpty ? "." : hint) + list)

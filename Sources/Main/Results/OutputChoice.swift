@@ -23,7 +23,7 @@ struct OutputChoice: Equatable {
       short: "o"),
     Flag("columns", .list("FIELD"), "only these fields of each result, such as id,value.status,error.code"),
     Flag("rows", .value("POINTER"), "one row for each element at /data in each response; / is the whole body"),
-    Flag("csv", .toggle, "the results as CSV, whatever the file's name is"),
+    Flag("csv", .toggle, "write the results as CSV, regardless of the file name"),
     Flag("semicolons", .toggle, "CSV for a spreadsheet that writes 1,5: semicolons between cells, decimal commas"),
   ]
 

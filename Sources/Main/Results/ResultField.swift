@@ -43,12 +43,12 @@ struct ResultField: Equatable {
     guard steps.count == 2, steps[0] == "value", !ofPages.contains(steps[1]),
       let near = NearestName.of(steps[1], among: ofPages)
     else { return nil }
-    return "no http task gives '\(name)'; did you mean value.\(near)?"
+    return "no http task returns '\(name)'; did you mean value.\(near)?"
   }
 
   private static func problem(ofPart name: String, of parent: String) -> String? {
     let parts = known.filter { $0.hasPrefix(parent + ".") }
-    guard !parts.isEmpty else { return "\(parent) has no parts; did you mean \(swapped(name) ?? parent)?" }
+    guard !parts.isEmpty else { return "\(parent) has no subfields; did you mean \(swapped(name) ?? parent)?" }
     let isKnown = parts.contains { name == $0 || name.hasPrefix($0 + ".") }
     return isKnown ? nil : NearestName.of(name, among: parts).map { "no result has '\(name)'; did you mean \($0)?" }
   }
@@ -63,12 +63,12 @@ struct ResultField: Equatable {
   static func problem(of name: String) -> String? {
     let first = String(name.prefix { $0 != "." })
     guard !known.contains(first) else {
-      if name.hasSuffix(".") || name.contains("..") { return "'\(name)' has an empty step" }
+      if name.hasSuffix(".") || name.contains("..") { return "'\(name)' has an empty path segment" }
       return first == name || first == "value" || first == "meta" ? nil : problem(ofPart: name, of: first)
     }
     if let near = NearestName.of(name, among: known) { return "no result has '\(name)'; did you mean \(near)?" }
     // `status_code` and `http_status` are what others call it.
     let part = ofPages.first { name.hasPrefix($0) || name.hasSuffix($0) } ?? name
-    return "no result has '\(name)'; what a task gave stands in value: did you mean value.\(part)?"
+    return "no result has '\(name)'; a task's output is in value: did you mean value.\(part)?"
   }
 }

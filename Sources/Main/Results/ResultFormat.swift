@@ -27,10 +27,10 @@ enum ResultFormat: Equatable {
   static func refusal(ofFileName fileName: String) -> String? {
     let name = fileName.lowercased()
     if [".xlsx", ".xls", ".ods", ".numbers"].contains(where: name.hasSuffix) {
-      return "no spreadsheet's own format is written; .csv opens in all of them"
+      return "spreadsheet formats are not supported; use .csv, which every spreadsheet opens"
     }
     if [".gz", ".zip", ".zst", ".xz", ".bz2"].contains(where: name.hasSuffix) {
-      return "nothing is compressed here; compress it on its way: --output - | gzip > FILE"
+      return "compressed output is not supported; use a pipe: --output - | gzip > FILE"
     }
     return nil
   }

@@ -79,7 +79,7 @@ struct ResultRows {
       remarks.append(
         Table.printable(
           "the columns come from the first results, and later ones have more: \(missing.joined(separator: ", ")). "
-            + "Name all that you want with --columns."))
+            + "List the columns you need with --columns."))
     }
     return remarks
   }

@@ -48,7 +48,7 @@ struct RowColumns {
     guard let named else {
       guard exceedsLimit, isTable else { return [] }
       return [
-        "the rows have more than \(Self.limit) different members, and the table lacks the later ones; use .ndjson"
+        "the rows have more than \(Self.limit) distinct fields, and the table omits the later ones; use .ndjson"
       ]
     }
     guard !members.inOrder.isEmpty else { return [] }

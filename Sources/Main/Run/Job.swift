@@ -44,12 +44,12 @@ final class Job: @unchecked Sendable {
       let results = try LineFile(path: directory.results(ofRound: last.round), isNew: false)
       try JobOutput.rewrite(plan.submit.output, output, from: results)
       Terminal.say(
-        "this job has finished (it began at \(last.startedAt), \(Quantity.counted(last.failed ?? 0, "task")) failed) "
+        "this job has finished (it started at \(last.startedAt), \(Quantity.counted(last.failed ?? 0, "task")) failed) "
           + "and is not repeatable, so nothing was sent and its results were written again. --retry-failed reruns the "
           + "errors that are safe to resend; --fresh sends everything again")
       return last.failed == 0 ? .well : .failed
     case .resume:
-      Terminal.say("resuming the run that began at \(last.startedAt); --fresh would start over")
+      Terminal.say("resuming the run that started at \(last.startedAt); --fresh would start over")
       guard last.round > 0 else { return try await perform(last, nil) }
       return try await perform(last, results(ofRound: last.round - 1, last, in: directory))
     case .retryFailed: return try await retryFailed(after: last, in: directory)
@@ -138,7 +138,7 @@ final class Job: @unchecked Sendable {
     }
     if directory != nil, report.counts.worthRetrying > 0 {
       Terminal.say(
-        "\(Quantity.counted(report.counts.worthRetrying, "error")) may pass: repeat the command with --retry-failed")
+        "\(Quantity.counted(report.counts.worthRetrying, "error")) may be transient: rerun with --retry-failed")
     }
     if report.batch.unknown > 0 {
       Terminal.say("tasks with the status unknown may have taken effect; check them at the server")

@@ -41,11 +41,11 @@ struct JobRecord: Equatable, Sendable {
     guard let failed else {
       guard input == self.input else {
         return .refuse(
-          "the tasks differ from those of the run that began at \(startedAt) and has not finished. "
+          "the tasks differ from those of the run that started at \(startedAt) and has not finished. "
             + "Resume it with the same input and flags, or discard it with --fresh")
       }
       guard CoordinatorGroup.overlap(coordinator, self.coordinator) else {
-        return .refuse("an unfinished run began \(place). Resume it that way, or discard it with --fresh")
+        return .refuse("an unfinished run was started \(place). Resume it that way, or discard it with --fresh")
       }
       return .resume
     }
@@ -63,7 +63,7 @@ struct JobRecord: Equatable, Sendable {
     if input == self.input { return self.isRepeatable && !retriesFailed ? .start : .sendNothing }
     if !retriesFailed, self.isRepeatable || isRepeatable { return .start }
     return .refuse(
-      "the tasks differ from those of the job that began at \(startedAt), whose requests may be among them. "
+      "the tasks differ from those of the job that started at \(startedAt), whose requests may be among them. "
         + "--fresh sends all of them; --retry-failed sends corrected rows; new rows go into a job with another --output"
     )
   }

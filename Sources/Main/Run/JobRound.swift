@@ -114,7 +114,7 @@ final class JobRound: @unchecked Sendable {
     try directory?.store(record)
     if plan.node == nil { Terminal.say("batch \(batch.id): \(Quantity.counted(batch.total, "task"))") }
     guard !isNew else { return batch }
-    if record.idempotencyKey == plan.submit.idempotencyKey { Terminal.say("an earlier run with this key made it") }
+    if record.idempotencyKey == plan.submit.idempotencyKey { Terminal.say("an earlier run with this key created it") }
     return try await resume()
   }
 

@@ -52,7 +52,7 @@ struct JobTasks: Sendable {
         return piece.isEmpty ? nil : piece
       }
     }
-    guard count > 0 else { throw Failure("\(input.name) holds no task") }
+    guard count > 0 else { throw Failure("\(input.name) contains no tasks") }
     if duplicates > 0 { Terminal.say(Submit.note(duplicates: duplicates)) }
     onceKeys = []
     if count > 1, let name = plan.submit.request.save?.singleName {
@@ -95,7 +95,7 @@ struct JobTasks: Sendable {
   private mutating func add(document: [UInt8]) throws(Failure) {
     let body = JSONValue(trusted: try Submission.body(of: input.name, document: document, name: nil)[...])
     if let other = body.members?.first(where: { !["name", "tasks", "defaults"].contains($0.key.string) }) {
-      throw Failure("\(input.name) has the field '\(other.key.string)', which only `ignareo submit` takes")
+      throw Failure("\(input.name) has the field '\(other.key.string)', which only `ignareo submit` accepts")
     }
     for (index, task) in (body["tasks"]?.elements ?? []).enumerated() {
       let spec: TaskSpec

@@ -37,7 +37,7 @@ struct RunPlan: Sendable {
     node = isEmbedded ? try NodeConfiguration(tuning: flags) : nil
     (limit, hasExplicitLimit) = (submit.limit ?? .null, flags.has("limit"))
     (isFresh, retriesFailed) = (flags.has("fresh"), flags.has("retry-failed"))
-    if isFresh, retriesFailed { throw flags.error("retry-failed", "and --fresh exclude each other") }
+    if isFresh, retriesFailed { throw flags.error("retry-failed", "and --fresh are mutually exclusive") }
     if isFresh, submit.idempotencyKey != nil {
       throw flags.error("fresh", "would get the earlier batch of --idempotency-key again; leave the key out")
     }

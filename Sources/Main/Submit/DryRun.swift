@@ -51,7 +51,7 @@ final class DryRun: @unchecked Sendable {
     if let skipped = tasks?.invalidCount, skipped > 0 {
       Terminal.say("\(Quantity.counted(skipped, "invalid line")) would get an error result")
     }
-    if count == 0, !target.takesLinesAlone, !target.mayBeEmpty { throw Failure("\(input.name) holds no task") }
+    if count == 0, !target.takesLinesAlone, !target.mayBeEmpty { throw Failure("\(input.name) contains no tasks") }
     let more = count > Self.shown ? ", the first \(Self.shown) of them above" : ""
     let noun = target.takesLinesAlone ? "item" : "task"
     Terminal.say(
@@ -71,7 +71,7 @@ final class DryRun: @unchecked Sendable {
       }
       try lines.take([0x0a]) { line, number in take(line, "line \(number)") }
     } catch let error as LineSplitter.TooLong {
-      throw Failure("\(input.name), line \(error.line): is longer than 1 MiB, which is the most that a task has")
+      throw Failure("\(input.name), line \(error.line): exceeds the task size limit of 1 MiB")
     } catch { throw error as? Failure ?? Failure("\(error)") }
   }
 
@@ -79,7 +79,7 @@ final class DryRun: @unchecked Sendable {
     let body = try Submission.body(of: input.name, document: document, name: nil)
     guard let value = try? JSONValue.parse(body) else { return }
     if value["template"] != nil {
-      Terminal.say("its tasks are made of what is in pools: \(value["take"]?.text ?? "[]")")
+      Terminal.say("its tasks are built from pool items: \(value["take"]?.text ?? "[]")")
       count = 1
       return Terminal.write(value.line)
     }

@@ -4,7 +4,7 @@ import Flags
 /// `--encoding`: what a file's bytes stand for, where the file does not tell.
 enum EncodingChoice {
   static let flag = Flag(
-    "encoding", .value("E"), "what FILE's letters are in, such as windows-1250; found by itself if it can be")
+    "encoding", .value("E"), "character encoding of FILE, such as windows-1250 (default: auto-detect)")
 
   /// Those that spreadsheets and older programs save in.
   private static let usual = [
@@ -18,7 +18,7 @@ enum EncodingChoice {
     guard let name = flags.text("encoding") else { return nil }
     guard let charset = Charset(label: Array(name.utf8)[...]) else {
       throw flags.error(
-        "encoding", "'\(Table.printable(name))' is none; there are utf-8, \(usual.joined(separator: ", "))")
+        "encoding", "'\(Table.printable(name))' is not a known encoding; use utf-8, \(usual.joined(separator: ", "))")
     }
     if let stream = CharsetStream(charset) { return stream }
     if case .pairs = charset {
@@ -40,9 +40,9 @@ enum EncodingChoice {
       guard stream.flaws == 0, reading.allSatisfy(\.isLetter), isOneScript(reading) else { continue }
       if !readings.contains(where: { $0.word == reading }) { readings.append((name, reading)) }
     }
-    guard !readings.isEmpty else { return ": save it as UTF-8 (in Excel \"CSV UTF-8\"), or say --encoding" }
+    guard !readings.isEmpty else { return ": save it as UTF-8 (in Excel \"CSV UTF-8\"), or pass --encoding" }
     let shown = readings.prefix(offered).map { "--encoding \($0.name) for '\($0.word)'" }.joined(separator: ", ")
-    return ". What should it read? Say \(shown); or save it as UTF-8 (in Excel \"CSV UTF-8\")"
+    return ". Pass \(shown); or save it as UTF-8 (in Excel \"CSV UTF-8\")"
   }
 
   /// No word begins in one alphabet and ends in another, nor has it a capital behind a small letter.

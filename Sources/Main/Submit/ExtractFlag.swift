@@ -16,7 +16,7 @@ enum ExtractFlag {
       fields.append((String(name), String(text[text.index(after: sign)...])))
     }
     guard !fields.isEmpty else { return nil }
-    if flags.has("save") { throw flags.error("extract", "excludes --save; run two jobs") }
+    if flags.has("save") { throw flags.error("extract", "cannot be used with --save; run two jobs") }
     // A selector with a placeholder is checked with its row.
     if let fault = fault(in: fields.map { ($0.name, $0.selector.contains("{{") ? "*" : $0.selector) }) {
       throw flags.error("extract", Table.printable(fault))

@@ -75,7 +75,7 @@ final class InputFile: @unchecked Sendable {
   func recoded(_ bytes: [UInt8]) throws(Failure) -> [UInt8] {
     guard let text = recoding?.read(bytes) else { return bytes }
     guard recoding?.flaws == 0 else {
-      throw Failure("\(name) has bytes that stand for nothing in this --encoding: it is in another one")
+      throw Failure("\(name) has bytes that are invalid in this --encoding: specify another one")
     }
     return text
   }

@@ -59,7 +59,7 @@ final class MadeTasks: @unchecked Sendable {
       } catch { throw failure(error) }
       if isWhole {
         if let (count, first) = maker.addedSchemes, !exchange(&hasNotedSchemes, with: true) {
-          Terminal.say("put http:// before \(Quantity.counted(count, "line")), such as \(Table.printable(first))")
+          Terminal.say("added http:// to \(Quantity.counted(count, "line")), such as \(Table.printable(first))")
         }
         return nil
       }
@@ -85,7 +85,7 @@ final class MadeTasks: @unchecked Sendable {
   func checkCount() throws(Failure) {
     guard maker.count == 0, !maker.isText else { return }
     throw Failure(
-      "\(Table.printable(name)) holds no task: all of its rows are empty, passed over, or taken for headings "
+      "\(Table.printable(name)) contains no tasks: all of its rows are empty, skipped, or treated as headings "
         + "(--no-headings makes the first one a row)")
   }
 

@@ -41,12 +41,12 @@ final class OutputFile: @unchecked Sendable {
     if let input, input.isFile(descriptor) {
       throw UsageError(
         origin: "flag --\(flag)",
-        why: "'\(Table.printable(path))' is the file that the tasks come from, and would be lost: name another one")
+        why: "'\(Table.printable(path))' is the input file and would be overwritten: choose another file")
     }
     guard !Self.isInUse(descriptor) else {
       throw UsageError(
         origin: "flag --\(flag)",
-        why: "another command writes its results to '\(Table.printable(path))': wait for its end, or name another file")
+        why: "another command is writing to '\(Table.printable(path))': wait for it to finish, or choose another file")
     }
   }
 

@@ -18,7 +18,9 @@ enum PagingFlags {
       guard let option = ["next-while", "max-pages"].first(where: flags.isOnCommandLine) else { return nil }
       throw flags.error(option, "needs --next, such as --next link")
     }
-    if flags.has("save") { throw flags.error("next", "excludes --save; list the URLs first, then download them") }
+    if flags.has("save") {
+      throw flags.error("next", "cannot be used with --save; list the URLs first, then download them")
+    }
     do { _ = try NextRule(rule) } catch { throw flags.error("next", Table.printable(error.message)) }
     let (rows, condition) = (try flags.pointer("rows"), try flags.pointer("next-while"))
     let maxPages = try flags.integer("max-pages", in: NextArgument.maxPagesRange)

@@ -50,7 +50,7 @@ final class ProgressFollower: @unchecked Sendable {
     var pause = Self.firstPause
     while true {
       let answer = try await client.poll("/batches/\(id)")
-      guard let batch = BatchStatus(answer) else { throw Failure("the coordinator's answer is no batch") }
+      guard let batch = BatchStatus(answer) else { throw Failure("the coordinator's response is not a batch") }
       let bar = ProgressBar(batch)
       draw(bar.line(width: Terminal.columns))
       if !draws, !batch.hasEnded, log.isDue(at: MonotonicClock.now) {
@@ -60,7 +60,7 @@ final class ProgressFollower: @unchecked Sendable {
       if let reason = batch.stopReason { throw Failure("stopped: \(Table.printable(reason))", code: Self.stopped) }
       await tellMissing(batch.missingTypes)
       if let detail = batch.detail, batch.waitingFor == "where", exchange(&toldDetail, with: detail) != detail {
-        say("the batch waits: \(Table.printable(detail))")
+        say("the batch is waiting: \(Table.printable(detail))")
       }
       if !isWoken { try await sleep(pause) }
       isWoken = false

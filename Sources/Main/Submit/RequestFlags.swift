@@ -9,10 +9,11 @@ struct RequestFlags: Sendable {
   static let flags =
     [
       Flag(
-        "header", .repeated("'NAME: VALUE'"), "a request header; may hold {{column}} and {{$secret.NAME}}", short: "H"),
+        "header", .repeated("'NAME: VALUE'"), "a request header; may contain {{column}} and {{$secret.NAME}}",
+        short: "H"),
       Flag("method", .value("METHOD"), "the request method (default GET)", short: "X"),
-      Flag("attempts", .value("N"), "how often a task may be tried in all, with backoff"),
-      Flag("timeout", .value("SECONDS"), "the time limit of one attempt (default 60)"),
+      Flag("attempts", .value("N"), "maximum attempts per task, with backoff between retries"),
+      Flag("timeout", .value("SECONDS"), "timeout per attempt (default 60)"),
       Flag("proxy", .value("URL"), "send requests through an http, https, socks4a or socks5h proxy"),
       Flag(
         "at", .value("TIME"), "start no earlier than 12:00:00 (local) or an RFC 3339 time", isFromEnvironment: false),

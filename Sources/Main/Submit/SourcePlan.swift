@@ -19,16 +19,17 @@ struct SourcePlan: Sendable {
   private let recoding: CharsetStream?
 
   static let fileFlags = [
-    Flag("format", .value("F"), "what FILE is: auto (default), tasks, urls, csv, tsv or rows (JSON)"),
+    Flag("format", .value("F"), "input format: auto (default), tasks, urls, csv, tsv or rows (JSON)"),
     Flag(
-      "no-headings", .toggle, "the table's first row is a row as the others; its columns are {{1}}, {{2}} and so on"),
+      "no-headings", .toggle, "the table has no header row; its columns are {{1}}, {{2}} and so on"),
     EncodingChoice.flag,
     Flag("dry-run", .toggle, "print the first tasks and the plan, and send nothing"),
   ]
 
   static let flags =
     [
-      Flag("template", .value("JSON|FILE"), "the task that each row of FILE makes, with {{Heading}} or {{3}} in it"),
+      Flag(
+        "template", .value("JSON|FILE"), "the task for each row of FILE, with placeholders like {{Heading}} or {{3}}"),
       Flag("task", .value("TYPE"), "instead of a template: the task's type; without FILE, one task is sent"),
       Flag(
         "arg", .repeated("K=V"), "with --task: an argument; numbers, true, false, {…} and […] are JSON"),
@@ -42,10 +43,10 @@ struct SourcePlan: Sendable {
     order.template = try Self.template(flags)
     guard file != nil || flags.has("task") else { throw UsageError(origin: "FILE", why: "is missing") }
     if file == nil, order.template?.hasPlaces == true {
-      throw flags.error("arg", "has a {{place}}, which the rows of a FILE fill, and there is no FILE")
+      throw flags.error("arg", "has a {{placeholder}}, but there is no FILE with rows to fill it")
     }
     if order.format == .tasks, order.template != nil {
-      throw flags.error("format", "tasks are whole already, and take neither --template nor --task")
+      throw flags.error("format", "tasks cannot be used with --template or --task: they are already complete")
     }
     task = order.template?.task
     if file == nil { order.template = nil }
@@ -82,7 +83,7 @@ struct SourcePlan: Sendable {
   private static func template(_ flags: ScannedFlags) throws(UsageError) -> RowTemplate? {
     if let text = flags.text("template") {
       for flag in ["task", "arg"] where flags.has(flag) {
-        throw flags.error(flag, "stands in place of --template, which holds the whole task")
+        throw flags.error(flag, "cannot be used with --template, which defines the whole task")
       }
       return try template(try value(text, flags), "template", flags)
     }
@@ -118,8 +119,8 @@ struct SourcePlan: Sendable {
     let isJSON = text.contains("{") || text.contains("\n")
     let bytes = isJSON ? Array(text.utf8) : try contents(of: text, flags)
     do throws(JSONError) { return try JSONValue.parse(bytes) } catch {
-      let hint = isJSON ? ". Where the shell takes the quotes away, put the template into a file and name that" : ""
-      throw flags.error("template", "is no JSON: \(error.position(in: bytes)): \(error.cause)\(hint)")
+      let hint = isJSON ? ". If the shell strips the quotes, put the template in a file and pass its path" : ""
+      throw flags.error("template", "is not valid JSON: \(error.position(in: bytes)): \(error.cause)\(hint)")
     }
   }
 
@@ -136,8 +137,8 @@ struct SourcePlan: Sendable {
       if got == 0 { return bytes }
       if got < 0 { break }
     }
-    let cause = bytes.count > templateBytes ? "it has more than 1 MiB" : String(cString: strerror(errno))
+    let cause = bytes.count > templateBytes ? "it exceeds 1 MiB" : String(cString: strerror(errno))
     throw flags.error(
-      "template", "'\(Table.printable(path))' is no JSON object, and no file that can be read: \(cause)")
+      "template", "'\(Table.printable(path))' is neither a JSON object nor a readable file: \(cause)")
   }
 }

@@ -31,7 +31,7 @@ enum Submission: Equatable {
   static func tooLong(_ file: String) -> Failure {
     Failure(
       "\(file) is a JSON document of more than \(documentLimit >> 20) MiB: "
-        + "give a task a line (NDJSON), which may be as long as it likes")
+        + "write one task per line (NDJSON), which has no file size limit")
   }
 
   /// The file's name decides where it says NDJSON. Else its first line does: a whole object that names a task is the
@@ -40,7 +40,7 @@ enum Submission: Equatable {
   /// - Throws: `Failure` for a file that holds nothing.
   static func form(of file: String, head: [UInt8]) throws(Failure) -> Submission {
     guard let start = beginning(of: head) else {
-      throw Failure("\(file) holds no task: give a task a line, or a JSON document with \"tasks\"")
+      throw Failure("\(file) contains no tasks: write one task per line, or a JSON document with \"tasks\"")
     }
     if file.hasSuffix(".ndjson") || file.hasSuffix(".jsonl") { return .lines }
     let line = head[start...].prefix { $0 != UInt8(ascii: "\n") }
@@ -55,7 +55,7 @@ enum Submission: Equatable {
     do throws(JSONError) {
       value = try JSONValue.parse(document)
     } catch {
-      throw Failure("\(file) is no JSON: \(error.position(in: document)): \(error.cause)")
+      throw Failure("\(file) is not valid JSON: \(error.position(in: document)): \(error.cause)")
     }
     var writer = JSONWriter()
     switch value.kind {
@@ -79,7 +79,7 @@ enum Submission: Equatable {
         }
       }
     case .string, .number, .bool, .null:
-      throw Failure("\(file) holds one \(value.kind.rawValue): give a task a line, or {\"tasks\":[…]}")
+      throw Failure("\(file) contains one \(value.kind.rawValue): write one task per line, or {\"tasks\":[…]}")
     }
     return writer.bytes
   }

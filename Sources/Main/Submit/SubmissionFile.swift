@@ -108,7 +108,7 @@ final class SubmissionFile: @unchecked Sendable {
       if isWhole { try reader.end() }
       return false
     } catch {
-      throw Failure("\(input.name) begins like gzip and is none: \(error)")
+      throw Failure("\(input.name) has a gzip header but is not valid gzip: \(error)")
     }
   }
 }

@@ -27,7 +27,7 @@ final class Submit: @unchecked Sendable {
     if plan.detach {
       await MissingTypes.tell(batch.missingTypes, client)
       let answer = plan.wantsJSON ? answer.line : batch.id + "\n"
-      Terminal.write(answer, orSay: "batch \(batch.id) was accepted and goes on")
+      Terminal.write(answer, orSay: "batch \(batch.id) was accepted and continues")
       return .well
     }
     if isNew {
@@ -75,8 +75,8 @@ final class Submit: @unchecked Sendable {
     if let failure = output?.failure { throw failure }
     if batch.total == 0, let pools = answer["take"]?.elements?.compactMap(\.string), let first = pools.first {
       Terminal.say(
-        "no task was made: \(pools.joined(separator: " or ")) is closed and has no item left. "
-          + "`ignareo pool \(first)` tells of one, and `ignareo pool \(first) drop` lets it begin anew")
+        "no task was created: \(pools.joined(separator: " or ")) is closed and has no item left. "
+          + "`ignareo pool \(first)` shows its state, and `ignareo pool \(first) drop` resets it")
     }
     return plan.conditions.judge(report.batch)
   }
@@ -87,9 +87,9 @@ final class Submit: @unchecked Sendable {
 
   /// For a key that was used before.
   static func isThere(_ batch: BatchStatus) -> String {
-    let time = batch.createdAt.map { " since \($0)" } ?? ""
-    return "this idempotency key was used before: batch \(batch.id) with \(Quantity.counted(batch.total, "task")) is "
-      + "there\(time), and nothing was sent twice"
+    let time = batch.createdAt.map { " (created \($0))" } ?? ""
+    return "this idempotency key was used before: batch \(batch.id) with \(Quantity.counted(batch.total, "task")) "
+      + "exists\(time), and nothing was sent twice"
   }
 
   /// What a person does about tasks that failed; nil where none did.
@@ -102,15 +102,15 @@ final class Submit: @unchecked Sendable {
       return "`ignareo errors \(batch.id)\(flags)` shows what failed\(retry)"
     }
     guard batch.unknown > 0 else { return nil }
-    return "`ignareo results \(batch.id) --status unknown\(flags)` shows what may have taken effect or not"
+    return "`ignareo results \(batch.id) --status unknown\(flags)` shows what may or may not have taken effect"
   }
 
   /// What a person needs who has stopped following.
   static func goesOn(_ id: String, _ flags: String) -> String {
     """
-    the batch goes on without this command
+    the batch continues without this command
       follow it:  ignareo results \(id) --follow\(flags)
-      look at it: ignareo batch \(id)\(flags)
+      inspect it: ignareo batch \(id)\(flags)
       cancel it:  ignareo cancel \(id)\(flags)
     """
   }

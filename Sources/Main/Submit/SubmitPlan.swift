@@ -26,15 +26,15 @@ struct SubmitPlan: Sendable {
       Flag("skip-invalid", .toggle, "give each invalid line an error result instead of refusing the input"),
       SecretFlag.flag,
       Flag("stop-after", .value("N"), "pause after N consecutive 401, 402 or 403 responses of one host; 0 is off"),
-      Flag("name", .value("S"), "the batch's name, for people"),
-      Flag("idempotency-key", .value("K"), "the same key and file give the same batch, however often they are sent"),
-      Flag("open", .toggle, "more tasks may come with `ignareo add`, until `ignareo close`; FILE may be empty"),
+      Flag("name", .value("S"), "a display name for the batch"),
+      Flag("idempotency-key", .value("K"), "resubmitting the same key and file returns the same batch"),
+      Flag("open", .toggle, "accept more tasks from `ignareo add`, until `ignareo close`; FILE may be empty"),
       Flag(
         "limit", .value("LIMIT"),
-        "for each host of the tasks' URLs (or each key, where they have one), over all nodes: \(LimitText.forms)"),
+        "for each host of the tasks' URLs (or each key, if they have one), across all nodes: \(LimitText.forms)"),
       LimitText.outageFlag,
-      Flag("results-to", .value("POOL"), "put the value of each task that is ok into a pool, for another batch"),
-      Flag("detach", .toggle, "print the batch's id and leave"),
+      Flag("results-to", .value("POOL"), "put the value of each successful task into a pool, for another batch"),
+      Flag("detach", .toggle, "print the batch's id and exit"),
       Flag("summary-by", .value("FIELD"), "count the results by a field, such as value.status"),
     ] + OutputChoice.flags + FailConditions.flags
 
@@ -64,17 +64,17 @@ struct SubmitPlan: Sendable {
     summaryBy = flags.text("summary-by")
     wantsJSON = flags.has("json")
     for flag in OutputChoice.names + ["fail-if", "summary-by"] where detach && flags.has(flag) {
-      throw flags.error(flag, "goes with following the batch, and --detach leaves it")
+      throw flags.error(flag, "requires following the batch, so it cannot be used with --detach")
     }
     for flag in OutputChoice.names where output.path == nil && !isJob && flags.has(flag) {
-      throw flags.error(flag, "says how results are written: name a file with --output")
+      throw flags.error(flag, "sets how results are written: specify a file with --output")
     }
     if summaryBy?.contains(",") == true {
       throw flags.error("summary-by", "takes one field, such as value.status")
     }
     if let problem = summaryBy.flatMap({ ResultField.problem(of: $0) }) { throw flags.error("summary-by", problem) }
     if wantsJSON, output.path == "-" || isJob && output.path == nil && !detach {
-      throw flags.error("output", "standard output cannot take the results and the summary of --json: name a file")
+      throw flags.error("output", "standard output cannot carry both the results and the --json summary: name a file")
     }
     try flags.checkIdempotencyKey()
   }
@@ -83,7 +83,7 @@ struct SubmitPlan: Sendable {
 extension ScannedFlags {
   func checkIdempotencyKey() throws(UsageError) {
     if let key = text("idempotency-key"), !key.utf8.allSatisfy({ (0x21...0x7e).contains($0) }) {
-      throw error("idempotency-key", "holds visible ASCII characters only")
+      throw error("idempotency-key", "must contain only visible ASCII characters")
     }
   }
 }

@@ -27,6 +27,6 @@ enum TaskCheck {
     guard value["task"]?.isString("http") == true, let args = value["args"], args["method"] == nil,
       let body = ["json", "form", "files", "body", "body_base64"].first(where: { args[$0] != nil })
     else { return nil }
-    return "the tasks have a body (\(body)) and are GETs all the same: say \"method\":\"POST\" if that is meant"
+    return "the tasks have a body (\(body)) but use GET: set \"method\":\"POST\" if you meant POST"
   }
 }

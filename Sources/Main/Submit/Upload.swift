@@ -117,7 +117,7 @@ final class Upload: @unchecked Sendable {
         return (try client.json(response), response.status == 202 || idempotencyKey == nil)
       } catch {
         if "\(error)".contains("?stop_after=") {
-          throw Failure("\(client.base) is of an older release; upgrade it to use run, --secret and --stop-after")
+          throw Failure("\(client.base) runs an older release; upgrade it to use run, --secret and --stop-after")
         }
         if error.status == .unreachable, failover.mayHaveArrived, idempotencyKey == nil {
           let flag = "--idempotency-key \(request.headers["Idempotency-Key"] ?? "")"
@@ -178,7 +178,7 @@ final class Upload: @unchecked Sendable {
     if let args = JSONValue(trusted: line)["args"] { try SecretFlag.check(args.bytes, against: secrets) }
     if let doubt = TaskCheck.doubt(of: line) { Terminal.say(doubt) }
     if case .batches(_, _, .some, _) = target, JSONValue(trusted: line)["key"]?.isString("invalid") == false {
-      Terminal.say("the tasks have keys of their own: --limit holds for each key, and not for each host")
+      Terminal.say("the tasks have keys of their own: --limit applies per key, not per host")
     }
   }
 

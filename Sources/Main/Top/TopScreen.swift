@@ -54,7 +54,7 @@ final class TopScreen: @unchecked Sendable {
 
   private func draw() {
     let silence = client.loop.now - heardAt
-    let doubt = silence < Self.patience ? nil : "no news for \(Quantity.span(seconds: silence.inSeconds))"
+    let doubt = silence < Self.patience ? nil : "no update for \(Quantity.span(seconds: silence.inSeconds))"
     let page = TopPage(picture: picture, doubt: doubt)
     screen?.draw(page.lines(width: Terminal.columns, height: Terminal.rows))
     timer?.cancel()

@@ -41,7 +41,7 @@ enum ClusterWords {
       \(Quantity.counted(nodes, "node")) and a coordinator are ready at http://\(coordinator.http)
         ignareo nodes\(flag)
         ignareo submit FILE\(flag)
-      Ctrl-C ends them all.
+      Ctrl-C stops them all.
       """
   }
 

@@ -74,8 +74,8 @@ final class LocalCluster: @unchecked Sendable {
     request.timeout = .seconds(1)
     guard (try? await http.fetch(request)) != nil else { return }
     throw Failure(
-      "a cluster or another program answers at http://127.0.0.1:\(plan.httpPort) already: `ignareo nodes` shows a "
-        + "cluster. End that one first, or start this one beside it with --http-port 0 --data ANOTHER-FOLDER")
+      "a cluster or another program is already listening at http://127.0.0.1:\(plan.httpPort): `ignareo nodes` shows a "
+        + "cluster. Stop it first, or start a second cluster with --http-port 0 --data ANOTHER-DIR")
   }
 
   private func start() async throws {
@@ -111,7 +111,7 @@ final class LocalCluster: @unchecked Sendable {
       for child in children {
         switch child.state {
         case .ready(let member): members.append(member)
-        case .ended(let how): throw Failure("\(child.name) \(how) before it was ready; its own words stand above")
+        case .ended(let how): throw Failure("\(child.name) \(how) before it was ready; see its output above")
         case .starting: break
         }
       }
@@ -173,7 +173,7 @@ final class LocalCluster: @unchecked Sendable {
     switch signals.note(at: loop.now) {
     case .stop:
       mustStop = true
-      Terminal.say("ignareo up: draining; once more stops at once")
+      Terminal.say("ignareo up: draining; a second signal stops immediately")
     case .same: break
     case .stopAtOnce: mustStopAtOnce = true
     }
