@@ -21,7 +21,7 @@ import Testing
       let ran = try await cluster.command(["submit", sheet, "--template", template, "--output", "-"])
       #expect(ran.status == 0, "\(ran.program.errors)")
       #expect(try JSONValue.parse(ran.program.output)["value"] == .parse(#"{"name":"Zoë","amount":12.5}"#))
-      #expect(ran.program.errors.contains("in Windows-1252 of 2 columns parted by semicolons: Name, Betrag"))
+      #expect(ran.program.errors.contains("in Windows-1252 of 2 columns separated by semicolons: Name, Betrag"))
 
       let site = "\(cluster.url)/healthz"
       let list = try await cluster.command(

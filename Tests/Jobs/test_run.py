@@ -325,6 +325,6 @@ def test_ctrl_c_stops_timed_flows(is_remote, cluster):
 
 def test_guesses_are_announced_or_refused():
     site = Site()
-    assert "put http:// before 1 line" in ignareo("run", write("u.txt", [site.url.removeprefix("http://")])).stderr
+    assert "added http:// to 1 line" in ignareo("run", write("u.txt", [site.url.removeprefix("http://")])).stderr
     assert "pics/" in ignareo("run", urls(site, 2), "--save", "pics").stderr
     assert len(site.requests) == 1

@@ -69,7 +69,7 @@ import Testing
           /tasks/2/timeout_s: not a number
           line 9, /args: too large
         """)
-    #expect(Refusal(status: 507, problem: try JSONValue.parse("{}")).text == "the coordinator answered 507")
+    #expect(Refusal(status: 507, problem: try JSONValue.parse("{}")).text == "the coordinator returned 507")
   }
 
   @Test("nodes are a table, with what holds besides their state")

@@ -25,7 +25,7 @@ import Testing
   func cluster() {
     let date = String(decoding: HTTPDate.bytes(unixSeconds: 1_000_000), as: UTF8.self)
     #expect(ClusterHealth.clock(date, now: 1_000_002)?.isWell == true)
-    #expect(ClusterHealth.clock(date, now: 1_000_090)?.text.hasPrefix("90 s apart") == true)
+    #expect(ClusterHealth.clock(date, now: 1_000_090)?.text.hasPrefix("90 s offset") == true)
     #expect(ClusterHealth.clock(nil, now: 0) == nil)
     let full = ClusterHealth.ready("http://c", 503, Array(#"{"detail":"free some room"}"#.utf8))
     #expect(!full.isWell && full.wayOut == "free some room")

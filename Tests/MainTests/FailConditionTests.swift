@@ -35,9 +35,10 @@ import Testing
     arguments: [
       ("errors>1%", "did you mean error?"), ("p99>500", "'p99>500ms'"), ("p99>1,5s", "'p99>1.5s'"),
       ("rate<100", "'rate<100/s'"), ("error>1ms", "'error>1%'"), ("error>", "'error>1%'"), ("error=>1%", "'error>=1%'"),
-      ("p95>1s", "p50, p90, p99 and max"), ("p(95)<500", "p50, p90, p99 and max"), ("speed>1", "there are ok, error"),
-      ("error", "quotes"), ("", "such as 'error>1%'"), ("all is well", "such as 'error>1%'"), ("error!1", "none of >"),
-      ("error>-1", "'error>1%'"), (">1%", "there are ok, error"), ("error>1e9", "'error>1%'"),
+      ("p95>1s", "p50, p90, p99 or max"), ("p(95)<500", "p50, p90, p99 or max"), ("speed>1", "known: ok, error"),
+      ("error", "quotes"), ("", "such as 'error>1%'"), ("all is well", "such as 'error>1%'"),
+      ("error!1", "operator; use >"),
+      ("error>-1", "'error>1%'"), (">1%", "known: ok, error"), ("error>1e9", "'error>1%'"),
       ("error>1%%", "'error>1%'"),
     ])
   func misspelt(_ text: String, _ hint: String) {

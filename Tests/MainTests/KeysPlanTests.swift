@@ -50,7 +50,7 @@ import Testing
       for (arguments, word) in [
         ([], "install KEY"), (["burn"], "burn"), (["list", "x"], "one operand too many"), (["install"], "KEY"),
         (["install", key.base64], "gossip-key-file"), (["install", almost, "--gossip-key-file", two], "KEY"),
-        (["install", key.fingerprint.text, "--gossip-key-file", two], "KEY"), (["use", two], "one is meant"),
+        (["install", key.fingerprint.text, "--gossip-key-file", two], "KEY"), (["use", two], "pass exactly one"),
         (["use", key.fingerprint.text, "--gossip-key-file", "/nowhere"], "/nowhere"),
       ] {
         let error = #expect(throws: UsageError.self) { try plan(arguments) }

@@ -17,11 +17,11 @@ import Testing
     arguments: [
       (["--arg", "a=1", "f"], "flag --arg: needs --task"), (["--task", "http", "--arg", "url"], "flag --arg: "),
       (["--template", "{}", "--task", "http", "f"], "flag --task: "), (["--format", "xlsx", "f"], "flag --format: "),
-      (["--template", "{oops}", "f"], "flag --template: is no JSON: line 1, column 2: "),
-      (["--template", "/nowhere/at/all", "f"], "flag --template: '/nowhere/at/all' is no JSON object, and no file"),
+      (["--template", "{oops}", "f"], "flag --template: is not valid JSON: line 1, column 2: "),
+      (["--template", "/nowhere/at/all", "f"], "flag --template: '/nowhere/at/all' is neither a JSON object nor a"),
       (["--template", #"{"task":"http"}"#], "FILE: is missing"),
       (["--template", #"{"task":"http","timeout":1}"#, "f"], "flag --template: "),
-      (["--task", "http", "--arg", "url={{url}}"], "flag --arg: has a {{place}}"),
+      (["--task", "http", "--arg", "url={{url}}"], "flag --arg: has a {{placeholder}}"),
       (["--format", "tasks", "--task", "http", "f"], "flag --format: "),
     ])
   func usage(_ arguments: [String], _ start: String) {
@@ -110,7 +110,7 @@ import Testing
     let none = #expect(throws: Failure.self) {
       try sent("--template", #"{"task":"echo","args":"{{b}}"}"#, file: Array("url,b\n,\n".utf8))
     }
-    #expect(none?.text.contains("holds no task") == true, "\(none?.text ?? "")")
+    #expect(none?.text.contains("contains no tasks") == true, "\(none?.text ?? "")")
   }
 }
 

@@ -28,7 +28,7 @@ import Testing
   @Test("an empty file is refused with what belongs in it", arguments: ["", " \n\t\r\n", "\u{feff}\r\n"])
   func empty(_ head: String) {
     let failure = #expect(throws: Failure.self) { try form("tasks.ndjson", head) }
-    #expect(failure?.text.contains("holds no task") == true)
+    #expect(failure?.text.contains("contains no tasks") == true)
   }
 
   @Test("no more is read ahead than the first line that says something")
@@ -61,9 +61,9 @@ import Testing
   @Test("a broken document is refused with line and column")
   func broken() {
     let failure = #expect(throws: Failure.self) { try body("{\"tasks\":\n  [nul]}") }
-    #expect(failure?.text.hasPrefix("tasks.json is no JSON: line 2, column ") == true)
+    #expect(failure?.text.hasPrefix("tasks.json is not valid JSON: line 2, column ") == true)
     let number = #expect(throws: Failure.self) { try body("7") }
-    #expect(number?.text.contains("holds one number") == true)
+    #expect(number?.text.contains("contains one number") == true)
   }
 }
 

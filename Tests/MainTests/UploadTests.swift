@@ -94,10 +94,12 @@ import Testing
     #expect(count == 2 && !isNew && box.sent.body == Array(text.utf8))
   }
 
-  @Test("a file that begins like gzip and is none is refused with the place")
+  @Test("a file that has a gzip header but is not valid gzip is refused with the place")
   func torn() throws {
     let failure = #expect(throws: Failure.self) { try Self.sent(Array(Self.document.dropLast()), as: ".gz") }
-    #expect(failure?.text.contains("begins like gzip and is none: it breaks off") == true, "\(failure?.text ?? "")")
+    #expect(
+      failure?.text.contains("has a gzip header but is not valid gzip: it breaks off") == true, "\(failure?.text ?? "")"
+    )
   }
 }
 

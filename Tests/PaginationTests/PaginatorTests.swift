@@ -63,7 +63,7 @@ private func link(_ target: String) -> String { "<\(target)>; rel=next" }
     let walk = try Walk("link", targets.map(link) + ["[]"])
     #expect(walk.urls == ["/items", "/a", ":8443/a", "https://other.test/a", "//other.test/a", "/b"])
     #expect(walk.requests.map(\.isForeign) == [false, false, true, true, false, false])
-    #expect(try Walk("link", body: "{}", [link("//other.test/"), ""]).problem?.contains("another origin") == true)
+    #expect(try Walk("link", body: "{}", [link("//other.test/"), ""]).problem?.contains("different origin") == true)
   }
 
   @Test func aSecretInTheQueryStaysWithItsOrigin() throws {

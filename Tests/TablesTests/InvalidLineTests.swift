@@ -22,7 +22,7 @@ import Testing
     let rows = "url,n\nhttp://a/,1\n,2\nftp://a/,3\nhttp://a/,x\nhttp://a/,1,2\n\"a\"b\"c\",1\nhttp://a/,\"1\n"
     let error = try error(rows, order(#"{"task":"http","args":{"url":"{{url}}","json":"{{n|number}}"}}"#))
     #expect(error.invalid.first.map { $0.prefix(6) } == (3...7).map { "line \($0)" })
-    #expect(error.invalid.first.first == "line 3: the URL is empty" && error.text.hasPrefix("line 8: a cell begins"))
+    #expect(error.invalid.first.first == "line 3: the URL is empty" && error.text.hasPrefix("line 8: a quoted cell"))
   }
 
   @Test("at the top of a list are not taken for headings")

@@ -84,15 +84,15 @@ import Testing
   func notes() throws {
     let template = #"{"task":"echo","args":"{{1}}"}"#
     func note(_ file: [UInt8], _ name: String = "x") throws -> String? { try made(file, template, as: name).note }
-    let guess = "; these are taken for headings (else: --no-headings)"
-    #expect(try note(Array(Self.clean.utf8)) == "a table of 3 columns parted by commas: url, name, amount\(guess)")
+    let guess = "; these are treated as headings (otherwise use --no-headings)"
+    #expect(try note(Array(Self.clean.utf8)) == "a table of 3 columns separated by commas: url, name, amount\(guess)")
     #expect(
       try note(utf16("Title\n\nurl\tname\na\tb\n"))
-        == "a table in UTF-16 of 2 columns parted by tabs: url, name; 2 rows above the headings are passed over\(guess)"
+        == "a table in UTF-16 of 2 columns separated by tabs: url, name; 2 rows above the headings are skipped\(guess)"
     )
     #expect(
       try note(Array("http://a/;x\nhttp://b/;y".utf8), "x.csv")
-        == "a table of 2 columns parted by semicolons without headings")
+        == "a table of 2 columns separated by semicolons without headings")
     #expect(try note(Array("http://a/\nhttp://b/".utf8)) == "a list")
     #expect(try note(Array("{\"a\":1}".utf8)) == "rows of JSON")
   }
@@ -106,9 +106,9 @@ import Testing
   @Test(
     "is refused with the line and the cause",
     arguments: [
-      ("a,b\n1,2\nx,\"y\n1,2\n", "line 3: a cell begins with a quote and has no closing one"),
-      ("a,b\n1,2\n\"x\"y,1\n", "line 3: text stands behind the closing quote of cell 1"),
-      ("a,b\n1,2\n1,2,3\n", "line 3: the row has 3 cells and the headings are 2"),
+      ("a,b\n1,2\nx,\"y\n1,2\n", "line 3: a quoted cell has no closing quote"),
+      ("a,b\n1,2\n\"x\"y,1\n", "line 3: unexpected text after the closing quote of cell 1"),
+      ("a,b\n1,2\n1,2,3\n", "line 3: the row has 3 cells but the header has 2"),
       ("a,b\n\n\"1\n\",1\n1,1.234\n", "line 5, column 'b': '1.234' may be 1234 or 1.234, and no other number"),
       ("a,b\n1,free\n", "line 2, column 'b': 'free' is no number"),
       ("a,b\n1,\n", "line 2, column 'b': '' is no number"),
@@ -137,9 +137,9 @@ import Testing
     #expect(text([0x50, 0x4b, 0x03, 0x04, 0x14, 0x00]).hasPrefix("this is a workbook"))
     #expect(text([0xd0, 0xcf, 0x11, 0xe0, 0xa1]).hasPrefix("this is an old Excel workbook"))
     // Privet in Windows-1251, and é as DOS and old Macs have it.
-    #expect(text(Array("a,b\n".utf8) + [0xcf, 0xf0, 0xe8, 0xe2, 0xe5, 0xf2]).hasPrefix("the text is neither"))
-    #expect(text(Array("a,b\nr".utf8) + [0x82] + Array("sum,1".utf8)).hasPrefix("the text is neither"))
-    #expect(text(Array("a,b\nr".utf8) + [0x8e] + Array("sum,1".utf8)).hasPrefix("the text is neither"))
+    #expect(text(Array("a,b\n".utf8) + [0xcf, 0xf0, 0xe8, 0xe2, 0xe5, 0xf2]).hasPrefix("the text is not UTF-8"))
+    #expect(text(Array("a,b\nr".utf8) + [0x82] + Array("sum,1".utf8)).hasPrefix("the text is not UTF-8"))
+    #expect(text(Array("a,b\nr".utf8) + [0x8e] + Array("sum,1".utf8)).hasPrefix("the text is not UTF-8"))
   }
 
   @Test("a file whose second half has another coding is refused where that begins")
@@ -150,12 +150,12 @@ import Testing
     var maker = try TaskMaker(order, name: "x", head: file.prefix(9), isWhole: false)
     maker.take(file)
     let why = refusal { () throws(TableError) in _ = try maker.next() }
-    #expect(why.hasPrefix("line 3: the byte 0xe9 is no text in UTF-8"), "\(why)")
+    #expect(why.hasPrefix("line 3: the byte 0xe9 is not valid in UTF-8"), "\(why)")
   }
 
   @Test("a row and its cells have bounds")
   func bounds() {
-    #expect(text(Array("a,b\n1,\"".utf8) + Array(repeating: 0x78, count: 1 << 20)).contains("never closed"))
+    #expect(text(Array("a,b\n1,\"".utf8) + Array(repeating: 0x78, count: 1 << 20)).contains("may be unclosed"))
     #expect(text(Array("a,b\n".utf8) + Array(repeating: 0x2c, count: 5_000)).contains("at most 4096 cells"))
   }
 }

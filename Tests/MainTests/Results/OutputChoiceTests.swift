@@ -21,7 +21,7 @@ import Testing
 
   @Test(
     "an ending that promises what is not written is refused with the way out",
-    arguments: [("r.xlsx", ".csv opens"), ("r.ods", ".csv opens"), ("r.ndjson.gz", "gzip >"), ("r.csv.zip", "gzip >")])
+    arguments: [("r.xlsx", "use .csv"), ("r.ods", "use .csv"), ("r.ndjson.gz", "gzip >"), ("r.csv.zip", "gzip >")])
   func refused(_ file: String, _ wayOut: String) {
     let error = #expect(throws: UsageError.self) { try choose(["--output", file]) }
     #expect(error?.text.hasPrefix("flag --output: ") == true && error?.text.contains(wayOut) == true)
@@ -32,7 +32,7 @@ import Testing
     arguments: [
       ("stauts", "did you mean status?"), ("url", "did you mean value.url?"),
       ("error_code", "did you mean error.code?"),
-      ("value..a", "empty step"), ("value.", "empty step"),
+      ("value..a", "empty path segment"), ("value.", "empty path segment"),
     ])
   func columns(_ name: String, _ hint: String) {
     let error = #expect(throws: UsageError.self) { try choose(["--columns", "id,\(name)"]) }

@@ -138,7 +138,7 @@ import Testing
       #expect(text.contains("a,\r\n"))
       #expect(remarks.count == 1)
       #expect(remarks.first?.contains("value.stauts is empty") == true)
-      #expect(remarks.first?.contains("did you mean value.status? There is value.status, value.body.") == true)
+      #expect(remarks.first?.contains("did you mean value.status? Available: value.status, value.body.") == true)
     }
   }
 
