@@ -101,12 +101,12 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
 
   func write(into metrics: inout MetricsWriter) {
     shards.write(into: &metrics)
-    metrics.gauge("ignareo_sockets", "WebSockets at /socket that are open.", sockets.count)
-    metrics.counter("ignareo_sockets_opened_total", "WebSockets at /socket that were opened.", sockets.opened)
+    metrics.gauge("ignareo_sockets", "Open WebSocket connections at /socket.", sockets.count)
+    metrics.counter("ignareo_sockets_opened_total", "WebSocket connections opened at /socket.", sockets.opened)
     metrics.gauge(
-      "ignareo_sockets_waiting_bytes", "Values that wait for the clients of sockets.", sockets.waitingBytes)
+      "ignareo_sockets_waiting_bytes", "Size of values buffered for WebSocket clients.", sockets.waitingBytes)
     metrics.gauge(
-      "ignareo_task_values_waiting_bytes", "Values that wait for the clients of sockets and of ?wait=.", values.bytes)
+      "ignareo_task_values_waiting_bytes", "Size of values buffered for WebSocket and ?wait= clients.", values.bytes)
   }
 
   private func answer(_ exchange: HTTPExchange, _ route: NodeRoute) {

@@ -110,7 +110,7 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
     var problem = problem
     guard count > 0 else { return finish { exchange.respond(problem) } }
     letGoOfResults()
-    problem.title = "The stream was ended; \(count) of its tasks are registered"
+    problem.title = "The stream was closed; \(count) of its tasks are registered"
     var headers: HTTPHeaders = ["Content-Type": "application/problem+json"]
     if let seconds = problem.retryAfter { headers.add("Retry-After", String(seconds)) }
     send(problem.status, headers) { object in
@@ -128,8 +128,8 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
   }
 
   private static let tooMuch =
-    "The results that this wait held were more than this node can hold beside those of others: what is kept of them is "
-    + "at GET /tasks/{id}. Wait for fewer tasks at a time, or read results as they come at /socket."
+    "The results of this request exceed the buffer that all clients of this node share; the retained ones are "
+    + "at GET /tasks/{id}. Wait for fewer tasks at a time, or stream results from /socket."
 
   private func send(_ status: Int, _ headers: HTTPHeaders, _ members: (inout JSONWriter) -> Void) {
     if case .waiting(let timer) = stage { timer?.cancel() }

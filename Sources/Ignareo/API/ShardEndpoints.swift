@@ -53,14 +53,14 @@ final class ShardEndpoints {
   func write(into metrics: inout MetricsWriter) {
     let shards = shelf.shards.values
     metrics.gauge(
-      "ignareo_shards", "Shards of coordinators' batches that have not ended.", shards.count { !$0.hasEnded })
+      "ignareo_shards", "Unfinished shards on this node.", shards.count { !$0.hasEnded })
     metrics.gauge(
-      "ignareo_shards_held", "Shards whose results are held, those that have not ended among them.", shards.count)
+      "ignareo_shards_held", "Shards whose results are retained, including unfinished shards.", shards.count)
     metrics.gauge(
-      "ignareo_shards_detached", "Shards whose exchange broke, and whose coordinator is waited for.",
+      "ignareo_shards_detached", "Shards waiting for their coordinator to reconnect.",
       shards.count(where: \.isDetached))
     metrics.gauge(
-      "ignareo_shards_held_bytes", "Results of shards that are held in memory.", shelf.activeBytes + shelf.restingBytes)
+      "ignareo_shards_held_bytes", "Size of shard results in memory.", shelf.activeBytes + shelf.restingBytes)
   }
 
   // MARK: POST /shards
@@ -71,7 +71,7 @@ final class ShardEndpoints {
     do throws(Problem) {
       heading = try TaskQuery.read { () throws(QueryFault) in try ShardHeading(exchange.request.query) }
       guard try TaskQuery.form(exchange.request) == .stream else {
-        throw .unsupportedMediaType("application/json", expected: "application/x-ndjson, one task a line")
+        throw .unsupportedMediaType("application/json", expected: "application/x-ndjson, one task per line")
       }
       try admit(heading)
       // What is durable elsewhere is so whatever becomes of this shard.
@@ -92,7 +92,7 @@ final class ShardEndpoints {
       try admit(heading)
       try room(tasks: lines.count, bytes: reader.bytes)
       guard Set(lines.map(\.index)).count == lines.count else {
-        throw TaskQuery.conflict("One index stands twice in this shard.")
+        throw TaskQuery.conflict("The shard has a duplicate index.")
       }
     } catch {
       return exchange.respond(error)
@@ -109,13 +109,13 @@ final class ShardEndpoints {
   private func admit(_ heading: ShardHeading) throws(Problem) {
     // First, so that a replaced coordinator learns that it is, and does not send a denied shard's tasks elsewhere.
     try claims.admit(heading.sender)
-    if shelf[heading.id] != nil { throw TaskQuery.conflict("The shard \(heading.id.text) is here already.") }
+    if shelf[heading.id] != nil { throw TaskQuery.conflict("The shard \(heading.id.text) already exists.") }
     if let history = heading.history, history != historyID {
       throw TaskQuery.conflict("The shard \(heading.id.text) is for an earlier process of this node.")
     }
     if shelf.isDenied(heading.id) {
       throw TaskQuery.conflict(
-        "The shard \(heading.id.text) comes too late: its coordinator was told that it is not here.")
+        "The shard \(heading.id.text) arrived too late: it was already reported to its coordinator as absent.")
     }
   }
 
@@ -211,7 +211,7 @@ final class ShardEndpoints {
         return deny(id, exchange)
       }
       guard wish.after <= shard.lineCount else {
-        throw TaskQuery.bad("after", "\(wish.after)", "at most \(shard.lineCount), the results that there are")
+        throw TaskQuery.bad("after", "\(wish.after)", "at most \(shard.lineCount), the number of results")
       }
       shard.attach(exchange, wish)
     } catch {

@@ -67,7 +67,7 @@ final class ShardReader: LineTaker {
   private static func refusal(_ line: Int, _ failure: TaskFailure) -> Problem {
     Problem(
       status: failure.code == .tooLarge ? 413 : 400, code: failure.code.rawValue,
-      title: "A line of the shard is not as it must be; nothing was taken",
+      title: "Invalid line in the shard; nothing was accepted",
       detail: failure.message,
       faults: [Problem.Fault(line: line, pointer: failure.pointer, detail: failure.message)])
   }

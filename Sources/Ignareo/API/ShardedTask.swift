@@ -21,7 +21,7 @@ struct ShardedTask {
       throw TaskFailure(.badArguments, "not JSON: \(error)", pointer: "")
     }
     guard let index = place.index, index >= 0 else {
-      throw TaskFailure(.badArguments, "/index must be a whole number from 0", pointer: "/index")
+      throw TaskFailure(.badArguments, "/index must be an integer from 0", pointer: "/index")
     }
     self.index = index
     attempt = place.attempt

@@ -133,7 +133,7 @@ extension Problem {
   fileprivate static func tooManyStreams(_ limit: Int) -> Problem {
     Problem(
       status: 503, code: "too_many_streams", title: "Too many streams",
-      detail: "\(limit) streams of tasks are open here already; send a JSON array, or try again soon.", retryAfter: 1)
+      detail: "\(limit) task streams are already open; send a JSON array, or retry later.", retryAfter: 1)
   }
 
   static func noTask(_ id: String, _ pool: TaskPool) -> Problem {
@@ -141,7 +141,7 @@ extension Problem {
     let id = String(id.prefix(64))
     var problem = Problem.notFound("/tasks/\(id)")
     problem.detail =
-      "No task '\(id)' here. A finished one is kept for \(Int(Limits.keptFor.inSeconds)) seconds, "
+      "Task '\(id)' not found. Finished tasks are kept for \(Int(Limits.keptFor.inSeconds)) seconds, "
       + "the newest \(Limits.keptTasks) at most, and no more than \(pool.keptLimit >> 20) MiB of values."
     return problem
   }

@@ -9,11 +9,11 @@ enum TaskQuery {
 
   /// JSON unless it says otherwise; `curl -d` says that it is a form, which is refused with the way out.
   static func form(_ request: HTTPRequestHead) throws(Problem) -> Form {
-    let expected = "application/json, or application/x-ndjson with one task a line"
+    let expected = "application/json, or application/x-ndjson with one task per line"
     if let coding = request.headers["content-encoding"], coding.lowercased() != "identity" {
       throw Problem(
         status: 415, code: "unsupported_media_type", title: "Unsupported media type",
-        detail: "Content-Encoding is '\(coding)'; send the body as it is.")
+        detail: "Content-Encoding is '\(coding)'; send the body uncompressed.")
     }
     guard let text = request.headers["content-type"] else { return .document }
     switch MediaType(text)?.essence {
@@ -35,7 +35,7 @@ enum TaskQuery {
   static func limit(_ request: HTTPRequestHead) throws(Problem) -> Int {
     guard let text = request.query["limit"] else { return Limits.listedTasksByDefault }
     guard let limit = Int(text), (0...Limits.listedTasks).contains(limit) else {
-      throw bad("limit", text, "a whole number from 0 to \(Limits.listedTasks)")
+      throw bad("limit", text, "an integer from 0 to \(Limits.listedTasks)")
     }
     return limit
   }
@@ -55,11 +55,11 @@ enum TaskQuery {
 
   static func bad(_ name: String, _ text: String, _ expected: String) -> Problem {
     Problem(
-      status: 400, code: "bad_query", title: "A query parameter is not as it must be",
+      status: 400, code: "bad_query", title: "Invalid query parameter",
       detail: "?\(name)=\(text): expected \(expected).")
   }
 
   static func conflict(_ detail: String) -> Problem {
-    Problem(status: 409, code: "conflict", title: "Refused; nothing was taken", detail: detail)
+    Problem(status: 409, code: "conflict", title: "Conflict; nothing was accepted", detail: detail)
   }
 }

@@ -86,7 +86,7 @@ extension TaskRecord {
       guard isOverdue else { break }
       object.object("error") {
         $0.member("code", "deadline")
-        $0.member("message", "its deadline_s was over")
+        $0.member("message", "its deadline_s expired")
         $0.member("retryable", false)
       }
     }

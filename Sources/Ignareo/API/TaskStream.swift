@@ -120,5 +120,5 @@ final class TaskStream: LineTaker, RoomWaiter, @unchecked Sendable {
     if let problem { registered.answer(problem) } else { registered.answerOnceWanted() }
   }
 
-  private static let broken = Problem(HTTPError(status: 400, reason: "The stream broke off."))
+  private static let broken = Problem(HTTPError(status: 400, reason: "The stream was interrupted."))
 }

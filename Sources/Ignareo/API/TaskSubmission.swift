@@ -74,7 +74,7 @@ struct TaskSubmission {
     let isTooLarge = codes.contains(.tooLarge)
     return Problem(
       status: isTooLarge ? 413 : 400, code: isTooLarge ? TaskFailure.Code.tooLarge.rawValue : code ?? "bad_request",
-      title: "A task is not as it must be; nothing was registered",
+      title: "Invalid task; nothing was registered",
       detail: first.detail + others, faults: faults)
   }
 }

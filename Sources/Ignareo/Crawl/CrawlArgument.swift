@@ -94,7 +94,9 @@ enum CrawlArgument: Sendable {
     for prefix in prefixes {
       let text = try prefix.string()
       let urls = (text.hasPrefix("/") ? origins.map { $0 + text } : [text]).compactMap { CrawlURL($0) }
-      guard !urls.isEmpty else { throw prefix.refused("must start a URL or a path, as https://host/docs/ or /docs/") }
+      guard !urls.isEmpty else {
+        throw prefix.refused("must be a URL or path prefix, such as https://host/docs/ or /docs/")
+      }
       scope += urls
     }
     return scope

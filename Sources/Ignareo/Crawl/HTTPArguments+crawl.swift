@@ -13,9 +13,13 @@ extension HTTPArguments {
       members.first { $0.name == name.rawValue && !$0.argument.value.isNull }?.argument
     }
     if case .seed = crawl {
-      if let other = Self.excludedByCrawl.lazy.compactMap(given).first { throw other.refused("excludes crawl") }
+      if let other = Self.excludedByCrawl.lazy.compactMap(given).first {
+        throw other.refused("cannot be combined with crawl")
+      }
       if let method = given(.method), request.method != "GET" { throw method.refused("must be GET in a crawl") }
-      if let follows = given(.followRedirects) { throw follows.refused("excludes crawl, whose redirects are tasks") }
+      if let follows = given(.followRedirects) {
+        throw follows.refused("cannot be combined with crawl, whose redirects are tasks")
+      }
       if let argument = given(.save), let path = save?.path, !path.isEmpty, !path.hasSuffix("/") {
         throw argument.refused("needs a directory in a crawl: end the path with /")
       }

@@ -12,7 +12,7 @@ public struct AnyJSON: Sendable, Equatable {
   /// - Throws: `TaskFailure.Code.badArguments`, naming the byte at which the text stops being JSON (RFC 8259).
   public init(parsing text: String) throws {
     do { self.init(try JSONValue.parse(text)) } catch {
-      throw TaskFailure(.badArguments, "the text is not JSON: \(error)")
+      throw TaskFailure(.badArguments, "the string is not valid JSON: \(error)")
     }
   }
 

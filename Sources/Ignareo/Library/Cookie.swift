@@ -49,12 +49,12 @@ extension Cookie {
   func stored() throws(TaskFailure) -> StoredCookie {
     for (what, text) in [("name", name), ("value", value), ("domain", domain), ("path", path)] {
       guard text.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7f && $0 != UInt8(ascii: ";") }) else {
-        throw refused("its \(what) holds a control character or a semicolon")
+        throw refused("its \(what) contains a control character or a semicolon")
       }
     }
-    guard !name.isEmpty, !name.contains("=") else { throw refused("its name is empty or holds '='") }
-    guard let host = Self.host(domain) else { throw refused("its domain '\(domain)' is no host") }
-    guard path.hasPrefix("/") else { throw refused("its path '\(path)' does not begin with '/'") }
+    guard !name.isEmpty, !name.contains("=") else { throw refused("its name is empty or contains '='") }
+    guard let host = Self.host(domain) else { throw refused("its domain '\(domain)' is not a valid host") }
+    guard path.hasPrefix("/") else { throw refused("its path '\(path)' does not start with '/'") }
     // Beyond thirty million years there is no telling apart, and milliseconds still fit.
     let end = expiresAtUnixSeconds.map { Int64(min(max($0, -1 << 50), 1 << 50)) * 1000 }
     return StoredCookie(

@@ -42,7 +42,7 @@ public struct Response: Sendable {
     guard !isOK else { return self }
     let advice = RetryAdvice(status: status, headers: fields, body: body, now: WallClock.now)
     var failure = TaskFailure(
-      .httpStatus, "\(place) answered \(status)", isRetryable: advice.isRetryable,
+      .httpStatus, "\(place) responded \(status)", isRetryable: advice.isRetryable,
       mayHaveTakenEffect: advice.mayHaveExecuted || wasRedirected)
     (failure.retryAfter, failure.isAccessDenied) = (advice.delay, advice.isAccessDenied)
     throw failure
@@ -61,14 +61,14 @@ public struct Response: Sendable {
   public func json() throws -> AnyJSON {
     let text = BodyText.read(body, type: fields.firstValue("content-type"), isJSON: true)
     do { return AnyJSON(try JSONValue.parse(text ?? body)) } catch {
-      throw TaskFailure(.assertion, "\(place) answered \(status) with a body that is not JSON: \(error)")
+      throw TaskFailure(.assertion, "\(place) responded \(status) with a body that is not JSON: \(error)")
     }
   }
 
   /// - Throws: `TaskFailure.Code.assertion` when the body is not JSON, or not of this shape.
   public func json<Value: Decodable>(as type: Value.Type) throws -> Value {
     do { return try json().decode(as: type) } catch let error as DecodingError {
-      throw TaskFailure(.assertion, "\(place) answered \(status) with JSON of another shape: \(error)")
+      throw TaskFailure(.assertion, "\(place) responded \(status) with JSON of an unexpected shape: \(error)")
     }
   }
 

@@ -47,11 +47,11 @@ extension Session.Options {
 
   private func appended(_ text: String) throws(TaskFailure) -> String {
     guard let baseURL else {
-      throw TaskFailure(.badArguments, "'\(text)' is no whole URL, and the session has no base URL to append it to")
+      throw TaskFailure(.badArguments, "'\(text)' is not an absolute URL, and the session has no base URL")
     }
     guard Self.hasScheme(baseURL), !baseURL.contains("?"), !baseURL.contains("#") else {
       throw TaskFailure(
-        .badArguments, "the session's base URL is none: it takes a scheme, a host and at most a path, and no query")
+        .badArguments, "the session's base URL is invalid: use a scheme, a host, an optional path and no query")
     }
     if text.isEmpty || text.hasPrefix("?") || text.hasPrefix("#") { return baseURL + text }
     let base = baseURL.hasSuffix("/") ? baseURL.dropLast() : baseURL[...]
@@ -88,16 +88,16 @@ extension Session.Options {
   /// What HTTP cannot carry is refused: a line break in a value would be another field.
   private static func add(_ name: String, _ value: String, to fields: inout HTTPHeaders) throws(TaskFailure) {
     guard HTTPHeaders.isName(name) else {
-      throw TaskFailure(.badArguments, "'\(name)' cannot be the name of a header field")
+      throw TaskFailure(.badArguments, "'\(name)' is not a valid header name")
     }
     guard HTTPHeaders.isValue(value) else {
-      throw TaskFailure(.badArguments, "the header field '\(name)' holds a control character, which none may")
+      throw TaskFailure(.badArguments, "the header '\(name)' must not contain control characters")
     }
     switch HTTPFields.role(of: name, value) {
     case .sent: fields.add(name, value)
     case .implied: break
     case .theClients:
-      throw TaskFailure(.badArguments, "the header field '\(name)' is the client's own affair and cannot be set")
+      throw TaskFailure(.badArguments, "the header '\(name)' is managed by the HTTP client and cannot be set")
     }
   }
 }

@@ -41,8 +41,8 @@ extension TaskContext {
     guard pause < timeLeft else {
       throw Self.told(
         error,
-        "try \(number) of \(retry.tries), and none after it: the pause of \(pause.inSeconds.rounded(toPlaces: 3)) s "
-          + "would outlast the \(timeLeft.inSeconds.rounded(toPlaces: 3)) s left of the time limit")
+        "try \(number) of \(retry.tries), not retried: the backoff of \(pause.inSeconds.rounded(toPlaces: 3)) s "
+          + "would exceed the \(timeLeft.inSeconds.rounded(toPlaces: 3)) s left of the time limit")
     }
     try await sleep(pause)
   }

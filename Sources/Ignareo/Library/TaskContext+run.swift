@@ -23,7 +23,7 @@ extension TaskContext {
     ProcessSetup.raiseOpenFileLimit()
     let loop: EventLoop
     do throws(LoopError) { loop = try OwnLoops.take() } catch {
-      throw TaskFailure(.internal, "an event loop cannot be started: \(error)")
+      throw TaskFailure(.internal, "cannot start an event loop: \(error)")
     }
     defer { OwnLoops.giveBack(loop) }
     var http = HTTPClientConfiguration()

@@ -7,15 +7,15 @@ extension TaskFailure {
   static func tooDeep(_ subject: String) -> TaskFailure {
     TaskFailure(
       .internal,
-      "\(subject) nests arrays and objects deeper than the \(Limits.valueDepth) levels that a task's value may have",
+      "\(subject) nests arrays and objects deeper than the limit of \(Limits.valueDepth) levels for a task's value",
       isRetryable: false)
   }
 
   static func tooLarge(valueBytes: Int) -> TaskFailure {
     TaskFailure(
       .tooLarge,
-      "the task's value has \(valueBytes) bytes as JSON, of \(Limits.valueBytes) that it may have; "
-        + "let it name where the data is instead of carrying it")
+      "the task's value has \(valueBytes) bytes as JSON, and the limit is \(Limits.valueBytes); "
+        + "pass large data by reference, such as a URL")
   }
 
   /// With its texts cut to what a result line carries.
@@ -47,8 +47,8 @@ extension TaskFailure {
     switch error {
     case let failure as TaskFailure: self = failure
     case let error as HTTPClientError:
-      self = TaskFailure(error) ?? TaskFailure(.internal, "the task stopped, though nobody had cancelled it")
-    case is CancellationError: self.init(.internal, "the task stopped, though nobody had cancelled it")
+      self = TaskFailure(error) ?? TaskFailure(.internal, "the task stopped without being cancelled")
+    case is CancellationError: self.init(.internal, "the task stopped without being cancelled")
     default: self.init(.internal, "\(error)")
     }
   }

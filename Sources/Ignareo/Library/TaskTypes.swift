@@ -85,7 +85,7 @@ public struct TaskTypes: Sendable {
   /// Says which names there are: the usual cause is a slip of the pen, or a node that was not told of the type.
   func unknown(_ name: String) -> TaskFailure {
     TaskFailure(
-      .unknownTask, "no task type '\(name)' here; there are \(names.joined(separator: ", "))", pointer: "/task")
+      .unknownTask, "unknown task type '\(name)'; available: \(names.joined(separator: ", "))", pointer: "/task")
   }
 
   static let nameRule = "1 to 64 letters, digits, '-', '_' and '.'"

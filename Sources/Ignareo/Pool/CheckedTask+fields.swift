@@ -34,7 +34,7 @@ extension CheckedTask {
       }
       let argument = Argument(value, at: field.pointer)
       // Which one was meant?
-      guard seen.insert(Set(field)).inserted else { throw argument.refused("stands here twice") }
+      guard seen.insert(Set(field)).inserted else { throw argument.refused("is given twice") }
       if value.isNull, field != .args { return }
       switch field {
       case .task: type = try argument.string()

@@ -43,7 +43,7 @@ package final class CheckedTask: Sendable {
   init(_ fields: Fields, bytes: Int, types: TaskTypes, secrets: ShardSecrets? = nil) throws(TaskFailure) {
     if let fault = fields.fault { throw fault }
     guard let typeName = fields.type else {
-      throw TaskFailure(.badArguments, "the field task, a task type's name, is missing", pointer: "/task")
+      throw TaskFailure(.badArguments, "the field task (the task type) is missing", pointer: "/task")
     }
     guard let type = types[typeName] else { throw types.unknown(typeName) }
     if fields.limit != nil, fields.key == nil {
@@ -86,8 +86,8 @@ package final class CheckedTask: Sendable {
 
   package static let tooLarge = TaskFailure(
     .tooLarge,
-    "a task is at most \(Limits.taskBytes) bytes (1 MiB), and this one has more; "
-      + "let it name where the data is instead of carrying it", mayHaveTakenEffect: false, pointer: "")
+    "the task exceeds the limit of \(Limits.taskBytes) bytes (1 MiB); "
+      + "pass large data by reference, such as a URL", mayHaveTakenEffect: false, pointer: "")
 
   /// The arguments outlive the text they were cut from, so they take a copy of their own; pointers then begin at the
   /// task.

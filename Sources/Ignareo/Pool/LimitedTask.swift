@@ -44,7 +44,7 @@ final class LimitedTask<Value: Sendable>: SpawnedTask<Value>, @unchecked Sendabl
 
   static func timedOut(_ limit: Duration, mayHaveTakenEffect: Bool = true) -> TaskFailure {
     TaskFailure(
-      .timeout, "the limit of \(limit.inSeconds) s was over before the function was done",
+      .timeout, "the limit of \(limit.inSeconds) s expired before the function returned",
       mayHaveTakenEffect: mayHaveTakenEffect)
   }
 }

@@ -14,12 +14,12 @@ package enum PoolRefusal: Error, Equatable {
 
   package var text: String {
     switch self {
-    case .draining: "this node is draining and takes no new tasks; send them to another one"
+    case .draining: "this node is draining and accepts no new tasks; send them to another node"
     case .full(let capacity, let room, let tasks):
-      "this node runs \(capacity) tasks at once and queues as many again; it has room for \(room), not for \(tasks): "
-        + "send fewer, wait, or give a batch to the coordinator"
+      "this node runs \(capacity) tasks at once and queues as many more; it can accept \(room), not \(tasks): "
+        + "send fewer, retry later, or submit a batch to the coordinator"
     case .heavy(let bytes):
-      "the tasks that wait or run here hold \(bytes) bytes already, more than fits beside these; wait for them"
+      "queued and running tasks already use \(bytes) bytes, which leaves too little memory for these; retry later"
     }
   }
 }

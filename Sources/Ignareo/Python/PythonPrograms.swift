@@ -47,7 +47,8 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
 
   func submit(_ call: WorkerCall, _ continuation: WorkerCall.Continuation) {
     if case .stopped = call.state {
-      return continuation.resume(returning: .stopped(mayHaveTakenEffect: false, message: "no process had it"))
+      return continuation.resume(
+        returning: .stopped(mayHaveTakenEffect: false, message: "no process had received the task"))
     }
     guard !isClosed, let program = call.program else {
       return continuation.resume(returning: .failed(TaskFailure(.rejected, "the node is shutting down")))

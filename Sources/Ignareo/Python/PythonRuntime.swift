@@ -29,7 +29,9 @@ struct PythonRuntime: Sendable {
     ) { arguments throws(TaskFailure) in
       let program = try program(of: arguments)
       return PreparedTask(isRepeatable: false, waitsForPlace: true) { context in
-        guard let programs = context.runner.workers.python else { throw TaskFailure(.rejected, "no node runs here") }
+        guard let programs = context.runner.workers.python else {
+          throw TaskFailure(.rejected, "Python tasks can run only on a node")
+        }
         return try await WorkerTask.run(arguments, of: program, in: programs, context)
       }
     }

@@ -11,12 +11,12 @@ package struct PythonSettings: Sendable {
   private static let coroutinesPerProcess = 5_000
 
   static let declarations =
-    [Flag("python", .toggle, "run Python code that clients with the role submit send; needs --secure")]
+    [Flag("python", .toggle, "run Python code that is sent by clients with the submit role; needs --secure")]
     + tuningDeclarations
 
   package static let tuningDeclarations = [
     Flag("python-interpreter", .value("PATH"), "default: the virtual environment with this program, else python3"),
-    Flag("python-processes", .value("N"), "processes for each program, started on demand (default: the cores)"),
+    Flag("python-processes", .value("N"), "processes per program, started on demand (default: CPU cores)"),
     Flag(
       "python-tasks", .value("N"),
       "tasks per process (default \(threadsPerProcess) with threads, \(coroutinesPerProcess) with gevent or asyncio)"),

@@ -61,13 +61,14 @@ package struct NodeConfiguration: Sendable {
   /// The cluster's flags and a node's own.
   package static var declarations: [Flag] {
     ClusterFlags.declarations(for: .node) + [
-      Flag("loops", .value("N"), "event loops, each a thread (default: the cores, \(cores) here)"),
+      Flag("loops", .value("N"), "event loop threads (default: CPU cores, \(cores) here)"),
       Flag(
-        "capacity", .value("N"), "tasks at once (default \(Limits.capacityPerLoop) a loop); as many again may queue"),
+        "capacity", .value("N"), "concurrent tasks (default \(Limits.capacityPerLoop) per loop); as many more can queue"
+      ),
       Flag(
         "connections-per-host", .value("N"),
-        "requests at once to one host and port (default \(Limits.connectionsPerHost)); more wait their turn"),
-      Flag("tag", .repeated("K=V"), "what others see beside this node's name, and what a task's `where` can ask for"),
+        "concurrent requests per host and port (default \(Limits.connectionsPerHost)); the rest queue"),
+      Flag("tag", .repeated("K=V"), "a label for this node, which a task's `where` can select"),
       Stores.flag,
     ] + WorkerFlags.declarations + PythonSettings.declarations
   }
@@ -91,7 +92,7 @@ package struct NodeConfiguration: Sendable {
     _ arguments: [String], types: TaskTypes = .builtIn
   ) throws(UsageError) -> NodeConfiguration {
     let flags = try FlagScanner(declarations).scan(arguments)
-    if let operand = flags.operands.first { throw UsageError("'\(operand)': a node takes flags alone") }
+    if let operand = flags.operands.first { throw UsageError("'\(operand)': a node accepts only flags") }
     return try NodeConfiguration(flags: flags, types: types)
   }
 

@@ -52,12 +52,12 @@ package enum NodeRole {
     """
     \(program) [flags]
 
-    Runs a node that has the task types \(types.names.joined(separator: ", ")).
+    Runs a node with the task types \(types.names.joined(separator: ", ")).
 
     \(Flag.table(NodeConfiguration.declarations))
-    Each flag can come from the environment, too: --join from IGNAREO_JOIN.
+    Every flag can also be set from the environment: --join from IGNAREO_JOIN.
     Prints one line on standard output when it is ready: {"event":"ready","role":"node","name":…,"http":…}
-    SIGTERM or SIGINT: takes nothing new, finishes what runs, leaves the cluster. A second one stops at once.
+    SIGTERM or SIGINT: stops accepting tasks, drains, leaves the cluster. A second signal exits immediately.
 
     """
   }
@@ -67,7 +67,7 @@ package enum NodeRole {
     do throws(LoopError) {
       for place in 1..<max(1, count) { loops.append(try EventLoop.start(name: "loop-\(place)")) }
     } catch {
-      throw StartError("cannot start loop \(loops.count) of \(count): \(error); fewer --loops need fewer threads")
+      throw StartError("cannot start loop \(loops.count) of \(count): \(error); lower --loops to use fewer threads")
     }
     return loops
   }

@@ -9,11 +9,11 @@ extension NodeService {
     loop.assertCurrent()
     pool.write(into: &metrics)
     let load = load
-    metrics.gauge("ignareo_loop_lag_seconds", "The longest that each loop was away from its work of late.") {
+    metrics.gauge("ignareo_loop_lag_seconds", "Longest recent lag of each event loop.") {
       for (place, lag) in load.lags.enumerated() { $0.sample(lag.inSeconds, ["loop": "\(place)"]) }
     }
     metrics.histogram(
-      "ignareo_loop_lag_peak_seconds", "The longest that each loop was away from its work, taken each second."
+      "ignareo_loop_lag_peak_seconds", "Peak lag of each event loop, sampled every second."
     ) {
       for (place, peaks) in watch.peaks.enumerated() { $0.sample(peaks, ["loop": "\(place)"]) }
     }

@@ -10,7 +10,7 @@ enum SocketMessage {
 
   /// - Throws: 400 with the pointer of what is wrong.
   init(_ message: JSONValue) throws(Problem) {
-    guard message.kind == .object else { throw Self.bad("", "a message is an object") }
+    guard message.kind == .object else { throw Self.bad("", "a message must be an object") }
     var found: SocketMessage?
     try message.forEachMember { (key, value) throws(Problem) in
       let pointer = "\(JSONPointer(tokens: [key.string]))"
@@ -20,8 +20,8 @@ enum SocketMessage {
         guard let id = value.string else { throw Self.bad(pointer, "\(pointer) must be a string") }
         found = .cancel(id)
       case ("register", _), ("cancel", _):
-        throw Self.bad(pointer, "a message says one thing: \(pointer) is one too many")
-      default: throw Self.bad(pointer, "\(pointer) is not known here")
+        throw Self.bad(pointer, "a message must have exactly one field; remove \(pointer)")
+      default: throw Self.bad(pointer, "\(pointer) is not a known field")
       }
     }
     guard let found else { throw Self.bad("", "this message is empty") }
@@ -31,7 +31,7 @@ enum SocketMessage {
   private static func bad(_ pointer: String, _ cause: String) -> Problem {
     let detail = "\(cause); send {\"register\":{a task}}, {\"register\":[tasks]} or {\"cancel\":\"a task's id\"}"
     return Problem(
-      status: 400, code: "bad_message", title: "The message is not as it must be", detail: detail,
+      status: 400, code: "bad_message", title: "Invalid message", detail: detail,
       faults: [Problem.Fault(pointer: pointer, detail: cause)])
   }
 

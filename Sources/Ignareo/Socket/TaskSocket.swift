@@ -177,7 +177,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
     pool.log.warning(
       "socket_too_slow",
       ["peer": "\(socket.peer)", "waiting": "\(waiting.count)", "waiting_bytes": "\(waitingBytes)"])
-    socket.close(.policyViolation, reason: "\(waiting.count) results wait for you, too many to hold: GET /tasks/{id}")
+    socket.close(.policyViolation, reason: "\(waiting.count) unread results exceed the buffer; use GET /tasks/{id}")
     dropWaiting()
   }
 
@@ -210,7 +210,7 @@ extension Problem {
 
   fileprivate static let binaryMessage = Problem(
     status: 415, code: "unsupported_media_type", title: "Unsupported media type",
-    detail: "A message here is JSON, sent as text; this one was binary.")
+    detail: "Send JSON in a text message, not a binary one.")
 
   fileprivate static func notJSON(_ error: JSONError, _ bytes: [UInt8]) -> Problem {
     let place = error.position(in: bytes)

@@ -160,7 +160,7 @@ final class ResumingFetch {
   private func excess(_ size: Int) -> TaskFailure? {
     if let limit = arguments.request.maxBodyBytes, size > limit {
       return TaskFailure(
-        .tooLarge, "\(arguments.host): its body is larger than \(limit) bytes; max_body_bytes may allow more")
+        .tooLarge, "\(arguments.host): its body is larger than \(limit) bytes; raise max_body_bytes")
     }
     guard let length = version.length, size > length else { return nil }
     return TaskFailure(.lost, "\(arguments.host) sent more than the \(length) bytes it announced", isRetryable: false)

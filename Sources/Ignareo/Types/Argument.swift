@@ -24,7 +24,7 @@ package struct Argument {
 
   package func integer(in range: ClosedRange<Int>) throws(TaskFailure) -> Int {
     guard let number = value.int, range.contains(number) else {
-      throw refused("must be a whole number from \(range.lowerBound) to \(range.upperBound)")
+      throw refused("must be an integer from \(range.lowerBound) to \(range.upperBound)")
     }
     return number
   }
@@ -58,7 +58,7 @@ package struct Argument {
       let argument = Argument(member.value, at: pointer + token)
       // Hashing pays only for many names.
       let isNew = members.count > 8 ? names.insert(name).inserted : !found.contains { $0.name == name }
-      guard isNew else { throw argument.refused("stands here twice") }
+      guard isNew else { throw argument.refused("is given twice") }
       found.append((name, argument))
     }
     return found
@@ -76,6 +76,6 @@ package struct Argument {
   package func unknown(among names: [String]) -> TaskFailure {
     let name = (try? JSONPointer(pointer))?.tokens.last ?? ""
     let hint = NearestName.of(name, among: names).map { "; did you mean \($0)? Known" } ?? "; known"
-    return refused("is not known here\(hint): \(names.joined(separator: ", "))")
+    return refused("is not a known field\(hint): \(names.joined(separator: ", "))")
   }
 }

@@ -17,7 +17,7 @@ enum Authorization {
       throw argument.refused("must have one of \(schemes.joined(separator: ", "))")
     }
     guard !request.headers.contains("authorization") else {
-      throw argument.refused("and the header field Authorization exclude each other")
+      throw argument.refused("cannot be combined with an Authorization header")
     }
     switch scheme {
     case "bearer": request.headers.add("authorization", "Bearer \(try token(value))")
@@ -26,7 +26,7 @@ enum Authorization {
     default:
       let credentials = try credentials(value)
       guard !credentials.user.utf8.contains(UInt8(ascii: ":")) else {
-        throw value.refused("has a user with a colon, where the password would begin")
+        throw value.refused("must not have a colon in the user name")
       }
       let text = Base64.encode(Array("\(credentials.user):\(credentials.password)".utf8))
       request.headers.add("authorization", "Basic \(text)")
@@ -37,7 +37,7 @@ enum Authorization {
   private static func token(_ argument: Argument) throws(TaskFailure) -> String {
     let token = try argument.string()
     guard !token.isEmpty, token.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }) else {
-      throw argument.refused("must be a token without blanks, and without the line end that its file may have")
+      throw argument.refused("must be a token without whitespace; check for a trailing newline")
     }
     return token
   }
@@ -45,7 +45,7 @@ enum Authorization {
   private static func credentials(_ argument: Argument) throws(TaskFailure) -> HTTPClientRequest.Credentials {
     guard let texts = argument.value.elements?.map(\.string), texts.count == 2, let user = texts[0],
       let password = texts[1]
-    else { throw argument.refused("must be a list of two texts: user and password") }
+    else { throw argument.refused("must be a list of two strings: user and password") }
     return HTTPClientRequest.Credentials(user: user, password: password)
   }
 }

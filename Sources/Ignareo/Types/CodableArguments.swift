@@ -11,14 +11,14 @@ enum CodableArguments {
     } catch let failure as TaskFailure {
       throw failure
     } catch {
-      throw TaskFailure(.badArguments, "the arguments are refused: \(error)", pointer: "")
+      throw TaskFailure(.badArguments, "invalid arguments: \(error)", pointer: "")
     }
   }
 
   /// - Throws: `internal` for what JSON cannot say.
   static func encode<Value: Encodable>(_ value: Value) throws(TaskFailure) -> JSONValue {
     do { return try JSONValue.encoding(value) } catch {
-      throw TaskFailure(.internal, "the value cannot be written as JSON: \(error)", isRetryable: false)
+      throw TaskFailure(.internal, "the value cannot be encoded as JSON: \(error)", isRetryable: false)
     }
   }
 

@@ -19,7 +19,7 @@ struct ExpectedStatus: Sendable, Equatable {
     }
     ranges = []
     for element in try argument.elements() { ranges.append(try Self.range(element)) }
-    guard !ranges.isEmpty else { throw argument.refused("must not be empty: no answer could ever be right") }
+    guard !ranges.isEmpty else { throw argument.refused("must not be empty: no response could match") }
   }
 
   mutating func insert(_ status: Int) { if !contains(status) { ranges.append(status...status) } }

@@ -11,14 +11,14 @@ enum FailTask {
         properties.described("code", "the error's code", #""connect""#, raw: codes.text)
         properties.described("message", "the error's message", #""no route""#, raw: #"{"type":"string"}"#)
         properties.described(
-          "times", "so many attempts fail, then one is ok; without it all fail", "2",
+          "times", "number of attempts that fail before one succeeds; if omitted, all fail", "2",
           raw: #"{"type":"integer","minimum":0}"#)
       }
       schema.member("additionalProperties", false)
     }
   ) { value throws(TaskFailure) in
     var code = TaskFailure.Code.internal
-    var message = "failed as it was asked to"
+    var message = "failed as requested"
     var times = Int.max
     for (name, argument) in try Argument(value).members() {
       switch name {

@@ -165,7 +165,7 @@ struct FlowRun {
     do {
       if case .failure(let failure) = try await end() { return failure }
     } catch {
-      if case .failed(let failure) = step(.outOfTime("the attempt's timeout_s was over")) { return failure }
+      if case .failed(let failure) = step(.outOfTime("the attempt's timeout_s expired")) { return failure }
     }
     return nil
   }
@@ -188,7 +188,7 @@ struct FlowRun {
       return .woke
     } catch {
       guard context.cancellation == .timeout else { throw error }
-      return .outOfTime("the attempt's timeout_s was over")
+      return .outOfTime("the attempt's timeout_s expired")
     }
   }
 }

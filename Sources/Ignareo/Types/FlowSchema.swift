@@ -7,18 +7,18 @@ enum FlowSchema {
     schema.member("type", "object")
     schema.object("properties") { properties in
       properties.described(
-        "vars", "names and values; {{name}} stands for one in what follows",
+        "vars", "variables; steps refer to them as {{name}}",
         #"{"shop":"http://shop.example"}"#,
         raw: #"{"type":"object","propertyNames":\#(name)}"#)
       properties.described(
         "steps",
-        "done in order, with one cookie jar: requests (get, post, … with the arguments of http), poll … until, "
+        "run in order, with one cookie jar: requests (get, post, … with the arguments of http), poll … until, "
           + "extract, set, assert, sleep_s, wait_until, if, for_each, repeat, links, collect, add, again",
         #"[{"post":"http://shop.example/login","form":{"user":"ann"}},"#
           + #"{"get":"http://shop.example/orders","as":"orders"}]"#,
         raw: steps)
       properties.described(
-        "return", "the task's value, with places to fill in; null without it", #"{"orders":"{{orders.json}}"}"#,
+        "return", "the task's value, with placeholders substituted; null if omitted", #"{"orders":"{{orders.json}}"}"#,
         raw: "{}")
     }
     schema.member("required", ["steps"])

@@ -109,7 +109,9 @@ struct HTTPArguments: Sendable {
 
   /// Turns the first page's request into this page's.
   private mutating func configurePaging(_ next: Argument) throws(TaskFailure) {
-    guard save == nil else { throw next.refused("excludes save; list the URLs first, then download them") }
+    guard save == nil else {
+      throw next.refused("cannot be combined with save; list the URLs first, then download them")
+    }
     guard request.method != "HEAD" else { throw next.refused("needs a response body, which HEAD does not have") }
     if let name = extraction?.names.first(where: PageOutcome.fieldNames.contains) {
       throw next.refused("sets \(name) in the value; give the extracted field another name")
@@ -132,7 +134,8 @@ struct HTTPArguments: Sendable {
 
   private mutating func configureExtraction(hasWant: Bool) throws(TaskFailure) {
     guard save == nil, request.method != "HEAD" else {
-      let problem = save == nil ? "needs a response body, which HEAD does not have" : "excludes save; use two tasks"
+      let problem =
+        save == nil ? "needs a response body, which HEAD does not have" : "cannot be combined with save; use two tasks"
       throw TaskFailure(.badArguments, "/extract \(problem)", pointer: "/extract")
     }
     if !hasWant { wants = .status }

@@ -21,7 +21,7 @@ enum HTTPFields {
       throw argument.refused("must be a method such as GET")
     }
     guard method.uppercased() != "CONNECT" else {
-      throw argument.refused("must be one that has an answer; a tunnel to another host is what /proxy makes")
+      throw argument.refused("must not be CONNECT; use /proxy to tunnel through another host")
     }
     return method.uppercased()
   }
@@ -30,7 +30,7 @@ enum HTTPFields {
   static func read(_ argument: Argument, into headers: inout HTTPHeaders) throws(TaskFailure) {
     for (name, argument) in try argument.members() where !argument.value.isNull {
       guard HTTPHeaders.isName(name) else {
-        throw argument.refused("has a name that no header field may have" + (name.hasPrefix(":") ? pseudo : ""))
+        throw argument.refused("is not a valid header name" + (name.hasPrefix(":") ? pseudo : ""))
       }
       let values = argument.value.kind == .array ? try argument.elements() : [argument]
       headers.remove(name)
@@ -39,19 +39,19 @@ enum HTTPFields {
         switch role(of: name, text) {
         case .sent: headers.add(name, text)
         case .implied: break
-        case .theClients: throw argument.refused("is the client's own affair and cannot be set")
+        case .theClients: throw argument.refused("is managed by the HTTP client and cannot be set")
         }
       }
     }
   }
 
-  private static let pseudo = ": browsers show HTTP/2's request line so; leave it out"
+  private static let pseudo = ": it is an HTTP/2 pseudo-header; remove it"
 
   private static func text(_ argument: Argument) throws(TaskFailure) -> String {
     if argument.value.kind == .number { return argument.value.text }
     let text = try argument.string()
     guard HTTPHeaders.isValue(text) else {
-      throw argument.refused("holds a control character, which no header field may")
+      throw argument.refused("must not contain control characters")
     }
     return text
   }

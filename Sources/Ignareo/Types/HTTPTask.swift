@@ -151,8 +151,8 @@ enum HTTPTask {
     let host = error.host.isEmpty ? arguments.host : error.host
     let what =
       error.surelyNoEffect
-      ? "no request had gone to \(host) when the attempt's timeout_s was over: no connection was made"
-      : "\(host) had not answered in full when the attempt's timeout_s was over"
+      ? "no request had been sent to \(host) when the attempt's timeout_s expired: no connection was made"
+      : "\(host) had not sent a complete response when the attempt's timeout_s expired"
     return told(TaskFailure(.timeout, what, mayHaveTakenEffect: !error.surelyNoEffect), arguments)
   }
 
@@ -169,9 +169,9 @@ enum HTTPTask {
     switch error.code {
     case .tls where error.certificate == .servers: "to trust it, pass its CA as ca, or set verify_tls to false"
     case .tls where error.certificate == .own: "set client_cert"
-    case .tooLarge: "max_body_bytes may allow more"
-    case .tooManyRedirects: "max_redirects may allow more"
-    case .badURL where !error.surelyNoEffect: "with follow_redirects false, that answer is the result"
+    case .tooLarge: "raise max_body_bytes"
+    case .tooManyRedirects: "raise max_redirects"
+    case .badURL where !error.surelyNoEffect: "with follow_redirects false, the redirect response is the result"
     default: nil
     }
   }
@@ -182,7 +182,7 @@ enum HTTPTask {
 
   private static func unexpected(_ response: HTTPClientResponse, _ arguments: HTTPArguments) -> TaskFailure {
     let (asked, answered) = (URLTarget.forPeople(arguments.request.url), URLTarget.forPeople(response.url))
-    let place = asked == answered ? "" : ", which led to \(answered)"
+    let place = asked == answered ? "" : ", redirected to \(answered)"
     let isProxy = response.status == 407 && arguments.request.proxy != nil
     let host = isProxy ? "the proxy" : (try? WebURL(response.url))?.authority ?? arguments.host
     let advice = RetryAdvice(
@@ -191,7 +191,7 @@ enum HTTPTask {
     let words = PageText.beginning(of: text)
     var failure = TaskFailure(
       .httpStatus,
-      "\(host) answered \(response.status) to \(request(arguments))\(place)"
+      "\(host) responded \(response.status) to \(request(arguments))\(place)"
         + "\(words.isEmpty ? "" : ": '\(words)'"); expected \(arguments.expected.text)"
         + missingPassword(response, arguments),
       isRetryable: advice.isRetryable, mayHaveTakenEffect: advice.mayHaveExecuted || response.wasRedirected)
@@ -267,10 +267,10 @@ enum HTTPTask {
     _ text: [UInt8], _ response: HTTPClientResponse, _ arguments: HTTPArguments
   ) throws(TaskFailure) -> JSONValue {
     do { return try JSONValue.parse(text, depthLimit: Limits.valueDepth - 1) } catch {
-      if error.code == .tooDeep { throw .tooDeep("the body that \(arguments.host) answered with") }
+      if error.code == .tooDeep { throw .tooDeep("the response body from \(arguments.host)") }
       let kind = AnswerKind(status: response.status, contentType: response.headers["content-type"])
       throw TaskFailure(
-        .assertion, "\(arguments.host) answered \(request(arguments)) with \(kind.insteadOfJSON(text, error))")
+        .assertion, "\(arguments.host) responded to \(request(arguments)) with \(kind.insteadOfJSON(text, error))")
     }
   }
 

@@ -34,7 +34,7 @@ enum MultipartForm {
     let type = MediaType(given ?? "multipart/form-data")
     guard let type, type.type == "multipart" else {
       throw TaskFailure(
-        .badArguments, "/headers names a Content-Type that carries no /files: leave it out", pointer: "/headers")
+        .badArguments, "/headers sets a Content-Type that cannot carry /files; remove it", pointer: "/headers")
     }
     if let own = type["boundary"], !own.isEmpty { return own }
     let random = (0..<2).map { _ in String(UInt64.random(in: 1 << 60 ... .max), radix: 16) }.joined()

@@ -21,14 +21,14 @@ enum PEMText {
 
   static func authorities(_ argument: Argument) throws(TaskFailure) -> String {
     let blocks = try blocks(argument).filter(\.isCertificate)
-    guard !blocks.isEmpty else { throw argument.refused("holds no certificate") }
+    guard !blocks.isEmpty else { throw argument.refused("contains no certificate") }
     return blocks.map(\.text).joined()
   }
 
   static func clientCertificate(_ argument: Argument) throws(TaskFailure) -> String {
     let blocks = try blocks(argument).filter { $0.isCertificate || $0.isKey }
     guard blocks.contains(where: \.isCertificate), blocks.contains(where: \.isKey) else {
-      throw argument.refused("must hold a certificate and its private key, one behind the other")
+      throw argument.refused("must contain a certificate followed by its private key")
     }
     guard !blocks.contains(where: { $0.label.contains("ENCRYPTED") }) else { throw encrypted(argument) }
     return blocks.map(\.text).joined()
@@ -36,7 +36,7 @@ enum PEMText {
 
   private static func encrypted(_ argument: Argument) -> TaskFailure {
     argument.refused(
-      "has a key with a passphrase, for which there is no argument; `openssl pkey -in FILE` takes it off")
+      "has a passphrase-protected key, which is not supported; decrypt it with `openssl pkey -in FILE`")
   }
 
   private static func blocks(_ argument: Argument) throws(TaskFailure) -> [Block] {
@@ -46,20 +46,20 @@ enum PEMText {
     while let begin = rest.firstRange(of: "-----BEGIN ") {
       rest = rest[begin.upperBound...]
       guard let labelEnd = rest.firstRange(of: "-----"), let end = rest.firstRange(of: "-----END ") else {
-        throw argument.refused("has a block without its end: a line -----END")
+        throw argument.refused("has a PEM block without an -----END line")
       }
       let (label, content) = (String(rest[..<labelEnd.lowerBound]), rest[labelEnd.upperBound..<end.lowerBound])
       if content.contains("ENCRYPTED") { throw encrypted(argument) }
       let block = Block(label: label, bytes: Base64Text.bytes(content.utf8) ?? [])
       // A sequence, as both kinds are. Others stand beside them: what curve a key has, or how it may be used.
       guard block.bytes.first == 0x30 || !(block.isCertificate || block.isKey) else {
-        throw argument.refused("has a block \(blocks.count + 1) that is damaged")
+        throw argument.refused("has corrupt data in PEM block \(blocks.count + 1)")
       }
       blocks.append(block)
       rest = rest[end.upperBound...]
     }
     guard !blocks.isEmpty else {
-      throw argument.refused("must be PEM text, which begins with -----BEGIN, and not the name of a file that has it")
+      throw argument.refused("must be PEM text, starting with -----BEGIN, not a file name")
     }
     return blocks
   }

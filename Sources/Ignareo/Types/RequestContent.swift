@@ -19,7 +19,7 @@ struct RequestContent {
 
   mutating func take(_ name: HTTPArguments.Name, _ argument: Argument) throws(TaskFailure) {
     if let other = given.first(where: { Self.exclude($0, name) }) {
-      throw argument.refused("and /\(other.rawValue) exclude each other")
+      throw argument.refused("cannot be combined with /\(other.rawValue)")
     }
     given.append(name)
     switch name {

@@ -3,11 +3,11 @@ internal import JSON
 /// `sleep`: waits for a time and gives it back.
 enum SleepTask {
   static let type = TaskType(
-    name: "sleep", summary: "waits for some seconds and gives them back",
+    name: "sleep", summary: "sleeps for the given number of seconds and returns it",
     schema: .object { schema in
       schema.member("type", "object")
       schema.object("properties") {
-        $0.described("seconds", "how long", "1.5", raw: #"{"type":"number","minimum":0,"maximum":2592000}"#)
+        $0.described("seconds", "duration in seconds", "1.5", raw: #"{"type":"number","minimum":0,"maximum":2592000}"#)
       }
       schema.member("required", ["seconds"])
       schema.member("additionalProperties", false)

@@ -12,7 +12,7 @@ struct URLTarget {
     let rest = text.utf8.drop { $0 != UInt8(ascii: ":") }
     guard rest.starts(with: "://".utf8) || text.firstRange(of: "://") != nil else { throw argument.refused(Self.form) }
     // Browsers take what follows for the host; here, a variable was empty.
-    guard !rest.starts(with: ":///".utf8) else { throw argument.refused("\(Self.form): it names no host") }
+    guard !rest.starts(with: ":///".utf8) else { throw argument.refused("\(Self.form): the host is missing") }
     do throws(URLFlaw) {
       let url = try WebURL(text)
       (self.url, host) = (url.text, url.authority)
@@ -26,7 +26,7 @@ struct URLTarget {
   static func proxy(_ argument: Argument) throws(TaskFailure) -> String {
     let text = try argument.string()
     do throws(URLFlaw) { return try ProxyURL(text).text } catch {
-      throw argument.refused("must be a proxy's URL such as http://host:port or socks5h://host:port: \(error.text)")
+      throw argument.refused("must be a proxy URL such as http://host:port or socks5h://host:port: \(error.text)")
     }
   }
 

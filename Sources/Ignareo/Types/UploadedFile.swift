@@ -17,7 +17,7 @@ struct UploadedFile {
       guard Self.names.contains(name) else { throw member.unknown(among: Self.names) }
       if !member.value.isNull { given[name] = member }
     }
-    guard let name = given["name"] else { throw argument.refused("needs a name, the form field's") }
+    guard let name = given["name"] else { throw argument.refused("needs name, the form field name") }
     self.name = try name.string()
     filename = try given["filename"]?.string() ?? self.name
     switch (given["text"], given["base64"]) {

@@ -21,7 +21,7 @@ enum WorkerAnswer {
         self = .noise("it is not JSON: \(error)")
         return
       }
-      self = .answer(id: id, .failure(error.code == .tooDeep ? .tooDeep("the worker's answer") : Self.notJSON(error)))
+      self = .answer(id: id, .failure(error.code == .tooDeep ? .tooDeep("the worker's response") : Self.notJSON(error)))
       return
     }
     var (id, value, error, add): (JSONValue?, JSONValue?, JSONValue?, JSONValue?)
@@ -36,7 +36,7 @@ enum WorkerAnswer {
     }
     guard let text = id?.string, let number = Int(text) else {
       let hello = whole["hello"].flatMap(WorkerHello.init)
-      self = hello.map(Self.hello) ?? .noise("it has no id, which is a string and that of a task")
+      self = hello.map(Self.hello) ?? .noise("it has no id, which must be the task's id as a string")
       return
     }
     if value == nil, error == nil, let progress = Self.progress(of: number, whole) {
@@ -92,7 +92,7 @@ enum WorkerAnswer {
   private static func refused(_ what: String, _ whole: JSONValue) -> TaskFailure {
     let names = whole.members?.map(\.key.string).joined(separator: ", ") ?? ""
     return TaskFailure(
-      .internal, "the worker answered with \(what); the members of its answer are \(names)", isRetryable: false)
+      .internal, "the worker responded with \(what); the response's fields are \(names)", isRetryable: false)
   }
 
   /// What a worker says of its error, and behind it what of that means nothing here.
@@ -105,7 +105,7 @@ enum WorkerAnswer {
         code = known
       } else {
         let codes = TaskFailure.Code.allCases.map(\.rawValue).joined(separator: ", ")
-        message += " (the worker's code \(given.text) is none of \(codes))"
+        message += " (the worker's code \(given.text) is not one of \(codes))"
       }
     }
     let retryable = error["retryable"].flatMap { $0.isNull ? nil : $0 }
@@ -123,7 +123,7 @@ enum WorkerAnswer {
   private static func notJSON(_ error: JSONError) -> TaskFailure {
     TaskFailure(
       .internal,
-      "the worker's answer is not JSON: \(error); what has no form there, such as NaN, is to be sent as null or text",
+      "the worker's response is not JSON: \(error); send values such as NaN as null or as a string",
       isRetryable: false)
   }
 

@@ -3,15 +3,15 @@ internal import Flags
 /// Reads `--worker NAME=COMMAND` and what goes with it.
 enum WorkerFlags {
   static let declarations = [
-    Flag("worker", .repeated("NAME=COMMAND"), "a task type that local processes run, each a /bin/sh -c COMMAND"),
+    Flag("worker", .repeated("NAME=COMMAND"), "a task type run by local processes, started with /bin/sh -c COMMAND"),
     Flag(
       "worker-processes", .repeated("NAME=N"),
-      "its processes (default: the cores and at least 2, \(WorkerSpecification.processesByDefault) here)"),
-    Flag("worker-tasks", .repeated("NAME=N"), "tasks that one of its processes holds at once (default 1)"),
-    Flag("worker-memory", .value("SIZE"), "what a worker's process may have in memory, with all that it starts"),
-    Flag("worker-cpu", .value("SECONDS"), "processor time that it may use without an answer"),
-    Flag("worker-files", .value("N"), "files that it may have open"),
-    Flag("worker-env", .list("NAME"), "the variables that workers get; without it, all but Ignareo's own secrets"),
+      "worker processes (default: CPU cores, at least 2, \(WorkerSpecification.processesByDefault) here)"),
+    Flag("worker-tasks", .repeated("NAME=N"), "concurrent tasks per worker process (default 1)"),
+    Flag("worker-memory", .value("SIZE"), "memory limit per worker process, including its children"),
+    Flag("worker-cpu", .value("SECONDS"), "CPU time limit per worker process between responses"),
+    Flag("worker-files", .value("N"), "open file limit per worker process"),
+    Flag("worker-env", .list("NAME"), "environment variables for workers (default: all except Ignareo's secrets)"),
   ]
 
   /// - Throws: a usage error that names flag and cause.
@@ -22,19 +22,19 @@ enum WorkerFlags {
     for text in flags.texts("worker") {
       let (name, command) = try split(text, "worker", flags, form: "NAME=COMMAND")
       guard TaskTypes.isName(name) else {
-        throw flags.error("worker", "'\(name)' cannot name a task type: \(TaskTypes.nameRule)")
+        throw flags.error("worker", "'\(name)' is not a valid task type name: \(TaskTypes.nameRule)")
       }
-      guard types[name] == nil else { throw flags.error("worker", "there is a task type '\(name)' without it") }
+      guard types[name] == nil else { throw flags.error("worker", "the task type '\(name)' already exists") }
       guard !workers.contains(where: { $0.name == name }) else {
         throw flags.error("worker", "'\(name)' is given twice; --worker-processes \(name)=N gives it more processes")
       }
       guard command.contains(where: { !$0.isWhitespace }) else {
-        throw flags.error("worker", "'\(name)' needs a command behind its '='")
+        throw flags.error("worker", "'\(name)' needs a command after '='")
       }
       workers.append(WorkerSpecification(name: name, command: command))
     }
     guard workers.count <= Limits.mostWorkers else {
-      throw flags.error("worker", "a node has at most \(Limits.mostWorkers) workers, not \(workers.count)")
+      throw flags.error("worker", "a node can have at most \(Limits.mostWorkers) workers, not \(workers.count)")
     }
     for (place, count) in try counts("worker-processes", of: workers, in: Limits.workerProcesses, flags) {
       workers[place].processes = count
@@ -63,11 +63,11 @@ enum WorkerFlags {
     for text in flags.texts(flag) {
       let (name, number) = try split(text, flag, flags, form: "NAME=N")
       guard let place = workers.firstIndex(where: { $0.name == name }) else {
-        throw flags.error(flag, "there is no --worker '\(name)'")
+        throw flags.error(flag, "no --worker is named '\(name)'")
       }
       guard let count = Int(number), range.contains(count) else {
         throw flags.error(
-          flag, "'\(number)' for '\(name)' is not a whole number from \(range.lowerBound) to \(range.upperBound)")
+          flag, "'\(number)' for '\(name)' is not an integer from \(range.lowerBound) to \(range.upperBound)")
       }
       guard counts.updateValue(count, forKey: place) == nil else {
         throw flags.error(flag, "'\(name)' is given twice")

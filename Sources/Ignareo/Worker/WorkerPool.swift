@@ -186,7 +186,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   /// Where no process is up, and none stayed up before, waiting would be in vain.
   private func failIfHopeless() {
     if isClosing {
-      failAll(TaskFailure(.rejected, "the node closes and its worker '\(specification.name)' has ended"))
+      failAll(TaskFailure(.rejected, "the node is stopping and its worker '\(specification.name)' has exited"))
     } else if !processes.isEmpty, processes.allSatisfy(\.isHopeless) {
       tellFailing()
       failAll(

@@ -42,7 +42,8 @@ final class WorkerPools: Sendable {
     guard !pools.isEmpty || python != nil else { return }
     do throws(LoopError) { keeper = try StrayKeeper(of: Self.mark, on: loop) } catch {
       log.warning(
-        "strays_unwatched", ["cause": "\(error)", "effect": "what workers start may outlive a node that is killed"])
+        "strays_unwatched",
+        ["cause": "\(error)", "effect": "child processes of workers may survive if the node is killed"])
     }
     for pool in pools { pool.start() }
     python?.start()
@@ -68,13 +69,13 @@ final class WorkerPools: Sendable {
   func write(into metrics: inout MetricsWriter) {
     guard !pools.isEmpty else { return }
     let labelled = pools.map { (["worker": $0.specification.name] as KeyValuePairs, $0) }
-    metrics.gauge("ignareo_worker_processes", "Processes that each worker is to have.") {
+    metrics.gauge("ignareo_worker_processes", "Configured processes per worker.") {
       for (labels, pool) in labelled { $0.sample(pool.specification.processes, labels) }
     }
-    metrics.gauge("ignareo_worker_processes_running", "Processes of each worker that run now.") {
+    metrics.gauge("ignareo_worker_processes_running", "Running processes per worker.") {
       for (labels, pool) in labelled { $0.sample(pool.counts.running, labels) }
     }
-    metrics.counter("ignareo_worker_restarts_total", "Processes of each worker that were started again.") {
+    metrics.counter("ignareo_worker_restarts_total", "Process restarts per worker.") {
       for (labels, pool) in labelled { $0.sample(pool.counts.restarts, labels) }
     }
   }

@@ -58,7 +58,7 @@ extension WorkerProcess {
     case .answer(let id, let result):
       guard !cancels.remove(id) else { return slotFreed() }
       guard let call = held.take(id) else {
-        return ignore(line, because: "this process has no task with the id \(id), or has answered it already")
+        return ignore(line, because: "this process has no task with the id \(id), or has already responded to it")
       }
       noise = 0
       answers += 1
@@ -85,7 +85,7 @@ extension WorkerProcess {
     speech.ignore(line, because: why)
     noise += 1
     guard noise == Limits.workerNoise else { return }
-    end(.misbehaviour("wrote \(noise) lines on its standard output that were no answers"))
+    end(.misbehaviour("wrote \(noise) lines on its standard output that were not responses"))
   }
 
   func child(_ child: ChildProcess, closed stream: ChildProcess.Stream) {

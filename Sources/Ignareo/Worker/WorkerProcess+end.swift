@@ -46,12 +46,12 @@ extension WorkerProcess {
 
   private func startAgain(after before: State, _ story: WorkerStory, lost: Int) {
     if pool.isClosing || isRetired {
-      let closing = specification.startsOnDemand ? "it is idle, or the node closes" : "the node closes"
+      let closing = specification.startsOnDemand ? "it is idle, or the node is stopping" : "the node is stopping"
       tellLog(story, because: isRetired ? "it ran a task that could not be stopped" : closing, lost: lost)
       state = .closed
       pool.noteClosed()
     } else if case .stop? = before.cause {
-      tellLog(story, because: "a task that it held was cancelled or out of time", lost: lost)
+      tellLog(story, because: "one of its tasks was cancelled or timed out", lost: lost)
       start()
     } else {
       backOff(after: story.how(before.cause), lost: lost)

@@ -199,7 +199,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   func abandon(_ call: WorkerCall) {
     _ = held.take(call.id)
     cancels.abandon(call.id)
-    let message = "the worker '\(specification.name)' could not stop it at once; its process ends after its other tasks"
+    let message = "the worker '\(specification.name)' could not stop the task; its process exits after its other tasks"
     call.finish(.stopped(mayHaveTakenEffect: true, message: message))
     slotFreed()
   }
@@ -240,7 +240,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
       state = .closed
     case .up(let child):
       child.closeInput()
-      leave(child, "did not end though its standard input had")
+      leave(child, "did not exit after its standard input was closed")
     case .leaving, .ending, .closed: break
     }
   }

@@ -9,7 +9,7 @@ package struct WorkerSpecification: Sendable {
   /// Whether processes start as calls arrive, and get calls only after their `WorkerHello`.
   var startsOnDemand = false
   var isRepeatable = false
-  var summary = "runs in local processes that read and write lines of JSON"
+  var summary = "runs in local processes that read and write JSON lines"
   var timeout = Duration.seconds(3600)
   var limits = WorkerLimits()
   package var bounds = WorkerBounds()

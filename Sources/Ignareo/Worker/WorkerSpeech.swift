@@ -66,7 +66,7 @@ final class WorkerSpeech: @unchecked Sendable {
       "worker_output_ignored",
       [
         "worker": worker, "number": "\(number)", "pid": "\(pid)", "cause": why, "line": text,
-        "way_out": "standard output is for answers alone, a line each; all else belongs on standard error",
+        "way_out": "write only responses to standard output, one per line; write everything else to standard error",
       ])
   }
 

@@ -16,7 +16,7 @@ struct WorkerStory {
   private var ending: String {
     guard case .exited(let status) = end, status > 128, status <= 192 else { return "\(end)" }
     let signal = ProcessEnd.killed(signal: status - 128)
-    return "\(end), a shell's way to say that its command \(signal)"
+    return "\(end), which in a shell means that its command \(signal)"
   }
 
   private var subject: String { "the worker '\(worker)' (process \(number), pid \(pid))" }
@@ -27,7 +27,7 @@ struct WorkerStory {
   /// Goes on behind the process as its subject.
   func how(_ cause: WorkerProcess.Cause?) -> String {
     switch cause {
-    case .misbehaviour(let what): "\(what) and was ended for that\(lastWords)"
+    case .misbehaviour(let what): "\(what) and was terminated\(lastWords)"
     case .stop, nil: "\(ending)\(lastWords)"
     }
   }
@@ -35,24 +35,24 @@ struct WorkerStory {
   /// To a task that it had read.
   func crash(_ cause: WorkerProcess.Cause?) -> String {
     switch cause {
-    case nil: "\(subject) \(ending) while it held this task\(lastWords)"
-    case .misbehaviour: "\(subject) \(how(cause)) while it held this task"
+    case nil: "\(subject) \(ending) while running this task\(lastWords)"
+    case .misbehaviour: "\(subject) \(how(cause)) while running this task"
     case .stop:
-      "\(subject) was ended while it held this task, because another of its tasks was cancelled or out of time; "
-        + "with --worker-tasks \(worker)=1 no task costs another"
+      "\(subject) was terminated while running this task, because another of its tasks was cancelled or timed out; "
+        + "use --worker-tasks \(worker)=1 to isolate tasks"
     }
   }
 
   /// To a task that this one and others before it never read.
   func unread(_ processes: Int) -> String {
-    "\(processes) processes in a row ended without having read this task; the last one: "
+    "\(processes) processes in a row exited without reading this task; the last one: "
       + "\(subject) \(ending)\(lastWords); \(WorkerWords.wayOut)"
   }
 
   /// To a task that was told to stop while it held that.
   func stopped(wasRead: Bool) -> String {
     wasRead
-      ? "\(subject) had not answered and was ended; an answer is one line, and flushed"
-      : "\(subject) had not read the task and was ended"
+      ? "\(subject) had not responded and was terminated; write each response as one line and flush it"
+      : "\(subject) had not read the task and was terminated"
   }
 }

@@ -15,7 +15,7 @@ enum WorkerTask {
 
   private static func run(_ name: String, _ arguments: JSONValue, _ context: TaskContext) async throws -> JSONValue {
     guard let pool = context.runner.workers[name] else {
-      throw TaskFailure(.rejected, "the worker '\(name)' runs in the processes of a node, and here is none")
+      throw TaskFailure(.rejected, "the worker '\(name)' can run only on a node")
     }
     return try await run(arguments, in: pool, context)
   }
@@ -39,7 +39,7 @@ enum WorkerTask {
     case .stopped(let mayHaveTakenEffect, let message):
       guard context.cancellation == .timeout else { throw CancellationError() }
       var failure = TaskFailure(
-        .timeout, "the attempt's timeout_s was over: \(message)", mayHaveTakenEffect: mayHaveTakenEffect)
+        .timeout, "the attempt's timeout_s expired: \(message)", mayHaveTakenEffect: mayHaveTakenEffect)
       failure.diagnostics = call.diagnostics
       throw failure
     }

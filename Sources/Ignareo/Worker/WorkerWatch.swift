@@ -46,7 +46,7 @@ final class WorkerWatch: @unchecked Sendable {
 
   private func excess(of used: ProcessTrees.Usage, _ process: WorkerProcess, _ pid: pid_t) -> String? {
     if let most = bounds.memoryBytes, used.memoryBytes > most {
-      return "used \(used.memoryBytes >> 20) MiB of memory, of \(most >> 20) that --worker-memory allows,"
+      return "used \(used.memoryBytes >> 20) MiB of memory, over the --worker-memory limit of \(most >> 20) MiB,"
     }
     guard let most = bounds.processorTime else { return nil }
     guard let known = before[pid], known.answers == process.answers, process.heldCount > 0 else {
@@ -54,6 +54,6 @@ final class WorkerWatch: @unchecked Sendable {
       return nil
     }
     guard used.processorTime - known.time > most else { return nil }
-    return "used more than \(most.inSeconds) s of processor time without an answer, which --worker-cpu allows,"
+    return "used more than \(most.inSeconds) s of CPU time (--worker-cpu) without a response"
   }
 }

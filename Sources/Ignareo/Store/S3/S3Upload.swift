@@ -8,7 +8,7 @@ internal import Net
 final class S3Upload: Destination, @unchecked Sendable {
   /// A multipart upload is tied to its key, so it must start over if another writer gets there first.
   struct KeyWasTaken: Error, CustomStringConvertible {
-    var description: String { "another writer took the object's key during the upload" }
+    var description: String { "another writer created the object during the upload" }
   }
 
   private static let memory = FairSemaphore(StoreLimits.partMemoryBytes)
@@ -105,7 +105,7 @@ final class S3Upload: Destination, @unchecked Sendable {
     }
     throw TaskFailure(
       .internal,
-      "cannot tell who owns '\(target.path.candidates[0])' in \(client.store.location): another writer keeps "
+      "cannot determine the owner of '\(target.path.candidates[0])' in \(client.store.location): another writer keeps "
         + "changing it, or the node's credentials lack s3:GetObject")
   }
 }
