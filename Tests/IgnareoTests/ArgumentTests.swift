@@ -118,7 +118,7 @@ struct ArgumentTests {
     ])
   func nearest(name: String, meant: String?) {
     let message = Self.prepare("http", #"{"url":"http://h","\#(name)":1}"#)?.message ?? ""
-    #expect(message.hasPrefix("/\(name) is not known here"))
+    #expect(message.hasPrefix("/\(name) is not a known field"))
     #expect(message.contains("did you mean \(meant ?? "")?") == (meant != nil), "\(message)")
     #expect(message.contains("url, method, query"))
   }

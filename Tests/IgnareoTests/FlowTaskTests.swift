@@ -100,7 +100,7 @@ struct FlowTaskTests {
       let cases = [
         (#"{"got":"http://h/"}"#, "/args/steps/1", "/args/steps/1 has no known verb"),
         (#"{"get":"{{bse}}/"}"#, "/args/steps/1", "/args/steps/1/get names 'bse'"),
-        (#"{"post":"http://h/","form":{"a":{}}}"#, "/args/steps/1", "/args/steps/1/form/a must be a text"),
+        (#"{"post":"http://h/","form":{"a":{}}}"#, "/args/steps/1", "/args/steps/1/form/a must be a string"),
         (#"{"post":"http://h/","form":{},"json":1}"#, "/args/steps/1", "/args/steps/1/json and /form exclude"),
         (#"{"get":"http://h/","expect_status":"ok"}"#, "/args/steps/1", "/args/steps/1/expect_status must be"),
         (
@@ -131,7 +131,7 @@ struct FlowTaskTests {
       }
       defer { site.close() }
       let cases = [
-        (#"{"get":"\#(site.url("/missing"))"}"#, "http_status", "/args/steps/1 (get): \(site.authority) answered 404"),
+        (#"{"get":"\#(site.url("/missing"))"}"#, "http_status", "/args/steps/1 (get): \(site.authority) responded 404"),
         (#"{"get":"\#(site.url("/never"))","timeout_s":0.05}"#, "timeout", "/args/steps/1 (get): "),
         (#"{"get":"http://no-such-host.invalid/"}"#, "dns", "/args/steps/1 (get): "),
         (
@@ -211,7 +211,7 @@ struct FlowTaskTests {
       defer { site.close() }
       let asleep = try await run(node, #"{"steps":[{"set":{}},{"sleep_s":60}]}"#, extra: #","timeout_s":0.05"#)
       #expect(
-        asleep["error"]?["message"]?.string == "/args/steps/1 (sleep_s): the attempt's timeout_s was over", "\(asleep)")
+        asleep["error"]?["message"]?.string == "/args/steps/1 (sleep_s): the attempt's timeout_s expired", "\(asleep)")
       let asking = try await run(node, #"{"steps":[{"get":"\#(site.url())"}]}"#, extra: #","timeout_s":0.05"#)
       #expect(asking["error"]?["code"]?.string == "timeout")
       #expect(asking["error"]?["message"]?.string?.hasPrefix("/args/steps/0 (get): \(site.authority)") == true)

@@ -57,9 +57,9 @@ struct FlowWebTests {
       }
       let busy = try await message("/busy")
       #expect(busy.hasPrefix("/args/steps/0 (poll): still no better after 0.05 s and "), "\(busy)")
-      #expect(busy.contains(": \(site.authority) answered 503"), "\(busy)")
+      #expect(busy.contains(": \(site.authority) responded 503"), "\(busy)")
       let before = site.requests.count
-      #expect(try await message("/none").hasPrefix("/args/steps/0 (poll): \(site.authority) answered 404"))
+      #expect(try await message("/none").hasPrefix("/args/steps/0 (poll): \(site.authority) responded 404"))
       #expect(site.requests.count == before + 1)
     }
   }

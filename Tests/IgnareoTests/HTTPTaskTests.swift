@@ -125,7 +125,7 @@ struct HTTPTaskTests {
       #expect(missing["error"]?["retryable"]?.bool == false)
       #expect(missing["attempts"]?.int == 1)
       #expect(
-        missing["error"]?["message"]?.string == "\(site.authority) answered 404 to GET \(site.url()); expected <400")
+        missing["error"]?["message"]?.string == "\(site.authority) responded 404 to GET \(site.url()); expected <400")
       let busy = try await run(node, #"{"url":"\#(site.url("/busy"))"}"#, extra: #","attempts":2"#)
       #expect(busy["attempts"]?.int == 2)
       let once = try await run(node, #"{"url":"\#(site.url("/busy"))","method":"POST"}"#, extra: #","attempts":2"#)
@@ -150,7 +150,7 @@ struct HTTPTaskTests {
       let (old, new) = (site.url("/old"), site.url("/new"))
       #expect(
         moved["error"]?["message"]?.string
-          == "\(site.authority) answered 410 to GET \(old), which led to \(new); expected <400")
+          == "\(site.authority) responded 410 to GET \(old), redirected to \(new); expected <400")
       let plain = try await run(node, #"{"url":"https://\#(site.authority)/a?key=8"}"#)
       let message = try #require(plain["error"]?["message"]?.string)
       #expect(message.contains("(http://)") && message.hasSuffix("(GET https://\(site.authority)/a)"), "\(message)")

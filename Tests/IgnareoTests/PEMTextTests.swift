@@ -43,9 +43,9 @@ struct PEMTextTests {
   @Test(
     "what cannot be read is refused with what is wrong",
     arguments: [
-      ("/etc/ssl/ca.pem", "not the name of a file"), ("", "begins with -----BEGIN"), (key, "holds no certificate"),
-      ("-----BEGIN CERTIFICATE-----\nMAMCAQE=", "without its end"), (block("CERTIFICATE", "MAMC*"), "damaged"),
-      (block("CERTIFICATE", "AAAA"), "damaged"), (certificate + block("CERTIFICATE", ""), "block 2"),
+      ("/etc/ssl/ca.pem", "not a file name"), ("", "starting with -----BEGIN"), (key, "contains no certificate"),
+      ("-----BEGIN CERTIFICATE-----\nMAMCAQE=", "without an -----END"), (block("CERTIFICATE", "MAMC*"), "corrupt"),
+      (block("CERTIFICATE", "AAAA"), "corrupt"), (certificate + block("CERTIFICATE", ""), "block 2"),
     ])
   func refused(text: String, why: String) {
     let failure = #expect(throws: TaskFailure.self) { try PEMText.authorities(argument(text)) }

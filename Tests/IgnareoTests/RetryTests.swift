@@ -171,7 +171,7 @@ struct RetryTests {
       #expect(failure.code == .connect && tries.withLock { $0 } == 1)
       #expect(
         failure.message.hasPrefix(
-          "refused (try 1 of 5, and none after it: the pause of 7200.0 s would outlast the 3")
+          "refused (try 1 of 5, not retried: the backoff of 7200.0 s would exceed the 3")
           && failure.message.hasSuffix(" s left of the time limit)"))
     }
   }

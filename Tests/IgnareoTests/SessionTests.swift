@@ -181,9 +181,9 @@ struct SessionTests {
         #expect(!answer.isOK)
         let failure = #expect(throws: TaskFailure.self) { try answer.checked() }
         #expect(failure?.code == .httpStatus && failure?.isRetryable == isRetryable)
-        #expect(failure?.message == "http://\(site.authority)/\(status) answered \(status)")
+        #expect(failure?.message == "http://\(site.authority)/\(status) responded \(status)")
         let other = #expect(throws: TaskFailure.self) { try answer.json() }
-        #expect(other?.message.hasPrefix("http://\(site.authority)/\(status) answered \(status)") == true)
+        #expect(other?.message.hasPrefix("http://\(site.authority)/\(status) responded \(status)") == true)
       }
     }
   }

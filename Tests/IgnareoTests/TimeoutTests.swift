@@ -37,7 +37,7 @@ struct TimeoutTests {
           }
         }
       }
-      #expect(failure == TaskFailure(.timeout, "the limit of 0.02 s was over before the function was done"))
+      #expect(failure == TaskFailure(.timeout, "the limit of 0.02 s expired before the function returned"))
       #expect(await Set(notebook.lines) == ["CancellationError", "grandchild"])
       // Whoever set the limit goes on.
       try await context.sleep(.milliseconds(1))

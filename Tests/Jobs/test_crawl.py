@@ -274,7 +274,7 @@ def test_kills_of_nodes_and_coordinator_change_no_row(cluster):
     ("flags", "message"),
     [
         (["--exclude", "("], "flag --exclude: '(' is not a valid regular expression"),
-        (["--within", "docs"], "flag --within: 'docs' must start a URL or a path"),
+        (["--within", "docs"], "flag --within: 'docs' must be a URL or path prefix"),
         (["--save", "page.html"], "needs a directory"),
         (["--extract", "location=h1"], "page_location"),
         (["--arg", "method=POST"], "must be GET"),

@@ -142,7 +142,7 @@ struct WorkerCrashTests {
       let record = try #require(records.first { $0.hasEnded })
       let failure = try #require(try await bench.pool.end(of: record).failure)
       #expect(failure.code == .workerCrashed && !failure.mayHaveTakenEffect)
-      #expect(failure.message.contains("without having read"))
+      #expect(failure.message.contains("without reading"))
     }
   }
 
@@ -202,7 +202,7 @@ struct WorkerCrashTests {
     try await withWorker(program, change: { $0.limits.exitPatience = .milliseconds(20) }) { bench async throws in
       let failure = try #require(try await bench.run("{}").failure)
       #expect(failure.code == .workerCrashed)
-      #expect(failure.message.contains("closed its standard \(stream)put and was ended for that"))
+      #expect(failure.message.contains("closed its standard \(stream)put and was terminated"))
     }
   }
 

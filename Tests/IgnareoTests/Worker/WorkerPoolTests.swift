@@ -152,7 +152,7 @@ struct WorkerPoolTests {
       let slow = try bench.add(#"{"hang":true}"#, #","timeout_s":0.3"#)
       let failure = try #require(try await bench.pool.end(of: slow).failure)
       #expect(failure.code == .timeout && failure.isRetryable)
-      #expect(failure.message.contains("worker 'w' (process ") && failure.message.contains("was ended"))
+      #expect(failure.message.contains("worker 'w' (process ") && failure.message.contains("was terminated"))
       let ended = bench.log.events("worker_ended")
       #expect(ended.count == 1 && ended[0]["how"]?.string == "was killed by signal 15 (Terminated)")
       #expect(bench.log.events("worker_down").isEmpty)
@@ -190,7 +190,7 @@ struct WorkerPoolTests {
       let record = try bench.add(#"{"hang":true}"#, #","timeout_s":0.5"#)
       try await bench.says("hangs")
       let failure = try #require(try await bench.pool.end(of: record).failure)
-      #expect(failure.code == .timeout && failure.mayHaveTakenEffect && failure.message.contains("flushed"))
+      #expect(failure.code == .timeout && failure.mayHaveTakenEffect && failure.message.contains("flush it"))
     }
   }
 
