@@ -25,17 +25,17 @@ package struct Authority: Hashable, Sendable, CustomStringConvertible {
     if text.hasPrefix("[") {
       guard let bracket = text.firstIndex(of: "]") else { throw .malformed("\"\(text)\" has no closing bracket") }
       host = String(text[text.index(after: text.startIndex)..<bracket])
-      guard Self.isIPv6(host) else { throw .malformed("\"\(host)\" is no IPv6 address") }
+      guard Self.isIPv6(host) else { throw .malformed("\"\(host)\" is not a valid IPv6 address") }
       hostEnd = text.index(after: bracket)
     } else {
       hostEnd = text.firstIndex(of: ":") ?? text.endIndex
       host = String(text[..<hostEnd])
       if text[hostEnd...].dropFirst().contains(":") {
-        throw .malformed("an IPv6 address stands in brackets, as in [::1]:80; \"\(text)\" has none")
+        throw .malformed("an IPv6 address needs brackets, as in [::1]:80; \"\(text)\" has none")
       }
-      guard !host.isEmpty else { throw .malformed("\"\(text)\" has no host; 0.0.0.0 stands for every address") }
+      guard !host.isEmpty else { throw .malformed("\"\(text)\" has no host; use 0.0.0.0 for all addresses") }
       guard host.utf8.count <= 255, host.utf8.allSatisfy(Self.isNameByte) else {
-        throw .malformed("\"\(host)\" is no host name")
+        throw .malformed("\"\(host)\" is not a valid host name")
       }
     }
     port = try Self.port(text[hostEnd...], of: text, defaultPort)
@@ -51,9 +51,9 @@ package struct Authority: Hashable, Sendable, CustomStringConvertible {
     guard !rest.isEmpty else { throw .malformed("\"\(text)\" has no port; write HOST:PORT") }
     let digits = rest.dropFirst()
     guard rest.first == ":", !digits.isEmpty, digits.utf8.allSatisfy(Octet.isDigit) else {
-      throw .malformed("\"\(rest)\" is no port; write HOST:PORT")
+      throw .malformed("\"\(rest)\" is not a valid port; write HOST:PORT")
     }
-    guard let port = UInt16(digits) else { throw .malformed("\(digits) is no port; ports go from 0 to 65535") }
+    guard let port = UInt16(digits) else { throw .malformed("\(digits) is not a valid port (0 to 65535)") }
     return port
   }
 

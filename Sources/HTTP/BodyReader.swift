@@ -141,10 +141,10 @@ struct BodyReader: Sendable {
     while place < line.upperBound, Octet.isBlank(span[place]) { place += 1 }
     if digitsEnd == line.upperBound || isLenient && place == line.upperBound { return size }
     guard place < line.upperBound, span[place] == Octet.semicolon else {
-      throw .malformed("a chunk's size is followed by something that is no extension")
+      throw .malformed("a chunk's size is followed by an invalid extension")
     }
     while place < line.upperBound {
-      guard Octet.isFieldText(span[place]) else { throw .malformed("a chunk's extension holds a control character") }
+      guard Octet.isFieldText(span[place]) else { throw .malformed("a chunk's extension contains a control character") }
       place += 1
     }
     return size

@@ -56,7 +56,7 @@ struct FieldBlock: Sendable {
     let name = trimmed(lines.bytes.span, line.lowerBound..<colon)
     guard !name.isEmpty, name.allSatisfy({ Octet.isToken(lines.bytes[$0]) }) else { return nil }
     for place in colon..<line.upperBound where !Octet.isFieldText(lines.bytes[place]) {
-      guard lines.bytes[place] != 0 else { throw .malformed("a header's value holds a zero byte") }
+      guard lines.bytes[place] != 0 else { throw .malformed("a header's value contains a NUL byte") }
       lines.blank(place..<place + 1)
     }
     return HTTPHeaders.Field(name: name, value: trimmed(lines.bytes.span, colon + 1..<line.upperBound))
@@ -64,7 +64,7 @@ struct FieldBlock: Sendable {
 
   private mutating func unfold(_ line: Range<Int>, _ lines: inout LineReader) throws(HTTPError) {
     guard isLenient, let last = fields.popLast() else {
-      throw .malformed("a header line begins with a blank; folded lines are obsolete")
+      throw .malformed("a header line starts with whitespace; folded lines are obsolete")
     }
     let value = try Self.value(lines.bytes.span, line)
     // Blanks alone add nothing, and what follows nothing is the whole value: no value begins or ends in blanks.
@@ -82,14 +82,15 @@ struct FieldBlock: Sendable {
     guard span[colon] == Octet.colon, colon > line.lowerBound else {
       throw .malformed(
         Octet.isBlank(span[colon])
-          ? "there is a blank between a header's name and its colon" : "a header's name is empty or no token")
+          ? "there is whitespace between a header's name and its colon"
+          : "a header's name is empty or not a valid token")
     }
     return HTTPHeaders.Field(name: line.lowerBound..<colon, value: try value(span, colon + 1..<line.upperBound))
   }
 
   private static func value(_ span: Span<UInt8>, _ range: Range<Int>) throws(HTTPError) -> Range<Int> {
     guard Octet.areFieldText(span, range) else {
-      throw .malformed("a header's value holds a control character, or CR without LF")
+      throw .malformed("a header's value contains a control character, or CR without LF")
     }
     return trimmed(span, range)
   }

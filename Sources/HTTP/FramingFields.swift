@@ -36,7 +36,7 @@ struct FramingFields {
   /// Throws unless the fields of Transfer-Encoding name nothing but `chunked`.
   func checkCodings() throws(HTTPError) {
     guard !hasOtherCoding else {
-      throw HTTPError(status: 501, reason: "the only transfer coding known here is chunked")
+      throw HTTPError(status: 501, reason: "the only supported transfer coding is chunked")
     }
   }
 
@@ -78,12 +78,12 @@ struct FramingFields {
     var members = ListMembers(value)
     while let coding = members.next(in: span) {
       if isResponse, coding.isEmpty || span.equals("identity", in: coding) { continue }
-      guard !coding.isEmpty else { throw .malformed("Transfer-Encoding has an empty member") }
+      guard !coding.isEmpty else { throw .malformed("Transfer-Encoding has an empty element") }
       guard span.equals("chunked", in: coding) else {
         hasOtherCoding = true
         continue
       }
-      guard !isChunked else { throw .malformed("chunked is named more than once in Transfer-Encoding") }
+      guard !isChunked else { throw .malformed("chunked appears more than once in Transfer-Encoding") }
       isChunked = true
     }
   }

@@ -17,7 +17,7 @@ package struct HTTPError: Error, Equatable, Sendable, CustomStringConvertible {
 extension HTTPError {
   static func malformed(_ reason: String) -> HTTPError { HTTPError(status: 400, reason: reason) }
 
-  static let bareLineFeed = malformed("a line ends in LF alone; lines end in CR LF")
+  static let bareLineFeed = malformed("a line ends in a bare LF; use CR LF")
   static let lengthAndCoding = malformed("the message has both Content-Length and Transfer-Encoding")
-  static let bodyTooLarge = HTTPError(status: 413, reason: "the body is larger than is taken here")
+  static let bodyTooLarge = HTTPError(status: 413, reason: "the body exceeds the size limit")
 }

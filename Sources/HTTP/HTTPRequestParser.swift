@@ -107,7 +107,7 @@ package struct HTTPRequestParser: Sendable {
   private func checkFirst(_ byte: UInt8) throws(HTTPError) {
     guard Octet.isToken(byte) || byte == Octet.carriageReturn || byte == Octet.lineFeed else {
       throw .malformed(
-        byte == 0x16 ? "this is TLS, and plain HTTP is spoken here" : "the request does not begin with a method")
+        byte == 0x16 ? "a TLS handshake was sent to a plain HTTP port" : "the request does not start with a method")
     }
   }
 }

@@ -43,7 +43,7 @@ struct StatusLine: Sendable {
     }
     reason = min(digits.upperBound + 1, line.upperBound)..<line.upperBound
     for place in reason where !Octet.isFieldText(span[place]) {
-      throw .malformed("the reason phrase holds a control character")
+      throw .malformed("the reason phrase contains a control character")
     }
   }
 

@@ -131,7 +131,7 @@ package struct HTTPResponseParser: Sendable {
     blankBytes = 0
     // "HTTP/", or "ICY".
     guard span[place] == UInt8(ascii: "H") || span[place] == UInt8(ascii: "I") else {
-      throw .malformed("the response does not begin with HTTP/")
+      throw .malformed("the response does not start with HTTP/")
     }
   }
 }

@@ -9,7 +9,7 @@ package enum HTTPVersion: Sendable, Equatable {
       span[start + 6] == Octet.dot, Octet.isDigit(span[start + 7])
     else { throw .malformed("the start line has no protocol version of the form HTTP/1.1") }
     guard span[start + 5] == UInt8(ascii: "1") else {
-      throw HTTPError(status: 505, reason: "only HTTP/1.1 and HTTP/1.0 are spoken here")
+      throw HTTPError(status: 505, reason: "only HTTP/1.1 and HTTP/1.0 are supported")
     }
     self = span[start + 7] == Octet.zero ? .http10 : .http11
   }

@@ -22,14 +22,14 @@ package enum PageOrigin {
     else {
       throw HTTPError(
         status: 403,
-        reason: "a page of \(origins.joined(separator: ", ")) may not do this at \(head.authority ?? "this host"): "
-          + "do it from a page of this host and port, or from a program, which sends no Origin")
+        reason: "cross-origin request from \(origins.joined(separator: ", ")) to \(head.authority ?? "this host") "
+          + "denied; send it from a page on this host and port, or from a client that sends no Origin header")
     }
     guard isOwn(target, ownNames) else {
       throw HTTPError(
         status: 403,
-        reason: "a page of \(origin) may not do this: \(target.host) is not known here as this server's own name; "
-          + "open the page by an address or this machine's name, or start the server with --allow-host \(target.host)")
+        reason: "request from \(origin) denied: \(target.host) is not an allowed host name for this server; "
+          + "use an IP address or this machine's host name, or start the server with --allow-host \(target.host)")
     }
   }
 
@@ -45,8 +45,8 @@ package enum PageOrigin {
     else { return }
     throw HTTPError(
       status: 403,
-      reason: "\(target.host) is not known here as this server's own name, and a page that lets its name point here "
-        + "could read everything; open it by an address or this machine's name, or start the server with "
+      reason: "\(target.host) is not an allowed host name for this server (DNS rebinding protection); "
+        + "use an IP address or this machine's host name, or start the server with "
         + "--allow-host \(target.host)")
   }
 

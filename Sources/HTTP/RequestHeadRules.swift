@@ -34,7 +34,7 @@ enum RequestHeadRules {
       return length == 0 ? .none : .length(length)
     }
     // Section 6.1: an HTTP/1.0 sender cannot have meant it, and a proxy in front may have read over it.
-    guard version == .http11 else { throw .malformed("Transfer-Encoding is not for HTTP/1.0") }
+    guard version == .http11 else { throw .malformed("Transfer-Encoding is not allowed in HTTP/1.0") }
     guard fields.contentLength == nil else { throw .lengthAndCoding }
     try fields.checkCodings()
     return .chunked
@@ -45,7 +45,7 @@ enum RequestHeadRules {
   ) throws(HTTPError) -> Bool {
     guard let expectation = fields.expectation, version == .http11 else { return false }
     guard headers.bytes.span.equals("100-continue", in: expectation.value) else {
-      throw HTTPError(status: 417, reason: "the only expectation that can be met is 100-continue")
+      throw HTTPError(status: 417, reason: "the only supported expectation is 100-continue")
     }
     return framing != .none
   }

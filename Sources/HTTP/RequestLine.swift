@@ -12,7 +12,7 @@ struct RequestLine: Sendable {
     var place = line.lowerBound
     while place < line.upperBound, Octet.isToken(span[place]) { place += 1 }
     guard place > line.lowerBound, place < line.upperBound, span[place] == Octet.space else {
-      throw .malformed("the request line does not begin with a method and a space")
+      throw .malformed("the request line does not start with a method and a space")
     }
     let method = line.lowerBound..<place
     let targetStart = place + 1
@@ -22,7 +22,7 @@ struct RequestLine: Sendable {
       place += 1
     }
     guard place > targetStart, place < line.upperBound, span[place] == Octet.space else {
-      throw .malformed("the request target is empty or holds a character that must be percent-encoded")
+      throw .malformed("the request target is empty or contains a character that must be percent-encoded")
     }
     let target = targetStart..<place
     version = try HTTPVersion(span, place + 1..<line.upperBound)

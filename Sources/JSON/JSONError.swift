@@ -28,17 +28,17 @@ package struct JSONError: Error, Equatable, Sendable {
     case .expectedCommaOrBrace: "expected ',' or '}' after a member"
     case .expectedCommaOrBracket: "expected ',' or ']' after an element"
     case .expectedDigit: "expected a digit in a number"
-    case .leadingZero: "a number must not begin with 0 and another digit"
+    case .leadingZero: "a number must not have a leading zero"
     case .badLiteral: "expected true, false or null"
     case .badEscape: "unknown escape in a string; a backslash itself is written \\\\"
-    case .loneSurrogate: "half of a surrogate pair in a string; both \\u escapes are needed"
+    case .loneSurrogate: "unpaired surrogate in a string; both \\u escapes are needed"
     case .controlCharacter: "a control character in a string must be written as an escape, such as \\n"
     case .badUTF8: "the text is not UTF-8"
     case .utf16: "the text is UTF-16, as some programs on Windows save it; save it as UTF-8"
-    case .tooDeep: "arrays and objects are nested too deep"
-    case .trailingBytes: "expected nothing more after the value"
+    case .tooDeep: "arrays and objects are nested too deeply"
+    case .trailingBytes: "unexpected data after the value"
     case .unexpectedEnd: "the text ends in the middle of a value"
-    case .badPointer: "a JSON pointer is empty or begins with '/', and '~' is followed by 0 or 1"
+    case .badPointer: "a JSON pointer must be empty or start with '/', and '~' must be followed by 0 or 1"
     }
   }
 }

@@ -72,7 +72,7 @@ struct KeyedValues<Key: CodingKey>: KeyedDecodingContainerProtocol {
   private func child(_ key: Key) throws -> ValueDecoder {
     guard let value = find(key.stringValue) else {
       throw DecodingError.keyNotFound(
-        key, .init(codingPath: codingPath, debugDescription: "there is no member \"\(key.stringValue)\""))
+        key, .init(codingPath: codingPath, debugDescription: "missing key \"\(key.stringValue)\""))
     }
     return decoder(value, key)
   }
@@ -134,7 +134,7 @@ struct UnkeyedValues: UnkeyedDecodingContainer {
   private func element(_ type: Any.Type) throws -> ValueDecoder {
     guard !isAtEnd else {
       let path = codingPath + [PathKey(intValue: currentIndex)]
-      throw DecodingError.valueNotFound(type, .init(codingPath: path, debugDescription: "the array has ended"))
+      throw DecodingError.valueNotFound(type, .init(codingPath: path, debugDescription: "no more array elements"))
     }
     let key = PathKey(intValue: currentIndex)
     return ValueDecoder(value: elements[currentIndex], parentPath: codingPath, key: key, userInfo: userInfo)

@@ -14,7 +14,7 @@ extension JSONValue: Decodable {
   package init(from decoder: any Decoder) throws {
     guard let decoder = decoder as? ValueDecoder else {
       throw DecodingError.dataCorrupted(
-        .init(codingPath: decoder.codingPath, debugDescription: "a JSONValue is read by JSONValue.decode alone"))
+        .init(codingPath: decoder.codingPath, debugDescription: "a JSONValue can be decoded only by JSONValue.decode"))
     }
     self = decoder.value
   }

@@ -21,7 +21,8 @@ extension JSONValue: Encodable {
     guard let encoder = encoder as? ValueEncoder else {
       throw EncodingError.invalidValue(
         self,
-        .init(codingPath: encoder.codingPath, debugDescription: "a JSONValue is written by JSONValue.encoding alone"))
+        .init(codingPath: encoder.codingPath, debugDescription: "a JSONValue can be encoded only by JSONValue.encoding")
+      )
     }
     encoder.node.content = .value(self)
   }
@@ -123,6 +124,6 @@ extension ValueEncoder: SingleValueEncodingContainer {
   }
 
   private static func unwritable(_ value: Any, _ path: [any CodingKey]) -> EncodingError {
-    .invalidValue(value, .init(codingPath: path, debugDescription: "JSON has no word for \(value)"))
+    .invalidValue(value, .init(codingPath: path, debugDescription: "JSON cannot represent \(value)"))
   }
 }

@@ -16,7 +16,7 @@ package enum FileReplacement {
     // Made by mkstemp: new, and with mode 0600, before the first byte is in it.
     var template = Array("\(path).XXXXXX".utf8CString)
     let descriptor = mkstemp(&template)
-    guard descriptor >= 0 else { throw LoopError(errno: errno, "make a file beside \(path)") }
+    guard descriptor >= 0 else { throw LoopError(errno: errno, "create a temporary file for \(path)") }
     let temporary = String(decoding: template.dropLast().map { UInt8(bitPattern: $0) }, as: UTF8.self)
     do throws(LoopError) {
       defer { close(descriptor) }
@@ -48,10 +48,10 @@ package enum FileReplacement {
   private static func syncFolder(of path: String) -> Outcome {
     let folder = path.lastIndex(of: "/").map { path[...$0] } ?? "."
     let descriptor = open(String(folder), O_RDONLY | O_DIRECTORY | O_CLOEXEC)
-    guard descriptor >= 0 else { return .unsynced(cause: "open the folder: \(LoopError.text(of: errno))") }
+    guard descriptor >= 0 else { return .unsynced(cause: "open the directory: \(LoopError.text(of: errno))") }
     defer { close(descriptor) }
     // Some file systems cannot sync a folder; they keep its order without.
     if fsync(descriptor) == 0 || errno == EINVAL { return .onDisk }
-    return .unsynced(cause: "sync the folder: \(LoopError.text(of: errno))")
+    return .unsynced(cause: "sync the directory: \(LoopError.text(of: errno))")
   }
 }

@@ -28,7 +28,7 @@ package final class StandardError: Sendable {
         return
       }
       if dropped > 0 {
-        put(Array("\(dropped) log lines were dropped here: nobody read them\n".utf8)[...])
+        put(Array("\(dropped) log lines were dropped: stderr was not being read\n".utf8)[...])
         dropped = 0
       }
       put(line[...])

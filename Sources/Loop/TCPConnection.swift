@@ -187,7 +187,7 @@ package final class TCPConnection: @unchecked Sendable {
       return end(with: LoopError(error), isTold: error.cause == .notTLS && seal.stream.answersOthers)
     }
     guard seal.pendingBytes <= LoopLimits.congestedBytes else {
-      return end(with: LoopError(TLSFailure(.other, "it asks much of its TLS, and reads none of the answers")))
+      return end(with: LoopError(TLSFailure(.other, "it sends TLS messages but does not read the responses")))
     }
     if seal.hasOutput || queuedBytes > 0 { flushSoon() }
     seal.tellAgreed()

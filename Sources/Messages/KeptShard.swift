@@ -29,7 +29,7 @@ package struct KeptShard: Sendable, Equatable {
   /// - Throws: when it is no such list.
   package static func list(_ body: [UInt8]) throws(ListError) -> [KeptShard] {
     guard let document = try? JSONValue.parse(body), let list = document["shards"]?.elements else {
-      throw ListError(message: "its answer is no list of shards")
+      throw ListError(message: "its response is not a list of shards")
     }
     var shards: [KeptShard] = []
     for value in list {

@@ -16,7 +16,7 @@ extension Query {
   func number(_ name: String) throws(QueryFault) -> Int {
     let text = self[name] ?? "0"
     guard let number = Int(text), number >= 0 else {
-      throw QueryFault(name: name, text: text, wanted: "a whole number from 0")
+      throw QueryFault(name: name, text: text, wanted: "an integer from 0")
     }
     return number
   }

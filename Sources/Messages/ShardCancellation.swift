@@ -17,7 +17,7 @@ package struct ShardCancellation: Sendable, Equatable {
     var indexes: [Int]?
     for text in query.values("index") {
       guard let index = Int(text), index >= 0 else {
-        throw QueryFault(name: "index", text: text, wanted: "a whole number from 0")
+        throw QueryFault(name: "index", text: text, wanted: "an integer from 0")
       }
       indexes = (indexes ?? []) + [index]
     }

@@ -49,7 +49,7 @@ extension TaskLimit {
       concurrency = number
     case "auto":
       // Older nodes reject the member, and only tasks with an adaptive limit are kept away from them.
-      guard value.bool == true else { throw Self.invalid(key.string, "true or left out", value) }
+      guard value.bool == true else { throw Self.invalid(key.string, "true or omitted", value) }
       isAuto = true
     case "outage_timeout_s":
       guard let seconds = value.double, Self.outageSeconds.contains(seconds) else {

@@ -62,7 +62,7 @@ enum PEMReader {
       throw TLSFailure(
         .ownCertificate,
         found.isEmpty && isRead
-          ? "the \(what) hold no certificate: PEM text begins with -----BEGIN CERTIFICATE-----"
+          ? "no certificate found in the \(what): PEM text starts with -----BEGIN CERTIFICATE-----"
           : "certificate \(found.count + 1) of the \(what) cannot be read")
     }
     return found
@@ -78,8 +78,8 @@ enum PEMReader {
       throw TLSFailure(
         .ownCertificate,
         text.contains("ENCRYPTED")
-          ? "the \(what)'s key is locked with a password: give it without one (openssl pkey -in KEY)"
-          : "the \(what) has no private key that can be read: PEM text with -----BEGIN PRIVATE KEY----- is needed")
+          ? "the key of the \(what) is encrypted; remove its passphrase (openssl pkey -in KEY)"
+          : "the \(what) has no readable private key; expected PEM text with -----BEGIN PRIVATE KEY-----")
     }
     return key
   }

@@ -30,7 +30,7 @@ package final class TLSAuthorities: @unchecked Sendable {
   /// - Parameter text: certificates in PEM form, with anything between them.
   /// - Throws: `ownCertificate` for a text that holds none, or one that cannot be read.
   package init(pem text: String) throws(TLSFailure) {
-    certificates = try PEMReader.certificates(in: text, called: "authorities")
+    certificates = try PEMReader.certificates(in: text, called: "CA certificates")
     store = Self.makeStore()
     for certificate in certificates { X509_STORE_add_cert(store, certificate.pointer) }
     ERR_clear_error()

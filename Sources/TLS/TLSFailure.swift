@@ -23,7 +23,7 @@ package struct TLSFailure: Error, Sendable, Equatable {
   /// The peer speaks none of the application protocols that it was offered: an HTTP/2 server, mostly.
   package var isWithoutCommonProtocol: Bool { cause == .alert(120) }
 
-  static let lacksCertificate = TLSFailure(.alert(116), "it asks for a client certificate, and none was given")
+  static let lacksCertificate = TLSFailure(.alert(116), "it requires a client certificate, but none was given")
 
   /// The peer wants another certificate of this side, or one at all. With TLS 1.3 it says so behind the handshake, and
   /// reads nothing of what was sent meanwhile.
@@ -43,17 +43,17 @@ package struct TLSFailure: Error, Sendable, Equatable {
 
   /// - Parameter error: OpenSSL's number for a library and a reason; 0: none.
   package static func of(_ error: UInt, isOpen: Bool) -> TLSFailure {
-    guard error != 0 else { return TLSFailure(.other, "TLS broke off without a reason") }
+    guard error != 0 else { return TLSFailure(.other, "TLS failed for an unknown reason") }
     let (library, reason) = (Int(ERR_GET_LIB(error)), Int(ERR_GET_REASON(error)))
     let words = ERR_reason_error_string(error).map { String(cString: $0) } ?? "error \(reason)"
-    guard library == ERR_LIB_SSL else { return TLSFailure(.other, "TLS broke off: \(words)") }
+    guard library == ERR_LIB_SSL else { return TLSFailure(.other, "TLS failed: \(words)") }
     if reason >= Int(SSL_AD_REASON_OFFSET) { return alert(reason - Int(SSL_AD_REASON_OFFSET), words) }
     if !isOpen, Self.signsOfOthers.contains(Int32(reason)) {
-      return TLSFailure(.notTLS, "what it answered is no TLS: it may speak plain HTTP at this port (http://)")
+      return TLSFailure(.notTLS, "its response is not TLS; this port may serve plain HTTP (http://)")
     }
     switch Int32(reason) {
     case SSL_R_UNSUPPORTED_PROTOCOL, SSL_R_VERSION_TOO_LOW:
-      return TLSFailure(.other, "it speaks only versions of TLS that are broken (older than 1.2)")
+      return TLSFailure(.other, "it supports only insecure TLS versions (older than 1.2)")
     case SSL_R_UNSAFE_LEGACY_RENEGOTIATION_DISABLED:
       return TLSFailure(.other, "its TLS is too old to be safe: it lacks secure renegotiation (RFC 5746)")
     default: return TLSFailure(.other, "TLS failed: \(words)")
@@ -70,13 +70,13 @@ package struct TLSFailure: Error, Sendable, Equatable {
   private static func alert(_ number: Int, _ words: String) -> TLSFailure {
     let text: String =
       switch number {
-      case 40: "it found nothing in common (handshake failure)"
+      case 40: "it supports none of the offered TLS parameters (handshake failure)"
       case 42, 43, 44, 45, 46, 48: "it does not accept this side's certificate (alert \(number))"
-      case 70: "it speaks none of TLS 1.2 and 1.3"
-      case 112: "it knows no host of this name (unrecognized name)"
+      case 70: "it supports neither TLS 1.2 nor 1.3"
+      case 112: "it does not serve this host name (unrecognized name)"
       case 116: lacksCertificate.text
-      case 120: "it does not speak HTTP/1.1"
-      default: "it broke the handshake off: \(words)"
+      case 120: "it does not support HTTP/1.1"
+      default: "it aborted the handshake: \(words)"
       }
     return TLSFailure(.alert(number), text)
   }

@@ -24,7 +24,7 @@ package struct TLSIdentity: Sendable {
     certificates = try PEMReader.certificates(in: text, called: what)
     key = try PEMReader.key(in: text, called: what)
     guard certificates[0].matches(key) else {
-      throw TLSFailure(.ownCertificate, "the \(what) and its key do not belong together")
+      throw TLSFailure(.ownCertificate, "the \(what) and its key do not match")
     }
   }
 }

@@ -107,7 +107,7 @@ package final class TLSStream {
         return filled
       } else if isStarved {
         guard SSL_in_init(ssl) == 0 || shim_renegotiations(ssl) <= Self.mostRenegotiations else {
-          throw TLSFailure(.other, "it begins its TLS anew again and again")
+          throw TLSFailure(.other, "it renegotiates TLS too often")
         }
         return filled
       } else if SSL_get_shutdown(ssl) & SSL_RECEIVED_SHUTDOWN != 0, SSL_in_init(ssl) == 0 {

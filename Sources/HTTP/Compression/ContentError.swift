@@ -11,6 +11,6 @@ package struct ContentError: Error, Equatable, Sendable, CustomStringConvertible
   package var isCutOff: Bool { flaw.cause == .torn }
 
   package var description: String {
-    "its packed body cannot be read: \(flaw), which is after \(count) bytes of what it holds"
+    "its body cannot be decompressed: \(flaw), after \(count) bytes of output"
   }
 }

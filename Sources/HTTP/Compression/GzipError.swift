@@ -29,16 +29,16 @@ package struct GzipError: Error, Equatable, Sendable, CustomStringConvertible {
 extension GzipError.Cause {
   var text: String {
     switch self {
-    case .noMember(isFirst: true): "it does not begin with the mark of gzip, 1f 8b"
-    case .noMember(isFirst: false): "something follows the end of the gzip data that is no gzip"
-    case .method(let method): "its compression method is \(method), and 8 (deflate) alone is known"
-    case .reservedFlags: "a flag of the header is set that no version of gzip knows"
+    case .noMember(isFirst: true): "it does not start with the gzip magic number 1f 8b"
+    case .noMember(isFirst: false): "trailing garbage after the gzip data"
+    case .method(let method): "its compression method is \(method), but only 8 (deflate) is supported"
+    case .reservedFlags: "a reserved header flag is set"
     case .longHeader: "the header is longer than \(GzipHeader.mostBytes) bytes"
-    case .headerChecksum: "the header's checksum is another one"
-    case .dictionary: "it was packed with a dictionary, which only its sender knows"
-    case .checksum: "the checksum of what it holds is another one"
-    case .length: "what it holds has another length than it says"
-    case .torn: "it breaks off"
+    case .headerChecksum: "header checksum mismatch"
+    case .dictionary: "it requires a preset dictionary"
+    case .checksum: "data checksum mismatch"
+    case .length: "data length mismatch"
+    case .torn: "it is truncated"
     case .data(let flaw): flaw.text
     }
   }
@@ -63,14 +63,14 @@ package enum InflateFlaw: Error, Equatable, Sendable {
 
   var text: String {
     switch self {
-    case .blockType: "a block has the type 3, which is none"
+    case .blockType: "invalid block type 3"
     case .storedLength: "a stored block's length does not match its complement"
     case .tooManyCodes: "a block has more codes than there are symbols"
-    case .badCode: "a block's codes are no prefix code"
-    case .badRepeat: "a block repeats a code length where none can be"
-    case .noEnd: "a block has no code for its end"
-    case .symbol: "a code means nothing"
-    case .distance: "it copies from before its beginning"
+    case .badCode: "a block's codes are not a valid prefix code"
+    case .badRepeat: "invalid code length repeat"
+    case .noEnd: "missing end-of-block code"
+    case .symbol: "invalid literal, length or distance code"
+    case .distance: "invalid distance: too far back"
     }
   }
 }

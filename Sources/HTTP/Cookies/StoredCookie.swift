@@ -21,16 +21,16 @@ package struct StoredCookie: Sendable, Equatable {
   /// Why no browser would keep it, for people; nil where nothing speaks against it.
   package var flaw: String? {
     if pair.isEmpty { return "it has neither a name nor a value" }
-    if name.contains(Octet.tab) { return "its name holds a tab" }
+    if name.contains(Octet.tab) { return "its name contains a tab" }
     if pair.count > Self.pairBytes { return "its name and value are longer than 4,096 bytes together" }
     if path.count > Self.pathBytes { return "its path is longer than 8,192 bytes" }
     // A cookie without a name must not pass for one with such a name.
     let (secure, host) = (begins(with: "__secure-"), begins(with: "__host-"))
     guard secure || host else { return nil }
-    if nameCount == 0 { return "it has no name, and its value passes for one" }
-    if !isSecure { return "its name's prefix is for cookies that are sent over TLS only" }
+    if nameCount == 0 { return "it has no name, and its value could be mistaken for one" }
+    if !isSecure { return "its name prefix requires a Secure cookie" }
     if host, includesSubdomains || path != [Octet.slash] {
-      return "its name's prefix is for cookies of one host alone and the path '/'"
+      return "its name prefix requires a host-only cookie with the path '/'"
     }
     return nil
   }

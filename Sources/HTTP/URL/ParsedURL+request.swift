@@ -37,7 +37,7 @@ extension ParsedURL {
   private static func checkScheme(of text: ArraySlice<UInt8>, _ schemes: [String]) throws(URLFlaw) {
     guard let first = text.first else { throw URLFlaw(text: "it is empty") }
     if first == UInt8(ascii: "<") || first == Octet.quote || first == UInt8(ascii: "'") {
-      throw URLFlaw(text: "it begins with \(UnicodeScalar(first)); leave out what stands around it")
+      throw URLFlaw(text: "it starts with \(UnicodeScalar(first)); remove the enclosing quotes or brackets")
     }
     var missing: URLFlaw { URLFlaw(text: "it has no scheme; put \(schemes[0]):// or \(schemes[1]):// in front of it") }
     guard let colon = URLScheme.end(in: text) else { throw missing }
@@ -46,10 +46,10 @@ extension ParsedURL {
       // `localhost:8000/x` is a host and its port.
       let digits = rest[..<URLAuthority(rest).endIndex]
       if !digits.isEmpty, digits.allSatisfy(Octet.isDigit) { throw missing }
-      throw URLFlaw(text: "its scheme is \"\(scheme)\", and not one of \(schemes.joined(separator: ", "))")
+      throw URLFlaw(text: "its scheme is \"\(scheme)\", not one of \(schemes.joined(separator: ", "))")
     }
     guard rest.first == Octet.slash || rest.first == Octet.backslash else {
-      throw URLFlaw(text: "it lacks the two slashes behind \"\(scheme):\"")
+      throw URLFlaw(text: "it lacks the two slashes after \"\(scheme):\"")
     }
   }
 }

@@ -53,18 +53,18 @@ package struct URLAuthority {
   func validate(needsHost: Bool, before rest: ArraySlice<UInt8>) throws(URLFlaw) {
     if host.first == UInt8(ascii: "[") {
       guard host.last == UInt8(ascii: "]") else {
-        throw URLFlaw(text: "the bracket in front of its host is not closed")
+        throw URLFlaw(text: "its host has no closing bracket")
       }
       guard afterHost.isEmpty || afterHost.first == Octet.colon else {
         throw URLFlaw(text: "something other than a port follows its IPv6 address")
       }
     } else if afterHost.dropFirst().contains(Octet.colon) {
-      throw URLFlaw(text: "it has several colons where its host is; an IPv6 address stands in brackets, as in [::1]:80")
+      throw URLFlaw(text: "its host has several colons; put an IPv6 address in brackets, as in [::1]:80")
     }
-    if host.isEmpty, needsHost || userInfo != nil || !afterHost.isEmpty { throw URLFlaw(text: "it names no host") }
+    if host.isEmpty, needsHost || userInfo != nil || !afterHost.isEmpty { throw URLFlaw(text: "it has no host") }
     guard afterHost.count > 1, port == nil else { return }
     // `http://ann:pass/word@host/` ends its host at the password's slash.
     let hint = rest.contains(Octet.at) ? "; in a password, / ? and # are written %2F, %3F and %23" : ""
-    throw URLFlaw(text: "its port is no number up to 65535\(hint)")
+    throw URLFlaw(text: "its port is not a number from 0 to 65535\(hint)")
   }
 }

@@ -10,7 +10,7 @@ package struct URLFlaw: Error, Equatable, Sendable {
     let name = String(decoding: host.prefix(255), as: UTF8.self)
     var flaw = URLFlaw(
       text: host.contains(Octet.space)
-        ? "there is a blank in its host's name" : "its host \"\(name)\" is none: \(reason)")
+        ? "its host name contains a space" : "its host \"\(name)\" is invalid: \(reason)")
     flaw.isAboutHost = true
     return flaw
   }
@@ -20,12 +20,13 @@ package struct URLFlaw: Error, Equatable, Sendable {
     let escape = PercentEncoding.encoded(String(UnicodeScalar(byte)))
     let name =
       switch byte {
-      case 0: "a zero byte"
+      case 0: "a NUL byte"
       case Octet.tab: "a tab"
       case Octet.lineFeed: "a line feed"
       case Octet.carriageReturn: "a carriage return"
       default: "the control character 0x\(escape.dropFirst())"
       }
-    return URLFlaw(text: "its character \(place) is \(name), which no URL holds; leave it out, or write \(escape)")
+    return URLFlaw(
+      text: "its character \(place) is \(name), which is not allowed in a URL; remove it, or write \(escape)")
   }
 }

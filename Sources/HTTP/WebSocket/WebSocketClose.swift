@@ -23,7 +23,7 @@ package struct WebSocketClose: Equatable, Sendable {
       (code, reason) = (nil, "")
       return
     }
-    guard payload.count >= 2 else { throw .broken("a close frame has half a code") }
+    guard payload.count >= 2 else { throw .broken("a close frame has a truncated status code") }
     let code = WebSocketCloseCode(rawValue: UInt16(payload[0]) << 8 | UInt16(payload[1]))
     guard code.mayBeSent else { throw .broken("the close code \(code) may not be sent") }
     guard let reason = String(validating: payload[2...], as: UTF8.self) else { throw .notUTF8 }

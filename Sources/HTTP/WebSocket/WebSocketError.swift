@@ -16,5 +16,5 @@ extension WebSocketError {
   static func broken(_ reason: String) -> WebSocketError { WebSocketError(code: .protocolError, reason: reason) }
   static func tooBig(_ reason: String) -> WebSocketError { WebSocketError(code: .messageTooBig, reason: reason) }
 
-  static let notUTF8 = WebSocketError(code: .invalidText, reason: "a text is not UTF-8")
+  static let notUTF8 = WebSocketError(code: .invalidText, reason: "text is not valid UTF-8")
 }

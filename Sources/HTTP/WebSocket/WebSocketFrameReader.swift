@@ -49,7 +49,7 @@ struct WebSocketFrameReader: Sendable {
         stage = .extendedLength(frame, due: due - 1, of: count, value)
         return nil
       }
-      guard value > (count == 2 ? 125 : 0xffff) else { throw .broken("a frame's length is written longer than needed") }
+      guard value > (count == 2 ? 125 : 0xffff) else { throw .broken("a frame's length is not minimally encoded") }
       return try lengthIsKnown(frame, Int(value), rules)
     case .maskingKey(var frame, let due, let high):
       let key = high << 8 | UInt32(byte)
@@ -63,18 +63,18 @@ struct WebSocketFrameReader: Sendable {
   }
 
   private static func frame(_ byte: UInt8, _ rules: Rules) throws(WebSocketError) -> WebSocketFrame {
-    guard byte & 0x70 == 0 else { throw .broken("a reserved bit is set, and no extension was agreed on") }
+    guard byte & 0x70 == 0 else { throw .broken("a reserved bit is set, but no extension was negotiated") }
     guard let opcode = WebSocketFrame.Opcode(rawValue: byte & 0x0f) else {
       throw .broken("opcode \(byte & 0x0f) is reserved")
     }
     let isFinal = byte & 0x80 != 0
     switch opcode {
     case .close, .ping, .pong:
-      guard isFinal else { throw .broken("a control frame is in fragments") }
+      guard isFinal else { throw .broken("a control frame is fragmented") }
     case .continuation:
-      guard rules.isInMessage else { throw .broken("a continuation comes without a message to continue") }
+      guard rules.isInMessage else { throw .broken("a continuation frame has no message to continue") }
     case .text, .binary:
-      guard !rules.isInMessage else { throw .broken("a message begins before the last one's end") }
+      guard !rules.isInMessage else { throw .broken("a message starts before the previous one ends") }
     }
     return WebSocketFrame(opcode: opcode, isFinal: isFinal)
   }

@@ -20,16 +20,16 @@ package enum WebSocketHandshake {
       throw Refusal(405, "a WebSocket is opened with GET, not \(head.method)", ["Allow": "GET"])
     }
     guard head.headers.contains("Upgrade", token: "websocket"), head.version == .http11 else {
-      throw Refusal(426, "this is a WebSocket: ask for it with Upgrade: websocket over HTTP/1.1", upgrade)
+      throw Refusal(426, "this is a WebSocket endpoint: send Upgrade: websocket over HTTP/1.1", upgrade)
     }
     guard head.headers.contains("Connection", token: "upgrade") else {
-      throw Refusal(400, "Connection does not name Upgrade")
+      throw Refusal(400, "the Connection header does not include Upgrade")
     }
-    guard head.framing == .none else { throw Refusal(400, "a request that opens a WebSocket has no body") }
+    guard head.framing == .none else { throw Refusal(400, "a WebSocket handshake must not have a body") }
     guard head.headers["Sec-WebSocket-Version"] == "13" else {
       var headers = upgrade
       headers.add("Sec-WebSocket-Version", "13")
-      throw Refusal(426, "the only WebSocket version spoken here is 13", headers)
+      throw Refusal(426, "only WebSocket version 13 is supported", headers)
     }
     let keys = head.headers.values("Sec-WebSocket-Key")
     guard keys.count == 1, isKey(keys[0]) else {

@@ -23,7 +23,7 @@ extension ProcessEnd: CustomStringConvertible {
     switch self {
     case .exited(let status): "ended with status \(status)"
     case .killed(let signal): "was killed by signal \(signal) (\(String(cString: strsignal(signal))))"
-    case .unknown: "ended, and how was told to somebody else in this program"
+    case .unknown: "ended with an unknown status (already reaped)"
     }
   }
 }

@@ -60,7 +60,7 @@ package final class Doorkeeper: @unchecked Sendable {
     if let told {
       log.warning(
         "token_refused",
-        ["address": exchange.peer.ip, "times": "\(told)", "effect": "each further answer to it takes longer"])
+        ["address": exchange.peer.ip, "times": "\(told)", "effect": "further responses to it are increasingly delayed"])
     }
     guard pause > .zero else { return answer() }
     exchange.loop.schedule(after: pause) { answer() }
@@ -95,15 +95,15 @@ extension Substring {
 
 extension Problem {
   fileprivate static let noToken = unauthorized(
-    "This member is locked: send a token as 'Authorization: Bearer TOKEN'. Commands take it from IGNAREO_TOKEN, or "
-      + "from the folder that --secure names; `ignareo token new` makes one.", "Bearer realm=\"ignareo\"")
+    "This member requires a token: send 'Authorization: Bearer TOKEN'. Commands read it from IGNAREO_TOKEN or "
+      + "from the --secure directory; create one with `ignareo token new`.", "Bearer realm=\"ignareo\"")
 
   fileprivate static let wrongToken = unauthorized(
-    "The token is none of this member's: it may have been withdrawn, or be for another cluster.",
+    "The token is not valid for this member: it may have been revoked or belong to another cluster.",
     "Bearer realm=\"ignareo\", error=\"invalid_token\"")
 
   private static func unauthorized(_ detail: String, _ challenge: String) -> Problem {
-    var problem = Problem(status: 401, code: "unauthorized", title: "Who are you?", detail: detail)
+    var problem = Problem(status: 401, code: "unauthorized", title: "Authentication required", detail: detail)
     problem.headers = ["WWW-Authenticate": challenge]
     return problem
   }
@@ -112,6 +112,6 @@ extension Problem {
   package static func forbidden(_ caller: Caller, needing role: AccessRole) -> Problem {
     Problem(
       status: 403, code: "forbidden", title: "Your role does not allow that",
-      detail: "This takes the role '\(role.rawValue)', and '\(caller.name)' has '\(caller.role.rawValue)'.")
+      detail: "This requires the role '\(role.rawValue)', but '\(caller.name)' has '\(caller.role.rawValue)'.")
   }
 }

@@ -51,14 +51,14 @@ package enum LoginPage {
     let next = exchange.request.path == path || !isOwn(target) ? "/" : target
     let body =
       isOpen
-      ? "<p>This member is open: it asks nobody for a token. <a href=\"/\">Go on</a></p>"
+      ? "<p>This member does not require a token. <a href=\"/\">Continue</a></p>"
       : """
-      \(isWrong ? "<p role=\"alert\">This token is none of this cluster's.</p>" : "")
+      \(isWrong ? "<p role=\"alert\">This token is not valid for this cluster.</p>" : "")
       <form method="post" action="\(path)">
       <input type="hidden" name="next" value="\(HTMLText.escaped(next))">
       <label>Token <input type="password" name="token" autocomplete="current-password" required autofocus></label>
-      <button>Open</button></form>
-      <p>Whoever runs this cluster makes tokens with <code>ignareo token new</code>.</p>
+      <button>Sign in</button></form>
+      <p>The cluster's operator creates tokens with <code>ignareo token new</code>.</p>
       """
     var headers = HTMLText.headers(allowsOwnStyle: true)
     headers.add("Cache-Control", "no-store")

@@ -26,20 +26,20 @@ package struct TokenList: Sendable {
       guard let first = words.first, !first.hasPrefix("#") else { continue }
       // No message repeats the line: it may hold a token that somebody took for its digest.
       guard let role = AccessRole(rawValue: first) else {
-        throw Flaw(text: "line \(number + 1) begins with none of read, submit and operate")
+        throw Flaw(text: "line \(number + 1) must start with read, submit or operate")
       }
       guard words.count == 3, let digest = Self.digest(words[2]) else {
         throw Flaw(
-          text: "line \(number + 1) is not of the form ROLE NAME DIGEST, the digest of 64 hex digits: "
+          text: "line \(number + 1) is not of the form ROLE NAME DIGEST (a digest has 64 hex digits); "
             + "`ignareo token new` writes such lines")
       }
       guard words[1].utf8.count <= Self.nameBytes, !has(words[1]) else {
-        throw Flaw(text: "line \(number + 1): the name is longer than \(Self.nameBytes) bytes, or there already")
+        throw Flaw(text: "line \(number + 1): the name is longer than \(Self.nameBytes) bytes or is a duplicate")
       }
       callers.append(Caller(name: words[1], role: role, digest: digest))
     }
-    guard !callers.isEmpty else { throw Flaw(text: "it holds no token: `ignareo token new` makes one") }
-    guard callers.count <= Self.most else { throw Flaw(text: "it holds more than \(Self.most) tokens") }
+    guard !callers.isEmpty else { throw Flaw(text: "it contains no tokens; create one with `ignareo token new`") }
+    guard callers.count <= Self.most else { throw Flaw(text: "it contains more than \(Self.most) tokens") }
   }
 
   package func has(_ name: String) -> Bool { callers.contains { $0.name == name } }

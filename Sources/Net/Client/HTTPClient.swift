@@ -138,7 +138,7 @@ package final class HTTPClient: @unchecked Sendable {
   /// Why a hop must not start. It is checked for each hop, with the addresses that would be dialled.
   func denial(of route: Route, toMember: Bool, isOfCluster: Bool) -> String? {
     if toMember, configuration.engines == .libcurl || route.dialled.addresses.all.isEmpty {
-      return "a member is asked at an address that this side cannot dial by itself"
+      return "the built-in HTTP client cannot connect to this member's address"
     }
     return isOfCluster ? nil : configuration.targets?.denial(of: route)
   }

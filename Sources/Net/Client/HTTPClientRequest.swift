@@ -105,7 +105,7 @@ package struct HTTPClientRequest: Sendable {
   /// What makes it impossible to send. (Headers are validated when they are added.)
   var flaw: String? {
     if method == "GET" || method == "POST" { return nil }
-    guard HTTPHeaders.isName(method) else { return "the method \"\(method)\" is no HTTP token" }
+    guard HTTPHeaders.isName(method) else { return "the method \"\(method)\" is not a valid HTTP token" }
     if method == "HEAD", case .none = body { return nil }
     return method == "HEAD" ? "HEAD has no body" : nil
   }

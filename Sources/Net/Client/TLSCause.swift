@@ -7,17 +7,17 @@ enum TLSCause {
   ///   - words: OpenSSL's own, for what has no sentence here.
   static func certificate(_ code: Int, names: [String] = [], or words: String) -> String {
     switch code {
-    case 9: "its certificate is not valid yet: one of the two clocks is wrong"
+    case 9: "its certificate is not valid yet: check this machine's clock and the server's"
     case 10: "its certificate has expired: the server needs a new one, unless this machine's clock is wrong"
-    case 18: "its certificate is signed by itself alone: it is believed when it is named as an authority"
+    case 18: "its certificate is self-signed; pass it as a CA certificate to trust it"
     case 2, 19, 20, 21:
-      "the authority of its certificate is not known here, or the server leaves out a certificate between the two: it "
-        + "is believed when the missing one is named as an authority"
+      "its certificate is signed by an unknown CA, or the server omits an intermediate certificate; "
+        + "pass the missing one as a CA certificate to trust it"
     case 23: "its certificate was revoked"
-    case 26: "its certificate is not meant for servers"
+    case 26: "its certificate is not valid for server authentication"
     case 62, 64: names.isEmpty ? "its certificate is for another name" : "its certificate is for \(list(names)) only"
-    case 66, 67, 68: "its certificate is too weak to prove anything: the server needs a new one"
-    default: "its certificate proves nothing: \(words)"
+    case 66, 67, 68: "its certificate uses a weak key or signature: the server needs a new one"
+    default: "certificate verification failed: \(words)"
     }
   }
 

@@ -112,8 +112,8 @@ package final class DecodedBody: @unchecked Sendable {
   private static func flaw(_ error: GzipError) -> HTTPError {
     HTTPError(
       status: 400,
-      reason: "Content-Encoding says gzip, and the body is none: \(error). Send it whole as gzip made it, or as it is "
-        + "without Content-Encoding.")
+      reason: "Content-Encoding is gzip, but the body is not valid gzip: \(error). Send the complete gzip data, "
+        + "or send it uncompressed without Content-Encoding.")
   }
 
   private func later() {

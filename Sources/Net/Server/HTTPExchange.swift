@@ -351,7 +351,7 @@ package final class HTTPExchange: @unchecked Sendable {
     drained()
   }
 
-  private static let gone = HTTPError(status: 400, reason: "The client went away.")
+  private static let gone = HTTPError(status: 400, reason: "The client disconnected.")
 
   private func fail(_ error: HTTPError) {
     let body = self.body

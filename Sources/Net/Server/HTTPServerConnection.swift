@@ -74,8 +74,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
   func refuse(isCrowd: Bool) {
     let held =
       isCrowd
-      ? "This server holds \(server.limits.connectionsOfOneAddress) connections of your address already"
-      : "This server holds \(server.limits.connections) connections already\(server.limits.fewFiles)"
+      ? "This server already has \(server.limits.connectionsOfOneAddress) connections from your address"
+      : "This server already has \(server.limits.connections) connections\(server.limits.fewFiles)"
     let problem = Problem(
       status: 503, code: "too_many_connections", title: "Too many connections",
       detail: "\(held); reuse one, or try again soon.", retryAfter: 1)

@@ -44,6 +44,6 @@ package struct HTTPServerLimits: Sendable {
   /// Why there are few connections, and the way out, for whoever gets none.
   var fewFiles: String {
     guard connections < Self.mostConnections, connections == ProcessSetup.openFileLimit / 2 else { return "" }
-    return ", for it may open only \(ProcessSetup.openFileLimit) files (`ulimit -n 65536` before its start allows more)"
+    return " (its open file limit is \(ProcessSetup.openFileLimit); run `ulimit -n 65536` before starting it)"
   }
 }

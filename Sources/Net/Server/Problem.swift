@@ -60,13 +60,13 @@ package struct Problem: Error, Sendable {
 
   package static func notFound(_ path: String) -> Problem {
     Problem(
-      status: 404, code: "not_found", title: "Not found", detail: "There is nothing at '\(path)'.", instance: path)
+      status: 404, code: "not_found", title: "Not found", detail: "No resource at '\(path)'.", instance: path)
   }
 
   package static func methodNotAllowed(_ method: String, _ path: String, allow: String) -> Problem {
     Problem(
       status: 405, code: "method_not_allowed", title: "Method not allowed",
-      detail: "'\(path)' does not know \(method); it knows \(allow).", instance: path, allow: allow)
+      detail: "'\(path)' does not allow \(method); allowed methods: \(allow).", instance: path, allow: allow)
   }
 
   package static func unsupportedMediaType(_ given: String?, expected: String) -> Problem {

@@ -299,7 +299,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
     case .open: judge()
     case .closing:
       if connection.sentBytes == sentAtLook {
-        return end(.abnormal, reason: "the peer did not answer the Close in time", sendingTheRest: false)
+        return end(.abnormal, reason: "the peer did not respond to the Close frame in time", sendingTheRest: false)
       }
       sentAtLook = connection.sentBytes
       armTimer(loop.now + limits.closeTimeout)
@@ -308,7 +308,7 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
 
   private func judge() {
     if let messageDue, messageDue <= loop.now {
-      return fail(.policyViolation, reason: "a message was not whole within \(limits.messageTimeout.inSeconds) s")
+      return fail(.policyViolation, reason: "a message was not complete within \(limits.messageTimeout.inSeconds) s")
     }
     let verdict = keepAlive.judge(
       at: loop.now, sentBytes: connection.sentBytes, queuedBytes: queuedBytes, isReading: wantsInput)
@@ -318,12 +318,12 @@ package final class WebSocketConnection: TCPConnectionDelegate, ServedConnection
       connection.write { machine.ping(output: &$0) }
       judge()
     case .silent:
-      let reason = "no answer to a ping within \(limits.pongTimeout.inSeconds) s"
+      let reason = "no response to a ping within \(limits.pongTimeout.inSeconds) s"
       sendBacklog(atOnce: true)
       connection.write { machine.close(WebSocketClose(code: .policyViolation, reason: reason), output: &$0) }
       end(.abnormal, reason: reason, sendingTheRest: true)
     case .stalled:
-      let reason = "the peer took nothing of \(queuedBytes) bytes for \(limits.writeTimeout.inSeconds) s"
+      let reason = "the peer read none of \(queuedBytes) queued bytes for \(limits.writeTimeout.inSeconds) s"
       end(.abnormal, reason: reason, sendingTheRest: false)
     }
   }

@@ -33,10 +33,10 @@ package struct CertificateAuthority: Sendable {
   /// One that was made before.
   package init(certificate: String, key: String) throws(TLSFailure) {
     // Others that are believed stand beside it: those before it, or the next one where a change was broken off.
-    let all = try PEMReader.certificates(in: certificate, called: "authority's certificates")
-    let found = try PEMReader.key(in: key, called: "authority")
+    let all = try PEMReader.certificates(in: certificate, called: "CA certificates")
+    let found = try PEMReader.key(in: key, called: "CA")
     guard let fitting = all.first(where: { $0.matches(found) }) else {
-      throw TLSFailure(.ownCertificate, "the authority's certificate and key do not belong together")
+      throw TLSFailure(.ownCertificate, "the CA certificate and key do not match")
     }
     (own, ownKey) = (fitting, found)
     (self.certificate, self.key) = (own.text, ownKey.text)

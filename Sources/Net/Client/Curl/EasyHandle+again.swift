@@ -30,7 +30,7 @@ extension EasyHandle {
     guard headReader.isUntouched else { return false }
     if wantsFreshConnection, result == CURLE_ABORTED_BY_CALLBACK {
       return restarts < Self.mostRestarts
-        || transfer.fail(.closed, "no connection to it lasts until a request can be sent")
+        || transfer.fail(.closed, "every connection to it closed before the request could be sent")
     }
     if exchange.switchesToHTTP2(after: result) { return true }
     guard result == CURLE_OK || CurlFailure.isLoss(result) else { return false }
@@ -45,7 +45,7 @@ extension EasyHandle {
   private func mayRestart(refused exchange: CurlExchange) -> Bool {
     forgetSent()
     guard restarts < Self.mostRestarts, exchange.rewindBody(to: 0) else {
-      return exchange.transfer.fail(.closed, "it refused the request \(restarts + 1) times, and handled it never")
+      return exchange.transfer.fail(.closed, "it refused the request \(restarts + 1) times without processing it")
     }
     // Many at once may be more than the next connection takes, too: the first one there is sure of its place.
     wantsFreshConnection = restarts > 0

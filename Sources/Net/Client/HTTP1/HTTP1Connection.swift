@@ -221,7 +221,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     let head = response == .inHead ? parser.unfinishedHead : []
     // An HTTP/2 server starts with its SETTINGS frame (RFC 9113, section 3.4).
     if head.count >= 4, head[0] == 0, head[3] == 4 {
-      transfer.fail(.protocolError, "it speaks nothing but HTTP/2, without TLS (http_version \"2\" asks for that)")
+      transfer.fail(.protocolError, "it supports only cleartext HTTP/2; set http_version to \"2\"")
     } else if head.isEmpty {
       transfer.fail(.protocolError, error.reason)
     } else {
@@ -332,7 +332,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     let endsWithConnection = if case .end? = try? parser.endOfInput() { true } else { false }
     // Without close_notify, an attacker may have truncated a body that has no length (RFC 9112, section 9.8).
     guard body.isDropped || endsWithConnection && error == nil && tcp.endIsPeers else {
-      let reason = error.map(Self.reason) ?? (endsWithConnection ? "no TLS close_notify" : "its end has not come")
+      let reason = error.map(Self.reason) ?? (endsWithConnection ? "no TLS close_notify" : "the body is incomplete")
       transfer.fail(.closed, TransferFailure.closedInBody(after: body.byteCount, reason))
       return
     }

@@ -175,7 +175,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
     guard let transfer else { return }
     transfer.dialDidFail()
     switch failure {
-    case .forbidden: transfer.fail(.forbidden, "its name now resolves only to addresses that may not be dialled")
+    case .forbidden: transfer.fail(.forbidden, "its name now resolves only to denied addresses")
     case .connect(let error): transfer.fail(.connect, cause(of: error))
     case .tunnel(let reason): transfer.fail(.connect, reason)
     // libcurl cannot verify a member's name.
@@ -188,7 +188,7 @@ final class HTTP1Dial: TCPConnectionDelegate, ListElement {
       transfer.fail(.connect, "connected, but the TLS handshake did not finish within \(timeout.inSeconds) s")
     case .closedInHandshake(let error):
       let reason = error.map { ": \(LoopError.text(of: $0.errno))" } ?? ""
-      transfer.fail(.tls, "it closed the connection within the TLS handshake\(reason)")
+      transfer.fail(.tls, "it closed the connection during the TLS handshake\(reason)")
     }
   }
 

@@ -34,7 +34,7 @@ enum AuthorityFiles {
     guard isFirst else { return }
     loop.spawn {
       do throws(LoopError) { try await BlockingCall.run("authorities", on: loop) { readNow(path) } } catch {
-        finish(path, .failure(TLSFailure(.other, "the authorities in \(path) cannot be read: \(error)")))
+        finish(path, .failure(TLSFailure(.other, "the CA certificates in \(path) cannot be read: \(error)")))
       }
     }
   }

@@ -35,8 +35,8 @@ final class ClientContexts: @unchecked Sendable {
 
   private static let noAuthorities = TLSFailure(
     .other,
-    "this machine has no certificate authorities to check it with: install Debian's ca-certificates, or name a file "
-      + "with SSL_CERT_FILE")
+    "this machine has no CA certificates to verify it with: install Debian's ca-certificates, or set "
+      + "SSL_CERT_FILE")
 
   /// For a new connection. Calls `made` once, at once where the context is there.
   func get(_ demand: TLSDemand, _ made: @escaping Made) {

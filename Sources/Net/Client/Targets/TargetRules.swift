@@ -4,13 +4,13 @@ import Loop
 package struct TargetRules: Sendable, Equatable {
   /// Denied in a locked cluster unless an address rule allows them: what is meant for this machine alone.
   private static let inner: [(range: AddressRange, what: String)] = [
-    ("127.0.0.0/8", "this machine itself"), ("::1/128", "this machine itself"),
-    ("0.0.0.0/8", "this machine itself"), ("::/128", "this machine itself"),
-    ("169.254.0.0/16", "where clouds keep the machine's secrets"),
-    ("fe80::/10", "its own link alone"), ("fd00:ec2::254/128", "where clouds keep the machine's secrets"),
-    ("fd20:ce::254/128", "where clouds keep the machine's secrets"),
-    ("100.100.100.200/32", "where clouds keep the machine's secrets"),
-    ("168.63.129.16/32", "where clouds keep the machine's secrets"),
+    ("127.0.0.0/8", "a loopback address"), ("::1/128", "a loopback address"),
+    ("0.0.0.0/8", "an address of this machine"), ("::/128", "an address of this machine"),
+    ("169.254.0.0/16", "in the link-local range of cloud metadata endpoints"),
+    ("fe80::/10", "a link-local address"), ("fd00:ec2::254/128", "a cloud metadata endpoint"),
+    ("fd20:ce::254/128", "a cloud metadata endpoint"),
+    ("100.100.100.200/32", "a cloud metadata endpoint"),
+    ("168.63.129.16/32", "a cloud metadata endpoint"),
   ].map { (AddressRange($0.0)!, $0.1) }
   /// The same by the names that a proxy would look up.
   private static let innerHosts = ["localhost", "*.localhost", "metadata.google.internal", "instance-data"]
@@ -60,11 +60,12 @@ package struct TargetRules: Sendable, Equatable {
     if let rule = denied.first(where: { $0.covers(host) }) { return Self.text(rule) }
     guard guardsInner, Self.innerHosts.contains(where: { Pattern.host($0).covers(host) }) else { return nil }
     return
-      "tasks may not reach \(host), which is the proxy's own: start the member with --allow-target \(host) to allow it"
+      "tasks may not reach \(host), which is local to the proxy: start the member with --allow-target \(host) "
+      + "to allow it"
   }
 
   private static func text(_ rule: Pattern) -> String {
-    "tasks may not go there: the member was started with --deny-target \(rule)"
+    "tasks may not reach this target: the member was started with --deny-target \(rule)"
   }
 }
 

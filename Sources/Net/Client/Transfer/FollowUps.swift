@@ -74,7 +74,8 @@ struct FollowUps {
   ) throws(Failure) -> HTTPClientRequest {
     guard let credentials = request.digest else { preconditionFailure("a digest challenge without credentials") }
     if case .upload = request.body {
-      throw Failure(code: .protocolError, cause: "it asks for a password, and the uploaded body cannot be sent again")
+      throw Failure(
+        code: .protocolError, cause: "it requires authentication, and the uploaded body cannot be sent again")
     }
     var next = request
     next.headers["Authorization"] = challenge.answer(

@@ -22,8 +22,8 @@ enum TransferFailure {
 
   static func timedOut(_ expiry: TransferClock.Expiry, _ progress: Progress) -> String {
     switch expiry {
-    case .total(let timeout): "not done within \(timeout.inSeconds) s: \(progress)"
-    case .idle(let timeout): "nothing came for \(timeout.inSeconds) s: \(progress)"
+    case .total(let timeout): "not completed within \(timeout.inSeconds) s: \(progress)"
+    case .idle(let timeout): "no data received for \(timeout.inSeconds) s: \(progress)"
     }
   }
 
@@ -39,6 +39,6 @@ enum TransferFailure {
     "the connection broke after \(bytes) bytes of the body: \(reason)"
   }
 
-  static let closedInHead = "it closed the connection within the response head"
-  static let headTooLarge = "its head is larger than \(ClientLimits.headBytes) bytes"
+  static let closedInHead = "it closed the connection in the middle of the response headers"
+  static let headTooLarge = "its response headers are larger than \(ClientLimits.headBytes) bytes"
 }
