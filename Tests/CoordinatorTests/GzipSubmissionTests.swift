@@ -42,10 +42,10 @@ import Testing
     let document = GzipWriter.stored("{\"tasks\":[{\"task\":\"echo\"}]}")
     let cases: [(bytes: [UInt8], type: String, word: String)] = [
       (Array("{\"task\":\"echo\"}\n".utf8), Self.lines, "1f 8b, at byte 1"),
-      ([], Self.lines, "breaks off, at byte 0"),
-      (Array(whole.dropLast()), Self.lines, "breaks off"), (whole + [0], Self.lines, "at byte \(whole.count + 1)"),
-      (Array(document.dropLast(9)), "application/json", "breaks off"),
-      (document + document.prefix(5), "application/json", "breaks off"),
+      ([], Self.lines, "is truncated, at byte 0"),
+      (Array(whole.dropLast()), Self.lines, "is truncated"), (whole + [0], Self.lines, "at byte \(whole.count + 1)"),
+      (Array(document.dropLast(9)), "application/json", "is truncated"),
+      (document + document.prefix(5), "application/json", "is truncated"),
     ]
     try await TestCoordinator.run { coordinator in
       for (bytes, type, word) in cases {

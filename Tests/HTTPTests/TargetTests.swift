@@ -46,17 +46,22 @@ struct TargetTests {
   @Test(
     "an authority that is none is refused with the reason",
     arguments: [
-      ("", "has no host"), (":80", "has no host"), ("h", "has no port"), ("h:", "is no port"), ("h:x", "is no port"),
-      ("h:-1", "is no port"), ("h:+1", "is no port"), ("h:65536", "ports go from 0 to 65535"),
-      ("h:99999999999999999999", "ports go from 0 to 65535"), ("::1:80", "in brackets"), ("::1", "in brackets"),
-      ("h:80:90", "in brackets"), ("[::1", "no closing bracket"), ("[::1]", "has no port"), ("[::1]80", "is no port"),
-      ("[]:80", "no IPv6 address"), ("[x]:80", "no IPv6 address"), ("[1.2.3.4]:80", "no IPv6 address"),
-      ("[1:2]:80", "no IPv6 address"), ("[1::2::3]:80", "no IPv6 address"), ("[:::]:80", "no IPv6 address"),
-      ("[1:2:3:4:5:6:7:8:9]:80", "no IPv6 address"), ("[1:2:3:4::5:6:7:8]:80", "no IPv6 address"),
-      ("[12345::]:80", "no IPv6 address"), ("[::1%]:80", "no IPv6 address"), ("[::256.1.1.1]:80", "no IPv6 address"),
-      ("[:1::]:80", "no IPv6 address"), ("[::1:]:80", "no IPv6 address"),
-      ("a b:80", "is no host name"), ("u@h:80", "is no host name"), ("h/x:80", "is no host name"),
-      ("é:80", "is no host name"),
+      ("", "has no host"), (":80", "has no host"), ("h", "has no port"), ("h:", "is not a valid port; write"),
+      ("h:x", "is not a valid port; write"),
+      ("h:-1", "is not a valid port; write"), ("h:+1", "is not a valid port; write"), ("h:65536", "(0 to 65535)"),
+      ("h:99999999999999999999", "(0 to 65535)"), ("::1:80", "needs brackets"), ("::1", "needs brackets"),
+      ("h:80:90", "needs brackets"), ("[::1", "no closing bracket"), ("[::1]", "has no port"),
+      ("[::1]80", "is not a valid port; write"),
+      ("[]:80", "not a valid IPv6 address"), ("[x]:80", "not a valid IPv6 address"),
+      ("[1.2.3.4]:80", "not a valid IPv6 address"),
+      ("[1:2]:80", "not a valid IPv6 address"), ("[1::2::3]:80", "not a valid IPv6 address"),
+      ("[:::]:80", "not a valid IPv6 address"),
+      ("[1:2:3:4:5:6:7:8:9]:80", "not a valid IPv6 address"), ("[1:2:3:4::5:6:7:8]:80", "not a valid IPv6 address"),
+      ("[12345::]:80", "not a valid IPv6 address"), ("[::1%]:80", "not a valid IPv6 address"),
+      ("[::256.1.1.1]:80", "not a valid IPv6 address"),
+      ("[:1::]:80", "not a valid IPv6 address"), ("[::1:]:80", "not a valid IPv6 address"),
+      ("a b:80", "not a valid host name"), ("u@h:80", "not a valid host name"), ("h/x:80", "not a valid host name"),
+      ("é:80", "not a valid host name"),
     ])
   func badAuthorities(_ text: String, _ reason: String) {
     let error = #expect(throws: HTTPError.self) { try Authority(parsing: text) }

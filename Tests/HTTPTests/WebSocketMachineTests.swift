@@ -119,11 +119,11 @@ struct WebSocketMachineTests {
     let input = frame(.text, "ok") + frame(.text, [0xff]) + frame(.text, "never read")
     var events: [WebSocketMachine.Event?] = []
     for _ in 0..<3 { events.append(server.next(in: input.span, at: &place, output: &output)) }
-    #expect(events == [.text(Array("ok".utf8)), .closed(.invalidText, reason: "a text is not UTF-8"), nil])
+    #expect(events == [.text(Array("ok".utf8)), .closed(.invalidText, reason: "text is not valid UTF-8"), nil])
     #expect(place == input.count)
     #expect(
       readFrames(output, role: clientRole)
-        == [.event(.close(WebSocketClose(code: .invalidText, reason: "a text is not UTF-8")))])
+        == [.event(.close(WebSocketClose(code: .invalidText, reason: "text is not valid UTF-8")))])
   }
 
   @Test("a close's reason that is too long is cut between characters")

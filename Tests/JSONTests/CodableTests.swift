@@ -143,7 +143,7 @@ struct CodableTests {
       (#"{"sku":"a","price":"1"}"#, "price", "expected a number, found string"),
       (#"{"sku":"a","price":null}"#, "price", "expected a number, found null"),
       (#"{"sku":"a","price":1e400}"#, "price", "1e400 does not fit in Double"),
-      (#"{"sku":"a"}"#, "", #"there is no member "price""#), ("[]", "", "expected an object, found array"),
+      (#"{"sku":"a"}"#, "", #"missing key "price""#), ("[]", "", "expected an object, found array"),
     ])
   func mismatches(_ text: String, _ path: String, _ message: String) throws {
     do {

@@ -29,7 +29,7 @@ import Testing
     let written = before.split(separator: "\n").count
     #expect(written > 10 && written < 1000)
     standardError.write(Array("back\n".utf8))
-    #expect(read(ends[0]) == "\(1000 - written) log lines were dropped here: nobody read them\nback\n")
+    #expect(read(ends[0]) == "\(1000 - written) log lines were dropped: stderr was not being read\nback\n")
   }
 
   @Test("a line larger than a pipe is written whole to one who reads")

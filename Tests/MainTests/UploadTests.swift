@@ -98,7 +98,8 @@ import Testing
   func torn() throws {
     let failure = #expect(throws: Failure.self) { try Self.sent(Array(Self.document.dropLast()), as: ".gz") }
     #expect(
-      failure?.text.contains("has a gzip header but is not valid gzip: it breaks off") == true, "\(failure?.text ?? "")"
+      failure?.text.contains("has a gzip header but is not valid gzip: it is truncated") == true,
+      "\(failure?.text ?? "")"
     )
   }
 }

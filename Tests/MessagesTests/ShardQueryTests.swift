@@ -31,10 +31,10 @@ import Testing
     #expect(throws: QueryFault(name: "id", text: "x", wanted: "a UUIDv7")) {
       try ShardHeading(Query(Array("id=x".utf8)))
     }
-    #expect(throws: QueryFault(name: "epoch", text: "-1", wanted: "a whole number from 0")) {
+    #expect(throws: QueryFault(name: "epoch", text: "-1", wanted: "an integer from 0")) {
       try ShardResumption(Query(Array("epoch=-1".utf8)))
     }
-    #expect(throws: QueryFault(name: "index", text: "a", wanted: "a whole number from 0")) {
+    #expect(throws: QueryFault(name: "index", text: "a", wanted: "an integer from 0")) {
       try ShardCancellation(Query(Array("index=1&index=a".utf8)))
     }
     #expect(throws: QueryFault(name: "keep", text: "1", wanted: "true or false")) {

@@ -106,7 +106,7 @@ struct ClientDigestTests {
       var request = HTTPClientRequest(server.url("/order"), method: "POST", body: .upload(upload))
       request.digest = HTTPClientRequest.Credentials(user: "me", password: "secret")
       let error = try await failure(of: request, on: client)
-      #expect(error.message.contains("asks for a password"))
+      #expect(error.message.contains("requires authentication"))
     }
   }
 

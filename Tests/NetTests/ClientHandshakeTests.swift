@@ -91,7 +91,7 @@ struct ClientHandshakeTests {
       let closing = try TCPListener(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!) { $0.close() }
       defer { closing.close() }
       let cut = try await failure(of: HTTPClientRequest("https://127.0.0.1:\(closing.localAddress.port)/"), on: client)
-      #expect(cut.code == .tls && cut.surelyNoEffect && cut.message.contains("within the TLS handshake"), "\(cut)")
+      #expect(cut.code == .tls && cut.surelyNoEffect && cut.message.contains("during the TLS handshake"), "\(cut)")
     }
   }
 

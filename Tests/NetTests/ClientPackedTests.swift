@@ -59,7 +59,7 @@ import Testing
       request = HTTPClientRequest(server.url("/torn"))
       request.acceptsCompression = true
       let error = try await failure(of: request, on: client)
-      #expect(error.code == .protocolError && error.message.contains("breaks off"), "\(error)")
+      #expect(error.code == .protocolError && error.message.contains("is truncated"), "\(error)")
     }
   }
 }

@@ -34,8 +34,8 @@ struct ClientTLSCauseTests {
       case .expired: "its certificate has expired"
       case .early: "its certificate is not valid yet"
       case .otherName: "its certificate is for shop.example, *.shop.example, 192.0.2.7 only"
-      case .unknownAuthority, .missingLink: "the authority of its certificate is not known here"
-      case .selfSigned: "its certificate is signed by itself alone"
+      case .unknownAuthority, .missingLink: "its certificate is signed by an unknown CA"
+      case .selfSigned: "its certificate is self-signed"
       }
     }
   }
@@ -62,7 +62,7 @@ struct ClientTLSCauseTests {
       #expect(try await failure(of: request, on: client).code == .tls)
       request.authorities = Self.root.certificate
       let error = try await failure(of: request, on: client)
-      #expect(error.message.contains("asks for a client certificate"), "\(error)")
+      #expect(error.message.contains("requires a client certificate"), "\(error)")
       request.clientCertificate = Self.root.issue(subject: "me").text
       #expect(try await client.fetch(request).status == 200)
     }
@@ -91,7 +91,7 @@ struct ClientTLSCauseTests {
       }
       defer { plain.close() }
       let error = try await failure(of: HTTPClientRequest("https://127.0.0.1:\(plain.localAddress.port)/"), on: client)
-      #expect(error.message.contains("no TLS") && error.surelyNoEffect, "\(error)")
+      #expect(error.message.contains("not TLS") && error.surelyNoEffect, "\(error)")
     }
   }
 }

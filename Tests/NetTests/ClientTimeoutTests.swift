@@ -20,7 +20,7 @@ struct ClientTimeoutTests {
       #expect(error.code == .timeout && !error.surelyNoEffect)
       #expect(
         error.message
-          == "127.0.0.1:\(server.port): not done within 0.06 s: the request was sent, but no response arrived")
+          == "127.0.0.1:\(server.port): not completed within 0.06 s: the request was sent, but no response arrived")
       #expect(MonotonicClock.now - start >= .milliseconds(60))
       try await eventually(loop, "the server sees the close") { server.connections[0].peerHasClosed }
     }
@@ -45,7 +45,7 @@ struct ClientTimeoutTests {
       request.url = server.url("/silent")
       let error = try await failure(of: request, on: client)
       #expect(error.code == .timeout)
-      #expect(error.message.contains("nothing came for 1.0 s: received status 200 and 0 bytes of the body"))
+      #expect(error.message.contains("no data received for 1.0 s: received status 200 and 0 bytes of the body"))
     }
   }
 

@@ -37,8 +37,9 @@ struct WebURLTests {
   @Test("what is no host is told, and no password with it")
   func flaws() throws {
     for (text, says) in [
-      ("http://a b/", "there is a blank in its host's name"), ("http://a$b/", "its host \"a$b\" is none: bad hostname"),
-      ("http://me:secret@a,b/?token=secret", "its host \"a,b\" is none"), ("shop.example", "put http:// or https://"),
+      ("http://a b/", "its host name contains a space"), ("http://a$b/", "its host \"a$b\" is invalid: bad hostname"),
+      ("http://me:secret@a,b/?token=secret", "its host \"a,b\" is invalid"),
+      ("shop.example", "put http:// or https://"),
     ] {
       let flaw = try #require(throws: URLFlaw.self) { try WebURL(text) }
       #expect(flaw.text.contains(says) && !flaw.text.contains("secret"), "\(flaw.text)")

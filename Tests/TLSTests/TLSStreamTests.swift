@@ -222,7 +222,7 @@ struct TLSStreamTests {
     let (one, other) = (TestAuthority().issue(), TestAuthority().issue())
     let cases = [
       ("", "-----BEGIN CERTIFICATE-----"), ("/etc/certificate.pem", "-----BEGIN CERTIFICATE-----"),
-      (one.chain, "private key"), (one.chain + other.key, "do not belong together"),
+      (one.chain, "private key"), (one.chain + other.key, "do not match"),
       (one.chain.replacing("MII", with: "???"), "cannot be read"),
     ]
     for (text, words) in cases {

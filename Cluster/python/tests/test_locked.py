@@ -44,7 +44,7 @@ def test_a_token_with_too_small_a_role_is_told_so(locked):
     folder, address = locked
     token = (folder / "read.token").read_text()
     with (
-        pytest.raises(ClusterError, match="takes the role 'submit'"),
+        pytest.raises(ClusterError, match="requires the role 'submit'"),
         Cluster(address, token=token, ca=str(folder / "authorities.pem")) as cluster,
     ):
         cluster.submit("echo", 1).result(20)

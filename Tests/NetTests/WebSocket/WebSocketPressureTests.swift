@@ -112,7 +112,7 @@ struct WebSocketPressureTests {
       client.stopReading()
       client.send(text: "much")
       while server.connectionCount > 0 { try await loop.sleep(for: .milliseconds(5)) }
-      #expect(echoes.all[0].end?.code == .abnormal && echoes.all[0].end?.reason.contains("took nothing") == true)
+      #expect(echoes.all[0].end?.code == .abnormal && echoes.all[0].end?.reason.contains("read none of") == true)
     }
   }
 
@@ -188,7 +188,7 @@ struct WebSocketPressureTests {
       client.send(frame(.text, "half", isFinal: false))
       await client.end()
       #expect(client.heard.last == .close(.policyViolation) && echoes.all[0].end?.code == .policyViolation)
-      #expect(echoes.all[0].end?.reason.contains("whole") == true && echoes.all[0].messages.isEmpty)
+      #expect(echoes.all[0].end?.reason.contains("not complete") == true && echoes.all[0].messages.isEmpty)
     }
   }
 
