@@ -76,10 +76,13 @@ let package = Package(
 
     // C, which can take files into the program as they are: the dashboard's.
     target("Pages", [], exclude: ["Files"]),
+    // C: embeds the JSON files that `/openapi.json` is merged from.
+    target("OpenAPIFiles", [], exclude: ["common", "coordinator", "node"]),
     target("TLS", ["COpenSSL"]),
     target("Loop", ["Clockwork", "DNS", "TLS", "CLinux"]),
     target("Charsets", ["Loop"]),
-    target("Net", ["Clockwork", "TLS", "Loop", "HTTP", "JSON", "Postgres", "CCurl", "CLinux", "COpenSSL"]),
+    target(
+      "Net", ["Clockwork", "TLS", "Loop", "HTTP", "JSON", "Postgres", "OpenAPIFiles", "CCurl", "CLinux", "COpenSSL"]),
     target("Flags", ["Clockwork", "HTTP", "Loop"]),
     target("Gossip", ["Clockwork", "Swim", "JSON", "HTTP", "Messages", "Loop", "Net", "Flags", "COpenSSL"]),
     target("Role", ["Clockwork", "JSON", "HTTP", "TLS", "Loop", "Net", "Flags", "Gossip"]),
@@ -116,6 +119,7 @@ let package = Package(
     tests(of: "JSONScan", ["JSON", "Clockwork"]),
     tests(of: "JSON", ["JSON"]),
     tests(of: "Pages", ["Pages"]),
+    tests(of: "OpenAPIFiles", ["OpenAPIFiles"]),
     tests(of: "Pattern", ["Pattern", "Clockwork", "JSON"], resources: [.copy("Vectors")]),
     tests(of: "HTML", ["HTML"]),
     tests(of: "XML", ["XML"]),

@@ -18,7 +18,7 @@ extension DescribedAPI {
       let parts = path.split(separator: "/").map { $0.hasPrefix("{") ? "x" : String($0) }
       if item(for: "/" + parts.joined(separator: "/"))?.template != path { flaws.append("\(path) is another's") }
       let names = path.matches(of: /\{(\w+)\}/).map { String($0.1) }
-      let parameters = items[path]?["parameters"]?.elements ?? []
+      let parameters = (items[path]?["parameters"]?.elements ?? []).map(resolvedParameter)
       let areInPath = parameters.allSatisfy { $0["in"]?.string == "path" && $0["required"]?.bool == true }
       if !areInPath || parameters.map({ $0["name"]?.string }) != names {
         flaws.append("the parameters of \(path) are not described as they are")

@@ -109,6 +109,10 @@ package final class DescribedAPI: Sendable {
     response["$ref"]?.string.flatMap { responses[String($0.split(separator: "/").last ?? "")] } ?? response
   }
 
+  func resolvedParameter(_ value: JSONValue) -> JSONValue {
+    value["$ref"]?.string.flatMap { parameters[String($0.split(separator: "/").last ?? "")] } ?? value
+  }
+
   // MARK: Single values
 
   package func faults(of body: [UInt8], by schema: JSONValue) -> [String] {
@@ -139,9 +143,8 @@ package final class DescribedAPI: Sendable {
   }
 
   private func queryFaults(of answer: Answer, _ item: JSONValue, _ operation: JSONValue) -> [String] {
-    let described = ((item["parameters"]?.elements ?? []) + (operation["parameters"]?.elements ?? [])).map { value in
-      value["$ref"]?.string.flatMap { parameters[String($0.split(separator: "/").last ?? "")] } ?? value
-    }
+    let declared = (item["parameters"]?.elements ?? []) + (operation["parameters"]?.elements ?? [])
+    let described = declared.map(resolvedParameter)
     let names = described.filter { $0["in"]?.string == "query" }.compactMap { $0["name"]?.string }
     let asked = answer.path.drop { $0 != "?" }.dropFirst().split(separator: "&").map { String($0.prefix { $0 != "=" }) }
     return asked.filter { !names.contains($0) }.map { "?\($0)= is not described" }

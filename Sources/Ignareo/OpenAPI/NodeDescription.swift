@@ -1,25 +1,11 @@
-internal import Gossip
 internal import JSON
 internal import Messages
 internal import Net
 
-/// `GET /openapi.json` of a node: its own sections, what every role answers, and the task types that are registered
-/// here.
+/// A node's `GET /openapi.json`: the embedded files, and a schema for each registered task type.
 enum NodeDescription {
   static func json(of types: TaskTypes) -> [UInt8] {
-    var document = OpenAPIDocument(title: "Ignareo node", version: Release.version, description: about)
-    document.add(tasksSection)
-    document.add(OpenAPIDocument.taskSection)
-    document.add(taskSchemas)
-    document.add(socketSection)
-    document.add(shardsSection)
-    document.add(leasesSection)
-    document.add(claimsSection)
-    document.add(codeSection)
-    document.add(statusSection)
-    document.add(NodesReport.openAPISection)
-    document.add(KeysView.openAPISection)
-    document.add(OpenAPIDocument.processSection)
+    var document = OpenAPIDocument(role: "node", version: Release.version)
     for type in types.inOrder {
       document.add(schema: argumentsName(type), arguments(of: type))
       document.add(schema: "Task.\(type.name)", task(of: type))
@@ -28,12 +14,6 @@ enum NodeDescription {
     return document.json(
       routes: NodeRoute.Template.allCases.map { OpenAPIDocument.Route(path: $0.path, methods: $0.methods) })
   }
-
-  private static let about = """
-    A worker of the cluster: it takes tasks, runs them side by side and keeps their results for a while. Every request \
-    is answered: an unknown path with 404, a method that a path does not know with 405 and `Allow`. Errors are \
-    `application/problem+json` (RFC 9457). Times are RFC 3339 in UTC.
-    """
 
   // MARK: Task types
 

@@ -1,12 +1,14 @@
 package import JSON
+import OpenAPIFiles
 
-/// What a role answers, as OpenAPI 3.1 tells it, put together from sections: JSON texts of some of its paths and
-/// components each.
+/// A role's OpenAPI 3.1 document, merged from the JSON files in `Sources/OpenAPIFiles`.
+///
+/// A file may have `info`, `paths`, `defaultResponses`, and each kind of component as a top-level member:
 ///
 ///     {"paths":{"/tasks":{"get":{…}}},"schemas":{"Task":{…}},"parameters":{…},"responses":{…}}
 ///
-/// What is the same everywhere is added here: `HEAD` beside `GET`, and the answers that a request can get before
-/// anybody has looked at its path (`commonAnswers`). The sections are the program's own, so that a wrong one traps.
+/// This type adds the version, a `HEAD` operation for each `GET`, and the `defaultResponses` to every operation.
+/// The files are part of the program, so an invalid one traps.
 package struct OpenAPIDocument {
   package struct Route: Sendable {
     /// With its parameters in braces: `/tasks/{id}`.
@@ -19,32 +21,39 @@ package struct OpenAPIDocument {
 
   private static let componentKinds = ["schemas", "parameters", "headers", "responses"]
 
-  private let info: JSONValue
+  private let version: String
+  private var info: [String: JSONValue] = [:]
   private var paths: [String: JSONValue] = [:]
+  /// By status: the errors that the server may return before it routes a request.
+  private var defaultResponses: [String: JSONValue] = [:]
   /// By kind, in the order in which they were added.
   private var components: [String: [(name: String, value: JSONValue)]] = [:]
 
-  /// - Parameter description: CommonMark.
-  package init(title: String, version: String, description: String) {
-    info = .object {
-      $0.member("title", title)
-      $0.member("version", version)
-      $0.member("description", description)
+  /// Merges the files in `common` with those in the directory named `role`.
+  package init(role: String, version: String) {
+    self.version = version
+    var index = 0
+    while case let file = openapi_file(index), let name = file.path {
+      index += 1
+      let path = String(cString: name)
+      guard path.starts(with: "common/") || path.starts(with: "\(role)/") else { continue }
+      do throws(JSONError) { merge(try JSONValue.parse(String(cString: file.json))) } catch {
+        preconditionFailure("\(path) is not valid JSON: \(error)")
+      }
     }
-    add(Self.commonSection)
   }
 
-  package mutating func add(_ section: String) {
-    let value: JSONValue
-    do throws(JSONError) { value = try JSONValue.parse(section) } catch {
-      preconditionFailure("a section of the OpenAPI document is no JSON: \(error)\n\(section)")
-    }
-    value.forEachMember { kind, members in
-      members.forEachMember { name, value in
-        if kind == "paths" {
-          precondition(paths.updateValue(value, forKey: name.string) == nil, "\(name.string) is described twice")
-        } else {
-          add(kind.string, name.string, value)
+  private mutating func merge(_ file: JSONValue) {
+    for (kind, members) in file.members ?? [] {
+      for (key, value) in members.members ?? [] {
+        let name = key.string
+        switch kind.string {
+        case "info": info[name] = value
+        case "defaultResponses": defaultResponses[name] = value
+        case "paths":
+          precondition(paths[name] == nil, "\(name) is described twice")
+          paths[name] = value
+        default: add(kind.string, name, value)
         }
       }
     }
@@ -71,7 +80,11 @@ package struct OpenAPIDocument {
     var writer = JSONWriter()
     writer.object { document in
       document.member("openapi", "3.1.0")
-      document.member("info", info)
+      document.object("info") { object in
+        object.member("title", info["title"] ?? JSONValue.null)
+        object.member("version", version)
+        object.member("description", info["description"] ?? JSONValue.null)
+      }
       document.object("paths") { paths in
         for route in routes { paths.object(route.path) { write(route, into: &$0) } }
       }
@@ -104,32 +117,29 @@ package struct OpenAPIDocument {
       switch name.string {
       case "responses": break
       case "operationId" where isHead: writer.member("operationId", "head_" + (value.string ?? ""))
-      case "summary" where isHead: writer.member("summary", "as GET, without a body")
+      case "summary" where isHead: writer.member("summary", "Same as GET, without a response body")
       case "description" where isHead: break
       default: writer.member(name.string, value)
       }
     }
-    var answers = (operation["responses"]?.members ?? []).map { (status: $0.key.string, answer: $0.value) }
-    for common in Self.commonAnswers where !answers.contains(where: { $0.status == common.status }) {
-      answers.append((common.status, .object { $0.member("$ref", "#/components/responses/\(common.name)") }))
-    }
+    let all = defaultResponses.merging(operation["responses"]?.fields ?? [:]) { _, own in own }
     writer.object("responses") { responses in
-      for (status, answer) in answers.sorted(by: { $0.status < $1.status }) {
-        responses.member(status, isHead ? bodiless(answer) : answer)
+      for (status, response) in all.sorted(by: { $0.key < $1.key }) {
+        responses.member(status, isHead ? bodiless(response) : response)
       }
     }
   }
 
-  /// The same answer without its content.
-  private func bodiless(_ answer: JSONValue) -> JSONValue {
-    let name = answer["$ref"]?.string?.split(separator: "/").last.map(String.init)
-    let whole = name.flatMap { component("responses", $0) } ?? answer
+  /// The same response without its content.
+  private func bodiless(_ response: JSONValue) -> JSONValue {
+    let name = response["$ref"]?.string?.split(separator: "/").last.map(String.init)
+    let whole = name.flatMap { component("responses", $0) } ?? response
     return .object { object in
       whole.forEachMember { name, value in if !(name == "content") { object.member(name.string, value) } }
     }
   }
 
-  /// Without the white space between tokens, which the sections have for their readers here.
+  /// Removes the whitespace between tokens.
   private static func compact(_ json: [UInt8]) -> [UInt8] {
     var (isText, isEscaped) = (false, false)
     return json.filter { byte in
