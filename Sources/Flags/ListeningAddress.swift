@@ -44,7 +44,7 @@ package enum ListeningAddress {
           "port_taken",
           [
             "flag": flag, "address": "\(authority)", "cause": "an outgoing connection of this machine has the port",
-            "effect": "the start waits until it is closed",
+            "effect": "startup waits until it is closed",
             "way_out": PortUse.reservation(of: [Int(authority.port)], beside: PortUse.reserved)
               + " keeps such connections away",
           ])

@@ -54,7 +54,7 @@ package struct ScannedFlags {
   package func integer(_ name: String, in range: ClosedRange<Int>) throws(UsageError) -> Int? {
     guard let text = text(name) else { return nil }
     guard let value = Int(text), range.contains(value) else {
-      throw error(name, "'\(text)' is not a whole number from \(range.lowerBound) to \(range.upperBound)")
+      throw error(name, "'\(text)' is not an integer from \(range.lowerBound) to \(range.upperBound)")
     }
     return value
   }
@@ -88,7 +88,7 @@ package struct ScannedFlags {
     guard let text = text(name) else { return nil }
     guard let choice = Choice(rawValue: text) else {
       let all = Choice.allCases.map(\.rawValue).joined(separator: ", ")
-      throw error(name, "'\(text)' is none of \(all)")
+      throw error(name, "'\(text)' is not one of \(all)")
     }
     return choice
   }

@@ -19,10 +19,10 @@ package struct StartError: Error, Equatable, CustomStringConvertible {
     let wayOut =
       switch error.code {
       case .addressInUse:
-        "`ss -ltnp 'sport = :\(authority.port)'` shows who holds it; "
+        "`ss -ltnp 'sport = :\(authority.port)'` shows which process holds it; "
           + "\(flag) \(Authority(host: authority.host, port: 0)) takes a free port"
       case .badAddress where error.errno == EACCES:
-        "ports below 1024 are for root; choose a higher one with \(flag)"
+        "ports below 1024 require root; choose a higher one with \(flag)"
       case .badAddress, .unresolved:
         "\(flag) needs an address of this machine (`ip addr` lists them)"
       case .exhausted: "raise the limit of open files (`ulimit -n`)"

@@ -6,6 +6,8 @@ struct Command: Sendable {
   /// What stands behind the name: `FILE|-`, `ID`.
   let operands: String
   let summary: String
+  /// Command lines, shown above the flags.
+  let examples: [String]
   /// Paragraphs of the help page below the flags.
   let details: String
   let flags: [Flag]
@@ -14,19 +16,35 @@ struct Command: Sendable {
   let run: @Sendable (ScannedFlags) throws -> ExitCode
 
   init(
-    _ name: String, _ operands: String = "", _ summary: String, details: String = "", flags: [Flag] = [],
-    run: @escaping @Sendable (ScannedFlags) throws -> ExitCode
+    _ name: String, _ operands: String = "", _ summary: String, examples: [String] = [], details: String = "",
+    flags: [Flag] = [], run: @escaping @Sendable (ScannedFlags) throws -> ExitCode
   ) {
     (self.name, self.operands, self.summary, self.details) = (name, operands, summary, details)
-    (self.flags, self.run) = (flags, run)
+    (self.examples, self.flags, self.run) = (examples, flags, run)
   }
 
-  /// In the order of the help page.
-  static let all: [Command] = [
-    .runJob, .crawl, .node, .coordinator, .up, .local, .submit, .add, .close, .batches, .batch, .results, .errors,
-    .report, .why, .retry, .pause, .resume, .change, .cancel, .top, .pools, .pool, .nodes, .drain, .backup, .restore,
-    .importJournal, .takeover, .tasks, .keygen, .keys, .certs, .token, .doctor, .simulate, .completion, .version, .help,
+  /// The commands under one heading of `ignareo help`.
+  struct Group: Sendable {
+    let heading: String
+    let commands: [Command]
+  }
+
+  static let groups: [Group] = [
+    Group(heading: "Run a job", commands: [.runJob, .crawl]),
+    Group(heading: "Start a cluster", commands: [.node, .coordinator, .up, .local]),
+    Group(
+      heading: "Submit and control batches",
+      commands: [.submit, .add, .close, .retry, .pause, .resume, .change, .cancel, .pools, .pool]),
+    Group(heading: "Inspect batches", commands: [.batches, .batch, .results, .errors, .report, .why]),
+    Group(
+      heading: "Operate a cluster",
+      commands: [.top, .nodes, .tasks, .drain, .doctor, .backup, .restore, .importJournal, .takeover]),
+    Group(heading: "Secure a cluster", commands: [.certs, .token, .keygen, .keys]),
+    Group(heading: "Other commands", commands: [.simulate, .completion, .version, .help]),
   ]
+
+  /// In the order of the help page.
+  static let all: [Command] = groups.flatMap { $0.commands }
 
   /// - Throws: `UsageError` that names the nearest command.
   static func named(_ name: String) throws(UsageError) -> Command {
@@ -38,16 +56,22 @@ struct Command: Sendable {
     throw UsageError("no command '\(Table.printable(name))'; did you mean '\(nearest.name)'?")
   }
 
+  /// Help is wrapped to this many columns in a pipe and on wider terminals.
+  static let helpColumns = 100
+
   var page: String { page(width: .max) }
 
   /// - Parameter width: the columns that there are.
   func page(width: Int) -> String {
+    let width = min(width, Self.helpColumns)
     var table = Explained()
     for flag in flags { table.add(flag.usage, flag.summary) }
     let head = "ignareo \(name)\(operands.isEmpty ? "" : " " + operands)\(flags.isEmpty ? "" : " [flags]")"
-    return head + "\n\n\(summary.prefix(1).uppercased())\(summary.dropFirst()).\n"
-      + (flags.isEmpty ? "" : "\n" + table.text(indent: 2, width: width))
-      + (details.isEmpty ? "" : "\n\(Explained.folded(details, to: width))\n")
+    var sections = [head, "\(summary.prefix(1).uppercased())\(summary.dropFirst())."]
+    if !examples.isEmpty { sections.append("Examples:\n  " + examples.joined(separator: "\n  ")) }
+    if !flags.isEmpty { sections.append("Flags:\n" + String(table.text(indent: 2, width: width).dropLast())) }
+    if !details.isEmpty { sections.append(details) }
+    return Explained.folded(sections.joined(separator: "\n\n"), to: width) + "\n"
   }
 }
 

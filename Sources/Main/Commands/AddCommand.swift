@@ -3,12 +3,13 @@ import JSON
 
 extension Command {
   static let add = Command(
-    "add", "ID FILE|-", "brings an open batch more tasks, all of the file or nothing",
+    "add", "ID FILE|-", "adds tasks to an open batch, atomically",
+    examples: ["ignareo add ID more.txt"],
     details: """
-      The batch was submitted with --open. FILE is as for `ignareo submit`, 64 MiB at most at a time.
+      The batch must have been submitted with --open. FILE is as for `ignareo submit`, at most 64 MiB per call.
       """,
     flags: ClusterClient.flags + SourcePlan.flags + [
-      Flag("idempotency-key", .value("K"), "the same key and file add once, however often they are sent")
+      Flag("idempotency-key", .value("K"), "repeating the command with the same key and file adds nothing")
     ]
   ) { flags in
     guard let first = flags.operands.first, !first.isEmpty else { throw UsageError(origin: "ID", why: "is missing") }
@@ -31,7 +32,8 @@ extension Command {
   }
 
   static let close = Command(
-    "close", "ID", "closes an open batch: it ends when all of its tasks have", flags: ClusterClient.flags
+    "close", "ID", "closes an open batch, which then finishes with its last task",
+    examples: ["ignareo close ID"], flags: ClusterClient.flags
   ) { flags in
     let id = try BatchID(flags)
     let wantsJSON = flags.has("json")

@@ -5,12 +5,13 @@ import Loop
 
 extension Command {
   static let backup = Command(
-    "backup", "FILE|-", "saves all batches and pools of a running coordinator as one consistent file",
+    "backup", "FILE|-", "saves a running coordinator's batches and pools as one consistent file",
+    examples: ["ignareo backup backup.tar"],
     details: """
       The coordinator keeps working meanwhile. On a secured cluster this needs the role operate.
       FILE is a tar archive with a checksum. It appears only when it is complete, and only you can read it: it has \
-      all tasks and results unredacted, but no value of --secret. `ignareo restore` makes a data directory of it.
-      If the coordinator cannot read a batch or a pool, all else is saved, and the exit status is 1.
+      all tasks and results unredacted, but no value of --secret. `ignareo restore` restores it.
+      If the coordinator cannot read a batch or a pool, the rest is saved, and the exit status is 1.
       """,
     flags: ClusterClient.flags
   ) { flags in
@@ -23,7 +24,7 @@ extension Command {
       contents.totals.report("backed up", asJSON: wantsJSON)
       guard let omission = contents.omission else { return .well }
       throw Failure(
-        "\(omission)\nAll else is saved. Put these back into --data from a copy, or delete them, and restart it.")
+        "\(omission)\nThe rest is saved. Restore these in --data from a copy, or delete them, and restart it.")
     }
   }
 }

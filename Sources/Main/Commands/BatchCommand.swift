@@ -3,9 +3,10 @@ import JSON
 
 extension Command {
   static let batch = Command(
-    "batch", "ID", "one batch: how far it is, where it ran, how long its tasks took",
+    "batch", "ID", "shows a batch's progress, nodes and task durations",
+    examples: ["ignareo batch ID", "ignareo batch ID --fail-if 'error>1%'"],
     details: """
-      With --fail-if the exit status judges a batch that has ended.
+      With --fail-if the exit status reflects the outcome of a finished batch.
       \(FailConditions.details)
       """, flags: ClusterClient.flags + FailConditions.flags
   ) { flags in
@@ -19,7 +20,7 @@ extension Command {
       guard !conditions.all.isEmpty, let batch = BatchStatus(answer) else { return .well }
       guard batch.hasEnded else {
         throw Failure(
-          "--fail-if judges a batch at its end, and this one runs: `ignareo results \(id) --follow --fail-if …` waits")
+          "--fail-if needs a finished batch; to wait for it, use `ignareo results \(id) --follow --fail-if …`")
       }
       return conditions.judge(batch)
     }
@@ -84,7 +85,7 @@ struct BatchID: CustomStringConvertible, Sendable {
 
   init(_ text: String) throws(UsageError) {
     guard text.utf8.allSatisfy({ (0x30...0x39).contains($0) || (0x61...0x7a).contains($0 | 0x20) || $0 == 0x2d }) else {
-      throw UsageError(origin: "ID", why: "'\(Table.printable(text))' is no batch's id; `ignareo batches` lists them")
+      throw UsageError(origin: "ID", why: "'\(Table.printable(text))' is not a batch id; `ignareo batches` lists them")
     }
     description = text
   }

@@ -6,9 +6,10 @@ import Loop
 
 extension Command {
   static let batches = Command(
-    "batches", "", "the batches, the newest first, and all that run",
+    "batches", "", "lists recent and running batches, newest first",
+    examples: ["ignareo batches"],
     flags: ClusterClient.flags + [
-      Flag("after", .value("ID"), "go on behind this one, which is the last that was shown")
+      Flag("after", .value("ID"), "list the batches after this one, the last of the previous page")
     ]
   ) { flags in
     try flags.expectOperands(atMost: 0)
@@ -29,7 +30,7 @@ extension Command {
       }
       Terminal.write(BatchesCommand.table(pages, width: Terminal.outputColumns))
       if let last = answer["next"]?.string {
-        Terminal.say("older ones that have ended, if any: ignareo batches --after \(last)")
+        Terminal.say("older finished batches, if any: ignareo batches --after \(last)")
       }
       return .well
     }

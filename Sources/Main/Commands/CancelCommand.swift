@@ -3,7 +3,8 @@ import JSON
 
 extension Command {
   static let cancel = Command(
-    "cancel", "ID", "cancels what is queued or running of a batch; the results so far stay",
+    "cancel", "ID", "cancels a batch's queued and running tasks; existing results are kept",
+    examples: ["ignareo cancel ID"],
     flags: ClusterClient.flags
   ) { flags in
     let id = try BatchID(flags)

@@ -6,14 +6,14 @@ import Net
 
 extension Command {
   static let change = Command(
-    "change", "ID", "gives a running batch another priority, or its keys other limits",
+    "change", "ID", "changes a running batch's priority, limits or secrets",
+    examples: ["ignareo change ID --limit shop.example=20/s --limit slow.example=2 --priority 10"],
     details: """
-      It holds for all tasks that have not been sent, and for those that still come. KEY is what the tasks' `key` \
-      says; with "@host" that is the host of their URL, such as shop.example. The KEY @host stands for all keys.
-      Example: ignareo change ID --limit shop.example=20/s --limit slow.example=2 --priority 10
+      The change applies to all tasks not yet dispatched, including those added later. KEY is the tasks' `key`; for \
+      "@host" it is the host of their URL, such as shop.example. The KEY @host means every key.
       """,
     flags: ClusterClient.flags + [
-      Flag("priority", .value("N"), "from -100 to 100: ten more double the batch's share"),
+      Flag("priority", .value("N"), "-100 to 100; every 10 points double the batch's share"),
       Flag("limit", .repeated("KEY=LIMIT"), LimitText.forms),
       LimitText.outageFlag, SecretFlag.flag,
     ]
@@ -33,7 +33,7 @@ enum ChangeCommand {
   static func body(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
     let priority = try flags.text("priority").map { text throws(UsageError) in
       guard let number = Int(text), -100...100 ~= number else {
-        throw flags.error("priority", "'\(Table.printable(text))' is no whole number from -100 to 100")
+        throw flags.error("priority", "'\(Table.printable(text))' is not an integer from -100 to 100")
       }
       return number
     }
@@ -41,7 +41,7 @@ enum ChangeCommand {
     let limits = Array(zip(pairs.map { $0.0 }, try LimitText.values(pairs.map { $0.1 }, flags)))
     let secrets = try SecretFlag.secrets(flags)
     guard priority != nil || !limits.isEmpty || !secrets.isEmpty else {
-      throw UsageError("what is to change? Say --priority N or --limit KEY=LIMIT, or --secret NAME")
+      throw UsageError("nothing to change; pass --priority N, --limit KEY=LIMIT or --secret NAME")
     }
     return .object { body in
       if let priority { body.member("priority", priority) }

@@ -2,17 +2,19 @@ import Flags
 
 extension Command {
   static let completion = Command(
-    "completion", "bash|zsh|fish", "a script that lets the shell complete commands, flags and ids",
+    "completion", "bash|zsh|fish", "prints a shell script that completes commands, flags and ids",
+    examples: [
+      "source <(ignareo completion bash)    # in ~/.bashrc",
+      "source <(ignareo completion zsh)     # in ~/.zshrc, after compinit",
+      "ignareo completion fish > ~/.config/fish/completions/ignareo.fish",
+    ],
     details: """
-      bash: source <(ignareo completion bash)             in ~/.bashrc
-      zsh:  source <(ignareo completion zsh)              in ~/.zshrc, after compinit
-      fish: ignareo completion fish > ~/.config/fish/completions/ignareo.fish
-      Ids of batches and names of nodes and pools are asked of the coordinator that IGNAREO_COORDINATOR names.
+      Batch ids, node names and pool names are fetched from the coordinator in IGNAREO_COORDINATOR.
       """
   ) { flags in
     let name = try flags.operand("SHELL")
     guard let shell = CompletionShell(rawValue: name) else {
-      throw UsageError(origin: "SHELL", why: "'\(Table.printable(name))' is none of bash, zsh, fish")
+      throw UsageError(origin: "SHELL", why: "'\(Table.printable(name))' is not one of bash, zsh, fish")
     }
     Terminal.write(shell.script)
     return .well

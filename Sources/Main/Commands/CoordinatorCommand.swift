@@ -2,11 +2,11 @@ import Coordinator
 
 extension Command {
   static let coordinator = Command(
-    "coordinator", "", "runs a coordinator: takes batches, spreads them over the nodes, gathers the results",
+    "coordinator", "", "starts a coordinator, which accepts batches, schedules tasks and stores results",
+    examples: ["ignareo coordinator --http 10.0.0.1:55555 --gossip 10.0.0.1:7946"],
     details: """
       Prints one line on standard output when it is ready: {"event":"ready","role":"coordinator","name":…,"http":…}
-      SIGTERM or SIGINT: takes no new batch, waits for the running ones, leaves the cluster, exits 0.
-      Example: ignareo coordinator --http 10.0.0.1:55555 --gossip 10.0.0.1:7946
+      SIGTERM or SIGINT: accepts no new batches, waits for the running ones, leaves the cluster, exits 0.
       """,
     flags: CoordinatorConfiguration.declarations
   ) { flags in

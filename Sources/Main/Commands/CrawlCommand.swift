@@ -2,16 +2,16 @@ import Flags
 
 extension Command {
   static let crawl = Command(
-    "crawl", "URL...", "follows a site's links, with one result for each URL; repeat the command to resume it",
+    "crawl", "URL...", "crawls a site, with one result for each URL; repeat the command to resume it",
+    examples: [
+      "ignareo crawl https://docs.example/ --extract 'title=h1::text' -o pages.csv",
+      "ignareo crawl https://docs.example/ --check-external -o links.csv",
+      "ignareo crawl https://docs.example/guide/ --within /guide/ --save site/ -o saved.csv",
+    ],
     details: """
-      Examples:
-        ignareo crawl https://docs.example/ --extract 'title=h1::text' -o pages.csv
-        ignareo crawl https://docs.example/ --check-external -o links.csv
-        ignareo crawl https://docs.example/guide/ --within /guide/ --save site/ -o saved.csv
-
       It is `ignareo run`, following links: the same defaults, output files and state, with or without a cluster.
       Each result has id (the URL), value.status, meta.depth and meta.referrer. A redirect is a result of its own.
-      It obeys robots.txt, Crawl-delay and nofollow, and leaves calendars and other traps; the summary counts the \
+      It obeys robots.txt, Crawl-delay and nofollow, and avoids calendars and other traps; the summary counts the \
       skipped URLs by reason. Headers and credentials go only to the origins of the start URLs.
       Exit status: 0 every result is ok, 1 one failed or the crawl was stopped, 130 interrupted. A link that gets 404 \
       or 410 is ok, unless you pass --arg 'expect_status=<400'.

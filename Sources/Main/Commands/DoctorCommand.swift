@@ -4,10 +4,11 @@ import Loop
 
 extension Command {
   static let doctor = Command(
-    "doctor", "", "checks this machine and the way to the cluster, and says how to mend what is wrong",
-    details: "✗ is wrong, ! works and could be better. Exit status: 1 when something is wrong.",
+    "doctor", "", "checks this machine and its connection to the cluster, and suggests fixes",
+    examples: ["ignareo doctor"],
+    details: "✗ marks an error, ! a warning. Exit status: 1 if there is an error.",
     flags: ClusterClient.flags + [
-      Flag("data", .value("DIR"), "the coordinator's folder (default ignareo-data)")
+      Flag("data", .value("DIR"), "the coordinator's data directory (default ignareo-data)")
     ]
   ) { flags in
     try flags.expectOperands(atMost: 0)

@@ -4,10 +4,12 @@ import JSON
 
 extension Command {
   static let drain = Command(
-    "drain", "NODE", "drains a node: it finishes what runs, takes nothing new, leaves the cluster and ends",
+    "drain", "NODE", "drains a node: it finishes its running tasks, leaves the cluster and exits",
+    examples: ["ignareo drain node-1"],
     details: """
-      NODE is a name of `ignareo nodes`, which shows how it goes. --coordinator takes the HTTP address of any member.
-      The node's process gets what SIGTERM gives it; a coordinator is ended with SIGTERM where it runs.
+      NODE is a name from `ignareo nodes`, which also shows the progress. --coordinator accepts the HTTP address of \
+      any member.
+      Draining has the same effect as SIGTERM. To stop a coordinator, send it SIGTERM on its host.
       """,
     flags: ClusterClient.flags
   ) { flags in

@@ -3,10 +3,11 @@ import JSON
 
 extension Command {
   static let errors = Command(
-    "errors", "ID", "what failed of a batch so far, alike failures together",
+    "errors", "ID", "shows a batch's failures so far, grouped by cause",
+    examples: ["ignareo errors ID"],
     details: """
-      EXAMPLES are tasks' indexes: `ignareo why ID INDEX` tells of one.
-      `ignareo retry ID` runs what failed again, `ignareo retry ID --code timeout` only such tasks.
+      The EXAMPLES column lists task indexes: `ignareo why ID INDEX` explains one.
+      `ignareo retry ID` retries the failed tasks; `ignareo retry ID --code timeout` only those with that code.
       """,
     flags: ClusterClient.flags
   ) { flags in

@@ -2,10 +2,11 @@ import Flags
 
 extension Command {
   static let help = Command(
-    "help", "[COMMAND]", "this text, or a command's own page",
+    "help", "[COMMAND]", "shows this overview, or the help of one command",
+    examples: ["ignareo help run", "ignareo help tasks http"],
     details: "`ignareo help tasks http` explains each argument of a task type: http, flow, echo, sleep or fail."
   ) { flags in
-    let width = Terminal.outputColumns
+    let width = min(Terminal.outputColumns, Command.helpColumns)
     if flags.operands.first == "tasks", let name = flags.operands.dropFirst().first {
       try flags.expectOperands(atMost: 2)
       Terminal.write(try TaskTypePage(builtIn: name).text(width: width))
@@ -23,24 +24,34 @@ enum HelpCommand {
 
   /// - Parameter width: the columns that there are.
   static func overview(width: Int) -> String {
-    var commands = Explained()
-    for command in Command.all {
-      commands.add(command.name + (command.operands.isEmpty ? "" : " " + command.operands), command.summary)
+    let width = min(width, Command.helpColumns)
+    let widestName = Command.all.map { $0.name.count }.max() ?? 0
+    let groups = Command.groups.map { group -> String in
+      var table = Explained()
+      for command in group.commands { table.add(Table.pad(command.name, widestName, .left), command.summary) }
+      return "\(group.heading):\n\(table.text(indent: 2, width: width))"
     }
-    return """
-      Ignareo runs millions of HTTP requests and other waiting tasks on a cluster of
-      nodes that find each other.
+    let listing = groups.joined(separator: "\n")
+    let text = """
+      Ignareo runs millions of HTTP requests and other I/O-bound tasks, on one machine or a cluster.
 
-        ignareo COMMAND [flags]
+      Examples:
+        ignareo run urls.txt -o out.csv                     fetch a list of URLs
+        ignareo crawl https://docs.example/ -o pages.csv    crawl a site
+        ignareo up                                          start a cluster on this machine
+        ignareo submit urls.txt -o out.csv                  run a batch on that cluster
 
-      \(commands.text(indent: 2, width: width))
-      Client commands find the coordinator at --coordinator URL[,URL…], or
-      IGNAREO_COORDINATOR, or http://127.0.0.1:55555. Every flag can come from the
-      environment: IGNAREO_ and its name. Data goes to standard output (--json for
-      machines), all else to standard error. Exit status: 0 all well, 1 the work failed,
-      2 a usage error, 3 the cluster could not be reached, 130 Ctrl-C while following a
-      batch, which goes on.
+      Usage: ignareo COMMAND [flags]
+      `ignareo help COMMAND` shows a command's operands, examples and flags.
+
+      \(listing)
+      Client commands connect to --coordinator URL[,URL…], IGNAREO_COORDINATOR or http://127.0.0.1:55555.
+      Flags can also be set in the environment: --log-level is IGNAREO_LOG_LEVEL.
+      Data goes to standard output (--json for scripts), everything else to standard error.
+      Exit status: 0 success, 1 the work failed, 2 usage error, 3 cluster unreachable, 130 Ctrl-C while following a \
+      batch (the batch keeps running).
 
       """
+    return Explained.folded(text, to: width)
   }
 }

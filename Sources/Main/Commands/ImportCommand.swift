@@ -6,14 +6,12 @@ import JSON
 extension Command {
   static let importJournal = Command(
     "import", "DIR", "copies a coordinator's data directory into PostgreSQL",
+    examples: ["PGPASSWORD=… ignareo import ignareo-data --journal postgres://ignareo@database/ignareo"],
     details: """
       DIR is the --data of a stopped coordinator, or what `ignareo restore` made. The journal in the database must be \
       new or empty. An interrupted import leaves nothing that a coordinator would serve: repeat it.
       Afterwards, start the coordinators with the same --journal, --journal-name and --journal-key-file, and start \
       none on DIR again: both would run its unfinished tasks.
-
-      Example:
-        PGPASSWORD=… ignareo import ignareo-data --journal postgres://ignareo@database/ignareo
       """,
     flags: [
       Flag("journal", .value("URL"), "the database: postgres://USER@HOST/NAME; the password comes from PGPASSWORD")

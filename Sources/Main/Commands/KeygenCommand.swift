@@ -2,11 +2,10 @@ import Gossip
 
 extension Command {
   static let keygen = Command(
-    "keygen", "", "a new gossip key: 32 bytes in base64",
+    "keygen", "", "generates a gossip key: 32 bytes in base64",
+    examples: ["(umask 077; ignareo keygen > gossip.key)", "ignareo node --gossip-key-file gossip.key"],
     details: """
-      Keep it in a file that its owner alone can read, and start every member with it:
-        (umask 077; ignareo keygen > gossip.key)
-        ignareo node --gossip-key-file gossip.key ...
+      Keep the key in a file that only its owner can read, and start every member with it.
       """
   ) { flags in
     try flags.expectOperands(atMost: 0)

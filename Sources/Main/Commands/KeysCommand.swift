@@ -6,24 +6,25 @@ import Net
 
 extension Command {
   static let keys = Command(
-    "keys", "list | install KEY | use KEY | remove KEY", "the running cluster's gossip keys",
+    "keys", "list | install KEY | use KEY | remove KEY", "lists and rotates a running cluster's gossip keys",
+    examples: ["ignareo keys list", "ignareo keys install new.key --gossip-key-file gossip.key"],
     details: """
-      list: which keys each member holds, by their fingerprints.
-      install: every member can decrypt with KEY from now on. use: every member encrypts with it. remove: no member \
-      holds it any more. To change the cluster's key: install the new one, use it, remove the old one.
-      Each change is written to every member's key file first, so that a restart keeps it. One that failed somewhere \
-      is simply made again. To use or remove a key is refused where it would lose a member: also one that is listed \
-      dead, which may only be cut off, and cannot come back without the cluster's keys. Let it come back first, or put \
-      the keys into its file, and then say --force.
+      list: shows the fingerprints of the keys that each member holds.
+      install: every member can decrypt with KEY. use: every member encrypts with it. remove: every member deletes it.
+      To rotate the cluster's key, install the new one, use it, then remove the old one.
+      Each change is written to every member's key file first, so it survives a restart. If it fails on some members, \
+      repeat it. use and remove are refused if they would exclude a member, even one listed as dead: it may only be \
+      partitioned, and cannot rejoin without the cluster's keys. Let it rejoin first, or put the keys into its file \
+      and pass --force.
 
-      KEY is a file, or - for standard input; to use or remove, a fingerprint will do. (The key itself is taken too, \
-      and wiped from this process's command line at once, but your shell's history keeps it.)
-      A change needs --gossip-key-file with a key that the cluster has now: it proves that you may make it.
-      --coordinator takes the HTTP address of any member.
+      KEY is a file, or - for standard input; use and remove also accept a fingerprint. (A literal key is accepted too \
+      and is immediately wiped from this process's command line, but it stays in your shell history.)
+      A change is authorized by --gossip-key-file with one of the cluster's current keys.
+      --coordinator accepts the HTTP address of any member.
       """,
     flags: ClusterClient.flags + [
-      Flag("gossip-key-file", .value("FILE"), "a key of the cluster, for every change"),
-      Flag("force", .toggle, "make a change though members are dead or do not tell their keys: they may be lost"),
+      Flag("gossip-key-file", .value("FILE"), "a current key of the cluster; required for changes"),
+      Flag("force", .toggle, "proceed even if members are dead or do not report keys; they may be excluded"),
     ],
     run: runKeys)
 }
@@ -58,7 +59,7 @@ enum KeysCommand {
         "no key in \(file) is one that the cluster has (`ignareo keys list` shows those): is it the right file?")
     }
     guard let order = answer["challenge"]?.string.flatMap({ SealedKeyOrder(change, isForced: isForced, challenge: $0) })
-    else { throw Failure("the member answers, but takes no orders: does it run a gossip key?") }
+    else { throw Failure("the member does not accept key changes; was it started with a gossip key?") }
     return order.sealed(with: key)
   }
 
@@ -87,7 +88,7 @@ enum KeysCommand {
     if !failed.isEmpty {
       let names =
         failed.prefix(10).joined(separator: ", ") + (failed.count > 10 ? " and \(failed.count - 10) more" : "")
-      return Table.printable("\(names) did not follow; when that is mended, repeat the command: it does no harm twice")
+      return Table.printable("\(names) did not apply the change; fix the cause and repeat the command (idempotent)")
     }
     guard case .remove(let fingerprint) = change else { return nil }
     let isHeld = (before["keys"]?.elements ?? []).contains { $0["fingerprint"]?.string == fingerprint.text }

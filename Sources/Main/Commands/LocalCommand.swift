@@ -8,11 +8,11 @@ import Net
 
 extension Command {
   static let local = Command(
-    "local", "", "a private cluster for the program that starts it, as Python's Cluster.local() does",
+    "local", "", "starts a private cluster for the calling program, as Python's Cluster.local() does",
     details: """
       Prints one line of JSON with the coordinator's URL and the only token that it accepts.
       The node runs the Python code that is sent with that token.
-      Batches are kept in a temporary directory. Everything ends when standard input does.
+      Batches are kept in a temporary directory. The cluster stops when standard input closes.
       """,
     flags: NodeConfiguration.tuningDeclarations + PythonSettings.tuningDeclarations
   ) { flags in

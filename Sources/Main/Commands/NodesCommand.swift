@@ -4,14 +4,17 @@ import JSON
 
 extension Command {
   static let nodes = Command(
-    "nodes", "", "the cluster's members and what they do",
+    "nodes", "", "lists the cluster's members with their state and load",
+    examples: ["ignareo nodes", "ignareo nodes --state suspect,dead"],
     details: """
-      What a narrow terminal has no room for is shown with --json, and when the output goes elsewhere.
+      Columns that do not fit the terminal are shown with --json, or when the output is redirected.
       """,
     flags: ClusterClient.flags + [
       Flag("state", .list("alive|suspect|dead|left"), "only members in one of these states"),
-      Flag("role", .list("node|coordinator|other"), "only these; others are foreign memberlist peers"),
-      Flag("tag", .repeated("K=V"), "only members with this tag; several must all be there"),
+      Flag(
+        "role", .list("node|coordinator|other"),
+        "only members with these roles; other means third-party memberlist peers"),
+      Flag("tag", .repeated("K=V"), "only members with this tag; if repeated, all must match"),
     ]
   ) { flags in
     try flags.expectOperands(atMost: 0)
@@ -79,8 +82,8 @@ enum NodesCommand {
       open == 0
       ? []
       : [
-        "ignareo nodes: \(Quantity.counted(open, "member")) open to whoever reaches the port: `ignareo help certs` "
-          + "says how to lock the cluster"
+        "ignareo nodes: \(Quantity.counted(open, "member")) open to anyone who can reach the port: "
+          + "`ignareo help certs` explains how to secure the cluster"
       ]
     return doors
       + nodes.compactMap { node in

@@ -4,15 +4,18 @@ import Messages
 
 extension Command {
   static let pause = pausing(
-    "pause", "sends nothing new of a batch until `ignareo resume`; what nodes have goes on", true)
-  static let resume = pausing("resume", "goes on with a batch that was paused", false)
+    "pause", "pauses a batch until `ignareo resume`; tasks already dispatched continue", true)
+  static let resume = pausing("resume", "resumes a paused batch", false)
 
   private static let resend = Flag(
     "resend", .toggle, "for a batch from a backup: send its unfinished non-repeatable tasks, which may have run",
     isFromEnvironment: false)
 
   private static func pausing(_ name: String, _ summary: String, _ isPaused: Bool) -> Command {
-    Command(name, "ID", summary, flags: ClusterClient.flags + (isPaused ? [] : [SecretFlag.flag, resend])) { flags in
+    Command(
+      name, "ID", summary, examples: ["ignareo \(name) ID"],
+      flags: ClusterClient.flags + (isPaused ? [] : [SecretFlag.flag, resend])
+    ) { flags in
       let id = try BatchID(flags)
       let secrets = isPaused ? Secrets() : try SecretFlag.secrets(flags)
       let (wantsJSON, resends) = (flags.has("json"), !isPaused && flags.has("resend"))

@@ -5,7 +5,8 @@ import Net
 
 extension Command {
   static let pools = Command(
-    "pools", "", "the pools: items that wait to be made into tasks", flags: ClusterClient.flags
+    "pools", "", "lists the pools, which hold items for task templates",
+    examples: ["ignareo pools"], flags: ClusterClient.flags
   ) { flags in
     try flags.expectOperands(atMost: 0)
     let wantsJSON = flags.has("json")
@@ -17,20 +18,21 @@ extension Command {
   }
 
   static let pool = Command(
-    "pool", "NAME [add FILE|- | close | drop]", "one pool: shows it, brings it items, closes or deletes it",
+    "pool", "NAME [add FILE|- | close | drop]", "shows a pool, adds items to it, closes it or deletes it",
+    examples: ["ignareo pool page add pages.ndjson", "ignareo pool page close"],
     details: """
-      add: FILE holds an item a line, any JSON value, or is a table (CSV, TSV): each row is an object with the \
-      headings as names. All of the file is taken or nothing, 64 MiB at most at a time.
-      close: nothing more comes; batches that take from the pool end when it is empty. drop: deletes it, if no batch \
-      takes from it.
-      A batch makes tasks of items with a template, such as
-      {"template":{"task":"http","args":{"url":"{{page}}","headers":{"X-User":"{{account.user}}"}}}, \
-       "take":["page","account"]}
-      It takes one item of each pool for a task; an item is used once, unless the pool was begun with --reuse.
+      add: FILE has one item per line (any JSON value), or is a table (CSV, TSV) whose rows become objects keyed by \
+      the headings. The file is added atomically, at most 64 MiB per call.
+      close: accepts no more items; batches that take from the pool finish when it is empty.
+      drop: deletes the pool, unless a batch takes from it.
+      A batch makes tasks from items with a template, such as
+        {"template":{"task":"http","args":{"url":"{{page}}","headers":{"X-User":"{{account.user}}"}}},
+         "take":["page","account"]}
+      Each task takes one item from each pool. An item is used once, unless the pool was created with --reuse.
       """,
     flags: ClusterClient.flags + SourcePlan.fileFlags + [
-      Flag("reuse", .value("N"), "add: up to N tasks at a time share an item, and it is put back"),
-      Flag("idempotency-key", .value("K"), "add: the same key and file add once, however often they are sent"),
+      Flag("reuse", .value("N"), "add: up to N tasks at a time share an item, and it returns to the pool"),
+      Flag("idempotency-key", .value("K"), "add: repeating the command with the same key and file adds nothing"),
     ]
   ) { flags in
     let plan = try PoolPlan(flags)
@@ -58,7 +60,7 @@ struct PoolPlan: Sendable {
     guard let name = flags.operands.first, !name.isEmpty else { throw UsageError(origin: "NAME", why: "is missing") }
     guard name.utf8.allSatisfy({ ($0 | 0x20) &- 0x61 < 26 || $0 &- 0x30 < 10 || $0 == 0x5f || $0 == 0x2d }) else {
       throw UsageError(
-        origin: "NAME", why: "'\(Table.printable(name))' is no pool's name: letters, digits, _ and - are")
+        origin: "NAME", why: "'\(Table.printable(name))' is not a valid pool name; use letters, digits, _ and -")
     }
     (self.name, wantsJSON) = (name, flags.has("json"))
     let word = flags.operands.dropFirst().first
@@ -78,14 +80,14 @@ struct PoolPlan: Sendable {
     if word != "add" {
       try flags.expectOperands(atMost: 2)
       for flag in ["reuse", "idempotency-key", "format", "dry-run"] where flags.has(flag) {
-        throw flags.error(flag, "goes with add")
+        throw flags.error(flag, "applies only to add")
       }
     }
   }
 
   private static func reuse(_ flags: ScannedFlags) throws(UsageError) -> Int? {
     guard let text = flags.text("reuse") else { return nil }
-    guard let number = Int(text), number > 0 else { throw flags.error("reuse", "must be a whole number from 1") }
+    guard let number = Int(text), number > 0 else { throw flags.error("reuse", "must be a positive integer") }
     return number
   }
 

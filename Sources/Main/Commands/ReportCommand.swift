@@ -2,13 +2,14 @@ import Flags
 
 extension Command {
   static let report = Command(
-    "report", "ID", "a batch as one page that opens without a server",
+    "report", "ID", "writes a batch's report as a self-contained HTML file",
+    examples: ["ignareo report ID --output report.html"],
     details: """
-      How it went, what failed with an example each, and its last quarter of an hour by host.
-      On a terminal the page is saved as batch-ID.html in the working folder.
+      The report shows the outcome, each kind of failure with an example, and the last 15 minutes by host.
+      On a terminal it is saved as batch-ID.html in the working directory.
       """,
     flags: ClusterClient.flags.filter { $0.name != "json" } + [
-      Flag("output", .value("FILE"), "where the page goes (default: standard output, if that is no terminal)")
+      Flag("output", .value("FILE"), "the file to write (default: standard output, unless it is a terminal)")
     ]
   ) { flags in
     let id = try BatchID(flags)

@@ -5,15 +5,12 @@ import Loop
 
 extension Command {
   static let restore = Command(
-    "restore", "FILE|-", "makes a coordinator's data directory of a backup",
+    "restore", "FILE|-", "restores a backup into a new coordinator data directory",
+    examples: ["ignareo restore backup.tar --data restored", "ignareo coordinator --data restored"],
     details: """
       FILE was written by `ignareo backup`; a truncated or corrupt one is refused. No coordinator needs to run.
       A coordinator starts the directory with its batches paused, because their tasks may have run since the backup. \
       `ignareo resume ID` continues one: its unfinished non-repeatable tasks end unknown, unless --resend sends them.
-
-      Example:
-        ignareo restore backup.tar --data restored
-        ignareo coordinator --data restored
       """,
     flags: [Flag("data", .value("DIR"), "the directory to create; it must be new or empty")]
   ) { flags in

@@ -7,25 +7,26 @@ import Loop
 
 extension Command {
   static let results = Command(
-    "results", "ID", "a batch's results in the order in which they came",
+    "results", "ID", "prints a batch's results in completion order",
+    examples: ["ignareo results ID -o results.csv", "ignareo results ID --follow --status error"],
     details: """
-      A table on a terminal; NDJSON, a result a line, with --json and wherever the output goes elsewhere.
-      --output results.csv writes a table for spreadsheets. Without --columns it has a column for each member of the \
+      Prints a table on a terminal, and NDJSON (one result per line) with --json or when redirected.
+      --output results.csv writes a table for spreadsheets. Without --columns it has a column for each field in the \
       values of the first 1,000 results.
-      A connection that is cut is made anew, and the results go on where they were.
+      If the connection drops, the command reconnects and resumes where it stopped.
       Exit status with --follow: 1 when a task failed or the batch was cancelled, as for `submit`.
       \(FailConditions.details)
-      With --data, they are read from a coordinator's folder, and no coordinator need run.
+      With --data, results are read from a data directory, and no coordinator needs to run.
       """,
     flags: ClusterClient.flags + OutputChoice.flags + [
       Flag("after", .value("N"), "only results whose seq is above N (default 0)"),
-      Flag("follow", .toggle, "stay until the batch has ended"),
-      Flag("status", .list("S"), "only results that ended so: ok, error, cancelled, unknown"),
-      Flag("in-order", .toggle, "in the order of the tasks, not as they ended"),
+      Flag("follow", .toggle, "stream results until the batch finishes"),
+      Flag("status", .list("S"), "only results with this status: ok, error, cancelled, unknown"),
+      Flag("in-order", .toggle, "in input order instead of completion order"),
     ] + FailConditions.flags + [
       // A coordinator's IGNAREO_DATA does not say that none is to be asked.
       Flag(
-        "data", .value("DIR"), "read them from this folder of a coordinator, without asking one",
+        "data", .value("DIR"), "read results offline from a coordinator's data directory",
         isFromEnvironment: false)
     ]
   ) { flags in
@@ -63,19 +64,19 @@ struct ResultsPlan {
       throw flags.error("json", "the results cannot be JSON and a table of \(choice.format) at once")
     }
     for status in statuses where !["ok", "error", "cancelled", "unknown"].contains(status) {
-      throw flags.error("status", "'\(Table.printable(status))' is none of ok, error, cancelled, unknown")
+      throw flags.error("status", "'\(Table.printable(status))' is not one of ok, error, cancelled, unknown")
     }
     if isInOrder, flags.has("after") {
-      throw flags.error("after", "counts results as they ended: leave out --in-order")
+      throw flags.error("after", "counts in completion order; omit --in-order")
     }
     for flag in ["status", "in-order"] where folder != nil && flags.has(flag) {
-      throw flags.error(flag, "is for a coordinator, and --data asks none")
+      throw flags.error(flag, "needs a coordinator; omit --data")
     }
     if folder != nil, follow {
-      throw UsageError("flag --follow: a folder is read as it is; leave out --data to follow")
+      throw UsageError("flag --follow: cannot follow a data directory; omit --data")
     }
     if !follow, flags.has("fail-if") {
-      throw flags.error("fail-if", "judges a batch at its end: add --follow, or see `ignareo batch ID --fail-if …`")
+      throw flags.error("fail-if", "needs a finished batch: add --follow, or see `ignareo batch ID --fail-if …`")
     }
   }
 
@@ -103,7 +104,7 @@ struct ResultsPlan {
       }
       let elsewhere = output.isStandardOutput ? "" : " --output ANOTHER-FILE"
       throw Failure(
-        "\(cause)\nGo on from here: ignareo results \(id) --after \(reader.after)\(elsewhere)", status: status)
+        "\(cause)\nResume with: ignareo results \(id) --after \(reader.after)\(elsewhere)", status: status)
     }
     return try await end(client, writer, output)
   }
@@ -113,14 +114,14 @@ struct ResultsPlan {
   ) async throws(Failure) -> ExitCode {
     try finish(writer, output)
     let document = try await client.ask("/batches/\(id)")
-    if let damage = document["damage"]?.string { throw Failure("the coordinator's journal is damaged: \(damage)") }
+    if let damage = document["damage"]?.string { throw Failure("the coordinator's journal is corrupt: \(damage)") }
     return follow ? BatchStatus(document).map { conditions.judge($0) } ?? .well : .well
   }
 
   /// Prints what a coordinator's folder holds of the batch.
   func print(from folder: String, to output: OutputFile) throws -> ExitCode {
     guard let uuid = UUIDv7(id.description) else {
-      throw UsageError(origin: "ID", why: "'\(id)' is no batch's id; `ls \(folder)/batches` lists them")
+      throw UsageError(origin: "ID", why: "'\(id)' is not a batch id; `ls \(folder)/batches` lists them")
     }
     let writer = writer(output)
     let damage: String?

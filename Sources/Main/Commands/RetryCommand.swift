@@ -8,22 +8,23 @@ import Net
 
 extension Command {
   static let retry = Command(
-    "retry", "ID", "runs the tasks of a batch that failed again, as a new batch, and follows it",
+    "retry", "ID", "retries a batch's failed tasks as a new batch, and follows it",
+    examples: ["ignareo retry ID", "ignareo retry ID --code timeout --host shop.example"],
     details: """
-      Tasks that ended `unknown` may have taken effect: they run again only with --status unknown.
-      Each runs again once, however often and in whatever words this is asked, unless --again says more; where \
-      nothing is left, it follows the batch that ran them. What failed there too, `ignareo retry` runs again under \
-      that batch's id.
-      `ignareo errors ID` shows what failed. Ctrl-C leaves the new batch to the cluster.
-      Exit status: 0 every task is ok now, 1 a task failed again or there was nothing to run.
+      Tasks that ended `unknown` may have taken effect: they are retried only with --status unknown.
+      Each task is retried once, however often and with whatever filters you repeat the command, unless you pass \
+      --again. If nothing is left, the command follows the batch that retried them. To retry tasks that failed there \
+      too, run `ignareo retry` with that batch's id.
+      `ignareo errors ID` shows what failed. Ctrl-C leaves the new batch running.
+      Exit status: 0 every task is ok now, 1 a task failed again or there was nothing to retry.
       """,
     flags: ClusterClient.flags + [
-      Flag("status", .list("S"), "how they ended: error (the default), cancelled (that of --code deadline), unknown"),
+      Flag("status", .list("S"), "statuses to retry: error (default), cancelled (also with --code deadline), unknown"),
       Flag("code", .list("C"), "only tasks whose error has this code, such as timeout"),
       Flag("host", .list("H"), "only tasks that failed at this host, as `ignareo errors ID` names it"),
-      Flag("again", .toggle, "run them once more though they ran again before"),
+      Flag("again", .toggle, "include tasks that were already retried"),
       Flag("name", .value("S"), "the new batch's name (default: the old one's)"),
-      Flag("detach", .toggle, "print the new batch's id and leave"), SecretFlag.flag,
+      Flag("detach", .toggle, "print the new batch's id and exit"), SecretFlag.flag,
     ] + OutputChoice.flags + FailConditions.flags
   ) { flags in
     let plan = try RetryPlan(flags)
@@ -53,7 +54,7 @@ struct RetryPlan: Sendable {
     (isAgain, wantsJSON, detach) = (flags.has("again"), flags.has("json"), flags.has("detach"))
     (output, conditions) = (try OutputChoice(flags), try FailConditions(flags))
     for flag in OutputChoice.names + ["fail-if"] where detach && flags.has(flag) {
-      throw flags.error(flag, "goes with following the batch, and --detach leaves it")
+      throw flags.error(flag, "cannot be combined with --detach")
     }
     try Self.check(flags, "status", ["error", "cancelled", "unknown"])
     try Self.check(flags, "code", ErrorCode.allCases.map(\.rawValue))
@@ -73,7 +74,7 @@ struct RetryPlan: Sendable {
     for word in flags.texts(flag) where !known.contains(word) {
       let hint = NearestName.of(word, among: known).map { "; did you mean \($0)?" }
       throw flags.error(
-        flag, "'\(Table.printable(word))' is none\(hint ?? "; there are \(known.joined(separator: ", "))")")
+        flag, "'\(Table.printable(word))' is not valid\(hint ?? "; use one of \(known.joined(separator: ", "))")")
     }
   }
 
@@ -89,11 +90,11 @@ struct RetryPlan: Sendable {
       guard !isAgain, error.code == "nothing_to_retry", let found = try await ranAgain(client) else { throw error }
       (answer, earlier) = (found, found)
     }
-    guard let batch = BatchStatus(answer) else { throw Failure("the coordinator's answer is no batch") }
+    guard let batch = BatchStatus(answer) else { throw Failure("the coordinator's response is not a batch") }
     if earlier != nil {
       let isCancelled = batch.state == "cancelled"
       Terminal.say(
-        "these ran again before, as batch \(batch.id): nothing was sent now. "
+        "these tasks were already retried as batch \(batch.id): nothing was sent now. "
           + "`ignareo retry \(batch.id)\(isCancelled ? " --status cancelled" : "")` runs what "
           + "\(isCancelled ? "was left" : "failed") there, and --again all of them")
     } else if answer["results_to"] == nil, let pool = try await client.ask("/batches/\(id)")["results_to"]?.string {
@@ -103,7 +104,7 @@ struct RetryPlan: Sendable {
     }
     if detach {
       let answer = wantsJSON ? answer.line : batch.id + "\n"
-      Terminal.write(answer, orSay: "batch \(batch.id) was accepted and goes on")
+      Terminal.write(answer, orSay: "batch \(batch.id) was accepted and keeps running")
       return .well
     }
     if earlier == nil { Terminal.say("batch \(batch.id): \(Quantity.counted(batch.total, "task")) once more") }

@@ -5,15 +5,14 @@ import Loop
 
 extension Command {
   static let runJob = Command(
-    "run", "FILE|-|URL...", "runs a job to its end, with no cluster needed; repeat the command to resume it",
+    "run", "FILE|-|URL...", "runs a job to completion, with no cluster needed; repeat the command to resume it",
+    examples: [
+      "ignareo run urls.txt -o out.csv", "ignareo run urls.txt --save img/ -o saved.csv",
+      "ignareo run urls.txt --extract 'title=h1::text' -o titles.csv",
+      "ignareo run https://api.example/items --next link --rows /data -o items.csv",
+      "ignareo run rows.csv --template task.json --secret API_KEY --keep-columns -o out.csv",
+    ],
     details: """
-      Examples:
-        ignareo run urls.txt -o out.csv
-        ignareo run urls.txt --save img/ -o saved.csv
-        ignareo run urls.txt --extract 'title=h1::text' -o titles.csv
-        ignareo run https://api.example/items --next link --rows /data -o items.csv
-        ignareo run rows.csv --template task.json --secret API_KEY --keep-columns -o out.csv
-
       FILE is as for `ignareo submit`: URLs, a table (CSV, TSV, JSON, .xlsx), a sitemap, or tasks in JSON.
       The tasks run in this process, unless --coordinator or IGNAREO_COORDINATOR names a cluster.
       Defaults: --limit auto, --attempts 3, --stop-after 50. Without --output, results go to standard output.

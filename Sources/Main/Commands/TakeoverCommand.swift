@@ -7,7 +7,8 @@ extension Command {
     isFromEnvironment: false)
 
   static let takeover = Command(
-    "takeover", "", "puts a coordinator with stale or restored data in charge of the nodes",
+    "takeover", "", "activates a coordinator that has stale or restored data",
+    examples: ["ignareo takeover --coordinator host-2:55555"],
     details: """
       Use it only if the newest data is lost. The coordinator claims the nodes and sends the webhooks that it has held.
       Its batches in doubt stay paused until `ignareo resume`. It does not take over while a twin is active.

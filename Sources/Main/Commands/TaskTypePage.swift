@@ -12,8 +12,8 @@ struct TaskTypePage {
     guard let type = types.first(where: { $0.name == name }) else {
       let known = types.map(\.name).joined(separator: ", ")
       throw UsageError(
-        "'\(Table.printable(name))' is none of the task types that every node has (\(known)); "
-          + "`ignareo tasks \(Table.printable(name))` asks the cluster")
+        "'\(Table.printable(name))' is not a built-in task type (\(known)); "
+          + "`ignareo tasks \(Table.printable(name))` queries the cluster")
     }
     self.type = .object {
       $0.member("name", type.name)
@@ -45,7 +45,7 @@ struct TaskTypePage {
     lines.append(text.isEmpty ? "  Its arguments may be any JSON value." : String(text.dropLast()))
     lines += [
       "", "As a task:  {\"task\":\"\(name)\",\"args\":\(sample(schema, required))}",
-      "`ignareo help submit` tells of a task's other fields: attempts, timeout_s, key and limit, and more.",
+      "`ignareo help submit` describes a task's other fields: attempts, timeout_s, key and limit, and more.",
     ]
     return lines.map { Explained.folded($0, to: width) + "\n" }.joined()
   }

@@ -3,8 +3,9 @@ import JSON
 
 extension Command {
   static let tasks = Command(
-    "tasks", "[TYPE]", "the task types that the cluster can run, or all about one",
-    details: "`ignareo help tasks http` says the same of the types that every node has, without a cluster.",
+    "tasks", "[TYPE]", "lists the task types that the cluster can run, or explains one",
+    examples: ["ignareo tasks", "ignareo tasks http"],
+    details: "`ignareo help tasks http` explains a built-in type without a cluster.",
     flags: ClusterClient.flags
   ) { flags in
     try flags.expectOperands(atMost: 1)
@@ -43,7 +44,7 @@ enum TasksCommand {
     answer["task_types"]?.forEachElement { type in
       table.add([type["name"]?.string ?? "-", type["summary"]?.string ?? "", arguments(type["arguments"])])
     }
-    return table.rows.isEmpty ? "no node is there yet, hence no task type\n" : table.text()
+    return table.rows.isEmpty ? "no task types: no node has joined yet\n" : table.text()
   }
 
   /// The schema's properties; those that may be left out in brackets.

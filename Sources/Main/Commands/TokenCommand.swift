@@ -4,18 +4,21 @@ import Role
 
 extension Command {
   static let token = Command(
-    "token", "new | list | remove NAME", "tokens for a locked cluster's API",
+    "token", "new | list | remove NAME", "manages the API tokens of a secured cluster",
+    examples: [
+      "ignareo token new --role submit --name ci --secure cluster", "ignareo token remove ci --secure cluster",
+    ],
     details: """
-      new: writes a token on standard output; the cluster's files keep its digest alone. Its role is read (status and \
-      results), submit (and change what was submitted with it), or operate (everything).
-      remove: that one opens nothing any more.
-      Both change the tokens file in the authority's folder and in each member's: copy those to the members, and send \
-      them SIGHUP. Whoever gets a token gives it to the commands as IGNAREO_TOKEN, with --ca authorities.pem.
+      new: prints a token on standard output; the cluster stores only its digest. Its role is read (status and \
+      results), submit (also submit batches and change its own) or operate (everything).
+      remove: revokes a token.
+      Both change the tokens file in the CA directory and in each member's directory: copy those to the members and \
+      send them SIGHUP. Clients pass the token as IGNAREO_TOKEN, with --ca authorities.pem.
       """,
     flags: [
-      Flag("role", .value("read|submit|operate"), "what the new one is good for"),
-      Flag("name", .value("NAME"), "by which logs and batches call its holder", isFromEnvironment: false),
-      Flag("secure", .value("DIR"), "the authority's folder (default: the one here)"),
+      Flag("role", .value("read|submit|operate"), "the new token's role"),
+      Flag("name", .value("NAME"), "the token's name in logs and batches", isFromEnvironment: false),
+      Flag("secure", .value("DIR"), "the CA directory (default: found in the working directory)"),
     ],
     run: runToken)
 }
@@ -26,12 +29,12 @@ private func runToken(_ flags: ScannedFlags) throws -> ExitCode {
   switch verb {
   case "new":
     guard let role = try flags.choice("role", of: AccessRole.self) else {
-      throw flags.error("role", "is needed: read, submit or operate")
+      throw flags.error("role", "is required: read, submit or operate")
     }
     let (token, name) = try AuthorityFolder(finding: flags.text("secure")).addToken(role, named: flags.text("name"))
     Terminal.write(token.text + "\n")
     Terminal.say(
-      "It is called '\(name)', and is shown this once. Copy the file tokens to the members; SIGHUP reads it.")
+      "Token '\(name)' is shown only once. Copy the tokens file to the members and send them SIGHUP.")
   case "list":
     var table = Table([.left("NAME"), .left("ROLE")])
     for holder in try AuthorityFolder(finding: flags.text("secure")).tokens() {
@@ -39,11 +42,11 @@ private func runToken(_ flags: ScannedFlags) throws -> ExitCode {
     }
     Terminal.write(table.text())
   case "remove":
-    guard flags.operands.count == 2 else { throw UsageError(origin: "NAME", why: "is missing: which token?") }
+    guard flags.operands.count == 2 else { throw UsageError(origin: "NAME", why: "is missing: the token to remove") }
     try AuthorityFolder(finding: flags.text("secure")).removeToken(named: flags.operands[1])
-    Terminal.say("Copy the file tokens to the members; SIGHUP reads it.")
-  case nil: throw UsageError("new, list or remove NAME?")
-  case let other?: throw UsageError(origin: "'\(Table.printable(other))'", why: "none of new, list and remove")
+    Terminal.say("Copy the tokens file to the members and send them SIGHUP.")
+  case nil: throw UsageError("missing subcommand: new, list or remove NAME")
+  case let other?: throw UsageError(origin: "'\(Table.printable(other))'", why: "must be new, list or remove")
   }
   return .well
 }

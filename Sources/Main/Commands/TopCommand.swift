@@ -6,8 +6,9 @@ import Loop
 
 extension Command {
   static let top = Command(
-    "top", "", "the whole cluster, live: what holds tasks up, the batches, the nodes",
-    details: "q or Ctrl-C ends it. Where the output is no terminal, and with --json, it is shown once.",
+    "top", "", "shows a live view of the cluster: bottlenecks, batches and nodes",
+    examples: ["ignareo top"],
+    details: "Press q or Ctrl-C to quit. With --json or redirected output, it prints one snapshot.",
     flags: ClusterClient.flags
   ) { flags in
     try flags.expectOperands(atMost: 0)
@@ -37,7 +38,7 @@ enum TopCommand {
       first = frame
       return false
     }
-    guard let first else { throw Failure("\(client.base) ended the stream of its events", status: .unreachable) }
+    guard let first else { throw Failure("\(client.base) closed the event stream", status: .unreachable) }
     return first
   }
 

@@ -6,22 +6,23 @@ import Role
 
 extension Command {
   static let up = Command(
-    "up", "", "a whole cluster on this machine: a coordinator and nodes, each its own process",
+    "up", "", "starts a coordinator and nodes on this machine, each in its own process",
+    examples: ["ignareo up", "ignareo up --nodes 8 --data ignareo-data"],
     details: """
-      Prints one line when all are ready, with the coordinator's URL and the members' process numbers.
-      Ctrl-C or SIGTERM: what runs is finished, then all end with status 0. A second one stops them at once.
-      A node that dies is reported and the others go on; without the coordinator or the last node all end.
-      Other flags of a node can come from the environment, such as IGNAREO_CAPACITY.
+      Prints one line when all members are ready, with the coordinator's URL and the members' process ids.
+      Ctrl-C or SIGTERM finishes running tasks, then exits 0. A second signal stops all members immediately.
+      If a node dies, it is reported and the others continue. If the coordinator or the last node dies, all stop.
+      Other node flags can be set in the environment, such as IGNAREO_CAPACITY.
       """,
     flags: [
-      Flag("nodes", .value("N"), "how many nodes (default 3)"),
-      Flag("data", .value("DIR"), "where the coordinator keeps its batches (default ignareo-data)"),
+      Flag("nodes", .value("N"), "number of nodes (default 3)"),
+      Flag("data", .value("DIR"), "the coordinator's data directory (default ignareo-data)"),
       Flag("http-port", .value("P"), "the coordinator's port on 127.0.0.1, 0 for a free one (default 55555)"),
-      Flag("allow-host", .list("NAME"), "a name by which browsers may open the members, such as a proxy's"),
-      Flag("memory", .value("SIZE"), "what all members together get along with (default: half of the machine's)"),
-      Flag("log-level", .value("LEVEL"), "of all members: debug, info, warning or error (default warning)"),
-      Flag("log-format", .value("text|json"), "of all members (default text)"),
-      Flag("drain-timeout", .value("SECONDS"), "how long running work may finish at the end (default 30)"),
+      Flag("allow-host", .list("NAME"), "a host name that browsers may use for the members, such as a proxy's"),
+      Flag("memory", .value("SIZE"), "memory budget of all members together (default: half of RAM)"),
+      Flag("log-level", .value("LEVEL"), "log level of all members: debug, info, warning or error (default warning)"),
+      Flag("log-format", .value("text|json"), "log format of all members (default text)"),
+      Flag("drain-timeout", .value("SECONDS"), "how long running tasks may take to finish at shutdown (default 30)"),
     ],
     run: runUp)
 }

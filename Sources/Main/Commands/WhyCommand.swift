@@ -4,7 +4,8 @@ import JSON
 
 extension Command {
   static let why = Command(
-    "why", "ID [TASK]", "what a batch waits for, or how one of its tasks fared, by its index or its own id",
+    "why", "ID [TASK]", "explains what a batch is waiting for, or the state of one task (by index or id)",
+    examples: ["ignareo why ID", "ignareo why ID 42"],
     flags: ClusterClient.flags
   ) { flags in
     guard let first = flags.operands.first else { throw UsageError(origin: "ID", why: "is missing") }
@@ -55,9 +56,9 @@ enum WhyCommand {
   }
 
   static func batch(_ answer: JSONValue) -> [String] {
-    guard let batch = BatchStatus(answer) else { return ["the coordinator's answer is no batch"] }
+    guard let batch = BatchStatus(answer) else { return ["the coordinator's response is not a batch"] }
     guard !batch.hasEnded else {
-      let failed = batch.notOK == 0 ? "" : "; `ignareo errors \(batch.id)` tells what failed"
+      let failed = batch.notOK == 0 ? "" : "; `ignareo errors \(batch.id)` shows what failed"
       let ended = "\(Quantity.count(batch.done)) of \(Quantity.counted(batch.total, "task"))"
       return ["It waits for nothing: \(ended) have ended\(failed)."]
     }
@@ -73,7 +74,7 @@ enum WhyCommand {
       lines.append("By reason: \(parts.joined(separator: ", ")).")
     }
     if let pools = answer["missing_items"]?.elements?.compactMap(\.string), !pools.isEmpty {
-      lines.append("There are no items in \(pools.joined(separator: ", ")): `ignareo pool NAME add` brings some.")
+      lines.append("There are no items in \(pools.joined(separator: ", ")): `ignareo pool NAME add` adds some.")
     }
     if answer["open"]?.bool == true, batch.queued + batch.running == 0 {
       lines.append("It is open: more tasks may come, until `ignareo close \(batch.id)`.")
@@ -101,7 +102,7 @@ enum WhyCommand {
       if let error = attempt["error"] {
         lines.append("\(place): \(error["code"]?.string ?? ""): \(error["message"]?.string ?? "")")
       } else if let sent = attempt["sent_at"]?.string {
-        lines.append("\(place) is under way; it was sent at \(sent).")
+        lines.append("\(place) is in progress; it was sent at \(sent).")
       } else {
         lines.append("\(place) took \(Quantity.milliseconds(attempt["duration_ms"]?.double ?? 0)).")
       }
@@ -136,7 +137,7 @@ enum WhyCommand {
     let types = answer["missing_task_types"]?.elements?.compactMap(\.string).joined(separator: ", ") ?? ""
     return switch reason {
     case "capacity":
-      "It waits for places: all that nodes may run at once is running. More nodes help, or on each more "
+      "It waits for capacity: all slots on the nodes are in use. Add nodes, or raise "
         + "--connections-per-host, --worker-processes or --capacity."
     case "dns": "It waits for DNS lookups. If that lasts, check the name servers in the nodes' /etc/resolv.conf."
     case "connection":
@@ -144,13 +145,13 @@ enum WhyCommand {
     case "host_down":
       "A host is down. Its tasks wait without using attempts until it responds again, for up to --outage-timeout."
     case "task_type":
-      "No living node has the task type \(types.isEmpty ? "it needs" : types): `ignareo tasks` lists them."
-    case "where": "No living node has the tags that `where` asks for: `ignareo nodes --json` shows theirs."
-    case "limit": "It waits for a limit: no more may run, or begin this second."
-    case "backoff": "What failed rests before its next attempt\(until)."
-    case "delay": "Its delay_s is not over yet\(until)."
-    case "node_suspect": "A node that has its tasks does not answer; whether it is dead is clear in some seconds."
-    case "paused": "It is paused: `ignareo resume ID` lets it go on."
+      "No live node has the task type \(types.isEmpty ? "it needs" : types): `ignareo tasks` lists them."
+    case "where": "No live node has the tags that `where` asks for: `ignareo nodes --json` shows theirs."
+    case "limit": "It waits for a limit: the rate limit or concurrency limit is reached."
+    case "backoff": "Failed tasks are in backoff before their next attempt\(until)."
+    case "delay": "Its delay_s has not elapsed\(until)."
+    case "node_suspect": "A node that has its tasks is not responding; failure detection takes a few seconds."
+    case "paused": "It is paused: `ignareo resume ID` resumes it."
     default: "It waits for \(reason)."
     }
   }
