@@ -149,7 +149,7 @@ import Testing
     #expect(KeysCommand.remark(.remove(key), before, after)?.contains("nothing to remove") == true)
     let failed = try JSONValue.parse(#"{"ok":false,"members":[{"name":"a","outcome":"failed"}]}"#)
     let remark = KeysCommand.remark(.use(key), before, failed)
-    #expect(remark?.hasPrefix("a did not follow") == true && remark?.contains("repeat the command") == true)
+    #expect(remark?.hasPrefix("a did not apply the change") == true && remark?.contains("repeat the command") == true)
   }
 
   @Test("task types are listed with their arguments, those that may be left out in brackets")

@@ -54,7 +54,7 @@ import Testing
     #expect(read.membership.join.count == 2 && read.drainTimeout == .seconds(7) && read.membership.name == "mine")
     #expect(
       complaint { _ = try options([], environment: ["IGNAREO_PROFILE": "moon"]) }
-        == "IGNAREO_PROFILE: 'moon' is none of lan, wan, local")
+        == "IGNAREO_PROFILE: 'moon' is not one of lan, wan, local")
   }
 
   @Test(
@@ -82,7 +82,7 @@ import Testing
         ["--join", "a:0"],
         "flag --join: 'a:0' is not HOST:PORT with a port from 1 to 65535, such as node-1.example:7946"
       ),
-      (["--profile", "moon"], "flag --profile: 'moon' is none of lan, wan, local"),
+      (["--profile", "moon"], "flag --profile: 'moon' is not one of lan, wan, local"),
       (["--drain-timeout", "-1"], "flag --drain-timeout: '-1' is not a number of seconds, such as 30 or 0.5"),
       (["--grace", "1m"], "flag --grace: '1m' is not a number of seconds, such as 30 or 0.5"),
       (["--drain-timeout", "nan"], "flag --drain-timeout: 'nan' is not a number of seconds, such as 30 or 0.5"),
