@@ -11,7 +11,7 @@ need_swift() {
     version=$(swift --version 2> /dev/null | sed -n 's/.*Swift version \([0-9]*\.[0-9]*\).*/\1/p' | head -n 1)
   fi
   if [[ -z $version ]]; then
-    give_up "there is no swift here: install Swift 6.2 or newer from https://www.swift.org/install/linux/debian/"
+    give_up "swift not found: install Swift 6.2 or newer from https://www.swift.org/install/linux/debian/"
   fi
   if ((${version%.*} * 1000 + ${version#*.} < 6002)); then
     give_up "this is Swift $version and the package needs 6.2 or newer: https://www.swift.org/install/linux/debian/"
@@ -50,7 +50,7 @@ install_packages() (
     command -v sudo > /dev/null || give_up "no root and no sudo: run \`apt-get install $*\` as root first"
     as_root=(sudo)
   fi
-  command -v apt-get > /dev/null || give_up "there is no apt-get here: install $* by hand"
+  command -v apt-get > /dev/null || give_up "apt-get not found: install $* manually"
   log=$(mktemp)
   trap 'rm -f "$log"' EXIT
   # A web server that is installed here shall not start as a service: Debian asks this file, as containers have it.
@@ -65,7 +65,7 @@ install_packages() (
       && "${as_root[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@"
   } > "$log" 2>&1 < /dev/null; then
     cat "$log" >&2
-    give_up "apt-get could not install $*; its own words stand above"
+    give_up "apt-get could not install $*; see its output above"
   fi
 )
 

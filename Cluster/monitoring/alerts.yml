@@ -7,8 +7,8 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          action: "See its log and start it again. A coordinator goes on with its batches; nodes' tasks run elsewhere."
+          summary: "{{ $labels.instance }} is not responding"
+          action: "Check its log and restart it. A coordinator resumes its batches; a node's tasks run elsewhere."
 
       - alert: IgnareoNodeDead
         expr: max(ignareo_cluster_members{job="ignareo", role="node", state="dead"}) > 0
@@ -23,9 +23,9 @@ groups:
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} takes no batch: {{ $labels.reason }}"
+          summary: "{{ $labels.instance }} is rejecting batches: {{ $labels.reason }}"
           action: >-
-            `no_space`, `journal_failing`: free the disk of --data. `name_taken`: give it another --name.
+            `no_space`, `journal_failing`: free disk space for --data. `name_taken`: give it another --name.
             `deposed`, `twin_active`: another coordinator has a copy of its data; stop this one.
             `stale`: start the coordinator with the newest data, or run `ignareo takeover`.
 
@@ -44,7 +44,7 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "More than a tenth of the tasks fail"
+          summary: "More than 10% of tasks are failing"
           action: "`ignareo errors ID` groups a batch's failures; `ignareo retry ID` runs them again."
 
       - alert: IgnareoNothingEnds
@@ -54,8 +54,8 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} tasks run, and none has ended for a quarter of an hour"
-          action: "`ignareo why ID` says what a batch waits for. Where tasks take longer, raise the window here."
+          summary: "{{ $value }} tasks are running, and none has finished for 15 minutes"
+          action: "`ignareo why ID` says what a batch waits for. If tasks take longer, widen this rule's window."
 
       - alert: IgnareoLoopLags
         expr: |
@@ -64,5 +64,5 @@ groups:
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} is away from its connections for {{ $value | humanizeDuration }} at a time"
-          action: "Its processor is too busy: give it another machine, or fewer tasks (--capacity)."
+          summary: "The event loop of {{ $labels.instance }} stalls for {{ $value | humanizeDuration }} at a time"
+          action: "Its CPU is overloaded: move it to another machine, or lower --capacity."

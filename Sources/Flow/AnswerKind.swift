@@ -17,7 +17,7 @@ package struct AnswerKind: Sendable {
   func text(of body: [UInt8], sized: Bool = false) -> String {
     let facts = mediaType.isEmpty ? "\(status)" : "\(mediaType), \(status)"
     if body.isEmpty { return "an empty body (\(facts))" }
-    guard isPage(body) else { return "a text of \(body.count) bytes (\(facts))" }
+    guard isPage(body) else { return "a string of \(body.count) bytes (\(facts))" }
     let words = PageText.beginning(of: body)
     return "an HTML page\(sized ? " of \(body.count) bytes" : "") (\(facts)\(words.isEmpty ? "" : ", '\(words)'"))"
   }

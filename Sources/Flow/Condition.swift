@@ -47,12 +47,12 @@ extension Condition {
     switch self {
     case .all(let parts):
       for part in parts where (try? part.holds(&variables)) == false { return part.unmet(&variables) }
-      return "it is not so that \(text)"
+      return "not true: \(text)"
     case .any(let parts):
       var unmet: [String] = []
       for part in parts.prefix(3) { unmet.append(part.unmet(&variables)) }
       return unmet.joined(separator: ", ")
-    case .not(let part): return "it was so that \(part.text)"
+    case .not(let part): return "it was true that \(part.text)"
     case .holds(let reference, _): return "\(reference.text) was \(variables.glimpse(of: reference))"
     }
   }

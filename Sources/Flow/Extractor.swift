@@ -14,7 +14,7 @@ struct Extractor {
     let (name, reference) = (extraction.name, extraction.reference)
     guard let found = try variables.find(reference) else {
       throw FlowFailure(
-        .assertion, "there is nothing at \(reference.text) for '\(name)': \(variables.absence(of: reference))")
+        .assertion, "no value at \(reference.text) for '\(name)': \(variables.absence(of: reference))")
     }
     guard let search = extraction.search else { return try variables.set(name, to: try variables.copy(of: found)) }
     let (text, limit) = (try variables.text(of: found), extraction.takesAll ? FlowLimits.elements + 1 : 1)

@@ -59,8 +59,8 @@ extension FlowMachine {
     let next = max(now + (retryAfter ?? .zero), poll.roundBegan + poll.every)
     if let deadline = poll.deadline, next >= deadline.at {
       let length = "\(deadline.after.secondsText) s and \(poll.rounds) \(poll.rounds == 1 ? "round" : "rounds")"
-      let end = poll.trouble == nil ? "the condition was not met within \(length)" : "still no better after \(length)"
-      let pause = retryAfter.map { "; its Retry-After of \($0.secondsText) s leaves no time for another" } ?? ""
+      let end = poll.trouble == nil ? "the condition was not met within \(length)" : "still failing after \(length)"
+      let pause = retryAfter.map { "; its Retry-After of \($0.secondsText) s leaves no time for another round" } ?? ""
       var failure = FlowFailure(.timeout, "\(end)\(seen(by: poll))\(pause)")
       failure.retryAfter = retryAfter
       throw failure

@@ -25,7 +25,7 @@ package struct FlowPlan: Sendable {
     let first = try fields["vars"].flatMap { field throws(FlowRefusal) in try reader.readVariables(field) }
     var variables = reader.constants.variables
     guard let field = fields["steps"] else {
-      throw FlowRefusal(pointer: "", message: "/steps is missing: the list of what the flow does")
+      throw FlowRefusal(pointer: "", message: "/steps is missing: the list of the flow's steps")
     }
     var steps = first.map { [$0] } ?? []
     try reader.readSteps(field, into: &steps)

@@ -11,7 +11,7 @@ extension LinksStep {
   func resolve(_ variables: inout Variables) throws(FlowFailure) -> JSONValue {
     guard let page = try variables.find(body), let address = try variables.find(url)?.searchable,
       var base = ParsedURL(address)
-    else { throw FlowFailure(.assertion, "there is no response: \(variables.absence(of: body))") }
+    else { throw FlowFailure(.assertion, "no response: \(variables.absence(of: body))") }
     let text = try variables.text(of: page)
     try variables.spendOnCopy(of: text.count)
     let prefix = try within.map { pieces throws(FlowFailure) in try variables.text(pieces) } ?? ""

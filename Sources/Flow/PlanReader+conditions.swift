@@ -11,18 +11,18 @@ extension PlanReader {
       of: field, known: ["from", "pointer", "all", "any", "not"] + Self.tests, nullable: ["equals", "not_equals"])
     for join in ["all", "any", "not"] {
       guard let joined = fields[join] else { continue }
-      guard fields.count == 1 else { throw refused(joined, "must stand alone in its condition") }
+      guard fields.count == 1 else { throw refused(joined, "must be the only field of its condition") }
       if join == "not" { return .not(try condition(joined, depth: depth + 1)) }
       var parts: [Condition] = []
       for element in try elements(of: joined) { parts.append(try condition(element, depth: depth + 1)) }
-      guard !parts.isEmpty else { throw refused(joined, "must hold at least one condition") }
+      guard !parts.isEmpty else { throw refused(joined, "must contain at least one condition") }
       return join == "all" ? .all(parts) : .any(parts)
     }
     let reference = try source(fields, of: field)
     var tests: [Condition.Test] = []
     for name in Self.tests { if let operand = fields[name] { tests.append(try test(name, operand)) } }
     guard !tests.isEmpty else {
-      throw refused(field, "compares nothing; known: \((Self.tests + ["all", "any", "not"]).joined(separator: ", "))")
+      throw refused(field, "has no operator; known: \((Self.tests + ["all", "any", "not"]).joined(separator: ", "))")
     }
     return .holds(reference, tests)
   }
@@ -50,12 +50,12 @@ extension PlanReader {
 
   /// `from`, with `pointer` where it goes on.
   mutating func source(_ fields: [String: Field], of field: Field) throws(FlowRefusal) -> Reference {
-    guard let from = fields["from"] else { throw refused(field, "needs from: the variable that is meant") }
+    guard let from = fields["from"] else { throw refused(field, "needs from: the variable to read") }
     var reference = try unresolved(try string(from), in: from)
     if let pointer = fields["pointer"] {
       let text = try string(pointer)
       do throws(JSONError) { reference = reference.appending(try JSONPointer(text)) } catch {
-        throw refused(pointer, "is no JSON pointer: \(error.cause)")
+        throw refused(pointer, "is not a valid JSON pointer: \(error.cause)")
       }
     }
     return try resolved(reference, in: from)
@@ -83,10 +83,10 @@ extension PlanReader {
       if error.code == .programTooLarge, limit < PatternLimits.programSize {
         throw refused(
           field,
-          "makes the flow's patterns too large: with every repeat written out they may have \(FlowLimits.patternSize) "
-            + "instructions together; use smaller counts, * or +, or the same pattern again")
+          "makes the flow's patterns too large: with repetitions expanded, the limit is \(FlowLimits.patternSize) "
+            + "instructions in total; use smaller counts, * or +, or reuse a pattern")
       }
-      throw refused(field, "is no regular expression that can be used: \(error)")
+      throw refused(field, "is not a supported regular expression: \(error)")
     }
   }
 }

@@ -49,7 +49,7 @@ extension PlanReader {
           object.member(name, value)
         }
       }
-    } catch { throw refused(field, "cannot be filled in: \(error.message)") }
+    } catch { throw refused(field, "cannot be rendered: \(error.message)") }
     guard let (pointer, message) = rules.problem(arguments) else { return }
     throw FlowRefusal(
       pointer: step, message: FlowRequest.translated(message, pointer, place: field.place, verb: verb.rawValue))

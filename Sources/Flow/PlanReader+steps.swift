@@ -27,7 +27,7 @@ extension PlanReader {
     step = field.place
     let elements = try elements(of: field)
     guard !elements.isEmpty, elements.count <= stepsLeft else {
-      throw refused(field, "must hold 1 to \(stepsLeft) steps")
+      throw refused(field, "must contain 1 to \(stepsLeft) steps")
     }
     stepsLeft -= elements.count
     for element in elements {
@@ -47,7 +47,7 @@ extension PlanReader {
       throw refused(field, "has no known verb; the verbs are \(Self.verbs.joined(separator: ", "))")
     }
     guard verbs.count == 1 else {
-      throw refused(field, "has the verbs \(verbs.joined(separator: " and ")): one a step")
+      throw refused(field, "has the verbs \(verbs.joined(separator: " and ")): use one per step")
     }
     return verb
   }
@@ -154,7 +154,7 @@ extension PlanReader {
       let name = try newName(name, at: member)
       let fields = try fields(of: member, known: ["from", "regex", "pointer", "css", "all"])
       guard fields["regex"] != nil || fields["pointer"] != nil || fields["css"] != nil else {
-        throw refused(member, "needs a regex or a pointer that says what to take, or a selector as css")
+        throw refused(member, "needs a regex, a pointer or a css selector")
       }
       let reference = try source(fields, of: member)
       let search = try search(fields)

@@ -50,7 +50,7 @@ extension PlanReader {
   /// What the template becomes, where that is known; what can never be filled in is refused now.
   mutating func known(_ template: Template, in field: Field) throws(FlowRefusal) -> JSONValue? {
     do throws(FlowFailure) { return try constants.value(of: template) } catch {
-      throw refused(field, "cannot be filled in: \(error.message)")
+      throw refused(field, "cannot be rendered: \(error.message)")
     }
   }
 

@@ -72,7 +72,7 @@ struct PlanReader {
     for (key, value) in members {
       let name = key.string
       let member = Field(value: value, place: "\(field.place)\(JSONPointer(tokens: [name]))")
-      guard names.insert(name).inserted else { throw refused(member, "stands here twice") }
+      guard names.insert(name).inserted else { throw refused(member, "appears twice") }
       found.append((name, member))
     }
     return found
@@ -181,7 +181,7 @@ struct PlanReader {
     if reference.name.hasPrefix("$") {
       guard DrawnValue(rawValue: reference.name) != nil, reference.tokens.isEmpty else {
         let known = DrawnValue.allCases.map(\.rawValue).joined(separator: " and ")
-        throw refused(field, "asks for '\(reference.text)'; of the values that nobody sets there are \(known)")
+        throw refused(field, "asks for '\(reference.text)'; the built-in variables are \(known)")
       }
       return reference
     }
@@ -189,7 +189,8 @@ struct PlanReader {
       let known = names.keys.sorted().joined(separator: ", ")
       throw refused(
         field,
-        "names '\(reference.name)', which is not defined here; \(known.isEmpty ? "nothing is" : "there: \(known)")")
+        "names '\(reference.name)', which is not defined here; \(known.isEmpty ? "nothing is" : "defined: \(known)")"
+      )
     }
     guard case .response(let wanted) = meaning else {
       if let name = reference.asOneName, isConstant(name) { return name }
@@ -206,7 +207,7 @@ struct PlanReader {
         throw refused(field, Template.complaint(.unknownFunction(String(word)), about: reference.text))
       }
       let members = ResponseMember.allCases.map(\.rawValue).joined(separator: ", ")
-      throw refused(field, "asks for '\(reference.text)'; an answer has \(members)")
+      throw refused(field, "asks for '\(reference.text)'; a response has \(members)")
     }
     if let wanted, !wanted.contains(member) {
       throw refused(field, "asks for '\(reference.text)', which the step's want leaves out")

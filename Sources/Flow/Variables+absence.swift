@@ -10,12 +10,12 @@ extension Variables {
   mutating func glimpse(of reference: Reference) -> String {
     do throws(FlowFailure) {
       switch try find(reference) {
-      case nil: return "not there: \(absence(of: reference))"
-      case .text(let bytes): return "a text of \(bytes.count) bytes"
+      case nil: return "missing: \(absence(of: reference))"
+      case .text(let bytes): return "a string of \(bytes.count) bytes"
       case .value(let value):
         switch value.kind {
         case .null, .bool, .number: return value.text
-        case .string: return "a text of \(value.string?.utf8.count ?? 0) bytes"
+        case .string: return "a string of \(value.string?.utf8.count ?? 0) bytes"
         case .array, .object: return "an \(value.kind.rawValue)"
         }
       }
@@ -27,7 +27,7 @@ extension Variables {
     if case .answer(let answer)? = variables[reference.name], reference.tokens == [ResponseMember.body.rawValue] {
       return answer.kind.text(of: text, sized: true)
     }
-    return "a text of \(text.count) bytes"
+    return "a string of \(text.count) bytes"
   }
 
   /// Why a reference finds nothing: the names that are there, or what came where JSON was expected.
@@ -71,7 +71,7 @@ extension Variables {
       let more = count > names.count ? " and \(count - names.count) more" : ""
       return "\(path) has \(names.joined(separator: ", "))\(more)"
     case .array: return "\(path) is a list of \(value.elements?.count ?? 0), counted from 0"
-    case .string: return "\(path) is a text"
+    case .string: return "\(path) is a string"
     case .null, .bool, .number: return "\(path) is \(value.text)"
     }
   }

@@ -62,18 +62,18 @@ extension Variables {
 
   private mutating func value(of reference: Reference) throws(FlowFailure) -> Found {
     guard let found = try find(reference) else {
-      throw FlowFailure(.assertion, "{{\(reference.text)}} is not there: \(absence(of: reference))")
+      throw FlowFailure(.assertion, "{{\(reference.text)}} is missing: \(absence(of: reference))")
     }
     if isSending, case .text(let bytes) = found, (try? UTF8Span(validating: bytes.span)) == nil {
-      let wayOut = #"its bytes are sent by "body_base64":"{{\#(reference.text)|base64}}""#
-      throw FlowFailure(.assertion, "{{\(reference.text)}} is no text; \(wayOut)")
+      let wayOut = #"send its bytes with "body_base64":"{{\#(reference.text)|base64}}""#
+      throw FlowFailure(.assertion, "{{\(reference.text)}} is not valid text; \(wayOut)")
     }
     return found
   }
 
   func checkRendered(_ size: Int) throws(FlowFailure) {
     guard size <= FlowLimits.variableBytes else {
-      throw FlowFailure(.tooLarge, "what is filled in grows beyond \(FlowLimits.variableBytes) bytes")
+      throw FlowFailure(.tooLarge, "the rendered value exceeds \(FlowLimits.variableBytes) bytes")
     }
   }
 }

@@ -112,7 +112,7 @@ struct Variables: Sendable {
   private func checkSize(_ name: String) throws(FlowFailure) {
     guard size <= FlowLimits.variableBytes else {
       throw FlowFailure(
-        .tooLarge, "with '\(name)' the variables hold \(size) bytes; a flow's may hold \(FlowLimits.variableBytes)")
+        .tooLarge, "with '\(name)' the variables hold \(size) bytes; the limit is \(FlowLimits.variableBytes)")
     }
   }
 
@@ -122,7 +122,7 @@ struct Variables: Sendable {
   mutating func spend(_ work: Int) throws(FlowFailure) {
     workLeft -= work
     guard workLeft >= 0 else {
-      throw FlowFailure(.tooLarge, "the step computes more than a flow may in one go: search or copy less in it")
+      throw FlowFailure(.tooLarge, "the step exceeds the computation limit: search or copy less data in it")
     }
   }
 }

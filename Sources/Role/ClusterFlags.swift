@@ -17,26 +17,26 @@ package enum ClusterFlags {
     let defaults = ClusterOptions(role: role)
     return [
       Flag("name", .value("NAME"), "the member's name (default: host name and gossip port)"),
-      Flag("http", .value("HOST:PORT"), "where the HTTP API listens (default \(defaults.http))"),
-      Flag("gossip", .value("HOST:PORT"), "where gossip listens, UDP and TCP (default \(defaults.membership.gossip))"),
-      Flag("advertise", .value("HOST"), "what others dial (default: the bound host)"),
-      Flag("join", .list("HOST:PORT"), "members to join through; names stand for all their addresses"),
-      Flag("profile", .value("lan|wan|local"), "the gossip's timings (default lan)"),
-      Flag("gossip-key-file", .value("FILE"), "base64 keys, one a line: the first encrypts, all decrypt"),
-      Flag("gossip-label", .value("LABEL"), "keeps clusters apart: members of another label are not heard"),
-      Flag("gossip-compression", .toggle, "compress gossip on its way out; all members read both"),
-      Flag("allow-host", .list("NAME"), "a name by which browsers may open this member, such as a proxy's"),
-      Flag("secure", .value("DIR"), "locks the member with a folder that `ignareo certs issue` made"),
-      Flag("tls-cert", .value("FILE"), "its certificate, with what vouches for it, as PEM"),
-      Flag("tls-key", .value("FILE"), "the certificate's key"),
-      Flag("tls-client-ca", .value("FILE"), "who vouches for the other members' certificates"),
-      Flag("token-file", .value("FILE"), "the tokens that it takes, as `ignareo token new` writes them"),
-      Flag("allow-target", .list("ADDRESS|HOST"), "where tasks may go all the same: 10.0.0.0/8, *.example.com"),
-      Flag("deny-target", .list("ADDRESS|HOST"), "where tasks may not go; * is everywhere"),
+      Flag("http", .value("HOST:PORT"), "HTTP API listen address (default \(defaults.http))"),
+      Flag("gossip", .value("HOST:PORT"), "gossip listen address, UDP and TCP (default \(defaults.membership.gossip))"),
+      Flag("advertise", .value("HOST"), "address advertised to other members (default: the bound host)"),
+      Flag("join", .list("HOST:PORT"), "seed members to join; a host name expands to all its addresses"),
+      Flag("profile", .value("lan|wan|local"), "gossip timing profile (default lan)"),
+      Flag("gossip-key-file", .value("FILE"), "base64 keys, one per line: the first encrypts, all decrypt"),
+      Flag("gossip-label", .value("LABEL"), "isolates clusters: gossip with another label is ignored"),
+      Flag("gossip-compression", .toggle, "compress outgoing gossip; all members accept both forms"),
+      Flag("allow-host", .list("NAME"), "extra Host name that browsers may use, such as a proxy's"),
+      Flag("secure", .value("DIR"), "enable mTLS and tokens with a directory from `ignareo certs issue`"),
+      Flag("tls-cert", .value("FILE"), "TLS certificate chain (PEM)"),
+      Flag("tls-key", .value("FILE"), "the certificate's private key"),
+      Flag("tls-client-ca", .value("FILE"), "CA bundle for verifying peer certificates (mTLS)"),
+      Flag("token-file", .value("FILE"), "accepted API tokens, as written by `ignareo token new`"),
+      Flag("allow-target", .list("ADDRESS|HOST"), "always allow tasks to reach: 10.0.0.0/8, *.example.com"),
+      Flag("deny-target", .list("ADDRESS|HOST"), "targets that tasks may not reach; * matches all"),
       Flag("log-level", .value("LEVEL"), "debug, info, warning or error (default info)"),
-      Flag("log-format", .value("text|json"), "the log on standard error (default text)"),
-      Flag("memory", .value("SIZE"), "what the member is to get along with (default: half of the machine's)"),
-      Flag("drain-timeout", .value("SECONDS"), "how long running work may finish on SIGTERM (default 30)"),
+      Flag("log-format", .value("text|json"), "format of the log on standard error (default text)"),
+      Flag("memory", .value("SIZE"), "memory budget (default: half of the machine's memory)"),
+      Flag("drain-timeout", .value("SECONDS"), "grace period for running tasks on SIGTERM (default 30)"),
       Flag(
         "grace", .value("SECONDS"),
         role == .node
@@ -79,7 +79,7 @@ package enum ClusterFlags {
       throw flags.error("name", "a name has 1 to \(nameLimit) bytes")
     }
     guard name.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7f && $0 != UInt8(ascii: "/") }) else {
-      throw flags.error("name", "a name holds no space, control character or '/'")
+      throw flags.error("name", "a name cannot contain a space, control character or '/'")
     }
     return name
   }
@@ -105,7 +105,7 @@ package enum ClusterFlags {
     options.locks.tokens = flags.text("token-file") ?? options.locks.tokens
     let locks = options.locks
     guard (locks.certificate == nil) == (locks.key == nil) else {
-      throw flags.error(locks.key == nil ? "tls-cert" : "tls-key", "--tls-cert and --tls-key go together")
+      throw flags.error(locks.key == nil ? "tls-cert" : "tls-key", "--tls-cert and --tls-key must be used together")
     }
     if locks.authorities != nil, locks.certificate == nil {
       throw flags.error("tls-client-ca", "needs --tls-cert and --tls-key, too")
@@ -114,8 +114,8 @@ package enum ClusterFlags {
     guard role == .node, !locks.isEmpty, locks.authorities == nil else { return }
     throw flags.error(
       locks.tokens == nil ? "tls-cert" : "token-file",
-      "a locked node needs --tls-cert, --tls-key and --tls-client-ca, by which it knows its coordinator; --secure DIR "
-        + "names them all")
+      "a secured node needs --tls-cert, --tls-key and --tls-client-ca to authenticate its coordinator; --secure DIR "
+        + "sets all three")
   }
 
   private static func targets(_ flags: ScannedFlags) throws(UsageError) -> TargetRules {
@@ -153,7 +153,8 @@ package enum ClusterFlags {
       throw flags.error("advertise", "'\(text)' is not a host name or an address (without a port)")
     }
     if ["0.0.0.0", "::"].contains(authority.host) {
-      throw flags.error("advertise", "nobody can dial \(authority.host); give this machine's own address or name")
+      throw flags.error(
+        "advertise", "other members cannot connect to \(authority.host); use this machine's own address or name")
     }
     return authority.host
   }

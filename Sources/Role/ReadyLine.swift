@@ -38,7 +38,7 @@ package struct ReadyLine: Sendable {
     ReadyNotice.send(socket: FlagScanner.environment("NOTIFY_SOCKET"), log: log)
     StandardOutput.write(bytes) {
       log.warning(
-        "standard_output_unread", ["effect": "the ready line waits there; the member serves", "try": ">/dev/null"])
+        "standard_output_unread", ["effect": "the ready line is pending; the member is serving", "try": ">/dev/null"])
     }
   }
 }

@@ -10,7 +10,10 @@ enum ReadyNotice {
     if !write("READY=1", to: path) {
       log.warning(
         "service_manager_unreached",
-        ["socket": path, "cause": "\(String(cString: strerror(errno)))", "effect": "the unit goes on starting"])
+        [
+          "socket": path, "cause": "\(String(cString: strerror(errno)))",
+          "effect": "the systemd unit stays in the activating state",
+        ])
     }
   }
 

@@ -95,7 +95,7 @@ package final class RoleLifecycle: @unchecked Sendable {
     if !closed.isEmpty {
       log.warning(
         "standard_stream_closed",
-        ["descriptors": closed.map(String.init).joined(separator: ","), "effect": "what is written there is lost"])
+        ["descriptors": closed.map(String.init).joined(separator: ","), "effect": "output to them is discarded"])
     }
     do throws(LoopError) {
       let lifecycle = RoleLifecycle(options, role, try EventLoop(name: "main"), log, locks: locks)
@@ -172,7 +172,7 @@ package final class RoleLifecycle: @unchecked Sendable {
       log.warning(
         "tokens_in_the_clear",
         [
-          "http": "\(running.http)", "effect": "whoever is on the way can read them",
+          "http": "\(running.http)", "effect": "anyone on the network path can read the tokens",
           "way_out": "--tls-cert and --tls-key",
         ])
     }
@@ -182,7 +182,7 @@ package final class RoleLifecycle: @unchecked Sendable {
       "open_door",
       [
         "http": "\(running.http)",
-        "effect": "whoever reaches it can submit tasks, read all results and drain members",
+        "effect": "anyone who can reach it can submit tasks, read all results and drain members",
         "way_out": "`ignareo certs init DIR`, `ignareo certs issue NAME`, then --secure DIR/NAME on each member",
       ])
   }
@@ -215,7 +215,7 @@ package final class RoleLifecycle: @unchecked Sendable {
     guard files < Self.fewOpenFiles else { return }
     log.warning(
       "few_open_files",
-      ["open_files": "\(files)", "effect": "what has no connection yet waits", "way_out": "ulimit -n 65536"])
+      ["open_files": "\(files)", "effect": "tasks wait for a free connection", "way_out": "ulimit -n 65536"])
   }
 
   /// Without a good-bye: it would be said in the name of the one that stays.
@@ -232,7 +232,7 @@ package final class RoleLifecycle: @unchecked Sendable {
 
   private func failed(_ error: any Error) {
     if case .starting(mustStop: true) = state {
-      log.info("stopped", ["cause": "it was told to before it was ready"])
+      log.info("stopped", ["cause": "a stop was requested before it was ready"])
       return end(exitStatus: 0)
     }
     let (text, exitStatus): (String, Int32) =
@@ -285,7 +285,7 @@ package final class RoleLifecycle: @unchecked Sendable {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
       let first = FirstCall { continuation.resume() }
       let timer = loop.schedule(after: options.drainTimeout) { [log] in
-        log.warning("drain_timeout", ["way_out": "--drain-timeout gives running work longer"])
+        log.warning("drain_timeout", ["way_out": "--drain-timeout gives running tasks more time"])
         work.cancel()
         first.call()
       }

@@ -28,7 +28,7 @@ struct ShownNumber {
     let scalars = Array(shown.unicodeScalars)
     guard text.count <= longest, let first = scalars.firstIndex(where: isDigit),
       let last = scalars.lastIndex(where: isDigit)
-    else { throw refused("is no number") }
+    else { throw refused("is not a number") }
     // As programs write it: 1.5e-7.
     if let value = try? JSONValue.parse(text), value.kind == .number, shown.contains(where: { "eE".contains($0) }) {
       return Array(value.bytes)
@@ -36,11 +36,11 @@ struct ShownNumber {
     var number = ShownNumber()
     guard let sign = number.read(before: scalars[..<first]), number.read(scalars[first...last]),
       number.read(behind: scalars[(last + 1)...])
-    else { throw refused("is not one number, alone or with its currency: take that out of it with a regex") }
+    else { throw refused("is not a single number with an optional currency: take that out with a regex") }
     if let readings = number.readings {
-      throw refused("may be \(readings): take the digits before and behind its mark with a regex each")
+      throw refused("may be \(readings): take the digits before and after the separator with a regex each")
     }
-    guard let value = number.value else { throw refused("has marks between its digits as no number has them") }
+    guard let value = number.value else { throw refused("has invalid digit separators") }
     return Array((value == "0" ? value : sign + value).utf8)
   }
 

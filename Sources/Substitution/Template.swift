@@ -48,7 +48,7 @@ package indirect enum Template: Sendable {
       while start < rest.endIndex, rest[start] == openBrace { start += 1 }
       literal += rest[..<(start - 2)]
       guard let closing = pair(closeBrace, in: rest[start...]) else {
-        throw refused("has a {{ that is never closed; the braces themselves are written \\{{")
+        throw refused("has a {{ that is never closed; write literal braces as \\{{")
       }
       let inside = String(decoding: trimmed(rest[start..<closing]), as: UTF8.self)
       let reference: Reference
@@ -76,13 +76,13 @@ package indirect enum Template: Sendable {
 
   package static func complaint(_ problem: Reference.Problem, about text: String) -> String {
     switch problem {
-    case .badName: "has '\(text)', which names no variable: a letter or _, then letters, digits, _ and -"
-    case .badMember: "has '\(text)', in which a name is missing beside a dot"
+    case .badName: "has '\(text)', which is not a valid variable name: a letter or _, then letters, digits, _ and -"
+    case .badMember: "has '\(text)', in which a name is missing before or after a dot"
     case .badPointer(let error): "has '\(text)': \(error.cause)"
     case .unknownFunction(let name):
-      "has '\(text)', but there is no function '\(name)': did you mean \(TextFunction.nearest(to: name))? There are "
+      "has '\(text)', but there is no function '\(name)': did you mean \(TextFunction.nearest(to: name))? Functions: "
         + TextFunction.allCases.map(\.rawValue).joined(separator: ", ")
-    case .manyFunctions: "has '\(text)': a place has at most \(TextFunction.most) functions"
+    case .manyFunctions: "has '\(text)': a placeholder has at most \(TextFunction.most) functions"
     }
   }
 

@@ -1,4 +1,4 @@
-"""python3 -m ignareo: runs Python functions as workers, and starts a cluster that knows them."""
+"""python3 -m ignareo: runs Python functions as workers, and starts a cluster that serves them."""
 
 from __future__ import annotations
 
@@ -27,25 +27,25 @@ def main() -> None:
     commands = parser.add_subparsers(dest="command", required=True, metavar="COMMAND")
     work = commands.add_parser(
         "work",
-        help="one worker's process, for ignareo node --worker",
+        help="run one worker process, for ignareo node --worker",
         description='A worker for: ignareo node --worker "square=python3 -m ignareo work my.module:square"',
     )
-    work.add_argument("function", metavar="MODULE:FUNCTION", help="the module's name or its file")
+    work.add_argument("function", metavar="MODULE:FUNCTION", help="module name or file path")
     work.add_argument(
         "--threads", type=positive, default=THREADS, help=f"threads for blocking calls (default {THREADS})"
     )
-    work.add_argument("--reload", action="store_true", help="load the module again when its file has changed")
+    work.add_argument("--reload", action="store_true", help="reload the module when its file changes")
     up = commands.add_parser(
         "up",
-        help="a cluster on this machine whose nodes have every @task of the modules",
-        description="All other flags go to `ignareo up`, such as --nodes 1 or --http-port 0. Ctrl-C ends the cluster.",
+        help="start a local cluster whose nodes serve every @task in the modules",
+        description="All other flags go to `ignareo up`, such as --nodes 1 or --http-port 0. Ctrl-C stops the cluster.",
     )
-    up.add_argument("modules", metavar="MODULE", nargs="+", help="a module's name or its file")
+    up.add_argument("modules", metavar="MODULE", nargs="+", help="module name or file path")
     up.add_argument(
-        "--worker-processes", type=positive, default=1, metavar="N", help="processes for each task in each node (1)"
+        "--worker-processes", type=positive, default=1, metavar="N", help="processes per task type per node (default 1)"
     )
     up.add_argument(
-        "--worker-tasks", type=positive, default=100, metavar="N", help="tasks that a process runs at once (100)"
+        "--worker-tasks", type=positive, default=100, metavar="N", help="concurrent tasks per process (default 100)"
     )
     options, others = parser.parse_known_args()
     if options.command == "work":
@@ -102,10 +102,10 @@ def start_cluster(options: argparse.Namespace, flags: list[str]) -> None:
                 place = os.path.abspath(target) if target.endswith(".py") else target
                 command = [sys.executable, "-m", "ignareo", "work", "--reload", f"{place}:{function}"]
                 if name in workers:
-                    give_up(f"two tasks have the name {name!r}; @task(name=…) gives one of them another")
+                    give_up(f"two tasks have the name {name!r}; rename one with @task(name=…)")
                 workers[name] = shlex.join(command)
     if not workers:
-        give_up(f"no function in {', '.join(options.modules)} has @task before it")
+        give_up(f"no function in {', '.join(options.modules)} is decorated with @task")
     environment = {
         **os.environ,
         "IGNAREO_WORKER": "\n".join(f"{name}=exec {command}" for name, command in workers.items()),
@@ -129,7 +129,7 @@ def tasks_of(module: Any) -> dict[str, str]:
         seen.add(id(function))
         task = declaration(function).name
         if task in found:
-            give_up(f"two tasks have the name {task!r}; @task(name=…) gives one of them another")
+            give_up(f"two tasks have the name {task!r}; rename one with @task(name=…)")
         found[task] = name
     return found
 

@@ -77,7 +77,7 @@ class Coordinator:
             url = f"{'https' if self._ca or (self.headers and not is_local) else 'http'}://{url}"
         address = Address.parse(url)
         if address is None:
-            raise ValueError(f"{url!r} is no coordinator's URL; it looks like {DEFAULT_URL}")
+            raise ValueError(f"{url!r} is not a valid coordinator URL; example: {DEFAULT_URL}")
         return address
 
     def connect(self, address: Address, timeout: float) -> http.client.HTTPConnection:

@@ -50,7 +50,7 @@ class Batches:
         except Refusal as refusal:
             if refusal.status != 404:
                 raise
-            raise ClusterError(f"{coordinator.url} is no coordinator; a node has another port than those") from None
+            raise ClusterError(f"{coordinator.url} is not a coordinator; check that the port is not a node's") from None
         finally:
             line.close()
 
@@ -79,7 +79,7 @@ class Batches:
 
     def add(self, task: bytes, kind: Kind) -> TaskFuture:
         if os.getpid() != self._pid:
-            raise RuntimeError("a Cluster does not work in a forked process: make a new one there")
+            raise RuntimeError("a Cluster does not work in a forked process: create a new one there")
         while True:
             batch = self._all[-1]
             if batch.is_full or batch.is_lost:

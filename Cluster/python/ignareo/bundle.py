@@ -107,7 +107,7 @@ class Bundle:
         ordered = sorted(sizes, key=lambda entry: (sizes[entry], entry))
         for (name, file), total in zip(ordered, itertools.accumulate(sizes[entry] for entry in ordered)):
             if total > DATA_BYTE_LIMIT:
-                log.warning("package data exceeds %d MiB: %s and larger files stay here", DATA_BYTE_LIMIT >> 20, name)
+                log.warning("package data exceeds %d MiB: %s and larger files are skipped", DATA_BYTE_LIMIT >> 20, name)
                 break
             self._files[name] = file.read_bytes()
 

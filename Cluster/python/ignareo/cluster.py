@@ -248,8 +248,8 @@ class Cluster(Executor):
 def check_creation(max_workers: int | None) -> None:
     if loading.module:
         raise RuntimeError(
-            f"a worker imports {loading.module!r} for its tasks, and that makes a Cluster meanwhile: put what the "
-            'program does under `if __name__ == "__main__":`'
+            f"a worker imports {loading.module!r} for its tasks, and the import creates a Cluster: put the "
+            'main code under `if __name__ == "__main__":`'
         )
     if max_workers is not None and max_workers < 1:
         raise ValueError("max_workers must be greater than 0")

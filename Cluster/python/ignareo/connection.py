@@ -29,9 +29,9 @@ class Refusal(ClusterError):
     """The coordinator's own refusal: a problem document (RFC 9457)."""
 
     def __init__(self, status: int, problem: dict[str, Any]) -> None:
-        text = problem.get("detail") or problem.get("title") or f"the coordinator answered with status {status}"
+        text = problem.get("detail") or problem.get("title") or f"the coordinator responded with status {status}"
         if status in (401, 403) and "IGNAREO_TOKEN" not in text and "--secure" not in text:
-            text += " (the token is taken from the environment's IGNAREO_TOKEN)"
+            text += " (the token is read from the environment variable IGNAREO_TOKEN)"
         super().__init__(text)
         self.status = status
         self.problem = problem
@@ -183,7 +183,7 @@ class Line:
         if answer.status == 204:
             return {}
         if not isinstance(document, dict):
-            raise ClusterError(f"the answer is no coordinator's: {text[:80]!r}")
+            raise ClusterError(f"the response is not from a coordinator: {text[:80]!r}")
         return document
 
     def lines(self, path: str) -> Iterator[list[bytes]]:
@@ -224,14 +224,14 @@ class Line:
                 f"list it: Cluster('{self._coordinator.url},{cause.target.url}')"
             )
         if isinstance(cause, Refusal):
-            return f"the coordinator at {url} takes nothing now: {cause}"
+            return f"the coordinator at {url} is not accepting requests: {cause}"
         if isinstance(cause, ssl.SSLCertVerificationError):
             return (
-                f"the certificate of {url} is not trusted: {cause.verify_message}; the environment's SSL_CERT_FILE "
-                "names the file with your authority's certificate"
+                f"the certificate of {url} is not trusted: {cause.verify_message}; set SSL_CERT_FILE "
+                "to your CA certificate file"
             )
         advice = (
-            "; use Cluster.local(), start a cluster with `ignareo up`, or name yours with Cluster(URL) or "
+            "; use Cluster.local(), start a cluster with `ignareo up`, or specify yours with Cluster(URL) or "
             "IGNAREO_COORDINATOR"
         )
-        return f"no coordinator answers at {url} ({cause}){advice if len(self._coordinator.listed) == 1 else ''}"
+        return f"no coordinator responds at {url} ({cause}){advice if len(self._coordinator.listed) == 1 else ''}"

@@ -33,7 +33,7 @@ _nesting = ContextVar("ignareo.nesting", default=0)
 def describe(error: BaseException) -> dict[str, Any]:
     """What does not fit into the limit, or into JSON, is described by the start of its `repr`."""
     if _nesting.get() == NESTING_LIMIT:
-        raise ValueError("exceptions are nested too deep")
+        raise ValueError("exceptions are nested too deeply")
     outer = _nesting.set(_nesting.get() + 1)
     try:
         return _describe(error)

@@ -90,7 +90,7 @@ def resolve(future: Future[Any], result: dict[str, Any], kind: Kind, may_have_ta
 def error_of(result: dict[str, Any], kind: Kind = PLAIN) -> BaseException:
     details = result.get("error")
     if details is None:
-        return CancelledError() if result["status"] == "cancelled" else UnknownOutcome("nobody knows how it ended")
+        return CancelledError() if result["status"] == "cancelled" else UnknownOutcome("the task's outcome is unknown")
     base = UnknownOutcome if result["status"] == "unknown" else TaskError
     error = base(details["message"], code=details["code"], retryable=details.get("retryable"), http=details.get("http"))
     error.node, error.details = result.get("node"), details

@@ -51,7 +51,7 @@ class Watch:
             except BaseException as error:  # Whatever the new file does when it is loaded.
                 self._fault = error
             else:
-                print(f"{self._module.__file__} has changed: tasks run it as it is now", file=sys.stderr)
+                print(f"{self._module.__file__} has changed: tasks now run the new version", file=sys.stderr)
         if self._fault is not None:
             raise self._fault
         return self._module
@@ -84,13 +84,13 @@ class Watch:
 
 def _load_file(path: str) -> ModuleType:
     if not os.path.isfile(path):
-        raise ModuleNotFoundError(f"there is no file {path!r}")
+        raise ModuleNotFoundError(f"no such file: {path!r}")
     name = os.path.splitext(os.path.basename(path))[0]
     # As for a script: it finds what lies beside it.
     sys.path.insert(0, os.path.dirname(os.path.abspath(path)))
     spec = importlib.util.spec_from_file_location(name, path)
     if spec is None or spec.loader is None:
-        raise ImportError(f"{path!r} is no Python file")
+        raise ImportError(f"{path!r} is not a Python file")
     loaded = importlib.util.module_from_spec(spec)
     sys.modules[name] = loaded
     spec.loader.exec_module(loaded)

@@ -32,7 +32,7 @@ def find_program() -> str:
     program = shutil.which(given) if given else shutil.which("ignareo", path=os.pathsep.join(installed))
     program = program or (None if given else shutil.which("ignareo"))
     if program is None:
-        where = f"IGNAREO={given} is none" if given else "none is in PATH; install the wheel, which contains it"
+        where = f"IGNAREO={given} not found" if given else "it is not in PATH; install the wheel, which has it"
         raise ClusterError(
             f"the program `ignareo` is needed to start a cluster: {where}, or set IGNAREO=/path/to/ignareo"
         )
@@ -108,7 +108,7 @@ class LocalCluster:
             poll.register(output, select.POLLIN)
             line = os.read(output.fileno(), 4096) if poll.poll(START_S * 1000) else b""
         if not line:
-            raise ClusterError(f"`{program} local` did not start; see its message above, and check that it is as new")
+            raise ClusterError(f"`{program} local` did not start; see its message above, and check its version")
         ready: dict[str, str] = json.loads(line)
         return ready
 

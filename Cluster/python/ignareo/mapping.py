@@ -113,5 +113,5 @@ class Results(Iterator[T], Generic[T]):
         if inputs.unreported is not None:
             log.warning("map has stopped at an input that it could not submit: %r", inputs.unreported)
         elif not inputs.is_exhausted:
-            log.warning("map has left inputs unread: it reads %d, and more as its results are taken", len(inputs.ahead))
+            log.warning("map has left inputs unread: it reads %d ahead, more as results are taken", len(inputs.ahead))
         inputs.is_exhausted, inputs.unreported = True, None

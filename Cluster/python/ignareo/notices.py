@@ -26,7 +26,7 @@ class Notices:
                 self._warn(
                     "tasks wait: no node has the task type %r; Cluster(ship=True) sends your functions to nodes with "
                     "--python, `python3 -m ignareo up FILE.py` starts nodes that have those of FILE.py, and "
-                    "`ignareo tasks` lists what there is",
+                    "`ignareo tasks` lists the task types",
                     name,
                 )
 

@@ -42,7 +42,7 @@ class Reader:
         try:
             state = self._follow()
             if not backlog.is_closed or backlog.has_sent:
-                text = f"batch {self._batch} has ended ({state}) and takes no more tasks"
+                text = f"batch {self._batch} has ended ({state}) and accepts no more tasks"
                 backlog.fail(lambda: ClusterError(text))
         except Stopped:
             pass

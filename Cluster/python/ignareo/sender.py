@@ -64,7 +64,7 @@ class Sender:
             self._delete_batch()
         elif not self.wait():
             name = self.batch or self._settings.name
-            log.warning("the batch could not be cancelled in time; `ignareo cancel %s` does it", name)
+            log.warning("the batch could not be cancelled in time; run `ignareo cancel %s`", name)
 
     def _run(self, opened: Callable[[str], None]) -> None:
         backlog, patience = self._backlog, self._settings.patience
@@ -104,7 +104,7 @@ class Sender:
             line.call("DELETE", f"/batches/{self.batch}", patience=0 if self._backlog.is_lost else CANCEL_S / 2)
         except ClusterError as error:
             if not isinstance(error, Refusal) or error.status != 404:
-                log.warning("batch %s may run on, for it could not be cancelled: %s", self.batch, error)
+                log.warning("batch %s may still be running; it could not be cancelled: %s", self.batch, error)
         finally:
             line.close()
 

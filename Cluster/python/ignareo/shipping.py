@@ -116,7 +116,7 @@ class Shipper:
             return None
         if len(pickled) > self._bundling.BYTE_LIMIT:
             raise ValueError(
-                f"the function and the data that it refers to take {len(pickled) >> 20} MiB, of 16 at most"
+                f"the function and the data that it refers to take {len(pickled) >> 20} MiB; the limit is 16 MiB"
             )
         code: Code = self._bundling.code_of(pickled)
         with self._lock:

@@ -94,16 +94,16 @@ def check_fields(fields: Mapping[str, Any]) -> None:
 def plain_name(function: Callable[..., Any]) -> str:
     name = getattr(function, "__name__", None)
     if name is None:
-        raise TypeError(f"{function!r} has no name under which a worker could know it; use a function made with def")
+        raise TypeError(f"{function!r} has no name that a worker can look up; define the function with def")
     return str(name)
 
 
 @functools.lru_cache(maxsize=256)
 def checked_name(name: str) -> str:
     if name == "<lambda>":
-        raise TypeError("a lambda has no name under which a worker could know it; use def, or Cluster(ship=True)")
+        raise TypeError("a lambda has no name that a worker can look up; use def, or Cluster(ship=True)")
     if not re.fullmatch(r"[A-Za-z0-9_.-]{1,64}", name):
-        raise ValueError(f"{name!r} cannot name a task: 1 to 64 letters (a to z), digits, '-', '_' and '.'")
+        raise ValueError(f"{name!r} is not a valid task name: 1 to 64 letters (a to z), digits, '-', '_' and '.'")
     return name
 
 
@@ -186,7 +186,7 @@ def finished(name: str, head: bytes, dump: Callable[[Any], bytes], given: Any) -
     except (TypeError, ValueError) as error:
         raise type(error)(f"{name}: {error}") from None
     if len(text) > TASK_BYTES:
-        raise ValueError(f"{name}: the task has {len(text)} bytes as JSON, of {TASK_BYTES} that it may have")
+        raise ValueError(f"{name}: the task is {len(text)} bytes as JSON; the limit is {TASK_BYTES}")
     return text
 
 
@@ -224,7 +224,7 @@ def call_of(function: Callable[..., Any], given: Any) -> tuple[list[Any], dict[s
         if parameter.kind is Parameter.VAR_POSITIONAL and parameter.name in left:
             rest = left.pop(parameter.name)
             if not isinstance(rest, list):
-                raise TypeError(f"{parameter.name!r} must be a list: it stands for any number of arguments")
+                raise TypeError(f"{parameter.name!r} must be a list: it is a variadic parameter")
     args = []
     for parameter in parameters:
         by_place = parameter.kind is Parameter.POSITIONAL_ONLY or (

@@ -47,12 +47,12 @@ def dump(value: Any) -> bytes:
         raise TypeError(f"JSON cannot hold {f'it: {kind}' if ' ' in kind else _with_article(kind)}") from None
     except UnicodeEncodeError as error:
         raise ValueError(
-            f"JSON cannot hold a str with the lone surrogate {error.object[error.start]!r}, which is no text"
+            f"JSON cannot hold a str with the lone surrogate {error.object[error.start]!r}, which is not valid Unicode"
         ) from None
     except RecursionError:
-        raise ValueError("JSON cannot hold what nests so deep") from None
+        raise ValueError("JSON cannot hold a value nested this deeply") from None
     except ValueError as error:
-        what = "a float that is no finite number" if "float" in str(error) else f"it: {error}"
+        what = "a float that is not finite" if "float" in str(error) else f"it: {error}"
         raise ValueError(f"JSON cannot hold {what}") from None
 
 
@@ -83,7 +83,7 @@ class Encoder:
         try:
             return dump(self.encode(value))
         except RecursionError:
-            raise ValueError("JSON cannot hold it: Circular reference, or nested too deep") from None
+            raise ValueError("JSON cannot hold it: Circular reference, or nested too deeply") from None
 
     def encode(self, value: Any) -> Any:
         kind = type(value)

@@ -136,14 +136,14 @@ enum UnsafeKeyChange: Error, Equatable {
   var text: String {
     switch self {
     case .notEverywhere(let names):
-      "\(Self.list(names)) would no longer understand the others, for want of this key: install it first, everywhere"
+      "\(Self.list(names)) could not decrypt gossip without this key: install it on every member first"
     case .inUse(let names):
-      "\(Self.list(names)) would no longer be understood: this key is what they encrypt with; use another one first"
+      "\(Self.list(names)) would be cut off: they encrypt with this key; use another key first"
     case .unknownKeys(let names):
-      "nobody can tell which keys \(Self.list(names)) would have: see to it, and then give the order with --force"
+      "the keys of \(Self.list(names)) are unknown: update them manually, then retry with --force"
     case .missed(let names):
-      "\(Self.list(names)) died or is cut off, misses this change, and cannot come back without the cluster's keys: "
-        + "wait for it, or put them into its key file or let it go, and then give the order with --force"
+      "\(Self.list(names)) is dead or cut off, would miss this change, and cannot rejoin without the cluster's keys: "
+        + "wait for it, or update its key file or abandon it and then retry with --force"
     }
   }
 

@@ -40,7 +40,7 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   private func start(within timeout: Duration, on loop: EventLoop) {
-    deadline = loop.schedule(after: timeout) { [self] in end(.refused("no answer within \(timeout)")) }
+    deadline = loop.schedule(after: timeout) { [self] in end(.refused("no response within \(timeout)")) }
     connect(within: timeout, on: loop)
   }
 
@@ -68,14 +68,14 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
       }
       take(event)
     } catch {
-      end(.refused("answered what cannot be read: \(error)"))
+      end(.refused("sent a malformed response: \(error)"))
     }
   }
 
   private func take(_ event: StreamDecoder.Event) {
     // Only what is encrypted is believed.
     guard case .encrypted(let header, let frame) = event else {
-      return end(.refused("answers in the clear: it holds none of the keys that it would have to answer with"))
+      return end(.refused("responded unencrypted: it has none of the required keys"))
     }
     do throws(EnvelopeError) {
       let opened = try transport.envelope.open(frame: frame, header: header)
@@ -101,23 +101,23 @@ final class KeyCall: TCPConnectionDelegate, @unchecked Sendable {
   private func take(_ message: StreamMessage, in key: GossipKey) {
     switch message {
     case .error where key != keys.first && tryNextKey(preferring: key): break
-    case .user(let bytes): end(KeyAnswer(bytes) ?? .refused("answers as no Ignareo member does"))
+    case .user(let bytes): end(KeyAnswer(bytes) ?? .refused("did not respond like an Ignareo member"))
     case .error(let text): end(.refused(text))
-    case .ping, .ack, .pushPull: end(.refused("answers as no Ignareo member does"))
+    case .ping, .ack, .pushPull: end(.refused("did not respond like an Ignareo member"))
     }
   }
 
   private static func text(of error: EnvelopeError) -> String {
     switch error {
-    case .sealed(.noKeyFits): "holds none of the keys that it would have to answer with"
-    case .sealed(.badFrame(let code)): "answered what cannot be read: \(WireError(code, at: 0))"
-    case .malformed(let error): "answered what cannot be read: \(error)"
+    case .sealed(.noKeyFits): "has none of the required keys"
+    case .sealed(.badFrame(let code)): "sent a malformed response: \(WireError(code, at: 0))"
+    case .malformed(let error): "sent a malformed response: \(error)"
     case .label(let detail): detail
     }
   }
 
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
-    if let error { fail(error) } else { end(.refused("closed the connection without an answer")) }
+    if let error { fail(error) } else { end(.refused("closed the connection without a response")) }
   }
 
   func connectionDrained(_ connection: TCPConnection) {}

@@ -32,7 +32,7 @@ final class KeyDesk: @unchecked Sendable {
       "gossip_key_adopted",
       [
         "key": key.fingerprint.text, "instead_of": keyring.keys[0].fingerprint.text,
-        "way_out": "the cluster does not understand the first key of \(file ?? "the key file"): put this one first",
+        "way_out": "the cluster does not accept the first key of \(file ?? "the key file"): put this one first",
       ])
   }
 
@@ -63,7 +63,7 @@ final class KeyDesk: @unchecked Sendable {
       if case .unsynced(let cause) = try await KeyFileWriter.write(keyring, to: file, on: loop) {
         log.warning(
           "gossip_keys_unsynced",
-          ["cause": cause, "way_out": "check the disk of \(file): a power cut may bring the old keys back"])
+          ["cause": cause, "way_out": "check the disk of \(file): a power failure may restore the old keys"])
       }
     } catch {
       return refuse(change, .notWritten("\(error)"), answer)

@@ -27,8 +27,8 @@ struct KeyReport {
       case .refused(let reason): outcome = .failed(reason)
       case .overtaken: outcome = .failed(KeyRefusal.overtaken.text)
       case nil where member.isListening && member.meta.role == nil:
-        outcome = .notAsked("no Ignareo member: change its keys with its own program")
-      case nil where member.isListening: outcome = .failed("was not asked: it has come since the change began")
+        outcome = .notAsked("not an Ignareo member: change its keys with its own program")
+      case nil where member.isListening: outcome = .failed("was not asked: it joined after the change started")
       case nil: outcome = .notAsked(Self.absent(member))
       }
     }

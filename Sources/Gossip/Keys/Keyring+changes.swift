@@ -56,15 +56,15 @@ enum KeyRefusal: Error, Equatable {
 
   var text: String {
     switch self {
-    case .noKeys: "its gossip is in the clear; start every member with --gossip-key-file"
+    case .noKeys: "its gossip is unencrypted; start every member with --gossip-key-file"
     case .tooManyKeys: "it holds \(GossipLimits.keys) keys already; remove old ones first"
     case .unknownKey: "it does not hold this key; install it first"
     case .primaryKey: "it encrypts with this key; use another one first"
-    case .overtaken: "another change of its keys came first; look at `ignareo keys list`, then give the order again"
-    case .staleChallenge: "the order is too old or came twice; give it again"
+    case .overtaken: "another change of its keys came first; check `ignareo keys list`, then retry"
+    case .staleChallenge: "the request has expired or was replayed; retry"
     case .notWritten(let cause):
       "its key file cannot be written, so a restart would undo the change (\(cause)): "
-        + "let it write the file and its folder, then give the order again"
+        + "make the file and its directory writable, then retry"
     }
   }
 }

@@ -48,15 +48,16 @@ package struct Keyring: Sendable {
       let text = String(line.filter { !$0.isWhitespace })
       if text.isEmpty || text.hasPrefix("#") { continue }
       guard let key = GossipKey(base64: text) else {
-        throw complaint("\(path), line \(index + 1): not 16, 24 or 32 bytes in base64; `ignareo keygen` makes a key")
+        throw complaint(
+          "\(path), line \(index + 1): not 16, 24 or 32 bytes in base64; `ignareo keygen` generates a key")
       }
       if !keys.contains(key) { keys.append(key) }
     }
     guard keys.count <= GossipLimits.keys else {
-      throw complaint("\(path) holds \(keys.count) keys, and a member has \(GossipLimits.keys) at most")
+      throw complaint("\(path) holds \(keys.count) keys; the limit is \(GossipLimits.keys)")
     }
     guard let keyring = Keyring(keys: keys) else {
-      throw complaint("\(path) holds no key; `ignareo keygen` makes one")
+      throw complaint("\(path) holds no key; `ignareo keygen` generates one")
     }
     return keyring
   }

@@ -57,29 +57,30 @@ package final class KeysView: @unchecked Sendable {
 
 extension Problem {
   fileprivate static let inTheClear = Problem(
-    status: 409, code: "gossip_in_the_clear", title: "This cluster's gossip is in the clear",
-    detail: "It has no keys to change; start every member with --gossip-key-file FILE (`ignareo keygen` makes a key).")
+    status: 409, code: "gossip_in_the_clear", title: "This cluster's gossip is unencrypted",
+    detail:
+      "It has no keys to change; start every member with --gossip-key-file FILE (`ignareo keygen` generates a key).")
 
   fileprivate static let busy = Problem(
-    status: 503, code: "busy", title: "The members are being asked already",
-    detail: "\(GossipLimits.keyReports) such requests are under way here; ask again in a second.", retryAfter: 1)
+    status: 503, code: "busy", title: "Too many concurrent key requests",
+    detail: "\(GossipLimits.keyReports) such requests are in progress; retry in a second.", retryAfter: 1)
 
   fileprivate static let staleOrder = Problem(
-    status: 409, code: "stale_order", title: "The order is stale",
-    detail: "Its challenge is older than a minute, used already, or another member's: ask GET /keys for a new one.")
+    status: 409, code: "stale_order", title: "The key request is stale",
+    detail: "Its challenge is older than a minute, already used, or another member's: get a new one from GET /keys.")
 
   fileprivate init(_ fault: SealedKeyOrder.Fault) {
     switch fault {
     case .notSealed:
-      self = .invalidJSON(#"It must be {"sealed":"…"}: an order as `ignareo keys` encrypts it, in base64."#)
+      self = .invalidJSON(#"It must be {"sealed":"…"}: a request encrypted by `ignareo keys`, in base64."#)
     case .noKeyFits:
       self.init(
-        status: 403, code: "wrong_key", title: "The order proves no key of this cluster",
+        status: 403, code: "wrong_key", title: "Wrong gossip key",
         detail: "It must be encrypted with a gossip key that this member holds: is --gossip-key-file the cluster's?")
     case .noOrder:
       self.init(
-        status: 400, code: "bad_order", title: "Not an order about keys",
-        detail: "What was encrypted is no order that this version knows: is the program of the same version?")
+        status: 400, code: "bad_order", title: "Invalid key request",
+        detail: "This version does not recognize the decrypted request; check that the CLI has the same version.")
     }
   }
 }

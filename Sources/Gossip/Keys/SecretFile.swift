@@ -7,6 +7,7 @@ package enum SecretFile {
   package static func check(_ path: String, log: Log) {
     var facts = stat()
     guard stat(path, &facts) == 0, facts.st_mode & 0o006 != 0 else { return }
-    log.warning("key_file_open", ["file": path, "effect": "others on this machine may read it", "try": "chmod 600"])
+    log.warning(
+      "key_file_open", ["file": path, "effect": "other users on this machine can read it", "try": "chmod 600"])
   }
 }

@@ -44,7 +44,7 @@ final class JoinAddresses: @unchecked Sendable {
           complained = loop.now
           log.warning(
             "join_unreachable",
-            ["join": "\(authority)", "cause": "\(error)", "way_out": "check the name; this member goes on trying"])
+            ["join": "\(authority)", "cause": "\(error)", "way_out": "check the name; this member keeps retrying"])
         }
       }
       try await loop.sleep(for: resolved[index].isEmpty ? GossipLimits.resolveAgain : GossipLimits.resolveRefresh)

@@ -48,7 +48,7 @@ extension Membership {
         [
           "name": member.name, "address": "\(member.address)",
           "way_out":
-            "open UDP on that port, not only TCP; or its answers go astray: it dials \(address), which must be "
+            "open UDP on that port, not only TCP; or its replies are lost: it sends them to \(address), which must be "
             + "an address of this member (--advertise) that it reaches, of the same family as its own",
         ])
     case .versionsDisagree(let address, let reason):
@@ -56,8 +56,8 @@ extension Membership {
         "versions_disagree",
         [
           "with": address.map { "\($0)" } ?? "a member", "cause": reason,
-          "way_out": "only memberlist programs without a delegate protocol can be mixed in, serf and consul agents "
-            + "cannot: keep those apart, with another port or --gossip-label",
+          "way_out": "only memberlist programs without a delegate protocol can join; serf and consul agents "
+            + "cannot: separate them with another port or --gossip-label",
         ])
     case .joinFailing(let addresses, let reason, let seconds):
       guard wasToldToJoin else {
@@ -88,7 +88,7 @@ extension Membership {
       "http_not_reachable",
       [
         "advertised_http": "\(http)", "advertised_gossip": "\(self.address)",
-        "way_out": "others are told to dial an address of this machine alone; give --http one that they reach, such as "
+        "way_out": "the advertised HTTP address is local to this machine; set --http to a reachable one, such as "
           + "\(self.address.ip):\(http.port)",
       ])
   }

@@ -13,16 +13,16 @@ extension Membership {
     writeMembers(into: &metrics)
     metrics.gauge(
       "ignareo_gossip_awareness_score",
-      "How far this member distrusts its own judgement of others (Lifeguard): 0 is healthy.", awareness)
+      "This member's local health score (Lifeguard): 0 is healthy, higher is worse.", awareness)
     writeTraffic(into: &metrics)
-    metrics.counter("ignareo_gossip_dropped_total", "What came in and was no use, by reason.") {
+    metrics.counter("ignareo_gossip_dropped_total", "Incoming gossip that was dropped, by reason.") {
       for (reason, count) in garbageCounts.sorted(by: { $0.key < $1.key }) { $0.sample(count, ["reason": reason]) }
     }
     metrics.counter(
       "ignareo_gossip_overflow_total",
-      "Gossip datagrams that the kernel dropped: they came faster than they were read.",
+      "Gossip datagrams that the kernel dropped: they arrived faster than they were read.",
       datagramOverflow)
-    metrics.counter("ignareo_gossip_ignored_total", "Gossip that changed nothing, by reason; most was known already.") {
+    metrics.counter("ignareo_gossip_ignored_total", "Gossip that changed nothing, by reason; mostly duplicates.") {
       for reason in Ignored.allCases { $0.sample(ignoredCounts[reason] ?? 0, ["reason": reason.label]) }
     }
   }
@@ -39,12 +39,12 @@ extension Membership {
       }
     }
     metrics.counter(
-      "ignareo_cluster_member_restarts_total", "Members that were started again before anybody missed them.",
+      "ignareo_cluster_member_restarts_total", "Members that restarted before a failure was detected.",
       restarts.count)
     metrics.gauge(
-      "ignareo_cluster_slow_members", "Living members that say that they are slow: they get no new work.",
+      "ignareo_cluster_slow_members", "Live members that report being slow; they get no new tasks.",
       members.count { $0.isListening && $0.meta.isSlow })
-    metrics.gauge("ignareo_cluster_suspect_seconds", "Each suspect: for how long, and who suspects it.") {
+    metrics.gauge("ignareo_cluster_suspect_seconds", "Seconds each member has been suspected, and by which members.") {
       for member in members.filter({ $0.state == .suspect }).prefix(GossipLimits.suspectSamples) {
         let seconds = Double(WallClock.now.milliseconds - member.since.milliseconds) / 1000
         $0.sample(max(0, seconds), ["name": member.name, "by": member.suspectedBy.joined(separator: ",")])
@@ -60,10 +60,10 @@ extension Membership {
         for (direction, counts) in directions { $0.sample(number(counts), ["direction": direction]) }
       }
     }
-    count("ignareo_gossip_datagrams_total", "Gossip datagrams that could be read, and those sent.") { $0.datagrams }
-    count("ignareo_gossip_datagram_bytes_total", "Their bytes, encrypted where there is a key.") { $0.bytes }
-    count("ignareo_gossip_messages_total", "Messages in them.") { $0.messages }
-    count("ignareo_gossip_streams_total", "Gossip streams that others opened, and our own.") { $0.streams }
+    count("ignareo_gossip_datagrams_total", "Valid gossip datagrams received, and datagrams sent.") { $0.datagrams }
+    count("ignareo_gossip_datagram_bytes_total", "Bytes in gossip datagrams, including encryption.") { $0.bytes }
+    count("ignareo_gossip_messages_total", "Messages in gossip datagrams.") { $0.messages }
+    count("ignareo_gossip_streams_total", "Incoming and outgoing gossip streams.") { $0.streams }
     metrics.counter(
       "ignareo_gossip_datagrams_unsent_total", "Gossip datagrams that this machine could not send.",
       traffic.unsentDatagrams)

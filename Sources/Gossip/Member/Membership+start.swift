@@ -26,12 +26,13 @@ extension Membership {
       let waits = membership.peers?.remembersCluster(without: name) == true && loop.now < end
       membership.close()
       if waits {
-        log.info("name_awaited", ["name": name, "held_by": "\(other)", "effect": "starts once that is found dead"])
+        log.info(
+          "name_awaited", ["name": name, "held_by": "\(other)", "effect": "starts once that member is declared dead"])
         if (try? await loop.sleep(for: GossipLimits.predecessorLook)) != nil { continue }
       }
       throw StartError(
         "the name '\(name)' is taken by a live member at \(other); choose another --name, or stop that one first "
-          + "(if it was killed, it is found dead within seconds)")
+          + "(if it was killed, it is declared dead within seconds)")
     }
   }
 }

@@ -270,7 +270,7 @@ package final class Membership: @unchecked Sendable {
       transport.open(exchange, to: address, .pushPull(pushPull))
     case .openStreamPing(let exchange, let address, let ping): transport.open(exchange, to: address, .ping(ping))
     case .abandon(let exchange):
-      if joinExchanges.remove(exchange) != nil { joinFailure = StreamFailure(.silent, "no answer in time") }
+      if joinExchanges.remove(exchange) != nil { joinFailure = StreamFailure(.silent, "timed out") }
       transport.abandon(exchange)
     case .reply(let exchange, .pushPull(let pushPull)): transport.reply(.pushPull(pushPull), to: exchange)
     case .reply(let exchange, .ack(let ack)): transport.reply(.ack(ack), to: exchange)
@@ -304,7 +304,7 @@ package final class Membership: @unchecked Sendable {
     case .answer(.pushPull(let pushPull), let exchange): answered(exchange, pushPull)
     case .answer(.ack(let ack), let exchange): feed(.streamPingAnswered(exchange, ack))
     case .answer(_, let exchange):
-      failed(exchange, StreamFailure(.noGossip, "answered with another message than was asked for"))
+      failed(exchange, StreamFailure(.noGossip, "responded with an unexpected message"))
     case .failure(let exchange, let failure): failed(exchange, failure)
     }
   }

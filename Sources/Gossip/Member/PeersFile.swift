@@ -34,7 +34,7 @@ struct PeersFile: Sendable {
       let reason = errno
       Glibc.close(lock)
       guard reason != EWOULDBLOCK else {
-        throw PeersFileError(text: "another process uses the folder \(folder); give each its own with --data")
+        throw PeersFileError(text: "another process uses the directory \(folder); give each its own with --data")
       }
       throw PeersFileError("lock \(path)", reason)
     }
@@ -101,10 +101,12 @@ struct PeersFile: Sendable {
   private static func makeFolder(_ folder: String) throws(PeersFileError) {
     if mkdir(folder, 0o700) == 0 || errno == EEXIST { return }
     guard errno == ENOENT, let slash = folder.dropLast().lastIndex(of: "/"), slash > folder.startIndex else {
-      throw PeersFileError("make the folder \(folder)", errno)
+      throw PeersFileError("create the directory \(folder)", errno)
     }
     try makeFolder(String(folder[..<slash]))
-    guard mkdir(folder, 0o700) == 0 || errno == EEXIST else { throw PeersFileError("make the folder \(folder)", errno) }
+    guard mkdir(folder, 0o700) == 0 || errno == EEXIST else {
+      throw PeersFileError("create the directory \(folder)", errno)
+    }
   }
 }
 

@@ -35,7 +35,10 @@ final class PeersMemory: @unchecked Sendable {
       if badLines > 0 {
         log.warning(
           "peers_damaged",
-          ["lines": "\(badLines)", "folder": folder, "way_out": "the others are used; the file is soon written anew"])
+          [
+            "lines": "\(badLines)", "folder": folder,
+            "way_out": "the other lines are used; the file will be rewritten soon",
+          ])
       }
     } catch {
       // What cannot be read is not written over either.
@@ -45,7 +48,7 @@ final class PeersMemory: @unchecked Sendable {
         "peers_not_remembered",
         [
           "cause": error.text,
-          "way_out": "until that is mended, a restart finds the cluster through --join or through the others",
+          "way_out": "until that is fixed, a restart finds the cluster through --join or through the others",
         ])
     }
     self.file = file
@@ -170,6 +173,6 @@ final class PeersMemory: @unchecked Sendable {
   private func complain(_ cause: String) {
     if let complained, loop.now - complained < GossipLimits.complaintInterval { return }
     complained = loop.now
-    log.warning("peers_not_saved", ["cause": cause, "way_out": "free the disk; it is tried again every minute"])
+    log.warning("peers_not_saved", ["cause": cause, "way_out": "free disk space; the write is retried every minute"])
   }
 }

@@ -14,7 +14,7 @@ extension LoadBoard {
       do throws(HTTPClientError) {
         let response = try await client.fetch(request)
         guard response.status == 200, let load = MemberLoad(status: response.body) else {
-          return .none(reason: "\(authority) answers /status as no node does (status \(response.status))")
+          return .none(reason: "\(authority) did not respond to /status like a node (status \(response.status))")
         }
         return .load(load)
       } catch {

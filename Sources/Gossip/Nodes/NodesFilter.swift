@@ -22,7 +22,7 @@ package struct NodesFilter: Equatable, Sendable {
   package init(_ query: Query) throws(NodesFilterError) {
     let known = ["state", "role", "tag", "find"] + NodesPaging.parameters
     if let odd = query.items.first(where: { !known.contains($0.name) }) {
-      throw NodesFilterError(text: "'\(odd.name)' is no filter; these are: \(known.joined(separator: ", "))")
+      throw NodesFilterError(text: "'\(odd.name)' is not a valid filter; known: \(known.joined(separator: ", "))")
     }
     states = try Self.names(query, "state", of: MemberState.allCases.map { "\($0)" })
     roles = try Self.names(query, "role", of: MemberRole.allCases.map(\.rawValue) + ["other"])
@@ -47,7 +47,7 @@ package struct NodesFilter: Equatable, Sendable {
   ) throws(NodesFilterError) -> Set<String> {
     let given = query.values(name).flatMap { $0.split(separator: ",") }.map(String.init)
     for value in given where !known.contains(value) {
-      throw NodesFilterError(text: "\(name) '\(value)' is none of \(known.joined(separator: ", "))")
+      throw NodesFilterError(text: "\(name) '\(value)' is not one of \(known.joined(separator: ", "))")
     }
     return Set(given)
   }

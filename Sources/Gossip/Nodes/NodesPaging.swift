@@ -34,13 +34,13 @@ package struct NodesPaging: Equatable, Sendable {
   package init(_ query: Query) throws(NodesFilterError) {
     if let text = query["order"] {
       guard let order = Order(rawValue: text) else {
-        throw NodesFilterError(text: "order '\(text)' is none of name, trouble")
+        throw NodesFilterError(text: "order '\(text)' is not one of name, trouble")
       }
       self.order = order
     }
     if let text = query["limit"] {
       guard let limit = Int(text), 1...Self.most ~= limit else {
-        throw NodesFilterError(text: "limit '\(text)' is no whole number from 1 to \(Self.most)")
+        throw NodesFilterError(text: "limit '\(text)' is not an integer from 1 to \(Self.most)")
       }
       self.limit = limit
     }

@@ -24,7 +24,7 @@ package struct NodesReport: Sendable {
   func problem(of member: ClusterMember) -> String? {
     if let problem = member.problem { return problem }
     guard member.isListening, let reason = silences[member.name] else { return nil }
-    return "gets no tasks, for it does not answer over HTTP: \(reason)"
+    return "gets no tasks because it does not respond over HTTP: \(reason)"
   }
 
   /// How many nodes are in which state, and what the living ones can do and do now.

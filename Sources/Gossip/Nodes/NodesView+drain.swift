@@ -22,12 +22,12 @@ extension NodesView {
     }
     guard member.isListening else {
       return exchange.respond(
-        .undrainable("'\(name)' is \(member.state): nothing runs there that could be drained.", exchange.request.path))
+        .undrainable("'\(name)' is \(member.state): there is nothing to drain.", exchange.request.path))
     }
     guard member.meta.role == .node, let http = member.meta.http else {
       return exchange.respond(
         .undrainable(
-          "'\(name)' is no node (\(member.meta.roleName)): end it where it runs, with SIGTERM.",
+          "'\(name)' is not a node (\(member.meta.roleName)): stop it with SIGTERM on its host.",
           exchange.request.path))
     }
     exchange.loop.spawn {
@@ -38,13 +38,13 @@ extension NodesView {
         let response = try await client.fetch(request)
         guard response.status == 202 else {
           return exchange.respond(
-            .undrained("'\(name)' at \(http) answered \(response.status) to POST /drain.", exchange.request.path))
+            .undrained("'\(name)' at \(http) returned \(response.status) for POST /drain.", exchange.request.path))
         }
         exchange.respond(status: 202, json: Self.draining(name))
       } catch {
         exchange.respond(
           .undrained(
-            "'\(name)' cannot be reached: \(error.message). Does its --http reach here?", exchange.request.path))
+            "'\(name)' cannot be reached: \(error.message). Check its --http address.", exchange.request.path))
       }
     }
   }
@@ -70,7 +70,7 @@ extension Problem {
   static func noMember(_ name: String, _ path: String) -> Problem {
     Problem(
       status: 404, code: "no_member", title: "No such member",
-      detail: "No member is called '\(name)'; GET /nodes lists them.", instance: path)
+      detail: "No member is named '\(name)'; GET /nodes lists them.", instance: path)
   }
 
   fileprivate static func undrainable(_ detail: String, _ path: String) -> Problem {
@@ -78,6 +78,6 @@ extension Problem {
   }
 
   fileprivate static func undrained(_ detail: String, _ path: String) -> Problem {
-    Problem(status: 502, code: "not_drained", title: "The member did not take it", detail: detail, instance: path)
+    Problem(status: 502, code: "not_drained", title: "The drain request failed", detail: detail, instance: path)
   }
 }

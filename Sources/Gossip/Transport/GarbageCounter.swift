@@ -72,14 +72,14 @@ package struct GarbageCounter {
   /// Counted once, however many a push-pull holds.
   mutating func note(_ skipped: SkippedMembers, from source: SocketAddress, at now: Instant) {
     note(
-      skipped.first.code.label, from: source, "\(skipped.count) members of a push-pull left out: \(skipped.first)",
+      skipped.first.code.label, from: source, "\(skipped.count) members of a push-pull skipped: \(skipped.first)",
       wayOut: Self.oddMembers, at: now)
   }
 
   /// Nothing here could read it, with the keys there are.
   mutating func note(_ error: CipherError, from source: SocketAddress, at now: Instant) {
     switch error {
-    case .noKeyFits: note("wrong_key", from: source, "no gossip key fits", wayOut: Self.sameKeys, at: now)
+    case .noKeyFits: note("wrong_key", from: source, "no gossip key matches", wayOut: Self.sameKeys, at: now)
     case .badFrame(let code): note(WireError(code, at: 0), from: source, at: now)
     }
   }
@@ -94,7 +94,7 @@ package struct GarbageCounter {
   }
 
   static let notMemberlist = "only memberlist programs should send to the gossip port"
-  static let oddMembers = "some member told that one of what it should not have believed: it goes when it is forgotten"
+  static let oddMembers = "the sender accepted invalid member records from a peer; this stops when they expire"
   static let sameKeys = "every member needs the same --gossip-key-file, or none"
   static let sameLabel = "every member of one cluster needs the same --gossip-label, or none"
 }

@@ -108,7 +108,7 @@ final class GossipTransport: @unchecked Sendable {
   private func accept(_ connection: TCPConnection) {
     // The newcomer may be a member that makes its last attempt to reach this one.
     if incoming.count >= Swim.Limits.incomingExchanges, let stalled = StreamEviction.choose(among: incoming.values) {
-      note("streams_full", from: stalled.connection.peer, "\(incoming.count) streams at once: one of them is ended")
+      note("streams_full", from: stalled.connection.peer, "\(incoming.count) concurrent streams: one is closed")
       end(stalled)
     }
     nextIncoming += 1
@@ -129,7 +129,7 @@ final class GossipTransport: @unchecked Sendable {
   func boundHeldBytes() {
     var held = heldBytes
     while held > heldLimit, let heavy = StreamEviction.chooseHeavy(among: incoming.values) {
-      note("streams_too_large", from: heavy.connection.peer, "\(held) bytes in streams, too many of them here")
+      note("streams_too_large", from: heavy.connection.peer, "\(held) bytes buffered in streams, too many in this one")
       held -= heavy.heldBytes
       end(heavy)
     }
@@ -171,7 +171,7 @@ final class GossipTransport: @unchecked Sendable {
       awaitingReply.insert(stream.exchange)
       arrived(.request(message, stream.exchange))
     case .ack, .error:
-      note("unexpected", from: stream.connection.peer, "a stream begins with an answer")
+      note("unexpected", from: stream.connection.peer, "a stream starts with a response")
       end(stream)
     }
   }
@@ -243,7 +243,9 @@ final class GossipTransport: @unchecked Sendable {
     let stream = OutgoingStream(exchange, address, request, keys, self)
     outgoing[exchange] = stream
     guard let target = address.socketAddress, port != nil else {
-      return loop.execute { [self] in fail(stream, StreamFailure(.unreachable, "\(address) is no address to dial")) }
+      return loop.execute { [self] in
+        fail(stream, StreamFailure(.unreachable, "\(address) is not a valid peer address"))
+      }
     }
     stream.start(to: target, request: envelope.request(request, key: keys.first), timeout: timeout, on: loop)
   }
@@ -252,22 +254,22 @@ final class GossipTransport: @unchecked Sendable {
 
   func take(_ event: StreamDecoder.Event, of stream: OutgoingStream, from source: SocketAddress) {
     switch event {
-    case .label: fail(stream, StreamFailure(.noGossip, "answered with a label"))
+    case .label: fail(stream, StreamFailure(.noGossip, "responded with a label"))
     case .skipped(let skipped): if envelope.keyring == nil { garbage.note(skipped, from: source, at: loop.now) }
     case .message(.error(let text)) where envelope.keyring != nil:
-      fail(stream, StreamFailure(.noKeyThere, "refused in the clear: \(text)"))
+      fail(stream, StreamFailure(.noKeyThere, "refused, unencrypted: \(text)"))
     case .message(let message):
       guard envelope.keyring == nil else {
-        return fail(stream, StreamFailure(.noKeyThere, "answered unencrypted: it has no gossip key"))
+        return fail(stream, StreamFailure(.noKeyThere, "responded unencrypted: it has no gossip key"))
       }
       finish(stream, message, in: nil)
     case .encrypted(let header, let frame):
       guard envelope.keyring != nil else {
         return fail(
-          stream, StreamFailure(.noKeyHere, "answered encrypted: it has a gossip key, this member has none"))
+          stream, StreamFailure(.noKeyHere, "responded encrypted: it has a gossip key, this member has none"))
       }
       guard let (message, key) = open(frame, header, from: source) else {
-        return tryNextKey(stream, StreamFailure(.wrongKey, "answered with another gossip key"))
+        return tryNextKey(stream, StreamFailure(.wrongKey, "responded with another gossip key"))
       }
       finish(stream, message, in: key)
     }

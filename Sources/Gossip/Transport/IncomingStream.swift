@@ -73,7 +73,7 @@ final class IncomingStream: TCPConnectionDelegate, @unchecked Sendable {
     // A peer may close its side once it has sent its request; the answer is still due.
     if error == nil, transport.isAwaitingReply(exchange) { return }
     if receivedBytes > 0, !transport.isAwaitingReply(exchange) {
-      transport.note("truncated", from: connection.peer, "a stream ended within its message")
+      transport.note("truncated", from: connection.peer, "a stream ended mid-message")
     }
     transport.end(self)
   }

@@ -52,7 +52,7 @@ final class OutgoingStream: TCPConnectionDelegate, @unchecked Sendable {
     do throws(WireError) {
       while let event = try decoder.next() { transport.take(event, of: self, from: connection.peer) }
     } catch {
-      transport.fail(self, StreamFailure(.noGossip, "sent what cannot be read: \(error)"))
+      transport.fail(self, StreamFailure(.noGossip, "sent malformed data: \(error)"))
     }
   }
 
@@ -60,7 +60,7 @@ final class OutgoingStream: TCPConnectionDelegate, @unchecked Sendable {
     if let error {
       fail(error)
     } else {
-      let text = "closed the connection without a whole answer: has it another --gossip-label?"
+      let text = "closed the connection without a complete response: does it have another --gossip-label?"
       transport.fail(self, StreamFailure(.closed, text))
     }
   }

@@ -25,16 +25,17 @@ struct StreamFailure: Error, Equatable {
   /// What to do about it where this was an address to join through.
   var wayOut: String {
     switch cause {
-    case .unreachable: "check that a member runs there and that TCP and UDP reach its port; this one goes on trying"
+    case .unreachable: "check that a member runs there and that TCP and UDP reach its port; this member keeps retrying"
     case .silent:
-      "does the process there hang, or does a firewall drop what is sent to its port? This member goes on trying"
+      "check whether the peer hangs or a firewall drops traffic to its port; this member keeps retrying"
     case .wrongKey: "give this member a --gossip-key-file that holds the cluster's key; `ignareo keys list` names it"
     case .noKeyHere: "give this member the cluster's --gossip-key-file"
     case .noKeyThere: "the member there runs without a key: every member needs the same --gossip-key-file, or none"
-    case .closed: "give this member the cluster's --gossip-label, or none if it has none; or is that no gossip port?"
-    case .refused: "what it says is the cause; the log of the member there says more"
-    case .noGossip: "that is no gossip port: --join takes the address that the other's --gossip has, not its --http"
-    case .answered: "the log says why (versions_disagree, name_conflict); this member goes on trying"
+    case .closed:
+      "give this member the cluster's --gossip-label, or none if it has none; check that this is a gossip port"
+    case .refused: "the peer refused for this cause; see its log for details"
+    case .noGossip: "that is not a gossip port: --join takes the peer's --gossip address, not its --http"
+    case .answered: "the log says why (versions_disagree, name_conflict); this member keeps retrying"
     }
   }
 }

@@ -81,7 +81,7 @@ struct SelectorScanner {
     offset += 1
     while !skip(quote) {
       guard let character = next, character != "\n", peek(1) != nil else {
-        throw error("the string does not end; add the closing \(quote)", at: start)
+        throw error("unterminated string; add the closing \(quote)", at: start)
       }
       if character != "\\" {
         value.append(bytes[offset])

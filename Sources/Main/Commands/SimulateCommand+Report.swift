@@ -48,7 +48,7 @@ extension SimulateCommand {
       if count == 0 { return bytes }
       if count < 0 { break }
     }
-    let why = bytes.count >= fileBytes ? "is longer than a scenario can be" : String(cString: strerror(failure))
+    let why = bytes.count >= fileBytes ? "is too large for a scenario" : String(cString: strerror(failure))
     throw flags.error("scenario", "'\(Table.printable(path))' cannot be read: \(why)")
   }
 }
@@ -72,7 +72,7 @@ struct ExpectedRecord {
     return nil
   }
 
-  private static func shown(_ line: String?) -> String { line.map(Table.printable) ?? "no more" }
+  private static func shown(_ line: String?) -> String { line.map(Table.printable) ?? "end of record" }
 }
 
 /// For programs: one line of JSON.

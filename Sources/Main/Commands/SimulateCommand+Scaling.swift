@@ -8,7 +8,7 @@ extension SimulateCommand {
   static func showScaling(_ flags: ScannedFlags) throws -> ExitCode {
     try refuse(["members", "lifeguard"], of: "membership", flags)
     for name in ["seed", "runs", "trace"] where flags.has(name) {
-      throw flags.error(name, "\(DispatchScaling.scenario) measures: no two of its runs are the same")
+      throw flags.error(name, "\(DispatchScaling.scenario) is a benchmark: its runs are not reproducible")
     }
     let nodes = try flags.integer("nodes", in: DispatchScaling.sizes) ?? 5
     let given = flags.text("beside") ?? "0"

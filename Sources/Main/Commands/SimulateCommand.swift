@@ -3,44 +3,44 @@ import Simulation
 
 extension Command {
   static let simulate = Command(
-    "simulate", "membership | batch | failover", "the production machines in a virtual world, checked at every step",
+    "simulate", "membership | batch | failover", "run the production state machines in a deterministic simulation",
     details: """
-      membership: the machine of gossip, on many members. batch: the scheduler and the journal of a coordinator, with \
+      membership: the gossip protocol, on many members. batch: the scheduler and the journal of a coordinator, with \
       its nodes, its disk and its submitters. failover: two coordinators on copies of one data directory, with chaos \
-      drawn from the seed. The same seed, size and scenario give the same run, to the byte.
+      drawn from the seed. The same seed, size and scenario give a byte-identical run.
       Scenarios of membership: \(Scenario.names.joined(separator: ", ")).
       Scenarios of batch: \(BatchScenario.names.joined(separator: ", ")), \(DispatchScaling.scenario).
-      \(DispatchScaling.scenario) has no faults and no checkers: it measures what a coordinator's scheduler and \
-      records take of its processor beside 1 to 1000 nodes, each of which does a thousand tasks a second, and how \
-      long a batch of one task takes there.
-      Or a file, whose name ends in .txt.
+      \(DispatchScaling.scenario) has no faults and no checkers: it measures the CPU time of a coordinator's \
+      scheduler and records with 1 to 1000 nodes, each running 1000 tasks per second, and the latency of a \
+      one-task batch.
+      A scenario can also be a file whose name ends in .txt.
       Exit status: 0 when all checkers pass; 1 when one fails, with the events around the first failure and the \
-      command that repeats it, and 1 when a file's run is not as the record in the file says.
+      command that reproduces it, and 1 when a file's run differs from the record in the file.
 
       \(Scenario.language)
 
       \(BatchScenario.language)
       """,
     flags: [
-      Flag("seed", .value("S"), "where chance comes from (default: another one each time; the report names it)"),
-      Flag("runs", .value("N"), "so many runs, each with the next seed and a report of its own (default 1)"),
+      Flag("seed", .value("S"), "random seed (default: a new one each time, shown in the report)"),
+      Flag("runs", .value("N"), "number of runs, each with the next seed and its own report (default 1)"),
       Flag(
-        "members", .value("N"), "membership: how many, 2 to 10000 (default 5); each holds all, so memory grows as N²"),
+        "members", .value("N"), "membership: member count, 2 to 10000 (default 5); memory grows as N²"),
       Flag(
         "nodes", .value("N"),
-        "batch: how many, 1 to 100 (default 5); 1 to 1000 for \(DispatchScaling.scenario); 1 to 20 for failover"),
+        "batch: node count, 1 to 100 (default 5); 1 to 1000 for \(DispatchScaling.scenario); 1 to 20 for failover"),
       Flag(
         "beside", .value("MICROSECONDS"),
-        "\(DispatchScaling.scenario): what a coordinator does for each task besides (default 0)"),
-      Flag("scenario", .value("NAME"), "what happens to them (default chaos, drawn from the seed)"),
-      Flag("lifeguard", .value("PART"), "membership: off, paper, stalls or on: what keeps slow members harmless"),
-      Flag("trace", .value("FILE"), "write all that happened there, a line each"),
-      Flag("json", .toggle, "the figures and failures as one line of JSON"),
+        "\(DispatchScaling.scenario): extra coordinator CPU time per task (default 0)"),
+      Flag("scenario", .value("NAME"), "scenario to run (default chaos, drawn from the seed)"),
+      Flag("lifeguard", .value("PART"), "membership: Lifeguard mode for slow members: off, paper, stalls or on"),
+      Flag("trace", .value("FILE"), "write every event to FILE, one per line"),
+      Flag("json", .toggle, "print the statistics and failures as one line of JSON"),
     ]
   ) { flags in
     try flags.expectOperands(atMost: 1)
     guard let machine = flags.operands.first else {
-      throw UsageError("which machine? membership, batch or failover: ignareo simulate batch")
+      throw UsageError("specify membership, batch or failover, as in: ignareo simulate batch")
     }
     switch machine {
     case "membership": return try SimulateCommand.eachRun(flags) { try SimulateCommand.showMembership(flags, run: $0) }
@@ -55,7 +55,8 @@ extension Command {
         try SimulateCommand.show(SimulateCommand.failover(flags, run: $0), flags)
       }
     default:
-      throw UsageError(origin: "'\(Table.printable(machine))'", why: "no machine; membership, batch and failover are")
+      throw UsageError(
+        origin: "'\(Table.printable(machine))'", why: "unknown simulation; use membership, batch or failover")
     }
   }
 }
@@ -66,7 +67,9 @@ enum SimulateCommand {
   /// - Parameter passes: makes the run of that number, from 0.
   static func eachRun(_ flags: ScannedFlags, _ passes: (UInt64) throws -> Bool) throws -> ExitCode {
     let runs = try flags.integer("runs", in: 1...10_000_000) ?? 1
-    if runs > 1, flags.has("trace") { throw flags.error("trace", "it is of one run: name its --seed, without --runs") }
+    if runs > 1, flags.has("trace") {
+      throw flags.error("trace", "traces a single run: pass its --seed, without --runs")
+    }
     return try (0..<UInt64(runs)).count(where: passes) == runs ? .well : .failed
   }
 
@@ -96,36 +99,37 @@ enum SimulateCommand {
     let seed = (given ?? file?.scenario.seed ?? anySeed) &+ run
     let members = wanted ?? file?.scenario.members ?? 5
     guard var scenario = file?.scenario ?? Scenario.named(name, seed: seed, members: members) else {
-      throw flags.error("scenario", "'\(Table.printable(name))' is none of \(Scenario.names.joined(separator: ", "))")
+      throw flags.error(
+        "scenario", "'\(Table.printable(name))' is not one of \(Scenario.names.joined(separator: ", "))")
     }
     let profile = scenario.profile
     if let part = flags.text("lifeguard") {
       guard scenario.use(lifeguard: part) else {
-        throw flags.error("lifeguard", "'\(Table.printable(part))' is none of off, paper, stalls, on")
+        throw flags.error("lifeguard", "'\(Table.printable(part))' is not one of off, paper, stalls, on")
       }
     }
     if flags.has("trace"), !scenario.isChecked {
-      throw flags.error("trace", "the scenario is `unchecked`, and keeps none")
+      throw flags.error("trace", "the scenario is `unchecked` and has no trace")
     }
     let report = MembershipSimulation.run(seed: seed, members: members, scenario: scenario)
     guard let file, let record = file.record else { return (report, nil) }
     let isOwn = seed == file.scenario.seed && members == file.scenario.members && profile == scenario.profile
     let owned =
-      "it is of seed \(file.scenario.seed.map(String.init) ?? "(none)"), "
+      "it was recorded with seed \(file.scenario.seed.map(String.init) ?? "(none)"), "
       + "\(file.scenario.members.map(String.init) ?? "(none)") members and the file's own lifeguard"
     return (report, ExpectedRecord(lines: record, path: name, isOther: isOwn ? nil : owned))
   }
 
   static func batch(_ flags: ScannedFlags, run: UInt64 = 0) throws -> BatchReport {
     try refuse(["members", "lifeguard"], of: "membership", flags)
-    if flags.has("beside") { throw flags.error("beside", "it is for the scenario \(DispatchScaling.scenario) alone") }
+    if flags.has("beside") { throw flags.error("beside", "applies only to scenario \(DispatchScaling.scenario)") }
     let seed = try (seed(flags) ?? anySeed) &+ run
     let nodes = try flags.integer("nodes", in: BatchSimulation.sizes) ?? 5
     let name = flags.text("scenario") ?? "chaos"
     let written = name.hasSuffix(".txt") ? try readBatches(name, flags) : nil
     guard let scenario = written ?? BatchScenario.named(name, seed: seed) else {
       let names = BatchScenario.names.joined(separator: ", ")
-      throw flags.error("scenario", "'\(Table.printable(name))' is none of \(names)")
+      throw flags.error("scenario", "'\(Table.printable(name))' is not one of \(names)")
     }
     return BatchSimulation.run(seed: seed, nodes: nodes, scenario: scenario)
   }
@@ -139,7 +143,7 @@ enum SimulateCommand {
   }
 
   static func refuse(_ names: [String], of machine: String, _ flags: ScannedFlags) throws(UsageError) {
-    for name in names where flags.has(name) { throw flags.error(name, "it is for `simulate \(machine)` alone") }
+    for name in names where flags.has(name) { throw flags.error(name, "applies only to `simulate \(machine)`") }
   }
 
   static func write(_ report: some SimulationReport, to path: String) throws {
@@ -155,7 +159,7 @@ enum SimulateCommand {
   static func seed(_ flags: ScannedFlags) throws(UsageError) -> UInt64? {
     guard let text = flags.text("seed") else { return nil }
     guard let seed = UInt64(text) else {
-      throw flags.error("seed", "'\(Table.printable(text))' is not a whole number from 0 to \(UInt64.max)")
+      throw flags.error("seed", "'\(Table.printable(text))' is not an integer from 0 to \(UInt64.max)")
     }
     return seed
   }

@@ -21,7 +21,7 @@ package struct AuthorityFolder: Sendable {
   package init(making path: String) throws(UsageError) {
     self.path = path
     guard access("\(path)/\(Name.authorityKey)", F_OK) != 0 else {
-      throw UsageError(origin: "DIR", why: "\(path) holds an authority already; `ignareo certs rotate` replaces it")
+      throw UsageError(origin: "DIR", why: "\(path) already contains a CA; `ignareo certs rotate` replaces it")
     }
     try Self.makeFolder(path)
     let authority = try Self.authority()
@@ -44,7 +44,7 @@ package struct AuthorityFolder: Sendable {
     if let given {
       guard isAuthority(given) else {
         throw UsageError(
-          origin: "flag --secure", why: "\(given) holds no authority: `ignareo certs init \(given)` makes one")
+          origin: "flag --secure", why: "\(given) contains no CA: `ignareo certs init \(given)` creates one")
       }
       path = given
       return
@@ -53,8 +53,8 @@ package struct AuthorityFolder: Sendable {
     guard let first = found.first, found.count == 1 else {
       throw UsageError(
         found.isEmpty
-          ? "there is no authority here: `ignareo certs init DIR` makes one, and --secure DIR names one elsewhere"
-          : "\(found.joined(separator: " and ")) hold authorities: say which with --secure DIR")
+          ? "no CA found here: create one with `ignareo certs init DIR`, or specify one with --secure DIR"
+          : "\(found.joined(separator: " and ")) each contain a CA: choose one with --secure DIR")
     }
     path = first
   }
@@ -71,12 +71,12 @@ package struct AuthorityFolder: Sendable {
     else {
       throw UsageError(
         origin: "NAME",
-        why: "'\(member)' can name no member: 1 to 128 bytes without blanks and '/', with one '*' at most")
+        why: "'\(member)' is not a valid member name: 1 to 128 bytes, no whitespace or '/', at most one '*'")
     }
     var all = ["localhost", "127.0.0.1", "::1"] + hosts
     if Self.isHost(member) { all.insert(member, at: 0) }
     for host in hosts where !Self.isHost(host) && SocketAddress(ip: host, port: 0) == nil {
-      throw UsageError(origin: "flag --host", why: "'\(host)' is no host name and no address (without a port)")
+      throw UsageError(origin: "flag --host", why: "'\(host)' is not a host name or an address (without a port)")
     }
     return try issue(member, all, try authorityOfFiles())
   }
@@ -88,7 +88,7 @@ package struct AuthorityFolder: Sendable {
     let folder = "\(path)/\(name)"
     let earlier = text("\(name)/\(Name.certificate)").flatMap { try? TLSIdentity.names(in: $0) }
     if let known = earlier?.members.patterns.first, known != member {
-      throw UsageError(origin: "NAME", why: "the folder \(folder) is that of '\(known)'; move it away first")
+      throw UsageError(origin: "NAME", why: "the directory \(folder) belongs to '\(known)'; move it first")
     }
     // Who renews it need not remember by which names it is dialled.
     let all = hosts + (earlier?.hosts ?? []).filter { !hosts.contains($0) }
@@ -137,10 +137,11 @@ package struct AuthorityFolder: Sendable {
     let list = try Self.list(file)
     if let given {
       guard TokenList.isName(given) else {
-        throw UsageError(origin: "flag --name", why: "'\(given)' is no name: 1 to 64 letters without blanks")
+        throw UsageError(
+          origin: "flag --name", why: "'\(given)' is not a valid name: 1 to 64 characters, no whitespace")
       }
       guard !list.has(given) else {
-        throw UsageError(origin: "flag --name", why: "a token has the name '\(given)' already")
+        throw UsageError(origin: "flag --name", why: "a token named '\(given)' already exists")
       }
     }
     let free = (1...).lazy.map { "\(role.rawValue)-\($0)" }.first { !list.has($0) }
@@ -153,11 +154,11 @@ package struct AuthorityFolder: Sendable {
 
   package func removeToken(named name: String) throws(UsageError) {
     let file = try needed(Name.tokens)
-    guard try Self.list(file).has(name) else { throw UsageError(origin: "NAME", why: "no token is called '\(name)'") }
+    guard try Self.list(file).has(name) else { throw UsageError(origin: "NAME", why: "no token is named '\(name)'") }
     let lines = file.split(separator: "\n", omittingEmptySubsequences: false)
     let left = lines.filter { $0.split(whereSeparator: \.isWhitespace).dropFirst().first.map(String.init) != name }
     guard (try? Self.list(left.joined(separator: "\n"))) != nil else {
-      throw UsageError(origin: "NAME", why: "'\(name)' is the last token: make another one first")
+      throw UsageError(origin: "NAME", why: "'\(name)' is the last token: create another one first")
     }
     try writeTokens(left.joined(separator: "\n"))
   }
@@ -199,7 +200,7 @@ package struct AuthorityFolder: Sendable {
 
   private static func makeFolder(_ path: String) throws(UsageError) {
     guard mkdir(path, 0o700) != 0, errno != EEXIST else { return }
-    throw UsageError("the folder \(path) cannot be made: \(LoopError.text(of: errno))")
+    throw UsageError("the directory \(path) cannot be created: \(LoopError.text(of: errno))")
   }
 
   private func write(_ text: String, _ name: String) throws(UsageError) {

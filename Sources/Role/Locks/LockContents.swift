@@ -31,8 +31,8 @@ struct LockContents: Sendable {
     guard !names.cover(name) else { return }
     throw UsageError(
       origin: "flag --name",
-      why: "'\(name)' is not whom its certificate is for (\(names.text)): the other members would refuse it; "
-        + "`ignareo certs issue '\(name)'` makes one")
+      why: "'\(name)' does not match its certificate (\(names.text)): the other members would reject it; "
+        + "`ignareo certs issue '\(name)'` creates one")
   }
 
   /// Blocks for as long as the files are read.
@@ -74,8 +74,8 @@ struct LockContents: Sendable {
 
   private static let answerToPlain: [UInt8] = {
     let problem = Problem(
-      status: 400, code: "tls_needed", title: "This port speaks TLS",
-      detail: "Ask with https:// instead of http://. Commands find the way with --secure DIR, or with --ca FILE and "
+      status: 400, code: "tls_needed", title: "This port requires TLS",
+      detail: "Use https:// instead of http://. With the CLI, pass --secure DIR, or --ca FILE and "
         + "IGNAREO_TOKEN.")
     let body = problem.json()
     return Array(

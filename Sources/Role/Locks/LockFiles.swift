@@ -28,11 +28,11 @@ package struct LockFiles: Sendable, Equatable {
     func has(_ name: String) -> Bool { access("\(folder)/\(name)", F_OK) == 0 }
     guard has(Name.certificate) else {
       guard has(Name.authorityKey) else {
-        throw complaint("is no folder of a member: `ignareo certs issue NAME` makes one")
+        throw complaint("is not a member's credentials directory: `ignareo certs issue NAME` creates one")
       }
       throw complaint(
-        "is the authority's own folder, which members must not have: give this one the folder that "
-          + "`ignareo certs issue NAME` makes in it")
+        "is the CA's own directory, which members must not have: use the subdirectory that "
+          + "`ignareo certs issue NAME` creates")
     }
     (certificate, key) = ("\(folder)/\(Name.certificate)", "\(folder)/\(Name.key)")
     (authorities, tokens) = ("\(folder)/\(Name.authorities)", "\(folder)/\(Name.tokens)")

@@ -91,12 +91,12 @@ package final class MemberLocks: @unchecked Sendable {
   private func take(_ result: Result<LockContents, UsageError>) {
     switch result {
     case .failure(let error):
-      log.error("locks_unchanged", ["cause": error.text, "effect": "what was read before goes on"])
+      log.error("locks_unchanged", ["cause": error.text, "effect": "the previous credentials stay in use"])
     case .success(let new) where new.secondsLeft <= 0 && contents.secondsLeft > 0:
-      take(.failure(UsageError("the certificate has ended, or this machine's clock is wrong")))
+      take(.failure(UsageError("the certificate has expired, or this machine's clock is wrong")))
     case .success(let new):
       if let name, let names = new.names, new.proof != nil, !names.cover(name) {
-        let cause = "the certificate is for \(names.text) now, and this member is called \(name)"
+        let cause = "the certificate is for \(names.text) now, but this member is named \(name)"
         return take(.failure(UsageError(cause)))
       }
       contents = new
@@ -116,7 +116,7 @@ package final class MemberLocks: @unchecked Sendable {
         "certificate_ends",
         [
           "in_days": "\(contents.secondsLeft / 86_400)",
-          "way_out": "`ignareo certs issue` makes a new one; the member reads it on SIGHUP",
+          "way_out": "`ignareo certs issue` creates a new one; the member reloads it on SIGHUP",
         ])
     }
     timer = loop.schedule(after: Self.look) { [weak self] in self?.readAgain() }

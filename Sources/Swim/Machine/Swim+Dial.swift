@@ -119,7 +119,7 @@ extension Swim {
       return ignore(.nothingToDo)
     }
     let wasAlone = dialling.roundsAlone > 0
-    guard merge(state, with: address) else { return joinFailed(address, "its versions of the protocol are not ours") }
+    guard merge(state, with: address) else { return joinFailed(address, "its protocol versions are incompatible") }
     guard reachableCount > 0 else { return joinBroughtNobody(address) }
     dialling.roundsAlone = 0
     dialling.emptyAnswers = 0
@@ -136,7 +136,7 @@ extension Swim {
       dialling.roundsAlone = 1
       planJoin()
     }
-    joinFailed(address, "it answers, but nobody alive came of it")
+    joinFailed(address, "it responded, but listed no usable live member")
   }
 
   mutating func joinFailed(_ address: Address, _ reason: String) {

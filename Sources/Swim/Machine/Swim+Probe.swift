@@ -97,7 +97,7 @@ extension Swim {
 
   mutating func streamPingAnswered(_ exchange: OutgoingExchange, _ ack: Ack) {
     guard case .streamPing(let sequence)? = exchanges[exchange] else {
-      return exchangeFailed(exchange, "an answer of another kind")
+      return exchangeFailed(exchange, "an unexpected response type")
     }
     exchanges[exchange] = nil
     guard var probe, probe.sequence == sequence, ack.sequence == sequence,

@@ -69,7 +69,7 @@ extension Swim {
   mutating func exchangeTimedOut(_ exchange: OutgoingExchange) {
     guard let purpose = exchanges.removeValue(forKey: exchange) else { return }
     emit(.abandon(exchange))
-    if case .join(let address) = purpose { joinFailed(address, "no answer in time") }
+    if case .join(let address) = purpose { joinFailed(address, "timed out") }
   }
 
   /// False if the versions disagree; then nothing is merged.

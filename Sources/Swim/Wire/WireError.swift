@@ -40,20 +40,20 @@ package struct WireError: Error, Hashable, Sendable, CustomStringConvertible {
   private var reason: String {
     switch code {
     case .truncated: "the message ends too early"
-    case .empty: "nothing there"
+    case .empty: "the message is empty"
     case .nameless: "a member has no name"
-    case .unknownType(let type): "no message has type \(type)"
-    case .misplacedType(let type): "a message of type \(type) does not belong here"
+    case .unknownType(let type): "unknown message type \(type)"
+    case .misplacedType(let type): "a message of type \(type) is not allowed here"
     case .notAMap: "a message's body must be a msgpack map or array"
-    case .wrongKind(let byte): "a msgpack value of another kind was expected than 0x" + String(byte, radix: 16)
+    case .wrongKind(let byte): "unexpected msgpack type 0x" + String(byte, radix: 16)
     case .outOfRange: "a number is too large for its field"
-    case .badText: "a text is not UTF-8"
-    case .badLength: "a field has an impossible number of bytes"
+    case .badText: "a string is not valid UTF-8"
+    case .badLength: "a field has an invalid length"
     case .badChecksum: "the checksum does not match"
     case .unknownCompression: "the compression is not LZW"
-    case .badCompression: "the compressed bytes are damaged"
+    case .badCompression: "the compressed bytes are corrupt"
     case .emptyExpansion: "the compressed bytes expand to nothing"
-    case .tooLarge: "a limit on size is exceeded"
+    case .tooLarge: "a size limit is exceeded"
     case .tooDeep: "the message is nested too deeply"
     case .emptyPart: "a part of a compound is empty"
     case .badLabel: "the label's header is malformed"

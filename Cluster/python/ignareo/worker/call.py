@@ -87,10 +87,10 @@ class Call:
         try:
             text = self.function.dump(value) + self._additions.close()
         except (TypeError, ValueError) as error:
-            raise TaskError(f"{self._label} returned what no result can hold: {error}", retryable=False) from None
+            raise TaskError(f"{self._label} returned an unserializable value: {error}", retryable=False) from None
         if len(text) > VALUE_BYTES:
             raise TaskError(
-                f"{self._label} returned {len(text)} bytes as JSON, of {VALUE_BYTES} that a result may have",
+                f"{self._label} returned {len(text)} bytes as JSON; the limit for a result is {VALUE_BYTES}",
                 code="too_large",
             )
         self.response = b'{"id":"%b","value":%b}\n' % (self.name.encode(), text)
