@@ -88,7 +88,7 @@ import Testing
     let (status, refused) = try await run([
       "keys", "remove", fingerprints[1], "--coordinator", first.url, "--gossip-key-file", first.file,
     ])
-    #expect(status == 1 && refused.errors.contains("use another one first"), "\(refused.errors)")
+    #expect(status == 1 && refused.errors.contains("use another key first"), "\(refused.errors)")
     _ = try await keys(["remove", fingerprints[0]])
     for member in members { try holds(member, [new]) }
     try await meet(members)

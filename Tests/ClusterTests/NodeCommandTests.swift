@@ -7,7 +7,7 @@ import Testing
   func drain() async throws {
     try await Cluster.run(nodes: 2) { cluster in
       let (unknown, refused) = try await cluster.command(["drain", "nobody"])
-      #expect(unknown == 1 && refused.errors.contains("No member is called 'nobody'"), "\(refused.errors)")
+      #expect(unknown == 1 && refused.errors.contains("No member is named 'nobody'"), "\(refused.errors)")
       let (status, program) = try await cluster.command(["drain", "node-1"])
       #expect(status == 0 && program.output == "node-1 drains\n", "\(program.errors)")
       let pid = try #require(cluster.children.first { $0.name == "node-1" }?.pid)
@@ -19,7 +19,7 @@ import Testing
       }
       #expect(hasLeft)
       let (usage, slip) = try await cluster.command(["nodes", "--state", "gone"])
-      #expect(usage == 1 && slip.errors.contains("'gone' is none of alive"), "\(slip.errors)")
+      #expect(usage == 1 && slip.errors.contains("'gone' is not one of alive"), "\(slip.errors)")
     }
   }
 

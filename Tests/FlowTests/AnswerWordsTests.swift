@@ -27,11 +27,11 @@ struct AnswerWordsTests {
       ),
       ("<html><input value='s3cret'>", "text/html", "an HTML page (text/html, 200)"),
       ("<html>Key: 0123456789abcdef0123456789abcdef", "text/html", "an HTML page (text/html, 200, 'Key: …')"),
-      ("eyJhbGciOiJIUzI1NiJ9", "text/plain", "a text of 20 bytes (text/plain, 200)"),
+      ("eyJhbGciOiJIUzI1NiJ9", "text/plain", "a string of 20 bytes (text/plain, 200)"),
       ("", nil, "an empty body (200)"),
     ] as [(String, String?, String)] {
       let said = try message(id, .body(page, type: type))
-      #expect(said == "/steps/1 (set): {{page.json/id}} is not there: \(words) where JSON was expected")
+      #expect(said == "/steps/1 (set): {{page.json/id}} is missing: \(words) where JSON was expected")
     }
     let long = String(repeating: "word ", count: 10_000)
     #expect(try message(id, .body("<html>" + long)).utf8.count < 250)
@@ -41,7 +41,7 @@ struct AnswerWordsTests {
   func mistake() throws {
     #expect(
       try message(id, .body(#"{"id":1"#, type: "application/json")).hasSuffix(
-        "a text of 7 bytes (application/json, 200) where JSON was expected: the text ends in the middle of a value "
+        "a string of 7 bytes (application/json, 200) where JSON was expected: the text ends in the middle of a value "
           + "(at byte 7)"))
     #expect(FlowRun(try plan(step: id)) { _, _ in .body("\u{feff}{\"id\":1}") }.failure == nil)
   }
@@ -58,7 +58,7 @@ struct AnswerWordsTests {
         == "page.json has id; functions are url, unescape, base64, trim, number")
     #expect(try said("page.json/a/b/c", #"{"a":{"x/y":{}}}"#) == "page.json/a has x/y")
     #expect(try said("page.json/a/7", #"{"a":[1,2]}"#) == "page.json/a is a list of 2, counted from 0")
-    #expect(try said("page.json/a/b", #"{"a":"s3cret"}"#) == "page.json/a is a text")
+    #expect(try said("page.json/a/b", #"{"a":"s3cret"}"#) == "page.json/a is a string")
     #expect(try said("page.json/a", "{}") == "page.json is an empty object")
     #expect(try said("page.headers.x-lift", "") == "page.headers has x-left")
     let many = (0..<5000).map { #""\#(String(repeating: "n", count: 500))\#($0)":1"# }.joined(separator: ",")
@@ -74,9 +74,9 @@ struct AnswerWordsTests {
         == "/steps/1 (extract): the regex for 't' finds nothing in page.body, an HTML page of 26 bytes (text/html, "
         + "200, 'Please log in'): token=(.+)")
     let part = #"{"extract":{"t":{"from":"page.json/s","regex":"x"}}}"#
-    #expect(try message(part, .body(#"{"s":"s3cret"}"#)).contains("nothing in page.json/s, a text of 6 bytes: x"))
+    #expect(try message(part, .body(#"{"s":"s3cret"}"#)).contains("nothing in page.json/s, a string of 6 bytes: x"))
     let pointer = #"{"extract":{"t":{"from":"page.json","pointer":"/x"}}}"#
     #expect(
-      try message(pointer, .body(#"{"s":"s3cret"}"#)).hasSuffix("nothing at page.json/x for 't': page.json has s"))
+      try message(pointer, .body(#"{"s":"s3cret"}"#)).hasSuffix("no value at page.json/x for 't': page.json has s"))
   }
 }

@@ -58,11 +58,11 @@ struct ConditionTests {
         == "/steps/1 (assert): refused hey (does not hold: page.status equals 201; it is 200)")
     #expect(
       try message(#"{"assert":{"from":"page.body","equals":"x"}}"#)
-        == #"/steps/1 (assert): does not hold: page.body equals "x"; it is a text of 2 bytes"#)
+        == #"/steps/1 (assert): does not hold: page.body equals "x"; it is a string of 2 bytes"#)
     #expect(
       try message(#"{"assert":{"from":"page.json/a","exists":true},"message":"no {{page.json/a}}"}"#)
         == "/steps/1 (assert): no {{page.json/a}} (does not hold: page.json/a exists; "
-        + "it is not there: a text of 2 bytes (200) where JSON was expected)")
+        + "it is missing: a string of 2 bytes (200) where JSON was expected)")
     let long = try message(#"{"assert":{"from":"n","equals":"\#(String(repeating: "é", count: 2000))"}}"#)
     #expect(try #require(long).utf8.count < FlowLimits.messageBytes + 40)
   }

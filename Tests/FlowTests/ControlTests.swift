@@ -126,7 +126,7 @@ import Testing
     "errors in blocks are found before the first request",
     arguments: [
       (#"{"if":{"from":"page.status","equals":1}}"#, "/steps/1 needs a condition for if"),
-      (#"{"if":{"from":"page.status","equals":1},"do":[]}"#, "/steps/1/do must hold 1 to"),
+      (#"{"if":{"from":"page.status","equals":1},"do":[]}"#, "/steps/1/do must contain 1 to"),
       (#"{"for_each":[1],"as":"x","do":[{"get":"http://h/{{y}}"}]}"#, "/steps/1/do/0/get names 'y'"),
       (#"{"for_each":"rows","as":"x","do":[{"sleep_s":0}]}"#, "/steps/1/for_each must be a list"),
       (#"{"repeat":[{"sleep_s":0}],"until":{"from":"x","exists":true}}"#, "/steps/1/until/from names 'x'"),

@@ -82,11 +82,11 @@ struct FlowTests {
     let cases = [
       (
         #"{"extract":{"a":{"from":"page.body","regex":"x(y)"}}}"#,
-        "the regex for 'a' finds nothing in page.body, a text of 13 bytes (200): x(y)"
+        "the regex for 'a' finds nothing in page.body, a string of 13 bytes (200): x(y)"
       ),
-      (#"{"extract":{"a":{"from":"page.json","pointer":"/a"}}}"#, "there is nothing at page.json/a for 'a'"),
-      (#"{"set":{"a":"{{page.json/a}}"}}"#, "{{page.json/a}} is not there"),
-      (#"{"post":"http://h/","json":{"a":["{{page.json/a}}"]}}"#, "{{page.json/a}} is not there"),
+      (#"{"extract":{"a":{"from":"page.json","pointer":"/a"}}}"#, "no value at page.json/a for 'a'"),
+      (#"{"set":{"a":"{{page.json/a}}"}}"#, "{{page.json/a}} is missing"),
+      (#"{"post":"http://h/","json":{"a":["{{page.json/a}}"]}}"#, "{{page.json/a}} is missing"),
     ]
     for (step, message) in cases {
       let failure = try #require(FlowRun(try plan(step: step)) { _, _ in .body("<h>secret</h>") }.failure)

@@ -50,11 +50,12 @@ struct FunctionTests {
     #expect(
       found?.message
         == "/steps/1/get has '{{word|ulr}}', but there is no function 'ulr': did you mean url? "
-        + "There are url, unescape, base64, trim, number")
+        + "Functions: url, unescape, base64, trim, number")
     #expect(
       refusal(#"{"assert":{"from":"page.json/p|numbr","less_than":2}}"#)?.message.contains("mean number?") == true)
     #expect(refusal(#"{"set":{"a":"{{page.body|upper}}"}}"#)?.message.contains("no function 'upper'") == true)
-    #expect(refusal(#"{"set":{"a":"{{$guid}}"}}"#)?.message.hasSuffix("there are $uuid and $now") == true)
+    #expect(
+      refusal(#"{"set":{"a":"{{$guid}}"}}"#)?.message.hasSuffix("the built-in variables are $uuid and $now") == true)
   }
 
   @Test("a text that may be two numbers ends the flow, unless that is known before: then the flow is refused")
@@ -63,7 +64,7 @@ struct FunctionTests {
     #expect(run.failure?.code == .assertion)
     #expect(
       run.failure?.message.hasPrefix("/steps/1 (set): {{page.body|number}}: '1,234' may be 1234 or 1.234") == true)
-    #expect(refusal(#"{"set":{"p":"{{word|number}}"}}"#)?.message.contains("'hey' is no number") == true)
+    #expect(refusal(#"{"set":{"p":"{{word|number}}"}}"#)?.message.contains("'hey' is not a number") == true)
   }
 
   @Test("a member that is called as a function's chain was always found, and is")

@@ -131,7 +131,7 @@ struct HiccupTests {
     }
     #expect(
       try message { _ in .failure(Self.busy) }
-        == "/steps/0 (poll): still no better after 3 s and 3 rounds: h answered 503")
+        == "/steps/0 (poll): still failing after 3 s and 3 rounds: h answered 503")
     #expect(
       try message { $0 < 2 ? .failure(Self.busy) : .body("", status: 204) }?.contains("i.status was 204") == true)
   }
@@ -180,9 +180,9 @@ struct HiccupTests {
       (#"{"all":[\#(queued),\#(ready)]}"#, ": i.json/ready was false; "),
       (
         #"{"any":[{"not":\#(queued)},\#(ready)]}"#,
-        ": it was so that i.json/queue less_than 1, i.json/ready was false; "
+        ": it was true that i.json/queue less_than 1, i.json/ready was false; "
       ),
-      (#"{"from":"i.json/reddy","equals":true}"#, ": i.json/reddy was not there: i.json has ready, queue; "),
+      (#"{"from":"i.json/reddy","equals":true}"#, ": i.json/reddy was missing: i.json has ready, queue; "),
     ] {
       let run = FlowRun(try plan(until(condition))) { _, _ in .body(#"{"ready":false,"queue":0}"#) }
       #expect(run.failure?.message.contains(seen) == true, "\(run.failure?.message ?? "")")

@@ -37,19 +37,19 @@ struct RefusalTests {
       (#"{"get":"http://h/","timeout_s":"{{word}}"}"#, "/steps/1/timeout_s must be a number"),
       (#"{"get":"http://h/","as":"a.b"}"#, "/steps/1/as gives the name 'a.b'"),
       (#"{"get":"http://h/","want":["staus"]}"#, "/steps/1/want/0 must be one of"),
-      (#"{"get":"http://h/","get":"http://h/"}"#, "/steps/1/get stands here twice"),
+      (#"{"get":"http://h/","get":"http://h/"}"#, "/steps/1/get appears twice"),
       (#"{"sleep_s":-1}"#, "/steps/1/sleep_s must be a number of seconds"),
       (#"{"sleep_s":"{{word}}"}"#, "/steps/1/sleep_s must be a number of seconds"),
       (#"{"sleep_s":"{{page.status}}s"}"#, "/steps/1/sleep_s must be a number of seconds"),
       (#"{"sleep_s":1,"as":"x"}"#, "/steps/1/as is not known here"),
       (#"{"set":{"1x":1}}"#, "/steps/1/set/1x gives the name"),
-      (#"{"set":{"a":"{{b}}"}}"#, "/steps/1/set/a names 'b', which is not defined here; there: n, page, word"),
-      (#"{"set":{"a":"{{word/x}}"}}"#, "/steps/1/set/a cannot be filled in: {{word/x}} is not there"),
+      (#"{"set":{"a":"{{b}}"}}"#, "/steps/1/set/a names 'b', which is not defined here; defined: n, page, word"),
+      (#"{"set":{"a":"{{word/x}}"}}"#, "/steps/1/set/a cannot be rendered: {{word/x}} is missing"),
       (#"{"set":{"a":"{{word"}}"#, "/steps/1/set/a has a {{ that is never closed"),
-      (#"{"set":{"a":"{{}}"}}"#, "/steps/1/set/a has '{{}}', which names no variable"),
+      (#"{"set":{"a":"{{}}"}}"#, "/steps/1/set/a has '{{}}', which is not a valid variable name"),
       (#"{"set":{"a":"{{page..x}}"}}"#, "/steps/1/set/a has '{{page..x}}', in which a name is missing"),
       (#"{"set":{"a":"{{page.json/~2}}"}}"#, "/steps/1/set/a has '{{page.json/~2}}': a JSON pointer"),
-      (#"{"set":{"a":"{{page.sttus}}"}}"#, "/steps/1/set/a asks for 'page.sttus'; an answer has status, url"),
+      (#"{"set":{"a":"{{page.sttus}}"}}"#, "/steps/1/set/a asks for 'page.sttus'; a response has status, url"),
     ]
     expectRefused(cases)
   }
@@ -58,19 +58,26 @@ struct RefusalTests {
   func sources() {
     let cases = [
       (#"{"extract":{"t":{"regex":"x"}}}"#, "/steps/1/extract/t needs from"),
-      (#"{"extract":{"t":{"from":"page.body"}}}"#, "/steps/1/extract/t needs a regex or a pointer"),
-      (#"{"extract":{"t":{"from":"page.body","regex":"(a"}}}"#, "/steps/1/extract/t/regex is no regular expression"),
+      (#"{"extract":{"t":{"from":"page.body"}}}"#, "/steps/1/extract/t needs a regex, a pointer or a css selector"),
       (
-        #"{"extract":{"t":{"from":"page.body","regex":"(a)\\1"}}}"#, "/steps/1/extract/t/regex is no regular expression"
+        #"{"extract":{"t":{"from":"page.body","regex":"(a"}}}"#,
+        "/steps/1/extract/t/regex is not a supported regular expression"
       ),
-      (#"{"extract":{"t":{"from":"page.json","pointer":"x"}}}"#, "/steps/1/extract/t/pointer is no JSON pointer"),
+      (
+        #"{"extract":{"t":{"from":"page.body","regex":"(a)\\1"}}}"#,
+        "/steps/1/extract/t/regex is not a supported regular expression"
+      ),
+      (
+        #"{"extract":{"t":{"from":"page.json","pointer":"x"}}}"#,
+        "/steps/1/extract/t/pointer is not a valid JSON pointer"
+      ),
       (#"{"extract":{"t":{"from":"pag.body","regex":"x"}}}"#, "/steps/1/extract/t/from names 'pag'"),
-      (#"{"assert":{"from":"page.status"}}"#, "/steps/1/assert compares nothing"),
+      (#"{"assert":{"from":"page.status"}}"#, "/steps/1/assert has no operator"),
       (#"{"assert":{"from":"page.status","equal":1}}"#, "/steps/1/assert/equal is not known here"),
-      (#"{"assert":{"all":[]}}"#, "/steps/1/assert/all must hold at least one"),
-      (#"{"assert":{"all":[{"from":"n","equals":7}],"from":"n"}}"#, "/steps/1/assert/all must stand alone"),
+      (#"{"assert":{"all":[]}}"#, "/steps/1/assert/all must contain at least one"),
+      (#"{"assert":{"all":[{"from":"n","equals":7}],"from":"n"}}"#, "/steps/1/assert/all must be the only field"),
       (#"{"assert":{"not":{"any":[{"from":"m","equals":7}]}}}"#, "/steps/1/assert/not/any/0/from names 'm'"),
-      (#"{"assert":{"from":"n","matches":"["}}"#, "/steps/1/assert/matches is no regular expression"),
+      (#"{"assert":{"from":"n","matches":"["}}"#, "/steps/1/assert/matches is not a supported regular expression"),
       (#"{"assert":{"from":"n","exists":1}}"#, "/steps/1/assert/exists must be true or false"),
       (#"{"assert":{"from":"n","less_than":"{{word}}"}}"#, "/steps/1/assert/less_than must be a number"),
       (#"{"assert":{"from":"n","equals":7},"message":"{{x}}"}"#, "/steps/1/message names 'x'"),

@@ -71,7 +71,7 @@ import Testing
     #expect(try await ask("a").status == 202)
     #expect(await loop.spawn { good.drains == 1 && api.ownDrains == 1 }.value)
     for (name, status, words) in [
-      ("nobody", 404, "No member is called 'nobody'"), ("boss", 409, "SIGTERM"), ("odd", 502, "answered 500"),
+      ("nobody", 404, "No member is named 'nobody'"), ("boss", 409, "SIGTERM"), ("odd", 502, "returned 500"),
       ("nowhere", 502, "connection refused"),
     ] {
       let answer = try await ask(name)

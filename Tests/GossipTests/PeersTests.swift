@@ -73,7 +73,7 @@ import Testing
     let first = try PeersFile.open(folder: deep)
     #expect(throws: PeersFileError.self) { try PeersFile.open(folder: deep) }
     do { _ = try PeersFile.open(folder: deep) } catch {
-      #expect(error.text.contains("another process uses the folder \(deep)"))
+      #expect(error.text.contains("another process uses the directory \(deep)"))
     }
     first.close()
     try PeersFile.open(folder: deep).close()
@@ -189,7 +189,7 @@ import Testing
     #expect(party.lines.text.contains("peers_not_remembered"))
     let first = try await remembering("a", in: folder.path)
     let second = try await remembering("b", in: folder.path)
-    #expect(second.lines.text.contains("another process uses the folder"))
+    #expect(second.lines.text.contains("another process uses the directory"))
     #expect(!first.lines.text.contains("peers_not_remembered"))
     for party in [party, first, second] { await party.kill() }
   }

@@ -114,7 +114,7 @@ private func rows(_ table: String) -> [(String, String)] {
       a::text b => 9: expected ',' or the end
       :not(a::text) => 7: a pseudo-element cannot be in parentheses
       a[href=/x] => 8: expected a value in quotes
-      a[href="x] => 8: the string does not end
+      a[href="x] => 8: unterminated string
       a[href!=x] => 7: expected ']' or one of
       li:nth-child(2n+) => 14: expected a position such as
       :is(a => 6: expected ')', found the end

@@ -56,7 +56,7 @@ struct FlowWebTests {
         return try await run(node, poll + #""every_s":0.01,"for_s":0.05}"#)["error"]?["message"]?.string ?? ""
       }
       let busy = try await message("/busy")
-      #expect(busy.hasPrefix("/args/steps/0 (poll): still no better after 0.05 s and "), "\(busy)")
+      #expect(busy.hasPrefix("/args/steps/0 (poll): still failing after 0.05 s and "), "\(busy)")
       #expect(busy.contains(": \(site.authority) responded 503"), "\(busy)")
       let before = site.requests.count
       #expect(try await message("/none").hasPrefix("/args/steps/0 (poll): \(site.authority) responded 404"))
@@ -125,7 +125,7 @@ struct FlowWebTests {
       let task = try await run(node, #"{"get":"\#(site.url())","as":"item"}"#, returning: #""{{item.json/id}}""#)
       #expect(
         task["error"]?["message"]?.string
-          == "/args/return: {{item.json/id}} is not there: an HTML page (text/html, 200, 'Please log in') "
+          == "/args/return: {{item.json/id}} is missing: an HTML page (text/html, 200, 'Please log in') "
           + "where JSON was expected")
     }
   }

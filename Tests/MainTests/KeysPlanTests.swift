@@ -81,10 +81,10 @@ import Testing
       #"""
       {"ok":true,"keys":[{"fingerprint":"0123456789abcdef","members":2,"primary_on":1}],"members":[
       {"name":"n1","state":"alive","outcome":"done","primary":"0123456789abcdef","keys":["0123456789abcdef","f"]},
-      {"name":"x","state":"alive","outcome":"not_asked","detail":"no Ignareo member"}]}
+      {"name":"x","state":"alive","outcome":"not_asked","detail":"not an Ignareo member"}]}
       """#)
     let text = KeysCommand.table(answer)
-    for word in ["0123456789abcdef", "n1", "done", "not asked: no Ignareo member"] { #expect(text.contains(word)) }
+    for word in ["0123456789abcdef", "n1", "done", "not asked: not an Ignareo member"] { #expect(text.contains(word)) }
     #expect(KeysCommand.exitCode(answer) == .well)
   }
 }

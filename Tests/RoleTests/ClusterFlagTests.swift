@@ -67,7 +67,7 @@ import Testing
       (["--name"], "flag --name: needs a value: --name NAME"),
       (["--name", "--json"], "flag --name: needs a value: --name NAME"),
       (["--name="], "flag --name: a name has 1 to 128 bytes"),
-      (["--name", "a/b"], "flag --name: a name holds no space, control character or '/'"),
+      (["--name", "a/b"], "flag --name: a name cannot contain a space, control character or '/'"),
       (["--json=1"], "flag --json: takes no value"),
       (["--http", "55568"], "flag --http: '55568' is not HOST:PORT, such as 127.0.0.1:7946, [::1]:7946 or 0.0.0.0:0"),
       (
@@ -92,7 +92,7 @@ import Testing
       ),
       (
         ["--advertise", "0.0.0.0"],
-        "flag --advertise: nobody can dial 0.0.0.0; give this machine's own address or name"
+        "flag --advertise: other members cannot connect to 0.0.0.0; use this machine's own address or name"
       ),
     ])
   func complaints(_ arguments: [String], _ expected: String) {

@@ -110,9 +110,9 @@ import Testing
       ("a,b\n1,2\n\"x\"y,1\n", "line 3: unexpected text after the closing quote of cell 1"),
       ("a,b\n1,2\n1,2,3\n", "line 3: the row has 3 cells but the header has 2"),
       ("a,b\n\n\"1\n\",1\n1,1.234\n", "line 5, column 'b': '1.234' may be 1234 or 1.234, and no other number"),
-      ("a,b\n1,free\n", "line 2, column 'b': 'free' is no number"),
-      ("a,b\n1,\n", "line 2, column 'b': '' is no number"),
-      ("a,b\n1,\"x\ny\"\n", "line 2, column 'b': 'x y' is no number"),
+      ("a,b\n1,free\n", "line 2, column 'b': 'free' is not a number"),
+      ("a,b\n1,\n", "line 2, column 'b': '' is not a number"),
+      ("a,b\n1,\"x\ny\"\n", "line 2, column 'b': 'x y' is not a number"),
       ("a,b\n1,12.5\n2,12,5\n", "line 3: the row has 3 cells"),
     ])
   func broken(_ file: String, _ cause: String) {

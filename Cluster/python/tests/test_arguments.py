@@ -55,7 +55,7 @@ def test_names_that_no_worker_could_know():
         declaration(lambda: 0)
     with pytest.raises(TypeError, match="no name"):
         declaration(functools.partial(square, 1))
-    with pytest.raises(ValueError, match="cannot name a task"):
+    with pytest.raises(ValueError, match="is not a valid task name"):
         task(name="a b")
     with pytest.raises(TypeError, match="did you mean 'timeout_s'"):
         task(timeout=3)

@@ -68,7 +68,7 @@ def test_print_does_not_corrupt_answers(cluster):
         ("refuse", "assertion", "sold out"),
         ("bad text", "internal", r"ValueError: \udc80"),
         ("timeout", "timeout", "TimeoutError: too slow"),
-        ("object", "internal", "fails returned what no result can hold: JSON cannot hold an object"),
+        ("object", "internal", "fails returned an unserializable value: JSON cannot hold an object"),
         ("circle", "internal", "Circular reference"),
         ("surrogate", "internal", "surrogate"),
         ("generator", "internal", "generator"),
@@ -261,11 +261,11 @@ def test_a_batch_that_somebody_cancels(url):
 
 
 def test_nobody_there(silent_url):
-    with pytest.raises(Unreachable, match=rf"no coordinator answers at {silent_url} .*ignareo up"):
+    with pytest.raises(Unreachable, match=rf"no coordinator responds at {silent_url} .*ignareo up"):
         Cluster(silent_url)
-    with pytest.raises(Unreachable, match=rf"no coordinator answers at {silent_url} "):
+    with pytest.raises(Unreachable, match=rf"no coordinator responds at {silent_url} "):
         Cluster(silent_url.removeprefix("http://"))
-    with pytest.raises(ValueError, match="no coordinator's URL"):
+    with pytest.raises(ValueError, match="not a valid coordinator URL"):
         Cluster(silent_url.replace("http://", "ftp://"))
 
 

@@ -98,7 +98,7 @@ def test_nothing_is_lost_or_run_twice_when_connections_break(breaker, url):
 
 
 def test_a_coordinator_that_goes_away(breaker, url):
-    with pytest.raises(Unreachable, match="no coordinator answers"), Cluster(breaker.url, timeout=0.3) as cluster:
+    with pytest.raises(Unreachable, match="no coordinator responds"), Cluster(breaker.url, timeout=0.3) as cluster:
         future = cluster.submit("sleep", seconds=30)
         until(lambda: newest(url)["running"])
         # Its answers are gone, and it hears what it is told.

@@ -163,7 +163,7 @@ def test_modules_find_their_data_files_and_run_as_they_were_shipped(program, tmp
 
 def test_a_missing_program_is_reported(monkeypatch):
     monkeypatch.setenv("IGNAREO", "/no/such/program")
-    with pytest.raises(ClusterError, match="IGNAREO=/no/such/program is none"):
+    with pytest.raises(ClusterError, match="IGNAREO=/no/such/program not found"):
         Cluster.local()
 
 

@@ -105,7 +105,7 @@ with Cluster() as cluster:
     print(future.result())
 """)
     output, _ = program.communicate(timeout=WAIT_S)
-    assert output == "a Cluster does not work in a forked process: make a new one there\n{'seconds': 0.2}\n"
+    assert output == "a Cluster does not work in a forked process: create a new one there\n{'seconds': 0.2}\n"
     assert newest(url)["state"] == "done"
 
 
@@ -190,7 +190,7 @@ def test_a_worker_ends_with_its_node(tmp_path):
     ("target", "told"),
     [
         ("nowhere:square", "'nowhere' cannot be imported"),
-        ("nowhere.py:square", "there is no file"),
+        ("nowhere.py:square", "no such file"),
         ("functions:nothing", "'functions' has no function 'nothing'"),
         ("functions", "is not of the form MODULE:FUNCTION"),
     ],
@@ -207,9 +207,9 @@ def test_a_wrong_command_says_what_is_wrong(target, told):
         (
             ["functions"],
             {"IGNAREO": "/no/such/program"},
-            "IGNAREO=/no/such/program is none",
+            "IGNAREO=/no/such/program not found",
         ),
-        (["json"], {"IGNAREO": "true"}, "no function in json has @task before it"),
+        (["json"], {"IGNAREO": "true"}, "no function in json is decorated with @task"),
         (["functions", "functions.py"], {"IGNAREO": "true"}, "two tasks have the name 'square'"),
     ],
 )
@@ -288,4 +288,4 @@ def test_idle_clients_silence_no_member():
 def test_a_module_that_makes_a_cluster_when_imported(tmp_path, silent_url):
     (tmp_path / "careless.py").write_text(f"from ignareo import Cluster\nCluster({silent_url!r})\n")
     done = worker(f"{tmp_path}/careless.py:f", [])
-    assert 'put what the program does under `if __name__ == "__main__":`' in done.stderr.splitlines()[-1]
+    assert 'put the main code under `if __name__ == "__main__":`' in done.stderr.splitlines()[-1]

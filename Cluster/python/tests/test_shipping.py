@@ -105,7 +105,7 @@ def test_the_data_files_of_a_package_travel_within_a_limit(tmp_path, local_varia
     (tmp_path / "shop/huge.txt").write_bytes(bytes(9 << 20))
     done = python(tmp_path, "job.py", **local_variables)
     assert done.stdout == "['a.txt', 'forms/b.txt']\n"
-    assert done.stderr == "package data exceeds 8 MiB: shop/huge.txt and larger files stay here\n"
+    assert done.stderr == "package data exceeds 8 MiB: shop/huge.txt and larger files are skipped\n"
 
 
 def test_a_package_that_runs_with_dash_m(run):
@@ -363,7 +363,7 @@ def test_what_cannot_travel_is_refused_at_once(shipping, cloudpickle):
     lock, huge = threading.Lock(), bytes(17 << 20)
     with pytest.raises(TypeError, match=r"lock.*create such an object in the task"):
         shipping.submit(lambda: lock.locked())  # noqa: PLW0108
-    with pytest.raises(ValueError, match="17 MiB, of 16 at most"):
+    with pytest.raises(ValueError, match="17 MiB; the limit is 16 MiB"):
         shipping.submit(lambda: len(huge))
     with pytest.raises(TypeError, match="neither callable"):
         shipping.submit(3)

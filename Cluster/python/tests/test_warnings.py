@@ -30,7 +30,7 @@ with Cluster() as cluster:
     finished = cluster.map("echo", iter(range(3)))
 """
     warnings = python(tmp_path, "-c", job, IGNAREO_COORDINATOR=url).stderr.splitlines()
-    assert warnings == ["map has left inputs unread: it reads 5, and more as its results are taken"]
+    assert warnings == ["map has left inputs unread: it reads 5 ahead, more as results are taken"]
 
 
 def test_tasks_that_an_exception_cancels_are_reported(url, tmp_path):
