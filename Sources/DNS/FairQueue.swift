@@ -12,7 +12,7 @@ struct FairQueue {
   private var entries: [WaiterID: Entry] = [:]
   /// Has exactly the groups in `turns`. An empty group is dropped at its turn.
   private var ends: [UInt64: (first: WaiterID?, last: WaiterID?)] = [:]
-  private var turns = Fifo<UInt64>()
+  private var turns = FIFO<UInt64>()
 
   mutating func append(_ waiter: WaiterID, group: UInt64) {
     let list = ends[group]

@@ -52,8 +52,8 @@ struct QueryMachine {
   private var timers = QueryTimers()
   private var queries: [QueryID: Query] = [:]
   private var byWireID: [UInt16: QueryID] = [:]
-  private var udpQueue = Fifo<QueryID>()
-  private var tcpQueue = Fifo<QueryID>()
+  private var udpQueue = FIFO<QueryID>()
+  private var tcpQueue = FIFO<QueryID>()
   private var tcpConnections = 0
   private var completions: [Completion] = []
   private var loadedUntil = Instant.zero
@@ -75,7 +75,7 @@ struct QueryMachine {
   /// Queries in flight start over with the new servers.
   mutating func configure(_ settings: ResolvConf, into effects: inout [ResolverEffect]) {
     guard settings != self.settings else { return }
-    (self.settings, order, udpQueue, tcpQueue) = (settings, ServerOrder(settings), Fifo(), Fifo())
+    (self.settings, order, udpQueue, tcpQueue) = (settings, ServerOrder(settings), FIFO(), FIFO())
     for query in queries.values.sorted(by: { $0.id.number < $1.id.number }) {
       cancel(query.id, into: &effects)
       if case .abandoned = query.phase { continue }

@@ -1,4 +1,5 @@
 internal import JSON
+internal import Messages
 
 /// Every bound of a node in one place; each has a test of what happens beyond it.
 package enum Limits {
@@ -15,7 +16,7 @@ package enum Limits {
   /// step of one may take longer: `FlowLimits.work`.)
   static let computingShare = Duration.milliseconds(20)
   /// One task's JSON text, its arguments included.
-  package static let taskBytes = 1 << 20
+  package static let taskBytes = TaskLimits.bytes
   /// A task's value as JSON. A coordinator reads lines of some times as much.
   package static let valueBytes = 64 << 20
   /// Values of ended tasks that wait for the clients of sockets and of `?wait=`, over all of them; beyond, the one
@@ -125,7 +126,6 @@ package enum Limits {
   package static let listedTasksByDefault = 100
   package static let longestWait = Duration.seconds(3600)
   package static let longestTimeout = Duration.seconds(30 * 86_400)
-  package static let mostAttempts = 1_000
 
   /// How long a cancelled task's own clean-up may take. Its result is given then; its place stays taken until it ends.
   package static let cleanUp = Duration.seconds(5)

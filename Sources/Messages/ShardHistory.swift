@@ -9,7 +9,7 @@ package struct ShardHistory: Sendable {
   package let id: UInt64
   private let limit: Int
   private var recent: Set<UUIDv7> = []
-  private var order = Fifo<UUIDv7>()
+  private var order = FIFO<UUIDv7>()
   private var floor: UUIDv7?
 
   /// - Parameter limit: ids that are remembered one by one.

@@ -1,3 +1,4 @@
+import Digests
 internal import HTML
 
 /// What a place may do to its value before that is filled in: `{{name|trim|url}}`.
@@ -24,7 +25,7 @@ package enum TextFunction: String, CaseIterable, Sendable {
     switch self {
     case .url: PercentCode.encoded(text)
     case .unescape: CharacterReferences.decoded(text)
-    case .base64: Self.base64(text)
+    case .base64: Array(Base64.encode(text).utf8)
     case .trim: Self.trimmed(text)
     case .number: try ShownNumber.json(of: text)
     }
@@ -35,25 +36,6 @@ package enum TextFunction: String, CaseIterable, Sendable {
     var scalars = String(decoding: text, as: UTF8.self).unicodeScalars.drop(while: isBlank)
     while let last = scalars.last, isBlank(last) { scalars.removeLast() }
     return Array(String(scalars).utf8)
-  }
-
-  /// RFC 4648, section 4.
-  private static func base64(_ bytes: [UInt8]) -> [UInt8] {
-    let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
-    var text: [UInt8] = []
-    text.reserveCapacity((bytes.count + 2) / 3 * 4)
-    var place = 0
-    while place < bytes.count {
-      let left = bytes.count - place
-      let second = left > 1 ? bytes[place + 1] : 0
-      let third = left > 2 ? bytes[place + 2] : 0
-      text.append(alphabet[Int(bytes[place] >> 2)])
-      text.append(alphabet[Int(bytes[place] << 4 & 0x30 | second >> 4)])
-      text.append(left > 1 ? alphabet[Int(second << 2 & 0x3c | third >> 6)] : UInt8(ascii: "="))
-      text.append(left > 2 ? alphabet[Int(third & 0x3f)] : UInt8(ascii: "="))
-      place += 3
-    }
-    return text
   }
 }
 

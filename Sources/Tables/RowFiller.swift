@@ -1,5 +1,6 @@
 import Batch
 import JSON
+import Messages
 import Substitution
 
 /// Makes a row's task. A class, since a million rows use it and nothing in it changes.

@@ -1,5 +1,6 @@
 import Batch
 import JSON
+import Messages
 
 /// Makes the task of each row: the template, merged once with the defaults and overrides, and filled with its cells.
 struct RowTasks: Sendable {

@@ -1,5 +1,6 @@
 import Batch
 package import JSON
+import Messages
 
 /// Makes tasks of a file as it is read: of a list of URLs, of the rows of a table, of rows in JSON. Or a pool's items.
 ///

@@ -1,4 +1,5 @@
 import Clockwork
+import Messages
 import Testing
 
 @testable import Batch

@@ -1,4 +1,5 @@
 import Clockwork
+import Digests
 import HTTP
 import JSON
 import Loop

@@ -91,25 +91,4 @@ struct WebSocketHandshakeTests {
     let refusal = try refusal(without: "Sec-WebSocket-Key", adding: keys.map { "Sec-WebSocket-Key: \($0)" })
     #expect(refusal?.error.status == 400)
   }
-
-  @Test(
-    "SHA-1 gives the digests of RFC 3174 and of the standard's padding edges",
-    arguments: [
-      ("abc", 1, "a9993e364706816aba3e25717850c26c9cd0d89d"),
-      ("abcdbcdecdefdefgefghfghighijhijkijkljklmklmnlmnomnopnopq", 1, "84983e441c3bd26ebaae4aa1f95129e5e54670f1"),
-      ("a", 1_000_000, "34aa973cd4c4daa4f61eeb2bdbad27316534016f"),
-      ("01234567", 80, "dea356a2cddd90c7a7ecedc5ebb563934f460452"),
-      ("", 1, "da39a3ee5e6b4b0d3255bfef95601890afd80709"),
-      ("a", 55, "c1c8bbdc22796e28c0e15163d20899b65621d65a"),
-      ("a", 56, "c2db330f6083854c99d4b5bfb6e8f29f201be699"),
-      ("a", 64, "0098ba824b5c16427bd7a1122a5a442a25ec644d"),
-    ])
-  func sha1(_ text: String, _ times: Int, _ digest: String) {
-    let bytes = Array(repeatElement(Array(text.utf8), count: times).joined())
-    let hex = SHA1.digest(of: bytes).map { byte in
-      let digits = String(byte, radix: 16)
-      return digits.count == 1 ? "0" + digits : digits
-    }
-    #expect(hex.joined() == digest)
-  }
 }

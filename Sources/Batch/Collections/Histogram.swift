@@ -1,3 +1,5 @@
+import Clockwork
+
 /// Counts of values in log-linear buckets: 64 to each power of two, so that a quantile is at most 0.8 % from the truth.
 /// Histograms of parts add up to exactly the histogram of the whole.
 ///
@@ -6,9 +8,7 @@ package struct Histogram: Sendable, Equatable {
   private static let subBits = 6
   private static let subBuckets = 1 << subBits
 
-  /// Up to the highest bucket in use.
-  private var buckets: [UInt64] = []
-  package private(set) var count: UInt64 = 0
+  private var counts = BucketCounts()
   package private(set) var maximum: UInt64 = 0
 
   package init() {}
@@ -16,9 +16,7 @@ package struct Histogram: Sendable, Equatable {
   /// One that was kept: what is beyond all buckets or adds up to more than the count can hold is left out.
   package init(buckets kept: [(bucket: Int, count: UInt64)], maximum: UInt64) {
     for (bucket, number) in kept where (0..<Self.bucketLimit).contains(bucket) && number <= UInt64.max - count {
-      if bucket >= buckets.count { buckets += Array(repeating: 0, count: bucket + 1 - buckets.count) }
-      buckets[bucket] = number
-      count += number
+      counts.add(number, to: bucket)
     }
     self.maximum = maximum
   }
@@ -26,41 +24,30 @@ package struct Histogram: Sendable, Equatable {
   private static let bucketLimit = bucket(of: .max) + 1
 
   /// The buckets that hold something, ascending: what `init(buckets:maximum:)` takes.
-  package var filled: [(bucket: Int, count: UInt64)] {
-    buckets.enumerated().compactMap { $0.element == 0 ? nil : ($0.offset, $0.element) }
-  }
+  package var filled: [(bucket: Int, count: UInt64)] { counts.filled }
+
+  package var count: UInt64 { counts.total }
 
   /// - Returns: the bucket that it fell into, for who counts the same in a coarser way.
   @discardableResult
   package mutating func record(_ value: UInt64) -> Int {
     let bucket = Self.bucket(of: value)
-    if bucket >= buckets.count { buckets += Array(repeating: 0, count: bucket + 1 - buckets.count) }
-    buckets[bucket] += 1
-    count += 1
+    counts.add(to: bucket)
     maximum = max(maximum, value)
     return bucket
   }
 
   package mutating func merge(_ other: Histogram) {
-    if other.buckets.count > buckets.count {
-      buckets += Array(repeating: 0, count: other.buckets.count - buckets.count)
-    }
-    for bucket in other.buckets.indices { buckets[bucket] += other.buckets[bucket] }
-    count += other.count
+    counts.merge(other.counts)
     maximum = max(maximum, other.maximum)
   }
 
   /// The value that at least `part` (0 to 1) of all do not exceed; nil when there are none.
   package func quantile(_ part: Double) -> UInt64? {
     guard count > 0 else { return nil }
-    let rank = max(1, UInt64((min(1, max(0, part)) * Double(count)).rounded(.up)))
-    if rank >= count { return maximum }
-    var seen: UInt64 = 0
-    for (bucket, number) in buckets.enumerated() {
-      seen += number
-      if seen >= rank { return min(Self.middle(of: bucket), maximum) }
-    }
-    return maximum
+    let rank = counts.rank(of: part)
+    guard rank < count, let bucket = counts.bucket(atRank: rank) else { return maximum }
+    return min(Self.middle(of: bucket), maximum)
   }
 
   /// Values below 64 have a bucket each; above, the six bits behind the leading one choose it.

@@ -9,9 +9,9 @@ struct GrowthRecovery: Sendable {
   private var staged = Frontier.Update()
   private var hasAcceptance = false
   /// The `Outbox`'s two queues. A standby may read a result before the tasks that were made of it.
-  private var queues = [Fifo<PendingAdditions>(), Fifo<PendingAdditions>()]
+  private var queues = [FIFO<PendingAdditions>(), FIFO<PendingAdditions>()]
 
-  var pending: [PendingAdditions] { queues.flatMap { $0.prefix($0.count) } }
+  var pending: [PendingAdditions] { Array(queues.joined()) }
 
   mutating func take(keys: some Sequence<OnceKey>) {
     guard !hasAcceptance else { return staged.restore(keys) }

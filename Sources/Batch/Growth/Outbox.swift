@@ -10,7 +10,7 @@ import Messages
 /// of each, and recovery continues after those.
 struct Outbox {
   private struct Queue {
-    var entries = Fifo<PendingAdditions>()
+    var entries = FIFO<PendingAdditions>()
     /// Of the entries' children, as many as `keyLimit` allows. They only keep duplicates out of the result log.
     var keys: Set<OnceKey> = []
 
@@ -18,7 +18,7 @@ struct Outbox {
     func prefix(through seq: Int, bytes limit: Int) -> [PendingAdditions] {
       var bytes = 0
       return Array(
-        entries.prefix(entries.count).prefix { entry in
+        entries.prefix { entry in
           defer { bytes += entry.byteCount }
           return entry.seq <= seq && bytes < limit
         })

@@ -26,11 +26,11 @@ package struct Pool: Sendable {
   /// The first item that nobody ever took.
   var next: UInt32 = 0
   /// Items that were taken and are free again, in the order in which they are to be taken: before fresh ones.
-  var back = Fifo<ItemUse>()
+  var back = FIFO<ItemUse>()
   /// By item, how many tasks hold it.
   var loans: [UInt16] = []
   /// Items with a loan left, those that were lent the longest time ago first.
-  var lendable = Fifo<UInt32>()
+  var lendable = FIFO<UInt32>()
   /// Those of them that an earlier coordinator has lent out: taking each out of the line would look at all of it.
   var lentBefore: Set<UInt32> = []
   /// Batches that take from it now.

@@ -1,6 +1,6 @@
 import Flow
 package import JSON
-import Messages
+package import Messages
 import Substitution
 
 /// A task with places for what its items hold: `{{page}}` is the item of the pool `page`, `{{account.user}}` a part of

@@ -1,9 +1,10 @@
 import Clockwork
+import Messages
 
 /// The scheduler's times and bounds.
 enum SchedulerLimits {
-  static let attempts = 1_000
-  static let priority = -100...100
+  static let attempts = TaskLimits.attempts.upperBound
+  static let priority = TaskLimits.priority
   static let tasksInBatch = Int(UInt32.max) - 1
 
   // MARK: Shards

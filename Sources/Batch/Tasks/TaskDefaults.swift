@@ -1,4 +1,5 @@
 import JSON
+package import Messages
 
 /// A submission's defaults under a task: what the task names wins, field by field; inside `args`, member by member.
 enum TaskDefaults {
@@ -50,5 +51,13 @@ enum TaskDefaults {
         writer.value(value)
       }
     }
+  }
+}
+
+extension TaskFields {
+  /// These fields, and those of `others` where these say nothing.
+  package func over(_ others: TaskFields?) throws(TaskSpecError) -> TaskFields {
+    guard let others else { return self }
+    return try TaskFields(JSONValue(trusted: TaskDefaults.bytes(of: self, over: others)))
   }
 }

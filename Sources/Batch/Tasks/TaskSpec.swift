@@ -88,8 +88,8 @@ package struct TaskSpec: Sendable {
     traits = TaskTraits(
       NodeConstraint(type: type, tags: needs.adding(to: fields.tags ?? defaults?.tags ?? [])), priority: priority,
       key: self.key.map { TaskKey($0.utf8) }, limit: limit, host: HostAddress(type: type, args: args),
-      delay: fields.delay ?? defaults?.delay ?? 0, deadline: fields.deadline ?? defaults?.deadline ?? 0,
-      startAt: startAt)
+      delay: Self.milliseconds(fields.delaySeconds ?? defaults?.delaySeconds),
+      deadline: Self.milliseconds(fields.deadlineSeconds ?? defaults?.deadlineSeconds), startAt: startAt)
     guard traits.deadline == 0 || traits.deadline > traits.delay else {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["deadline_s"]),
@@ -109,12 +109,14 @@ package struct TaskSpec: Sendable {
   package static func forNodes(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     JSONValue.object { writer in
       JSONValue(trusted: bytes).forEachMember { key, value in
-        guard !TaskFields.isForCoordinator(key), !(key == "start_at" && value.isNull) else { return }
+        guard TaskField(key)?.isForCoordinator != true, !value.isNull || key == "args" else { return }
         writer.key(key.string)
         writer.value(value)
       }
     }.bytes
   }
+
+  private static func milliseconds(_ seconds: Double?) -> UInt32 { UInt32(((seconds ?? 0) * 1_000).rounded()) }
 
   private static func tooLarge(_ count: Int) -> TaskSpecError {
     TaskSpecError(

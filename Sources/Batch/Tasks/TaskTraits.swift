@@ -41,10 +41,3 @@ package struct NodeConstraint: Hashable, Sendable {
     node.taskTypes.contains(type) && tags.allSatisfy { node.tags[$0.name] == $0.value }
   }
 }
-
-package struct NodeTag: Hashable, Sendable {
-  package var name: String
-  package var value: String
-
-  package init(name: String, value: String) { (self.name, self.value) = (name, value) }
-}

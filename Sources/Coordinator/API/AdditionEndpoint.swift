@@ -2,6 +2,7 @@ import Batch
 import Clockwork
 import HTTP
 import JSON
+import Messages
 import Net
 
 /// `POST /batches/{id}/tasks` and `POST /batches/{id}/close`.

@@ -1,5 +1,6 @@
 import Batch
 import Clockwork
+import Digests
 import HTTP
 import Loop
 import Messages

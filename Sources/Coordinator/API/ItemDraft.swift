@@ -1,5 +1,6 @@
 import Batch
 import JSON
+import Messages
 import Net
 
 /// Items that are being brought to a pool: any JSON values, gathered until the call is whole.

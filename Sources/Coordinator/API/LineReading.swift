@@ -1,4 +1,5 @@
 import Batch
+import Messages
 import Net
 
 /// Reads the lines of a body, piece by piece, on any thread: each by itself, as its draft wants it.

@@ -1,5 +1,6 @@
 import Batch
 import JSON
+import Messages
 import Net
 
 /// The wrapper of a JSON submission: `{"name","tasks":[…],"defaults":{…},"callback_url","open":false}`; with

@@ -1,5 +1,6 @@
 import Batch
 import JSON
+import Messages
 import Net
 
 /// Tasks that are being submitted: each goes on as it is read, until there is a fault; the faults are gathered.

@@ -1,7 +1,9 @@
 import Batch
+import Clockwork
 import HTTP
 import JSON
 import Loop
+import Messages
 import Net
 
 /// Nil where no thread is to be had: then the loop reads all lines.

@@ -7,8 +7,9 @@ struct RoughTimes {
   static let bucketCount = 176
   private static let shortest: UInt64 = 64
 
-  private var counts: [UInt32] = []
-  private(set) var count = 0
+  private var counts = BucketCounts()
+
+  var count: Int { Int(counts.total) }
 
   /// What is shorter or longer than all buckets belongs to the first or the last one.
   ///
@@ -20,35 +21,19 @@ struct RoughTimes {
   }
 
   /// - Parameter bucket: as `bucket(ofFine:)` says.
-  mutating func record(inBucket bucket: Int) {
-    if counts.isEmpty { counts = Array(repeating: 0, count: Self.bucketCount) }
-    counts[bucket] += 1
-    count += 1
-  }
+  mutating func record(inBucket bucket: Int) { counts.add(to: bucket) }
 
   mutating func add(_ others: ArraySlice<UInt32>) {
-    if counts.isEmpty { counts = Array(repeating: 0, count: Self.bucketCount) }
-    for (bucket, number) in others.enumerated() where number > 0 {
-      counts[bucket] += number
-      count += Int(number)
-    }
+    for (bucket, number) in others.enumerated() { counts.add(UInt64(number), to: bucket) }
   }
 
-  mutating func add(_ others: RoughTimes) { add(others.counts[...]) }
+  mutating func add(_ others: RoughTimes) { counts.merge(others.counts) }
 
   /// In milliseconds, the middle of the bucket in which it lies; nil where there is none.
   func quantile(_ part: Double) -> Double? { bucket(at: part).map(Self.middle) }
 
   /// The bucket itself.
-  func bucket(at part: Double) -> Int? {
-    var left = Int((Double(count) * part).rounded(.up))
-    guard count > 0 else { return nil }
-    for (bucket, number) in counts.enumerated() {
-      left -= Int(number)
-      if left <= 0 { return bucket }
-    }
-    return nil
-  }
+  func bucket(at part: Double) -> Int? { counts.bucket(atRank: counts.rank(of: part)) }
 
   /// In milliseconds.
   static func middle(of bucket: Int) -> Double {

@@ -1,4 +1,4 @@
-import COpenSSL
+import Digests
 import Flags
 import Glibc
 
@@ -37,10 +37,6 @@ package struct CallbackSecret: Sendable, Equatable {
   /// computes to compare. The timestamp is signed too, so that an old call cannot be sent again as a new one.
   func signature(timestamp: String, body: [UInt8]) -> String {
     let message = Array(timestamp.utf8) + [UInt8(ascii: ".")] + body
-    var digest = [UInt8](repeating: 0, count: Int(EVP_MAX_MD_SIZE))
-    var count: UInt32 = 0
-    let made = HMAC(EVP_sha256(), bytes, Int32(bytes.count), message, message.count, &digest, &count)
-    precondition(made != nil, "OpenSSL refused HMAC-SHA-256")
-    return "sha256=" + digest.prefix(Int(count)).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+    return "sha256=" + Digest.hex(Digest.hmac(message, key: bytes))
   }
 }

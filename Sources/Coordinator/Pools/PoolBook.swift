@@ -2,6 +2,7 @@ import Batch
 import Clockwork
 import JSON
 import Loop
+import Messages
 import Net
 
 /// All pools, and the batches that take from them: the shell of the machine that joins items into tasks.

@@ -3,7 +3,7 @@ import Clockwork
 /// One end of a lease session: delivers items once and in order, over messages that may be lost, duplicated or
 /// overtaken.
 package struct LeaseStream<Outgoing: Sendable>: Sendable {
-  private var unacknowledged = Fifo<Outgoing>()
+  private var unacknowledged = FIFO<Outgoing>()
   /// How many outgoing items the peer has acknowledged.
   package private(set) var offset = 0
   /// How many of the peer's items were accepted.

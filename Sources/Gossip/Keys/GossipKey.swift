@@ -1,4 +1,5 @@
 import COpenSSL
+import Digests
 import HTTP
 
 /// A key that members share: 16, 24 or 32 bytes for AES-128, -192 or -256, written in base64.

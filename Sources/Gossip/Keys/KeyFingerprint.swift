@@ -1,4 +1,4 @@
-import COpenSSL
+import Digests
 
 /// Names a gossip key without telling it: the first 8 bytes of a SHA-256 over it, in hex. What lists, logs and answers
 /// show in the key's place.
@@ -10,11 +10,7 @@ package struct KeyFingerprint: Hashable, Sendable, CustomStringConvertible {
   package let text: String
 
   init(of key: GossipKey) {
-    let input = Self.domain + key.bytes
-    var digest = [UInt8](repeating: 0, count: Int(EVP_MAX_MD_SIZE))
-    var count: UInt32 = 0
-    precondition(EVP_Digest(input, input.count, &digest, &count, EVP_sha256(), nil) == 1, "OpenSSL refused SHA-256")
-    text = digest.prefix(Self.shownBytes).map { ($0 < 16 ? "0" : "") + String($0, radix: 16) }.joined()
+    text = Digest.hex(Array(Digest.rawSHA256(Self.domain + key.bytes).prefix(Self.shownBytes)))
   }
 
   /// nil unless it is 16 hex digits in lower case.

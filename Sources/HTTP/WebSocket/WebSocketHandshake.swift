@@ -1,3 +1,5 @@
+import Digests
+
 /// The server's side of the opening handshake: RFC 6455, section 4.2.
 package enum WebSocketHandshake {
   /// Why a request opens no WebSocket.
@@ -42,28 +44,14 @@ package enum WebSocketHandshake {
 
   /// `Sec-WebSocket-Accept` for a `Sec-WebSocket-Key`.
   package static func acceptKey(for key: String) -> String {
-    base64(SHA1.digest(of: Array((key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11").utf8)))
+    Base64.encode(Digest.sha1(Array((key + "258EAFA5-E914-47DA-95CA-C5AB0DC85B11").utf8)))
   }
 
   private static let upgrade: HTTPHeaders = ["Upgrade": "websocket", "Connection": "Upgrade"]
 
-  private static let alphabet = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/".utf8)
-
-  /// 16 bytes are 22 digits of base64 and two of padding.
+  /// 16 bytes are 22 digits of base64 and two of padding. The last digit may have stray bits, as in the example of
+  /// RFC 6455, section 4.1.
   private static func isKey(_ text: String) -> Bool {
-    text.utf8.count == 24 && text.utf8.suffix(2).elementsEqual("==".utf8)
-      && text.utf8.prefix(22).allSatisfy { alphabet.contains($0) }
-  }
-
-  private static func base64(_ bytes: [UInt8]) -> String {
-    var text: [UInt8] = []
-    for start in stride(from: 0, to: bytes.count, by: 3) {
-      let group = bytes[start..<min(start + 3, bytes.count)]
-      let bits = group.reduce(UInt32(0)) { $0 << 8 | UInt32($1) } << UInt32(8 * (3 - group.count))
-      for digit in 0...3 {
-        text.append(digit <= group.count ? alphabet[Int(bits >> UInt32(18 - 6 * digit) & 0x3f)] : Octet.equals)
-      }
-    }
-    return String(decoding: text, as: UTF8.self)
+    text.hasSuffix("==") && Base64.decode(text.dropLast(2) + "AA")?.count == 18
   }
 }

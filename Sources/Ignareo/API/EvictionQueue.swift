@@ -4,7 +4,7 @@ internal import Clockwork
 struct EvictionQueue {
   private var members: [UUIDv7: (shard: ShardRun, turn: Int)] = [:]
   /// Also has entries of shards that were removed, but never at its front.
-  private var order = Fifo<(id: UUIDv7, turn: Int)>()
+  private var order = FIFO<(id: UUIDv7, turn: Int)>()
   private var turns = 0
 
   var count: Int { members.count }

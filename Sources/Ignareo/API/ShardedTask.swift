@@ -10,7 +10,7 @@ struct ShardedTask {
 
   /// - Throws: `badArguments` when the line cannot be answered at all: no JSON object, or no index.
   init(_ bytes: ArraySlice<UInt8>, types: TaskTypes, secrets: ShardSecrets? = nil) throws(TaskFailure) {
-    var fields = CheckedTask.Fields()
+    var fields = TaskFields(for: .node)
     var place = ShardTask()
     let value: JSONValue
     do throws(JSONError) {

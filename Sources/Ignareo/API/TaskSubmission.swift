@@ -1,5 +1,6 @@
 internal import HTTP
 internal import JSON
+internal import Messages
 internal import Net
 
 /// The tasks of one request in the making: all of them, or what is wrong with the first ten bad ones.
@@ -16,7 +17,7 @@ struct TaskSubmission {
 
   /// One task of a stream, which its reader takes over; nil for a bad one. `line` counts from 1.
   mutating func read(line: Int, _ bytes: ArraySlice<UInt8>) -> CheckedTask? {
-    var fields = CheckedTask.Fields()
+    var fields = TaskFields(for: .node)
     let value: JSONValue
     do throws(JSONError) { value = try JSONValue.parse(bytes) { fields.take($0, $1) } } catch {
       faults.append(Problem.Fault(line: line, pointer: "", detail: "not JSON: \(error)"))

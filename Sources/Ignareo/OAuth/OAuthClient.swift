@@ -1,4 +1,5 @@
 internal import Clockwork
+internal import Digests
 internal import Gate
 internal import HTTP
 internal import JSON

@@ -34,15 +34,17 @@ package final class CheckedTask: Sendable {
   package convenience init(_ value: JSONValue, types: TaskTypes) throws(TaskFailure) {
     guard value.bytes.count <= Limits.taskBytes else { throw Self.tooLarge }
     guard value.kind == .object else { throw Self.noObject }
-    var fields = Fields()
+    var fields = TaskFields(for: .node)
     value.forEachMember { fields.take($0, $1) }
     try self.init(fields, bytes: value.bytes.count, types: types)
   }
 
   /// - Parameter bytes: the size of the JSON text from which the fields were read.
-  init(_ fields: Fields, bytes: Int, types: TaskTypes, secrets: ShardSecrets? = nil) throws(TaskFailure) {
-    if let fault = fields.fault { throw fault }
-    guard let typeName = fields.type else {
+  init(_ fields: TaskFields, bytes: Int, types: TaskTypes, secrets: ShardSecrets? = nil) throws(TaskFailure) {
+    if let error = fields.error {
+      throw TaskFailure(.badArguments, error.detail, pointer: error.pointer.description)
+    }
+    guard let typeName = fields.task else {
       throw TaskFailure(.badArguments, "the field task (the task type) is missing", pointer: "/task")
     }
     guard let type = types[typeName] else { throw types.unknown(typeName) }
@@ -50,28 +52,29 @@ package final class CheckedTask: Sendable {
       throw TaskFailure(.badArguments, "/limit needs a key to count by", pointer: "/limit")
     }
     var prepared: PreparedTask
-    if let arguments = fields.arguments, Secrets.areUsed(in: arguments.bytes) {
+    if let arguments = fields.args, Secrets.areUsed(in: arguments.bytes) {
       guard let secrets else { throw Self.noSecrets }
       prepared = try secrets.prepare(arguments, isTemplate: typeName == FlowTask.type.name) {
         filled throws(TaskFailure) in try Self.prepare(type, filled)
       }
     } else {
-      prepared = try Self.prepare(type, fields.arguments)
+      prepared = try Self.prepare(type, fields.args)
     }
     if let time = fields.startAt { prepared.start(at: time) }
     self.prepared = prepared
     self.type = type
-    (name, key, meta) = (fields.name, fields.key, fields.meta?.detached)
+    (name, key, meta) = (fields.id?.string, fields.key, fields.meta?.detached)
     var host = prepared.authority.map { TaskKey(authority: $0) }
     if host == nil, fields.key == "@host" || typeName == FlowTask.type.name {
       let url =
-        typeName == FlowTask.type.name ? FlowOutline(fields.arguments).firstURL : fields.arguments?["url"]?.string
+        typeName == FlowTask.type.name ? FlowOutline(fields.args).firstURL : fields.args?["url"]?.string
       host = url.flatMap { URLDestination($0)?.name }.map { TaskKey(writtenHost: $0) ?? TaskKey($0.utf8) }
     }
-    policy = TaskPolicy(key: fields.key, host: host, limit: fields.limit, priority: fields.priority)
-    timeout = fields.timeout ?? prepared.timeout ?? type.timeout
+    policy = TaskPolicy(key: fields.key, host: host, limit: fields.limit, priority: Int8(fields.priority ?? 0))
+    timeout = fields.timeoutSeconds.map(Duration.init(secondsClamped:)) ?? prepared.timeout ?? type.timeout
     let untilStart = fields.startAt.map { WallClock.now.duration(to: $0) - StartTime.lead }
-    (deadline, delay) = (fields.deadline, max(fields.delay ?? .zero, untilStart ?? .zero))
+    deadline = fields.deadlineSeconds.map(Duration.init(secondsClamped:))
+    delay = max(fields.delaySeconds.map(Duration.init(secondsClamped:)) ?? .zero, untilStart ?? .zero)
     attempts = fields.attempts ?? 1
     isRepeatable = fields.isRepeatable ?? prepared.isRepeatable
     saysRepeatable = fields.isRepeatable

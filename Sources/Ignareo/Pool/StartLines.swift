@@ -1,3 +1,4 @@
+internal import Clockwork
 internal import Loop
 internal import Messages
 internal import Synchronization

@@ -1,3 +1,4 @@
+internal import Clockwork
 internal import Loop
 
 /// Who can wait until the pool has room.

@@ -1,4 +1,5 @@
 internal import Clockwork
+internal import Digests
 internal import Loop
 internal import Messages
 internal import Net

@@ -1,4 +1,5 @@
 internal import Clockwork
+internal import Digests
 internal import Flow
 internal import Gate
 internal import HTTP

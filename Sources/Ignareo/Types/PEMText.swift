@@ -1,3 +1,4 @@
+internal import Digests
 internal import HTTP
 
 /// Certificates and keys in an argument, as far as they can be checked before a connection needs them. They come out in

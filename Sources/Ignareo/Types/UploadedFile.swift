@@ -1,3 +1,4 @@
+internal import Digests
 internal import HTTP
 internal import JSON
 

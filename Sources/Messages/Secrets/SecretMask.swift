@@ -1,3 +1,4 @@
+import Digests
 import HTTP
 package import JSON
 

@@ -1,4 +1,5 @@
 import COpenSSL
+import Digests
 import HTTP
 
 /// A secret that lets its holder in. Whoever keeps it keeps its digest alone.
@@ -25,10 +26,5 @@ package struct AccessToken: Sendable {
     return AccessToken(prefix + String(letters))
   }
 
-  var digest: [UInt8] {
-    let bytes = Array(text.utf8)
-    var digest = [UInt8](repeating: 0, count: TokenList.digestBytes)
-    precondition(EVP_Digest(bytes, bytes.count, &digest, nil, EVP_sha256(), nil) == 1, "OpenSSL has no SHA-256")
-    return digest
-  }
+  var digest: [UInt8] { Digest.rawSHA256(Array(text.utf8)) }
 }

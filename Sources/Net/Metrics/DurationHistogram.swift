@@ -11,7 +11,7 @@ package struct DurationHistogram: Sendable, Equatable {
   ]
   private static let nanoseconds = bounds.map(\.inNanoseconds)
 
-  private var counts = [Int](repeating: 0, count: nanoseconds.count + 1)
+  private var counts = BucketCounts()
   /// Ten thousand tasks at once make ten thousand seconds each second: nanoseconds in 64 bits last for ten days.
   private var sum = Duration.zero
 
@@ -21,11 +21,11 @@ package struct DurationHistogram: Sendable, Equatable {
     let nanoseconds = duration.inNanoseconds
     var bucket = 0
     while bucket < Self.nanoseconds.count, nanoseconds > Self.nanoseconds[bucket] { bucket += 1 }
-    counts[bucket] += 1
+    counts.add(to: bucket)
     sum += duration
   }
 
-  package var count: Int { counts.reduce(0, +) }
+  package var count: Int { Int(counts.total) }
 
   package var seconds: Double {
     let (seconds, attoseconds) = sum.components
@@ -34,6 +34,6 @@ package struct DurationHistogram: Sendable, Equatable {
 
   /// Each bucket's bound in seconds, infinity last, and how many fell into it and into no lower one.
   var buckets: [(bound: Double, count: Int)] {
-    zip(Self.bounds.map(\.inSeconds) + [.infinity], counts).map { ($0, $1) }
+    (Self.bounds.map(\.inSeconds) + [.infinity]).enumerated().map { ($1, Int(counts[$0])) }
   }
 }

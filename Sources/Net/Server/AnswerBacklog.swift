@@ -1,3 +1,4 @@
+import Clockwork
 import Loop
 
 /// What of an answer is written and does not fit into its connection's queue: copied there at once, a value of 60 MiB

@@ -1,3 +1,4 @@
+import Digests
 import HTTP
 
 /// Responds to the server's authentication requests, and refuses those that would expose the password or skip a check.
@@ -48,7 +49,8 @@ struct Authenticator {
       state = .awaitingOK
       return .send(FrontendMessage.password(try password()))
     case (.start, .md5Password(let salt)):
-      guard let stored = Digest.md5Hex(try password() + url.user.utf8), let salted = Digest.md5Hex(stored + salt) else {
+      func md5Hex(_ bytes: [UInt8]) -> [UInt8]? { Digest.md5(bytes).map { Array(Digest.hex($0).utf8) } }
+      guard let stored = md5Hex(try password() + url.user.utf8), let salted = md5Hex(stored + salt) else {
         throw .authentication("OpenSSL forbids MD5 here; set the password again with password_encryption=scram-sha-256")
       }
       state = .awaitingOK

@@ -1,4 +1,5 @@
 import COpenSSL
+import Digests
 import HTTP
 
 /// The messages of one SCRAM-SHA-256 exchange (RFC 5802, RFC 7677).
@@ -58,10 +59,10 @@ struct SCRAMExchange {
   func finalMessage(for challenge: Challenge, key: [UInt8]) -> (message: String, serverSignature: [UInt8]) {
     let unproven = "c=\(Base64.encode(header.utf8 + bindingData)),r=\(challenge.nonce)"
     let transcript = "\(firstMessageBare),\(challenge.message),\(unproven)"
-    let clientKey = Digest.hmacSHA256(key: key, "Client Key")
-    let proof = zip(clientKey, Digest.hmacSHA256(key: Digest.sha256(clientKey), transcript)).map { $0 ^ $1 }
-    let serverKey = Digest.hmacSHA256(key: key, "Server Key")
-    return ("\(unproven),p=\(Base64.encode(proof))", Digest.hmacSHA256(key: serverKey, transcript))
+    let clientKey = Digest.hmac("Client Key", key: key)
+    let proof = zip(clientKey, Digest.hmac(transcript, key: Digest.rawSHA256(clientKey))).map { $0 ^ $1 }
+    let serverKey = Digest.hmac("Server Key", key: key)
+    return ("\(unproven),p=\(Base64.encode(proof))", Digest.hmac(transcript, key: serverKey))
   }
 
   static func verify(_ message: String, serverSignature expected: [UInt8]) throws(PostgresError) {

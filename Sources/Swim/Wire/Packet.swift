@@ -1,3 +1,5 @@
+import Checksum
+
 /// One datagram, after decryption: layers of checksum, compression and compound around messages.
 package enum Packet {
   /// What a datagram brought. A damaged part takes nothing from its neighbours.
@@ -52,7 +54,9 @@ private struct PacketDecoder {
     guard bytes.first == MessageType.checksum.rawValue else { return decode(bytes, 0, bytes.count, depth: 0) }
     guard bytes.count > 5 else { return fault(.truncated, at: bytes.count) }
     let announced = bytes[1..<5].reduce(UInt32(0)) { $0 << 8 | UInt32($1) }
-    guard PacketChecksum.of(bytes[5...]) == announced else { return fault(.badChecksum, at: 1) }
+    guard bytes[5...].withUnsafeBytes({ checksum_crc32(0, $0.baseAddress, $0.count) }) == announced else {
+      return fault(.badChecksum, at: 1)
+    }
     decode(bytes, 5, bytes.count, depth: 0)
   }
 

@@ -1,5 +1,6 @@
 import Batch
 import JSON
+import Messages
 import Testing
 
 /// Tasks made of items.

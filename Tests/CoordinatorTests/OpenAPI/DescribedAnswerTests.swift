@@ -1,4 +1,5 @@
 import Contract
+import Digests
 import Gossip
 import HTTP
 import JSON

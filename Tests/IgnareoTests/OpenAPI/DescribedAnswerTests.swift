@@ -1,4 +1,5 @@
 import Contract
+import Digests
 import HTTP
 import JSON
 import Loop

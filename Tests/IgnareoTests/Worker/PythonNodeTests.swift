@@ -1,3 +1,4 @@
+import Digests
 import Flags
 import JSON
 import Net

@@ -2,7 +2,7 @@
 enum Arrows {
   static let pure: Set = [
     "Clockwork", "JSON", "HTTP", "DNS", "Swim", "Batch", "Pattern", "Substitution", "Flow", "Tables",
-    "Simulation", "Postgres", "HTML", "XML", "Crawl", "Pagination",
+    "Simulation", "Postgres", "HTML", "XML", "Crawl", "Pagination", "Digests",
   ]
   /// What comes with the compiler and the system, for the targets that are not pure.
   static let outside: Set = [

@@ -66,7 +66,7 @@ struct LossHistory: Sendable {
   private var standing: [Process: [UInt32]] = [:]
   private var records: [UInt32: Record] = [:]
   /// Suspects that wait to be tried.
-  private(set) var waiting = Fifo<UInt32>()
+  private(set) var waiting = FIFO<UInt32>()
   /// How many suspects are tried together: more while there are very many.
   private(set) var trialSize = 1
 
@@ -127,7 +127,7 @@ struct LossHistory: Sendable {
   /// How many may be on trial together with this one.
   func company(of index: Int) -> Int { min(trialSize, Int(self[index]?.company ?? .max)) }
 
-  mutating func clearQueue() { waiting = Fifo() }
+  mutating func clearQueue() { waiting = FIFO() }
 
   /// Suspects have ended, or were cleared, while they waited.
   ///

@@ -5,7 +5,7 @@ import Messages
 /// means that the tasks have started.
 struct StartTracker: Sendable {
   /// Shards on older nodes, in the order in which they were sent.
-  private var silent = Fifo<ShardID>()
+  private var silent = FIFO<ShardID>()
   private var timerDue: Instant?
   /// Whether anything waits for those shards to count as started.
   private var needsTimer = false

@@ -116,7 +116,7 @@ struct WaitQueue: Sendable {
     let batch: BatchID
     let kind: UInt32
     let port: UInt16
-    var lanes = Fifo<LaneID>()
+    var lanes = FIFO<LaneID>()
   }
 
   private var groups: [Group] = []

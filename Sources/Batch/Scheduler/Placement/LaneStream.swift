@@ -4,7 +4,7 @@ import Clockwork
 struct LaneStream: Sendable {
   private struct Level: Sendable {
     let priority: Int8
-    var lanes = Fifo<LaneID>()
+    var lanes = FIFO<LaneID>()
   }
 
   /// Descending by priority; none is empty.
@@ -16,7 +16,7 @@ struct LaneStream: Sendable {
     levels.isEmpty ? nil : levels[0].lanes.first.map { ($0, levels[0].priority) }
   }
 
-  var all: [LaneID] { levels.flatMap { $0.lanes.prefix(.max) } }
+  var all: [LaneID] { levels.flatMap(\.lanes) }
 
   mutating func append(_ lane: LaneID, priority: Int8, hasKey: Bool) {
     let level = levels.firstIndex { $0.priority <= priority } ?? levels.count
@@ -36,7 +36,7 @@ struct LaneStream: Sendable {
   mutating func merge(into priority: Int8) {
     guard !levels.isEmpty else { return }
     var merged = Level(priority: priority, lanes: levels[0].lanes)
-    for level in levels.dropFirst() { for lane in level.lanes.prefix(.max) { merged.lanes.append(lane) } }
+    for level in levels.dropFirst() { for lane in level.lanes { merged.lanes.append(lane) } }
     levels = [merged]
   }
 }

@@ -14,7 +14,7 @@ struct Router: Sendable {
 
   var queues = RunQueues()
   /// Pending lanes beyond what one input routes.
-  private var deferred = Fifo<LaneRef>()
+  private var deferred = FIFO<LaneRef>()
   private var unroutable: [BatchID: [LaneID]] = [:]
 
   mutating func handle(_ event: Agenda.Event, _ ledger: inout Ledger) {
@@ -53,7 +53,7 @@ struct Router: Sendable {
   mutating func resumeDeferred(_ ledger: inout Ledger) {
     for _ in 0..<SchedulerLimits.routingSlice / 2 { if let ref = deferred.popFirst() { ledger.agenda.route(ref) } }
     if deferred.isEmpty {
-      deferred = Fifo()
+      deferred = FIFO()
     } else {
       ledger.timers.set(ledger.now + SchedulerLimits.routingGap, .routing)
     }

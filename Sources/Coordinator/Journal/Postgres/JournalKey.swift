@@ -1,5 +1,5 @@
-import COpenSSL
 import Clockwork
+import Digests
 import Flags
 import Glibc
 import Gossip
@@ -13,7 +13,7 @@ struct JournalKey: Sendable {
 
   private let bytes: [UInt8]
 
-  init(material: [UInt8]) { bytes = Self.digest(material) }
+  init(material: [UInt8]) { bytes = Digest.rawSHA256(material) }
 
   /// - Throws: a usage error, which never holds the key.
   init(file path: String, flag: String) throws(UsageError) {
@@ -32,7 +32,7 @@ struct JournalKey: Sendable {
   }
 
   /// Tells keys apart without revealing them.
-  var id: String { Base64.encode(Array(Self.digest(bytes).prefix(9))) }
+  var id: String { Base64.encode(Array(Digest.rawSHA256(bytes).prefix(9))) }
 
   /// The nonce, the ciphertext and the tag.
   func encrypt(_ plain: [UInt8], for batch: UUIDv7) -> [UInt8] {
@@ -46,12 +46,5 @@ struct JournalKey: Sendable {
     return AESGCM.open(
       encrypted.dropFirst(Self.nonceBytes), key: bytes, nonce: encrypted.prefix(Self.nonceBytes),
       associated: Array(batch.text.utf8))
-  }
-
-  private static func digest(_ message: [UInt8]) -> [UInt8] {
-    var digest = [UInt8](repeating: 0, count: 32)
-    let status = EVP_Digest(message, message.count, &digest, nil, EVP_sha256(), nil)
-    precondition(status == 1, "OpenSSL refused SHA-256")
-    return digest
   }
 }

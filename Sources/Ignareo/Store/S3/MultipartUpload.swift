@@ -1,3 +1,4 @@
+internal import Digests
 internal import HTTP
 internal import Loop
 internal import Net

@@ -1,4 +1,5 @@
 internal import Clockwork
+internal import Digests
 internal import HTTP
 internal import Loop
 internal import Net

@@ -1,3 +1,4 @@
+internal import Digests
 internal import Loop
 internal import Net
 

@@ -1,4 +1,5 @@
 internal import Clockwork
+internal import Digests
 internal import Net
 
 /// AWS Signature Version 4, in the variant for S3: the path is signed as it is sent, without normalization.

@@ -1,3 +1,4 @@
+import Clockwork
 import Loop
 
 /// Pools that take turns at a shared resource, one request per turn.

@@ -1,3 +1,4 @@
+import Clockwork
 import Loop
 
 /// Bounds a client's requests in flight, per host and in total. Requests to one host are served in order; when the

@@ -1,3 +1,4 @@
+import Clockwork
 import Glibc
 import HTTP
 import Loop

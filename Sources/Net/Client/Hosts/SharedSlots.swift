@@ -1,3 +1,4 @@
+import Clockwork
 package import Loop
 
 /// The remainder of a per-host limit that several loops have divided evenly, lent for one request at a time in FIFO

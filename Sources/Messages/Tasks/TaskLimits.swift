@@ -2,8 +2,8 @@
 package enum TaskLimits {
   /// A task's own bytes.
   package static let bytes = 1 << 20
-  package static let attempts = 1...SchedulerLimits.attempts
-  package static let priority = SchedulerLimits.priority
+  package static let attempts = 1...1_000
+  package static let priority = -100...100
   /// Thirty days.
   package static let timeoutSeconds = 2_592_000.0
   /// Tags that a task may want of its node.

@@ -24,11 +24,7 @@ package final class Digest {
   }
 
   /// In hexadecimal.
-  package static func sha256(_ bytes: [UInt8]) -> String {
-    let digest = Digest()
-    digest.update(bytes[...])
-    return digest.finish()
-  }
+  package static func sha256(_ bytes: [UInt8]) -> String { hex(rawSHA256(bytes)) }
 
   /// A 128-bit name for a list of texts, in hexadecimal.
   package static func identifier(_ parts: String...) -> String {
@@ -36,14 +32,31 @@ package final class Digest {
   }
 
   /// Nil where OpenSSL is restricted to FIPS algorithms.
-  package static func md5(_ bytes: [UInt8]) -> [UInt8]? {
-    var digest = [UInt8](repeating: 0, count: 16)
-    return EVP_Digest(bytes, bytes.count, &digest, nil, EVP_md5(), nil) == 1 ? digest : nil
+  package static func md5(_ bytes: [UInt8]) -> [UInt8]? { hash(bytes, EVP_md5()) }
+
+  /// For protocols that prescribe it; it protects nothing.
+  package static func sha1(_ bytes: [UInt8]) -> [UInt8] {
+    guard let digest = hash(bytes, EVP_sha1()) else { preconditionFailure("OpenSSL has no SHA-1") }
+    return digest
   }
 
-  package static func hmac(_ message: String, key: [UInt8]) -> [UInt8] {
+  package static func rawSHA256(_ bytes: [UInt8]) -> [UInt8] {
+    guard let digest = hash(bytes, algorithm) else { preconditionFailure("OpenSSL has no SHA-256") }
+    return digest
+  }
+
+  private static func hash(_ bytes: [UInt8], _ algorithm: OpaquePointer?) -> [UInt8]? {
+    var digest = [UInt8](repeating: 0, count: Int(EVP_MAX_MD_SIZE))
+    var count: UInt32 = 0
+    guard EVP_Digest(bytes, bytes.count, &digest, &count, algorithm, nil) == 1 else { return nil }
+    digest.removeLast(digest.count - Int(count))
+    return digest
+  }
+
+  package static func hmac(_ message: String, key: [UInt8]) -> [UInt8] { hmac(Array(message.utf8), key: key) }
+
+  package static func hmac(_ bytes: [UInt8], key: [UInt8]) -> [UInt8] {
     var digest = [UInt8](repeating: 0, count: 32)
-    let bytes = Array(message.utf8)
     let result = HMAC(algorithm, key, Int32(key.count), bytes, bytes.count, &digest, nil)
     precondition(result != nil, "OpenSSL has no HMAC")
     return digest

@@ -1,0 +1,44 @@
+/// A queue with amortized constant cost at both ends, which releases an element as soon as it is removed.
+///
+/// Public, though no product exports it, so that other modules can specialize it.
+public struct FIFO<Element> {
+  /// The oldest elements, in reverse order.
+  @usableFromInline var front: [Element] = []
+  @usableFromInline var back: [Element] = []
+
+  @inlinable public init() {}
+
+  @inlinable public mutating func append(_ element: Element) { back.append(element) }
+
+  @inlinable public mutating func removeAll(where isUnwanted: (Element) -> Bool) {
+    front.removeAll(where: isUnwanted)
+    back.removeAll(where: isUnwanted)
+  }
+
+  @inlinable public mutating func popFirst() -> Element? {
+    if front.isEmpty {
+      // A queue that never holds two elements needs only one buffer.
+      guard back.count > 1 else { return back.popLast() }
+      swap(&front, &back)
+      front.reverse()
+    }
+    let element = front.removeLast()
+    // A burst must not pin its memory.
+    if front.isEmpty, front.capacity > 128 { front = [] }
+    return element
+  }
+}
+
+extension FIFO: RandomAccessCollection {
+  @inlinable public var startIndex: Int { 0 }
+  @inlinable public var endIndex: Int { count }
+  @inlinable @inline(__always) public var count: Int { front.count + back.count }
+  @inlinable @inline(__always) public var isEmpty: Bool { front.isEmpty && back.isEmpty }
+  @inlinable public var first: Element? { front.last ?? back.first }
+
+  @inlinable public subscript(index: Int) -> Element {
+    index < front.count ? front[front.count - 1 - index] : back[index - front.count]
+  }
+}
+
+extension FIFO: Sendable where Element: Sendable {}

@@ -1,0 +1,210 @@
+package import Clockwork
+package import JSON
+
+/// The one parser of task objects, for nodes and coordinators. Every field is optional here, since a submission's
+/// defaults may omit any. Null counts as absent, except for `args`.
+package struct TaskFields: Sendable {
+  package enum Reader: Sendable {
+    case node
+    /// Keeps names, keys and tags in its tables, and so also bounds them; counts time in milliseconds.
+    case coordinator
+  }
+
+  package static let names = TaskField.allCases.map(\.rawValue)
+  /// Those that a submission's defaults may have.
+  package static let defaultable = names.filter { $0 != TaskField.once.rawValue }
+
+  private let reader: Reader
+  /// The object as it was written; null if its members were passed to `take`.
+  package private(set) var source = JSONValue.null
+  package private(set) var task: String?
+  package private(set) var args: JSONValue?
+  /// A JSON string.
+  package private(set) var id: JSONValue?
+  package private(set) var key: String?
+  package private(set) var limit: TaskLimit?
+  package private(set) var timeoutSeconds: Double?
+  /// Counted from the task's acceptance, as is the delay.
+  package private(set) var deadlineSeconds: Double?
+  package private(set) var delaySeconds: Double?
+  package private(set) var tags: [NodeTag]?
+  package private(set) var attempts: Int?
+  package private(set) var isRepeatable: Bool?
+  package private(set) var priority: Int?
+  package private(set) var startAt: Timestamp?
+  /// Any JSON, which the task's result repeats.
+  package private(set) var meta: JSONValue?
+  package private(set) var once: OnceKey?
+  /// Whether the object has members that a node of the first release might refuse.
+  package private(set) var concernsCoordinator = false
+  /// The first error that `take` found.
+  package private(set) var error: TaskSpecError?
+  private var hasNull = false
+
+  /// For a caller that parses the object itself and passes each member to `take`.
+  package init(for reader: Reader) { self.reader = reader }
+
+  package init(parsing bytes: ArraySlice<UInt8>, for reader: Reader = .coordinator) throws(TaskSpecError) {
+    self.init(for: reader)
+    do { source = try JSONValue.parse(bytes) { take($0, $1) } } catch {
+      throw TaskSpecError(.notJSON, at: JSONPointer(), "not JSON: \(error)")
+    }
+    try validate()
+  }
+
+  package init(_ value: JSONValue, for reader: Reader = .coordinator) throws(TaskSpecError) {
+    self.init(for: reader)
+    source = value
+    if value.kind == .object { value.forEachMember { take($0, $1) } }
+    try validate()
+  }
+
+  package mutating func take(_ key: JSONKey, _ value: JSONValue) {
+    guard error == nil else { return }
+    guard let field = TaskField(key) else { return error = Self.unknown(key.shown) }
+    guard !has(field) else {
+      return error = TaskSpecError(
+        at: JSONPointer(tokens: [field.rawValue]), "\(field.rawValue) appears twice; specify it once")
+    }
+    // A released node refuses `start_at` even if it is null, and a field that follows its own null.
+    if field.isForCoordinator || hasNull || field == .startAt && value.isNull { concernsCoordinator = true }
+    guard !value.isNull || field == .args else { return hasNull = true }
+    do { try read(field, value) } catch { self.error = error }
+  }
+
+  private func validate() throws(TaskSpecError) {
+    if let error { throw error }
+    guard source.kind == .object else {
+      throw TaskSpecError(
+        at: JSONPointer(),
+        "a task must be a JSON object such as {\"task\":\"echo\",\"args\":{}}, not \(source.kind.article)")
+    }
+  }
+
+  private func has(_ field: TaskField) -> Bool {
+    switch field {
+    case .task: task != nil
+    case .args: args != nil
+    case .id: id != nil
+    case .key: key != nil
+    case .limit: limit != nil
+    case .timeout: timeoutSeconds != nil
+    case .deadline: deadlineSeconds != nil
+    case .delay: delaySeconds != nil
+    case .tags: tags != nil
+    case .attempts: attempts != nil
+    case .repeatable: isRepeatable != nil
+    case .priority: priority != nil
+    case .startAt: startAt != nil
+    case .meta: meta != nil
+    case .once: once != nil
+    }
+  }
+
+  private mutating func read(_ field: TaskField, _ value: JSONValue) throws(TaskSpecError) {
+    switch field {
+    case .task: task = try string(value, field, upTo: TaskLimits.nameBytes)
+    case .args: args = value
+    case .id:
+      guard value.kind == .string else { throw Self.wrong("id", "a string", value) }
+      id = value
+    case .key: key = try string(value, field, upTo: TaskLimits.keyBytes)
+    case .limit: limit = try TaskLimit(value)
+    case .timeout: timeoutSeconds = try Self.seconds(value, field, atLeast: nil)
+    case .deadline: deadlineSeconds = try Self.seconds(value, field, atLeast: reader == .node ? nil : 0.001)
+    case .delay: delaySeconds = try Self.seconds(value, field, atLeast: 0)
+    case .tags: tags = try tags(value)
+    case .attempts: attempts = try Self.integer(value, field, in: TaskLimits.attempts)
+    case .repeatable:
+      guard let flag = value.bool else { throw Self.wrong("repeatable", "true or false", value) }
+      isRepeatable = flag
+    case .priority: priority = try Self.integer(value, field, in: TaskLimits.priority)
+    case .startAt:
+      startAt = value.string.flatMap(Timestamp.init(rfc3339:))
+      guard startAt != nil else { throw Self.wrong("start_at", StartTime.requirement, value) }
+    case .meta: meta = value
+    case .once:
+      guard let text = value.string else { throw Self.wrong("once", "a string", value) }
+      once = OnceKey(text.utf8)
+    }
+  }
+
+  private func string(_ value: JSONValue, _ field: TaskField, upTo limit: Int) throws(TaskSpecError) -> String {
+    guard let text = value.string, reader == .node || (1...limit).contains(text.utf8.count) else {
+      throw Self.wrong(field.rawValue, reader == .node ? "a string" : "a string of 1 to \(limit) bytes", value)
+    }
+    return text
+  }
+
+  private func tags(_ value: JSONValue) throws(TaskSpecError) -> [NodeTag] {
+    let wanted = "an object of 1 to \(TaskLimits.tags) tags, such as {\"zone\":\"eu\"}"
+    guard value.kind == .object else { throw Self.wrong("where", wanted, value) }
+    var tags: [NodeTag] = []
+    try value.forEachMember { key, value throws(TaskSpecError) in
+      let name = key.string
+      guard let text = value.string, reader == .node || max(text.utf8.count, name.utf8.count) <= TaskLimits.nameBytes
+      else { throw Self.wrong(name, "a string (the tag's value)", value).inside(JSONPointer(tokens: ["where"])) }
+      tags.append(NodeTag(name: name, value: text))
+    }
+    guard reader == .node || (1...TaskLimits.tags).contains(tags.count) else {
+      throw Self.wrong("where", wanted, value)
+    }
+    return tags.sorted { $0.name < $1.name }
+  }
+
+  /// - Parameter least: nil for any number above 0.
+  private static func seconds(
+    _ value: JSONValue, _ field: TaskField, atLeast least: Double?
+  ) throws(TaskSpecError) -> Double {
+    guard let seconds = value.double, seconds >= least ?? .leastNonzeroMagnitude,
+      seconds <= TaskLimits.timeoutSeconds
+    else {
+      let range = least.map { "from \($0) to" } ?? "above 0 and at most"
+      throw wrong(field.rawValue, "a number of seconds \(range) 2592000 (30 days)", value)
+    }
+    return seconds
+  }
+
+  private static func integer(
+    _ value: JSONValue, _ field: TaskField, in range: ClosedRange<Int>
+  ) throws(TaskSpecError) -> Int {
+    guard let number = value.int, range.contains(number) else {
+      throw wrong(field.rawValue, "an integer from \(range.lowerBound) to \(range.upperBound)", value)
+    }
+    return number
+  }
+
+  private static func unknown(_ name: String) -> TaskSpecError {
+    let hint = NearestName.of(name, among: names).map { "; did you mean \($0)?" } ?? "."
+    return TaskSpecError(
+      at: JSONPointer(tokens: [name]),
+      "a task has no field '\(name.prefix(40))'\(hint) It has \(names.joined(separator: ", "))")
+  }
+
+  package static func wrong(_ name: String, _ wanted: String, _ value: JSONValue) -> TaskSpecError {
+    let shown = value.bytes.count <= 60 ? value.text : value.kind.article
+    return TaskSpecError(at: JSONPointer(tokens: [name]), "\(name) must be \(wanted), not \(shown)")
+  }
+}
+
+extension TaskLimit {
+  package init(_ value: JSONValue) throws(TaskSpecError) {
+    do { try self.init(json: value) } catch {
+      throw TaskSpecError(at: JSONPointer(tokens: ["limit"] + (error.field.map { [$0] } ?? [])), error.message)
+    }
+  }
+}
+
+extension JSONValue.Kind {
+  /// The kind with its article, for messages.
+  package var article: String {
+    switch self {
+    case .object: "an object"
+    case .array: "an array"
+    case .string: "a string"
+    case .number: "a number"
+    case .bool: "true or false"
+    case .null: "null"
+    }
+  }
+}

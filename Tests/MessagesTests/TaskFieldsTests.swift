@@ -1,0 +1,26 @@
+import JSON
+import Messages
+import Testing
+
+struct TaskFieldsTests {
+  private func parse(_ text: String, for reader: TaskFields.Reader) throws(TaskSpecError) -> TaskFields {
+    try TaskFields(parsing: Array(text.utf8)[...], for: reader)
+  }
+
+  @Test("null is absent, so the field may still follow", arguments: [TaskFields.Reader.node, .coordinator])
+  func afterNull(reader: TaskFields.Reader) throws {
+    let fields = try parse(#"{"id":null,"id":"x"}"#, for: reader)
+    #expect(fields.id?.string == "x" && fields.concernsCoordinator)
+    for text in [#"{"id":"x","id":null}"#, #"{"id":"x","id":"y"}"#] {
+      #expect(throws: TaskSpecError.self) { try parse(text, for: reader) }
+    }
+  }
+
+  @Test(
+    "a node accepts what only a coordinator must bound",
+    arguments: [#"{"key":""}"#, #"{"where":{}}"#, #"{"deadline_s":0.0001}"#])
+  func bounds(text: String) {
+    #expect(throws: Never.self) { try parse(text, for: .node) }
+    #expect(throws: TaskSpecError.self) { try parse(text, for: .coordinator) }
+  }
+}
