@@ -51,6 +51,9 @@ import Testing
   @Test("the top level holds only what it should")
   func topLevel() { expectNone(Layout.topLevel(tree.topLevel)) }
 
+  @Test("no two paths differ only in case")
+  func caseCollisions() { expectNone(Layout.caseCollisions(tree.files.map(\.path))) }
+
   @Test("folders and targets are one and the same, and each target has tests")
   func folders() { expectNone(Layout.folders(sources: tree.sources, tests: tree.tests, tree.manifest)) }
 }

@@ -68,6 +68,11 @@ import Testing
     #expect(Layout.topLevel(["notes.txt", "docs", "Sources"]).map(\.file) == ["notes.txt", "docs"])
   }
 
+  @Test("a file collides with a directory of the same name in another case")
+  func caseCollisions() {
+    #expect(Layout.caseCollisions(["Tests/Fuzz/a", "Tests/Fuzz/b", "Tests/fuzz"]).map(\.file) == ["Tests/fuzz"])
+  }
+
   @Test("a tree whose folders and targets agree has no complaint")
   func agree() {
     let tests = ["ATests", "TidyTests", "run", "Scenarios"]

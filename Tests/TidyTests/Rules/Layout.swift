@@ -3,7 +3,7 @@ enum Layout {
   static let top: Set = ["Package.swift", "Sources", "Tests", "Cluster", "README.md", "Benchmarks"]
   /// Folders of Tests that are no test target.
   static let besides: Set = [
-    "Scenarios", "Interop", "Fuzz", "Browser", "Jobs", "Standins", "run", "fuzz", "simulate", "upgrade", "soak",
+    "Scenarios", "Interop", "Fuzzing", "Browser", "Jobs", "Standins", "run", "fuzz", "simulate", "upgrade", "soak",
     "wheel",
     "manifests",
     "pages", "api",
@@ -11,6 +11,18 @@ enum Layout {
   ]
   /// Test targets that test the whole and no single target.
   static let whole: Set = ["TidyTests", "InteropTests", "ClusterTests"]
+
+  /// A case-insensitive file system cannot check out both of such paths.
+  static func caseCollisions(_ files: [String]) -> [Complaint] {
+    let paths = files.flatMap { file in
+      let names = file.split(separator: "/")
+      return names.indices.map { names[...$0].joined(separator: "/") }
+    }
+    let groups = Dictionary(grouping: Set(paths).sorted()) { $0.lowercased() }
+    return groups.values.filter { $0.count > 1 }.map {
+      Complaint(file: $0[1], line: 1, text: "differs from \($0[0]) only in case: rename one of them")
+    }
+  }
 
   static func topLevel(_ entries: [String]) -> [Complaint] {
     entries.filter { !$0.hasPrefix(".") && !top.contains($0) }.map {
