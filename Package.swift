@@ -4,6 +4,9 @@ import PackageDescription
 // Arrows point one way: pure machines <- loop <- net <- gossip <- role <- node, coordinator <- program.
 // Tests/TidyTests reads this file and holds every import against it.
 
+/// `Tests/run` builds everything once, which takes a third less time with one compiler process per module.
+let isTestBuild = Context.environment["IGNAREO_TEST_BUILD"] != nil
+
 let settings: [SwiftSetting] =
   [
     .enableUpcomingFeature("ExistentialAny"),
@@ -13,15 +16,15 @@ let settings: [SwiftSetting] =
   ]
   // `.ci/run` knows its compiler; a user's newer one may warn of what nobody could know here.
   + (Context.environment["IGNAREO_STRICT"] == nil ? [] : [.treatAllWarnings(as: .error)])
+  + (isTestBuild ? [.unsafeFlags(["-wmo", "-num-threads", "2"])] : [])
 
 /// Pure: no I/O, no clock, no randomness of its own, no Foundation.
 ///
 /// `Tests/run` has the optimizer for these, and all assertions: their tests compute for many minutes without it.
 func machine(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
-  let optimized = ["-O", "-wmo", "-num-threads", "2", "-assert-config", "Debug"]
-  let isOptimized = Context.environment["IGNAREO_QUICK_MACHINES"] != nil
+  let optimized = ["-O", "-assert-config", "Debug"]
   return .target(
-    name: name, dependencies: dependencies, swiftSettings: settings + (isOptimized ? [.unsafeFlags(optimized)] : []))
+    name: name, dependencies: dependencies, swiftSettings: settings + (isTestBuild ? [.unsafeFlags(optimized)] : []))
 }
 
 func target(_ name: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []) -> Target {
