@@ -151,13 +151,17 @@ import Testing
         "POST /batches HTTP/1.1\r\nHost: c\r\nContent-Type: application/x-ndjson\r\nIdempotency-Key: k\r\n"
           + "Content-Length: 1000\r\n\r\n{\"task\":\"echo\"}\n")
       try await coordinator.until {
-        if case .reading? = coordinator.service.dispatcher.book.use(ofKey: "k") { true } else { false }
+        if case .reading? = coordinator.service.dispatcher.book.use(ofKey: ScopedKey("k", owner: nil)) {
+          true
+        } else {
+          false
+        }
       }
       let busy = try await coordinator.send(
         "POST", "/batches", body: #"{"tasks":[{"task":"echo"}]}"#, headers: ["Idempotency-Key": "k"])
       #expect(busy.status == 409 && busy.headers["Retry-After"] != nil)
       peer.close()
-      try await coordinator.until { coordinator.service.dispatcher.book.use(ofKey: "k") == nil }
+      try await coordinator.until { coordinator.service.dispatcher.book.use(ofKey: ScopedKey("k", owner: nil)) == nil }
       try await expectNothingKept(coordinator)
     }
   }

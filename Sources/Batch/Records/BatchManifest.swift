@@ -79,11 +79,15 @@ package struct BatchManifest: Sendable, Equatable {
 
   package struct Addition: Sendable, Equatable {
     package var key: String
+    /// The client that sent the key; nil if it was not authenticated, or a released coordinator stored the key.
+    package var owner: String?
     package var digest: Digest
     /// Nil for the items of a pool, and where a released coordinator took the tasks.
     package var receipt: TaskReceipt?
 
-    package init(key: String, digest: Digest) { (self.key, self.digest) = (key, digest) }
+    package init(key: String, owner: String? = nil, digest: Digest) {
+      (self.key, self.owner, self.digest) = (key, owner, digest)
+    }
   }
 
   package init(
@@ -119,7 +123,7 @@ package struct BatchManifest: Sendable, Equatable {
     resultsTo = json["results_to"].flatMap { NamedPool.list($0).first }
     addedAt = json["added_ms"]?.int.map { Timestamp(milliseconds: Int64($0)) }
     if let key = json["added_key"]?.string, let digest = json["added_digest"].flatMap({ Digest($0) }) {
-      addition = Addition(key: key, digest: digest)
+      addition = Addition(key: key, owner: json["added_by"]?.string, digest: digest)
       addition?.receipt = TaskReceipt(membersOf: json)
     }
   }
@@ -146,6 +150,7 @@ package struct BatchManifest: Sendable, Equatable {
     if let addedAt { writer.member("added_ms", addedAt.milliseconds) }
     if let addition {
       writer.member("added_key", addition.key)
+      writer.member("added_by", ifPresent: addition.owner)
       writer.array("added_digest") { addition.digest.write(into: &$0) }
       addition.receipt?.write(into: &writer)
     }
@@ -206,6 +211,7 @@ extension BatchManifest.Addition {
     var writer = JSONWriter()
     writer.object {
       $0.member("added_key", key)
+      $0.member("added_by", ifPresent: owner)
       $0.array("added_digest") { digest.write(into: &$0) }
     }
     return writer.bytes
@@ -216,7 +222,7 @@ extension BatchManifest.Addition {
     guard !bytes.isEmpty, let json = try? JSONValue.parse(bytes), let key = json["added_key"]?.string,
       let digest = json["added_digest"].flatMap({ BatchManifest.Digest($0) })
     else { return nil }
-    self.init(key: key, digest: digest)
+    self.init(key: key, owner: json["added_by"]?.string, digest: digest)
   }
 }
 

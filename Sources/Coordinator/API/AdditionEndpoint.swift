@@ -27,7 +27,7 @@ final class AdditionEndpoint {
     }
     guard batch.manifest.joining == nil else { throw .fedByPools(batch) }
     guard let intake = batch.intake else { return try answerAgain(exchange, options, of: batch) }
-    if let key = options.idempotencyKey {
+    if let key = options.scopedKey(of: exchange) {
       switch intake.keys[key] {
       case .reading?: throw .keyInUse
       case .taken(let earlier)?: return compare(exchange, options, with: earlier, batch)
@@ -37,7 +37,7 @@ final class AdditionEndpoint {
     guard intake.state == .open else { throw .closedBatch(batch) }
     let addition = try Addition(exchange, options, to: batch, intake, self)
     if let problem = addition.obstacle { throw problem }
-    if let key = options.idempotencyKey { intake.reserve(key: key) }
+    if let key = options.scopedKey(of: exchange) { intake.reserve(key: key) }
     TaskReading(exchange, options, for: addition).start()
   }
 
@@ -62,7 +62,7 @@ final class AdditionEndpoint {
   private func answerAgain(
     _ exchange: HTTPExchange, _ options: SubmissionOptions, of batch: BatchRecord
   ) throws(Problem) {
-    guard batch.manifest.isOpen, let key = options.idempotencyKey else { throw .closedBatch(batch) }
+    guard batch.manifest.isOpen, let key = options.scopedKey(of: exchange) else { throw .closedBatch(batch) }
     batch.journal.findAddition(key) { [self] found in
       guard case .success(let earlier) = found else { return exchange.respond(.unreadable) }
       guard let earlier else { return exchange.respond(.closedBatch(batch)) }
@@ -146,7 +146,7 @@ private final class Addition: TaskTaker {
 
   func accept(_ digest: BodyDigest) {
     if let problem = obstacle { return refuse(problem) }
-    let addition = options.idempotencyKey.map { BatchManifest.Addition(key: $0, digest: digest.kept) }
+    let addition = options.scopedKey(of: exchange).map { BatchManifest.Addition($0, digest: digest.kept) }
     gathering.offer.addition = addition
     intake.add(Swift.exchange(&gathering.offer, with: TaskOffer())) { [self] problem in
       if let problem { return refuse(problem) }
@@ -159,7 +159,7 @@ private final class Addition: TaskTaker {
 
   func refuse(_ problem: Problem) {
     leave()
-    if let key = options.idempotencyKey { intake.release(key: key) }
+    if let key = options.scopedKey(of: exchange) { intake.release(key: key) }
     exchange.respond(problem)
   }
 

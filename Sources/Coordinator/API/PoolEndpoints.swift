@@ -69,7 +69,7 @@ final class PoolEndpoints {
   func take(_ name: String, _ exchange: HTTPExchange) throws(Problem) {
     guard PoolName.isValid(name) else { throw .badPoolName(name) }
     let options = try SubmissionOptions(ofItems: exchange)
-    if let key = options.idempotencyKey {
+    if let key = options.scopedKey(of: exchange) {
       switch book.use(ofKey: key, name) {
       case .reading?: throw .keyInUse
       case .taken(let earlier)?: return compare(exchange, options, with: earlier.digest, name)
@@ -78,7 +78,7 @@ final class PoolEndpoints {
     }
     let call = ItemCall(exchange, options, to: name, self)
     if let problem = call.obstacle { throw problem }
-    if let key = options.idempotencyKey { book.reserve(key: key, name) }
+    if let key = options.scopedKey(of: exchange) { book.reserve(key: key, name) }
     TaskReading(exchange, options, for: call).start()
   }
 
@@ -136,7 +136,9 @@ private final class ItemCall: TaskTaker {
     if let problem = obstacle { return refuse(problem) }
     let pool: PoolRecord
     do throws(Problem) { pool = try endpoint.book.open(name) } catch { return refuse(error) }
-    let origin = options.idempotencyKey.map { ItemOrigin.call(BatchManifest.Addition(key: $0, digest: digest.kept)) }
+    let origin = options.scopedKey(of: exchange).map {
+      ItemOrigin.call(BatchManifest.Addition($0, digest: digest.kept))
+    }
     let items = draft.takeItems()
     // Who brings the first ones says how they are used.
     let use = use ?? (items.isEmpty ? .undecided : .once)
@@ -150,7 +152,7 @@ private final class ItemCall: TaskTaker {
 
   func refuse(_ problem: Problem) {
     endpoint.room.held -= draft.bytes
-    if let key = options.idempotencyKey { endpoint.book.release(key: key, name) }
+    if let key = options.scopedKey(of: exchange) { endpoint.book.release(key: key, name) }
     exchange.respond(problem)
   }
 }

@@ -82,11 +82,11 @@ final class SubmissionEndpoint {
   ) throws(Problem) {
     if let trouble = journal.engine.trouble { throw .noSpace(trouble) }
     guard dispatcher.book.makeRoom() else { throw .full }
-    if let key = options.idempotencyKey {
+    if let key = options.scopedKey(of: exchange) {
       switch dispatcher.book.use(ofKey: key) {
       case .reading?: throw .keyInUse
       case .taken(let digest, let id)?: return compare(exchange, options, with: digest, of: id)
-      case .gone?: throw .batchGone(key)
+      case .gone?: throw .batchGone(key.text)
       case nil: break
       }
     }
@@ -95,7 +95,7 @@ final class SubmissionEndpoint {
     {
       throw .tooManyBatches(caller)
     }
-    if let key = options.idempotencyKey { dispatcher.book.reserve(key: key) }
+    if let key = options.scopedKey(of: exchange) { dispatcher.book.reserve(key: key) }
     let id = nextID()
     read(options, BatchDraft(id: id, journal: journal.begin(id)))
   }
@@ -126,7 +126,7 @@ final class SubmissionEndpoint {
   }
 
   private func respond(_ exchange: HTTPExchange, _ options: SubmissionOptions, _ problem: Problem) {
-    if let key = options.idempotencyKey { dispatcher.book.release(key: key) }
+    if let key = options.scopedKey(of: exchange) { dispatcher.book.release(key: key) }
     exchange.respond(problem)
   }
 

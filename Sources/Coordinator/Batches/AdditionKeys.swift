@@ -8,9 +8,9 @@ struct AdditionKeys {
     case taken(BatchManifest.Addition)
   }
 
-  private var uses: [String: Use] = [:]
+  private var uses: [ScopedKey: Use] = [:]
   /// Those that were taken, the oldest first.
-  private var order: [String] = []
+  private var order: [ScopedKey] = []
 
   init(_ additions: [BatchManifest.Addition]) {
     for addition in additions { bind(addition) }
@@ -18,18 +18,18 @@ struct AdditionKeys {
 
   var isEmpty: Bool { uses.isEmpty }
 
-  subscript(key: String) -> Use? { uses[key] }
+  subscript(key: ScopedKey) -> Use? { uses[key] ?? uses[key.unowned] }
 
-  mutating func reserve(_ key: String) { uses[key] = .reading }
+  mutating func reserve(_ key: ScopedKey) { uses[key] = .reading }
 
   /// Forgets a call of which nothing was kept.
-  mutating func release(_ key: String) {
+  mutating func release(_ key: ScopedKey) {
     if case .reading? = uses[key] { uses[key] = nil }
   }
 
   mutating func bind(_ addition: BatchManifest.Addition) {
-    uses[addition.key] = .taken(addition)
-    order.append(addition.key)
+    uses[addition.scopedKey] = .taken(addition)
+    order.append(addition.scopedKey)
     guard order.count > CoordinatorLimits.additionKeys else { return }
     // Many at once: taking the first of an array moves all the others.
     for key in order.prefix(CoordinatorLimits.additionKeys / 10) { uses[key] = nil }

@@ -4,13 +4,13 @@ import Loop
 
 /// The key of a submission, and what came under it.
 struct IdempotencyKey: Sendable {
-  let text: String
+  let scoped: ScopedKey
   let digest: BatchManifest.Digest
 
   /// Nil for a batch that came without one.
   init?(_ manifest: BatchManifest) {
     guard let text = manifest.idempotencyKey, let digest = manifest.digest else { return nil }
-    (self.text, self.digest) = (text, digest)
+    (scoped, self.digest) = (ScopedKey(text, owner: manifest.owner), digest)
   }
 }
 
@@ -51,12 +51,12 @@ final class BatchBook {
   private var first = 0
   /// How far the search for old ones has come.
   private var swept = 0
-  private var keys: [String: KeyUse] = [:]
-  private var keyOfBatch: [UUIDv7: String] = [:]
+  private var keys: [ScopedKey: KeyUse] = [:]
+  private var keyOfBatch: [UUIDv7: ScopedKey] = [:]
   var retries = RetryBook()
   private(set) var activity = ActivityRoom(CoordinatorLimits.activityBytes)
   /// Keys whose batches are gone, and until when they are remembered: in that order, more or less.
-  private var goneKeys = FIFO<(until: Int64, key: String, batch: UUIDv7)>()
+  private var goneKeys = FIFO<(until: Int64, key: ScopedKey, batch: UUIDv7)>()
   /// The directories of batches and pools that the start could not read.
   var unreadablePaths: [String] = []
   /// Pools that are not served, because a batch that may take from them is unreadable.
@@ -221,7 +221,7 @@ final class BatchBook {
   }
 
   /// A batch that is gone already, of which an earlier coordinator has left the key.
-  func remember(_ key: String, of id: UUIDv7, until: Int64) {
+  func remember(_ key: ScopedKey, of id: UUIDv7, until: Int64) {
     keys[key] = .gone
     goneKeys.append((until, key, id))
   }
@@ -298,9 +298,9 @@ final class BatchBook {
 
   // MARK: Idempotency keys
 
-  func use(ofKey key: String) -> KeyUse? { keys[key] }
-  func reserve(key: String) { keys[key] = .reading }
-  func release(key: String) { keys[key] = nil }
+  func use(ofKey key: ScopedKey) -> KeyUse? { keys[key] ?? keys[key.unowned] }
+  func reserve(key: ScopedKey) { keys[key] = .reading }
+  func release(key: ScopedKey) { keys[key] = nil }
 
   /// The key and what came under it, as the batch's manifest says.
   func bindKey(of batch: BatchManifest) {
@@ -308,7 +308,7 @@ final class BatchBook {
   }
 
   func bind(_ key: IdempotencyKey, to batch: UUIDv7) {
-    keys[key.text] = .taken(key.digest, batch)
-    keyOfBatch[batch] = key.text
+    keys[key.scoped] = .taken(key.digest, batch)
+    keyOfBatch[batch] = key.scoped
   }
 }

@@ -25,8 +25,8 @@ final class BatchIntake: @unchecked Sendable {
   private var writer: JournalWriter { dispatcher.book.journal.writer }
   var state: IntakeState { writer.machine.intakeState(of: id) }
 
-  func reserve(key: String) { keys.reserve(key) }
-  func release(key: String) { keys.release(key) }
+  func reserve(key: ScopedKey) { keys.reserve(key) }
+  func release(key: ScopedKey) { keys.release(key) }
 
   func accepted(_ receipt: TaskReceipt, under addition: BatchManifest.Addition?) {
     latestReceipt = receipt

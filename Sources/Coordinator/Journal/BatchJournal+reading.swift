@@ -141,11 +141,11 @@ extension BatchJournal {
   /// batch has ended.
   ///
   /// - Parameter then: gets nil for a key that did not come.
-  func findAddition(_ key: String, _ then: @escaping (Readout<BatchManifest.Addition?>) -> Void) {
+  func findAddition(_ key: ScopedKey, _ then: @escaping (Readout<BatchManifest.Addition?>) -> Void) {
     var found: BatchManifest.Addition?
     LogWalk(engine, tasks) { record, _ in
       guard case .accepted(_, let json) = record, let value = try? JSONValue.parse(json),
-        let addition = BatchManifest(value)?.addition, addition.key == key
+        let addition = BatchManifest(value)?.addition, [key, key.unowned].contains(addition.scopedKey)
       else { return }
       found = addition
     }.start { isWhole in then(isWhole || found != nil ? .success(found) : .failure(UnreadableLog())) }

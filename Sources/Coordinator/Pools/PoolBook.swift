@@ -113,9 +113,9 @@ final class PoolBook: @unchecked Sendable {
     feed(.itemsAdded(pool.id, count))
   }
 
-  func use(ofKey key: String, _ name: String) -> AdditionKeys.Use? { keys[name]?[key] }
-  func reserve(key: String, _ name: String) { keys[name, default: AdditionKeys([])].reserve(key) }
-  func release(key: String, _ name: String) {
+  func use(ofKey key: ScopedKey, _ name: String) -> AdditionKeys.Use? { keys[name]?[key] }
+  func reserve(key: ScopedKey, _ name: String) { keys[name, default: AdditionKeys([])].reserve(key) }
+  func release(key: ScopedKey, _ name: String) {
     keys[name]?.release(key)
     // A pool that never came to be leaves nothing.
     if keys[name]?.isEmpty == true { keys[name] = nil }

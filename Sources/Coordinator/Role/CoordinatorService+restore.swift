@@ -75,7 +75,7 @@ extension CoordinatorService {
       dispatcher.book.add(shelved, batch.id, retry)
       if let key { dispatcher.book.bind(key, to: batch.id) }
     case .gone(let key, let endedAt):
-      dispatcher.book.remember(key.text, of: batch.id, until: endedAt + CoordinatorLimits.keysKept)
+      dispatcher.book.remember(key.scoped, of: batch.id, until: endedAt + CoordinatorLimits.keysKept)
     case .running(let recovery):
       guard let manifest = recovery.manifest else { return }
       let kept = journal.restore(batch.id, recovery)

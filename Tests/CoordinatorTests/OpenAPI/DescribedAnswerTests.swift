@@ -182,7 +182,7 @@ private final class Asker: @unchecked Sendable {
     peer.send(
       "POST /batches HTTP/1.1\r\nHost: c\r\nIdempotency-Key: held\r\nContent-Type: application/x-ndjson\r\n"
         + "Content-Length: 9\r\n\r\n{")
-    try await coordinator.until { coordinator.service.dispatcher.book.use(ofKey: "held") != nil }
+    try await coordinator.until { coordinator.service.dispatcher.book.use(ofKey: ScopedKey("held", owner: nil)) != nil }
     try await ask("POST", "/batches", "{}", key: "held", is: 409)
     peer.close()
   }
