@@ -48,6 +48,7 @@ final class AdditionEndpoint {
       return exchange.respond(json: BatchDocument.bytes(of: batch, dispatcher))
     }
     if let problem = trouble { throw problem }
+    dispatcher.log.audit(.closeBatch, batch.id.text, by: exchange)
     intake.close { problem in
       if let problem { return exchange.respond(problem) }
       exchange.respond(json: BatchDocument.bytes(of: batch, dispatcher))

@@ -61,7 +61,7 @@ final class BatchEndpoints {
   func delete(_ id: UUIDv7?, _ exchange: HTTPExchange) throws(Problem) {
     let isPurge = try RequestQuery(exchange).flag("purge")
     // One that cannot be read can be deleted.
-    if isPurge, let id, book.isShelved(id) { return book.remove(id) { exchange.respond(status: 204) } }
+    if isPurge, let id, book.isShelved(id) { return purge(id, exchange) }
     let batch = try find(id, exchange)
     if isPurge {
       guard batch.outcome != nil else {
@@ -70,12 +70,18 @@ final class BatchEndpoints {
           detail: "Only a finished batch can be purged; cancel it first with DELETE and no ?purge=.",
           instance: exchange.request.path)
       }
-      return book.remove(batch.id) { exchange.respond(status: 204) }
+      return purge(batch.id, exchange)
     }
     guard batch.outcome == nil else { return try show(id, exchange) }
+    dispatcher.log.audit(.cancelBatch, batch.id.text, by: exchange)
     let answer = CancelAnswer(batch, dispatcher, exchange)
     dispatcher.cancel(batch) { answer.isKept = true }
     answer.wait()
+  }
+
+  private func purge(_ id: UUIDv7, _ exchange: HTTPExchange) {
+    dispatcher.log.audit(.purgeBatch, id.text, by: exchange)
+    book.remove(id) { exchange.respond(status: 204) }
   }
 }
 

@@ -17,17 +17,21 @@ final class CancellationEndpoint {
 
   /// Responds with the task once it is known how the cancellation went, or after a while with 202.
   func cancel(_ index: Int, of batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
-    try cancel([index], of: batch, exchange)
+    try cancel([index], listed: "\(index)", of: batch, exchange)
     awaitOutcome(of: index, in: batch, exchange, until: dispatcher.loop.now + CoordinatorLimits.cancelAnswer)
   }
 
   /// Does not wait: the tasks' results show how it went.
   func cancelMany(of batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
-    try cancel(try Self.indexes(RequestQuery(exchange)["index"] ?? ""), of: batch, exchange)
+    let list = RequestQuery(exchange)["index"] ?? ""
+    try cancel(try Self.indexes(list), listed: list, of: batch, exchange)
     exchange.respond(status: 202, json: BatchDocument.bytes(of: batch, dispatcher))
   }
 
-  private func cancel(_ indexes: [Int], of batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
+  /// - Parameter list: the indexes for the audit log; nil when a request that was logged is applied again.
+  private func cancel(
+    _ indexes: [Int], listed list: String?, of batch: BatchRecord, _ exchange: HTTPExchange
+  ) throws(Problem) {
     let isConditional = try RequestQuery(exchange).choice("if", of: ["queued"]) != nil
     guard !dispatcher.machine.takeover.holds(batch.id) else {
       throw Problem(
@@ -35,6 +39,10 @@ final class CancellationEndpoint {
         detail: "The coordinator does not know yet which of its tasks are running; retry in a second.", retryAfter: 1)
     }
     guard batch.outcome == nil else { return }
+    if let list {
+      let detail = "index=\(list)\(isConditional ? " if=queued" : "")"
+      dispatcher.log.audit(.cancelTasks, batch.id.text, detail: detail, by: exchange)
+    }
     dispatcher.feed(.cancelTasks(batch.id, TaskCancellation(indexes, isConditional ? .ifQueued : .always)))
   }
 
@@ -56,7 +64,7 @@ final class CancellationEndpoint {
     }
     guard dispatcher.loop.now < deadline else { return respond(202, index, batch, exchange) }
     // A task that is queued again has lost the request.
-    if !progress.isBeingCancelled { try? cancel([index], of: batch, exchange) }
+    if !progress.isBeingCancelled { try? cancel([index], listed: nil, of: batch, exchange) }
     dispatcher.loop.schedule(after: pause) { [self] in
       awaitOutcome(of: index, in: batch, exchange, until: deadline, pause: min(pause * 5 / 4, Self.longestPoll))
     }

@@ -14,6 +14,16 @@ struct ChangeDocument: Equatable {
   let change: BatchChange
   private(set) var secrets = Secrets()
 
+  /// What changes apart from `paused`, for the audit log.
+  fileprivate var changedFields: [String] {
+    var fields: [String] = []
+    if let priority = change.priority { fields.append("priority=\(priority)") }
+    if let stopAfter = change.stopAfter { fields.append("stop_after=\(stopAfter)") }
+    if !change.limits.isEmpty { fields.append("limits") }
+    if !secrets.isEmpty { fields.append("secrets") }
+    return fields
+  }
+
   init(_ body: [UInt8]) throws(Problem) {
     let value: JSONValue
     do throws(JSONError) { value = try JSONValue.parse(body) } catch {
@@ -99,7 +109,15 @@ extension BatchEndpoints {
     }
   }
 
+  private func audit(_ document: ChangeDocument, of batch: BatchRecord, _ exchange: HTTPExchange) {
+    let (log, id, fields) = (dispatcher.log, batch.id.text, document.changedFields)
+    if !fields.isEmpty { log.audit(.changeBatch, id, detail: fields.joined(separator: " "), by: exchange) }
+    guard let isPaused = document.isPaused else { return }
+    log.audit(isPaused ? .pauseBatch : .resumeBatch, id, detail: document.resends ? "resend" : nil, by: exchange)
+  }
+
   private func apply(_ document: ChangeDocument, to batch: BatchRecord, _ exchange: HTTPExchange) {
+    audit(document, of: batch, exchange)
     var isAnswered = false
     let timer = exchange.loop.schedule(after: CoordinatorLimits.changeAnswer) { [dispatcher] in
       isAnswered = true

@@ -211,7 +211,9 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
 
   private func takeOver(_ exchange: HTTPExchange) throws(Problem) {
     let fencing = batches.dispatcher.fencing
-    fencing.feed(.takeOver(reusesItems: try RequestQuery(exchange).flag("reuse_items")))
+    let reusesItems = try RequestQuery(exchange).flag("reuse_items")
+    batches.dispatcher.log.audit(.takeover, "self", detail: reusesItems ? "reuse_items" : nil, by: exchange)
+    fencing.feed(.takeOver(reusesItems: reusesItems))
     exchange.respond(status: 202, json: Array(#"{"standing":"\#(fencing.standing.name)"}"#.utf8))
   }
 

@@ -50,6 +50,7 @@ final class PoolEndpoints {
     guard batches.isEmpty, pool.claims == 0, pool.intake.isIdle else {
       throw .poolInUse(exchange.request.path, by: batches.map(\.text))
     }
+    book.log.audit(.dropPool, pool.name, by: exchange)
     book.remove(pool) { exchange.respond(status: 204) }
   }
 
@@ -58,6 +59,7 @@ final class PoolEndpoints {
     if let trouble { throw trouble }
     if let batch = book.batches(feeding: pool).first { throw .poolIsFed(pool.name, by: batch) }
     if pool.feedersToCome > 0 { throw .poolIsClaimed }
+    book.log.audit(.closePool, pool.name, by: exchange)
     pool.intake.close { [book] problem in
       if let problem { return exchange.respond(problem) }
       exchange.respond(json: PoolDocument.bytes(of: pool, book))

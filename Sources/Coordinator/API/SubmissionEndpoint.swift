@@ -70,6 +70,7 @@ final class SubmissionEndpoint {
         if let problem {
           refuse(exchange, options, draft, problem)
         } else {
+          dispatcher.log.audit(.retryBatch, batch.id.text, detail: "batch=\(draft.id.text)", by: exchange)
           accept(exchange, options, draft, options.digest)
         }
       }.read()

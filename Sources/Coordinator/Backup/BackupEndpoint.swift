@@ -25,6 +25,7 @@ final class BackupEndpoint {
       "Content-Disposition": "attachment; filename=\"ignareo-backup.tar\"",
     ]
     guard !exchange.request.methodIs("HEAD") else { return exchange.respond(status: 200, headers: headers) }
+    pools.log.audit(.backup, "self", by: exchange)
     exchange.startStream(status: 200, headers: headers)
     exchanges[ObjectIdentifier(exchange)] = exchange
     exchange.onAbort { [self] in exchanges[ObjectIdentifier(exchange)] = nil }

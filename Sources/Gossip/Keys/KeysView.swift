@@ -45,6 +45,8 @@ package final class KeysView: @unchecked Sendable {
       defer { underWay -= 1 }
       do throws(UnsafeKeyChange) {
         let report = try await keys.make(order.change, isForced: order.isForced)
+        let detail = order.change.verb + (order.isForced ? " force" : "")
+        keys.membership.log.audit(.changeKeys, order.change.fingerprint.text, detail: detail, by: exchange)
         exchange.respond(json: report.json)
       } catch {
         exchange.respond(

@@ -17,6 +17,7 @@ extension NodesView {
       return exchange.respond(.noMember(name, exchange.request.path))
     }
     if member.isSelf, let drainSelf {
+      membership.log.audit(.drain, name, by: exchange)
       drainSelf()
       return exchange.respond(status: 202, json: Self.draining(name))
     }
@@ -30,6 +31,8 @@ extension NodesView {
           "'\(name)' is not a node (\(member.meta.roleName)): stop it with SIGTERM on its host.",
           exchange.request.path))
     }
+    // Logged before the call: the node may drain even if its response is lost.
+    membership.log.audit(.drain, name, by: exchange)
     exchange.loop.spawn {
       var request = calls.request("/drain", of: name, at: http, method: "POST")
       request.timeout = Self.drainTimeout

@@ -141,6 +141,7 @@ package final class NodeAPI: HTTPHandler, @unchecked Sendable {
     case (.openAPI, _): exchange.respond(json: description)
     case (.login, _): LoginPage.answer(exchange)
     case (.drain, _):
+      pool.log.audit(.drain, "self", by: exchange)
       surroundings.drain()
       exchange.respond(status: 202, json: Array(#"{"status":"draining"}"#.utf8))
     }

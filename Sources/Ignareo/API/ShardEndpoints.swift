@@ -261,6 +261,8 @@ final class ShardEndpoints {
     } catch {
       return exchange.respond(error)
     }
+    // Coordinators recall shards routinely, and log the client's request themselves.
+    if exchange.caller?.hasToken == true { pool.log.audit(.cancelShard, id.text, by: exchange) }
     let hadEnded = shard.hasEnded
     if !hadEnded, !choice.handsBack { handBackDoomed(with: shard, choice) }
     let cancelled = choice.handsBack ? shard.handBack(choice.indexes) : shard.cancel(choice.indexes)

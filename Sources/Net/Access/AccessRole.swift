@@ -26,6 +26,8 @@ package struct Caller: Sendable, Equatable {
   /// Of his token; nil: he has shown a certificate.
   let digest: [UInt8]?
 
+  package var hasToken: Bool { digest != nil }
+
   init(name: String, role: AccessRole, digest: [UInt8]? = nil) {
     (self.name, self.role, self.digest) = (name, role, digest)
   }
