@@ -59,7 +59,7 @@ final class RegisteredTasks: ValueHolder, @unchecked Sendable {
     let part = pool.isDraining ? drafts : drafts.prefix(Limits.tasksPerTurn)
     let rest = drafts.dropFirst(part.count)
     room.shrink(tasks: rest.count, bytes: rest.reduce(0) { $0 + $1.bytes })
-    add(pool.register(Array(part)))
+    add(pool.register(Array(part), by: exchange.caller?.name))
     guard !rest.isEmpty else { return answerOnceWanted() }
     pool.loop.execute { [self] in register(rest, room) }
   }

@@ -110,7 +110,7 @@ final class TaskEndpoints {
   func cancel(_ id: String, _ exchange: HTTPExchange) {
     do throws(Problem) {
       let record = try find(id, exchange)
-      pool.cancel(record)
+      try pool.cancel(record, for: exchange.caller, at: exchange.peer)
       // Its own clean-up is bounded, so this wait is over before the limit is.
       let join = Join([record], for: Limits.longestWait, on: pool.loop) { _ in exchange.respond(json: record.json) }
       exchange.onAbort { join.abandon() }

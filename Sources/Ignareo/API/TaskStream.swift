@@ -81,7 +81,7 @@ final class TaskStream: LineTaker, RoomWaiter, @unchecked Sendable {
     guard !batch.isEmpty else { return }
     let drafts = batch
     (batch, batchBytes) = ([], 0)
-    registered.add(pool.register(drafts))
+    registered.add(pool.register(drafts, by: exchange.caller?.name))
   }
 
   // MARK: Waiting for room

@@ -59,8 +59,8 @@ package final class TaskPool: @unchecked Sendable {
   // MARK: Taking
 
   /// Registers tasks for which `checkRoom` found room in this same turn, and starts what can start.
-  package func register(_ drafts: [CheckedTask]) -> [TaskRecord] {
-    let records = drafts.map { insert($0, owner: .node, attemptsBefore: 0) }
+  package func register(_ drafts: [CheckedTask], by submitter: String? = nil) -> [TaskRecord] {
+    let records = drafts.map { insert($0, owner: .node(submitter: submitter), attemptsBefore: 0) }
     fillPlaces()
     return records
   }

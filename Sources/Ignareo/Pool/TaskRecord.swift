@@ -22,8 +22,8 @@ package final class TaskRecord: @unchecked Sendable {
   }
 
   enum Owner {
-    /// Registered with this node, which keeps its result.
-    case node
+    /// Registered with this node, which keeps its result. `submitter` names the token or certificate, if any.
+    case node(submitter: String?)
     /// Belongs to a shard, which sends its result on. `index` is the task's place in its batch.
     case shard(ShardRun, index: Int)
   }

@@ -28,7 +28,7 @@ final class SocketEndpoint {
     guard !pool.isDraining else { return exchange.respond(Problem(PoolRefusal.draining)) }
     do throws(WebSocketHandshake.Refusal) {
       try exchange.openWebSocket { [self] in
-        let socket = TaskSocket($0, self)
+        let socket = TaskSocket($0, self, caller: exchange.caller)
         sockets[ObjectIdentifier(socket)] = socket
         opened += 1
         return socket

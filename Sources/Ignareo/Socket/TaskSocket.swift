@@ -14,6 +14,7 @@ internal import Net
 final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
   private let socket: WebSocketConnection
   private let endpoint: SocketEndpoint
+  private let caller: Caller?
   private var pool: TaskPool { endpoint.pool }
   private lazy var whenEnded: (TaskRecord) -> Void = { [weak self] in self?.ended($0) }
 
@@ -30,9 +31,10 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
   private var isReading = false
   private var mustEnd = false
 
-  init(_ socket: WebSocketConnection, _ endpoint: SocketEndpoint) {
+  init(_ socket: WebSocketConnection, _ endpoint: SocketEndpoint, caller: Caller?) {
     self.socket = socket
     self.endpoint = endpoint
+    self.caller = caller
   }
 
   private func countWaiting() {
@@ -115,7 +117,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
         throw Problem(error)
       }
       // None of them ends within this turn, so that none can be missed.
-      let records = pool.register(submission.drafts)
+      let records = pool.register(submission.drafts, by: caller?.name)
       for record in records { record.whenEnded = whenEnded }
       unended += records.count
       socket.send(text: SocketAnswer.registered(records, asList: asList))
@@ -132,7 +134,7 @@ final class TaskSocket: WebSocketDelegate, ValueHolder, @unchecked Sendable {
       if UUIDv7(id) == nil { problem.detail += " cancel takes the id that registered has, not the submitter's own." }
       throw problem.about("/cancel")
     }
-    pool.cancel(record)
+    do { try pool.cancel(record, for: caller, at: socket.peer) } catch { throw error.about("/cancel") }
     socket.send(text: SocketAnswer.cancelled(record))
   }
 
