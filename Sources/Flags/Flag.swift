@@ -43,11 +43,10 @@ package struct Flag: Sendable {
     }
   }
 
-  /// The flags as a table of two columns for a help page, one line each.
-  package static func table(_ flags: [Flag]) -> String {
-    let width = (flags.map { $0.usage.count }.max() ?? 0) + 2
-    return flags.map { flag in
-      "  \(flag.usage)" + String(repeating: " ", count: width - flag.usage.count) + flag.summary + "\n"
-    }.joined()
+  /// The flags as a table of two columns for a help page.
+  package static func table(_ flags: [Flag], width: Int = Explained.helpColumns) -> String {
+    var table = Explained()
+    for flag in flags { table.add(flag.usage, flag.summary) }
+    return table.text(indent: 2, width: width)
   }
 }

@@ -56,20 +56,15 @@ struct Command: Sendable {
     throw UsageError("no command '\(Table.printable(name))'; did you mean '\(nearest.name)'?")
   }
 
-  /// Help is wrapped to this many columns in a pipe and on wider terminals.
-  static let helpColumns = 100
-
   var page: String { page(width: .max) }
 
   /// - Parameter width: the columns that there are.
   func page(width: Int) -> String {
-    let width = min(width, Self.helpColumns)
-    var table = Explained()
-    for flag in flags { table.add(flag.usage, flag.summary) }
+    let width = min(width, Explained.helpColumns)
     let head = "ignareo \(name)\(operands.isEmpty ? "" : " " + operands)\(flags.isEmpty ? "" : " [flags]")"
     var sections = [head, "\(summary.prefix(1).uppercased())\(summary.dropFirst())."]
     if !examples.isEmpty { sections.append("Examples:\n  " + examples.joined(separator: "\n  ")) }
-    if !flags.isEmpty { sections.append("Flags:\n" + String(table.text(indent: 2, width: width).dropLast())) }
+    if !flags.isEmpty { sections.append("Flags:\n" + String(Flag.table(flags, width: width).dropLast())) }
     if !details.isEmpty { sections.append(details) }
     return Explained.folded(sections.joined(separator: "\n\n"), to: width) + "\n"
   }

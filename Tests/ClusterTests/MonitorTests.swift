@@ -113,6 +113,7 @@ import Testing
     let help = try Program(["--help"], of: "MonitorExample")
     #expect(try await help.exitStatus() == 0)
     #expect(help.output.contains("--drain-timeout SECONDS") && help.output.contains("monitor") && help.errors.isEmpty)
+    #expect(help.output.split(separator: "\n").allSatisfy { $0.count <= 100 })
     let wrong = try Program(["--joint", "x"], of: "MonitorExample")
     #expect(try await wrong.exitStatus() == 2)
     #expect(wrong.output.isEmpty && wrong.errors.split(separator: "\n").count == 1 && wrong.errors.contains("--join"))

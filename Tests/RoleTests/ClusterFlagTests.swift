@@ -103,7 +103,7 @@ import Testing
   @Test("the help table has a line for each flag")
   func table() {
     let flags = ClusterFlags.declarations(for: .coordinator)
-    let lines = Flag.table(flags).split(separator: "\n")
+    let lines = Flag.table(flags, width: .max).split(separator: "\n")
     #expect(lines.count == flags.count)
     #expect(lines.contains { $0.contains("--gossip HOST:PORT") && $0.contains("127.0.0.1:7946") })
   }

@@ -49,17 +49,19 @@ package enum NodeRole {
 
   /// What `--help` says of a program of a user's own.
   static func help(program: String, _ types: TaskTypes) -> String {
-    """
-    \(program) [flags]
+    let page = """
+      \(program) [flags]
 
-    Runs a node with the task types \(types.names.joined(separator: ", ")).
+      Runs a node with the task types \(types.names.joined(separator: ", ")).
 
-    \(Flag.table(NodeConfiguration.declarations))
-    Every flag can also be set from the environment: --join from IGNAREO_JOIN.
-    Prints one line on standard output when it is ready: {"event":"ready","role":"node","name":…,"http":…}
-    SIGTERM or SIGINT: stops accepting tasks, drains, leaves the cluster. A second signal exits immediately.
+      Flags:
+      \(Flag.table(NodeConfiguration.declarations))
+      Every flag can also be set from the environment: --join from IGNAREO_JOIN.
+      Prints one line on standard output when it is ready: {"event":"ready","role":"node","name":…,"http":…}
+      SIGTERM or SIGINT: stops accepting tasks, drains, leaves the cluster. A second signal exits immediately.
 
-    """
+      """
+    return Explained.folded(page, to: Explained.helpColumns)
   }
 
   static func loops(_ count: Int, first: EventLoop) throws(StartError) -> [EventLoop] {

@@ -49,7 +49,7 @@ enum FlowSchema {
         for verb in verbs { properties.member(verb, raw: url.utf8) }
         properties.member("as", raw: name.utf8)
         HTTPArguments.schema["properties"]?.forEachMember { name, field in
-          guard !(name == "url"), !(name == "method"), !(name == "save"), !(name == "extract") else { return }
+          guard HTTPArguments.names.contains(name.string), !(name == "url"), !(name == "method") else { return }
           properties.object(name.string) { either in
             either.array("anyOf") { array in
               array.value(field)

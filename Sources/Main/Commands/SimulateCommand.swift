@@ -4,9 +4,13 @@ import Simulation
 extension Command {
   static let simulate = Command(
     "simulate", "membership | batch | failover", "run the production state machines in a deterministic simulation",
+    examples: [
+      "ignareo simulate batch --seed 1 --nodes 5 --runs 3",
+      "ignareo simulate membership --scenario partition.txt --trace events.txt",
+    ],
     details: """
       membership: the gossip protocol, on many members. batch: the scheduler and the journal of a coordinator, with \
-      its nodes, its disk and its submitters. failover: two coordinators on copies of one data directory, with chaos \
+      its nodes, its disk and its clients. failover: two coordinators on copies of one data directory, with chaos \
       drawn from the seed. The same seed, size and scenario give a byte-identical run.
       Scenarios of membership: \(Scenario.names.joined(separator: ", ")).
       Scenarios of batch: \(BatchScenario.names.joined(separator: ", ")), \(DispatchScaling.scenario).

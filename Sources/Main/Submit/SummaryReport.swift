@@ -1,4 +1,5 @@
 import Clockwork
+import Flags
 import Ignareo
 import JSON
 

@@ -1,4 +1,5 @@
 import Clockwork
+import Flags
 
 /// Rows under headings, each column as wide as its widest cell: what people read where machines take `--json`.
 struct Table {

@@ -1,34 +1,43 @@
 extension BatchScenario {
   /// The language of a scenario's text, for people who write one.
   package static let language = """
-    A scenario of batches is a text of one line a step, too:
-      breaks 5%                of exchanges break on the way. Likewise `refuses`, `unreached`, `garbles`; `doubles`: of
-                               results come twice; `late`: come after their exchange is over; `partial`: of shards do
-                               not go out whole; `straggles`: of attempts take thirty times as long; `unanswered`: of
-                               submitters do not hear the answer; `poison`: of the tasks of the batches that follow
-                               take their nodes down; `renamed`: of a coordinator's starts are under another name
-      lookups 5%               of DNS lookups take up to three seconds
-      released 50%             of the nodes run a version without leases; each restart of a node draws again
-      lost 5%                  of the datagrams by which the members gossip
-      latency 1ms 20ms         of the network; `sync 1ms 8ms`: of the disk
-      coordinators 2           side by side, each with a disk of its own; batches go to them in turn. Without it: 1
-      drift 2%                 the coordinator's clock goes wrong by up to so much
-      at 2s submit 60          a batch of up to so many tasks; `cancel 0`: the first one's submitter wants it to end
-      at 2s fetch 200 5/s,2    so many HTTP tasks, some with redirects or several steps, with this limit for each host
-      at 2s pause 0            nothing new of the first batch is sent; `resume 0`
-      at 2s join 60            a batch whose tasks are made of the items of pools, which get up to so many
-      at 2s crawl 60           a batch of one task, whose results add up to so many pages that link to each other
-      at 5s crash a            a node's process is gone; `restart a`
-      at 5s partition a        cut off from the coordinator, perhaps from all others too; `heal a`
-      at 5s slow a             twenty times as slow; `fast a`
-      at 5s stall a 3s         runs no task for so long, and perhaps renews no lease
-      at 5s refuse a           answers 503; `accept a`
-      at 5s suspect a          says nothing to the other members for two to four seconds
-      at 5s drain a            ends what it has, then leaves
-      at 5s kill               the coordinator's process is gone; `power`: the whole machine; `start`. `kill 1`: the
-                               second one's
-      at 5s full               the disk takes no byte; `room`
-      until 60s                then all faults end, and so must all batches
-    Nodes are numbers from 0, or letters: each letter is another node, drawn from the seed and never 0.
+    A batch scenario has the same format:
+      breaks 5%                requests to nodes whose connection breaks
+      refuses 5%               requests that a node rejects
+      unreached 5%             requests that cannot connect
+      garbles 5%               responses that are corrupted
+      doubles 5%               results that arrive twice; `late 5%`: after their request has ended
+      partial 5%               shards that are sent incompletely
+      straggles 5%             attempts that take 30 times as long
+      unanswered 5%            submissions whose response is lost
+      poison 5%                tasks of later batches that crash their node
+      renamed 5%               coordinator starts that use a new name
+      lookups 5%               DNS lookups that take up to 3 s
+      released 50%             nodes that run a version without leases; chosen again at each restart
+      lost 5%                  gossip datagrams that are lost
+      latency 1ms 20ms         minimum and maximum network latency; `sync 1ms 8ms`: disk latency
+      coordinators 2           coordinators, each with its own disk (default 1); they get the batches
+                               round-robin
+      drift 2%                 maximum clock drift of the coordinator
+      at 2s submit 60          submits a batch of up to 60 tasks; `cancel 0` cancels the first batch
+      at 2s fetch 200 5/s,2    submits 200 HTTP tasks with this limit per host; some have redirects or
+                               several steps
+      at 2s pause 0            pauses the first batch, until `resume 0`
+      at 2s join 60            submits a batch that takes its input from pools of up to 60 items
+      at 2s crawl 60           submits a crawl of up to 60 pages that link to each other
+      at 5s crash a            kills a node, until `restart a`
+      at 5s partition a        isolates a node from the coordinator, and possibly from all members,
+                               until `heal a`
+      at 5s slow a             makes a node 20 times slower, until `fast a`
+      at 5s stall a 3s         a node runs no tasks for 3 s, and may not renew its leases
+      at 5s refuse a           a node responds with 503, until `accept a`
+      at 5s suspect a          a node sends no gossip for 2 to 4 s
+      at 5s drain a            a node finishes its tasks, then leaves
+      at 5s kill               kills the coordinator, until `start`; `kill 1` kills the second one
+      at 5s power              cuts the power of the coordinator's machine, until `start`
+      at 5s full               fills the disk, until `room`
+      until 60s                all faults end, and then all batches must finish
+    Nodes are numbers from 0, or letters. Each letter is a different node, chosen by the seed and
+    never 0.
     """
 }

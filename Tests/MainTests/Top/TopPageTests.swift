@@ -1,3 +1,4 @@
+import Flags
 import HTTP
 import JSON
 import Net

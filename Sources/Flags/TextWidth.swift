@@ -1,11 +1,11 @@
 /// How many columns of a terminal a text takes: letters of Chinese, Japanese and Korean and most pictures take two.
-enum TextWidth {
-  static func of(_ text: String) -> Int {
+package enum TextWidth {
+  package static func of(_ text: String) -> Int {
     text.utf8.allSatisfy { $0 < 0x80 } ? text.utf8.count : text.reduce(0) { $0 + width(of: $1) }
   }
 
   /// The text itself where it fits, else its beginning with `…` behind it.
-  static func cut(_ text: String, to width: Int) -> String {
+  package static func cut(_ text: String, to width: Int) -> String {
     guard of(text) > width else { return text }
     var (room, end) = (width - 1, text.startIndex)
     while end < text.endIndex, self.width(of: text[end]) <= room {
