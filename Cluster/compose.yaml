@@ -1,4 +1,4 @@
-# A coordinator and nodes, as many as you like. From the checkout's top folder:
+# A coordinator and nodes, as many as you like. From the checkout's top directory:
 #   docker compose -f Cluster/compose.yaml up --scale node=5
 services:
   coordinator:
@@ -7,7 +7,7 @@ services:
       context: ..
       dockerfile: Cluster/Dockerfile
     command: [coordinator, --name, coordinator]
-    # For this machine alone: whoever reaches the port may submit.
+    # For this machine alone: any client that reaches the port may submit.
     ports: ["127.0.0.1:55555:55555"]
     volumes: ["data:/var/lib/ignareo"]
     restart: unless-stopped

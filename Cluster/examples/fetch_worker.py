@@ -47,7 +47,7 @@ def failure(error):
     cause = getattr(error, "reason", error)
     message = f"{type(error).__name__}: {error}"
     if isinstance(error, urllib.error.HTTPError):
-        return {"message": f"{error.url} answered {error.code}", "code": "http_status", "retryable": error.code >= 500}
+        return {"message": f"{error.url} responded {error.code}", "code": "http_status", "retryable": error.code >= 500}
     if isinstance(cause, socket.gaierror):
         return {"message": message, "code": "dns"}
     if isinstance(cause, ConnectionRefusedError):

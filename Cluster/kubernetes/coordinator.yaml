@@ -46,7 +46,7 @@ spec:
             - {name: gossip-udp, containerPort: 7946, protocol: UDP}
           startupProbe:
             httpGet: {path: /healthz, port: https, scheme: HTTPS}
-            # A folder with many batches is read first.
+            # A data directory with many batches takes time to load.
             failureThreshold: 120
             periodSeconds: 1
           livenessProbe:

@@ -62,9 +62,9 @@ kind: PodDisruptionBudget
 metadata:
   name: node
 spec:
-  # A host that is emptied takes one node at a time.
+  # Draining a host evicts one node at a time.
   maxUnavailable: 1
-  # Else nodes that cannot start would keep their host from being emptied.
+  # Else nodes that cannot start would keep their host from being drained.
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
     matchLabels: {app: ignareo, role: node}

@@ -23,7 +23,7 @@ package struct TLSFailure: Error, Sendable, Equatable {
   /// The peer speaks none of the application protocols that it was offered: an HTTP/2 server, mostly.
   package var isWithoutCommonProtocol: Bool { cause == .alert(120) }
 
-  static let lacksCertificate = TLSFailure(.alert(116), "it requires a client certificate, but none was given")
+  static let lacksCertificate = TLSFailure(.alert(116), "the peer requires a client certificate, but none was given")
 
   /// The peer wants another certificate of this side, or one at all. With TLS 1.3 it says so behind the handshake, and
   /// reads nothing of what was sent meanwhile.
@@ -53,7 +53,7 @@ package struct TLSFailure: Error, Sendable, Equatable {
     }
     switch Int32(reason) {
     case SSL_R_UNSUPPORTED_PROTOCOL, SSL_R_VERSION_TOO_LOW:
-      return TLSFailure(.other, "it supports only insecure TLS versions (older than 1.2)")
+      return TLSFailure(.other, "the peer supports only insecure TLS versions (older than 1.2)")
     case SSL_R_UNSAFE_LEGACY_RENEGOTIATION_DISABLED:
       return TLSFailure(.other, "its TLS is too old to be safe: it lacks secure renegotiation (RFC 5746)")
     default: return TLSFailure(.other, "TLS failed: \(words)")
@@ -70,13 +70,13 @@ package struct TLSFailure: Error, Sendable, Equatable {
   private static func alert(_ number: Int, _ words: String) -> TLSFailure {
     let text: String =
       switch number {
-      case 40: "it supports none of the offered TLS parameters (handshake failure)"
-      case 42, 43, 44, 45, 46, 48: "it does not accept this side's certificate (alert \(number))"
-      case 70: "it supports neither TLS 1.2 nor 1.3"
-      case 112: "it does not serve this host name (unrecognized name)"
+      case 40: "the peer supports none of the offered TLS parameters (handshake failure)"
+      case 42, 43, 44, 45, 46, 48: "the peer does not accept this side's certificate (alert \(number))"
+      case 70: "the peer supports neither TLS 1.2 nor 1.3"
+      case 112: "the peer does not serve this host name (unrecognized name)"
       case 116: lacksCertificate.text
-      case 120: "it does not support HTTP/1.1"
-      default: "it aborted the handshake: \(words)"
+      case 120: "the peer does not support HTTP/1.1"
+      default: "the peer aborted the handshake: \(words)"
       }
     return TLSFailure(.alert(number), text)
   }

@@ -58,7 +58,7 @@ final class ResponseBody {
     case .foreign:
       // Only libcurl gets here: it has to know beforehand, whereas the HTTP/1.1 engine relays such a response.
       transfer.hop?.route.target.recordForeignEncoding(at: transfer.client.loop.now)
-      failToDecode("it used a content encoding that was not requested; the next request accepts it")
+      failToDecode("the server used a content encoding that was not requested; the next request accepts it")
     }
   }
 

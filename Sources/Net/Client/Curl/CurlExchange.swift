@@ -124,7 +124,7 @@ final class CurlExchange {
   /// request can be sent without it.
   func stopExpecting() -> Bool {
     guard rewindBody(to: 0) else {
-      return transfer.fail(.protocolError, "it refuses `Expect`, and the uploaded body cannot be sent again")
+      return transfer.fail(.protocolError, "the server refuses `Expect`, and the uploaded body cannot be sent again")
     }
     transfer.removeHeader("Expect")
     return true

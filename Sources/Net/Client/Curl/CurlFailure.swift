@@ -67,7 +67,8 @@ struct CurlFailure {
     case CURLE_PARTIAL_FILE, CURLE_SEND_ERROR, CURLE_SEND_FAIL_REWIND, CURLE_HTTP2: self.init(.closed, closed)
     // libcurl 7.88 loses a response that arrives together with the reset of a stream on which it is still sending.
     case CURLE_HTTP2_STREAM where detail.isEmpty:
-      self.init(.closed, "it reset the stream during the upload, and its response is lost (HTTP/1.1 would report it)")
+      self.init(
+        .closed, "the server reset the stream during the upload, and its response is lost (HTTP/1.1 would report it)")
     // An invalid chunk has the same result as a broken connection, but no errno. HTTP/2 has no chunks.
     case CURLE_RECV_ERROR where errno != 0 || handle.stream > 0: self.init(.closed, closed)
     default: self.init(.protocolError, text)

@@ -45,7 +45,8 @@ extension EasyHandle {
   private func mayRestart(refused exchange: CurlExchange) -> Bool {
     forgetSent()
     guard restarts < Self.mostRestarts, exchange.rewindBody(to: 0) else {
-      return exchange.transfer.fail(.closed, "it refused the request \(restarts + 1) times without processing it")
+      return exchange.transfer.fail(
+        .closed, "the server refused the request \(restarts + 1) times without processing it")
     }
     // Many at once may be more than the next connection takes, too: the first one there is sure of its place.
     wantsFreshConnection = restarts > 0

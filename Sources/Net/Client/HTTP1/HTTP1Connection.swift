@@ -221,7 +221,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     let head = response == .inHead ? parser.unfinishedHead : []
     // An HTTP/2 server starts with its SETTINGS frame (RFC 9113, section 3.4).
     if head.count >= 4, head[0] == 0, head[3] == 4 {
-      transfer.fail(.protocolError, "it supports only cleartext HTTP/2; set http_version to \"2\"")
+      transfer.fail(.protocolError, "the server supports only cleartext HTTP/2; set http_version to \"2\"")
     } else if head.isEmpty {
       transfer.fail(.protocolError, error.reason)
     } else {

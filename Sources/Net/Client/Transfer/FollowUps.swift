@@ -55,13 +55,13 @@ struct FollowUps {
       isSameServer = Redirect.isSameServer(url.parts, as: try URLParts(request.url))
     } catch {
       throw Failure(
-        code: .badURL, cause: "it redirects to \"\(redirect.place)\", which is not a valid URL: \(error.text)")
+        code: .badURL, cause: "the server redirects to \"\(redirect.place)\", which is not a valid URL: \(error.text)")
     }
     switch Redirect.follow(request, status: redirect.status, to: url, isSameServer: isSameServer) {
     case .bodyIsGone:
       throw Failure(
         code: .protocolError,
-        cause: "it redirects with status \(redirect.status), and the uploaded body cannot be sent again")
+        cause: "the server redirects with status \(redirect.status), and the uploaded body cannot be sent again")
     case .request(var next):
       if next.cookies != nil { CookieField.yield(&next.headers, to: redirect.headers) }
       (redirects, challenges) = (redirects + 1, 0)
@@ -75,7 +75,7 @@ struct FollowUps {
     guard let credentials = request.digest else { preconditionFailure("a digest challenge without credentials") }
     if case .upload = request.body {
       throw Failure(
-        code: .protocolError, cause: "it requires authentication, and the uploaded body cannot be sent again")
+        code: .protocolError, cause: "the server requires authentication, and the uploaded body cannot be sent again")
     }
     var next = request
     next.headers["Authorization"] = challenge.answer(

@@ -28,17 +28,18 @@ enum TransferFailure {
   }
 
   static func notResent(_ method: String) -> String {
-    "it closed the kept-alive connection without a response, and \(method) is not sent twice"
+    "the server closed the kept-alive connection without a response, and \(method) is not sent twice"
   }
 
   static func closedBeforeResponse(_ reason: String?) -> String {
-    reason.map { "the connection broke before a response: \($0)" } ?? "it closed the connection without a response"
+    reason.map { "the connection broke before a response: \($0)" }
+      ?? "the server closed the connection without a response"
   }
 
   static func closedInBody(after bytes: Int, _ reason: String) -> String {
     "the connection broke after \(bytes) bytes of the body: \(reason)"
   }
 
-  static let closedInHead = "it closed the connection in the middle of the response headers"
+  static let closedInHead = "the server closed the connection in the middle of the response headers"
   static let headTooLarge = "its response headers are larger than \(ClientLimits.headBytes) bytes"
 }
