@@ -97,6 +97,14 @@ def ignareo(*words, env=None):
     return finish(start(*words, env=env))
 
 
+def until(condition):
+    """Polls for a state that no event announces."""
+    deadline = time.monotonic() + TIMEOUT_S
+    while not condition():
+        assert time.monotonic() < deadline, "timed out"
+        time.sleep(0.05)
+
+
 def write(name, lines):
     pathlib.Path(name).write_text("".join(f"{line}\n" for line in lines))
     return name
