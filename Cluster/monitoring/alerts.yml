@@ -66,3 +66,16 @@ groups:
         annotations:
           summary: "The event loop of {{ $labels.instance }} stalls for {{ $value | humanizeDuration }} at a time"
           action: "Its CPU is overloaded: move it to another machine, or lower --capacity."
+
+      - alert: IgnareoCertificateExpiresSoon
+        expr: ignareo_certificate_expiry_timestamp_seconds{job="ignareo"} - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations: &expiry
+          summary: >-
+            The {{ $labels.certificate }} certificate of {{ $labels.instance }} has {{ $value | humanizeDuration }} left
+          action: "`member`: `ignareo certs issue NAME`. `ca`: `ignareo certs rotate`. Copy the files and send SIGHUP."
+
+      - alert: IgnareoCertificateExpires
+        expr: ignareo_certificate_expiry_timestamp_seconds{job="ignareo"} - time() < 7 * 86400
+        labels: {severity: critical}
+        annotations: *expiry
