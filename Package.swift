@@ -106,7 +106,7 @@ let package = Package(
       [
         "Clockwork", "Digests", "JSON", "HTTP", "Messages", "Batch", "Gate", "Loop", "Net", "Flags", "Gossip", "Role",
         "Pages",
-        "Postgres",
+        "Postgres", "Tables",
       ]),
     machine("Simulation", ["Clockwork", "JSON", "Swim", "Messages", "Gate", "Batch"]),
     .executableTarget(

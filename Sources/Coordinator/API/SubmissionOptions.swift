@@ -6,7 +6,15 @@ import Net
 
 /// What a submission says outside its body: its form, its name, its key, its callback, and defaults in the query.
 struct SubmissionOptions {
-  enum Form { case document, lines }
+  enum Form: Equatable {
+    case document, lines
+    /// Any input of `ignareo submit`. The name's extension decides where the content is ambiguous.
+    case file(name: String)
+  }
+
+  private static let fileNames = [
+    "application/octet-stream": "input", "text/csv": "input.csv", "text/tab-separated-values": "input.tsv",
+  ]
 
   let form: Form
   let coding: ContentCoding
@@ -32,7 +40,8 @@ struct SubmissionOptions {
     let headers = exchange.request.headers
     reuse = nil
     coding = try Self.coding(headers)
-    form = try Self.form(headers)
+    let fileName = Self.fileNames[headers.contentType?.essence ?? ""]
+    form = if let fileName { .file(name: fileName) } else { try Self.form(headers) }
     let query = RequestQuery(exchange)
     follows = try query.flag("follow")
     isOpen = try query.flag("open")

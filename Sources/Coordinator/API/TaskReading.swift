@@ -85,6 +85,7 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
   private var isReading = false
   private var unread = FIFO<HTTPExchange.BodyEvent>()
   private lazy var lines = Lines(digest)
+  private var file: FileTasks?
 
   init(_ exchange: HTTPExchange, _ options: SubmissionOptions, for taker: Taker) {
     (form, self.taker) = (options.form, taker)
@@ -95,12 +96,16 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
   func start() {
     switch form {
     case .lines: readLines()
-    case .document:
-      body.collect(upTo: CoordinatorLimits.jsonBodyBytes) { [self] result in
-        switch result {
-        case .success(let body): read(document: body)
-        case .failure(let error): refuse(problem(error))
-        }
+    case .document: collect { self.read(document: $0) }
+    case .file(let name): collect { self.read(file: $0, named: name) }
+    }
+  }
+
+  private func collect(_ then: @escaping ([UInt8]) -> Void) {
+    body.collect(upTo: CoordinatorLimits.jsonBodyBytes) { [self] result in
+      switch result {
+      case .success(let body): then(body)
+      case .failure(let error): refuse(problem(error))
       }
     }
   }
@@ -111,6 +116,7 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
     guard !isOver else { return }
     isPaused = false
     if form == .lines { return readOn() }
+    if file != nil { return loop.execute { self.convertNext() } }
     if let next = held.take() { later(next) }
   }
 
@@ -118,7 +124,8 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
     guard error.status == 413 else { return Problem(error) }
     return Problem(
       status: 413, code: "too_large", title: "The body is too large",
-      detail: "A JSON body has at most \(CoordinatorLimits.jsonBodyBytes) bytes (64 MiB); \(taker.smallerForm)")
+      detail:
+        "A JSON body or a file has at most \(CoordinatorLimits.jsonBodyBytes) bytes (64 MiB); \(taker.smallerForm)")
   }
 
   private func refuse(_ problem: Problem) {
@@ -201,6 +208,44 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
     for (line, read) in lines.takeFound() { draft.add(read, line: line) }
     if !isWhole, let problem = draft.problem { refuse(problem) }
     return isWhole
+  }
+
+  // MARK: A file
+
+  private func read(file bytes: [UInt8], named name: String) {
+    let hash: @Sendable () -> BodyDigest? = { [digest] in
+      var digest = digest
+      digest?.take(bytes)
+      return digest
+    }
+    SideThread.compute(bytes.count, on: loop, hash) { [self] in
+      (digest, file, lines) = ($0, FileTasks(bytes, named: name), Lines(nil))
+      convertNext()
+    }
+  }
+
+  /// Converts one piece at a time, off the loop, so that the journal's backpressure bounds the memory for tasks.
+  private func convertNext() {
+    guard let file, !isOver, !isPaused, !isReading else { return }
+    isReading = true
+    let read = taker.draft.reader
+    file.next(on: loop) { [self] piece in
+      switch piece {
+      case .failure(let problem): refuse(problem)
+      case .success(nil): take(.end)
+      case .success(let bytes?):
+        let parse: @Sendable () -> (Lines, Bool) = { [lines] in
+          var lines = lines
+          let isWhole = lines.take(bytes, read)
+          return (lines, isWhole)
+        }
+        SideThread.compute(bytes.count, on: loop, parse) { [self] parsed in
+          (lines, isReading) = (parsed.0, false)
+          took(isWhole: parsed.1)
+          loop.execute { self.convertNext() }
+        }
+      }
+    }
   }
 
   // MARK: A document
