@@ -131,6 +131,21 @@ enum BatchDocument {
       writer.member("detail", "no available node supports an adaptive limit; upgrade one, or set a fixed limit")
     }
     if !progress.missingTaskTypes.isEmpty { writer.member("missing_task_types", progress.missingTaskTypes) }
+    if ["task_type", "where"].contains(reason.name) { writeUnreachableNodes(dispatcher, into: &writer) }
+  }
+
+  /// The scheduler does not know the task types and tags of such a node, which may be the one that the tasks need.
+  private static func writeUnreachableNodes(_ dispatcher: Dispatcher, into writer: inout JSONWriter) {
+    let nodes = dispatcher.unreachableNodes()
+    guard !nodes.isEmpty else { return }
+    writer.array("unreachable_nodes") { array in
+      for node in nodes {
+        array.object {
+          $0.member("node", node.name)
+          $0.member("cause", node.cause)
+        }
+      }
+    }
   }
 
   /// Tasks that end each second, and how many seconds it will take; nil where nobody can say.

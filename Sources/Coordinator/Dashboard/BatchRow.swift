@@ -15,6 +15,7 @@ enum BatchRow {
     writer.object {
       $0.member("id", batch.id.text)
       $0.member("name", ifPresent: batch.name.map { String($0.prefix(nameLetters)) })
+      $0.member("owner", ifPresent: batch.manifest.owner)
       $0.member("state", BatchDocument.state(of: batch))
       $0.member("paused", progress.isPaused && batch.outcome == nil)
       $0.member("total", batch.total)

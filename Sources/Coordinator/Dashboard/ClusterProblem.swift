@@ -12,7 +12,7 @@ struct ClusterProblem {
     /// No node that has the type has the tags.
     case tags(NodeConstraint)
     case limit(TaskKey)
-    /// One that is slow or suspect, and has tasks.
+    /// One that is slow or suspect and has tasks, or whose HTTP port is unreachable.
     case node(String)
     case journal
     /// Many of the last minute's results are this failure.
@@ -37,6 +37,18 @@ struct ClusterProblem {
       case .dns: "dns"
       case .hostDown: "host_down"
       case .silence: "silent"
+      }
+    }
+
+    /// Ranks problems before their number of tasks does. A limit comes last, because a user has asked for it.
+    var severity: Int {
+      switch self {
+      case .journal: 5
+      case .taskType, .tags: 4
+      case .errors, .retries, .hostDown: 3
+      case .node: 2
+      case .dns, .silence: 1
+      case .limit: 0
       }
     }
 

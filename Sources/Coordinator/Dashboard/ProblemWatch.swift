@@ -36,13 +36,22 @@ final class ProblemWatch {
     let lasting = found.filter { now - (since[$0.kind] ?? now) >= $0.kind.patience }
     var writer = JSONWriter()
     writer.array { array in
-      for problem in lasting.sorted(by: { $0.tasks > $1.tasks }).prefix(Self.mostTold) {
+      for problem in Self.worst(of: lasting) {
         let age = (now - (since[problem.kind] ?? now)).inNanoseconds / 1_000_000
         problem.write(
           since: Timestamp(milliseconds: calendar.milliseconds - age), in: dispatcher.book, into: &array)
       }
     }
     return writer.bytes
+  }
+
+  /// The most severe first. Each kind gets a slot before any gets a second, so that one kind cannot hide the others.
+  private static func worst(of problems: [ClusterProblem]) -> [ClusterProblem] {
+    let ranked = problems.sorted { ($0.kind.severity, $0.tasks) > ($1.kind.severity, $1.tasks) }
+    var kinds: Set<String> = []
+    let leaders = ranked.indices.filter { ranked[$0].kind.severity > 0 && kinds.insert(ranked[$0].kind.name).inserted }
+    let others = ranked.indices.filter { !leaders.contains($0) }
+    return (leaders + others).prefix(mostTold).sorted().map { ranked[$0] }
   }
 
   private func constraints() -> [ClusterProblem] {
@@ -83,12 +92,22 @@ final class ProblemWatch {
   }
 
   private func nodes() -> [ClusterProblem] {
-    dispatcher.machine.scheduler.nodesInDoubt.map { node in
+    let inDoubt = dispatcher.machine.scheduler.nodesInDoubt
+    let unreachable = dispatcher.unreachableNodes().filter { node in !inDoubt.contains { $0.name == node.name } }
+    let busy = inDoubt.map { node in
       ClusterProblem(kind: .node(node.name), tasks: node.tasks) {
         $0.member("node", node.name)
         $0.member("state", node.availability == .slow ? "slow" : "suspect")
       }
     }
+    let idle = unreachable.map { node in
+      ClusterProblem(kind: .node(node.name), tasks: 0) {
+        $0.member("node", node.name)
+        $0.member("state", "unreachable")
+        $0.member("text", node.cause)
+      }
+    }
+    return busy + idle
   }
 
   private func journal(_ totals: TaskCounts) -> [ClusterProblem] {

@@ -15,6 +15,7 @@ final class NodeWatch: @unchecked Sendable {
 
   /// A node that is alive and says nothing so often gets no new work until it does.
   private static let silencesAllowed = 2
+  private static let unreachableListed = 3
 
   private let membership: Membership
   private let dispatcher: Dispatcher
@@ -24,6 +25,10 @@ final class NodeWatch: @unchecked Sendable {
     (self.membership, self.dispatcher) = (membership, dispatcher)
     board.onLoad = { [weak self] in self?.take($1, of: $0) }
     board.onSilence = { [weak self] in self?.noteSilence(of: $0, times: $1, $2) }
+    dispatcher.unreachableNodes = { [weak board, weak membership] in
+      let silences = (board?.silences ?? [:]).filter { membership?.member(named: $0.key)?.isAlive == true }
+      return silences.sorted { $0.key < $1.key }.prefix(Self.unreachableListed).map { ($0.key, $0.value) }
+    }
     membership.observe { [weak self] in self?.note($0, $1) }
   }
 

@@ -65,6 +65,8 @@ enum WhyCommand {
     var lines = ["\(Quantity.count(batch.running)) running, \(Quantity.count(batch.queued)) queued."]
     if batch.isPaused {
       lines.append(batch.stopReason.map { "It is paused: \($0)." } ?? sentence("paused", answer))
+    } else if let nodes = answer["unreachable_nodes"]?.elements {
+      lines += unreachable(nodes, answer)
     } else if let reason = answer["waiting_for"]?.string {
       lines.append(sentence(reason, answer))
     }
@@ -84,6 +86,16 @@ enum WhyCommand {
       lines.append("At this rate it takes \(Quantity.span(seconds: left)) more.")
     }
     return lines
+  }
+
+  /// An unreachable node is the likelier cause than a missing task type or tag, so it comes first.
+  private static func unreachable(_ nodes: [JSONValue], _ batch: JSONValue) -> [String] {
+    let types = batch["missing_task_types"]?.elements?.compactMap(\.string).joined(separator: ", ")
+    let need = types.map { "the task type \($0)" } ?? "the tags that `where` asks for"
+    let causes = nodes.map {
+      "Node \($0["node"]?.string ?? "?") is alive, but unreachable over HTTP: \($0["cause"]?.string ?? "?")."
+    }
+    return causes + ["No reachable node has \(need). Check firewalls and certificates with `ignareo doctor`."]
   }
 
   /// The most frequent cause of retries, and of final errors.
