@@ -6,7 +6,7 @@ enum DashboardPage {
   /// Whether it is the answer where programs get JSON: it shows the view of its address.
   static func isWanted(at route: CoordinatorRoute, by exchange: HTTPExchange) -> Bool {
     switch route {
-    case .batch, .task, .nodes, .node, .hosts:
+    case .batches, .batch, .task, .nodes, .node, .hosts:
       ["GET", "HEAD"].contains(exchange.request.method)
         && exchange.request.headers.accept.best(of: [.json, .html]) == .html
     default: false
@@ -14,20 +14,22 @@ enum DashboardPage {
   }
 
   static func respond(to exchange: HTTPExchange) {
-    respond(to: exchange, type: "text/html; charset=utf-8", DashboardFiles.page())
+    let page = DashboardFiles.page(at: exchange.request.path, for: exchange.caller)
+    // The page names its caller, so no cache may show it after a logout.
+    respond(to: exchange, type: "text/html; charset=utf-8", caching: "no-store", page)
   }
 
   static func respond(to exchange: HTTPExchange, asset name: String) throws(Problem) {
     guard let file = DashboardFiles.asset(name) else { throw .notFound(exchange.request.path) }
-    respond(to: exchange, type: file.type, file.bytes)
+    // Another version of the program has other files under the same names.
+    respond(to: exchange, type: file.type, caching: "no-cache", file.bytes)
   }
 
-  private static func respond(to exchange: HTTPExchange, type: String, _ body: [UInt8]) {
+  private static func respond(to exchange: HTTPExchange, type: String, caching: String, _ body: [UInt8]) {
     var headers = HTMLText.headers()
     headers["Content-Type"] = type
     headers["Vary"] = "Accept"
-    // Another version of the program has other files under the same names.
-    headers["Cache-Control"] = "no-cache"
+    headers["Cache-Control"] = caching
     exchange.respond(status: 200, headers: headers, body: body)
   }
 

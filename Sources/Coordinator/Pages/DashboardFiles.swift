@@ -1,9 +1,20 @@
+import Net
 import Pages
 
 /// The dashboard's files, which are inside the program.
 enum DashboardFiles {
-  /// Every page is this one: it shows the view of its address.
-  static func page() -> [UInt8] { files["index.html"] ?? [] }
+  /// Every page is this one: it shows the view of its URL.
+  ///
+  /// - Parameters:
+  ///   - path: of the request. Links to assets are made relative to it, so that they work under a proxy's sub-path.
+  ///   - caller: the page shows only the buttons that this role may use; nil on an unauthenticated cluster.
+  static func page(at path: String = "/", for caller: Caller? = nil) -> [UInt8] {
+    let root = String(repeating: "../", count: path.utf8.dropFirst().count { $0 == UInt8(ascii: "/") })
+    let account = caller.map { #" data-caller="\#(HTMLText.escaped($0.name))" data-role="\#($0.role.rawValue)""# }
+    return (files["index.html"] ?? [])
+      .replacing("\"/assets/".utf8, with: "\"\(root)assets/".utf8)
+      .replacing("<body>".utf8, with: "<body\(account ?? "")>".utf8)
+  }
 
   /// A style sheet, a script or a picture; nil for a name that there is not.
   static func asset(_ name: String) -> (type: String, bytes: [UInt8])? {
