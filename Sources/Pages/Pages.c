@@ -9,6 +9,9 @@
 BYTES(index_html) = {
 #embed "Files/index.html"
 };
+BYTES(access_js) = {
+#embed "Files/access.js"
+};
 BYTES(api_js) = {
 #embed "Files/api.js"
 };
@@ -20,6 +23,12 @@ BYTES(batch_css) = {
 };
 BYTES(batch_js) = {
 #embed "Files/batch.js"
+};
+BYTES(batches_js) = {
+#embed "Files/batches.js"
+};
+BYTES(batchtable_js) = {
+#embed "Files/batchtable.js"
 };
 BYTES(canvas_js) = {
 #embed "Files/canvas.js"
@@ -36,6 +45,9 @@ BYTES(dialog_js) = {
 BYTES(dom_js) = {
 #embed "Files/dom.js"
 };
+BYTES(expiry_js) = {
+#embed "Files/expiry.js"
+};
 BYTES(failures_js) = {
 #embed "Files/failures.js"
 };
@@ -51,6 +63,12 @@ BYTES(hosts_js) = {
 BYTES(icon_svg) = {
 #embed "Files/icon.svg"
 };
+BYTES(input_js) = {
+#embed "Files/input.js"
+};
+BYTES(lines_js) = {
+#embed "Files/lines.js"
+};
 BYTES(live_js) = {
 #embed "Files/live.js"
 };
@@ -60,11 +78,20 @@ BYTES(nodes_js) = {
 BYTES(overview_js) = {
 #embed "Files/overview.js"
 };
+BYTES(paging_js) = {
+#embed "Files/paging.js"
+};
 BYTES(parts_css) = {
 #embed "Files/parts.css"
 };
+BYTES(problems_js) = {
+#embed "Files/problems.js"
+};
 BYTES(report_js) = {
 #embed "Files/report.js"
+};
+BYTES(results_js) = {
+#embed "Files/results.js"
 };
 BYTES(style_css) = {
 #embed "Files/style.css"
@@ -89,25 +116,34 @@ BYTES(waits_js) = {
 
 static const struct PageFile files[] = {
     FILE("index.html", index_html),
+    FILE("access.js", access_js),
     FILE("api.js", api_js),
     FILE("app.js", app_js),
     FILE("batch.css", batch_css),
     FILE("batch.js", batch_js),
+    FILE("batches.js", batches_js),
+    FILE("batchtable.js", batchtable_js),
     FILE("canvas.js", canvas_js),
     FILE("cells.js", cells_js),
     FILE("details.js", details_js),
     FILE("dialog.js", dialog_js),
     FILE("dom.js", dom_js),
+    FILE("expiry.js", expiry_js),
     FILE("failures.js", failures_js),
     FILE("format.js", format_js),
     FILE("heat.js", heat_js),
     FILE("hosts.js", hosts_js),
     FILE("icon.svg", icon_svg),
+    FILE("input.js", input_js),
+    FILE("lines.js", lines_js),
     FILE("live.js", live_js),
     FILE("nodes.js", nodes_js),
     FILE("overview.js", overview_js),
+    FILE("paging.js", paging_js),
     FILE("parts.css", parts_css),
+    FILE("problems.js", problems_js),
     FILE("report.js", report_js),
+    FILE("results.js", results_js),
     FILE("style.css", style_css),
     FILE("submit.js", submit_js),
     FILE("sum.js", sum_js),

@@ -16,7 +16,15 @@ function limited(signal, content) {
 /** `crypto.randomUUID` is missing on a page without TLS. */
 const newKey = () => "dashboard-" + crypto.getRandomValues(new Uint32Array(4)).join("-");
 
-export const path = (...parts) => "/" + parts.map(encodeURIComponent).join("/");
+/** The coordinator's URL, with its final slash. A reverse proxy may serve it under a sub-path. */
+const base = import.meta.url.replace(/assets\/[^/]*$/, "");
+const prefix = base.replace(/^[a-z]+:\/\/[^/]*/, "");
+
+/** The path in the browser of one of the coordinator's resources. Every link and request uses it. */
+export const path = (...parts) => prefix + parts.map(encodeURIComponent).join("/");
+
+/** The reverse: the coordinator's own path for a path in the browser; "" if that is outside the sub-path. */
+export const route = pathname => (pathname.startsWith(prefix) ? pathname.slice(prefix.length - 1) : "");
 
 /**
  * JSON of a GET, or of a change. A change is resent through a failover, a POST with a key so that it takes effect once.
@@ -40,26 +48,34 @@ export async function ask(address, { method = "GET", body, type = "application/j
   }
 }
 
+const unreachable = () => Object.assign(new Error(t("unreachable")), { isTransient: true });
+
+/** Handles a rejected `fetch` or read, whose own message tells the user nothing. */
+export function networkFailed(error) {
+  throw error.name === "AbortError" ? error : unreachable();
+}
+
 async function attempt(address, options) {
-  const unreachable = () => Object.assign(new Error(t("unreachable")), { isTransient: true });
-  let answer, content;
-  try {
-    answer = await fetch(address, options);
-    content = await answer.text();
-  } catch (error) {
-    throw error.name === "AbortError" ? error : unreachable();
-  }
-  // A locked cluster asks for a token on a page of its own, which stands where this one stood.
-  if (answer.status === 401) location.reload();
-  const value = parsed(content);
-  if (answer.ok) return value;
+  const answer = await request(address, options);
+  return parsed(await answer.text().catch(networkFailed));
+}
+
+/** A successful response whose body has not been read yet. */
+export async function request(address, options) {
+  // A relative URL would inherit `user:password@` from the page's URL, and `fetch` rejects such URLs.
+  const answer = await fetch(location.origin + address, options).catch(networkFailed);
+  if (answer.ok) return answer;
+  const value = parsed(await answer.text().catch(networkFailed));
   const code = /^urn:ignareo:problem:(.*)/.exec(value?.type)?.[1];
+  // A secured cluster serves its login page at the URL of this page.
+  if (answer.status === 401 || code === "unauthorized") location.reload();
   if (!code && [502, 503, 504].includes(answer.status)) throw unreachable();
   const refusal = new Error(value?.detail ?? value?.title ?? `${answer.status} ${answer.statusText}`);
   throw Object.assign(refusal, { status: answer.status, isTransient: transient.includes(code) });
 }
 
-function parsed(content) {
+/** The value of a JSON text; null if it is invalid. */
+export function parsed(content) {
   try {
     return JSON.parse(content);
   } catch {
@@ -117,7 +133,8 @@ export function curl(task) {
   const args = task?.args;
   if (task?.task !== "http" || typeof args?.url !== "string") {
     const body = quoted(JSON.stringify({ tasks: [task] }));
-    return `curl -s ${location.origin}/batches -H 'Content-Type: application/json' -d ${body}`;
+    const url = location.protocol === "file:" ? '"$IGNAREO_COORDINATOR/batches"' : location.origin + path("batches");
+    return `curl -s ${url} -H 'Content-Type: application/json' -d ${body}`;
   }
   // Whoever runs the line must send what the task says, and no file or list of URLs of his own.
   const words = ["curl", "-i", "--globoff"];

@@ -1,38 +1,47 @@
 // The frame of all pages: head, address, and what the reader is told.
+import { caller, logOut, may } from "./access.js";
+import { path, route } from "./api.js";
 import { h, show, text } from "./dom.js";
 import { count, time } from "./format.js";
 import { live, start, watch } from "./live.js";
 import { isChinese, t } from "./texts.js";
 import { overview } from "./overview.js";
 import { batch } from "./batch.js";
+import { batches } from "./batches.js";
 import { task } from "./task.js";
 import { nodes } from "./nodes.js";
 import { hosts } from "./hosts.js";
 import { submit } from "./submit.js";
-import { notices } from "./dialog.js";
+import { button, notices } from "./dialog.js";
 
 const routes = [
-  [/^\/$/, overview, "/"],
-  [/^\/batches\/([^/]+)$/, batch, "/"],
-  [/^\/batches\/([^/]+)\/tasks\/([^/]+)$/, task, "/"],
-  [/^\/nodes$/, nodes, "/nodes"],
-  [/^\/nodes\/([^/]+)$/, nodes, "/nodes"],
-  [/^\/hosts$/, hosts, "/hosts"],
+  [/^\/$/, overview, path()],
+  [/^\/batches$/, batches, path("batches")],
+  [/^\/batches\/([^/]+)$/, batch, path("batches")],
+  [/^\/batches\/([^/]+)\/tasks\/([^/]+)$/, task, path("batches")],
+  [/^\/nodes$/, nodes, path("nodes")],
+  [/^\/nodes\/([^/]+)$/, nodes, path("nodes")],
+  [/^\/hosts$/, hosts, path("hosts")],
 ];
 
 const main = h("main", { id: "main", tabindex: "-1" });
-const links = [["/", t("overview")], ["/nodes", t("nodes")], ["/hosts", t("hosts")]].map(([href, name]) =>
-  h("a", { href }, name));
+const links = [
+  h("a", { href: path() }, t("overview")),
+  ...["batches", "nodes", "hosts"].map(name => h("a", { href: path(name) }, t(name))),
+];
 const state = h("span.live", { role: "status" });
 const news = h("time");
 
 function head() {
-  const wide = h("button.first", { type: "button", onclick: () => submit(go) }, t("submit_batch"));
+  const wide = may("submit") && h("button.first", { type: "button", onclick: () => submit(go) }, t("submit_batch"));
+  const who = caller && `${caller.name} · ${caller.role}`;
+  const account = caller && h("div.account", h("span", { title: who }, who), button(t("log_out"), logOut, ".quiet"));
   return h("header.top",
     h("a.skip", { href: "#main" }, t("skip")),
-    h("a.mark", { href: "/", "aria-label": "Ignareo" }, h("span.logo", { "aria-hidden": "true" }), "Ignareo"),
+    h("a.mark", { href: path(), "aria-label": "Ignareo" }, h("span.logo", { "aria-hidden": "true" }), "Ignareo"),
     h("nav", { "aria-label": t("pages") }, links),
-    h("div.end", state, news, wide));
+    h("div.end", state, news, wide),
+    account);
 }
 
 function showState() {
@@ -50,7 +59,7 @@ let leave = [];
 function render(isFirst) {
   for (const end of leave) end();
   leave = [];
-  const address = location.pathname;
+  const address = route(location.pathname);
   const [pattern, view, place] = routes.find(([pattern]) => pattern.test(address)) ?? [/(.*)/, unknown, ""];
   const names = address.match(pattern).slice(1).map(decoded);
   const context = {
@@ -79,7 +88,7 @@ function decoded(text) {
 }
 
 function unknown() {
-  return h("section.empty", h("h1", t("no_page")), h("p", h("a", { href: "/" }, t("to_overview"))));
+  return h("section.empty", h("h1", t("no_page")), h("p", h("a", { href: path() }, t("to_overview"))));
 }
 
 function go(address) {
@@ -92,7 +101,7 @@ function follow(event) {
   const link = event.target.closest?.("a[href]");
   if (!link || event.defaultPrevented || event.button !== 0 || event.ctrlKey || event.metaKey || event.shiftKey) return;
   if (link.origin !== location.origin || link.hasAttribute("download") || link.target || link.hash) return;
-  if (!routes.some(([pattern]) => pattern.test(link.pathname))) return;
+  if (!routes.some(([pattern]) => pattern.test(route(link.pathname)))) return;
   event.preventDefault();
   go(link.pathname + link.search);
 }

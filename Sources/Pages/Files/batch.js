@@ -1,12 +1,14 @@
 // How far is it, why not faster, what broke?
+import { mayChange } from "./access.js";
 import { ask, path, poll } from "./api.js";
-import { button, copyButton, form, notice, trouble } from "./dialog.js";
+import { button, confirmRerun, copyButton, form, notice, trouble } from "./dialog.js";
 import { h, show, text } from "./dom.js";
 import { count, tasks, time } from "./format.js";
 import { activity } from "./heat.js";
 import { failures } from "./failures.js";
 import { figures, growth, oldest, strangers } from "./details.js";
-import { sum } from "./sum.js";
+import { results } from "./results.js";
+import { batchState, sum } from "./sum.js";
 import { t } from "./texts.js";
 import { waits } from "./waits.js";
 
@@ -21,11 +23,12 @@ export function batch(context, id) {
   const totals = sum();
   const facts = figures();
   const grown = growth();
-  const reasons = waits(id, () => refresh());
+  const reasons = waits(id, () => refresh(), mayChange);
   const broken = failures(id, again);
   const charts = activity(context);
   const long = oldest(id);
   const odd = strangers();
+  const listed = results(context, id);
   const parts = {
     waits: h("section", h("h2", t("why_waits")), reasons.node),
     errors: h("section", h("h2", t("what_failed")), broken.node),
@@ -51,10 +54,17 @@ export function batch(context, id) {
     },
   }) && null);
   const retry = button("", () => again(null, now.error));
+  const retryUnknown = button("", () => again({ status: "unknown" }, now.unknown));
+  const jump = button(t("results"), () => listed.node.scrollIntoView());
   const save = h("a.button", { href: address + "/report", download: `${id}.html` }, t("save"));
 
-  /** A new batch of the failed tasks that have not been rerun yet: all, or those with a code, at a host. */
-  async function again(condition, amount) {
+  function again(condition, amount) {
+    const send = () => rerun(condition, amount);
+    return condition?.status?.includes("unknown") ? confirmRerun(tasks(amount), send) : send();
+  }
+
+  /** A new batch of the failed tasks that have not been rerun yet: all, or those with a status, a code or a host. */
+  async function rerun(condition, amount) {
     try {
       const query = new URLSearchParams({ ...condition, new: true });
       const made = await ask(`${address}/retry?${query}`, { method: "POST" });
@@ -73,25 +83,26 @@ export function batch(context, id) {
     show(page, true);
     problem.says(null);
     const isRunning = batch.state === "running";
-    const word = batch.paused ? "paused" : batch.state;
+    const isPermitted = mayChange(batch);
     text(name, batch.name ?? t("batch"));
     context.title(batch.name ?? t("batch"));
-    // It has ended, and nothing of it is well.
-    const isLost = word === "done" && batch.total > 0 && batch.error === batch.total;
-    state.className = "state " + (isLost ? "error" : word);
-    text(state, t("state_" + word));
+    batchState(state, batch);
     const when = batch.finished_at ? t("from_to", { from: time(batch.created_at), to: time(batch.finished_at) })
       : t("since", { time: time(batch.created_at) });
-    text(times, when);
+    text(times, batch.owner ? `${when} · ${t("submitted_by", { owner: batch.owner })}` : when);
     totals.update(batch, batch.waiting);
     facts.update(batch);
     grown.update(batch);
     show(parts.waits, reasons.update(batch));
-    show(pause, isRunning);
+    show(pause, isRunning && isPermitted);
     text(pause, t(batch.paused ? "resume" : "pause"));
-    show(cancel, isRunning);
-    show(retry, batch.error > 0);
+    show(cancel, isRunning && isPermitted);
+    show(retry, batch.error > 0 && isPermitted);
     text(retry, t("run_failed_again", { n: count(batch.error) }));
+    show(retryUnknown, batch.unknown > 0 && isPermitted);
+    text(retryUnknown, t("run_unknown_again", { n: count(batch.unknown) }));
+    listed.update(batch);
+    show(jump, !listed.node.hidden);
     relatives(batch);
     return isRunning;
   }
@@ -121,7 +132,9 @@ export function batch(context, id) {
       ask(address + "/errors", { signal }),
       ask(address + "/activity", { signal }).catch(() => null),
     ]);
-    show(parts.errors, broken.update(errors) > 0);
+    // The owner decides which buttons are shown, and the other request may not have brought it yet.
+    const isPermitted = mayChange(now ?? await ask(address, { signal }));
+    show(parts.errors, broken.update(errors, isPermitted) > 0);
     show(parts.charts, work !== null);
     if (work) {
       show(parts.charts, charts.update(work));
@@ -136,12 +149,13 @@ export function batch(context, id) {
   const page = h("div",
     h("section.head",
       h("div.title", name, state),
-      h("div.actions", pause, cancel, retry, save)),
+      h("div.actions", jump, pause, cancel, retry, retryUnknown, save)),
     about, family,
     h("section", totals.node, facts.node, grown.node),
     parts.waits, parts.errors, parts.charts,
     h("div.two", parts.oldest, parts.nodes),
-    h("section", finder(context, address)));
+    h("section", finder(context, address)),
+    listed.node);
   show(page, false);
   return h("div", problem.node, page);
 }

@@ -1,5 +1,6 @@
 // Canvases that are as sharp as the screen, follow its colours, and can be read with pointer and keys.
-import { h, text } from "./dom.js";
+import { h, list, text } from "./dom.js";
+import { t } from "./texts.js";
 
 const dark = matchMedia("(prefers-color-scheme: dark)");
 let colours = new Map();
@@ -91,21 +92,46 @@ function listen(surface, cells, choose, chosen) {
   });
 }
 
-/** Results a second over the last minutes, from nothing to the highest. */
+const compact = new Intl.NumberFormat("en-US", { notation: "compact", maximumFractionDigits: 1 });
+
+/** Tick labels as text, spread evenly along a chart's side ("y") or bottom ("x"). */
+export function axis(direction) {
+  const node = h("ol.axis." + direction, { "aria-hidden": "true" });
+  return { node, update: labels => list(node, labels, (_, index) => index, () => h("li", h("span")), setLabel) };
+}
+
+const setLabel = (item, label) => text(item.firstChild, label);
+
+/** A scale for rates from zero to a round number at or above `highest`, with its labels from the top down. */
+export function rateScale(highest) {
+  const power = 10 ** Math.floor(Math.log10(Math.max(1, highest)));
+  const top = [1, 2, 4, 6, 8, 10].map(factor => factor * power).find(value => value >= highest);
+  return { top, labels: [top, top / 2].map(value => compact.format(value) + "/s").concat("0") };
+}
+
+/** One horizontal line for each label of `rateScale`. */
+export function gridLines(pen, width, top, bottom) {
+  pen.fillStyle = colour("line");
+  for (const y of [top, (top + bottom) / 2, bottom]) pen.fillRect(0, Math.round(y), width, 1);
+}
+
+/** Results per second over the last five minutes: `values()` has one for each five seconds. */
 export function rateLine(context, label, values) {
-  return canvas(context, {
+  const [side, bottom] = [axis("y"), axis("x")];
+  bottom.update([5, 4, 3, 2, 1].map(n => "−" + t("minutes", { n })).concat(t("now")));
+  const chart = canvas(context, {
     label,
-    height: () => 64,
+    height: () => 96,
     draw(pen, width, height) {
       const all = values();
-      const top = Math.max(1, ...all);
-      const step = width / 59;
-      const at = (value, place) => [(60 - all.length + place) * step, height - 2 - (value / top) * (height - 8)];
-      pen.fillStyle = colour("line");
-      pen.fillRect(0, height - 1, width, 1);
+      const { top, labels } = rateScale(Math.max(0, ...all));
+      side.update(labels);
+      gridLines(pen, width, 0, height - 1);
       if (all.length < 2) return;
+      const step = width / 59;
+      const at = (value, index) => [(60 - all.length + index) * step, height - 1 - (value / top) * (height - 2)];
       pen.beginPath();
-      all.forEach((value, place) => pen.lineTo(...at(value, place)));
+      all.forEach((value, index) => pen.lineTo(...at(value, index)));
       pen.strokeStyle = colour("accent");
       pen.lineWidth = 1.5;
       pen.lineJoin = "round";
@@ -118,4 +144,5 @@ export function rateLine(context, label, values) {
       pen.globalAlpha = 1;
     },
   });
+  return { node: h("div.plot", side.node, chart.node, bottom.node), paint: chart.paint };
 }

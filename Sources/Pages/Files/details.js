@@ -35,7 +35,7 @@ export function growth() {
 export function oldest(id) {
   const { node, body, make } = table(t("running_longest"), {
     task: t("task"), host: t("host"), node: t("node"), time: t("running_for"),
-  }, { numbers: ["time"] });
+  }, { numbers: ["time"], wide: ["host"] });
   function begin(entry) {
     const made = make();
     const title = t("task_n", { n: count(entry.index) });

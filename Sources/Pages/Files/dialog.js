@@ -14,7 +14,7 @@ export function notice(message, isError = false) {
 /** What stands above a view that got no answer; `says` is null once it has one. */
 export function trouble() {
   const words = h("span");
-  const node = h("p.trouble", { role: "alert", hidden: true }, words, " ", h("a", { href: "/" }, t("to_overview")));
+  const node = h("p.trouble", { role: "alert", hidden: true }, words, " ", h("a", { href: path() }, t("to_overview")));
   return { node, says: error => text(words, error?.message) && show(node, Boolean(error)) };
 }
 
@@ -43,6 +43,12 @@ export function form({ title, body, action, isGrave = false, send }) {
   document.body.append(dialog);
   dialog.showModal();
   return dialog;
+}
+
+/** Asks before tasks with the outcome `unknown` are rerun: each of them may have taken effect already. */
+export function confirmRerun(tasks, send) {
+  const body = h("p", t("unknown_help"));
+  form({ title: t("rerun_sure", { tasks }), body, action: t("rerun_anyway"), isGrave: true, send });
 }
 
 /** A button that cannot be pressed twice while its call is under way. */

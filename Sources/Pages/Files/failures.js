@@ -8,9 +8,8 @@ import { t } from "./texts.js";
 const shownGroups = 5;
 
 /**
- * `retry({ code, host }, count)` runs all again that failed so, there. It is null in a report, which has no cluster
- * behind it: there
- * `tasks` has the examples by their index.
+ * `retry({ code, host, status }, count)` reruns all tasks of a group. It is null in a report, which has no cluster:
+ * there `tasks` has the examples by their index.
  */
 export function failures(id, retry, tasks = {}) {
   const groups = h("ol.failures");
@@ -26,7 +25,13 @@ export function failures(id, retry, tasks = {}) {
       h("div.what", h("p.code"), h("p.message"), example, h("p.soft.small")),
       h("div.actions"));
     const actions = made.lastChild;
-    const again = retry && !group.isRetried && button("", () => retry(conditionOf(group), made.alike), ".quiet");
+    const again = retry && !group.isRetried && button("", rerun, ".quiet");
+    // A group has no status of its own, and the coordinator reruns only errors unless the request names another.
+    async function rerun() {
+      const { state } = index === undefined ? {} : await ask(path("batches", id, "tasks", index));
+      const status = ["unknown", "cancelled"].includes(state) && `error,${state}`;
+      return retry({ ...conditionOf(group), ...(status && { status }) }, made.alike);
+    }
     if (again) actions.append(again);
     if (index !== undefined) {
       if (retry || tasks[index]) actions.append(copyButton(t("copy_curl"), () => {
@@ -72,16 +77,16 @@ export function failures(id, retry, tasks = {}) {
     const values = { n: count(group.alike), code: group.code, host: group.host };
     text(item.again, t(group.host ? "again_here" : "again_code", values));
     attribute(item.again, "title", group.host && t("again_code_host", values));
-    show(item.again, group.isFirst);
+    show(item.again, group.hasButton);
   }
 
-  function update(answer) {
+  function update(answer, mayRetry = false) {
     // What runs again is all with one code at one host, whatever the messages: said once, at the largest group of them.
     const isAlike = (group, other) => group.code === other.code && (!group.host || group.host === other.host);
     const shown = answer.groups.slice(0, shownGroups).map((group, place, all) => ({
       ...group,
       alike: answer.groups.filter(other => isAlike(group, other)).reduce((sum, other) => sum + other.count, 0),
-      isFirst: all.findIndex(other => other.code === group.code && other.host === group.host) === place,
+      hasButton: mayRetry && all.findIndex(other => other.code === group.code && other.host === group.host) === place,
     }));
     const failing = (answer.failing ?? []).slice(0, shownGroups).map(group => ({ ...group, isRetried: true }));
     const key = group => [group.isRetried, group.code, group.host, group.http_status, group.message].join("\n");

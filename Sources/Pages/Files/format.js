@@ -42,6 +42,8 @@ export function span(seconds) {
 /** How long ago, without tenths that nobody can read while they run. */
 export const since = text => span(Math.max(0, Math.round((Date.now() - Date.parse(text)) / 1000)));
 
+export const clockTime = text => clock.format(new Date(text));
+
 /** The time of day; with the date where it is not today's. */
 export function time(text) {
   const date = new Date(text);

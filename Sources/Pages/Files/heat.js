@@ -1,11 +1,13 @@
 // What went on over time, in columns of some seconds: outcomes above, below them a row a host coloured by its delay.
-import { canvas, colour } from "./canvas.js";
+import { axis, canvas, colour, gridLines, rateScale } from "./canvas.js";
 import { h, list, show, text } from "./dom.js";
-import { count, milliseconds, share, time } from "./format.js";
+import { clockTime, count, milliseconds, share, time } from "./format.js";
 import { outcomes } from "./sum.js";
 import { t } from "./texts.js";
 
 const rowHeight = 20;
+/** The space above the bars, for the heads of the event marks. */
+const headroom = 18;
 const ends = outcomes.slice(0, 4);
 
 /** Some tasks name neither a host nor a key. */
@@ -23,6 +25,7 @@ function mixed(value) {
 export function activity(context) {
   let data = { column_s: 10, columns: 90, until: null, hosts: [], outcomes: [], marks: [] };
   let first = 0;
+  let top = 1;
   const columns = () => data.columns - first;
   const x = (column, width) => ((column - first) * width) / columns();
   const timeOf = column =>
@@ -31,7 +34,7 @@ export function activity(context) {
   const above = canvas(context, {
     label: t("outcomes_chart"),
     height: () => 92,
-    draw: (pen, width, height) => drawOutcomes(pen, width, height, data, column => x(column, width), columns()),
+    draw: (pen, width, height) => drawOutcomes(pen, width, height, data, top, column => x(column, width), columns()),
     cells: {
       hint: "",
       at: px => columnAt(px, above),
@@ -87,14 +90,14 @@ export function activity(context) {
   const names = h("ol.hosts");
   const others = h("p.soft.others");
   const marks = h("ul.marks");
-  const limits = [h("span"), h("span")];
+  const [rates, times, hostTimes] = [axis("y"), axis("x"), axis("x")];
   const scale = h("div.scale", { "aria-hidden": "true" },
-    h("span", "1 ms"), h("i"), h("span", "100 s"), h("span.line"), h("span", t("share_failed")),
-    h("span.none"), h("span", t("nothing_sent")));
+    h("span", `${t("p90_latency")} 1 ms`, h("i"), "100 s"),
+    h("span", h("span.line"), t("share_failed")), h("span", h("span.none"), t("nothing_sent")));
   const node = h("div.activity",
-    h("div.side"), above.node, marks,
+    h("div.side", h("span", t("finished_tasks")), rates.node), above.node, times.node, marks,
     h("div.names", names), below.node,
-    h("div.axis", limits), scale, others);
+    hostTimes.node, scale, others);
 
   function update(next) {
     data = next;
@@ -107,8 +110,13 @@ export function activity(context) {
     list(marks, data.marks.slice(-4), mark => mark.at + mark.kind + (mark.node ?? ""), mark => h("li",
       h("time", time(mark.at)), " ", t("mark_" + mark.kind, { node: mark.node ?? "" })));
     show(marks, data.marks.length > 0);
-    text(limits[0], time(timeOf(first)));
-    text(limits[1], time(data.until));
+    const labels = [0, 1, 2, 3, 4].map(quarter => clockTime(timeOf(first + (columns() * quarter) / 4)));
+    times.update(labels);
+    hostTimes.update(labels);
+    const sums = data.outcomes.map(entry => entry.slice(1).reduce((sum, value) => sum + value, 0));
+    const range = rateScale(Math.max(0, ...sums) / data.column_s);
+    top = range.top * data.column_s;
+    rates.update(range.labels);
     above.paint();
     below.paint();
     return all.length > 0;
@@ -116,12 +124,11 @@ export function activity(context) {
   return { node, update };
 }
 
-function drawOutcomes(pen, width, height, data, x, columns) {
-  const top = Math.max(1, ...data.outcomes.map(entry => entry.slice(1).reduce((sum, value) => sum + value, 0)));
-  const room = height - 20;
+/** `top` is the number of tasks in a bar of full height. */
+function drawOutcomes(pen, width, height, data, top, x, columns) {
+  const room = height - 1 - headroom;
   const gap = width / columns > 4 ? 1 : 0;
-  pen.fillStyle = colour("line");
-  pen.fillRect(0, height - 1, width, 1);
+  gridLines(pen, width, headroom, height - 1);
   for (const [column, ...values] of data.outcomes) {
     let y = height - 1;
     values.forEach((value, place) => {

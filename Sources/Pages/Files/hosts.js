@@ -1,8 +1,10 @@
 // Are we polite, and who brakes us?
-import { ask, poll } from "./api.js";
+import { mayChange } from "./access.js";
+import { ask, path, poll } from "./api.js";
 import { changeLimit, trouble } from "./dialog.js";
 import { h, list, show, table, text } from "./dom.js";
 import { count, limit, milliseconds, rate } from "./format.js";
+import { live } from "./live.js";
 import { t } from "./texts.js";
 
 const onePage = 50;
@@ -46,14 +48,15 @@ export function hosts(context) {
     parts.refused.classList.toggle("bad", refusals > 0);
     parts.failed.classList.toggle("bad", host.failures_per_min > 0);
     // A host without a key has no limit that could be changed, and a batch that has ended needs none.
-    show(parts.actions.firstChild, Boolean(host.allowed && host.running + host.waiting > 0));
+    const hasLimit = Boolean(host.allowed && host.running + host.waiting > 0);
+    show(parts.actions.firstChild, hasLimit && mayChange(live.batches.rows.get(host.batch)));
     for (const part of Object.values(parts)) part.classList.toggle("calm", nothing.includes(part.textContent));
   }
 
   const refresh = poll(context, 2, async signal => {
     const after = pages.at(-1);
     const query = new URLSearchParams({ limit: onePage, ...(after && { after }) });
-    const answer = await ask(`/hosts?${query}`, { signal });
+    const answer = await ask(`${path("hosts")}?${query}`, { signal });
     following = answer.next;
     problem.says(null);
     show(none, answer.count === 0);

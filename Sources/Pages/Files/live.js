@@ -1,5 +1,5 @@
 // The one stream of the page: what the cluster is now, kept from its frames.
-import { ask } from "./api.js";
+import { ask, path, route } from "./api.js";
 
 const watchers = new Set();
 
@@ -81,7 +81,7 @@ function close() {
 
 function open() {
   close();
-  source = new EventSource("/events");
+  source = new EventSource(location.origin + path("events"));
   source.onmessage = event => {
     let frame;
     try {
@@ -100,7 +100,7 @@ function open() {
     // A browser gives up for good where it is refused once, as a coordinator that starts does.
     close();
     // A stream does not say why it was refused; a call does, and knows the way out.
-    ask("/status").then(followActive).catch(() => {});
+    ask(path("status")).then(followActive).catch(() => {});
     retry = setTimeout(open, pause);
     pause = Math.min(pause * 2, 3000);
   };
@@ -111,7 +111,7 @@ function followActive(status) {
   const active = status.standby && /^https?:\/\//.test(status.active) ? status.active : null;
   if (standby?.active !== active) standby = { active, since: performance.now() };
   if (!active || performance.now() - standby.since < standbyPatience) return;
-  location.assign(active + location.pathname + location.search);
+  location.assign(active + route(location.pathname) + location.search);
 }
 
 /** Later frames have only what changed. */

@@ -1,8 +1,10 @@
 // Who is ill, who says so, and on what evidence?
+import { may } from "./access.js";
 import { ask, path, poll } from "./api.js";
 import { nodeCells } from "./cells.js";
 import { form, notice, trouble } from "./dialog.js";
 import { attribute, h, list, show, table, text } from "./dom.js";
+import { expiry } from "./expiry.js";
 import { count, milliseconds, rate, since, span } from "./format.js";
 import { live, nodeCounts } from "./live.js";
 import { t } from "./texts.js";
@@ -52,7 +54,7 @@ export function nodes(context, name) {
       if (value) given.set(key, value);
       else given.delete(key);
     }
-    if (!name) history.replaceState(null, "", "/nodes" + (String(given) && `?${given}`));
+    if (!name) history.replaceState(null, "", path("nodes") + (String(given) && `?${given}`));
     pages = [""];
     refresh();
   }
@@ -88,7 +90,7 @@ export function nodes(context, name) {
     text(parts.failed, count(member.failed));
     text(parts.lag, milliseconds(member.loop_lag_ms));
     text(parts.rtt, milliseconds(member.rtt_ms));
-    const canDrain = member.role === "node" && member.state === "alive" && !member.draining;
+    const canDrain = may("operate") && member.role === "node" && member.state === "alive" && !member.draining;
     show(parts.actions.firstChild, canDrain);
     const told = evidence(member, name === member.name);
     list(made.evidence, told, ([kind], place) => kind + place, ([kind]) => h("p." + kind), (line, [, words, link]) => {
@@ -109,8 +111,8 @@ export function nodes(context, name) {
     }
     const query = new URLSearchParams([...given, ["order", "trouble"], ["limit", onePage]]);
     if (pages.at(-1)) query.set("after", pages.at(-1));
-    const answer = await ask(`/nodes?${query}`, { signal });
-    text(verdict, judged(answer.cluster));
+    const answer = await ask(`${path("nodes")}?${query}`, { signal });
+    text(verdict, judged(answer));
     return answer;
   }
 
@@ -150,10 +152,11 @@ export function nodes(context, name) {
   return h("div", problem.node, page);
 }
 
-/** Of all nodes, however many are listed. The stream knows the slow ones, too. */
-function judged({ alive, suspect, dead }) {
+/** Counts all nodes, listed or not. The stream knows the slow ones; those with a problem are listed first. */
+function judged({ cluster: { alive, suspect, dead }, nodes }) {
+  const faulty = nodes.filter(member => member.role === "node" && member.problem && condition(member) === "alive");
   const slow = live.nodes.length ? nodeCounts()[1] : 0;
-  const ill = slow + suspect + dead;
+  const ill = slow + suspect + dead + faulty.length;
   const said = ill === 1 ? "one_ill" : ill ? "n_ill" : alive ? "all_nodes_well" : "no_nodes";
   return t(said, { n: count(ill || alive), all: count(alive + suspect + dead) });
 }
@@ -177,6 +180,10 @@ function evidence(member, isAsked) {
     lines.push(["for", t("answered", { time: span(member.last_answer_s), nodes })]);
   }
   if (member.problem) lines.push(["advice", member.problem]);
+  for (const [kind, at] of [["member", member.certificate_expires_at], ["ca", member.ca_expires_at]]) {
+    const { level, detail } = at ? expiry({ member: member.name, kind, expires_at: at }) : {};
+    if (level || (at && isAsked)) lines.push([level ? "against" : "advice", detail]);
+  }
   if (!isAsked) return lines;
   const facts = [member.http && `HTTP ${member.http}`, member.gossip && `gossip ${member.gossip}`, member.version];
   lines.push(["advice", facts.filter(Boolean).join(" · ")]);

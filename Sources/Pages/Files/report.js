@@ -5,7 +5,7 @@ import { h, text } from "./dom.js";
 import { failures } from "./failures.js";
 import { time } from "./format.js";
 import { activity } from "./heat.js";
-import { sum } from "./sum.js";
+import { batchState, sum } from "./sum.js";
 import { isChinese, t } from "./texts.js";
 import { waits } from "./waits.js";
 
@@ -19,15 +19,14 @@ function part(title, { node, update }, data) {
 function page() {
   const totals = sum();
   const facts = figures();
-  const state = batch.paused ? "paused" : batch.state;
   const until = batch.finished_at ?? at ?? work?.until;
   totals.update(batch, batch.waiting);
   facts.update(batch);
   return h("main",
-    h("section.head", h("div.title", h("h1", batch.name ?? t("batch")), h("span.state." + state, t("state_" + state)))),
+    h("section.head", h("div.title", h("h1", batch.name ?? t("batch")), batchState(h("span"), batch))),
     h("p.soft.about", `${t("from_to", { from: time(batch.created_at), to: time(until) })} · ${batch.id}`),
     h("section", totals.node, facts.node),
-    part("why_waits", waits(batch.id, null), batch),
+    part("why_waits", waits(batch.id), batch),
     part("what_failed", failures(batch.id, null, examples), errors),
     part("over_time", activity({ atEnd() {} }), work),
     h("div.two",

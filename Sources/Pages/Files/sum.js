@@ -9,6 +9,15 @@ export const reasons = [
   "dns", "host_down", "node_suspect", "where", "task_type",
 ];
 
+/** Writes a batch's state into `node`. The API's `done` means only that it has ended: green needs every task `ok`. */
+export function batchState(node, batch) {
+  const word = batch.paused ? "paused" : batch.state;
+  const flaws = word === "done" ? ["unknown", "error", "cancelled"].filter(name => batch[name] > 0) : [];
+  const level = !flaws.length ? word : batch.unknown ? "unknown" : batch.error === batch.total ? "error" : "partial";
+  node.className = "state " + level;
+  return text(node, [t("state_" + word), ...flaws.map(name => t("n_" + name, { n: count(batch[name]) }))].join(", "));
+}
+
 export function sum() {
   const total = h("dd");
   const terms = {};

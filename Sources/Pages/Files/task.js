@@ -1,6 +1,7 @@
 // One task: where it stands, why it waits, and its attempts on a line of time to scale.
+import { may } from "./access.js";
 import { ask, curl, isWhole, path, poll } from "./api.js";
-import { button, copyButton, notice, trouble } from "./dialog.js";
+import { button, confirmRerun, copyButton, notice, trouble } from "./dialog.js";
 import { h, list, show, text } from "./dom.js";
 import { count, limit, milliseconds, since, span, time } from "./format.js";
 import { t } from "./texts.js";
@@ -22,12 +23,13 @@ export function task(context, id, index) {
   const traceback = h("section", h("h2", t("traceback")), trace);
   const output = h("section", h("h2", t("last_output")), printed);
   const tries = h("section", h("h2", t("attempts")), attempts);
-  const again = button(t("run_again"), async () => {
+  const again = button(t("run_again"), () => (now.state === "unknown" ? confirmRerun(t("one_task"), rerun) : rerun()));
+  async function rerun() {
     const body = { name: t("task_n", { n: index }), tasks: [now.task] };
-    const made = await ask("/batches", { method: "POST", body });
+    const made = await ask(path("batches"), { method: "POST", body });
     notice(t("runs_again", { tasks: t("one_task") }));
     context.go(path("batches", made.id));
-  });
+  }
   const actions = h("div.actions", again, copyButton(t("copy_curl"), () => curl(now.task)));
   const page = h("div",
     h("p.crumb", h("a", { href: path("batches", id) }, t("to_batch"))),
@@ -60,7 +62,7 @@ export function task(context, id, index) {
     show(result, came !== undefined);
     // Shipped code belongs to its batch, so a new batch could not run the task.
     show(actions, now.task?.task !== "python.call");
-    show(again, hasEnded && isWhole(now.task));
+    show(again, hasEnded && may("submit") && isWhole(now.task));
     return hasEnded ? "end" : null;
   });
   context.failed = problem.says;

@@ -6,7 +6,8 @@ import { count, limit, span, time } from "./format.js";
 import { reasons } from "./sum.js";
 import { t } from "./texts.js";
 
-export function waits(id, refresh) {
+/** `mayChange(batch)` says whether the user may change a limit. A report passes only `id`. */
+export function waits(id, refresh = null, mayChange = () => false) {
   const rows = h("ul.reasons");
   let line = null; // Where a task stands that has many before it at its key's limit.
   let isAsking = false;
@@ -40,6 +41,10 @@ export function waits(id, refresh) {
       const end = line.eta_s ? t("about", { time: span(line.eta_s) }) : "";
       return t("why_limit_last", { key: line.key, limit: limit(line), end });
     }
+    if (batch.unreachable_nodes && ["task_type", "where"].includes(reason)) {
+      const [{ node, cause }] = batch.unreachable_nodes;
+      return t("why_unreachable", { node, cause });
+    }
     const until = batch.until && batch.waiting_for === reason ? t("until", { time: time(batch.until) }) : "";
     const types = batch.missing_task_types?.join(", ") ?? "";
     const words = t("why_" + reason, { until, types });
@@ -53,6 +58,7 @@ export function waits(id, refresh) {
     list(rows, held, reason => reason, make, (item, reason) => {
       text(item.firstChild, count(batch.waiting[reason]));
       text(item.children[1], sentence(reason, batch));
+      show(item.lastChild, mayChange(batch));
     });
     show(rows, held.length > 0);
     return held.length > 0;

@@ -1,0 +1,57 @@
+// All retained batches, newest first, searchable by name, id and owner.
+import { ask, path } from "./api.js";
+import { batchTable } from "./batchtable.js";
+import { h, show } from "./dom.js";
+import { count } from "./format.js";
+import { live } from "./live.js";
+import { menu, pageSize, paging, searchField } from "./paging.js";
+import { t } from "./texts.js";
+
+/** The coordinator reads finished batches from disk, so one page of a search examines only so many. */
+const searchBudget = 2000;
+const searchStep = 200;
+const refreshPause = 3000;
+
+export function batches(context) {
+  const filters = {
+    find: searchField(t("search_batches")),
+    state: menu(t("state"), t("any_state"), ["running", "done", "cancelled"], "state_"),
+  };
+  const listed = batchTable(["name", "created", "owner", "total", "progress", "done"], ["total", "done"]);
+
+  const pages = paging(context, filters, async ({ cursor, signal, report }) => {
+    const term = filters.find.value.trim().toLowerCase();
+    const state = filters.state.value;
+    const matches = batch => [batch.name, batch.id, batch.owner].some(words => words?.toLowerCase().includes(term));
+    let [rows, after, examined] = [[], cursor, 0];
+    do {
+      const query = { limit: term ? searchStep : pageSize, ...(state && { state }), ...(after && { after }) };
+      const page = await ask(`${path("batches")}?${new URLSearchParams(query)}`, { signal });
+      rows.push(...page.batches.filter(matches));
+      after = page.next ?? null;
+      examined += query.limit;
+      if (term && after) report(t("searched_batches", { n: count(examined) }));
+    } while (after && rows.length < pageSize && examined < searchBudget);
+    if (rows.length > pageSize) [rows, after] = [rows.slice(0, pageSize), rows[pageSize - 1].id];
+    listed.update(rows);
+    show(listed.node, rows.length > 0);
+    const n = count(rows.length);
+    const cutOff = after && rows.length < pageSize ? ` · ${t("searched_batches", { n: count(examined) })}` : "";
+    const note = () => (term || state ? t("n_matches", { n }) + cutOff : t("n_of_m", { n, m: count(total(rows)) }));
+    return { next: after, note };
+  });
+
+  // A search is not repeated: it may read thousands of batches.
+  const timer = setInterval(() => {
+    if (!document.hidden && !filters.find.value && !pages.isLoading()) pages.reload();
+  }, refreshPause);
+  context.atEnd(() => clearInterval(timer));
+  context.watch(pages.updateNote);
+  context.title(t("batches"));
+  show(listed.node, false);
+  pages.reload();
+  return h("div.batches", h("section.head", h("h1", t("batches"))), h("section", pages.node, listed.node));
+}
+
+/** Null until the event stream has reported the number. */
+const total = rows => (live.tasks ? Math.max(live.batches.count, rows.length) : null);

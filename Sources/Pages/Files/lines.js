@@ -1,0 +1,30 @@
+// Reads an NDJSON response line by line in bounded memory, however long the response or a line is.
+/* global TextDecoderStream */
+import { networkFailed, request } from "./api.js";
+
+/** Characters that are kept of one line. A result may have 64 MiB. */
+const longestLine = 1 << 20;
+
+/**
+ * Calls `take(lines, size)` with the complete lines of each chunk and the characters read so far. The request ends as
+ * soon as `take` returns false. Returns whether the response was read to its end.
+ */
+export async function readLines(address, signal, take) {
+  const response = await request(address, { signal, cache: "no-store" });
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  let partial = "";
+  let size = 0;
+  for (;;) {
+    const { value, done } = await reader.read().catch(networkFailed);
+    signal.throwIfAborted();
+    if (done) return true;
+    size += value.length;
+    const lines = value.split("\n");
+    lines[0] = partial.length < longestLine ? partial + lines[0] : partial;
+    partial = lines.pop();
+    if (lines.length && !take(lines, size)) {
+      reader.cancel().catch(() => {});
+      return false;
+    }
+  }
+}

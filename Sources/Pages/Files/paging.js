@@ -1,0 +1,88 @@
+// Filters and cursor pagination for a list. Both are kept in the browser's history, so that Back restores the page.
+import { h, text } from "./dom.js";
+import { t } from "./texts.js";
+
+export const pageSize = 50;
+const typingPause = 250;
+
+/**
+ * `filters` are fields by the name of their query parameter. `load({ cursor, signal, report })` draws one page and
+ * returns `{ next, note }`: the next page's cursor or null, and a function that makes the status line, whose totals
+ * may grow while the page stays the same. `report` shows a status line during the load.
+ */
+export function paging(context, filters, load) {
+  const query = new URLSearchParams(location.search);
+  /** Where each page up to the current one starts. */
+  let cursors = history.state?.cursors ?? [null];
+  let following = null;
+  let pending = null;
+  let note = null;
+  let typing = 0;
+  const status = h("span.soft.note", { role: "status" });
+  const back = h("button.quiet", { type: "button", onclick: () => turn(cursors.slice(0, -1)) }, t("previous"));
+  const next = h("button.quiet", { type: "button", onclick: () => turn([...cursors, following]) }, t("next"));
+  back.disabled = next.disabled = true;
+
+  async function reload() {
+    pending?.abort();
+    const { signal } = (pending = new AbortController());
+    back.disabled = cursors.length === 1;
+    try {
+      const page = await load({ cursor: cursors.at(-1), signal, report: words => text(status, words) });
+      if (signal.aborted) return;
+      following = page.next;
+      note = page.note;
+      updateNote();
+      status.classList.remove("bad");
+    } catch (error) {
+      if (signal.aborted) return;
+      following = note = null;
+      text(status, error.message).classList.add("bad");
+    }
+    next.disabled = following === null;
+    pending = null;
+  }
+
+  function updateNote() {
+    if (note) text(status, cursors.length > 1 ? `${t("page_n", { n: cursors.length })} · ${note()}` : note());
+  }
+
+  function turn(to) {
+    cursors = to;
+    following = note = null;
+    next.disabled = true;
+    const chosen = new URLSearchParams(Object.entries(filters).map(([name, field]) => [name, field.value.trim()])
+      .filter(([, value]) => value));
+    history.replaceState({ cursors }, "", location.pathname + (String(chosen) && `?${chosen}`));
+    text(status, t("loading"));
+    reload();
+  }
+
+  for (const [name, field] of Object.entries(filters)) {
+    field.value = query.get(name) ?? "";
+    const isMenu = field.tagName === "SELECT";
+    field.addEventListener(isMenu ? "change" : "input", () => {
+      clearTimeout(typing);
+      typing = setTimeout(() => turn([null]), isMenu ? 0 : typingPause);
+    });
+  }
+  context.atEnd(() => {
+    clearTimeout(typing);
+    pending?.abort();
+  });
+  return {
+    node: h("div.heading.filters", Object.values(filters), status, h("div.pager", back, next)),
+    reload,
+    updateNote,
+    isLoading: () => pending !== null,
+    isLastPage: () => following === null,
+  };
+}
+
+export const searchField = label => h("input", { type: "search", "aria-label": label, placeholder: label });
+
+/** A menu of API values, each with its translation, after an entry that selects all. */
+export function menu(label, all, values, prefix = "") {
+  const options = values.map(value => h("option", { value }, t(prefix + value)));
+  return h("select", { "aria-label": label }, h("option", { value: "" }, all), options);
+}

@@ -1,0 +1,120 @@
+// The overview's headline and the list below it: the cluster's problems, the most severe first.
+import { path } from "./api.js";
+import { shortID } from "./batchtable.js";
+import { attribute, h, list, show, text } from "./dom.js";
+import { expiry } from "./expiry.js";
+import { count, limit, since, span, tasks } from "./format.js";
+import { live, nodeStates } from "./live.js";
+import { t } from "./texts.js";
+
+/** Kinds of problems by level, in order. A limit is what the user asked for, so it is only information. */
+const levels = {
+  bad: ["journal", "dead", "unreachable", "task_type", "where", "errors", "retries", "host_down", "expiry_bad"],
+  warn: ["suspect", "node", "dns", "silent", "unknown", "expiry_warn", "failed"],
+  info: ["limit"],
+};
+const order = Object.values(levels).flat();
+/** A kind that only a newer coordinator knows is a warning. */
+const rank = ({ kind }) => order.indexOf(order.includes(kind) ? kind : levels.warn.at(-1));
+const levelOf = problem => Object.keys(levels).find(level => levels[level].includes(order[rank(problem)]));
+
+export function problems() {
+  const sign = h("i.sign", { "aria-hidden": "true" });
+  const headline = h("span");
+  const items = h("ol.problems");
+  function update(isEmpty) {
+    const found = [...reported(), ...nodeProblems(), ...outcomeProblems(), ...certificateProblems()];
+    found.sort((a, b) => rank(a) - rank(b));
+    const worst = found.find(problem => levelOf(problem) !== "info");
+    sign.className = "sign " + (worst ? levelOf(worst) : "good");
+    const title = worst && (worst.words ?? t("headline_" + worst.kind, values(worst)));
+    text(headline, title ?? calmHeadline(isEmpty, found.length > 0));
+    list(items, found, identity, () => h("li", h("p"), h("a")), fill);
+    show(items, found.length > 0);
+  }
+  return { node: h("section.verdict", h("h1", sign, headline), items), update };
+}
+
+function calmHeadline(isEmpty, isLimited) {
+  if (isEmpty) return t(live.nodes.some(node => node?.[1] === 0) ? "ready" : "ready_no_nodes");
+  return t(isLimited ? "well_limited" : live.tasks.running + live.tasks.queued ? "well" : "well_done");
+}
+
+const reported = () =>
+  live.problems.map(problem => (problem.state === "unreachable" ? { ...problem, kind: "unreachable" } : problem));
+
+/** The coordinator reports a node only while it holds tasks. One entry for each state keeps the list short. */
+function nodeProblems() {
+  const known = live.problems.filter(problem => problem.state === "suspect").map(problem => problem.node);
+  return ["dead", "suspect"].flatMap(kind => {
+    const names = live.nodes.filter(node => node && nodeStates[node[1]] === kind).map(([index]) => live.names[index])
+      .filter(name => kind === "dead" || !known.includes(name));
+    return names.length ? [{ kind, names }] : [];
+  });
+}
+
+/** Tasks of running and recently finished batches that did not succeed: the headline must not hide them. */
+function outcomeProblems() {
+  const { unknown, error, running, queued } = live.tasks;
+  const problem = (kind, status, tasks) => {
+    const batch = live.batches.order.find(batch => batch[status] > 0);
+    return { kind, tasks, batch: batch?.id, name: batch?.name };
+  };
+  const isReported = live.problems.some(({ kind }) => kind === "errors");
+  return [
+    unknown > 0 && problem("unknown", "unknown", unknown),
+    error > 0 && running + queued === 0 && !isReported && problem("failed", "error", error),
+  ].filter(Boolean);
+}
+
+/** The coordinator reports the certificate that expires first among all live members. */
+function certificateProblems() {
+  const certificate = live.cluster?.certificate;
+  const state = certificate && expiry(certificate);
+  return state?.level ? [{ kind: "expiry_" + state.level, node: certificate.member, ...state }] : [];
+}
+
+const identity = ({ kind, key, node, type, code, batch, http_status: status }) =>
+  [kind, key ?? node ?? type ?? code ?? batch, status].join();
+
+/** The placeholders of a problem's texts. */
+function values(problem) {
+  const { names = [] } = problem;
+  const first = names.slice(0, 3).join(", ");
+  return {
+    ...problem,
+    tasks: tasks(problem.tasks ?? 0),
+    nodes: names.length === 1 ? t("one_node") : t("n_nodes", { n: count(names.length) }),
+    names: names.length > 3 ? t("and_more", { first, n: count(names.length - 3) }) : first,
+    code: [problem.code, problem.http_status].filter(Boolean).join(" "),
+    limit: limit(problem),
+    state: problem.state ? t(problem.state) : "",
+    tags: Object.entries(problem.tags ?? {}).map(pair => pair.join("=")).join(", "),
+    host: problem.host ? t("at_host", { host: problem.host }) : "",
+    count: count(problem.per_minute),
+    age: problem.since ? since(problem.since) : "",
+    end: problem.ends_in_s ? t("about", { time: span(problem.ends_in_s) }) : "",
+  };
+}
+
+function fill(item, problem) {
+  const [words, link] = item.children;
+  const [target, label] = destination(problem) ?? [];
+  item.className = levelOf(problem);
+  text(words, problem.detail ?? t("problem_" + problem.kind, values(problem)));
+  attribute(link, "href", target);
+  show(text(link, label), Boolean(target));
+}
+
+function destination(problem) {
+  if (problem.names) return [`${path("nodes")}?state=${problem.kind}`, t("see_node")];
+  if (problem.node) return [path("nodes", problem.node), t("see_node")];
+  const batch = problem.batch ? { id: problem.batch, name: problem.name } : failingBatch(problem);
+  return batch && [path("batches", batch.id), t("see_batch", { name: batch.name ?? shortID(batch.id) })];
+}
+
+/** Failures are counted over all batches. The link goes to the newest batch whose most frequent error is this one. */
+function failingBatch({ code, host }) {
+  const cause = host ? `${code} at ${host}` : code;
+  return code ? live.batches.order.find(batch => batch.errors_top === cause) : undefined;
+}
