@@ -1,11 +1,13 @@
 """A cluster on this machine and a browser that looks at it, both of them once for all tests."""
 
+import importlib
 import json
 import os
 import pathlib
 import shlex
 import shutil
 import signal
+import ssl
 import subprocess
 import sys
 import threading
@@ -25,15 +27,18 @@ PATIENCE_S = 40
 
 
 class Cluster:
-    def __init__(self, ready):
+    def __init__(self, ready, token=None, context=None):
+        self.token, self.context = token, context
         self.url = ready["coordinator"]
         self.pids = {child["name"]: child["pid"] for child in ready["children"]}
 
     def ask(self, path, body=None, method=None):
         data = None if body is None else json.dumps(body).encode()
         headers = {"Content-Type": "application/json", "Accept": "application/json"}
+        if self.token:
+            headers["Authorization"] = f"Bearer {self.token}"
         request = urllib.request.Request(self.url + path, data, headers, method=method)
-        with urllib.request.urlopen(request, timeout=PATIENCE_S) as answer:
+        with urllib.request.urlopen(request, timeout=PATIENCE_S, context=self.context) as answer:
             return json.load(answer)
 
     def submit(self, *tasks, **more):
@@ -97,6 +102,11 @@ class Page:
         self.log += entries
         return entries
 
+    def check_log(self):
+        """Fails for script errors and Content Security Policy violations, but not for error responses."""
+        self.read_log()
+        assert [entry for entry in self.log if "Failed to load resource" not in entry] == []
+
     def until(self, holds):
         """The page changes while it is read: what has just gone is looked for again."""
         try:
@@ -125,6 +135,11 @@ class Page:
         field.clear()
         field.send_keys(text)
 
+    def column(self, selector):
+        """The texts of many elements in one call to the browser."""
+        script = "return [...document.querySelectorAll(arguments[0])].map(node => node.textContent)"
+        return self.driver.execute_script(script, selector)
+
     def count(self, selector):
         return len(self.driver.find_elements(By.CSS_SELECTOR, selector))
 
@@ -136,6 +151,8 @@ def driver():
     arguments = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--lang=en"]
     for argument in [*arguments, "--window-size=1400,1000"]:
         options.add_argument(argument)
+    # The secured cluster and nginx have certificates that the tests make.
+    options.accept_insecure_certs = True
     driver = webdriver.Chrome(options=options, service=Service(shutil.which("chromedriver")))
     yield driver
     driver.quit()
@@ -145,6 +162,70 @@ def driver():
 def page(cluster, driver):
     page = Page(driver, cluster.url)
     yield page
-    # Scripts that failed, and what the page's own headers forbade; not what the coordinator refused.
-    page.read_log()
-    assert [entry for entry in page.log if "Failed to load resource" not in entry] == []
+    page.check_log()
+
+
+@pytest.fixture
+def harness(monkeypatch, tmp_path):
+    """The helpers of the tests of whole jobs, in an empty working directory."""
+    if PROGRAM is None:
+        pytest.skip("needs the program: set IGNAREO=/path/to/ignareo, or put ignareo into PATH")
+    monkeypatch.syspath_prepend(HERE.parent / "Jobs")
+    module = importlib.import_module("harness")
+    monkeypatch.setattr(module, "PROGRAM", os.path.abspath(PROGRAM))
+    monkeypatch.chdir(tmp_path)
+    return module
+
+
+@pytest.fixture
+def fresh(harness, driver):
+    """A coordinator and one node for a single test, which may kill them."""
+    cluster = harness.Cluster()
+    yield cluster
+    driver.get("about:blank")
+    driver.get_log("browser")
+    cluster.close()
+
+
+@pytest.fixture
+def solo(fresh, driver):
+    """A page and an API client for the `fresh` cluster."""
+    page = Page(driver, fresh.url)
+    yield page, Cluster({"coordinator": fresh.url, "children": []})
+    page.check_log()
+
+
+@pytest.fixture
+def secured_members(harness):
+    """A secured coordinator and node, with their CA in `ca/`, and the tokens of reader, ann, bob and admin."""
+
+    def run(*words):
+        done = harness.ignareo(*words)
+        assert done.returncode == 0, done.stderr
+        return done.stdout.strip()
+
+    class Members(harness.Cluster):
+        def member(self, role, *words, directory=None):
+            directory = directory or ("ca/worker" if role == "node" else "ca/main")
+            return super().member(role, *words, "--secure", directory)
+
+    run("certs", "init", "ca")
+    roles = {"reader": "read", "ann": "submit", "bob": "submit", "admin": "operate"}
+    tokens = {name: run("token", "new", "--secure", "ca", "--name", name, "--role", roles[name]) for name in roles}
+    run("certs", "issue", "main", "worker", "--host", "127.0.0.1", "--secure", "ca")
+    members = Members()
+    yield members, tokens
+    members.close()
+
+
+@pytest.fixture
+def secured(secured_members, driver):
+    """A page of the secured cluster, and an API client for each of its tokens."""
+    members, tokens = secured_members
+    ready = {"coordinator": members.url.replace("http:", "https:"), "children": []}
+    context = ssl.create_default_context(cafile="ca/authorities.pem")
+    page = Page(driver, ready["coordinator"])
+    yield page, {name: Cluster(ready, token, context) for name, token in tokens.items()}
+    driver.delete_all_cookies()
+    driver.get("about:blank")
+    page.check_log()

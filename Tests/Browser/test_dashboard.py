@@ -12,7 +12,7 @@ def echo(value):
 
 def test_an_empty_cluster_says_what_to_do_next(page):
     page.open("/")
-    page.sees("h1", "Ready for a first batch")
+    page.sees("h1", "Ready for the first batch")
     page.sees("pre", "ignareo submit")
 
 
@@ -65,10 +65,10 @@ def test_failures_run_again(page, cluster):
     batch = cluster.submit(fail, fail, echo(1), name="half")
     page.open(f"/batches/{batch}")
     page.sees(".failures", "<b>no</b>")
-    page.click("button", "Run 2 failed again")
-    page.sees(".about", f"Runs failed tasks again of {batch}")
+    page.click("button", "Rerun 2 failed")
+    page.sees(".about", f"Rerun of batch {batch}")
     page.open(f"/batches/{batch}")
-    page.click("button", "Run 2 failed again")
+    page.click("button", "Rerun 2 failed")
     page.sees(".notices", "nothing was sent")
 
 
@@ -91,8 +91,8 @@ def test_the_failures_of_one_host_run_again(page, cluster):
 
     batch = cluster.submit(fail("a.example"), fail("a.example"), fail("b.example"), name="two shops")
     page.open(f"/batches/{batch}")
-    page.click(".failures button", "Run all 2 again")
-    page.sees(".about", f"Runs failed tasks again of {batch}")
+    page.click(".failures button", "Rerun all 2")
+    page.sees(".about", f"Rerun of batch {batch}")
     page.sees(".sum", "2")
 
 
@@ -100,9 +100,9 @@ def test_a_task_is_found_by_its_own_id(page, cluster):
     batch = cluster.submit(*[{**echo(number), "id": f"mine-{number}"} for number in range(5)])
     page.open(f"/batches/{batch}")
     page.write("input[name=task]", "mine-9")
-    page.click(".find option", "by its own id")
+    page.click(".find option", "by id")
     page.click(".find button", "Show")
-    page.sees(".find", "No task here has the id mine-9")
+    page.sees(".find", "No task in this batch has the id mine-9")
     page.write("input[name=task]", "mine-3")
     page.click(".find button", "Show")
     page.sees("h1", "Task 3")
@@ -136,9 +136,9 @@ def test_a_batch_is_one_file(page, cluster, tmp_path):
 
 def test_a_node_that_dies_is_seen_at_once(page, cluster):
     page.open("/nodes")
-    page.sees("h1", "All 3 nodes are well")
+    page.sees("h1", "All nodes are healthy (3)")
     os.kill(cluster.pids["node-2"], signal.SIGKILL)
-    page.sees("h1", "1 of 3 nodes needs a look")
+    page.sees("h1", "1 of 3 nodes is unhealthy")
     assert "node-2" in page.sees("tbody", "node-2")
     page.click("td.name a", "node-2")
     page.sees("h1", "node-2 is")
@@ -149,5 +149,5 @@ def test_a_node_that_dies_is_seen_at_once(page, cluster):
     page.click("td.name a", "node-2")
     page.sees("h1", "node-2 is")
     page.driver.back()
-    page.sees("h1", "1 of 3 nodes needs a look")
+    page.sees("h1", "1 of 3 nodes is unhealthy")
     assert page.until(lambda: page.count("td.name") == 1)

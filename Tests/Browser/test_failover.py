@@ -2,27 +2,20 @@
 
 import importlib
 import json
-import pathlib
 
 import pytest
 from conftest import Page
 
 
 @pytest.fixture
-def servers(monkeypatch):
+def servers(harness):
     """The module with the proxy, which the tests of whole jobs use too."""
-    monkeypatch.syspath_prepend(pathlib.Path(__file__).parents[1] / "Jobs")
     return importlib.import_module("failover_servers")
 
 
 @pytest.fixture
-def own(servers, driver, tmp_path, monkeypatch):
-    monkeypatch.chdir(tmp_path)
-    cluster = importlib.import_module("harness").Cluster()
-    yield cluster, servers.Proxy(cluster.url)
-    driver.get("about:blank")
-    driver.get_log("browser")
-    cluster.close()
+def own(servers, fresh):
+    return fresh, servers.Proxy(fresh.url)
 
 
 def test_a_page_continues_after_a_restart(own, driver):
@@ -32,8 +25,8 @@ def test_a_page_continues_after_a_restart(own, driver):
     page.open(f"/batches/{batch}")
     page.sees("main .state", "running")
     cluster.coordinator.kill()
-    page.sees(".trouble", "does not answer")
-    page.sees(".live", "no news")
+    page.sees(".trouble", "is not responding")
+    page.sees(".live", "disconnected")
     cluster.restart_coordinator()
     cluster.call(f"/batches/{batch}/close", method="POST")
     page.sees("main .state", "done")

@@ -1,0 +1,108 @@
+"""What the overview ranks first, and how outcomes that are not a success look."""
+
+import shutil
+import subprocess
+
+import pytest
+from test_roles import log_in
+
+
+def throttled(api, keys):
+    tasks = [{"task": "echo", "key": key, "limit": {"rate_per_s": 1}} for key in keys for _ in range(500)]
+    api.submit(*tasks, name="polite")
+
+
+def test_a_requested_limit_is_green_and_hides_no_problem(solo, fresh):
+    page, api = solo
+    throttled(api, "abc")
+    page.open("/")
+    page.sees("h1", "Running at the configured limits")
+    assert (page.count(".sign.good"), page.count(".problems .bad")) == (1, 0)
+
+    stuck = api.submit({"task": "render"}, {"task": "render"})
+    page.sees("h1", "2 tasks cannot run")
+    assert "render" in page.texts(".problems li")[0]
+    assert page.count(".sign.bad") == 1
+    api.ask(f"/batches/{stuck}", method="DELETE")
+
+    api.submit(*[{"task": "fail", "attempts": 20, "args": {"code": "connect", "message": "refused"}}] * 30)
+    page.sees("h1", "Attempts are failing")
+
+    fresh.members[-1].kill()
+    page.sees("h1", "1 node dead")
+    page.click(".problems a", "Details")
+    page.sees("td.state", "dead")
+
+
+@pytest.fixture
+def lost(solo, fresh, harness):
+    """A batch of two POSTs whose node died while they ran, and the site that received them."""
+    _, api = solo
+
+    async def hang(_):
+        await site.gate.wait()
+        return 200
+
+    site = harness.Site(hang)
+    batch = api.submit(*[{"task": "http", "args": {"url": site.url, "method": "POST"}}] * 2, name="orders")
+    site.wait_for(2)
+    fresh.members[-1].kill()
+    fresh.member("node", "--join", fresh.gossip)
+    site.open_gate()
+    return batch, site
+
+
+def test_unknown_is_not_green_and_every_rerun_asks_first(solo, lost):
+    page, api = solo
+    batch, site = lost
+    page.open("/")
+    page.sees("td.name .state.unknown", "done, 2 unknown")
+    page.sees(".problems", "2 tasks may or may not have taken effect")
+    assert page.count(".sign.good, .state.done") == 0
+
+    for path, button in ("/tasks/0", "Rerun"), ("", "Rerun all 2"), ("", "Rerun 2 unknown"):
+        page.open(f"/batches/{batch}{path}")
+        page.sees(".head .state.unknown", "unknown")
+        page.click("main button", button)
+        page.sees("dialog", "may have taken effect already")
+        page.click("dialog button", "Back")
+    assert (len(api.ask("/batches")["batches"]), len(site.requests)) == (1, 2)
+
+    page.click("main button", "Rerun 2 unknown")
+    page.click("dialog button", "Rerun anyway")
+    page.sees(".head .state.done", "done")
+    assert len(site.requests) == 4
+
+
+def test_a_node_with_an_unreachable_http_port_is_named(secured, secured_members, harness):
+    (page, clients), (members, _) = secured, secured_members
+    # It shares the gossip key, but another CA has signed its certificate.
+    harness.ignareo("certs", "init", "other")
+    harness.ignareo("certs", "issue", "box-7", "--secure", "other")
+    shutil.copy("ca/gossip.key", "other/box-7")
+    members.member("node", "--join", members.gossip, "--tag", "zone=eu", directory="other/box-7")
+    batch = clients["ann"].submit({"task": "echo", "where": {"zone": "eu"}})
+    log_in(page, clients["reader"])
+    page.sees("h1", "box-7 is unreachable")
+    page.open(f"/batches/{batch}")
+    page.sees(".reasons", "box-7 is unreachable")
+    assert "Node box-7" in harness.ignareo("why", batch, "--coordinator", page.url, "--secure", "ca").stdout
+    page.open("/nodes")
+    page.sees("h1", "1 of 2 nodes is unhealthy")
+
+
+def test_an_expiring_certificate_is_amber_and_then_red(secured, secured_members, harness):
+    (page, clients), (members, _) = secured, secured_members
+    log_in(page, clients["reader"], "/nodes/worker")
+    page.sees(".evidence", "The certificate of worker expires in")
+    page.click("nav a", "Overview")
+    page.until(lambda: page.count(".sign.good"))
+    for name, days, level in ("soon", 20, "warn"), ("sooner", 3, "bad"):
+        harness.ignareo("certs", "issue", name, "--secure", "ca")
+        file = f"ca/{name}/certificate.pem"
+        sign = f"openssl x509 -in {file} -out {file} -days {days} -CA ca/authorities.pem -CAkey ca/authority.key"
+        subprocess.run(sign.split(), check=True, capture_output=True)
+        members.member("node", "--join", members.gossip, directory=f"ca/{name}")
+        page.sees("h1", f"The certificate of {name} expires in {days} days")
+        assert page.count(f".sign.{level}") == 1
+        page.sees(".problems", f"ignareo certs issue {name}")

@@ -1,0 +1,98 @@
+"""The list of a batch's results."""
+
+import csv
+import json
+import time
+import urllib.request
+
+FAIL = {"task": "fail", "args": {"code": "assertion", "message": "no price"}}
+ROWS = ".results td.task a"
+
+
+def echo(value):
+    return {"task": "echo", "args": value}
+
+
+def open_finished(page, batch):
+    page.open(f"/batches/{batch}")
+    page.sees(".head .state", "done")
+
+
+def test_pages_show_each_result_once(solo):
+    page, api = solo
+    open_finished(page, api.submit(*map(echo, range(120))))
+    seen = []
+    for note in "50 of 120", "Page 2 · 50 of 120", "Page 3 · 20 of 120":
+        page.sees(".results .note", note)
+        seen += page.column(ROWS)
+        page.click(".results button", "Next")
+    assert sorted(map(int, seen)) == list(range(120))
+    assert page.column(".results button:disabled") == ["Next"]
+    page.click(ROWS)
+    page.sees("h1", "Task")
+    page.driver.back()
+    page.sees(".results .note", "Page 3")
+    page.click(".results button", "Previous")
+    page.until(lambda: page.column(ROWS) == seen[50:100])
+
+
+def test_results_are_filtered_and_downloaded(solo):
+    page, api = solo
+    open_finished(page, api.submit(*map(echo, range(100)), FAIL, echo('a "Needle" <img src=x>'), FAIL))
+    page.write(".results input", '"needle"')
+    page.until(lambda: page.column(ROWS) == ["101"])
+    assert page.count("main img") == 0
+    page.write(".results input", " ")
+    page.click(".results option", "error")
+    page.until(lambda: sorted(page.column(ROWS)) == ["100", "102"])
+    page.sees(".results td.value", "assertion: no price")
+
+    def download(name):
+        with urllib.request.urlopen(page.driver.find_element("link text", name).get_attribute("href")) as response:
+            return response.read().decode().splitlines()
+
+    assert sorted(row["index"] for row in csv.DictReader(download("CSV"))) == ["100", "102"]
+    assert [json.loads(line)["status"] for line in download("NDJSON")] == ["error", "error"]
+
+
+def test_results_appear_while_the_batch_runs(solo):
+    page, api = solo
+    batch = api.submit(echo("first"), open=True)
+    page.open(f"/batches/{batch}")
+    page.sees(".results td.value", "first")
+    api.ask(f"/batches/{batch}/tasks", {"tasks": [echo("second")]})
+    page.sees(".results td.value", "second")
+
+
+def test_large_values_end_a_page_early(solo, harness):
+    page, api = solo
+    site = harness.Site(lambda _: (200, "x" * (7 << 20)))
+    task = {"task": "http", "id": "big", "args": {"url": site.url, "max_body_bytes": 8 << 20}}
+    open_finished(page, api.submit(*[task] * 8))
+    page.sees(".results .note", "5 of 8")
+    assert set(page.column(".results td.value")) == {"(larger than 1 MiB)"}
+    assert set(page.column(".results td.task small")) == {"big"}
+    page.click(".results button", "Next")
+    page.sees(".results .note", "Page 2 · 3 of 8")
+
+
+def test_a_page_does_not_read_the_whole_batch(solo):
+    page, api = solo
+    batch = api.submit(*[echo("x" * 200)] * 100_000)
+    while api.ask(f"/batches/{batch}")["state"] == "running":
+        time.sleep(0.2)
+    page.open("/")
+    page.driver.execute_script("""
+        window.received = 0;
+        const read = ReadableStreamDefaultReader.prototype.read;
+        ReadableStreamDefaultReader.prototype.read = async function () {
+          const chunk = await read.call(this);
+          window.received += chunk.value?.length ?? 0;
+          return chunk;
+        };
+    """)
+    page.click("td.name a")
+    page.sees(".results .note", "50 of 100,000")
+    assert page.count(ROWS) == 50
+    # All results together have over 30 MB.
+    assert 0 < page.driver.execute_script("return window.received") < 5_000_000
