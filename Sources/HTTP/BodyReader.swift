@@ -127,7 +127,10 @@ struct BodyReader: Sendable {
     }
   }
 
-  /// `1*HEXDIG [ BWS ";" extensions ]`; the extensions are read over. Some servers fill the line up with blanks.
+  /// `1*HEXDIG [ BWS ";" extensions ]`; the extensions are ignored. Some servers pad the line with whitespace.
+  ///
+  /// A request's extensions must be well-formed, because a proxy in front may end a malformed line elsewhere (request
+  /// smuggling). A response's need not be: rejecting them would only lose the page.
   private static func chunkSize(_ span: Span<UInt8>, _ line: Range<Int>, _ isLenient: Bool) throws(HTTPError) -> Int {
     var size = 0
     var place = line.lowerBound
@@ -146,6 +149,9 @@ struct BodyReader: Sendable {
     while place < line.upperBound {
       guard Octet.isFieldText(span[place]) else { throw .malformed("a chunk's extension contains a control character") }
       place += 1
+    }
+    guard isLenient || ChunkExtensions.areValid(span, digitsEnd..<line.upperBound) else {
+      throw .malformed("a chunk extension is malformed; expected ;name, ;name=value or ;name=\"value\"")
     }
     return size
   }

@@ -87,6 +87,26 @@ struct MalformedRequestTests {
     #expect(readRequests(head + text) == readRequests(head + text, .single))
   }
 
+  @Test(
+    "a malformed chunk extension gets 400, also in the last chunk",
+    arguments: [
+      ";", "; ", ";;a", ";a;", ";=b", ";a=", ";a ", ";a b", ";a=b c", ";a=b=c", ";a,b", ";\u{e4}", #";"a""#, #";a=""#,
+      #";a="b"#, #";a="b\""#, #";a="b\"#, #";a="b"c"#, #";a="b" "#, #";a=b"c""#,
+    ])
+  func malformedExtension(_ text: String) {
+    let head = "POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n"
+    #expect(readRequests(head + "2\(text)\r\nhi\r\n0\r\n\r\n").last == .failed(400))
+    #expect(readRequests(head + "2\r\nhi\r\n0\(text)\r\n\r\n", .single).last == .failed(400))
+  }
+
+  @Test(
+    "a well-formed chunk extension is ignored",
+    arguments: [";a", ";a=b;c", " ;\ta = b ; c ; d", #";a="""#, #";a="b;\"c\\";d=e"#, ";a=\"\u{e4} \t\""])
+  func wellFormedExtension(_ text: String) {
+    let head = "POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n"
+    #expect(readRequests(head + "2\(text)\r\nhi\r\n0\(text)\r\n\r\n").suffix(2) == [.body("hi"), .end("")])
+  }
+
   @Test("each limit is kept to the byte, with its status")
   func limits() {
     var limits = HTTPLimits()

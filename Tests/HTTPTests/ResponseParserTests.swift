@@ -40,6 +40,11 @@ struct ResponseParserTests {
         .end("T: v"),
       ]
     ),
+    // Malformed chunk extensions, which a request may not have.
+    (
+      "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n2;\r\nab\r\n1;a=\"b\r\nc\r\n0; \r\n\r\n", ["GET"],
+      [.head("200 OK chunked keeps:true\nTransfer-Encoding: chunked"), .body("abc"), .end("")]
+    ),
     // What some servers send is mended: line feeds alone, folded lines, one length said twice.
     (
       "HTTP/1.1 200 OK\nA: b\n c\nContent-Length: 2, 2\n\nhi", ["GET"],
