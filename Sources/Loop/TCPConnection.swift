@@ -53,6 +53,8 @@ package final class TCPConnection: @unchecked Sendable {
   package private(set) var sentBytes = 0
   /// Stands between the queue and the wire; nil: nothing does.
   private var seal: TLSSeal?
+  /// Whether every end but a completed `closeAfterFlush` is a TCP reset, so that the peer can detect truncation.
+  package var resetsUnlessFlushed = false { didSet { if state != .closed { setResetOnClose(resetsUnlessFlushed) } } }
 
   /// Takes over a connected descriptor. Nothing is read before `startReading()`.
   init(loop: EventLoop, descriptor: Int32, peer: SocketAddress) throws(LoopError) {
@@ -321,6 +323,7 @@ package final class TCPConnection: @unchecked Sendable {
   }
 
   private func waitForPeer() {
+    if resetsUnlessFlushed { resetsUnlessFlushed = false }
     guard lingerPlaces?.take() ?? true else { return close() }
     state = .lingering
     tellFlushed()
@@ -330,11 +333,7 @@ package final class TCPConnection: @unchecked Sendable {
     closingTimer = loop.schedule(after: LoopLimits.linger) { [self] in close() }
   }
 
-  private func tellFlushed() {
-    let flushed = self.flushed
-    self.flushed = nil
-    flushed?()
-  }
+  private func tellFlushed() { if let flushed = flushed.take() { flushed() } }
 
   private func dropInput() {
     for _ in 0..<LoopLimits.readsPerEvent {
@@ -350,7 +349,7 @@ package final class TCPConnection: @unchecked Sendable {
     guard state != .closed else { return }
     loop.assertCurrent()
     if state == .lingering { lingerPlaces?.giveBack() }
-    if state == .open, let seal, seal.stream.isOpen, queuedBytes == 0 {
+    if state == .open, let seal, seal.stream.isOpen, queuedBytes == 0, !resetsUnlessFlushed {
       // So that the peer knows that nobody else has cut it off.
       seal.stream.end()
       _ = try? send(seal.stream.sealed, from: 0)

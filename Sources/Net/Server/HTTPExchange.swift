@@ -169,7 +169,14 @@ package final class HTTPExchange: @unchecked Sendable {
   package func startStream(status: Int, headers: HTTPHeaders = [:]) {
     guard begin() else { return }
     let framing = HTTPFraming.stream(for: request.version)
-    if framing == .untilClose { mustClose = true }
+    if framing == .untilClose {
+      mustClose = true
+      // nginx uses HTTP/1.0 by default, and would pass a truncated stream on as a complete one.
+      connection?.resetUnlessFlushed()
+    }
+    var headers = headers
+    // Otherwise nginx holds the stream back until its buffer is full.
+    headers["X-Accel-Buffering"] = "no"
     writeHead(status, headers, framing)
     answer = .streaming(chunked: framing == .chunked)
   }

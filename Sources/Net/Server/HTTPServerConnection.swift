@@ -280,6 +280,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
 
   func limitUnacknowledgedData(to timeout: Duration) { connection.limitUnacknowledgedData(to: timeout) }
 
+  func resetUnlessFlushed() { connection.resetsUnlessFlushed = true }
+
   func connectionDrained(_ connection: TCPConnection) { exchange?.drained() }
 
   func connection(_ connection: TCPConnection, endedWith error: LoopError?) {
