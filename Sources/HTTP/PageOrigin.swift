@@ -10,21 +10,22 @@
 /// host must be one that no stranger can own: an address, `localhost` and what is below it (RFC 6761, section 6.3), or
 /// a name that this server knows to be its own.
 package enum PageOrigin {
+  private typealias Site = (authority: Authority, defaultPort: UInt16)
+
   /// Throws 403 unless the request comes from no page, or from one of the host and port that it is for.
   ///
   /// - Parameter ownNames: in lower case.
   package static func check(_ head: HTTPRequestHead, ownNames: Set<String>) throws(HTTPError) {
     let origins = head.headers.values("Origin")
     guard let origin = origins.first else { return }
-    guard origins.count == 1, let page = site(ofOrigin: origin), let own = head.authority,
-      let target = Authority(own, defaultPort: page.defaultPort),
-      target.port == page.authority.port, target.host.lowercased() == page.authority.host.lowercased()
-    else {
+    guard origins.count == 1, let page = site(ofOrigin: origin), isSameOrigin(head, as: page) else {
       throw HTTPError(
         status: 403,
         reason: "cross-origin request from \(origins.joined(separator: ", ")) to \(head.authority ?? "this host") "
-          + "denied; send it from a page on this host and port, or from a client that sends no Origin header")
+          + "denied; send it from a page on this host and port, or from a client that sends no Origin header; "
+          + "a reverse proxy must forward the Host header")
     }
+    let target = page.authority
     guard isOwn(target, ownNames) else {
       throw HTTPError(
         status: 403,
@@ -50,6 +51,13 @@ package enum PageOrigin {
         + "--allow-host \(target.host)")
   }
 
+  private static func isSameOrigin(_ head: HTTPRequestHead, as page: Site) -> Bool {
+    // A reverse proxy may have replaced `Host`. The browser has compared the page with the URL that it requested.
+    if head.headers["Sec-Fetch-Site"] == "same-origin" { return true }
+    guard let target = head.authority.flatMap({ Authority($0, defaultPort: page.defaultPort) }) else { return false }
+    return target.port == page.authority.port && target.host.lowercased() == page.authority.host.lowercased()
+  }
+
   private static func isOwn(_ target: Authority, _ ownNames: Set<String>) -> Bool {
     var host = target.host.lowercased()
     if ownNames.contains(host) { return true }
@@ -63,7 +71,7 @@ package enum PageOrigin {
   }
 
   /// Nil for `null`, which a page without an origin of its own sends, and for what is no page of the web.
-  private static func site(ofOrigin origin: String) -> (authority: Authority, defaultPort: UInt16)? {
+  private static func site(ofOrigin origin: String) -> Site? {
     for (scheme, port) in [("http://", UInt16(80)), ("https://", 443)] where origin.lowercased().hasPrefix(scheme) {
       return Authority(origin.dropFirst(scheme.count), defaultPort: port).map { ($0, port) }
     }

@@ -33,6 +33,18 @@ struct PageOriginTests {
     #expect(try refusal(host: host, origins: [origin]) == nil)
   }
 
+  @Test(
+    "behind a proxy that replaces Host, a page needs the browser's same-origin mark and an allowed host name",
+    arguments: [
+      ("https://a.example", "same-origin", true), ("https://a.example", "same-site", false),
+      ("http://127.0.0.1:8000", "cross-site", false), ("https://b.example", "same-origin", false),
+      ("null", "same-origin", false),
+    ])
+  func replacedHost(origin: String, site: String, isAllowed: Bool) throws {
+    let head = try head("POST / HTTP/1.0\r\nHost: 127.0.0.1:1\r\nOrigin: \(origin)\r\nSec-Fetch-Site: \(site)\r\n\r\n")
+    #expect(((try? PageOrigin.check(head, ownNames: ["a.example"])) != nil) == isAllowed)
+  }
+
   @Test("the host of an absolute target counts, as it does for all else")
   func absoluteTarget() throws {
     let target = "http://a.example/socket"

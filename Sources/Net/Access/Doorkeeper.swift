@@ -13,6 +13,7 @@ package final class Doorkeeper: @unchecked Sendable {
   private let holderMay: (CertifiedNames) -> AccessRole?
   private let log: Log
   private var failures = FailedCalls()
+  private static let bearer = "bearer"
 
   package init(tokens: TokenList, log: Log, holderMay: @escaping (CertifiedNames) -> AccessRole? = { _ in nil }) {
     (self.tokens, self.log, self.holderMay) = (tokens, log, holderMay)
@@ -68,15 +69,19 @@ package final class Doorkeeper: @unchecked Sendable {
 
   private static func answer(_ exchange: HTTPExchange, isWrong: Bool) {
     let isPage = exchange.request.methodIs("GET") && exchange.request.headers.accept.best(of: [.json, .html]) == .html
-    guard !isPage else { return LoginPage.show(exchange, status: 401, isWrong: isWrong) }
-    exchange.respond(isWrong ? .wrongToken : .noToken)
+    guard !isPage else { return LoginPage.refuse(exchange, isWrong: isWrong) }
+    let missing: Problem = hasProxyCredentials(exchange.request.headers) ? .noCookie : .noToken
+    exchange.respond(isWrong ? .wrongToken : missing)
+  }
+
+  /// Whether `Authorization` has another scheme, such as the basic auth of a reverse proxy, which nginx forwards.
+  static func hasProxyCredentials(_ headers: HTTPHeaders) -> Bool {
+    headers["Authorization"].map { $0.prefix { $0 != " " }.lowercased() != bearer } ?? false
   }
 
   private static func token(of headers: HTTPHeaders) -> AccessToken? {
-    if let field = headers["Authorization"] {
-      let words = field.split(separator: " ", maxSplits: 1)
-      guard words.count == 2, words[0].lowercased() == "bearer" else { return AccessToken("") }
-      return AccessToken(words[1].trimmed)
+    if let field = headers["Authorization"], !hasProxyCredentials(headers) {
+      return AccessToken(field.dropFirst(bearer.count + 1).trimmed)
     }
     let pairs = headers.values("Cookie").flatMap { $0.split(separator: ";") }.map(\.trimmed)
     let own = pairs.first { $0.hasPrefix(LoginPage.cookie + "=") }
@@ -97,6 +102,10 @@ extension Problem {
   fileprivate static let noToken = unauthorized(
     "This member requires a token: send 'Authorization: Bearer TOKEN'. Commands read it from IGNAREO_TOKEN or "
       + "from the --secure directory; create one with `ignareo token new`.", "Bearer realm=\"ignareo\"")
+
+  fileprivate static let noCookie = unauthorized(
+    "This member requires a token, and Authorization has no Bearer token. If a proxy needs that header, send "
+      + "'Cookie: \(LoginPage.cookie)=TOKEN'. Commands read the token from IGNAREO_TOKEN.", "Bearer realm=\"ignareo\"")
 
   fileprivate static let wrongToken = unauthorized(
     "The token is not valid for this member: it may have been revoked or belong to another cluster.",

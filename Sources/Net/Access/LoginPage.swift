@@ -1,9 +1,11 @@
 import HTTP
 
 /// `/login`: a browser gives a token, and gets a cookie for it that no script can read and no other site makes it send.
+///
+/// Every URL in it is relative, because a reverse proxy may serve the member under a sub-path.
 package enum LoginPage {
   package static let path = "/login"
-  static let cookie = "ignareo"
+  package static let cookie = "ignareo"
   private static let bodyBytes = 4_096
   private static let cookieSeconds = 30 * 86_400
 
@@ -27,18 +29,22 @@ package enum LoginPage {
   }
 
   private static func logIn(_ exchange: HTTPExchange, _ form: Query, _ door: Doorkeeper?) {
-    let next = form["next"].flatMap { isOwn($0) ? $0 : nil } ?? "/"
+    let next = "." + (form["next"].flatMap { isOwn($0) ? $0 : nil } ?? "/")
     guard let door else { return exchange.respond(status: 303, headers: ["Location": next]) }
     let token = AccessToken(form["token"] ?? "")
     guard door.caller(with: token) != nil else {
-      return door.punish(exchange) { show(exchange, status: 401, isWrong: true) }
+      return door.punish(exchange) { refuse(exchange, isWrong: true) }
     }
     let cookie = field(token.text, lastsFor: cookieSeconds, exchange)
     exchange.respond(status: 303, headers: ["Location": next, "Set-Cookie": cookie, "Cache-Control": "no-store"])
   }
 
+  /// Without `Path`, the browser scopes the cookie to the directory of `/login`, so the other applications behind the
+  /// same proxy do not receive the token.
   private static func field(_ value: String, lastsFor seconds: Int, _ exchange: HTTPExchange) -> String {
-    "\(cookie)=\(value); Path=/; Max-Age=\(seconds); HttpOnly; SameSite=Strict\(exchange.isOverTLS ? "; Secure" : "")"
+    // Behind TLS termination, `Origin` has the scheme that the browser uses.
+    let isSecure = exchange.isOverTLS || exchange.request.headers["Origin"]?.hasPrefix("https://") == true
+    return "\(cookie)=\(value); Max-Age=\(seconds); HttpOnly; SameSite=Strict\(isSecure ? "; Secure" : "")"
   }
 
   /// A path of this server: `//host` and `/\host` are another's.
@@ -46,15 +52,21 @@ package enum LoginPage {
     path.hasPrefix("/") && !path.hasPrefix("//") && path.utf8.allSatisfy { $0 > 0x20 && $0 < 0x7f && $0 != 0x5c }
   }
 
-  static func show(_ exchange: HTTPExchange, status: Int, isWrong: Bool, isOpen: Bool = false) {
+  static func refuse(_ exchange: HTTPExchange, isWrong: Bool) {
+    // After a 401, a browser discards the proxy's password and asks for it again.
+    show(exchange, status: Doorkeeper.hasProxyCredentials(exchange.request.headers) ? 403 : 401, isWrong: isWrong)
+  }
+
+  private static func show(_ exchange: HTTPExchange, status: Int, isWrong: Bool, isOpen: Bool = false) {
     let target = exchange.request.target
     let next = exchange.request.path == path || !isOwn(target) ? "/" : target
+    let root = "." + String(repeating: "/..", count: max(0, exchange.request.pathSegments.count - 1))
     let body =
       isOpen
-      ? "<p>This member does not require a token. <a href=\"/\">Continue</a></p>"
+      ? "<p>This member does not require a token. <a href=\"./\">Continue</a></p>"
       : """
       \(isWrong ? "<p role=\"alert\">This token is not valid for this cluster.</p>" : "")
-      <form method="post" action="\(path)">
+      <form method="post" action="\(root)\(path)">
       <input type="hidden" name="next" value="\(HTMLText.escaped(next))">
       <label>Token <input type="password" name="token" autocomplete="current-password" required autofocus></label>
       <button>Sign in</button></form>

@@ -53,7 +53,7 @@ import Testing
       let asked = try await client.fetch(page)
       let text = String(decoding: asked.body, as: UTF8.self)
       #expect(
-        asked.status == 401 && text.contains("action=\"/login\"") && text.contains("value=\"/batches?x=%3Cb%3E\""))
+        asked.status == 401 && text.contains("action=\"./login\"") && text.contains("value=\"/batches?x=%3Cb%3E\""))
       #expect(asked.headers["Content-Security-Policy"]?.contains("frame-ancestors 'none'") == true)
       #expect(asked.headers["X-Content-Type-Options"] == "nosniff")
       // With `no-referrer`, browsers send the form with `Origin: null`.
@@ -66,11 +66,11 @@ import Testing
       #expect(try await logIn("token=ign_wrong").status == 401)
       let done = try await logIn("token=\(Self.token(.operate))&next=%2Fbatches")
       let cookie = try #require(done.headers["Set-Cookie"])
-      #expect(done.status == 303 && done.headers["Location"] == "/batches")
+      #expect(done.status == 303 && done.headers["Location"] == "./batches")
       #expect(cookie.contains("HttpOnly") && cookie.contains("SameSite=Strict") && !cookie.contains("Secure"))
       for elsewhere in ["%2F%2Fevil.example", "https%3A%2F%2Fevil.example", "%2F%5Cevil.example"] {
         let sent = try await logIn("token=\(Self.token(.read))&next=\(elsewhere)")
-        #expect(sent.headers["Location"] == "/", "\(elsewhere)")
+        #expect(sent.headers["Location"] == "./", "\(elsewhere)")
       }
       page.headers["Cookie"] = "a=b; " + String(cookie.prefix { $0 != ";" })
       #expect(try await client.fetch(page).status == 200)
