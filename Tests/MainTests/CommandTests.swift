@@ -62,6 +62,7 @@ import Testing
     arguments: [
       ("http://h:1", "http://h:1"), ("http://h:1/", "http://h:1"), ("h:1", "http://h:1"), ("https://h", "https://h"),
       ("http://[::1]:5", "http://[::1]:5"), ("a:1, https://b/,A:1,", "http://a:1,https://b"),
+      ("h/A/b/,h/a/b", "http://h/A/b,http://h/a/b"), ("http://ann:p@ss@h/a", "http://h/a"), ("ann:pw@h", "https://h"),
     ])
   func coordinatorURL(_ text: String, _ base: String) throws {
     #expect(CoordinatorGroup(try CoordinatorURL.list(try scan(.nodes, ["--coordinator", text]))).text == base)
@@ -69,9 +70,15 @@ import Testing
 
   @Test(
     "what is no URL is a usage error",
-    arguments: ["http://", "ftp://x", "http://a b", "h:99999", "http://h/x?y", ",", "a:1,ftp://x"])
+    arguments: ["http://", "ftp://x", "http://a b", "h:99999", "http://h/x?y", ",", "a:1,ftp://x", "h/a b", "h/#a"])
   func noURL(_ text: String) {
     let error = #expect(throws: UsageError.self) { try CoordinatorURL.list(try scan(.nodes, ["--coordinator", text])) }
     #expect(error?.text.hasPrefix("flag --coordinator: ") == true)
+  }
+
+  @Test("an invalid URL's password is not shown", arguments: ["ann:secret@h:x", "ann:secret,x@h", "ann:1/secret@h"])
+  func invalidURLWithPassword(_ text: String) {
+    let error = #expect(throws: UsageError.self) { try CoordinatorURL.list(try scan(.nodes, ["--coordinator", text])) }
+    #expect(error?.text.contains("secret") == false)
   }
 }

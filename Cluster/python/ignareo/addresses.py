@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import base64
 import http.client
 import os
 import ssl
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
-from urllib.parse import urlsplit
+from urllib.parse import unquote_to_bytes, urlsplit
 
 DEFAULT_URL = "http://127.0.0.1:55555"
 MOST_UNLISTED = 4
@@ -18,10 +19,13 @@ MOST_UNLISTED = 4
 @dataclass(frozen=True)
 class Address:
     url: str = field(compare=False)
+    """Without credentials, because messages show it."""
     is_https: bool
     host: str
     port: int
     path: str
+    basic_auth: str | None = field(default=None, compare=False, repr=False)
+    """The `Authorization` value for a proxy's basic auth."""
 
     @classmethod
     def parse(cls, url: str) -> Address | None:
@@ -32,14 +36,22 @@ class Address:
             return None
         if parts.scheme not in ("http", "https") or not parts.hostname or parts.query or parts.fragment:
             return None
+        if "@" in parts.path:  # The rest of a password with a slash.
+            return None
         is_https = parts.scheme == "https"
-        return cls(url, is_https, parts.hostname, (443 if is_https else 80) if port is None else port, parts.path)
+        port = (443 if is_https else 80) if port is None else port
+        basic_auth = None
+        if parts.username is not None:
+            pair = unquote_to_bytes(f"{parts.username}:{parts.password or ''}")
+            basic_auth = f"Basic {base64.b64encode(pair).decode()}"
+            url = f"{parts.scheme}://{url.rpartition('@')[2]}"
+        return cls(url, is_https, parts.hostname, port, parts.path, basic_auth)
 
     @classmethod
     def of_redirect(cls, location: str, path: str) -> Address | None:
         """The coordinator that a redirect of `path` names; None if it leads elsewhere, such as to a login page."""
         target, path = location.partition("?")[0], path.partition("?")[0]
-        return cls.parse(target.removesuffix(path)) if target.endswith(path) else None
+        return cls.parse(target.removesuffix(path)) if target.endswith(path) and "@" not in target else None
 
 
 class Coordinator:
@@ -59,10 +71,12 @@ class Coordinator:
         folder = secure or os.environ.get("IGNAREO_SECURE")
         self._ca = ca or os.environ.get("IGNAREO_CA") or (str(Path(folder, "authorities.pem")) if folder else None)
         token = token or os.environ.get("IGNAREO_TOKEN") or (folder and token_in(folder))
-        self.headers = {"Authorization": f"Bearer {token.strip()}"} if token else {}
+        self._token = token.strip() if token else None
         given = url or os.environ.get("IGNAREO_COORDINATOR") or DEFAULT_URL.removeprefix("http://")
         texts = [text for text in given.split(",") if text] if isinstance(given, str) else given
-        self.listed = list(dict.fromkeys(self._address(text.strip().rstrip("/")) for text in texts or [""]))
+        has_password = any("@" in text for text in texts)
+        addresses = (self._address(text.strip().rstrip("/"), has_password) for text in texts or [""])
+        self.listed = list(dict.fromkeys(addresses))
         self.url = ",".join(address.url for address in self.listed)
         self.preferred = self.listed[0]
         self.journals: dict[Address, str] = {}
@@ -70,15 +84,27 @@ class Coordinator:
         has_tls = any(address.is_https for address in self.listed)
         self._context = ssl.create_default_context(cafile=self._ca) if has_tls else None
 
-    def _address(self, url: str) -> Address:
+    def _address(self, url: str, has_password: bool) -> Address:
         if "://" not in url:
-            is_local = url.startswith(("127.", "localhost", "[::1]"))
-            # As the commands take it: a token must not go over a network in the clear.
-            url = f"{'https' if self._ca or (self.headers and not is_local) else 'http'}://{url}"
+            is_local = url.rpartition("@")[2].startswith(("127.", "localhost", "[::1]"))
+            # As the commands take it: a token or password must not go over a network in the clear.
+            has_secret = self._token or "@" in url
+            url = f"{'https' if self._ca or (has_secret and not is_local) else 'http'}://{url}"
         address = Address.parse(url)
+        if address is None and has_password:
+            raise ValueError(
+                "the coordinator URL is not valid; example: https://USER:PASSWORD@HOST/PATH, with special characters "
+                "in the password percent-encoded"
+            )
         if address is None:
             raise ValueError(f"{url!r} is not a valid coordinator URL; example: {DEFAULT_URL}")
         return address
+
+    def headers(self, address: Address) -> dict[str, str]:
+        if address.basic_auth:
+            # A request has only one `Authorization` header, so the token goes where a browser sends it.
+            return {"Authorization": address.basic_auth} | ({"Cookie": f"ignareo={self._token}"} if self._token else {})
+        return {"Authorization": f"Bearer {self._token}"} if self._token else {}
 
     def connect(self, address: Address, timeout: float) -> http.client.HTTPConnection:
         if not address.is_https:
@@ -90,10 +116,10 @@ class Coordinator:
         if target in self.listed:
             return True
         if not target.is_https:
-            return not source.is_https and not self.headers
+            return not source.is_https and not self._token
         is_upgrade = not source.is_https and source.host == target.host
         # The system's CAs sign for any host, so only the cluster's own CA shows that the target may see the token.
-        return not self.headers or bool(self._ca) or is_upgrade
+        return not self._token or bool(self._ca) or is_upgrade
 
     def record_interruption(self, address: Address) -> None:
         """Its response broke off, so the next call begins with another one."""

@@ -23,6 +23,11 @@ SENT_BYTES = 1 << 16
 """A socket's timeout covers a whole `sendall`, so a body goes in pieces that a slow link takes in time."""
 REDIRECTS = (301, 302, 307, 308)
 BODY_TYPES = {"POST": "application/x-ndjson", "PUT": "application/octet-stream"}
+PROXY_ERRORS = {
+    401: "a proxy requires a valid user name and password (401); for basic auth, use https://USER:PASSWORD@HOST/PATH",
+    413: "a proxy rejects the request as too large (413); in nginx, raise client_max_body_size",
+}
+"""A coordinator's errors are problem documents, so an error without one comes from a proxy."""
 
 
 class Refusal(ClusterError):
@@ -30,7 +35,9 @@ class Refusal(ClusterError):
 
     def __init__(self, status: int, problem: dict[str, Any]) -> None:
         text = problem.get("detail") or problem.get("title") or f"the coordinator responded with status {status}"
-        if status in (401, 403) and "IGNAREO_TOKEN" not in text and "--secure" not in text:
+        if not problem and status in PROXY_ERRORS:
+            text = PROXY_ERRORS[status]
+        elif status in (401, 403) and "IGNAREO_TOKEN" not in text and "--secure" not in text:
             text += " (the token is read from the environment variable IGNAREO_TOKEN)"
         super().__init__(text)
         self.status = status
@@ -151,7 +158,7 @@ class Line:
             raise Refusal(503, {"detail": detail})
 
     def _exchange(self, address: Address, method: str, path: str, body: bytes, key: str | None) -> dict[str, Any]:
-        headers = dict(self._coordinator.headers)
+        headers = self._coordinator.headers(address)
         if method in BODY_TYPES:
             headers.update({"Content-Type": BODY_TYPES[method], "Content-Length": str(len(body))})
         if key:
@@ -194,7 +201,7 @@ class Line:
         address = self._coordinator.preferred
         connection = self._coordinator.connect(address, SILENCE_S)
         try:
-            connection.request("GET", address.path + path, headers=self._coordinator.headers)
+            connection.request("GET", address.path + path, headers=self._coordinator.headers(address))
             with connection.getresponse() as answer:
                 if answer.status != 200:
                     self._document(answer, path)

@@ -14,6 +14,8 @@ struct ClusterAccess: Sendable {
   var authorities: String?
   /// The flags that named them, for commands that people are told to give next.
   private(set) var flags = ""
+  /// Whether the coordinator's URL has a password and comes from `IGNAREO_COORDINATOR`.
+  private(set) var hasPasswordInEnvironment = false
 
   static let flags = [
     Flag("secure", .value("DIR"), "a secured cluster's directory, with its token and CA certificate"),
@@ -24,6 +26,9 @@ struct ClusterAccess: Sendable {
 
   init(_ flags: ScannedFlags) throws(UsageError) {
     token = FlagScanner.environment("IGNAREO_TOKEN").flatMap { $0.isEmpty ? nil : $0 }
+    if let urls = FlagScanner.environment("IGNAREO_COORDINATOR") {
+      hasPasswordInEnvironment = urls.contains("@") && urls == flags.text("coordinator")
+    }
     let folder = flags.text("secure")
     if let file = flags.text("ca") { self.flags += " --ca \(Table.printable(file))" }
     if let folder { self.flags += " --secure \(Table.printable(folder))" }
@@ -43,8 +48,14 @@ struct ClusterAccess: Sendable {
     KernelFile.bytes(at: file, upTo: fileBytes).map { String(decoding: $0, as: UTF8.self) }
   }
 
-  func open(_ request: inout HTTPClientRequest) {
-    if let token { request.headers["Authorization"] = "Bearer \(token)" }
+  func authenticate(_ request: inout HTTPClientRequest, at url: CoordinatorURL) {
+    if let basicAuth = url.basicAuth {
+      // A request has only one `Authorization` header, so the token goes where a browser sends it.
+      request.headers["Authorization"] = basicAuth
+      if let token { request.headers["Cookie"] = "\(LoginPage.cookie)=\(token)" }
+    } else if let token {
+      request.headers["Authorization"] = "Bearer \(token)"
+    }
     request.authorities = authorities
   }
 }

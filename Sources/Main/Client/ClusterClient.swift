@@ -23,7 +23,9 @@ struct ClusterClient: Sendable {
   var base: String { group.preferred.description }
   /// What another command needs to reach the same cluster.
   var sameFlags: String {
-    (group.text == "http://127.0.0.1:55555" ? "" : " --coordinator \(group.text)") + access.flags
+    // The flag has no password, and would override the variable that has it.
+    let isImplied = access.hasPasswordInEnvironment || group.text == "http://127.0.0.1:55555"
+    return (isImplied ? "" : " --coordinator \(group.text)") + access.flags
   }
 
   static let flags =
@@ -76,7 +78,7 @@ struct ClusterClient: Sendable {
     return try await story.value
   }
 
-  /// A request whose `url` is only a path: `CoordinatorCall` adds the coordinator that is tried.
+  /// A request whose `url` is only a path: `CoordinatorCall` adds the coordinator that is tried, and its credentials.
   ///
   /// - Parameter path: with its query.
   func request(
@@ -84,7 +86,6 @@ struct ClusterClient: Sendable {
   ) -> HTTPClientRequest {
     var request = HTTPClientRequest(path, method: method, headers: headers, body: body)
     request.timeout = Self.answerTimeout
-    access.open(&request)
     return request
   }
 

@@ -22,6 +22,7 @@ struct CoordinatorCall: Sendable {
     (self.client, self.url, self.request) = (client, url, request)
     self.request.url = url.description + request.url
     self.request.followsRedirects = false
+    client.access.authenticate(&self.request, at: url)
   }
 
   func fetch() async -> Outcome {

@@ -1,45 +1,68 @@
 import Flags
 import HTTP
 
-/// Where a coordinator is: `http://host:port`, without a trailing slash.
+/// Where a coordinator is: `http://host:port`, or `https://user:password@host/path` behind a reverse proxy,
+/// without a trailing slash.
 struct CoordinatorURL: Hashable, Sendable, CustomStringConvertible {
-  /// As the user or the redirect wrote it.
+  /// As the user or the redirect wrote it, but without credentials, because it is printed and stored.
   let description: String
   let isHTTPS: Bool
+  /// The `Authorization` value for a proxy's basic auth.
+  let basicAuth: String?
   private let authority: Authority
+  private let path: String
 
   init?(_ text: String) {
     isHTTPS = text.hasPrefix("https://")
-    guard isHTTPS || text.hasPrefix("http://"),
-      let authority = Authority(text.lowercased().dropFirst(isHTTPS ? 8 : 7), defaultPort: isHTTPS ? 443 : 80)
+    let scheme = isHTTPS ? "https://" : "http://"
+    let (userInfo, address) = Self.splitUserInfo(text.dropFirst(scheme.count))
+    let host = address.prefix { $0 != "/" }
+    path = String(address[host.endIndex...])
+    guard text.hasPrefix(scheme), userInfo?.contains("/") != true,
+      path.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f && !"?#\\".utf8.contains($0) }),
+      let authority = Authority(host.lowercased(), defaultPort: isHTTPS ? 443 : 80)
     else { return nil }
-    (description, self.authority) = (text, authority)
+    (description, self.authority) = (scheme + address, authority)
+    basicAuth = userInfo.map { BasicCredentials.field(userInfo: Array($0.utf8)) }
   }
 
   /// The coordinator that a redirect of `path` names; nil if it leads to something else, such as a login page.
   init?(location: String, of path: String) {
     let (target, path) = (location.prefix { $0 != "?" }, path.prefix { $0 != "?" })
-    guard target.hasSuffix(path) else { return nil }
+    guard target.hasSuffix(path), !target.contains("@") else { return nil }
     self.init(String(target.dropLast(path.count)))
   }
 
-  /// `--coordinator`. A URL without a scheme gets `http://`, or `https://` if there is a CA or a token to protect.
+  /// `--coordinator`. A URL without a scheme gets `http://`, or `https://` if there is a CA or a secret to protect.
   static func list(_ flags: ScannedFlags, _ access: ClusterAccess = ClusterAccess()) throws(UsageError) -> [Self] {
     var urls: [Self] = []
-    for part in (flags.text("coordinator") ?? "127.0.0.1:55555").split(separator: ",") {
+    let value = flags.text("coordinator") ?? "127.0.0.1:55555"
+    for part in value.split(separator: ",") {
       var text = String(part.drop { $0 == " " })
       while text.hasSuffix("/") || text.hasSuffix(" ") { text.removeLast() }
       let hasScheme = text.hasPrefix("http://") || text.hasPrefix("https://")
-      let isLocal = text.hasPrefix("127.") || text.hasPrefix("localhost") || text.hasPrefix("[::1]")
-      // A token must not cross a network in the clear.
-      let scheme = access.authorities != nil || access.token != nil && !isLocal ? "https" : "http"
+      let (userInfo, address) = splitUserInfo(text[...])
+      let isLocal = address.hasPrefix("127.") || address.hasPrefix("localhost") || address.hasPrefix("[::1]")
+      // A token or password must not cross a network in the clear.
+      let hasSecret = access.token != nil || userInfo != nil
+      let scheme = access.authorities != nil || hasSecret && !isLocal ? "https" : "http"
       guard let url = Self(hasScheme ? text : "\(scheme)://\(text)") else {
+        guard !value.contains("@") else { throw flags.error("coordinator", invalidWithPassword) }
         throw flags.error("coordinator", "'\(Table.printable(text))' is not a valid URL such as http://127.0.0.1:55555")
       }
       if !urls.contains(url) { urls.append(url) }
     }
     guard !urls.isEmpty else { throw flags.error("coordinator", "needs a URL such as http://127.0.0.1:55555") }
     return urls
+  }
+
+  /// Does not quote the URL, any part of which may belong to the password.
+  private static let invalidWithPassword =
+    "is not a valid URL such as https://USER:PASSWORD@HOST/PATH; percent-encode commas and slashes in the password"
+
+  private static func splitUserInfo(_ text: Substring) -> (userInfo: Substring?, address: Substring) {
+    guard let separator = text.lastIndex(of: "@") else { return (nil, text) }
+    return (text[..<separator], text[separator...].dropFirst())
   }
 
   /// Whether a request for this coordinator may follow its redirect to one that the user has not listed.
@@ -51,7 +74,7 @@ struct CoordinatorURL: Hashable, Sendable, CustomStringConvertible {
   }
 
   static func == (left: Self, right: Self) -> Bool {
-    left.isHTTPS == right.isHTTPS && left.authority == right.authority
+    left.isHTTPS == right.isHTTPS && left.authority == right.authority && left.path == right.path
   }
 
   func hash(into hasher: inout Hasher) { hasher.combine(authority) }

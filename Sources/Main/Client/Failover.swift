@@ -156,7 +156,7 @@ struct Failover {
   private static func refusal(_ response: Response, from url: CoordinatorURL) -> Failure {
     let status = response.status
     guard let problem = try? JSONValue.parse(response.body), problem.kind == .object else {
-      return status == 404 ? .notACoordinator(url.description) : Failure("the coordinator returned \(status)")
+      return status == 404 ? .notACoordinator(url.description) : Failure(explain(status, ofProxy: url))
     }
     let wait = response.headers["Retry-After"].map { " (retry in \(Table.printable($0)) s)" } ?? ""
     // A gateway's errors may be problem documents too, of its own types.
@@ -164,6 +164,16 @@ struct Failover {
     let code = problem["type"]?.string.flatMap { $0.hasPrefix(prefix) ? String($0.dropFirst(prefix.count)) : nil }
     let isTransient = transientCodes.contains(code ?? "")
     return Failure(Refusal(status: status, problem: problem).text + (isTransient ? "" : wait), code: code)
+  }
+
+  /// A coordinator's errors are problem documents, so an error without one comes from a proxy.
+  private static func explain(_ status: Int, ofProxy url: CoordinatorURL) -> String {
+    switch status {
+    case 401 where url.basicAuth != nil: "the proxy at \(url) rejects the user name or password (401)"
+    case 401: "the proxy at \(url) requires authentication (401); for basic auth, use https://USER:PASSWORD@HOST/PATH"
+    case 413: "the proxy at \(url) rejects the request as too large (413); in nginx, raise client_max_body_size"
+    default: "the coordinator returned \(status)"
+    }
   }
 }
 

@@ -1,4 +1,5 @@
 import Clockwork
+import HTTP
 import Loop
 import Net
 
@@ -21,6 +22,8 @@ final class LivenessProbe: @unchecked Sendable {
   init(_ url: CoordinatorURL, _ client: ClusterClient, onFailure: @escaping () -> Void) {
     (http, request, self.onFailure) = (client.http, HTTPClientRequest("\(url)/healthz"), onFailure)
     (request.authorities, request.timeout, request.followsRedirects) = (client.access.authorities, Self.timeout, false)
+    // Otherwise the proxy itself responds, with 401.
+    if let basicAuth = url.basicAuth { request.headers["Authorization"] = basicAuth }
     if client.group.listed != [url] { schedule() }
   }
 
