@@ -7,6 +7,7 @@ import subprocess
 
 import pytest
 from conftest import Page
+from test_roles import log_in
 
 CONFIGURATION = """
 daemon off; master_process off; pid nginx.pid; error_log error.log;
@@ -19,7 +20,7 @@ http {
     ssl_certificate cert.pem; ssl_certificate_key key.pem;
     auth_basic staff; auth_basic_user_file users;
     location / { access_log outside.log; return 404; }
-    location /tools/ignareo/ { proxy_pass UPSTREAM/; proxy_set_header Host $http_host; }
+    location /tools/ignareo/ { proxy_pass UPSTREAM/; }
   }
 }
 """
@@ -77,3 +78,17 @@ def test_every_page_works_under_a_sub_path(fresh, nginx):
     assert page.driver.current_url == page.url + batch
     assert pathlib.Path("outside.log").read_text() == ""
     page.check_log()
+
+
+def test_login_and_logout_work_behind_the_proxys_password(secured, nginx):
+    direct, clients = secured
+    batch = clients["ann"].submit(*[{"task": "echo", "key": "shop.example", "limit": {"rate_per_s": 0.01}}] * 3)
+    page = nginx(direct.url)
+    log_in(page, clients["ann"], f"/batches/{batch}")
+    assert page.driver.current_url == f"{page.url}/batches/{batch}"
+    assert [cookie["path"] for cookie in page.driver.get_cookies()] == [PREFIX]
+    page.click("button", "Pause")
+    page.sees(".head .state", "paused")
+    page.click("button", "Log out")
+    page.until(lambda: page.count("input[name=token]"))
+    assert page.driver.get_cookies() == []
