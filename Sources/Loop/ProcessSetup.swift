@@ -29,6 +29,15 @@ package enum ProcessSetup {
   /// A write to a connection that the peer has closed must be an error of that write, not the end of the process.
   package static func ignoreBrokenPipes() { signal(SIGPIPE, SIG_IGN) }
 
+  /// Undoes what the parent process left: a blocked SIGTERM would never end a command, and with SIGCHLD ignored the
+  /// kernel discards the exit status of children. An ignored SIGINT or SIGHUP stays, as for `&` and `nohup`.
+  package static func resetInheritedSignals() {
+    signal(SIGCHLD, SIG_DFL)
+    var none = sigset_t()
+    sigemptyset(&none)
+    pthread_sigmask(SIG_SETMASK, &none, nil)
+  }
+
   /// By default glibc returns memory to the kernel as soon as 128 KiB are free, so that every buffer for a web page
   /// would be faulted in and zeroed again.
   package static func retainFreedPages() {

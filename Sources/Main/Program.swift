@@ -6,6 +6,7 @@ import Loop
 @main enum Program {
   static func main() {
     _ = ProcessSetup.closedStandardStreams
+    ProcessSetup.resetInheritedSignals()
     exit(run(Array(CommandLine.arguments.dropFirst())).rawValue)
   }
 

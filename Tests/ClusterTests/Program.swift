@@ -39,7 +39,11 @@ final class Program: Sendable {
     var none = sigset_t()
     sigemptyset(&none)
     posix_spawnattr_setsigmask(&attributes, &none)
-    posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK))
+    // It would also inherit ignored signals, such as SIGINT in a script's background job.
+    var all = sigset_t()
+    sigfillset(&all)
+    posix_spawnattr_setsigdefault(&attributes, &all)
+    posix_spawnattr_setflags(&attributes, Int16(POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF))
     let words = (command + arguments).map { strdup($0) }
     let defaults = [
       "IGNAREO_DATA": folder.appending(path: "data").path, "IGNAREO_HTTP": "127.0.0.1:0",

@@ -49,14 +49,14 @@ enum RoleThread {
     exit(0)
   }
 
-  private typealias Handler = @convention(c) (Int32) -> Void
-
-  /// - Returns: who handled them before.
-  private static func forwardSignals() -> [(number: Int32, handler: Handler?)] {
+  /// - Returns: the previous actions. Not as Swift functions, which cannot represent `SIG_IGN` or an action's flags.
+  private static func forwardSignals() -> [(number: Int32, action: sigaction)] {
     thread.store(UInt(pthread_self()), ordering: .sequentiallyConsistent)
     return [SIGTERM, SIGINT].map { number in
+      var before = sigaction()
+      sigaction(number, nil, &before)
       // `pthread_kill` is async-signal-safe; the atomic was made above, so reading it is too.
-      let before = signal(number) {
+      signal(number) {
         let thread = RoleThread.thread.load(ordering: .relaxed)
         if thread != 0 { pthread_kill(pthread_t(thread), $0) }
       }
@@ -64,8 +64,8 @@ enum RoleThread {
     }
   }
 
-  private static func handleSignals(as before: [(number: Int32, handler: Handler?)]) {
-    for (number, handler) in before { signal(number, handler) }
+  private static func handleSignals(as before: [(number: Int32, action: sigaction)]) {
+    for var saved in before { sigaction(saved.number, &saved.action, nil) }
     thread.store(0, ordering: .sequentiallyConsistent)
   }
 }
