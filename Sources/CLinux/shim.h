@@ -72,6 +72,16 @@ static inline void shim_start_writeback(int descriptor, long offset, long count)
   sync_file_range(descriptor, offset, count, 2 /* SYNC_FILE_RANGE_WRITE */);
 }
 
+// Hidden, too. An anonymous file in memory; closed on exec.
+static inline int shim_memory_file(const char *name) {
+  return (int)syscall(SYS_memfd_create, name, 1 /* MFD_CLOEXEC */);
+}
+
+// dup3 is hidden, too. Makes `descriptor` refer to the file of `source`, atomically; closed on exec.
+static inline int shim_replace_descriptor(int descriptor, int source) {
+  return (int)syscall(SYS_dup3, source, descriptor, O_CLOEXEC);
+}
+
 // Only newer C libraries have a name for it. Readable once the process has ended; closed on exec.
 static inline int shim_pidfd_open(pid_t pid) { return (int)syscall(SYS_pidfd_open, pid, 0); }
 

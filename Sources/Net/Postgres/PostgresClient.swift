@@ -46,6 +46,7 @@ package final class PostgresClient: @unchecked Sendable {
     var file: String?
     if case .file(let path) = url.rootCertificates { file = path }
     if url.rootCertificates == .system {
+      AuthorityFiles.prepareSystem()
       file = AuthorityFiles.system
       guard file != nil else {
         throw PostgresError(message: "this system has no CA bundle; install ca-certificates, or add sslrootcert=FILE")

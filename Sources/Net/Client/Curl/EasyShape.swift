@@ -93,6 +93,7 @@ struct EasyShape: Equatable {
       shim_set_long(easy, CURLOPT_CA_CACHE_TIMEOUT, Self.authoritiesFresh)
     }
     if let file = configuration.authoritiesFile {
+      AuthorityFiles.prepareSystem()
       shim_set_string(easy, CURLOPT_CAINFO, file)
       shim_set_string(easy, CURLOPT_PROXY_CAINFO, file)
     }

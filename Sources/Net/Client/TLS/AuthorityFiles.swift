@@ -40,6 +40,7 @@ enum AuthorityFiles {
   }
 
   private static func readNow(_ path: String) {
+    if let merged, path == merged.path { merged.refresh() }
     let stamp = stamp(of: path)
     let known = files.withLock { files in files[path].flatMap { $0.stamp == stamp ? $0.authorities : nil } }
     if let known { return finish(path, .success(known)) }
@@ -72,8 +73,19 @@ enum AuthorityFiles {
 
   // MARK: The system's
 
+  /// The PEM file that is trusted by default, including the certificates in `SSL_CERT_DIR`; nil if there is none.
+  static let system: String? = merged?.path ?? bundle
+
+  /// Call it before anything but `read` opens `system`. Its first call may block for some milliseconds.
+  static func prepareSystem() { _ = firstMerge }
+
+  private static let firstMerge: Void? = merged?.refresh()
+  private static let merged = getenv("SSL_CERT_DIR").flatMap {
+    MergedAuthorities(bundle: bundle, directories: String(cString: $0))
+  }
+
   /// `SSL_CERT_FILE`, which OpenSSL's programs obey, or where this system keeps its authorities; nil: nowhere.
-  static let system: String? = {
+  private static let bundle: String? = {
     // Where this system's libcurl was built to look.
     let libcurls = curl_version_info(CURLVERSION_SEVENTH)?.pointee.cainfo.map { String(cString: $0) }
     let places = [

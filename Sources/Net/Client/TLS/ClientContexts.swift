@@ -36,7 +36,7 @@ final class ClientContexts: @unchecked Sendable {
   private static let noAuthorities = TLSFailure(
     .other,
     "this machine has no CA certificates to verify it with: install Debian's ca-certificates, or set "
-      + "SSL_CERT_FILE")
+      + "SSL_CERT_FILE or SSL_CERT_DIR")
 
   /// For a new connection. Calls `made` once, at once where the context is there.
   func get(_ demand: TLSDemand, _ made: @escaping Made) {
