@@ -26,6 +26,7 @@ groups:
           summary: "{{ $labels.instance }} is rejecting batches: {{ $labels.reason }}"
           action: >-
             `no_space`, `journal_failing`: free disk space for --data. `name_taken`: give it another --name.
+            `full`: cancel running batches, or raise --keep.
             `deposed`, `twin_active`: another coordinator has a copy of its data; stop this one.
             `stale`: start the coordinator with the newest data, or run `ignareo takeover`.
 

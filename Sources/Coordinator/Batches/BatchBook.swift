@@ -247,6 +247,14 @@ final class BatchBook {
     return true
   }
 
+  /// Whether even a small batch would be refused. A batch counts toward the limit while it is still being read.
+  func refusesBatches() -> Bool {
+    while journal.byteCount > keep.bytes - 2 * CoordinatorLimits.batchBytes, oldestEnded() == nil {
+      guard dropUsedUp() else { return true }
+    }
+    return false
+  }
+
   private func tellDropped(_ count: Int, _ why: String) {
     if count > 0 { log.info("batches_dropped", ["batches": "\(count)", "why": why]) }
   }

@@ -49,6 +49,7 @@ extension ClusterView {
       for trouble in [JournalTrouble.full, .failing("")] {
         $0.sample(engine.trouble?.code == trouble.code ? 1 : 0, ["reason": trouble.code])
       }
+      $0.sample(service.dispatcher.book.refusesBatches() ? 1 : 0, ["reason": "full"])
       $0.sample(service.isDraining ? 1 : 0, ["reason": "draining"])
       for standing in [Fence.Standing.deposed(node: ""), .twin(node: ""), .stale(node: "")] {
         $0.sample(service.dispatcher.fencing.standing.name == standing.name ? 1 : 0, ["reason": standing.name])

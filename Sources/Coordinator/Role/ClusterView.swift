@@ -59,7 +59,9 @@ final class ClusterView: @unchecked Sendable {
       nodeDrain: { self.nodes.drain($0, name: $1, self.service.client, self.service.dispatcher.calls) },
       report: { self.nodes.report },
       unready: {
-        self.membership.nameConflict.map { .nameTaken($0) } ?? self.service.journal.engine.trouble.map { .unready($0) }
+        if let conflict = self.membership.nameConflict { return .nameTaken(conflict) }
+        if let trouble = self.service.journal.engine.trouble { return .unready(trouble) }
+        return self.service.dispatcher.book.refusesBatches() ? .full : nil
       })
   }
 

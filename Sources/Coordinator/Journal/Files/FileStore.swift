@@ -31,9 +31,11 @@ final class FileStore: JournalStore, @unchecked Sendable {
   private func monitorDisk() {
     monitorTimer = loop.schedule(after: JournalLimits.diskLook) { [weak self] in
       guard let self else { return }
-      monitor.run(on: loop, { [directory] in directory.trouble }) { [weak self] found in
+      let isFailing = trouble != nil
+      monitor.run(on: loop, { [directory] in isFailing ? directory.probe() : directory.trouble }) { [weak self] found in
         guard let self, monitorTimer != nil else { return }
-        trouble = found
+        // Only a successful write ends a failure, including one that a commit found meanwhile.
+        if isFailing || trouble == nil { trouble = found }
         onTrouble()
         monitorDisk()
       }
@@ -41,7 +43,14 @@ final class FileStore: JournalStore, @unchecked Sendable {
   }
 
   func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalTrouble?]) -> Void) {
-    (lane == .quick ? quick : bulk).run(on: loop, { [directory] in directory.write(group) }, then: then)
+    (lane == .quick ? quick : bulk).run(on: loop) { [directory] in
+      let failures = directory.write(group)
+      // The rejected batch is dropped, so its own failure does not last. The probe shows whether the next would fail.
+      return (failures: failures, lasting: failures.contains { $0 != nil } ? directory.probe() : nil)
+    } then: { [weak self] outcome in
+      if let lasting = outcome.lasting { self?.trouble = lasting }
+      then(outcome.failures)
+    }
   }
 
   func truncate(_ log: LogID, at offset: Int, _ then: @escaping () -> Void) {

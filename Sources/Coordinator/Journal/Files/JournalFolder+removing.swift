@@ -4,7 +4,7 @@ import Glibc
 
 /// Removing batches and pools, and what stands in the way of their logs.
 extension JournalFolder {
-  private static let removed = ".removed"
+  static let removed = ".removed"
 
   /// Removes a batch or a pool for good. Its folder gets another name first, in one step: what a crash leaves of it
   /// then is neither run again nor taken for a batch that lost a log.

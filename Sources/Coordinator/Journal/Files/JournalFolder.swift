@@ -144,8 +144,28 @@ struct JournalFolder: Sendable {
 
   /// Why nothing could be written now; nil where that is not known to be so.
   var trouble: JournalTrouble? {
-    if access(batches, F_OK) != 0, errno == ENOENT { return .failing("the directory \(path) is missing") }
+    let failure = access(batches, W_OK) == 0 ? 0 : errno
+    if failure == ENOENT { return .failing("the directory \(path) is missing") }
+    if failure == EROFS || failure == EACCES { return JournalError("write to \(batches)", failure).trouble }
     return freeBytes > JournalLimits.spareBytes ? nil : .full
+  }
+
+  /// Like `trouble`, but writes as a new batch would: free space reveals no quota, I/O error or lack of inodes.
+  func probe() -> JournalTrouble? {
+    if let trouble { return trouble }
+    // The suffix makes the next start delete what a crash leaves of it.
+    let directory = "\(batches)/probe-\(UInt64.random(in: .min ... .max))\(Self.removed)"
+    let context = "write to \(batches)"
+    let failure = { JournalError(context, errno).trouble }
+    guard mkdir(directory, 0o700) == 0 else { return failure() }
+    defer { rmdir(directory) }
+    let file = open("\(directory)/byte", O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
+    guard file >= 0 else { return failure() }
+    defer {
+      Glibc.close(file)
+      unlink("\(directory)/byte")
+    }
+    return Glibc.write(file, "0", 1) == 1 && fdatasync(file) == 0 ? nil : failure()
   }
 
   /// What is left for this process on the disk; very much where the disk does not say.
