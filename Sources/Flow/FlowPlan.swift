@@ -43,6 +43,8 @@ package struct FlowPlan: Sendable {
   /// May it run again when nobody knows how far it came? If each of its requests may be made again.
   package var isRepeatable: Bool { steps.allSatisfy { $0.request?.verb.isIdempotent ?? true } }
 
+  package var stepCount: Int { steps.count }
+
   /// Whether it has a step that needs a batch.
   package var addsTasks: Bool { steps.contains { if case .add = $0.action { true } else { false } } }
 }

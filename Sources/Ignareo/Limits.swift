@@ -78,6 +78,11 @@ package enum Limits {
   static let identifiersBeforeSweep = 4_096
   /// Tasks running at once for each loop, unless `--capacity` says otherwise. As many again may be queued.
   package static let capacityPerLoop = 10_000
+  /// The capacity that uses half of a memory budget. Measured: a running `http` task takes 14 KiB, and the task that
+  /// may be queued for its slot 2 KiB.
+  static func capacity(within memory: Int) -> Int { max(1, memory / 2 / (16 << 10)) }
+  /// The measured size of one parsed step of a flow.
+  static let flowStepBytes = 600
   package static let largestCapacity = 10_000_000
   package static let mostLoops = 256
   /// Requests under way to one host and port unless `--connections-per-host` says otherwise: politeness is the default.
@@ -111,7 +116,8 @@ package enum Limits {
   /// A worker process with input unread for this long gets no rate-limited task. Also how often it is checked again.
   static let workerReadDelay: Duration = .milliseconds(20)
   package static let mostConnectionsPerHost = 1_000_000
-  /// The JSON text of all tasks that are queued or running: more is refused as if the queue were full.
+  /// The arguments of all queued and running tasks may use a quarter of the memory budget. One shard may exceed that,
+  /// up to this total.
   package static let heldBytes = 512 << 20
 
   /// Finished tasks are forgotten beyond this number, beyond this age, and beyond this sum of their values, or an

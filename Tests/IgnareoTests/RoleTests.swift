@@ -122,7 +122,9 @@ struct RoleTests {
 
   @Test("flags are read, and the capacity follows the loops")
   func goodFlags() throws {
-    let configuration = try NodeConfiguration.parse(["--loops", "3", "--tag", "zone=a", "--tag", "disk=ssd"])
+    let configuration = try NodeConfiguration.parse([
+      "--loops", "3", "--memory", "1GiB", "--tag", "zone=a", "--tag", "disk=ssd",
+    ])
     #expect(configuration.loops == 3)
     #expect(configuration.capacity == 30_000)
     #expect(configuration.tags == ["zone": "a", "disk": "ssd"])

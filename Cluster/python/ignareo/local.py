@@ -76,10 +76,10 @@ class LocalCluster:
         if processes is not None:
             command.append(f"--python-processes={processes}")
         if max_workers is not None:
-            command += [
-                f"--python-tasks={min(max_workers, TASKS_PER_PROCESS)}",
-                f"--capacity={max(max_workers, 10_000)}",
-            ]
+            command.append(f"--python-tasks={min(max_workers, TASKS_PER_PROCESS)}")
+            # Otherwise the node's default applies, which fits its memory.
+            if max_workers > TASKS_PER_PROCESS:
+                command.append(f"--capacity={max_workers}")
         self._relays = [Relay(lambda: sys.stdout), Relay(lambda: sys.stderr)]
         # A worker's own variables would be read as flags.
         environment = {name: value for name, value in os.environ.items() if not name.startswith("IGNAREO_WORKER")}

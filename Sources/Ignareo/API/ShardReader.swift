@@ -22,7 +22,7 @@ final class ShardReader: LineTaker {
   /// - Parameter done: called once, when all lines are read, or with why they are not. No room is kept any more then.
   init(_ pool: TaskPool, contexts: ContextCache, done: @escaping (ShardReader, Problem?) -> Void) {
     (self.pool, self.contexts, self.done) = (pool, contexts, done)
-    reservation = Reservation(pool)
+    reservation = Reservation(pool, isIndivisible: true)
   }
 
   /// Its sender may not rest: nobody else can have the room that is kept for him.
@@ -48,7 +48,7 @@ final class ShardReader: LineTaker {
     } catch {
       return .refuse(Self.refusal(number, error))
     }
-    bytes += line.count
+    if case .success(let draft)? = lines.last?.draft { bytes += draft.bytes } else { bytes += line.count }
     do throws(PoolRefusal) {
       try reservation.grow(tasks: lines.count, bytes: bytes)
       return .next

@@ -25,7 +25,7 @@ package final class CheckedTask: Sendable {
   package let isRepeatable: Bool
   /// As its submitter said; nil where he left it to the type.
   package let saysRepeatable: Bool?
-  /// The size of its JSON text, which counts for what a node holds.
+  /// The size of its JSON text and its parsed arguments, which counts for what a node holds.
   package let bytes: Int
 
   /// Reads a task object.
@@ -78,7 +78,7 @@ package final class CheckedTask: Sendable {
     attempts = fields.attempts ?? 1
     isRepeatable = fields.isRepeatable ?? prepared.isRepeatable
     saysRepeatable = fields.isRepeatable
-    self.bytes = bytes
+    self.bytes = bytes + prepared.parsedBytes
   }
 
   private static let noSecrets = TaskFailure(

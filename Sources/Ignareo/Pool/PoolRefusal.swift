@@ -19,7 +19,8 @@ package enum PoolRefusal: Error, Equatable {
       "this node runs \(capacity) tasks at once and queues as many more; it can accept \(room), not \(tasks): "
         + "send fewer, retry later, or submit a batch to the coordinator"
     case .heavy(let bytes):
-      "queued and running tasks already use \(bytes) bytes, which leaves too little memory for these; retry later"
+      "queued and running tasks already use \(bytes) bytes, which leaves too little memory for these; "
+        + "send fewer, or retry later"
     }
   }
 }

@@ -11,6 +11,8 @@ protocol RoomWaiter: AnyObject {
 
 /// Room in a pool that is spoken for.
 struct PoolRoom {
+  /// No task is admitted while the arguments of the others use more than this.
+  var byteBudget = Limits.heldBytes
   var reservedTasks = 0
   var reservedBytes = 0
   /// In the order in which they came.
@@ -20,13 +22,17 @@ struct PoolRoom {
 
 extension TaskPool {
   /// Whether as many more tasks can be taken, all of them or none.
-  package func checkRoom(tasks: Int, bytes: Int) throws(PoolRefusal) {
+  ///
+  /// - Parameter exempt: reserved bytes that do not count toward the budget.
+  package func checkRoom(tasks: Int, bytes: Int, exempt: Int = 0) throws(PoolRefusal) {
     loop.assertCurrent()
     guard !isDraining else { throw .draining }
     let free = 2 * capacity - table.running - table.queued - room.reservedTasks
     guard tasks <= free else { throw .full(capacity: capacity, room: max(0, free), tasks: tasks) }
     let held = heldBytes + room.reservedBytes
-    guard held + bytes <= Limits.heldBytes else { throw .heavy(bytes: held) }
+    guard held - exempt <= room.byteBudget, held + bytes <= max(Limits.heldBytes, room.byteBudget) else {
+      throw .heavy(bytes: held)
+    }
   }
 
   // MARK: Waiting

@@ -1,7 +1,7 @@
 package import Flags
-internal import Glibc
 internal import Gossip
 internal import HTTP
+internal import Loop
 internal import Messages
 package import Role
 
@@ -25,7 +25,7 @@ package struct NodeConfiguration: Sendable {
   package init(cluster: ClusterOptions = ClusterOptions(role: .node)) {
     self.cluster = cluster
     loops = Self.cores
-    capacity = Limits.capacityPerLoop * loops
+    capacity = Self.defaultCapacity(loops: loops, memory: cluster.memory)
     tags = [:]
     workers = []
   }
@@ -36,7 +36,7 @@ package struct NodeConfiguration: Sendable {
     self.init(cluster: try ClusterFlags.options(from: flags, role: .node))
     if let loops = try flags.integer("loops", in: 1...Limits.mostLoops) {
       self.loops = loops
-      capacity = Limits.capacityPerLoop * loops
+      capacity = Self.defaultCapacity(loops: loops, memory: cluster.memory)
     }
     capacity = try flags.integer("capacity", in: 1...Limits.largestCapacity) ?? capacity
     connectionsPerHost =
@@ -46,6 +46,10 @@ package struct NodeConfiguration: Sendable {
     if flags.has("python") { python = try pythonSettings(flags, types) }
     stores = try Stores(try flags.pairs("store"))
     try meta(http: cluster.http).checkFits()
+  }
+
+  private static func defaultCapacity(loops: Int, memory: Int) -> Int {
+    min(Limits.capacityPerLoop * loops, Limits.capacity(within: memory))
   }
 
   private func pythonSettings(_ flags: ScannedFlags, _ types: TaskTypes) throws(UsageError) -> PythonSettings {
@@ -63,7 +67,7 @@ package struct NodeConfiguration: Sendable {
     ClusterFlags.declarations(for: .node) + [
       Flag("loops", .value("N"), "event loop threads (default: CPU cores, \(cores) here)"),
       Flag(
-        "capacity", .value("N"), "concurrent tasks (default \(Limits.capacityPerLoop) per loop); as many more can queue"
+        "capacity", .value("N"), "concurrent tasks (default \(Limits.capacityPerLoop) per loop, if they fit --memory)"
       ),
       Flag(
         "connections-per-host", .value("N"),
@@ -99,5 +103,5 @@ package struct NodeConfiguration: Sendable {
   /// What gossip carries of it, once it is known where the API is dialled.
   func meta(http: Authority) -> MemberMeta { MemberMeta(role: .node, http: http, tags: tags) }
 
-  static var cores: Int { min(max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN))), Limits.mostLoops) }
+  static var cores: Int { min(MachineCores.count, Limits.mostLoops) }
 }

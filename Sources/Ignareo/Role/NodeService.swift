@@ -68,6 +68,15 @@ package final class NodeService: @unchecked Sendable {
     let watch = LoopWatch(runners)
     let pool = TaskPool(runners: runners, capacity: capacity, types: types, memory: memory, log: log)
     pool.bodies = http.bodies
+    pool.room.byteBudget = memory / 4
+    if capacity > Limits.capacity(within: memory) {
+      log.warning(
+        "capacity_exceeds_memory",
+        [
+          "capacity": "\(capacity)", "effect": "a full node may exceed its memory budget",
+          "way_out": "raise --memory, or lower --capacity to \(Limits.capacity(within: memory))",
+        ])
+    }
     serverLimits = HTTPServerLimits(memory: memory)
     self.loops = loops
     self.runners = runners

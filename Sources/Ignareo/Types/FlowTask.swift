@@ -15,6 +15,7 @@ enum FlowTask {
       return try await run.value()
     }
     task.observesStartTime = true
+    task.parsedBytes = plan.stepCount * Limits.flowStepBytes
     return task
   }
 

@@ -45,6 +45,8 @@ package struct PreparedTask: Sendable {
   var timeout: Duration?
   /// Whether it holds its first request back until the context's start time, and so may run ahead of that.
   var observesStartTime = false
+  /// The memory that its parsed arguments use in addition to their JSON text.
+  var parsedBytes = 0
   /// One attempt, on the loop of its context. Its value is one JSON value.
   package private(set) var run: @Sendable (TaskContext) async throws -> JSONValue
 

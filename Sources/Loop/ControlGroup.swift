@@ -1,0 +1,38 @@
+/// The resource limits of this process's cgroup and its ancestors, in cgroup v1 and v2 (cgroups(7)).
+enum ControlGroup {
+  /// Nil if there is no limit.
+  static var memoryBytes: Int? {
+    let v2 = directories(of: "").flatMap { numbers(in: "\($0)/memory.max") }
+    let v1 = directories(of: "memory").flatMap { numbers(in: "\($0)/memory.limit_in_bytes") }
+    return (v2 + v1).min()
+  }
+
+  /// The CPU quota, rounded up so that all of it can be used; nil if there is none.
+  static var cores: Int? {
+    let v2 = directories(of: "").map { numbers(in: "\($0)/cpu.max") }
+    let v1 = directories(of: "cpu").map {
+      numbers(in: "\($0)/cpu.cfs_quota_us") + numbers(in: "\($0)/cpu.cfs_period_us")
+    }
+    // Each is a quota and its period.
+    return (v2 + v1).filter { $0.count == 2 }.map { ($0[0] - 1) / $0[1] + 1 }.min()
+  }
+
+  /// Omits `max` and `-1`, which mean "unlimited".
+  private static func numbers(in path: String) -> [Int] {
+    KernelFile.text(at: path).split(whereSeparator: \.isWhitespace).compactMap { Int($0) }.filter { $0 > 0 }
+  }
+
+  /// Includes the mount point, which in a container is the container's own cgroup, whatever its path on the host.
+  ///
+  /// - Parameter controller: empty for cgroup v2.
+  private static func directories(of controller: String) -> [String] {
+    KernelFile.text(at: "/proc/self/cgroup").split(separator: "\n").flatMap { line -> [String] in
+      let fields = line.split(separator: ":", maxSplits: 2, omittingEmptySubsequences: false)
+      guard fields.count == 3,
+        fields[1].split(separator: ",", omittingEmptySubsequences: false).contains(controller[...])
+      else { return [] }
+      let path = fields[2].split(separator: "/")
+      return (0...path.count).map { "/sys/fs/cgroup/\(controller)/" + path.prefix($0).joined(separator: "/") }
+    }
+  }
+}

@@ -1,0 +1,14 @@
+import Glibc
+
+/// How many CPU cores this process may use: the machine's, limited by its CPU affinity and its cgroup's quota.
+package enum MachineCores {
+  package static let count: Int = max(
+    1, min(sysconf(Int32(_SC_NPROCESSORS_ONLN)), affinity ?? .max, ControlGroup.cores ?? .max))
+
+  /// The number of bits in the mask, which also reflects a cpuset (proc_pid_status(5)).
+  private static var affinity: Int? {
+    let label = "Cpus_allowed:"
+    let line = KernelFile.text(at: "/proc/self/status").split(separator: "\n").first { $0.hasPrefix(label) }
+    return line?.dropFirst(label.count).compactMap(\.hexDigitValue).reduce(0) { $0 + $1.nonzeroBitCount }
+  }
+}
