@@ -4,19 +4,37 @@ package import Loop
 
 /// A flag's `HOST:PORT` as an address to bind.
 package enum ListeningAddress {
-  /// The first address of the host.
+  /// The first address of the host, or all interfaces if a secured member's own host name resolves to loopback.
   ///
-  /// - Parameter flag: which flag gave it, for the complaint: `--http`.
+  /// - Parameters:
+  ///   - flag: which flag gave it, for the complaint: `--http`.
+  ///   - isSecured: without authentication, nothing is exposed that the flag did not name.
   package static func resolve(
-    _ authority: Authority, flag: String, on loop: EventLoop
+    _ authority: Authority, flag: String, isSecured: Bool, on loop: EventLoop, log: Log
   ) async throws(StartError) -> SocketAddress {
+    let addresses: [SocketAddress]
     do throws(LoopError) {
-      let addresses = try await Resolver.resolve(host: authority.host, port: authority.port, on: loop)
-      guard let first = addresses.first else { throw LoopError(.unresolved, "resolve \(authority.host): no address") }
-      return first
+      addresses = try await Resolver.resolve(host: authority.host, port: authority.port, on: loop)
+      guard !addresses.isEmpty else { throw LoopError(.unresolved, "resolve \(authority.host): no address") }
     } catch {
       throw StartError(flag: flag, authority: authority, because: error)
     }
+    let first = addresses[0]
+    guard LoopbackName.isUnexpected(authority.host, first) else { return first }
+    let cause = "\(authority.host) resolves to the loopback address \(first.ip) here; see /etc/hosts"
+    guard isSecured, LoopbackName.isOwn(authority.host, addresses) else {
+      log.warning(
+        "listening_on_loopback",
+        [
+          "flag": flag, "cause": cause, "effect": "other hosts cannot connect to this member",
+          "way_out": "pass this machine's network address to \(flag)",
+        ])
+      return first
+    }
+    // Not just the network address: clients on this machine resolve the name to loopback, too.
+    let wildcard = SocketAddress(ip: addresses.allSatisfy(\.isIPv6) ? "::" : "0.0.0.0", port: authority.port)!
+    log.info("listening_on_all_interfaces", ["flag": flag, "cause": cause])
+    return wildcard
   }
 
   /// For so long an outgoing connection is waited for.

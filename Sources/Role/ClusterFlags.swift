@@ -19,7 +19,8 @@ package enum ClusterFlags {
       Flag("name", .value("NAME"), "the member's name (default: host name and gossip port)"),
       Flag("http", .value("HOST:PORT"), "HTTP API listen address (default \(defaults.http))"),
       Flag("gossip", .value("HOST:PORT"), "gossip listen address, UDP and TCP (default \(defaults.membership.gossip))"),
-      Flag("advertise", .value("HOST"), "address advertised to other members (default: the bound host)"),
+      Flag("advertise", .value("HOST[:PORT]"), "host and gossip port for other members (default: the bound ones)"),
+      Flag("advertise-http", .value("HOST[:PORT]"), "HTTP address for other members, such as a mapped port"),
       Flag("join", .list("HOST:PORT"), "seed members to join; a host name expands to all its addresses"),
       Flag("profile", .value("lan|wan|local"), "gossip timing profile (default lan)"),
       Flag("gossip-key-file", .value("FILE"), "base64 keys, one per line: the first encrypts, all decrypt"),
@@ -35,7 +36,7 @@ package enum ClusterFlags {
       Flag("deny-target", .list("ADDRESS|HOST"), "targets that tasks may not reach; * matches all"),
       Flag("log-level", .value("LEVEL"), "debug, info, warning or error (default info)"),
       Flag("log-format", .value("text|json"), "format of the log on standard error (default text)"),
-      Flag("memory", .value("SIZE"), "memory budget (default: half of the machine's memory)"),
+      Flag("memory", .value("SIZE"), "memory budget (default: half of the host's or container's)"),
       Flag("drain-timeout", .value("SECONDS"), "grace period for running tasks on SIGTERM (default 30)"),
       Flag(
         "grace", .value("SECONDS"),
@@ -52,7 +53,11 @@ package enum ClusterFlags {
     options.membership.name = try name(flags)
     options.http = try flags.listeningAuthority("http") ?? options.http
     options.membership.gossip = try flags.listeningAuthority("gossip") ?? options.membership.gossip
-    options.membership.advertise = try advertise(flags)
+    if let gossip = try advertised("advertise", flags) {
+      options.membership.advertise = gossip.host
+      options.membership.advertisedPort = gossip.port == 0 ? nil : gossip.port
+    }
+    options.membership.advertisedHTTP = try advertised("advertise-http", flags)
     options.membership.join = try flags.remoteAuthorities("join")
     options.membership.profile = try flags.choice("profile", of: GossipProfile.self) ?? options.membership.profile
     if let path = flags.text("gossip-key-file") {
@@ -65,6 +70,8 @@ package enum ClusterFlags {
     try lock(&options, flags, role)
     options.targets = try targets(flags)
     options.targets.guardsInner = options.locks.tokens != nil || options.locks.authorities != nil
+    options.membership.isSecured =
+      options.targets.guardsInner && options.locks.certificate != nil && options.membership.gossipKeyFile != nil
     options.logLevel = try flags.choice("log-level", of: ClusterOptions.LogLevel.self) ?? options.logLevel
     options.logFormat = try flags.choice("log-format", of: ClusterOptions.LogFormat.self) ?? options.logFormat
     options.memory = try flags.bytes("memory") ?? options.memory
@@ -145,17 +152,18 @@ package enum ClusterFlags {
     return flags.texts("allow-host")
   }
 
-  private static func advertise(_ flags: ScannedFlags) throws(UsageError) -> String? {
-    guard let text = flags.text("advertise") else { return nil }
+  /// The port is 0 if the flag names none.
+  private static func advertised(_ flag: String, _ flags: ScannedFlags) throws(UsageError) -> Authority? {
+    guard let text = flags.text(flag) else { return nil }
+    // Without a port, brackets are optional around any host.
     let bare = text.hasPrefix("[") && text.hasSuffix("]") ? String(text.dropFirst().dropLast()) : text
-    let bracketed = bare.contains(":") ? "[\(bare)]" : bare
-    guard let authority = Authority(bracketed, defaultPort: 0), authority.port == 0 else {
-      throw flags.error("advertise", "'\(text)' is not a host name or an address (without a port)")
+    guard let authority = Authority(bare, defaultPort: 0) ?? Authority("[\(bare)]", defaultPort: 0) else {
+      throw flags.error(flag, "'\(text)' is not a valid HOST or HOST:PORT")
     }
     if ["0.0.0.0", "::"].contains(authority.host) {
       throw flags.error(
-        "advertise", "other members cannot connect to \(authority.host); use this machine's own address or name")
+        flag, "other members cannot connect to \(authority.host); use this machine's own address or name")
     }
-    return authority.host
+    return authority
   }
 }

@@ -50,5 +50,7 @@ package struct ClusterOptions: Sendable {
   }
 
   /// The hosts of its flags by which it is called.
-  package var ownNames: [String] { [http.host, membership.advertise].compactMap { $0 } + allowedHosts }
+  package var ownNames: [String] {
+    [http.host, membership.advertise, membership.advertisedHTTP?.host].compactMap { $0 } + allowedHosts
+  }
 }

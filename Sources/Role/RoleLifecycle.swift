@@ -52,6 +52,7 @@ package final class RoleLifecycle: @unchecked Sendable {
   private var stopSignals = StopSignals()
   private var orphans: OrphanWatch?
   private var targetsTimer: LoopTimer?
+  private var ownListeners: [SocketAddress] = []
   /// Ends the process with an exit status and nothing else.
   private let abort: (Int32) -> Void
   private let ready: (ReadyLine) -> Void
@@ -127,7 +128,8 @@ package final class RoleLifecycle: @unchecked Sendable {
   package func listen(
     _ bind: (SocketAddress) throws(LoopError) -> SocketAddress
   ) async throws(StartError) -> SocketAddress {
-    let address = try await ListeningAddress.resolve(options.http, flag: "--http", on: loop)
+    let address = try await ListeningAddress.resolve(
+      options.http, flag: "--http", isSecured: options.membership.isSecured, on: loop, log: log)
     return try await ListeningAddress.bind(options.http, flag: "--http", on: loop, log: log) { () throws(LoopError) in
       try bind(address)
     }
@@ -153,6 +155,7 @@ package final class RoleLifecycle: @unchecked Sendable {
         role: role, name: membership.name, http: http.description, gossip: membership.boundAddress.description))
     tellLimits()
     tellOpenDoor(running)
+    noteOwnListeners([http, membership.boundAddress])
     watchMembers(membership)
     log.info(
       "ready",
@@ -202,8 +205,15 @@ package final class RoleLifecycle: @unchecked Sendable {
     }
   }
 
+  /// With a wildcard or a mapped port, this member also listens on addresses that it does not advertise.
+  private func noteOwnListeners(_ bound: [SocketAddress]) {
+    ownListeners = bound.flatMap { address in
+      address.isUnspecified ? LocalAddresses.all.map { $0.address.with(port: address.port) } : [address]
+    }
+  }
+
   private func noteTargets(_ membership: Membership) {
-    targets?.note(members: Set(membership.members.flatMap(\.listeners)))
+    targets?.note(members: Set(membership.members.flatMap(\.listeners) + ownListeners))
   }
 
   /// Fewer descriptors than this are used up before anything else of a member is.
@@ -212,6 +222,14 @@ package final class RoleLifecycle: @unchecked Sendable {
   private func tellLimits() {
     let files = ProcessSetup.openFileLimit
     log.info("limits", ["open_files": "\(files)", "memory_bytes": "\(options.memory)"])
+    if options.memory > MachineMemory.bytes {
+      log.warning(
+        "memory_overcommitted",
+        [
+          "available_bytes": "\(MachineMemory.bytes)", "effect": "the kernel may kill this member under load",
+          "way_out": "lower or omit --memory",
+        ])
+    }
     guard files < Self.fewOpenFiles else { return }
     log.warning(
       "few_open_files",

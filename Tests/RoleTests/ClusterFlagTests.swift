@@ -47,6 +47,17 @@ import Testing
     #expect(read.logLevel == .debug && read.logFormat == .json && read.membership.advertise == "10.0.0.7")
   }
 
+  @Test("an advertised address may have a port")
+  func advertised() throws {
+    let mapped = try options(["--advertise", "[fd00::7]:30946", "--advertise-http", "edge:30568"]).membership
+    #expect(mapped.advertise == "fd00::7" && mapped.advertisedPort == 30946)
+    #expect(mapped.advertisedHTTP == Authority(host: "edge", port: 30568))
+    for text in ["fd00::7", "[fd00::7]"] {
+      let plain = try options(["--advertise", text]).membership
+      #expect(plain.advertise == "fd00::7" && plain.advertisedPort == nil && plain.advertisedHTTP == nil)
+    }
+  }
+
   @Test("the environment gives what the command line leaves out, and no more")
   func environment() throws {
     let variables = ["IGNAREO_JOIN": "a:1,b:2", "IGNAREO_DRAIN_TIMEOUT": "7", "IGNAREO_NAME": "from-environment"]
@@ -87,8 +98,8 @@ import Testing
       (["--grace", "1m"], "flag --grace: '1m' is not a number of seconds, such as 30 or 0.5"),
       (["--drain-timeout", "nan"], "flag --drain-timeout: 'nan' is not a number of seconds, such as 30 or 0.5"),
       (
-        ["--advertise", "host:80"],
-        "flag --advertise: 'host:80' is not a host name or an address (without a port)"
+        ["--advertise", "host:http"],
+        "flag --advertise: 'host:http' is not a valid HOST or HOST:PORT"
       ),
       (
         ["--advertise", "0.0.0.0"],

@@ -1,76 +1,85 @@
 import Flags
-import Glibc
 import HTTP
 import Loop
 
-/// Which of its addresses a member tells others to dial.
-enum AdvertisedHost {
-  /// What `--advertise` stands for, none where it is not given. Before the port is bound: a name server may take
-  /// seconds, and nobody would be there for who comes meanwhile.
-  static func resolve(_ advertise: String?, on loop: EventLoop) async throws(StartError) -> [SocketAddress] {
-    guard let advertise else { return [] }
+/// Chooses the addresses that a member advertises to the others.
+struct AdvertisedHost {
+  /// For each name that only helps to choose among this machine's addresses.
+  private static let hintTimeout = Duration.seconds(2)
+
+  private let options: MembershipOptions
+  /// The host of `--advertise`; nil without that flag, or if it is this machine's name and resolves to loopback.
+  private let host: String?
+  /// The addresses of `host`; without it, this machine's preferred addresses, the best first.
+  private let candidates: [SocketAddress]
+
+  /// Call it before the port is bound: DNS may take seconds, and nothing would handle packets meanwhile.
+  ///
+  /// - Parameter listening: the address that gossip is about to bind.
+  init(_ options: MembershipOptions, listening: SocketAddress, on loop: EventLoop) async throws(StartError) {
+    self.options = options
+    guard let advertise = options.advertise else {
+      let isWidened = listening.isUnspecified && !options.gossip.hostIsAddress
+      host = nil
+      candidates = isWidened ? await Self.addresses(forOwnName: options.gossip.host, options, on: loop) : []
+      return
+    }
+    let resolved: [SocketAddress]
     do throws(LoopError) {
-      return try await Resolver.resolve(host: advertise, port: 0, on: loop)
+      resolved = try await Resolver.resolve(host: advertise, port: 0, on: loop)
     } catch {
       throw StartError("flag --advertise: \(error); give a name that resolves here, or an address", exitStatus: 2)
+    }
+    if !listening.isLoopback, LoopbackName.isOwn(advertise, resolved) {
+      (host, candidates) = (nil, await Self.addresses(forOwnName: advertise, options, on: loop))
+    } else {
+      (host, candidates) = (advertise, resolved)
     }
   }
 
   /// The gossip address: `--advertise` as it was resolved, else the bound one, else (bound to a wildcard) this
   /// machine's own.
-  static func gossip(
-    bound: SocketAddress, advertise: String?, resolved: [SocketAddress]
-  ) throws(StartError) -> SocketAddress {
-    guard let advertise else { return bound.isUnspecified ? ownAddress(like: bound) : bound }
-    let fitting = resolved.first { $0.isIPv6 == bound.isIPv6 }
-    guard let fitting, let address = SocketAddress(ipBytes: fitting.ipBytes, port: bound.port) else {
+  func gossip(bound: SocketAddress) throws(StartError) -> SocketAddress {
+    let port = options.advertisedPort ?? bound.port
+    let fitting = candidates.first { $0.isIPv6 == bound.isIPv6 }
+    guard let host else {
+      return (bound.isUnspecified ? fitting ?? Self.ownAddress(like: bound) : bound).with(port: port)
+    }
+    guard let fitting else {
       let family = bound.isIPv6 ? "IPv6" : "IPv4"
       throw StartError(
-        "flag --advertise: \(advertise) has no \(family) address, but gossip is bound to \(bound)", exitStatus: 2)
+        "flag --advertise: \(host) has no \(family) address, but gossip is bound to \(bound)", exitStatus: 2)
     }
-    return address
+    return fitting.with(port: port)
   }
 
-  /// The API's address: a loopback one stays, since nobody else could dial it under another name.
-  static func http(bound: SocketAddress, advertise: String?, gossip: SocketAddress) -> Authority {
+  /// The API's address. Without `--advertise-http`, a loopback one stays, since no other host could reach it anyway.
+  func http(bound: SocketAddress, gossip: SocketAddress) -> Authority {
+    if let given = options.advertisedHTTP {
+      return Authority(host: given.host, port: given.port == 0 ? bound.port : given.port)
+    }
     if bound.isLoopback { return Authority(host: bound.ip, port: bound.port) }
-    return Authority(host: advertise ?? (bound.isUnspecified ? gossip.ip : bound.ip), port: bound.port)
+    return Authority(host: host ?? (bound.isUnspecified ? gossip.ip : bound.ip), port: bound.port)
+  }
+
+  /// Replacements for a name that resolves to loopback: its other addresses, those that lead to the seed members, and
+  /// those of the default route. The first private address might belong to a container bridge.
+  private static func addresses(
+    forOwnName name: String, _ options: MembershipOptions, on loop: EventLoop
+  ) async -> [SocketAddress] {
+    var found = (try? await Resolver.resolve(host: name, port: 0, on: loop, timeout: hintTimeout)) ?? []
+    for seed in options.join where !found.contains(where: \.isRoutable) {
+      let peers = try? await Resolver.resolve(host: seed.host, port: seed.port, on: loop, timeout: hintTimeout)
+      found += (peers ?? []).compactMap(LocalAddresses.source(toward:))
+    }
+    return (found + LocalAddresses.ofDefaultRoute).filter(\.isRoutable)
   }
 
   /// The first address of a network interface that is up, private networks first; loopback where there is none.
   private static func ownAddress(like bound: SocketAddress) -> SocketAddress {
-    var list: UnsafeMutablePointer<ifaddrs>?  // Guarded by: this call alone; freed below.
-    guard getifaddrs(&list) == 0 else { return loopback(like: bound) }
-    defer { freeifaddrs(list) }
-    var candidates: [SocketAddress] = []
-    var next = list  // Guarded by: this call alone, as the list that it walks.
-    while let entry = next?.pointee {
-      next = entry.ifa_next
-      guard entry.ifa_flags & UInt32(IFF_UP) != 0, let address = entry.ifa_addr else { continue }
-      if let address = numeric(address, port: bound.port), address.isIPv6 == bound.isIPv6, address.isRoutable {
-        candidates.append(address)
-      }
-    }
-    return candidates.first { $0.isPrivate } ?? candidates.first ?? loopback(like: bound)
-  }
-
-  private static func numeric(_ address: UnsafeMutablePointer<sockaddr>, port: UInt16) -> SocketAddress? {
-    let size: Int
-    switch Int32(address.pointee.sa_family) {
-    case AF_INET: size = MemoryLayout<sockaddr_in>.size
-    case AF_INET6: size = MemoryLayout<sockaddr_in6>.size
-    default: return nil
-    }
-    var host = [CChar](repeating: 0, count: Int(NI_MAXHOST))
-    guard getnameinfo(address, socklen_t(size), &host, socklen_t(host.count), nil, 0, NI_NUMERICHOST) == 0 else {
-      return nil
-    }
-    let text = host.prefix { $0 != 0 }.map { UInt8(bitPattern: $0) }
-    return SocketAddress(ip: String(decoding: text, as: UTF8.self), port: port)
-  }
-
-  private static func loopback(like bound: SocketAddress) -> SocketAddress {
-    SocketAddress(ip: bound.isIPv6 ? "::1" : "127.0.0.1", port: bound.port)!
+    let candidates = LocalAddresses.all.map(\.address).filter { $0.isIPv6 == bound.isIPv6 && $0.isRoutable }
+    return candidates.first { $0.isPrivate } ?? candidates.first
+      ?? SocketAddress(ip: bound.isIPv6 ? "::1" : "127.0.0.1", port: 0)!
   }
 }
 

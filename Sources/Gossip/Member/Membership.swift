@@ -93,8 +93,9 @@ package final class Membership: @unchecked Sendable {
       wrappingBytes: Envelope.overheadBytes(isEncrypted: keyring != nil, label: label))
     let envelope = Envelope(
       keyring: keyring, label: label, compresses: options.compressesGossip, payloadBytes: figures.payloadBytes)
-    let address = try await ListeningAddress.resolve(options.gossip, flag: "--gossip", on: loop)
-    let resolved = try await AdvertisedHost.resolve(options.advertise, on: loop)
+    let address = try await ListeningAddress.resolve(
+      options.gossip, flag: "--gossip", isSecured: options.isSecured, on: loop, log: log)
+    let host = try await AdvertisedHost(options, listening: address, on: loop)
     let arrivals = ArrivalRelay()
     let transport = GossipTransport(
       loop: loop, envelope: envelope, timeout: figures.streamTimeout, log: log
@@ -106,10 +107,10 @@ package final class Membership: @unchecked Sendable {
     }
     do throws(StartError) {
       // From here to the membership's beginning nothing may be awaited: what arrives has nowhere to go.
-      let advertised = try AdvertisedHost.gossip(bound: bound, advertise: options.advertise, resolved: resolved)
-      let dialled = AdvertisedHost.http(bound: http, advertise: options.advertise, gossip: advertised)
+      let advertised = try host.gossip(bound: bound)
+      let dialled = host.http(bound: http, gossip: advertised)
       let meta = try Self.meta(role, dialled, tags)
-      let name = options.name ?? defaultName(options.namePattern, port: bound.port)
+      let name = options.name ?? defaultName(options.namePattern, port: advertised.port)
       let membership = Membership(
         options, name, bound, advertised, meta, transport, arrivals, figures, loop, log)
       arrivals.membership = membership

@@ -10,6 +10,12 @@ package struct MembershipOptions: Sendable {
   package var gossip: Authority
   /// The host that others dial; nil takes the bound one, and this machine's own address where that is a wildcard.
   package var advertise: String?
+  /// The gossip port that others connect to, if NAT maps it; nil takes the bound one.
+  package var advertisedPort: UInt16?
+  /// Where others connect to the HTTP API; port 0 takes the bound one.
+  package var advertisedHTTP: Authority?
+  /// Whether gossip is encrypted, and the API requires TLS and credentials.
+  package var isSecured = false
   package var join: [Authority] = []
   package var profile = GossipProfile.lan
   /// A file of base64 keys, one a line: the first encrypts, all are tried. nil: gossip in the clear.

@@ -97,7 +97,10 @@ final class LocalCluster: @unchecked Sendable {
   private func child(_ role: String, number: Int? = nil, _ arguments: [String]) throws(Failure) -> MemberProcess {
     let name = number.map { "\(role)-\($0)" } ?? role
     // All that the environment might say differently for each member is said here: flags come before it.
-    let own = ["--name", name, "--gossip", "127.0.0.1:0", "--advertise", "127.0.0.1", "--profile", "local"]
+    let own = [
+      "--name", name, "--gossip", "127.0.0.1:0", "--advertise", "127.0.0.1", "--advertise-http", "127.0.0.1",
+      "--profile", "local",
+    ]
     return try MemberProcess(name, arguments: [role] + own + arguments + plan.shared, on: loop) { [unowned self] in
       changed()
     }
