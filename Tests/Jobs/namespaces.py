@@ -1,0 +1,60 @@
+"""Machines made of Linux namespaces, and members that run on them. Nothing outside the namespaces changes."""
+
+import json
+import os
+import select
+import subprocess
+
+import pytest
+from harness import ENVIRONMENT, PROGRAM, TIMEOUT_S
+
+PATH = f"{os.environ['PATH']}:/usr/sbin:/sbin"
+
+
+class Processes:
+    """Starts members and machines, and ends them all."""
+
+    def __init__(self):
+        self.started = []
+
+    def start(self, command, **options):
+        """Returns the process and its first line."""
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE}
+        process = subprocess.Popen(command, env={**ENVIRONMENT, "PATH": PATH}, text=True, **pipes, **options)
+        self.started.append(process)
+        assert select.select([process.stdout], [], [], TIMEOUT_S)[0]
+        return process, process.stdout.readline()
+
+    def member(self, *words, on=(), log="log"):
+        """Returns its ready line. `on` is a command prefix, such as a machine's `enter`."""
+        with open(log, "a") as file:
+            defaults = ["--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0"]
+            _, line = self.start([*on, PROGRAM, words[0], *defaults, *words[1:]], stderr=file)
+        return json.loads(line)
+
+    def machine(self, *namespaces, inside=None):
+        outer = [*inside.enter, "unshare"] if inside else ["unshare", "--map-root-user"]
+        holder, line = self.start([*outer, "--mount", *namespaces, "sh", "-c", "echo; exec cat"])
+        if not line:
+            assert not os.environ.get("IGNAREO_STRICT"), "namespaces are not available"
+            pytest.skip("namespaces are not available")
+        return Machine(holder.pid, namespaces)
+
+    def close(self):
+        for process in reversed(self.started):
+            process.kill()
+            process.communicate()
+
+
+class Machine:
+    def __init__(self, pid, namespaces):
+        self.pid = pid
+        self.enter = ["nsenter", f"--target={pid}", "--user", "--preserve-credentials", "--mount", *namespaces]
+        self.enter.append(f"--wdns={os.getcwd()}")
+
+    def run(self, *command):
+        options = {"env": {**ENVIRONMENT, "PATH": PATH}, "timeout": TIMEOUT_S}
+        return subprocess.check_output([*self.enter, *command], text=True, **options)
+
+    def shell(self, script):
+        return self.run("sh", "-ec", script)

@@ -1,0 +1,226 @@
+"""Members on hosts and in containers: their addresses, cores, memory, CA certificates, disks and signals."""
+
+import contextlib
+import http.client
+import http.server
+import json
+import os
+import pathlib
+import signal
+import socket
+import ssl
+import subprocess
+import threading
+import time
+
+import pytest
+from harness import PROGRAM, TIMEOUT_S, ignareo, results, until, write
+from namespaces import Processes
+
+ECHO = {"task": "echo"}
+
+
+@pytest.fixture
+def processes():
+    with contextlib.closing(Processes()) as started:
+        yield started
+
+
+def call(member, path, body=None, method=None):
+    """Calls a member, given by its ready line; returns the status and the parsed body."""
+    with contextlib.closing(http.client.HTTPConnection(member["http"], timeout=TIMEOUT_S)) as connection:
+        data = body and json.dumps(body)
+        connection.request(method or ("POST" if body else "GET"), path, data, {"Content-Type": "application/json"})
+        response = connection.getresponse()
+        status, text = response.status, response.read().decode()
+    return status, json.loads(text) if text.startswith("{") else text
+
+
+def debian_hosts(processes, count):
+    """Each has Debian's hosts file, and first an address that no other host reaches, as Docker's bridge is."""
+    switch = processes.machine("--net")
+    switch.shell("ip link add lan type bridge; ip link set lan up")
+    hosts = [processes.machine("--net", inside=switch) for _ in range(count)]
+    for number, host in enumerate(hosts, 1):
+        others = [f"10.9.0.{other} host-{other}" for other in range(1, count + 1) if other != number]
+        write(f"hosts-{number}", ["127.0.0.1 localhost", f"127.0.1.1 host-{number}", *others])
+        host.shell(f"mount --bind hosts-{number} /etc/hosts; ip link set lo up; ip addr add 172.17.0.1/32 dev lo")
+        switch.shell(f"ip link add port{number} master lan up type veth peer name eth0 netns {host.pid}")
+        host.shell(f"ip addr add 10.9.0.{number}/24 dev eth0; ip link set eth0 up")
+    # The nodes have no default route: they find their address by the route to the coordinator.
+    hosts[0].shell("ip route add default dev eth0")
+    return hosts
+
+
+def test_the_readmes_secured_cluster_forms_with_debians_hosts_file(processes):
+    hosts = debian_hosts(processes, 3)
+    ignareo("certs", "init", "cluster")
+    ignareo("certs", "issue", "host-1", "node-*")
+    flags = "--secure cluster/host-1 --http host-1:55555 --gossip host-1:7946"
+    processes.member("coordinator", *flags.split(), on=hosts[0].enter)
+    for n in 2, 3:
+        flags = f"--secure cluster/node-any --http host-{n}:55568 --gossip host-{n}:7947 --join host-1:7946"
+        processes.member("node", *flags.split(), "--name", f"node-{n}", "--tag", f"n={n}", on=hosts[n - 1].enter)
+    client = ["--secure", "cluster", "--coordinator", "host-1:55555"]
+    write("tasks.ndjson", [json.dumps({**ECHO, "where": {"n": n}}) for n in "23"])
+    done = results(hosts[1].run(PROGRAM, "submit", "-o", "-", "tasks.ndjson", *client))
+    assert [(result["status"], result["node"]) for result in done] == [("ok", "node-2"), ("ok", "node-3")]
+    listing = hosts[0].run(PROGRAM, "nodes", *client)
+    assert all(address in listing for address in ("10.9.0.1:7946", "10.9.0.2:7947", "10.9.0.3:7947"))
+
+
+def test_an_unauthenticated_member_stays_on_loopback_and_warns(processes):
+    (host,) = debian_hosts(processes, 1)
+    ready = processes.member("coordinator", "--http", "host-1:55555", "--gossip", "host-1:7946", on=host.enter)
+    assert (ready["http"], ready["gossip"]) == ("127.0.1.1:55555", "127.0.1.1:7946")
+    assert pathlib.Path("log").read_text().count("listening_on_loopback") == 2
+
+    processes.member("node", "--http", "localhost:0", on=host.enter, log="quiet")
+    assert "listening_on_loopback" not in pathlib.Path("quiet").read_text()
+
+    processes.member("node", "--gossip", "0.0.0.0:7947", "--advertise", "host-1", on=host.enter, log="wildcard")
+    until(lambda: "advertised_gossip=10.9.0.1:7947" in pathlib.Path("wildcard").read_text())
+
+
+def forward(listener, target):
+    """A mapped TCP port."""
+
+    def copy(source, destination):
+        with contextlib.suppress(OSError):
+            while data := source.recv(65536):
+                destination.sendall(data)
+            destination.shutdown(socket.SHUT_WR)
+
+    def accept():
+        with contextlib.suppress(OSError):
+            while True:
+                ends = listener.accept()[0], socket.create_connection(("127.0.0.1", int(target.split(":")[1])))
+                for pair in ends, ends[::-1]:
+                    threading.Thread(target=copy, args=pair, daemon=True).start()
+
+    threading.Thread(target=accept, daemon=True).start()
+
+
+def test_members_connect_to_the_advertised_ports(processes):
+    with socket.create_server(("127.0.0.1", 0)) as api, socket.socket(type=socket.SOCK_DGRAM) as gossip:
+        gossip.bind(("127.0.0.1", 0))
+        gossip.settimeout(TIMEOUT_S)
+        mapped = [f"127.0.0.1:{port.getsockname()[1]}" for port in (gossip, api)]
+        main = processes.member("coordinator")
+        node = processes.member(
+            "node", "--join", main["gossip"], "--advertise", mapped[0], "--advertise-http", mapped[1]
+        )
+        forward(api, node["http"])
+        assert gossip.recv(2048)
+        done = ignareo("submit", "-o", "-", write("tasks.ndjson", [json.dumps(ECHO)]), "--coordinator", main["http"])
+        assert results(done.stdout)[0]["status"] == "ok"
+        assert [call(main, f"/nodes/{node['name']}")[1][field] for field in ("gossip", "http")] == mapped
+
+
+CGROUPS = {
+    "v2": (
+        "0::/pod/app",
+        {"pod/cpu.max": "50000 100000", "pod/app/cpu.max": "max 100000", "pod/memory.max": 256 << 20},
+    ),
+    "v1": (
+        "4:cpu,cpuacct:/docker/1\n3:memory:/docker/1",
+        {"cpu/cpu.cfs_quota_us": 100000, "cpu/cpu.cfs_period_us": 100000, "memory/memory.limit_in_bytes": 256 << 20},
+    ),
+}
+
+
+@pytest.mark.parametrize("version", CGROUPS)
+def test_loops_and_capacity_follow_the_cgroup(processes, version):
+    membership, files = CGROUPS[version]
+    for name, value in files.items():
+        pathlib.Path("groups", name).parent.mkdir(parents=True, exist_ok=True)
+        write(f"groups/{name}", [value])
+    write("membership", [membership])
+    container = processes.machine()
+    container.shell("mount --bind groups /sys/fs/cgroup")
+    inside = [*container.enter, "sh", "-ec", 'mount --bind membership /proc/$$/cgroup; exec "$@"', "sh"]
+    status = call(processes.member("node", on=inside), "/status")[1]
+    assert (len(status["loops"]), status["capacity"]) == (1, 4096)
+
+
+def test_loops_follow_the_cpu_affinity(processes):
+    node = processes.member("node", on=["taskset", "--cpu-list", str(min(os.sched_getaffinity(0)))])
+    assert len(call(node, "/status")[1]["loops"]) == 1
+
+
+@pytest.mark.parametrize(("steps", "at_once"), [(1, 128), (200, 4)])
+def test_a_full_node_fits_its_memory_budget(processes, steps, at_once):
+    node = processes.member("node", "--memory", "32MiB", "--loops", "8")
+    idle = call(node, "/status")[1]["rss_bytes"]
+    tasks = [{"task": "flow", "args": {"steps": [{"sleep_s": 100}] * steps}}] * at_once
+    while (status := call(node, "/tasks", tasks)[0]) == 202:
+        # A sanitizer multiplies the size of everything.
+        assert "ASAN_OPTIONS" in os.environ or call(node, "/status")[1]["rss_bytes"] - idle < 32 << 20
+    assert status == 503 and call(node, "/status")[1]["running"] > 0
+
+
+def test_tasks_larger_than_the_budget_still_run(cluster):
+    small = cluster(node_flags=["--memory", "1MiB"])
+    tasks = [json.dumps({**ECHO, "args": "x" * 300_000})] * 2
+    done = ignareo("submit", "-o", "-", write("tasks.ndjson", tasks), "--coordinator", small.url)
+    assert [result["status"] for result in results(done.stdout)] == ["ok", "ok"]
+
+
+class Empty(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(204)
+        self.end_headers()
+
+
+def test_both_http_engines_trust_ssl_cert_dir():
+    os.mkdir("trusted")
+    request = (
+        "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key -out trusted/site.pem -subj /CN=x"
+    )
+    subprocess.run(["openssl", *request.split(), "-addext", "subjectAltName=IP:127.0.0.1"], check=True)
+    write("trusted/corrupt.pem", ["-----BEGIN CERTIFICATE-----", "AAAA", "-----END CERTIFICATE-----"])
+    os.mkfifo("trusted/pipe")
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain("trusted/site.pem", "key")
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Empty) as site:
+        site.socket = context.wrap_socket(site.socket, server_side=True)
+        threading.Thread(target=site.serve_forever, args=[0.05], daemon=True).start()
+        url = f"https://127.0.0.1:{site.server_port}/"
+        for version, directories, status in ("1.1", "no:trusted", "ok"), ("2", "trusted", "ok"), ("1.1", "no", "error"):
+            task = {"task": "http", "attempts": 1, "args": {"url": url, "http_version": version}}
+            done = ignareo("run", write("tasks.ndjson", [json.dumps(task)]), env={"SSL_CERT_DIR": directories})
+            assert results(done.stdout)[0]["status"] == status, done.stdout
+        site.shutdown()
+
+
+def test_readyz_fails_while_running_batches_fill_the_retention_limit(processes):
+    main = processes.member("coordinator", "--keep", "1d,1MiB")
+    batch = call(main, "/batches", {"tasks": [{**ECHO, "args": "x" * 1_030_000}]})[1]
+    until(lambda: call(main, "/batches", {"tasks": [ECHO]})[0] == 503)
+    assert call(main, "/readyz")[0] == 503
+    assert 'ignareo_unready{reason="full"} 1' in call(main, "/metrics")[1]
+    call(main, f"/batches/{batch['id']}", method="DELETE")
+    until(lambda: call(main, "/readyz")[0] == 200)
+
+
+def test_readyz_fails_while_a_disk_with_free_space_rejects_writes(processes):
+    host = processes.machine()
+    host.shell("mkdir disk; mount -t tmpfs -o size=64m,nr_inodes=64 tmpfs disk")
+    main = processes.member("coordinator", "--data", "disk/data", on=host.enter)
+    host.shell("for n in $(seq 64); do touch disk/filler$n 2> /dev/null || break; done")
+    assert call(main, "/batches", {"tasks": [ECHO]})[0] == 507
+    # Longer than the failed commit's retry and the disk monitor's interval.
+    end = time.monotonic() + 1.5
+    until(lambda: call(main, "/readyz")[0] != 503 or time.monotonic() > end)
+    assert call(main, "/readyz")[0] == 503
+    host.shell("rm disk/filler*")
+    until(lambda: call(main, "/readyz")[0] == 200)
+    assert call(main, "/batches", {"tasks": [ECHO]})[0] == 202
+
+
+def test_inherited_signal_settings_do_not_hide_exit_statuses_or_sigint(processes):
+    inherited = ["env", "--ignore-signal=INT,CHLD", "--block-signal=TERM,INT"]
+    node = processes.member("node", "--worker", "bad=exit 7", on=inherited)
+    until(lambda: "status 7" in pathlib.Path("log").read_text())
+    os.kill(node["pid"], signal.SIGINT)
+    assert processes.started[-1].wait(TIMEOUT_S) == 0
