@@ -104,6 +104,7 @@ package enum ClusterFlags {
   ) throws(UsageError) {
     if let folder = flags.text("secure") {
       options.locks = try LockFiles(secure: folder)
+      options.membership.keepsKeyHistory = true
       options.membership.gossipKeyFile = options.membership.gossipKeyFile ?? "\(folder)/\(LockFiles.Name.gossipKey)"
     }
     options.locks.certificate = flags.text("tls-cert") ?? options.locks.certificate

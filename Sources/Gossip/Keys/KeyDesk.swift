@@ -9,12 +9,14 @@ final class KeyDesk: @unchecked Sendable {
   private let loop: EventLoop
   private let transport: GossipTransport
   private let file: String?
+  private let keepsHistory: Bool
   private let log: Log
   private var challenges = KeyChallenge()
   private var isWriting = false
 
-  init(_ transport: GossipTransport, file: String?, on loop: EventLoop, log: Log) {
-    (self.transport, self.file, self.loop, self.log) = (transport, file, loop, log)
+  init(_ transport: GossipTransport, _ options: MembershipOptions, on loop: EventLoop, log: Log) {
+    (self.transport, self.loop, self.log) = (transport, loop, log)
+    (file, keepsHistory) = (options.gossipKeyFile, options.keepsKeyHistory)
   }
 
   var keyring: Keyring? {
@@ -69,6 +71,11 @@ final class KeyDesk: @unchecked Sendable {
       return refuse(change, .notWritten("\(error)"), answer)
     }
     transport.envelope.keyring = keyring
+    if keepsHistory {
+      try? await BlockingCall.run("key history", on: loop) { [log] in
+        KeyHistory.record(change, keyring, for: file, log: log)
+      }
+    }
     log.info("gossip_keys_changed", fields(change, keyring))
     answer(tell())
   }

@@ -4,8 +4,6 @@ import Loop
 /// Writes a key file anew, so that a restart has the keys of today: all of it or nothing, on disk before anybody is
 /// told, and readable by its owner alone.
 enum KeyFileWriter {
-  private static let note = "# The first key encrypts, all decrypt. Written by `ignareo keys`.\n"
-
   /// As the blocking one, on a thread of its own, since a disk keeps its writer waiting.
   static func write(
     _ keyring: Keyring, to path: String, on loop: EventLoop
@@ -21,7 +19,12 @@ enum KeyFileWriter {
     // A link stays a link: the file that it leads to is written.
     guard let resolved = realpath(path, nil) else { throw LoopError(errno: errno, "find \(path)") }
     defer { free(resolved) }
-    let text = note + keyring.keys.map { $0.base64 + "\n" }.joined()
-    return try FileReplacement.write(Array(text.utf8), to: String(cString: resolved))
+    return try FileReplacement.write(Array(keyring.fileText.utf8), to: String(cString: resolved))
+  }
+}
+
+extension Keyring {
+  package var fileText: String {
+    "# The first key encrypts, all decrypt. Written by `ignareo keys`.\n" + keys.map { $0.base64 + "\n" }.joined()
   }
 }

@@ -66,7 +66,7 @@ package final class Membership: @unchecked Sendable {
   ) {
     (self.name, boundAddress, self.address, self.meta) = (name, bound, address, meta)
     (self.transport, self.arrivals, self.loop, self.log) = (transport, arrivals, loop, log)
-    keyDesk = KeyDesk(transport, file: options.gossipKeyFile, on: loop, log: log)
+    keyDesk = KeyDesk(transport, options, on: loop, log: log)
     startedAt = loop.now
     rivalry = NameRivalry(name: name, address: Swim.Address(address), started: meta.started ?? 0)
     var generator = SystemRandomNumberGenerator()
@@ -83,7 +83,10 @@ package final class Membership: @unchecked Sendable {
   ) async throws(StartError) -> Membership {
     let keyring: Keyring?
     do throws(UsageError) {
-      keyring = try options.gossipKeyFile.map { path throws(UsageError) in try Keyring.reading(file: path) }
+      keyring = try options.gossipKeyFile.map { path throws(UsageError) in
+        let found = try Keyring.reading(file: path)
+        return options.keepsKeyHistory ? try KeyHistory.reconcile(found, in: path, log: log) : found
+      }
     } catch {
       throw StartError(error)
     }

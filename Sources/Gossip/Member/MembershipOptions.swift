@@ -20,6 +20,8 @@ package struct MembershipOptions: Sendable {
   package var profile = GossipProfile.lan
   /// A file of base64 keys, one a line: the first encrypts, all are tried. nil: gossip in the clear.
   package var gossipKeyFile: String?
+  /// Set for a member with a credentials directory, which renewals overwrite: see `KeyHistory`.
+  package var keepsKeyHistory = false
   /// Keeps clusters apart that can reach each other; empty for none. At most 255 bytes.
   package var gossipLabel = ""
   /// Whether gossip is compressed on its way out; what comes in is read either way.

@@ -20,6 +20,7 @@ extension Command {
       KEY is a file, or - for standard input; use and remove also accept a fingerprint. (A literal key is accepted too \
       and is immediately wiped from this process's command line, but it stays in your shell history.)
       A change is authorized by --gossip-key-file with one of the cluster's current keys.
+      With --secure and the CA directory, its gossip.key authorizes the change and is updated too.
       --coordinator accepts the HTTP address of any member.
       """,
     flags: ClusterClient.flags + [
@@ -31,6 +32,7 @@ extension Command {
 
 private func runKeys(_ flags: ScannedFlags) throws -> ExitCode {
   let plan = try KeysPlan(flags)
+  let (directory, isSecured) = (flags.text("secure"), flags.has("secure") || flags.has("ca"))
   return try ClusterClient.run(flags) { client in
     let before = try await client.ask("/keys")
     guard case .change(let change, let held, let file) = plan.work else {
@@ -44,6 +46,11 @@ private func runKeys(_ flags: ScannedFlags) throws -> ExitCode {
     let after = try await client.ask(request)
     Terminal.write(plan.wantsJSON ? after.line : KeysCommand.table(after))
     if let remark = KeysCommand.remark(change, before, after) { Terminal.say("ignareo keys: \(remark)") }
+    if isSecured, after["ok"]?.bool == true {
+      var known = held.keys
+      if case .install(let key) = change { known.append(key) }
+      Terminal.say("ignareo keys: \(IssuedKeys.update(in: directory, known: known, after))")
+    }
     return KeysCommand.exitCode(after)
   }
 }

@@ -1,6 +1,6 @@
 package import Flags
 import Glibc
-import Gossip
+package import Gossip
 import Loop
 package import Net
 import TLS
@@ -125,6 +125,16 @@ package struct AuthorityFolder: Sendable {
       folders.append(try issue(member, identity.hosts, next))
     }
     return folders
+  }
+
+  // MARK: Gossip keys
+
+  package var gossipKeyFile: String { "\(path)/\(Name.gossipKey)" }
+
+  /// Replaces the keys that members get with their certificates.
+  package func write(_ keyring: Keyring) throws(UsageError) {
+    try write(keyring.fileText, Name.gossipKey)
+    for folder in members { try write(keyring.fileText, "\(folder)/\(Name.gossipKey)") }
   }
 
   // MARK: Tokens

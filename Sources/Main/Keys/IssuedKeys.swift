@@ -1,0 +1,34 @@
+import Flags
+import Gossip
+import JSON
+import Role
+
+/// Keeps the gossip keys in the CA directory equal to the cluster's, because `certs issue` hands them out.
+enum IssuedKeys {
+  /// - Parameters:
+  ///   - directory: of `--secure`.
+  ///   - known: keys that the command was given. A response has only fingerprints.
+  ///   - report: the response to a change that all members have applied.
+  /// - Returns: a message for the user.
+  static func update(in directory: String?, known: [GossipKey], _ report: JSONValue) -> String {
+    guard let directory, let folder = try? AuthorityFolder(finding: directory) else {
+      return "if `ignareo certs` manages this cluster, repeat the command with --secure CA-DIR: "
+        + "new members get the keys in CA-DIR/\(LockFiles.Name.gossipKey)"
+    }
+    let file = folder.gossipKeyFile
+    guard let keyring = keyring(of: report, from: known + ((try? Keyring.reading(file: file))?.keys ?? [])) else {
+      return "\(file) lacks the cluster's primary key: replace it with a member's key file"
+    }
+    do throws(UsageError) { try folder.write(keyring) } catch { return "\(file) is out of date: \(error.text)" }
+    return "updated \(file) and its copies in the members' subdirectories"
+  }
+
+  /// Nil unless the key that most members encrypt with is known.
+  private static func keyring(of report: JSONValue, from known: [GossipKey]) -> Keyring? {
+    func users(_ row: JSONValue) -> Int { row["primary_on"]?.int ?? 0 }
+    let rows = (report["keys"]?.elements ?? []).sorted { users($0) > users($1) }
+    let keys = rows.map { row in known.first { $0.fingerprint.text == row["fingerprint"]?.string } }
+    guard case .some(.some) = keys.first else { return nil }
+    return Keyring(keys: keys.compactMap(\.self))
+  }
+}
