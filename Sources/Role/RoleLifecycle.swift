@@ -192,7 +192,7 @@ package final class RoleLifecycle: @unchecked Sendable {
 
   /// Tasks are not to reach them, and coordinators are let in.
   private func watchMembers(_ membership: Membership) {
-    locks.name = membership.name
+    locks.attach(to: membership)
     for member in membership.members { locks.note(member) }
     noteTargets(membership)
     membership.observe { [self, weak membership] _, member in

@@ -18,11 +18,18 @@ enum PEMReader {
     var names: CertifiedNames { withPointer { CertifiedNames(of: $0) } }
     var hosts: [String] { withPointer { TLSPeerName.alternativeNames(in: $0).hosts } }
 
-    /// Negative once it has expired.
-    var secondsLeft: Int {
+    /// In seconds since 1970.
+    var notAfter: Int {
       var (days, seconds): (Int32, Int32) = (0, 0)
-      _ = withPointer { ASN1_TIME_diff(&days, &seconds, nil, X509_get0_notAfter($0)) }
+      let epoch = ASN1_TIME_set(nil, 0)
+      defer { ASN1_TIME_free(epoch) }
+      _ = withPointer { ASN1_TIME_diff(&days, &seconds, epoch, X509_get0_notAfter($0)) }
       return Int(days) * 86_400 + Int(seconds)
+    }
+
+    func hasIssued(_ other: Certificate) -> Bool {
+      defer { ERR_clear_error() }
+      return withPointer { issuer in other.withPointer { X509_check_issued(issuer, $0) == X509_V_OK } }
     }
 
     func matches(_ key: Key) -> Bool {

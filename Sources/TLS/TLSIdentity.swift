@@ -13,8 +13,15 @@ package struct TLSIdentity: Sendable {
   package var names: CertifiedNames { certificates[0].names }
   package var hosts: [String] { certificates[0].hosts }
 
-  /// How long all that it shows is still valid; less than none where it no longer is.
-  package var secondsLeft: Int { certificates.map(\.secondsLeft).min() ?? 0 }
+  /// When the first certificate of the chain expires, in seconds since 1970.
+  package var notAfter: Int { certificates.map(\.notAfter).min() ?? 0 }
+
+  /// When the CA that signed this chain expires, in seconds since 1970. Other CAs of the bundle do not count, because a
+  /// rotation leaves the previous one there. If none of them signed the chain, it is the last one to expire.
+  package func notAfter(ofIssuerIn bundle: TLSAuthorities) -> Int? {
+    let issuers = certificates.map { own in bundle.certificates.filter { $0.hasIssued(own) } }
+    return (issuers.first { !$0.isEmpty } ?? bundle.certificates).map(\.notAfter).max()
+  }
 
   /// - Parameters:
   ///   - text: the certificate first, those that vouch for it behind it, and the key anywhere, in PEM form.

@@ -44,4 +44,14 @@ import Testing
       try meta.checkFits()
     } catch { #expect(error.text.hasPrefix("flag --tag: the tags are ")) }
   }
+
+  @Test("expiry times are gossiped, unless they would displace something else")
+  func expiries() {
+    var meta = MemberMeta(role: .node, http: nil, isDraining: true)
+    meta.expiries = [CertificateExpiry(.member, seconds: 1_838_505_600), CertificateExpiry(.ca, seconds: .max)]
+    #expect(MemberMeta(bytes: meta.bytes) == meta)
+    meta.tags = ["long": String(repeating: "x", count: 410)]
+    let read = MemberMeta(bytes: meta.bytes)
+    #expect(read.isDraining && read.tags == meta.tags && read.expiries.isEmpty)
+  }
 }

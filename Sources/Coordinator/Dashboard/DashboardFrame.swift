@@ -42,6 +42,12 @@ struct DashboardFrame {
         $0.member("draining", dispatcher.isDraining)
         $0.key("journal")
         if let trouble = dispatcher.book.journal.engine.trouble { $0.string(trouble.text) } else { $0.null() }
+        guard let (member, expiry) = report.firstExpiry else { return }
+        $0.object("certificate") {
+          $0.member("member", member)
+          $0.member("kind", expiry.kind.rawValue)
+          $0.member("expires_at", expiry.time.rfc3339)
+        }
       }
     }
   }

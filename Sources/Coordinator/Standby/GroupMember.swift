@@ -64,6 +64,7 @@ final class GroupMember: @unchecked Sendable {
     let address = membership.meta.http.map { lifecycle.locks.url(of: membership.name, at: $0) } ?? "http://\(http)"
     let candidate = Candidate(database, follower, address: address, keyID: options.key?.id, on: loop)
     (api.name, api.active) = (membership.name, { candidate.active })
+    api.expiries = { membership.meta.expiries }
     let life = loop.spawn { [self] in await live(candidate, membership, at: http) }
     while !hasSettled, (try? await loop.sleep(for: .milliseconds(5))) != nil {}
     // Batches need not end first: the next active coordinator continues them.

@@ -1,3 +1,4 @@
+import Gossip
 import HTTP
 import JSON
 import Messages
@@ -15,6 +16,7 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
   var active: () -> String? = { nil }
   /// Why this standby could not take over now.
   var trouble: String?
+  var expiries: () -> [CertificateExpiry] = { [] }
   private lazy var description = CoordinatorDescription.json()
 
   func role(for request: HTTPRequestHead) -> AccessRole? {
@@ -72,5 +74,6 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
   private func write(into metrics: inout MetricsWriter) {
     metrics.gauge("ignareo_standby", "1 while the coordinator is a standby.", 1)
     metrics.gauge("ignareo_journal_failing", "1 while the journal cannot be written.", trouble == nil ? 0 : 1)
+    expiries().write(into: &metrics)
   }
 }

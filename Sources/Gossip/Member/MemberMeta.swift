@@ -8,7 +8,7 @@ import Messages
 ///     {"ignareo":"0.1.0","role":"node","http":"10.0.0.7:55568","started":1767225600000000,"slow":true}
 ///
 /// `tags`, `draining`, `slow` and `open` are left out when empty or false. JSON, because other memberlist programs show
-/// meta as text.
+/// meta as text. A member with TLS adds `"expires":{"member":1838505600,"ca":2082585600}`.
 package struct MemberMeta: Hashable, Sendable {
   /// memberlist's bound on a member's meta.
   package static let limitBytes = 512
@@ -27,6 +27,8 @@ package struct MemberMeta: Hashable, Sendable {
   package var isSlow = false
   /// Others reach its API, and it asks nobody who he is.
   package var isOpen = false
+  /// Empty without TLS.
+  package var expiries: [CertificateExpiry] = []
 
   package init(
     role: MemberRole?, http: Authority?, version: String? = Release.version,
@@ -58,9 +60,18 @@ package struct MemberMeta: Hashable, Sendable {
     isDraining = value["draining"]?.bool ?? false
     isSlow = value["slow"]?.bool ?? false
     isOpen = value["open"]?.bool ?? false
+    expiries = CertificateExpiry.Kind.allCases.compactMap { kind in
+      value["expires"]?[kind.rawValue]?.int.map { CertificateExpiry(kind, seconds: $0) }
+    }
   }
 
+  /// Without the expiry times if long tags leave no space for them: they must not displace `draining` or `slow`.
   package var bytes: [UInt8] {
+    let all = encoded(with: expiries)
+    return all.count <= Self.limitBytes ? all : encoded(with: [])
+  }
+
+  private func encoded(with expiries: [CertificateExpiry]) -> [UInt8] {
     var writer = JSONWriter()
     writer.object { writer in
       writer.member("ignareo", version ?? Release.version)
@@ -77,6 +88,8 @@ package struct MemberMeta: Hashable, Sendable {
       if isDraining { writer.member("draining", true) }
       if isSlow { writer.member("slow", true) }
       if isOpen { writer.member("open", true) }
+      guard !expiries.isEmpty else { return }
+      writer.object("expires") { for expiry in expiries { $0.member(expiry.kind.rawValue, expiry.seconds) } }
     }
     return writer.bytes
   }

@@ -10,6 +10,7 @@ extension Membership {
     metrics.gauge("ignareo_member_info", "This member's name, role and version; always 1.") {
       $0.sample(1, ["name": name, "role": meta.roleName, "version": meta.version ?? ""])
     }
+    meta.expiries.write(into: &metrics)
     writeMembers(into: &metrics)
     metrics.gauge(
       "ignareo_gossip_awareness_score",

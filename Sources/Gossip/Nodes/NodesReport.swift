@@ -55,6 +55,12 @@ package struct NodesReport: Sendable {
     return totals
   }
 
+  /// The certificate that expires first among the live members.
+  package var firstExpiry: (member: String, expiry: CertificateExpiry)? {
+    let all = members.filter(\.isListening).flatMap { member in member.meta.expiries.map { (member.name, $0) } }
+    return all.min { $0.1.seconds < $1.1.seconds }
+  }
+
   /// Nobody's load outlives it.
   package func load(of member: ClusterMember) -> MemberLoad? {
     member.state == .alive || member.state == .suspect ? loads[member.name] : nil
@@ -120,6 +126,7 @@ package struct NodesReport: Sendable {
       let load = load(of: member)
       if let load { Self.write(load, into: &object) }
       if load != nil || (member.meta.role == .node && member.isListening) { object.member("slow", isSlow(member)) }
+      for expiry in member.meta.expiries { object.member(expiry.kind.field, expiry.time.rfc3339) }
       if member.meta.isOpen { object.member("open", true) }
       if member.meta.role != nil { object.member("draining", member.meta.isDraining || load?.isDraining == true) }
     }

@@ -49,7 +49,10 @@ enum ClusterHealth {
       }
       return (ready(url.description, readiness.status, readiness.body), readiness)
     } catch {
-      let fix = "start one with `ignareo up`, or set its address: --coordinator URL"
+      let fix =
+        error.certificate == .servers
+        ? "renew its certificate with `ignareo certs issue NAME`, or pass its CA: --ca FILE"
+        : "start one with `ignareo up`, or set its address: --coordinator URL"
       return (.ill("coordinator", "\(url) cannot be reached: \(error.message)", fix), nil)
     }
   }
@@ -81,7 +84,8 @@ enum ClusterHealth {
     let count =
       start.map { .ill("nodes", "none is alive: batches wait", $0) }
       ?? Diagnosis.well("nodes", "\(Quantity.counted(answer["cluster"]?["alive"]?.int ?? 0, "node")) alive")
-    return [count] + problems.prefix(10)
+    let certificates = CertificateHealth.diagnoses(answer["nodes"]?.elements ?? [], now: WallClock.now)
+    return [count] + problems.prefix(10) + certificates
   }
 
   /// How the first node is started; nil where one is alive.

@@ -1,3 +1,4 @@
+import Clockwork
 import Flags
 import Glibc
 import Gossip
@@ -13,13 +14,14 @@ struct LockContents: Sendable {
   /// Whom the certificate is for.
   let names: CertifiedNames?
   let hosts: [String]
-  /// When the first of the certificates ends, from now.
-  let secondsLeft: Int
+  let expiries: [CertificateExpiry]
   let proof: MemberCalls.Proof?
   let tokens: TokenList?
 
   /// Of a member that is open.
-  init() { (tls, names, hosts, secondsLeft, proof, tokens) = (nil, nil, [], .max, nil, nil) }
+  init() { (tls, names, hosts, expiries, proof, tokens) = (nil, nil, [], [], nil, nil) }
+
+  func hasExpired(at now: Timestamp) -> Bool { expiries.contains { $0.kind == .member && $0.time <= now } }
 
   /// Others let a member in by the name that its certificate says.
   func name(_ membership: inout MembershipOptions) throws(UsageError) {
@@ -41,7 +43,7 @@ struct LockContents: Sendable {
   init(reading files: LockFiles) throws(UsageError) {
     tokens = try files.tokens.map { path throws(UsageError) in try Self.tokens(path) }
     guard let certificate = files.certificate, let key = files.key else {
-      (tls, names, hosts, secondsLeft, proof) = (nil, nil, [], .max, nil)
+      (tls, names, hosts, expiries, proof) = (nil, nil, [], [], nil)
       return
     }
     let own = try Self.text(certificate) + "\n" + Self.text(key)
@@ -51,7 +53,9 @@ struct LockContents: Sendable {
       let authorities = try believed.map { text throws(TLSFailure) in try TLSAuthorities(pem: text) }
       tls = try TLSContext.server(
         as: identity, believing: authorities, clientsMustShow: tokens == nil, answerToOthers: Self.answerToPlain)
-      (names, hosts, secondsLeft) = (identity.names, identity.hosts, identity.secondsLeft)
+      (names, hosts) = (identity.names, identity.hosts)
+      let ca = authorities.flatMap(identity.notAfter(ofIssuerIn:)).map { CertificateExpiry(.ca, seconds: $0) }
+      expiries = [CertificateExpiry(.member, seconds: identity.notAfter), ca].compactMap(\.self)
     } catch {
       throw UsageError("\(error.text)")
     }

@@ -11,8 +11,6 @@ import TLS
 ///
 /// Guarded by: the loop's thread.
 package final class MemberLocks: @unchecked Sendable {
-  /// A certificate that ends sooner is told.
-  private static let soon = 30 * 86_400
   private static let look: Duration = .seconds(86_400)
 
   private let files: LockFiles
@@ -24,8 +22,8 @@ package final class MemberLocks: @unchecked Sendable {
   private weak var server: HTTPServer?
   private var isReading = false
   private var mustReadAgain = false
-  /// Which name this member has, once that is known.
-  var name: String?
+  /// Nil until the member has started.
+  private weak var membership: Membership?
   /// Those whose orders a node takes.
   private let coordinators: Coordinators
   private var timer: LoopTimer?
@@ -66,6 +64,12 @@ package final class MemberLocks: @unchecked Sendable {
     watchEnd()
   }
 
+  /// From now on, gossip carries the expiry times of this member's certificates.
+  func attach(to membership: Membership) {
+    self.membership = membership
+    membership.updateMeta { $0.expiries = contents.expiries }
+  }
+
   func note(_ member: ClusterMember) {
     if member.meta.role == .coordinator { coordinators.names.insert(member.name) }
   }
@@ -92,14 +96,15 @@ package final class MemberLocks: @unchecked Sendable {
     switch result {
     case .failure(let error):
       log.error("locks_unchanged", ["cause": error.text, "effect": "the previous credentials stay in use"])
-    case .success(let new) where new.secondsLeft <= 0 && contents.secondsLeft > 0:
+    case .success(let new) where new.hasExpired(at: WallClock.now) && !contents.hasExpired(at: WallClock.now):
       take(.failure(UsageError("the certificate has expired, or this machine's clock is wrong")))
     case .success(let new):
-      if let name, let names = new.names, new.proof != nil, !names.cover(name) {
+      if let name = membership?.name, let names = new.names, new.proof != nil, !names.cover(name) {
         let cause = "the certificate is for \(names.text) now, but this member is named \(name)"
         return take(.failure(UsageError(cause)))
       }
       contents = new
+      membership?.updateMeta { $0.expiries = new.expiries }
       calls.proof = new.proof
       door?.tokens = new.tokens ?? TokenList()
       server?.lock = ServerLock(tls: new.tls, hosts: new.hosts, door: door)
@@ -111,13 +116,11 @@ package final class MemberLocks: @unchecked Sendable {
   private func watchEnd() {
     timer?.cancel()
     guard contents.tls != nil else { return }
-    if contents.secondsLeft < Self.soon {
+    let now = WallClock.now
+    for expiry in contents.expiries where expiry.isNear(at: now) {
       log.warning(
         "certificate_ends",
-        [
-          "in_days": "\(contents.secondsLeft / 86_400)",
-          "way_out": "`ignareo certs issue` creates a new one; the member reloads it on SIGHUP",
-        ])
+        ["in_days": "\(expiry.daysLeft(at: now))", "certificate": expiry.kind.rawValue, "way_out": expiry.kind.remedy])
     }
     timer = loop.schedule(after: Self.look) { [weak self] in self?.readAgain() }
   }

@@ -1,0 +1,51 @@
+package import Clockwork
+package import JSON
+package import Net
+
+/// When one of the certificates that a member depends on expires.
+package struct CertificateExpiry: Hashable, Sendable {
+  package enum Kind: String, CaseIterable, Sendable {
+    case member, ca
+
+    /// In `GET /nodes`.
+    var field: String { self == .member ? "certificate_expires_at" : "ca_expires_at" }
+
+    package var remedy: String {
+      "run `ignareo certs \(self == .member ? "issue NAME" : "rotate")`, copy the new files, and send SIGHUP"
+    }
+  }
+
+  /// The end of the year 9999, the latest time that X.509 and RFC 3339 can express.
+  private static let latest = 253_402_300_799
+  private static let warningPeriod: Duration = .seconds(30 * 86_400)
+
+  package let kind: Kind
+  /// Since 1970.
+  let seconds: Int
+
+  package init(_ kind: Kind, seconds: Int) { (self.kind, self.seconds) = (kind, max(0, min(seconds, Self.latest))) }
+
+  package var time: Timestamp { Timestamp(milliseconds: Int64(seconds) * 1_000) }
+
+  package func isNear(at now: Timestamp) -> Bool { now.duration(to: time) < Self.warningPeriod }
+
+  /// Rounded toward zero, and negative after the expiry.
+  package func daysLeft(at now: Timestamp) -> Int { Int((time.milliseconds - now.milliseconds) / 86_400_000) }
+}
+
+extension [CertificateExpiry] {
+  /// Reads a member's row of `GET /nodes`.
+  package init(ofMember row: JSONValue) {
+    self = CertificateExpiry.Kind.allCases.compactMap { kind in
+      guard let text = row[kind.field]?.string, let time = Timestamp(rfc3339: text) else { return nil }
+      return CertificateExpiry(kind, seconds: Int(time.milliseconds / 1_000))
+    }
+  }
+
+  package func write(into metrics: inout MetricsWriter) {
+    guard !isEmpty else { return }
+    metrics.gauge(
+      "ignareo_certificate_expiry_timestamp_seconds", "When this member's certificate and its CA expire, in Unix time."
+    ) { for expiry in self { $0.sample(expiry.seconds, ["certificate": expiry.kind.rawValue]) } }
+  }
+}

@@ -1,0 +1,32 @@
+import Clockwork
+import Gossip
+import JSON
+
+/// Checks when the certificates of a cluster's members expire.
+enum CertificateHealth {
+  private static let namesShown = 5
+
+  /// One for the members' certificates and one for their CA; none without TLS.
+  ///
+  /// - Parameter members: the rows of `GET /nodes`.
+  static func diagnoses(_ members: [JSONValue], now: Timestamp) -> [Diagnosis] {
+    let live = members.filter { ["alive", "suspect"].contains($0["state"]?.string) }
+    let all = live.flatMap { row in [CertificateExpiry](ofMember: row).map { (row["name"]?.string ?? "?", $0) } }
+    return CertificateExpiry.Kind.allCases.compactMap { kind in
+      diagnosis(all.filter { $0.1.kind == kind }.sorted { $0.1.time < $1.1.time }, now: now)
+    }
+  }
+
+  /// - Parameter expiries: of one kind with their members' names, the earliest first.
+  private static func diagnosis(_ expiries: [(String, CertificateExpiry)], now: Timestamp) -> Diagnosis? {
+    guard let (name, first) = expiries.first else { return nil }
+    let (subject, date) = (first.kind == .ca ? "CA certificate" : "certificate", first.time.rfc3339.prefix(10))
+    guard first.isNear(at: now) else { return .well(subject, "valid until \(date) or later on all members") }
+    let others = expiries.dropFirst().filter { $0.1.isNear(at: now) }.map(\.0)
+    var rest = others.isEmpty ? "" : "; also due: " + others.prefix(namesShown).joined(separator: ", ")
+    if others.count > namesShown { rest += " and \(others.count - namesShown) more" }
+    guard first.time > now else { return .ill(subject, "\(name): expired on \(date)\(rest)", first.kind.remedy) }
+    let left = Quantity.counted(first.daysLeft(at: now) + 1, "day")
+    return .advice(subject, "\(name): expires within \(left), on \(date)\(rest)", first.kind.remedy)
+  }
+}
