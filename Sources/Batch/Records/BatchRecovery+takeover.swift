@@ -87,7 +87,7 @@ extension BatchRecovery {
       ends.append(
         TaskEnd(
           batch: batch, index: Int(index), status: .unknown, detail: .failure(.lost, message: why),
-          node: sent.node, attempts: attempts))
+          node: sent.node, attempts: attempts, arrivalMilliseconds: table.arrivals[Int(index)]))
     }
     for (sent, indexes) in unseen.sorted(by: { $0.key.shard < $1.key.shard }) {
       table.adopted.append(AdoptedShard(wireID: sent.shard, node: sent.node, indexes: indexes))

@@ -245,11 +245,12 @@ struct Ledger: Sendable {
     // Field by field, because a copy of the shard would retain its entries.
     let (batch, node, origin) = (shards[shard].batch, shards[shard].node, shards[shard].origin)
     let task = batches[batch].tasks[index]
+    let arrival = batches[batch].arrivals[index]
     var result = TaskEnd(
       batch: batches[batch].id, index: index, status: status, detail: detail,
       node: end?.isLostTask == true ? nil : nodes[node].name, attempts: Int(task.attempts),
-      mayHaveActed: task.mayHaveActed,
-      queuedMilliseconds: (origin - batches[batch].addedAt).inMilliseconds + (end?.startedMilliseconds ?? 0),
+      mayHaveActed: task.mayHaveActed, arrivalMilliseconds: arrival,
+      queuedMilliseconds: (origin - batches[batch].moment(arrival)).inMilliseconds + (end?.startedMilliseconds ?? 0),
       durationMilliseconds: end?.durationMilliseconds ?? (now - origin).inMilliseconds,
       target: batches[batch].lanes[task.lane.offset].target)
     (result.lateMilliseconds, result.worker) = (end?.lateMilliseconds, end?.worker)
@@ -267,13 +268,14 @@ struct Ledger: Sendable {
 
   /// Cancels a task that no node has.
   mutating func cancelWaiting(_ index: Int, in batch: BatchID, _ detail: TaskEnd.Detail) {
-    let task = batches[batch].tasks[index]
+    let (task, arrival) = (batches[batch].tasks[index], batches[batch].arrivals[index])
     batches[batch].move(index, to: .cancelled)
     effects.append(
       .taskEnded(
         TaskEnd(
           batch: batches[batch].id, index: index, status: .cancelled, detail: detail, attempts: Int(task.attempts),
-          mayHaveActed: task.mayHaveActed, queuedMilliseconds: (now - batches[batch].addedAt).inMilliseconds)))
+          mayHaveActed: task.mayHaveActed, arrivalMilliseconds: arrival,
+          queuedMilliseconds: (now - batches[batch].moment(arrival)).inMilliseconds)))
   }
 
   mutating func endIfDone(_ batch: BatchID) {

@@ -100,7 +100,9 @@ package struct TaskEnd: Sendable {
   package internal(set) var attempts: Int
   /// False only where none of its attempts can have taken effect.
   package let mayHaveActed: Bool
-  /// From the batch's acceptance to the last attempt's start.
+  /// From the batch's acceptance to the task's arrival.
+  package let arrivalMilliseconds: Int64
+  /// From the task's arrival to the last attempt's start.
   package let queuedMilliseconds: Double
   package let durationMilliseconds: Double
   package let target: TaskTarget
@@ -112,10 +114,10 @@ package struct TaskEnd: Sendable {
 
   package init(
     batch: UUIDv7, index: Int, status: TaskState, detail: Detail, node: String? = nil, attempts: Int = 0,
-    mayHaveActed: Bool = true, queuedMilliseconds: Double = 0, durationMilliseconds: Double = 0,
-    target: TaskTarget = .none
+    mayHaveActed: Bool = true, arrivalMilliseconds: Int64 = 0, queuedMilliseconds: Double = 0,
+    durationMilliseconds: Double = 0, target: TaskTarget = .none
   ) {
-    self.target = target
+    (self.target, self.arrivalMilliseconds) = (target, arrivalMilliseconds)
     (self.batch, self.index, self.status, self.detail) = (batch, index, status, detail)
     (self.node, self.attempts, self.mayHaveActed) = (node, attempts, mayHaveActed)
     (self.queuedMilliseconds, self.durationMilliseconds) = (queuedMilliseconds, durationMilliseconds)

@@ -137,7 +137,8 @@ package struct ErrorGroups: Sendable, Equatable {
   /// - Parameter created: when its batch was.
   package mutating func add(result line: JSONValue, of created: Timestamp) {
     guard let error = line["error"], let index = line["index"]?.int else { return }
-    let span = (line["queued_ms"]?.double ?? 0) + (line["duration_ms"]?.double ?? 0)
+    let start = TaskResult.startOffset(arrival: line["arrival_ms"], queued: line["queued_ms"])
+    let span = (start ?? 0) + (line["duration_ms"]?.double ?? 0)
     let time = Timestamp(milliseconds: created.milliseconds + Int64(max(0, min(span, 1e15))))
     add(error, of: index, on: line["node"]?.string, at: time)
   }

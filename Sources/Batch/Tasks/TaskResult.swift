@@ -23,6 +23,7 @@ package enum TaskResult {
       $0.member("node", ifPresent: end.node)
       $0.member("attempts", end.attempts)
       if end.node != nil { $0.member("started_at", start(of: end, created).rfc3339) }
+      if end.arrivalMilliseconds > 0 { $0.member("arrival_ms", Int(end.arrivalMilliseconds)) }
       $0.member("queued_ms", rounded(end.queuedMilliseconds))
       $0.member("duration_ms", rounded(end.durationMilliseconds))
       if let late = end.lateMilliseconds { $0.member("late_ms", rounded(late)) }
@@ -32,9 +33,19 @@ package enum TaskResult {
     bytes = writer.bytes
   }
 
+  /// From the batch's creation to the start of the last attempt, in milliseconds.
+  package static func startOffset(of end: TaskEnd) -> Double {
+    Double(end.arrivalMilliseconds) + rounded(end.queuedMilliseconds)
+  }
+
+  /// The same from a result's line. Older releases wrote no `arrival_ms`, and included it in `queued_ms`.
+  package static func startOffset(arrival: JSONValue?, queued: JSONValue?) -> Double? {
+    queued?.double.map { $0 + (arrival?.double ?? 0) }
+  }
+
   /// When the last attempt began.
   private static func start(of end: TaskEnd, _ created: Timestamp) -> Timestamp {
-    Timestamp(milliseconds: created.milliseconds + Int64(min(rounded(end.queuedMilliseconds), 1e15)))
+    Timestamp(milliseconds: created.milliseconds + Int64(min(startOffset(of: end), 1e15)))
   }
 
   /// The error object of one that failed, and when it did.

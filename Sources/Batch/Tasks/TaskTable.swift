@@ -12,6 +12,7 @@ package struct TaskTable: Sendable {
   /// Tasks that wait in backoff for a first moment, or for one that their target has named, and those with a deadline.
   private(set) var delays = DueRanges()
   private(set) var deadlines = DueRanges()
+  private(set) var arrivals = Arrivals()
   /// By `start_at`, in milliseconds since 1970, until `anchor` turns them into delays.
   private var startTimes = DueRanges()
   /// When the `Retry-After` of each key ends.
@@ -104,6 +105,7 @@ package struct TaskTable: Sendable {
 
   /// Tasks from this one on came so much later than the batch.
   package mutating func acceptLater(from index: Int, by milliseconds: Int64) {
+    arrivals.add(from: index, at: milliseconds)
     delays.delay(from: index, by: milliseconds)
     deadlines.delay(from: index, by: milliseconds)
     for part in delays.parts.reversed() {

@@ -70,7 +70,7 @@ struct ResultSummary {
     if results > 0 { groups["ok"] = results }
     for line in lines where line.status != .ok { take(JSONValue(trusted: line.bytes.dropLast())) }
     for end in ends where end.status == .ok {
-      record(start: TaskResult.rounded(end.queuedMilliseconds), late: end.lateMilliseconds.map(TaskResult.rounded))
+      record(start: TaskResult.startOffset(of: end), late: end.lateMilliseconds.map(TaskResult.rounded))
     }
   }
 
@@ -97,7 +97,10 @@ struct ResultSummary {
     } else {
       others += 1
     }
-    if result["node"] != nil { record(start: result["queued_ms"]?.double, late: result["late_ms"]?.double) }
+    if result["node"] != nil {
+      let start = TaskResult.startOffset(arrival: result["arrival_ms"], queued: result["queued_ms"])
+      record(start: start, late: result["late_ms"]?.double)
+    }
     guard let error = result["error"] else { return }
     let code = error["code"]?.string ?? "internal"
     let added = Errors(result, error, known: errors[code])

@@ -130,10 +130,10 @@ struct TaskDocument {
   }
 
   private func writeLast(_ result: [String: JSONValue], into writer: inout JSONWriter) {
-    guard let node = result["node"]?.string, let queued = result["queued_ms"]?.double,
-      let duration = result["duration_ms"]?.double
+    guard let node = result["node"]?.string, let duration = result["duration_ms"]?.double,
+      let offset = TaskResult.startOffset(arrival: result["arrival_ms"], queued: result["queued_ms"])
     else { return }
-    let start = batch.createdAt.milliseconds + Int64(min(queued, 1e15))
+    let start = batch.createdAt.milliseconds + Int64(min(offset, 1e15))
     writer.object {
       $0.member("attempt", result["attempts"]?.int ?? 1)
       $0.member("node", node)

@@ -22,6 +22,7 @@ extension ClusterView {
       let waiting = RunningTotals(service.dispatcher).waiting
       for reason in Self.reasons { $0.sample(waiting[reason] ?? 0, ["reason": reason]) }
     }
+    service.dispatcher.writeBacklog(into: &metrics)
     let results = service.dispatcher.keeper.tally.counts
     metrics.counter("ignareo_results_total", "Finished tasks, by status.") {
       $0.sample(results.ok, ["status": "ok"])

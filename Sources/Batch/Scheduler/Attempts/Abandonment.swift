@@ -79,11 +79,12 @@ struct Abandonment: Sendable {
 
   private static func finish(_ index: Int, in batch: BatchID, _ ledger: inout Ledger) {
     let attempts = Int(ledger.batches[batch].tasks[index].attempts)
+    let arrival = ledger.batches[batch].arrivals[index]
     ledger.batches[batch].move(index, to: .unknown)
     let end = TaskEnd(
       batch: ledger.batches[batch].id, index: index, status: .unknown, detail: .failure(.lost, message: message),
-      attempts: attempts, mayHaveActed: true,
-      queuedMilliseconds: (ledger.now - ledger.batches[batch].addedAt).inMilliseconds)
+      attempts: attempts, mayHaveActed: true, arrivalMilliseconds: arrival,
+      queuedMilliseconds: (ledger.now - ledger.batches[batch].moment(arrival)).inMilliseconds)
     ledger.effects.append(.taskEnded(end))
   }
 }

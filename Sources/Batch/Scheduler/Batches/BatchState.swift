@@ -7,6 +7,10 @@ struct BatchState: Sendable {
     let type: TypeID
     /// Queued or in backoff.
     fileprivate(set) var waiting = 0
+    /// The waiting tasks that lack only a node with a free slot.
+    fileprivate(set) var runnable = 0
+    /// Sent to a node.
+    fileprivate(set) var dispatched = 0
 
     init(type: TypeID) { self.type = type }
   }
@@ -14,6 +18,7 @@ struct BatchState: Sendable {
   let id: UUIDv7
   let addedAt: Instant
   private(set) var tasks: Pieces<TaskSlot>
+  private(set) var arrivals: Arrivals
   private(set) var lanes: [Lane]
   private(set) var kinds: [LaneKind]
   private(set) var types: [TypeUse]
@@ -53,7 +58,7 @@ struct BatchState: Sendable {
     (self.id, self.addedAt, self.types) = (id, addedAt, types.map(TypeUse.init))
     (isOpen, pendingParents) = (table.isOpen, table.pendingParents)
     opening = table.isOpen ? BatchOpening(table, types: types) : nil
-    (tasks, lanes, kinds) = (table.slots, table.lanes, table.kinds)
+    (tasks, arrivals, lanes, kinds) = (table.slots, table.arrivals, table.lanes, table.kinds)
     schedule.add(table, from: 0, later: 0)
   }
 
@@ -173,6 +178,7 @@ struct BatchState: Sendable {
     }
     self.opening = opening
     let age = age(at: part.acceptedAt ?? now)
+    arrivals.add(from: tasks.count, at: age)
     schedule.add(part, from: tasks.count, later: age)
     for task in part.slots {
       let task = task.moved(to: laneIDs[task.lane.offset], later: age)
@@ -184,11 +190,20 @@ struct BatchState: Sendable {
   private mutating func count(_ task: TaskSlot) {
     counts.add(task.state)
     hasRepeatable = hasRepeatable || task.isRepeatable
-    if task.state == .queued || task.state == .backoff { countWaiting(1, in: task.lane) }
+    countByType(1, task.state, in: task.lane)
   }
 
-  private mutating func countWaiting(_ number: Int, in lane: LaneID) {
-    types[Int(kinds[Int(lanes[lane.offset].kind)].type)].waiting += number
+  private mutating func countByType(_ number: Int, _ state: TaskState, in lane: LaneID) {
+    guard !state.hasEnded else { return }
+    let type = Int(kinds[Int(lanes[lane.offset].kind)].type)
+    if state == .running { types[type].dispatched += number } else { types[type].waiting += number }
+  }
+
+  /// Counts tasks that enter or leave a lane in its current state.
+  private mutating func countLinked(_ number: Int, in offset: Int) {
+    let lane = lanes[offset]
+    queued.add(number, in: lane.state)
+    if lane.state.isRunnable { types[Int(kinds[Int(lane.kind)].type)].runnable += number }
   }
 
   // MARK: Task states
@@ -196,13 +211,13 @@ struct BatchState: Sendable {
   /// The only function that changes the state of a counted task.
   mutating func move(_ index: Int, to state: TaskState) {
     let task = tasks[index]
-    let (waited, waits) = (task.state == .queued || task.state == .backoff, state == .queued || state == .backoff)
     if task.state == .running, let reason = task.stage.holdReason { held[reason] -= 1 }
     tasks[index].state = state
     if !cancellations.isEmpty { cancellations[index] = nil }
     counts.add(task.state, -1)
     counts.add(state)
-    if waited != waits { countWaiting(waits ? 1 : -1, in: task.lane) }
+    countByType(-1, task.state, in: task.lane)
+    countByType(1, state, in: task.lane)
     guard task.hasLosses, state.hasEnded else { return }
     tasks[index].hasLosses = false
     losses.forget(index)
@@ -292,14 +307,14 @@ struct BatchState: Sendable {
       lanes[lane].tail = UInt32(index)
     }
     lanes[lane].count += 1
-    queued.add(1, in: lanes[lane].state)
+    countLinked(1, in: lane)
   }
 
   /// Call it after the task has ended.
   mutating func unlink(_ index: Int) {
     let lane = tasks[index].lane.offset
     lanes[lane].count -= 1
-    queued.add(-1, in: lanes[lane].state)
+    countLinked(-1, in: lane)
     if let first = firstTask(in: LaneID(lane)) { lanes[lane].head = UInt32(first) }
   }
 
@@ -318,7 +333,7 @@ struct BatchState: Sendable {
     }
     lanes[lane.offset].head = next
     lanes[lane.offset].count -= UInt32(number)
-    queued.add(-number, in: lanes[lane.offset].state)
+    countLinked(-number, in: lane.offset)
   }
 
   /// - Parameter pauseEnd: for a lane that is parked by a `Retry-After`.
@@ -326,9 +341,9 @@ struct BatchState: Sendable {
     let lane = lanes[id.offset]
     if lane.state == .parked(.backoff) { schedule.laneResumed() }
     if state == .parked(.backoff), let pauseEnd { schedule.lanePaused(until: pauseEnd) }
-    queued.add(-Int(lane.count), in: lane.state)
-    queued.add(Int(lane.count), in: state)
+    countLinked(-Int(lane.count), in: id.offset)
     lanes[id.offset].state = state
+    countLinked(Int(lane.count), in: id.offset)
   }
 
   // MARK: Controls
@@ -345,6 +360,7 @@ struct BatchState: Sendable {
     close()
     (cancelCursor, queued) = (0, LaneTally())
     for lane in lanes.indices { (lanes[lane].count, lanes[lane].state) = (0, .idle) }
+    for type in types.indices { types[type].runnable = 0 }
     losses.clearQueue()
   }
 

@@ -33,6 +33,14 @@ struct Lane: Sendable {
     case unroutable
     /// In the wait queue of its key or host.
     case parked(HoldReason)
+
+    /// Whether its tasks lack only a node with a free slot.
+    var isRunnable: Bool {
+      switch self {
+      case .pending, .ready, .unroutable, .parked(.capacity): true
+      case .idle, .parked: false
+      }
+    }
   }
 
   let target: TaskTarget

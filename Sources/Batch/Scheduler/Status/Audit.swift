@@ -24,12 +24,15 @@ enum Audit {
       copies.keys.allSatisfy({ batch.tasks[$0].isHedged && batch.tasks[$0].state == .running }),
       counts == batch.counts, held == batch.held, !batch.hasEnded
     else { return false }
-    var (tally, inLanes) = (LaneTally(), 0)
+    var (tally, inLanes, runnable) = (LaneTally(), 0, 0)
     for lane in batch.lanes {
       guard lane.state != .idle || lane.count == 0 else { return false }
       tally.add(Int(lane.count), in: lane.state)
       inLanes += Int(lane.count)
+      if lane.state.isRunnable { runnable += Int(lane.count) }
     }
+    let byType = batch.types.reduce(SIMD3<Int>.zero) { $0 &+ SIMD3($1.waiting, $1.runnable, $1.dispatched) }
+    guard byType == SIMD3(counts.waiting, runnable, counts.running) else { return false }
     return tally == batch.queued && (batch.isCancelled || inLanes + batch.losses.waiting.count == counts.queued)
   }
 
