@@ -1,5 +1,6 @@
 """What the overview ranks first, and how outcomes that are not a success look."""
 
+import pathlib
 import shutil
 import subprocess
 
@@ -99,9 +100,10 @@ def test_an_expiring_certificate_is_amber_and_then_red(secured, secured_members,
     page.until(lambda: page.count(".sign.good"))
     for name, days, level in ("soon", 20, "warn"), ("sooner", 3, "bad"):
         harness.ignareo("certs", "issue", name, "--secure", "ca")
-        file = f"ca/{name}/certificate.pem"
-        sign = f"openssl x509 -in {file} -out {file} -days {days} -CA ca/authorities.pem -CAkey ca/authority.key"
-        subprocess.run(sign.split(), check=True, capture_output=True)
+        file = pathlib.Path(f"ca/{name}/certificate.pem")
+        request = f"openssl x509 -x509toreq -copy_extensions copy -in {file} -key ca/{name}/key.pem"
+        sign = f"openssl x509 -req -copy_extensions copy -days {days} -CA ca/authorities.pem -CAkey ca/authority.key"
+        file.write_bytes(subprocess.check_output(sign.split(), input=subprocess.check_output(request.split())))
         members.member("node", "--join", members.gossip, directory=f"ca/{name}")
         page.sees("h1", f"The certificate of {name} expires in {days} days")
         assert page.count(f".sign.{level}") == 1

@@ -2,10 +2,14 @@
 
 import gzip
 import io
+import json
 import pathlib
+import urllib.error
+import urllib.request
 import zipfile
 
 import pytest
+from conftest import PATIENCE_S
 
 TASK = '{"task":"echo","args":12345678901234567891}'
 SITEMAP = '<urlset xmlns="http://www.sitemaps.org/schemas/sitemap/0.9"><url><loc>http://HOST/a</loc></url></urlset>'
@@ -88,3 +92,21 @@ def test_invalid_lines_are_listed_and_nothing_runs(solo, host):
     page.click("dialog button", "Submit")
     assert "line 3" in page.sees("dialog .problem", "line 2")
     assert api.ask("/batches")["batches"] == []
+
+
+def test_a_long_list_is_converted_whole_and_only_once(fresh, host):
+    """The form retries with the same key. The tasks are delayed, so nothing is fetched."""
+
+    def post(lines):
+        headers = {"Content-Type": "application/octet-stream", "Idempotency-Key": str(len(lines))}
+        request = urllib.request.Request(f"{fresh.url}/batches?delay_s=3600", "\n".join(lines).encode(), headers)
+        with urllib.request.urlopen(request, timeout=PATIENCE_S) as response:
+            return json.load(response)
+
+    lines = [f"http://{host}/{'x' * 200}/{number}" for number in range(6_000)]
+    batch = post(lines)
+    assert (batch["total"], post(lines)["id"]) == (len(lines), batch["id"])
+    with pytest.raises(urllib.error.HTTPError) as refusal:
+        post([*lines, "no url here"])
+    assert "line 6001" in json.load(refusal.value)["detail"]
+    assert len(json.loads(fresh.call("/batches")[1])["batches"]) == 1
