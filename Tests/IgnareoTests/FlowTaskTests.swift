@@ -101,7 +101,10 @@ struct FlowTaskTests {
         (#"{"got":"http://h/"}"#, "/args/steps/1", "/args/steps/1 has no known verb"),
         (#"{"get":"{{bse}}/"}"#, "/args/steps/1", "/args/steps/1/get names 'bse'"),
         (#"{"post":"http://h/","form":{"a":{}}}"#, "/args/steps/1", "/args/steps/1/form/a must be a string"),
-        (#"{"post":"http://h/","form":{},"json":1}"#, "/args/steps/1", "/args/steps/1/json and /form exclude"),
+        (
+          #"{"post":"http://h/","form":{},"json":1}"#, "/args/steps/1",
+          "/args/steps/1/json cannot be combined with /form"
+        ),
         (#"{"get":"http://h/","expect_status":"ok"}"#, "/args/steps/1", "/args/steps/1/expect_status must be"),
         (
           #"{"poll":{"get":"http:/h"},"until":{"from":"p.status","equals":1}}"#, "/args/steps/1",
@@ -140,7 +143,7 @@ struct FlowTaskTests {
         ),
         (
           #"{"get":"\#(site.url())","headers":{"x":"{{p.json/bad}}"}}"#, "bad_arguments",
-          "/args/steps/1/headers/x holds"
+          "/args/steps/1/headers/x must not contain control characters"
         ),
         (#"{"get":"\#(site.url())","max_body_bytes":3,"want":["json"]}"#, "too_large", "/args/steps/1 (get): "),
         (
