@@ -70,7 +70,8 @@ import Testing
   @Test("no two scripts of the report name the same thing")
   func names() {
     let notInReport: Set = [
-      "access.js", "app.js", "batch.js", "batches.js", "batchtable.js", "cells.js", "hosts.js", "input.js", "lines.js",
+      "access.js", "app.js", "batch.js", "batches.js", "batchtable.js", "cells.js", "expiry.js", "hosts.js", "input.js",
+      "lines.js",
       "live.js", "nodes.js", "overview.js", "paging.js", "problems.js", "results.js", "submit.js", "task.js",
     ]
     let words = [
