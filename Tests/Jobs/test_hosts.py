@@ -159,6 +159,26 @@ def test_a_full_node_fits_its_memory_budget(processes, steps, at_once):
     assert status == 503 and call(node, "/status")[1]["running"] > 0
 
 
+def test_a_batch_fits_its_nodes_memory_budget(cluster):
+    small = cluster(node_flags=["--memory", "1MiB"])
+    node = {"http": small.nodes[0]}
+    flow = {"task": "flow", "attempts": 1, "args": {"steps": [{"set": {"a": 1}}] * 199 + [{"sleep_s": 0.3}]}}
+    batch = json.loads(small.call("/batches", [flow] * 8)[1])["id"]
+    held = []
+
+    def has_ended():
+        held.append(int(call(node, "/metrics")[1].split("\nignareo_tasks_held_bytes ")[1].split()[0]))
+        return json.loads(small.call(f"/batches/{batch}")[1])["ok"] == 8
+
+    until(has_ended)
+    assert 0 < max(held) < 1 << 19
+
+
+def test_an_idle_node_accepts_a_document_larger_than_its_budget(processes):
+    node = processes.member("node", "--memory", "4MiB")
+    assert call(node, "/tasks", [{**ECHO, "args": "x" * 100_000}] * 50)[0] == 202
+
+
 def test_tasks_larger_than_the_budget_still_run(cluster):
     small = cluster(node_flags=["--memory", "1MiB"])
     tasks = [json.dumps({**ECHO, "args": "x" * 300_000})] * 2

@@ -3,7 +3,8 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// Reads a shard, whose tasks are all taken or none: room is kept for those that have come.
+/// Reads a shard, which is accepted or refused as a whole, and reserves capacity for its tasks. Those that exceed the
+/// memory budget are handed back at once, so that a shard of any size makes progress.
 ///
 /// Guarded by: the pool's loop.
 final class ShardReader: LineTaker {
@@ -12,6 +13,7 @@ final class ShardReader: LineTaker {
   private let done: (ShardReader, Problem?) -> Void
   @exclusivity(unchecked) private(set) var lines: [ShardedTask] = []
   private(set) var bytes = 0
+  private var isFull = false
   private(set) var override: BatchOverride?
   private var secrets: ShardSecrets?
   private var context: SharedContext?
@@ -22,7 +24,7 @@ final class ShardReader: LineTaker {
   /// - Parameter done: called once, when all lines are read, or with why they are not. No room is kept any more then.
   init(_ pool: TaskPool, contexts: ContextCache, done: @escaping (ShardReader, Problem?) -> Void) {
     (self.pool, self.contexts, self.done) = (pool, contexts, done)
-    reservation = Reservation(pool, isIndivisible: true)
+    reservation = Reservation(pool)
   }
 
   /// Its sender may not rest: nobody else can have the room that is kept for him.
@@ -47,6 +49,11 @@ final class ShardReader: LineTaker {
       lines.append(try ShardedTask(line, types: pool.types, secrets: secrets))
     } catch {
       return .refuse(Self.refusal(number, error))
+    }
+    isFull = isFull || lines.count > 1 && pool.isOverBudget
+    guard !isFull else {
+      lines[lines.count - 1].handBack()
+      return .next
     }
     if case .success(let draft)? = lines.last?.draft { bytes += draft.bytes } else { bytes += line.count }
     do throws(PoolRefusal) {

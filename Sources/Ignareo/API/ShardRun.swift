@@ -113,7 +113,7 @@ final class ShardRun: @unchecked Sendable {
     endIfDone()
   }
 
-  private static let handedBack = TaskFailure(.rejected, "the node returned the task before it started")
+  static let handedBack = TaskFailure(.rejected, "the node returned the task before it started")
 
   /// Cancels some of its tasks, or all.
   ///

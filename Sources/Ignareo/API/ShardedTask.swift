@@ -6,7 +6,10 @@ struct ShardedTask {
   let index: Int
   let attempt: Int
   /// A task that cannot run here fails alone; the rest of the shard runs.
-  let draft: Result<CheckedTask, TaskFailure>
+  private(set) var draft: Result<CheckedTask, TaskFailure>
+
+  /// Frees the task. Its coordinator sends it again, and counts no attempt.
+  mutating func handBack() { draft = .failure(ShardRun.handedBack) }
 
   /// - Throws: `badArguments` when the line cannot be answered at all: no JSON object, or no index.
   init(_ bytes: ArraySlice<UInt8>, types: TaskTypes, secrets: ShardSecrets? = nil) throws(TaskFailure) {

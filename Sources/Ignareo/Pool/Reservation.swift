@@ -3,17 +3,15 @@
 /// Guarded by: the pool's loop. To be released before its tasks are registered, or once they never will be.
 final class Reservation: @unchecked Sendable {
   private let pool: TaskPool
-  private let isIndivisible: Bool
   private var tasks = 0
   private var bytes = 0
 
-  /// - Parameter isIndivisible: its own size is no reason to refuse it. A coordinator would resend a shard that is
-  ///   larger than the budget forever.
-  init(_ pool: TaskPool, isIndivisible: Bool = false) { (self.pool, self.isIndivisible) = (pool, isIndivisible) }
+  init(_ pool: TaskPool) { self.pool = pool }
 
-  /// Makes it as large as that. What it had it keeps when there is no more.
+  /// Makes it as large as that. What it had it keeps when there is no more. Its own size is no reason to refuse it,
+  /// or a request that is larger than the budget would be retried forever.
   func grow(tasks: Int, bytes: Int) throws(PoolRefusal) {
-    try pool.checkRoom(tasks: tasks - self.tasks, bytes: bytes - self.bytes, exempt: isIndivisible ? self.bytes : 0)
+    try pool.checkRoom(tasks: tasks - self.tasks, bytes: bytes - self.bytes, exempt: self.bytes)
     resize(tasks, bytes)
   }
 

@@ -35,6 +35,8 @@ extension TaskPool {
     }
   }
 
+  var isOverBudget: Bool { heldBytes + room.reservedBytes > room.byteBudget }
+
   // MARK: Waiting
 
   var hasRoomWaiters: Bool { !room.waiters.isEmpty }
