@@ -63,6 +63,8 @@ final class BatchBook {
   var withheldPools: [UUIDv7] = []
   /// Drops something else that nobody needs any more; false when there is nothing.
   var dropUsedUp: () -> Bool = { false }
+  /// Whether `dropUsedUp` would drop something.
+  var hasUsedUp: () -> Bool = { false }
   /// Told of each batch that is no longer kept.
   var onRemoved: (BatchRecord) -> Void = { _ in }
 
@@ -249,10 +251,7 @@ final class BatchBook {
 
   /// Whether even a small batch would be refused. A batch counts toward the limit while it is still being read.
   func refusesBatches() -> Bool {
-    while journal.byteCount > keep.bytes - 2 * CoordinatorLimits.batchBytes, oldestEnded() == nil {
-      guard dropUsedUp() else { return true }
-    }
-    return false
+    journal.byteCount > keep.bytes - 2 * CoordinatorLimits.batchBytes && oldestEnded() == nil && !hasUsedUp()
   }
 
   private func tellDropped(_ count: Int, _ why: String) {

@@ -38,6 +38,7 @@ final class PoolBook: @unchecked Sendable {
     (self.dispatcher, self.journal, self.log) = (dispatcher, journal, log)
     dispatcher.onFed = { [unowned self] in planRefill() }
     dispatcher.book.dropUsedUp = { [unowned self] in dropUsedUp(since: nil) }
+    dispatcher.book.hasUsedUp = { [unowned self] in byName.values.contains(where: isUsedUp) }
     journal.writer.onItemsAdded = { [weak self] in self?.added($1, to: $0, $2) }
     journal.writer.onPoolClosed = { [weak self] in self?.feed(.poolClosed($0)) }
   }
@@ -271,6 +272,7 @@ final class PoolBook: @unchecked Sendable {
     retry?.cancel()
     dispatcher.onFed = {}
     dispatcher.book.dropUsedUp = { false }
+    dispatcher.book.hasUsedUp = { false }
   }
 
   /// For a closed journal. Feeders and deliveries hold this object, so that a read which ends late still finds it.
