@@ -11,15 +11,15 @@ enum IssuedKeys {
   ///   - report: the response to a change that all members have applied.
   /// - Returns: a message for the user.
   static func update(in directory: String?, known: [GossipKey], _ report: JSONValue) -> String {
-    guard let directory, let folder = try? AuthorityFolder(finding: directory) else {
+    guard let directory, let ca = try? AuthorityFolder(finding: directory) else {
       return "if `ignareo certs` manages this cluster, repeat the command with --secure CA-DIR: "
         + "new members get the keys in CA-DIR/\(LockFiles.Name.gossipKey)"
     }
-    let file = folder.gossipKeyFile
+    let file = ca.gossipKeyFile
     guard let keyring = keyring(of: report, from: known + ((try? Keyring.reading(file: file))?.keys ?? [])) else {
       return "\(file) lacks the cluster's primary key: replace it with a member's key file"
     }
-    do throws(UsageError) { try folder.write(keyring) } catch { return "\(file) is out of date: \(error.text)" }
+    do throws(UsageError) { try ca.write(keyring) } catch { return "\(file) is out of date: \(error.text)" }
     return "updated \(file) and its copies in the members' subdirectories"
   }
 

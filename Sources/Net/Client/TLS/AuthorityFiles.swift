@@ -79,9 +79,9 @@ enum AuthorityFiles {
   /// Call it before anything but `read` opens `system`. Its first call may block for some milliseconds.
   static func prepareSystem() { _ = firstMerge }
 
-  private static let firstMerge: Void? = merged?.refresh()
+  private static let firstMerge: Void? = merged?.keepFresh()
   private static let merged = getenv("SSL_CERT_DIR").flatMap {
-    MergedAuthorities(bundle: bundle, directories: String(cString: $0))
+    MergedCABundle(bundle: bundle, directories: String(cString: $0))
   }
 
   /// `SSL_CERT_FILE`, which OpenSSL's programs obey, or where this system keeps its authorities; nil: nowhere.

@@ -7,8 +7,9 @@ import TLS
 ///
 /// Given the directory itself, OpenSSL would search it on the event loop during handshakes, and libcurl would parse the
 /// whole bundle again for each connection.
-final class MergedAuthorities: Sendable {
+final class MergedCABundle: Sendable {
   private static let fileBytes = 16 << 20
+  private static let refreshSeconds: UInt32 = 60
 
   private let bundle: String?
   private let directories: [String]
@@ -44,6 +45,17 @@ final class MergedAuthorities: Sendable {
       defer { close(new) }
       if write(new, merged, merged.count) == merged.count, shim_replace_descriptor(descriptor, new) >= 0 {
         contents = merged
+      }
+    }
+  }
+
+  /// Refreshes now, and then periodically on a thread: libcurl reopens `path` without notice.
+  func keepFresh() {
+    refresh()
+    try? SideThread("ca-bundle").run { [self] in
+      while true {
+        sleep(Self.refreshSeconds)
+        refresh()
       }
     }
   }
