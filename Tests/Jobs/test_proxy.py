@@ -212,6 +212,8 @@ def test_the_login_stays_under_the_sub_path(behind):
         assert response.headers["Location"] == f"{proxy.url}/batches/{json.load(response)['id']}"
     with proxy.request("GET", "/batches", headers=BASIC) as response:
         assert response.status == 401
+    with proxy.request("GET", "/batches", headers={**BASIC, "Sec-Fetch-Site": "same-origin"}) as response:
+        assert (response.status, json.load(response)["code"]) == (403, "unauthorized")
     assert "token_refused" not in pathlib.Path("log").read_text()
 
 

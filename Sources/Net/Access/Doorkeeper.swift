@@ -70,8 +70,11 @@ package final class Doorkeeper: @unchecked Sendable {
   private static func answer(_ exchange: HTTPExchange, isWrong: Bool) {
     let isPage = exchange.request.methodIs("GET") && exchange.request.headers.accept.best(of: [.json, .html]) == .html
     guard !isPage else { return LoginPage.refuse(exchange, isWrong: isWrong) }
-    let missing: Problem = hasProxyCredentials(exchange.request.headers) ? .noCookie : .noToken
-    exchange.respond(isWrong ? .wrongToken : missing)
+    let isProxied = hasProxyCredentials(exchange.request.headers)
+    var problem: Problem = isWrong ? .wrongToken : isProxied ? .noCookie : .noToken
+    // After a 401, a browser discards the proxy's password and asks for it again.
+    if isProxied, exchange.request.headers["Sec-Fetch-Site"] != nil { problem.status = 403 }
+    exchange.respond(problem)
   }
 
   /// Whether `Authorization` has another scheme, such as the basic auth of a reverse proxy, which nginx forwards.
