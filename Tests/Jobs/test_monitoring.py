@@ -127,6 +127,13 @@ def test_backlog_by_task_type(cluster):
     until(lambda: not busy())
 
 
+def test_a_rate_limit_caps_the_runnable_backlog_while_no_node_has_the_type(cluster):
+    cluster = cluster()
+    submit(cluster, [{"task": "resize", "key": "k", "limit": {"rate_per_s": 2}}] * 100)
+    until(lambda: backlog(cluster).get(("resize", "blocked")) == 98)
+    assert backlog(cluster)["resize", "runnable"] == 2
+
+
 def test_queue_time_counts_from_a_tasks_arrival(cluster):
     cluster = cluster()
     steps = [{"sleep_s": 1}, {"add": ECHO}]

@@ -199,11 +199,17 @@ struct BatchState: Sendable {
     if state == .running { types[type].dispatched += number } else { types[type].waiting += number }
   }
 
-  /// Counts tasks that enter or leave a lane in its current state.
+  /// Counts tasks that have entered or left a lane in its current state.
   private mutating func countLinked(_ number: Int, in offset: Int) {
     let lane = lanes[offset]
     queued.add(number, in: lane.state)
-    if lane.state.isRunnable { types[Int(kinds[Int(lane.kind)].type)].runnable += number }
+    countRunnable(in: lane, from: Int(lane.count) - number, to: Int(lane.count))
+  }
+
+  private mutating func countRunnable(in lane: Lane, from before: Int, to after: Int) {
+    guard lane.state.isRunnable else { return }
+    let kind = kinds[Int(lane.kind)]
+    types[Int(kind.type)].runnable += kind.runnable(of: after) - kind.runnable(of: before)
   }
 
   // MARK: Task states
@@ -341,9 +347,11 @@ struct BatchState: Sendable {
     let lane = lanes[id.offset]
     if lane.state == .parked(.backoff) { schedule.laneResumed() }
     if state == .parked(.backoff), let pauseEnd { schedule.lanePaused(until: pauseEnd) }
-    countLinked(-Int(lane.count), in: id.offset)
+    queued.add(-Int(lane.count), in: lane.state)
+    queued.add(Int(lane.count), in: state)
+    countRunnable(in: lane, from: Int(lane.count), to: 0)
     lanes[id.offset].state = state
-    countLinked(Int(lane.count), in: id.offset)
+    countRunnable(in: lanes[id.offset], from: 0, to: Int(lane.count))
   }
 
   // MARK: Controls

@@ -6,6 +6,12 @@ struct LaneKind: Hashable, Sendable {
   let type: UInt32
   var priority: Int8
   let limit: TaskLimit?
+
+  /// How many of a lane's queued tasks its limit would let start within a second, given enough nodes.
+  func runnable(of queued: Int) -> Int {
+    guard let limit else { return queued }
+    return min(queued, limit.concurrency ?? .max, limit.ratePerSecond.map { Int($0.rounded(.up)) } ?? .max)
+  }
 }
 
 /// Queued tasks of one batch that the scheduler treats alike, first in first out, linked through their slots.
