@@ -1,3 +1,4 @@
+import JSON
 import Loop
 import Net
 import Tables
@@ -7,6 +8,13 @@ import Tables
 ///
 /// Guarded by: `thread`, where all of its state is used.
 final class FileTasks: @unchecked Sendable {
+  enum Piece: Sendable {
+    case lines([UInt8])
+    /// All of the file.
+    case document([UInt8])
+    case end
+  }
+
   /// One thread for all uploads: only one archive is expanded at a time, and no other work waits for it.
   private static let thread = try? SideThread("task-files")
   private static let pieceBytes = 64 << 10
@@ -15,12 +23,19 @@ final class FileTasks: @unchecked Sendable {
   private var text: ArraySlice<UInt8>
   private var maker: TaskMaker?
   private var hasEnded = false
+  /// Whether `text` needs no more conversion.
+  private var isNDJSON = false
 
   init(_ bytes: [UInt8], named name: String) { (text, self.name) = (bytes[...], name) }
 
-  /// Calls `then` on the loop with the next piece of NDJSON, or with nil at the end.
-  func next(on loop: EventLoop, then: @escaping (Result<[UInt8]?, Problem>) -> Void) {
-    let convert: @Sendable () -> Result<[UInt8]?, Problem> = { [self] in
+  /// The memory that a file holds until its last task is converted. An archive may expand to the limit.
+  static func heldBytes(for file: [UInt8]) -> Int {
+    ZipArchive.begins(file) ? CoordinatorLimits.jsonBodyBytes : file.count
+  }
+
+  /// Calls `then` on the loop.
+  func next(on loop: EventLoop, then: @escaping (Result<Piece, Problem>) -> Void) {
+    let convert: @Sendable () -> Result<Piece, Problem> = { [self] in
       do throws(TableError) { return .success(try next()) } catch {
         let causes = [
           error.invalid.count > 0 ? error.invalid.report : nil, error.code == .invalidLines ? nil : error.text,
@@ -31,8 +46,24 @@ final class FileTasks: @unchecked Sendable {
     if let thread = Self.thread { thread.run(on: loop, convert, then: then) } else { then(convert()) }
   }
 
-  private func next() throws(TableError) -> [UInt8]? {
+  private func next() throws(TableError) -> Piece {
+    if isNDJSON {
+      defer { text = text.dropFirst(Self.pieceBytes) }
+      return text.isEmpty ? .end : .lines(Array(text.prefix(Self.pieceBytes)))
+    }
     if maker == nil { maker = try open() }
+    guard maker?.isText == true else { return try nextPiece().map(Piece.lines) ?? .end }
+    var json: [UInt8] = []
+    while let piece = try nextPiece() { json += piece }
+    // NDJSON of more than one task is no JSON value.
+    guard let value = try? JSONValue.parse(json), value.kind == .array || value["tasks"] != nil else {
+      (text, isNDJSON) = (json[...], true)
+      return try next()
+    }
+    return .document(json)
+  }
+
+  private func nextPiece() throws(TableError) -> [UInt8]? {
     while true {
       if let piece = try maker?.next() { return piece }
       if hasEnded { return nil }
@@ -45,8 +76,8 @@ final class FileTasks: @unchecked Sendable {
   /// Replaces the text of an archive or a sitemap by its content, and detects the format.
   private func open() throws(TableError) -> TaskMaker {
     var (name, origin) = (name, TextOrigin.file)
-    if ZipArchive.begins(Array(text.prefix(Self.pieceBytes))) {
-      let archive = try ArchiveReader(Array(text))
+    if ZipArchive.begins(Array(text.prefix(4))) {
+      let archive = try ArchiveReader(Array(text), entryLimit: CoordinatorLimits.jsonBodyBytes)
       (name, origin, text) = (archive.name ?? name, archive.origin, [])
       while let piece = try archive.next() {
         text += piece

@@ -72,6 +72,7 @@ extension LineDraft {
 /// Guarded by: the loop's thread. The exchange's handler keeps it alive, and it the taker.
 final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
   private let loop: EventLoop
+  private let exchange: HTTPExchange
   private let body: DecodedBody
   private let form: SubmissionOptions.Form
   private let taker: Taker
@@ -88,7 +89,7 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
   private var file: FileTasks?
 
   init(_ exchange: HTTPExchange, _ options: SubmissionOptions, for taker: Taker) {
-    (form, self.taker) = (options.form, taker)
+    (self.exchange, form, self.taker) = (exchange, options.form, taker)
     (loop, body) = (exchange.loop, DecodedBody(exchange, options.coding))
     if options.idempotencyKey != nil { digest = options.digest }
   }
@@ -213,6 +214,7 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
   // MARK: A file
 
   private func read(file bytes: [UInt8], named name: String) {
+    do throws(HTTPError) { try exchange.hold(FileTasks.heldBytes(for: bytes)) } catch { return refuse(Problem(error)) }
     let hash: @Sendable () -> BodyDigest? = { [digest] in
       var digest = digest
       digest?.take(bytes)
@@ -227,13 +229,18 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
   /// Converts one piece at a time, off the loop, so that the journal's backpressure bounds the memory for tasks.
   private func convertNext() {
     guard let file, !isOver, !isPaused, !isReading else { return }
+    // The server's budget covers the file only while its connection lasts.
+    guard exchange.isOpen else { return refuse(.badRequest("The client disconnected.")) }
     isReading = true
     let read = taker.draft.reader
     file.next(on: loop) { [self] piece in
       switch piece {
       case .failure(let problem): refuse(problem)
-      case .success(nil): take(.end)
-      case .success(let bytes?):
+      case .success(.end): take(.end)
+      case .success(.document(let json)):
+        (self.file, isReading) = (nil, false)
+        self.read(document: json)
+      case .success(.lines(let bytes)):
         let parse: @Sendable () -> (Lines, Bool) = { [lines] in
           var lines = lines
           let isWhole = lines.take(bytes, read)

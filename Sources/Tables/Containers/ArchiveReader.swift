@@ -17,8 +17,9 @@ package final class ArchiveReader: @unchecked Sendable {
 
   package var origin: TextOrigin { if case .sheet = content { .sheet } else { .file } }
 
-  package init(_ bytes: [UInt8]) throws(TableError) {
-    let archive = try ZipArchive(bytes)
+  /// - Parameter entryLimit: a lower limit than the usual ones, for each decompressed part.
+  package init(_ bytes: [UInt8], entryLimit: Int = .max) throws(TableError) {
+    let archive = try ZipArchive(bytes, entryLimit: entryLimit)
     if let workbook = try Workbook(archive) {
       (name, note, content) = (nil, workbook.note, .sheet(try SheetReader(workbook)))
     } else {

@@ -14,14 +14,16 @@ package struct ZipArchive: Sendable {
 
   package let entries: [Entry]
   private let bytes: [UInt8]
+  private let entryLimit: Int
 
   /// The second signature begins an archive without entries.
   package static func begins(_ head: [UInt8]) -> Bool {
     head.starts(with: [0x50, 0x4b, 3, 4]) || head.starts(with: [0x50, 0x4b, 5, 6])
   }
 
-  package init(_ bytes: [UInt8]) throws(TableError) {
-    self.bytes = bytes
+  /// - Parameter entryLimit: the most bytes that any entry may have when decompressed.
+  package init(_ bytes: [UInt8], entryLimit: Int = .max) throws(TableError) {
+    (self.bytes, self.entryLimit) = (bytes, entryLimit)
     var (count, offset) = try Self.directory(in: bytes)
     guard count <= TableLimits.archiveEntries else {
       throw TableError(.content, "the zip archive has \(count) entries; the limit is \(TableLimits.archiveEntries)")
@@ -50,6 +52,7 @@ package struct ZipArchive: Sendable {
         "\(name) in the zip archive uses compression method \(entry.method), and only stored and deflate are "
           + "supported: extract it first")
     }
+    let limit = min(limit, entryLimit)
     guard entry.size <= limit else {
       throw TableError(.content, "\(name) has \(entry.size) bytes when decompressed; the limit is \(limit >> 20) MiB")
     }
