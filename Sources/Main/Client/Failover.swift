@@ -137,7 +137,11 @@ struct Failover {
     case .badURL, .badRequest, .tooLarge, .headTooLarge, .tooManyRedirects, .forbidden: throw Failure(error.message)
     case .tls where client.access.authorities == nil:
       advice = advice ?? "Pass the cluster's CA: --ca FILE, or --secure DIR with the cluster's directory."
-    case .timeout, .closed, .dns, .connect, .tls, .protocolError, .cancelled: break
+    case .tls:
+      advice =
+        advice ?? "Use a host name that its certificate lists (`ignareo certs issue NAME --host HOST` adds one), "
+        + "renew an expired certificate, or get the cluster's current authorities.pem."
+    case .timeout, .closed, .dns, .connect, .protocolError, .cancelled: break
     }
     causes.append("the coordinator at \(url) cannot be reached: \(error.message)")
   }

@@ -44,6 +44,7 @@ private func runCerts(_ flags: ScannedFlags) throws -> ExitCode {
     try flags.expectOperands(atMost: 1)
     for folder in try AuthorityFolder(finding: flags.text("secure")).rotate() { Terminal.write(folder + "\n") }
     Terminal.say("Copy each directory to its member's host, in any order, and send the member SIGHUP.")
+    Terminal.say("Give clients and Prometheus the new authorities.pem: their old copy fails after the next rotation.")
   case nil: throw UsageError("missing subcommand: init DIR, issue NAME or rotate")
   case let other?:
     throw UsageError(origin: "'\(Table.printable(other))'", why: "must be init, issue or rotate")
