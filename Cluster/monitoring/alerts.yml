@@ -18,6 +18,14 @@ groups:
           summary: "{{ $value }} nodes died without leaving"
           action: "`ignareo nodes --state dead` names them. They are listed for an hour."
 
+      - alert: IgnareoNodeUnreachable
+        expr: ignareo_nodes_unreachable{job="ignareo"} > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot reach the HTTP API of {{ $value }} nodes"
+          action: "`ignareo doctor` names them. Check their firewall and --advertise-http."
+
       - alert: IgnareoRefusesBatches
         expr: ignareo_unready{job="ignareo", reason!="draining"} == 1
         for: 30s

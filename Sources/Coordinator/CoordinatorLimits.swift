@@ -123,4 +123,6 @@ enum CoordinatorLimits {
   /// Of a callback's answer, of which the status alone is of use.
   static let callbackAnswerBytes = 64 << 10
   static let nameBytes = 256
+  /// Unreachable nodes that a batch or the dashboard names.
+  static let unreachableListed = 3
 }

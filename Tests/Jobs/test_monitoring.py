@@ -6,6 +6,7 @@ import os
 import pathlib
 import re
 import shutil
+import socket
 import subprocess
 import time
 
@@ -125,6 +126,13 @@ def test_backlog_by_task_type(cluster):
     for path in (batch, many):
         cluster.call(path, method="DELETE")
     until(lambda: not busy())
+
+
+def test_a_node_with_a_closed_advertised_port_is_counted_as_unreachable(cluster):
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        cluster = cluster(node_flags=["--advertise-http", f"127.0.0.1:{closed.getsockname()[1]}"])
+        until(lambda: "\nignareo_nodes_unreachable 1\n" in cluster.call("/metrics")[1])
 
 
 def test_a_rate_limit_caps_the_runnable_backlog_while_no_node_has_the_type(cluster):

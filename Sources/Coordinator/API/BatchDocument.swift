@@ -136,7 +136,7 @@ enum BatchDocument {
 
   /// The scheduler does not know the task types and tags of such a node, which may be the one that the tasks need.
   private static func writeUnreachableNodes(_ dispatcher: Dispatcher, into writer: inout JSONWriter) {
-    let nodes = dispatcher.unreachableNodes()
+    let nodes = dispatcher.unreachableNodes().prefix(CoordinatorLimits.unreachableListed)
     guard !nodes.isEmpty else { return }
     writer.array("unreachable_nodes") { array in
       for node in nodes {

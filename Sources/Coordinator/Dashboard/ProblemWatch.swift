@@ -93,7 +93,8 @@ final class ProblemWatch {
 
   private func nodes() -> [ClusterProblem] {
     let inDoubt = dispatcher.machine.scheduler.nodesInDoubt
-    let unreachable = dispatcher.unreachableNodes().filter { node in !inDoubt.contains { $0.name == node.name } }
+    let unreachable = dispatcher.unreachableNodes().prefix(CoordinatorLimits.unreachableListed)
+      .filter { node in !inDoubt.contains { $0.name == node.name } }
     let busy = inDoubt.map { node in
       ClusterProblem(kind: .node(node.name), tasks: node.tasks) {
         $0.member("node", node.name)

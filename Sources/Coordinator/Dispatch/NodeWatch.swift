@@ -15,7 +15,6 @@ final class NodeWatch: @unchecked Sendable {
 
   /// A node that is alive and says nothing so often gets no new work until it does.
   private static let silencesAllowed = 2
-  private static let unreachableListed = 3
 
   private let membership: Membership
   private let dispatcher: Dispatcher
@@ -27,7 +26,7 @@ final class NodeWatch: @unchecked Sendable {
     board.onSilence = { [weak self] in self?.noteSilence(of: $0, times: $1, $2) }
     dispatcher.unreachableNodes = { [weak board, weak membership] in
       let silences = (board?.silences ?? [:]).filter { membership?.member(named: $0.key)?.isAlive == true }
-      return silences.sorted { $0.key < $1.key }.prefix(Self.unreachableListed).map { ($0.key, $0.value) }
+      return silences.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
     }
     membership.observe { [weak self] in self?.note($0, $1) }
   }

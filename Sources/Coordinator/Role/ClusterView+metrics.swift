@@ -23,6 +23,9 @@ extension ClusterView {
       for reason in Self.reasons { $0.sample(waiting[reason] ?? 0, ["reason": reason]) }
     }
     service.dispatcher.writeBacklog(into: &metrics)
+    metrics.gauge(
+      "ignareo_nodes_unreachable", "Nodes that are alive in gossip, but whose HTTP API does not respond.",
+      service.dispatcher.unreachableNodes().count)
     let results = service.dispatcher.keeper.tally.counts
     metrics.counter("ignareo_results_total", "Finished tasks, by status.") {
       $0.sample(results.ok, ["status": "ok"])
