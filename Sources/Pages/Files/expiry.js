@@ -13,5 +13,7 @@ export function expiry({ member, kind, expires_at: at }) {
   const words = t(left > 0 ? "expires" : "expired", { subject, time: span(Math.round(left)) });
   const level = left < 7 * day ? "bad" : left < 30 * day ? "warn" : null;
   const command = kind === "ca" ? "ignareo certs rotate" : `ignareo certs issue ${member}`;
-  return { level, words, detail: `${words} (${at.slice(0, 10)})${level ? t("renew", { command }) : ""}` };
+  const hint = kind === "ca" ? "" : t("renew_wildcard");
+  const detail = `${words} (${at.slice(0, 10)})${level ? t("renew", { command }) + hint : ""}`;
+  return { level, hasExpired: left <= 0, words, detail };
 }

@@ -154,7 +154,9 @@ export function nodes(context, name) {
 
 /** Counts all nodes, listed or not. The stream knows the slow ones; those with a problem are listed first. */
 function judged({ cluster: { alive, suspect, dead }, nodes }) {
-  const faulty = nodes.filter(member => member.role === "node" && member.problem && condition(member) === "alive");
+  const hasExpired = ({ certificate_expires_at: at }) => at && expiry({ kind: "member", expires_at: at }).hasExpired;
+  const faulty = nodes.filter(member => member.role === "node" && condition(member) === "alive")
+    .filter(member => member.problem || hasExpired(member));
   const slow = live.nodes.length ? nodeCounts()[1] : 0;
   const ill = slow + suspect + dead + faulty.length;
   const said = ill === 1 ? "one_ill" : ill ? "n_ill" : alive ? "all_nodes_well" : "no_nodes";

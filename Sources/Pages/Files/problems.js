@@ -9,7 +9,9 @@ import { t } from "./texts.js";
 
 /** Kinds of problems by level, in order. A limit is what the user asked for, so it is only information. */
 const levels = {
-  bad: ["journal", "dead", "unreachable", "task_type", "where", "errors", "retries", "host_down", "expiry_bad"],
+  bad: [
+    "journal", "expired", "dead", "unreachable", "task_type", "where", "errors", "retries", "host_down", "expiry_bad",
+  ],
   warn: ["suspect", "node", "dns", "silent", "unknown", "expiry_warn", "failed"],
   info: ["limit"],
 };
@@ -27,12 +29,18 @@ export function problems() {
     found.sort((a, b) => rank(a) - rank(b));
     const worst = found.find(problem => levelOf(problem) !== "info");
     sign.className = "sign " + (worst ? levelOf(worst) : "good");
-    const title = worst && (worst.words ?? t("headline_" + worst.kind, values(worst)));
+    const title = worst && (worst.words ?? t("headline_" + worst.kind, values(withAllStuck(worst, found))));
     text(headline, title ?? calmHeadline(isEmpty, found.length > 0));
     list(items, found, identity, () => h("li", h("p"), h("a")), fill);
     show(items, found.length > 0);
   }
   return { node: h("section.verdict", h("h1", sign, headline), items), update };
+}
+
+/** "Cannot run" counts every task type and tag that lacks a node. */
+function withAllStuck(worst, found) {
+  const stuck = found.filter(({ kind }) => kind === "task_type" || kind === "where");
+  return stuck.includes(worst) ? { ...worst, tasks: stuck.reduce((sum, { tasks }) => sum + tasks, 0) } : worst;
 }
 
 function calmHeadline(isEmpty, isLimited) {
@@ -71,7 +79,8 @@ function outcomeProblems() {
 function certificateProblems() {
   const certificate = live.cluster?.certificate;
   const state = certificate && expiry(certificate);
-  return state?.level ? [{ kind: "expiry_" + state.level, node: certificate.member, ...state }] : [];
+  if (!state?.level) return [];
+  return [{ kind: state.hasExpired ? "expired" : "expiry_" + state.level, node: certificate.member, ...state }];
 }
 
 const identity = ({ kind, key, node, type, code, batch, http_status: status }) =>

@@ -359,6 +359,8 @@ const texts = {
   expires: ["{subject} expires in {time}", "{subject}将在 {time}后过期"],
   expired: ["{subject} has expired", "{subject}已过期"],
   renew: [". Run {command}, copy the files and send SIGHUP", "。请运行 {command}，复制文件并发送 SIGHUP"],
+  renew_wildcard: [". For a wildcard certificate, issue its name instead, such as 'node-*'",
+    "。如果是通配符证书，请改用它的名称，例如 'node-*'"],
 
   // Hosts
   host_or_key: ["Host or key", "主机或键"],
