@@ -230,7 +230,7 @@ def test_a_limit_makes_tasks_late_and_that_is_reported():
 
 def test_a_batch_names_the_store_that_no_node_has(cluster):
     job = start("submit", Site().url, "--save", "img/", "--store", "photos", "--coordinator", cluster().url)
-    said = next(line for line in job.stderr if "waits" in line)
+    said = next(line for line in job.stderr if "the batch is waiting" in line)
     job.kill()
     finish(job)
     assert "--store photos=DIR" in said
