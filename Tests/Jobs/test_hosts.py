@@ -163,7 +163,7 @@ def test_a_batch_fits_its_nodes_memory_budget(cluster):
     small = cluster(node_flags=["--memory", "1MiB"])
     node = {"http": small.nodes[0]}
     flow = {"task": "flow", "attempts": 1, "args": {"steps": [{"set": {"a": 1}}] * 199 + [{"sleep_s": 0.3}]}}
-    batch = json.loads(small.call("/batches", [flow] * 8)[1])["id"]
+    batch = json.loads(small.call("/batches", {"tasks": [flow] * 8})[1])["id"]
     held = []
 
     def has_ended():

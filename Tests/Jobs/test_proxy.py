@@ -213,7 +213,7 @@ def test_the_login_stays_under_the_sub_path(behind):
     with proxy.request("GET", "/batches", headers=BASIC) as response:
         assert response.status == 401
     with proxy.request("GET", "/batches", headers={**BASIC, "Sec-Fetch-Site": "same-origin"}) as response:
-        assert (response.status, json.load(response)["code"]) == (403, "unauthorized")
+        assert (response.status, json.load(response)["type"]) == (403, "urn:ignareo:problem:unauthorized")
     assert "token_refused" not in pathlib.Path("log").read_text()
 
 

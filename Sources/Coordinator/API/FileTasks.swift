@@ -56,11 +56,13 @@ final class FileTasks: @unchecked Sendable {
     var json: [UInt8] = []
     while let piece = try nextPiece() { json += piece }
     // NDJSON of more than one task is no JSON value.
-    guard let value = try? JSONValue.parse(json), value.kind == .array || value["tasks"] != nil else {
+    guard let value = try? JSONValue.parse(json) else {
       (text, isNDJSON) = (json[...], true)
       return try next()
     }
-    return .document(json)
+    guard value["tasks"] == nil else { return .document(json) }
+    let list = value.kind == .array ? json : Array("[".utf8) + json + "]".utf8
+    return .document(Array(#"{"tasks":"#.utf8) + list + "}".utf8)
   }
 
   private func nextPiece() throws(TableError) -> [UInt8]? {
