@@ -20,7 +20,8 @@ def zipped(name, content):
 
 
 def upload(cluster, body):
-    request = urllib.request.Request(f"{cluster.url}/batches", body, {"Content-Type": "application/octet-stream"})
+    headers = {"Content-Type": "application/octet-stream", "Idempotency-Key": str(hash(body))}
+    request = urllib.request.Request(f"{cluster.url}/batches", body, headers)
     with urllib.request.urlopen(request, timeout=TIMEOUT_S) as response:
         return json.load(response)
 
@@ -29,7 +30,8 @@ def test_json_is_read_in_every_container_and_encoding(cluster):
     cluster = cluster()
     for text in json.dumps({"tasks": TASKS}, indent=1), json.dumps(TASKS), "\n".join(map(json.dumps, TASKS)):
         for body in text.encode(), text.encode("utf-16"), zipped("tasks.json", text):
-            assert upload(cluster, body)["total"] == 3, body
+            batch = upload(cluster, body)
+            assert (batch["total"], upload(cluster, body)["id"]) == (3, batch["id"]), body
 
 
 def test_an_archive_is_refused_before_it_expands_beyond_the_limit(cluster):

@@ -239,7 +239,7 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
       case .success(.end): take(.end)
       case .success(.document(let json)):
         (self.file, isReading) = (nil, false)
-        self.read(document: json)
+        self.read(document: json, isHashed: true)
       case .success(.lines(let bytes)):
         let parse: @Sendable () -> (Lines, Bool) = { [lines] in
           var lines = lines
@@ -257,11 +257,12 @@ final class TaskReading<Taker: TaskTaker>: @unchecked Sendable {
 
   // MARK: A document
 
-  private func read(document body: [UInt8]) {
+  /// - Parameter isHashed: `digest` already covers the request body, from which this document was converted.
+  private func read(document body: [UInt8], isHashed: Bool = false) {
     let (purpose, digest) = (taker.purpose, digest)
     let parse: @Sendable () -> Parsed = {
       var digest = digest
-      digest?.take(body)
+      if !isHashed { digest?.take(body) }
       do throws(Problem) { return (.success(try SubmissionDocument(body, for: purpose)), digest) } catch {
         return (.failure(error), digest)
       }
