@@ -114,7 +114,7 @@ struct ClientRedirectTests {
       #expect(server.requests.last?.header("authorization") == "Bearer secret")
       let error = try await failure(of: HTTPClientRequest(server.url("/file")), on: client)
       #expect(error.code == .badURL && !error.surelyNoEffect)
-      #expect(error.message.contains("it redirects to \"file:///etc/passwd\", which is not a valid URL"))
+      #expect(error.message.contains("the server redirects to \"file:///etc/passwd\", which is not a valid URL"))
     }
   }
 

@@ -52,7 +52,8 @@ struct RealLocationTests {
       defer { server.close() }
       var request = HTTPClientRequest(server.url())
       let error = try await failure(of: request, on: client)
-      #expect(error.message.hasSuffix("it redirects to \"https://:443/\", which is not a valid URL: it has no host"))
+      #expect(
+        error.message.hasSuffix("the server redirects to \"https://:443/\", which is not a valid URL: it has no host"))
       request.followsRedirects = false
       #expect(try await client.fetch(request).headers["location"] == "https://:443/")
     }
