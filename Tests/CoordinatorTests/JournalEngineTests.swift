@@ -214,9 +214,12 @@ import Testing
       engine.engine.makeDurable(Self.log) {}
       try await engine.until { engine.engine.trouble != nil }
       // A submission that is refused for want of room.
-      engine.engine.drop(Self.log.owner) {}
-      try await engine.until { engine.engine.trouble == nil }
+      let dropped = Told()
+      engine.engine.drop(Self.log.owner) { dropped.count += 1 }
+      try await engine.until { dropped.count == 1 }
+      #expect(engine.engine.trouble != nil, "the next batch would be refused too")
       #expect(rename("\(folder.path)/away", "\(folder.path)/batches") == 0)
+      try await engine.until { engine.engine.trouble == nil }
     }
   }
 

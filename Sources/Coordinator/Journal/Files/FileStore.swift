@@ -43,12 +43,14 @@ final class FileStore: JournalStore, @unchecked Sendable {
   }
 
   func commit(_ group: [JournalWrite], in lane: CommitLane, _ then: @escaping ([JournalTrouble?]) -> Void) {
+    let wasFailing = trouble != nil
     (lane == .quick ? quick : bulk).run(on: loop) { [directory] in
       let failures = directory.write(group)
       // The rejected batch is dropped, so its own failure does not last. The probe shows whether the next would fail.
-      return (failures: failures, lasting: failures.contains { $0 != nil } ? directory.probe() : nil)
+      let probes = wasFailing || failures.contains { $0 != nil }
+      return (failures: failures, didProbe: probes, lasting: probes ? directory.probe() : nil)
     } then: { [weak self] outcome in
-      if let lasting = outcome.lasting { self?.trouble = lasting }
+      if outcome.didProbe { self?.trouble = outcome.lasting }
       then(outcome.failures)
     }
   }
