@@ -69,12 +69,7 @@ extension ClusterView {
     metrics.counter(
       "ignareo_hedged_total", "Tasks started a second time while the first attempt still ran.",
       service.dispatcher.hedgedTotal)
-    let callbacks = service.callbacks
-    metrics.gauge("ignareo_callbacks_pending", "Callbacks awaiting delivery.", callbacks.pending)
-    metrics.counter("ignareo_callbacks_delivered_total", "Callbacks that got a 2xx response.", callbacks.deliveredTotal)
-    metrics.counter("ignareo_callbacks_failed_total", "Callbacks that failed permanently.", callbacks.failedTotal)
-    metrics.counter(
-      "ignareo_callback_calls_failed_total", "Callback attempts without a 2xx response.", callbacks.callsFailedTotal)
+    writeCallbacks(into: &metrics)
     metrics.gauge("ignareo_draining", "1 while the coordinator is draining.", service.isDraining ? 1 : 0)
     metrics.gauge("ignareo_connections", "Open API connections.", service.connectionCount)
     metrics.gauge("ignareo_loop_lag_seconds", "Maximum recent event loop lag.") {
@@ -85,5 +80,14 @@ extension ClusterView {
     ) { $0.sample(lags, ["loop": "0"]) }
     ProcessUsage().write(into: &metrics)
     membership.write(into: &metrics)
+  }
+
+  private func writeCallbacks(into metrics: inout MetricsWriter) {
+    let callbacks = service.callbacks
+    metrics.gauge("ignareo_callbacks_pending", "Callbacks awaiting delivery.", callbacks.pending)
+    metrics.counter("ignareo_callbacks_delivered_total", "Callbacks that got a 2xx response.", callbacks.deliveredTotal)
+    metrics.counter("ignareo_callbacks_failed_total", "Callbacks that failed permanently.", callbacks.failedTotal)
+    metrics.counter(
+      "ignareo_callback_calls_failed_total", "Callback attempts without a 2xx response.", callbacks.callsFailedTotal)
   }
 }

@@ -71,7 +71,7 @@ import Testing
       let limit = try #require(try problems(after: 12).first)
       #expect(limit["kind"]?.string == "limit" && limit["key"]?.string == "shop.example" && limit["tasks"]?.int == 2)
       #expect(limit["concurrency"]?.int == 1 && limit["ends_in_s"]?.isNull == true)
-      #expect(try problems(after: 62).compactMap { $0["kind"]?.string } == ["limit", "silent"])
+      #expect(try problems(after: 62).compactMap { $0["kind"]?.string } == ["silent", "limit"])
     }
   }
 }
