@@ -2,7 +2,7 @@ import Glibc
 
 /// This machine's own IP addresses.
 package enum LocalAddresses {
-  /// Those of the interfaces that are up, with port 0.
+  /// The addresses of the interfaces that are up, with port 0.
   package static var all: [(interface: String, address: SocketAddress)] {
     var list: UnsafeMutablePointer<ifaddrs>?
     guard getifaddrs(&list) == 0, let list else { return [] }

@@ -326,14 +326,14 @@ package final class TCPConnection: @unchecked Sendable {
     if resetsUnlessFlushed { resetsUnlessFlushed = false }
     guard lingerPlaces?.take() ?? true else { return close() }
     state = .lingering
-    tellFlushed()
+    notifyFlushed()
     shutdown(descriptor, Int32(SHUT_WR))
     setInterest(.read, true)
     closingTimer?.cancel()
     closingTimer = loop.schedule(after: LoopLimits.linger) { [self] in close() }
   }
 
-  private func tellFlushed() { if let flushed = flushed.take() { flushed() } }
+  private func notifyFlushed() { if let flushed = flushed.take() { flushed() } }
 
   private func dropInput() {
     for _ in 0..<LoopLimits.readsPerEvent {
@@ -363,7 +363,7 @@ package final class TCPConnection: @unchecked Sendable {
     closingTimer.take()?.cancel()
     seal?.forgetCallback()
     delegate = nil
-    tellFlushed()
+    notifyFlushed()
   }
 
   package var isOpen: Bool { state == .open }

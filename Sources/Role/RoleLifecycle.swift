@@ -155,7 +155,7 @@ package final class RoleLifecycle: @unchecked Sendable {
         role: role, name: membership.name, http: http.description, gossip: membership.boundAddress.description))
     tellLimits()
     tellOpenDoor(running)
-    noteOwnListeners([http, membership.boundAddress])
+    recordOwnListeners([http, membership.boundAddress])
     watchMembers(membership)
     log.info(
       "ready",
@@ -206,7 +206,7 @@ package final class RoleLifecycle: @unchecked Sendable {
   }
 
   /// With a wildcard or a mapped port, this member also listens on addresses that it does not advertise.
-  private func noteOwnListeners(_ bound: [SocketAddress]) {
+  private func recordOwnListeners(_ bound: [SocketAddress]) {
     ownListeners = bound.flatMap { address in
       address.isUnspecified ? LocalAddresses.all.map { $0.address.with(port: address.port) } : [address]
     }

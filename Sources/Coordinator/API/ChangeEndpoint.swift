@@ -14,7 +14,7 @@ struct ChangeDocument: Equatable {
   let change: BatchChange
   private(set) var secrets = Secrets()
 
-  /// What changes apart from `paused`, for the audit log.
+  /// The changed fields other than `paused`, for the audit log.
   fileprivate var changedFields: [String] {
     var fields: [String] = []
     if let priority = change.priority { fields.append("priority=\(priority)") }

@@ -12,7 +12,7 @@ struct ClusterProblem {
     /// No node that has the type has the tags.
     case tags(NodeConstraint)
     case limit(TaskKey)
-    /// One that is slow or suspect and has tasks, or whose HTTP port is unreachable.
+    /// A node that is slow or suspect and has tasks, or whose HTTP port is unreachable.
     case node(String)
     case journal
     /// Many of the last minute's results are this failure.

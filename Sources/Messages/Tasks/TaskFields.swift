@@ -11,7 +11,7 @@ package struct TaskFields: Sendable {
   }
 
   package static let names = TaskField.allCases.map(\.rawValue)
-  /// Those that a submission's defaults may have.
+  /// The fields that a submission's defaults may have.
   package static let defaultable = names.filter { $0 != TaskField.once.rawValue }
 
   private let reader: Reader
