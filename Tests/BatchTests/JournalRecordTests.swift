@@ -56,6 +56,21 @@ import Testing
     }
   }
 
+  @Test(
+    "a stored rate is read as one that the API accepts",
+    arguments: [(2.5, 2.5), (1e-5, 1e-5), (1e300, 1e6), (.infinity, 1e6), (1e-300, 1e-5), (-1, 1e-5), (.nan, 1e-5)]
+      as [(Double, Double)])
+  func rates(stored: Double, read: Double) {
+    var writer = RecordWriter()
+    let traits = TaskTraits(NodeConstraint(type: "http"), limit: TaskLimit(ratePerSecond: stored))
+    JournalRecord.lane(number: 1, traits).write(into: &writer)
+    guard case .lane(_, let found)? = JournalRecord(writer.bytes[RecordFrame.headBytes...]) else {
+      Issue.record("the record is not read")
+      return
+    }
+    #expect(found.limit?.ratePerSecond == read)
+  }
+
   @Test("a log is read in pieces of any size")
   func pieces() {
     let (bytes, offsets) = Self.log()

@@ -23,7 +23,7 @@ extension TaskTraits {
     let (type, priority) = (reader.text(), Int8(bitPattern: reader.uint8()))
     let flags = Flags(rawValue: reader.uint8())
     let key = flags.contains(.key) ? TaskKey(hash: reader.uint64()) : nil
-    let rate = flags.contains(.rate) ? Double(bitPattern: reader.uint64()) : nil
+    let rate = flags.contains(.rate) ? Self.validRate(Double(bitPattern: reader.uint64())) : nil
     let concurrency = flags.contains(.concurrency) ? Int(reader.uint32()) : nil
     var host =
       flags.contains(.hostNumber) ? HostAddress(key: TaskKey(hash: TaskKey.mix(UInt64(reader.uint32()))), port: 0) : nil
@@ -61,6 +61,12 @@ extension TaskTraits {
     }
     if flags.contains(.auto) { writer.uint32(UInt32(limit?.outageTimeout?.inMilliseconds.rounded() ?? 0)) }
     if let startAt { writer.uint64(UInt64(bitPattern: startAt.milliseconds)) }
+  }
+
+  /// The scheduler's arithmetic needs a rate that the API accepts. One that is not even positive becomes the slowest,
+  /// which cannot overload a host.
+  private static func validRate(_ rate: Double) -> Double {
+    rate >= TaskLimit.rates.lowerBound ? min(rate, TaskLimit.rates.upperBound) : TaskLimit.rates.lowerBound
   }
 
   private var flags: Flags {
