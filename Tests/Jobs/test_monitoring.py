@@ -180,3 +180,14 @@ def test_queue_time_counts_from_a_tasks_arrival(cluster):
     for query in ("", "?by=node"):
         span = json.loads(cluster.call(f"{batch}/summary{query}")[1])["start_span_ms"]
         assert span / 1000 == pytest.approx(starts[3] - starts[0], abs=slack)
+
+
+def test_a_rate_limited_batch_has_an_estimate_between_its_tasks(cluster):
+    cluster = cluster()
+    batch = submit(cluster, [{**ECHO, "key": "slow", "limit": {"rate_per_s": 2}}] * 100)
+
+    def estimate():
+        status = json.loads(cluster.call(batch)[1])
+        return status["ok"] > 0 and status["running"] == 0 and status["eta_s"]
+
+    until(estimate)

@@ -55,7 +55,7 @@ enum BatchDocument {
       if let cause = batch.failingAttempts(progress, at: dispatcher.loop.now)?.largest {
         $0.object("failing") { cause.writeCause(into: &$0) }
       }
-      writeTimes(batch, counts, dispatcher.loop.now, into: &$0)
+      writeTimes(batch, progress, dispatcher.loop.now, into: &$0)
       $0.object("nodes") { nodes in
         for (name, count) in batch.figures.nodeCounts.sorted(by: { $0.key < $1.key }) { nodes.member(name, count) }
       }
@@ -149,7 +149,7 @@ enum BatchDocument {
   }
 
   /// Tasks that end each second, and how many seconds it will take; nil where nobody can say.
-  static func pace(of batch: BatchRecord, _ counts: TaskCounts, at now: Instant) -> (rate: Double, left: Double?) {
+  static func pace(of batch: BatchRecord, _ progress: BatchProgress, at now: Instant) -> (rate: Double, left: Double?) {
     let rate: Double
     if let outcome = batch.outcome {
       let span = Double(outcome.finishedAt.milliseconds - batch.createdAt.milliseconds) / 1_000
@@ -157,15 +157,17 @@ enum BatchDocument {
     } else {
       rate = batch.rate(at: now)
     }
-    let left = counts.waiting + counts.running
-    let time = left == 0 ? 0 : rate > 0 && counts.running > 0 ? Double(left) / rate : nil
+    let left = progress.counts.waiting + progress.counts.running
+    // Under a rate limit, nothing is running for most of the time.
+    let isAdvancing = progress.counts.running > 0 || progress.waitingFor == .limit
+    let time = left == 0 ? 0 : rate > 0 && isAdvancing ? Double(left) / rate : nil
     return ((rate * 10).rounded() / 10, time.map { ($0 * 10).rounded() / 10 })
   }
 
   private static func writeTimes(
-    _ batch: BatchRecord, _ counts: TaskCounts, _ now: Instant, into writer: inout JSONWriter
+    _ batch: BatchRecord, _ progress: BatchProgress, _ now: Instant, into writer: inout JSONWriter
   ) {
-    let pace = pace(of: batch, counts, at: now)
+    let pace = pace(of: batch, progress, at: now)
     writer.member("rate_per_s", pace.rate)
     writer.key("eta_s")
     if let left = pace.left { writer.double(left) } else { writer.null() }

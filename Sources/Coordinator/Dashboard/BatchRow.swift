@@ -10,7 +10,7 @@ enum BatchRow {
 
   static func make(of batch: BatchRecord, _ dispatcher: Dispatcher) -> (key: UUIDv7, row: ToldRows<UUIDv7>.Row) {
     let progress = dispatcher.progress(of: batch)
-    let pace = BatchDocument.pace(of: batch, progress.counts, at: dispatcher.loop.now)
+    let pace = BatchDocument.pace(of: batch, progress, at: dispatcher.loop.now)
     var writer = JSONWriter()
     writer.object {
       $0.member("id", batch.id.text)
