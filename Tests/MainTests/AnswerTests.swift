@@ -118,6 +118,17 @@ import Testing
     #expect(NodesCommand.table(answer, width: 80).contains("FAILED"))
   }
 
+  @Test("a member with an expired certificate is marked")
+  func nodesExpired() throws {
+    let answer = try JSONValue.parse(
+      """
+      {"nodes":[{"name":"old","state":"alive","certificate_expires_at":"2020-01-01T00:00:00.000Z"},
+      {"name":"new","state":"alive","certificate_expires_at":"9000-01-01T00:00:00.000Z"}]}
+      """)
+    let lines = NodesCommand.table(answer).split(separator: "\n")
+    #expect(lines[1].contains("alive, certificate expired") && !lines[2].contains("expired"))
+  }
+
   @Test("the members asked for are a query of the member's own API")
   func nodesQuery() throws {
     func query(_ arguments: [String]) throws -> String {
@@ -178,6 +189,14 @@ import Testing
     #expect(BatchesCommand.table([answer]).contains("every night's run  running  1,000,000  999,999"))
     let lines = BatchesCommand.table([answer], width: 80).split(separator: "\n")
     #expect(lines.allSatisfy { $0.count <= 80 } && lines[1].hasPrefix("\(id)  every ni"))
+  }
+
+  @Test("the owner is a column if any batch has one")
+  func batchOwners() throws {
+    let answer = try JSONValue.parse(
+      #"{"batches":[{"id":"a","state":"done","owner":"ann"},{"id":"b","state":"done"}]}"#)
+    let lines = BatchesCommand.table([answer]).split(separator: "\n")
+    #expect(lines.map { $0.split(separator: " ").last } == ["OWNER", "ann", "-"])
   }
 
   @Test("a ready line is read, and any other line is none")

@@ -4,6 +4,7 @@ import JSON
 struct BatchStatus {
   var id = ""
   var name: String?
+  var owner: String?
   var state = ""
   var isPaused = false
   var isInDoubt = false
@@ -69,7 +70,7 @@ struct BatchStatus {
     skipped = (value["skipped"]?.members ?? []).map { ($0.key.string, $0.value.int ?? 0) }
     skipped.sort { ($1.count, $0.reason) < ($0.count, $1.reason) }
     (isPaused, isInDoubt) = (value["paused"]?.bool ?? false, value["in_doubt"]?.string != nil)
-    name = value["name"]?.string
+    (name, owner) = (value["name"]?.string, value["owner"]?.string)
     ratePerSecond = value["rate_per_s"]?.double
     secondsLeft = added > 0 ? nil : value["eta_s"]?.double
     createdAt = value["created_at"]?.string

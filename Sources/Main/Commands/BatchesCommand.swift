@@ -42,19 +42,22 @@ enum BatchesCommand {
   ///   - answers: `{"batches":[…]}` each.
   ///   - width: the columns that there are.
   static func table(_ answers: [JSONValue], width: Int = .max) -> String {
-    var table = Table([
-      .left("ID"), .left("NAME", .cut), .left("STATE"), .right("TOTAL"), .right("OK", .goes(3)), .right("NOT OK"),
-      .right("LEFT", .goes(2)), .right("AGE"), .left("CREATED", .goes(4)),
-    ])
+    let batches = answers.flatMap { $0["batches"]?.elements ?? [] }.compactMap(BatchStatus.init)
+    let hasOwners = batches.contains { $0.owner != nil }
+    var table = Table(
+      [
+        .left("ID"), .left("NAME", .cut), .left("STATE"), .right("TOTAL"), .right("OK", .goes(3)), .right("NOT OK"),
+        .right("LEFT", .goes(2)), .right("AGE"), .left("CREATED", .goes(4)),
+      ] + (hasOwners ? [.left("OWNER", .goes(1))] : []))
     let now = WallClock.now
-    for element in answers.flatMap({ $0["batches"]?.elements ?? [] }) {
-      guard let batch = BatchStatus(element) else { continue }
-      table.add([
-        batch.id, batch.name ?? "-", batch.shownState, Quantity.count(batch.total) + (batch.isGrowing ? "+" : ""),
-        Quantity.count(batch.ok), Quantity.count(batch.notOK), Quantity.count(batch.running + batch.queued),
-        UUIDv7(batch.id).map { Quantity.age(seconds: Double(now.milliseconds - $0.time.milliseconds) / 1e3) } ?? "-",
-        batch.createdAt ?? "-",
-      ])
+    for batch in batches {
+      table.add(
+        [
+          batch.id, batch.name ?? "-", batch.shownState, Quantity.count(batch.total) + (batch.isGrowing ? "+" : ""),
+          Quantity.count(batch.ok), Quantity.count(batch.notOK), Quantity.count(batch.running + batch.queued),
+          UUIDv7(batch.id).map { Quantity.age(seconds: Double(now.milliseconds - $0.time.milliseconds) / 1e3) } ?? "-",
+          batch.createdAt ?? "-",
+        ] + (hasOwners ? [batch.owner ?? "-"] : []))
     }
     return table.rows.isEmpty ? "no batches\n" : table.text(width: width)
   }

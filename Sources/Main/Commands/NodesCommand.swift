@@ -1,6 +1,9 @@
+import Clockwork
 import Flags
+import Gossip
 import HTTP
 import JSON
+import Loop
 
 extension Command {
   static let nodes = Command(
@@ -101,6 +104,9 @@ enum NodesCommand {
     if node["slow"]?.bool == true { words.append("slow") }
     if node["draining"]?.bool == true { words.append("draining") }
     if node["open"]?.bool == true { words.append("open") }
+    if [CertificateExpiry](ofMember: node).contains(where: { $0.time <= WallClock.now }) {
+      words.append("certificate expired")
+    }
     let suspecting = node["suspected_by"]
     let accusers = suspecting?.string.map { [$0] } ?? suspecting?.elements?.compactMap(\.string) ?? []
     if !accusers.isEmpty { words.append("by \(accusers.joined(separator: " "))") }
