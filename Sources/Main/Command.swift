@@ -46,10 +46,14 @@ struct Command: Sendable {
   /// In the order of the help page.
   static let all: [Command] = groups.flatMap { $0.commands }
 
+  /// What other tools call a command. Their spelling would suggest an unrelated one.
+  private static let synonyms = ["status": "top", "ps": "batches", "list": "batches", "members": "nodes"]
+
   /// - Throws: `UsageError` that names the nearest command.
   static func named(_ name: String) throws(UsageError) -> Command {
     if let command = all.first(where: { $0.name == name }) { return command }
-    let nearest = all.map { (distance: FlagScanner.editDistance($0.name, name), name: $0.name) }.min { $0 < $1 }
+    let meant = synonyms[name] ?? name
+    let nearest = all.map { (distance: FlagScanner.editDistance($0.name, meant), name: $0.name) }.min { $0 < $1 }
     guard let nearest, nearest.distance <= max(2, name.count / 2) else {
       throw UsageError("no command '\(Table.printable(name))'; `ignareo help` lists them")
     }

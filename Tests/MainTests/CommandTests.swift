@@ -22,7 +22,9 @@ import Testing
 
   @Test(
     "an unknown command names the nearest one",
-    arguments: [("submt", "submit"), ("node-s", "nodes"), ("cancle", "cancel"), ("result", "results")])
+    arguments: [
+      ("submt", "submit"), ("node-s", "nodes"), ("cancle", "cancel"), ("result", "results"), ("status", "top"),
+    ])
   func nearest(_ name: String, _ nearest: String) {
     let error = #expect(throws: UsageError.self) { try Command.named(name) }
     #expect(error?.text == "no command '\(name)'; did you mean '\(nearest)'?")
