@@ -112,7 +112,10 @@ function cell(pen, [place, state, load], [x, y, wide, tall], isNamed) {
 }
 
 function shortened(pen, name, room) {
-  let end = name.length;
-  while (end > 1 && pen.measureText(name.slice(0, end) + "…").width > room) end -= 1;
-  return end === name.length || pen.measureText(name).width <= room ? name : name.slice(0, end) + "…";
+  // The names of a fleet usually differ only at the end.
+  const elided = kept => name.slice(0, Math.floor(kept / 2)) + "…" + name.slice(-Math.ceil(kept / 2));
+  if (pen.measureText(name).width <= room) return name;
+  let kept = name.length - 1;
+  while (kept > 1 && pen.measureText(elided(kept)).width > room) kept -= 1;
+  return elided(kept);
 }
