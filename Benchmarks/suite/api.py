@@ -94,8 +94,8 @@ class GoServer(workshop.Process):
         return f"http://127.0.0.1:{self.port}{path}"
 
 
-def wrk(url, connections, *flags):
-    command = [workshop.program("wrk"), "-t1", f"-c{connections}", f"-d{SECONDS}s", *flags, url]
+def wrk(url, connections, *flags, seconds=SECONDS):
+    command = [workshop.program("wrk"), "-t1", f"-c{connections}", f"-d{seconds:g}s", f"-T{seconds:g}s", *flags, url]
     text, processor = workshop.output(command, workshop.CLIENT_CORE)
     if "Non-2xx" in text or "Socket errors" in text:
         raise RuntimeError(f"wrk met failures at {url}: {text[-300:]}")

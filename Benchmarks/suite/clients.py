@@ -17,9 +17,10 @@ class Clients:
     expected: the bytes of each body; authorities: the environment that names them; flags: of those that know `web`.
     """
 
-    def __init__(self, url, connections, expected, authorities=None, flags=()):
+    def __init__(self, url, connections, expected, authorities=None, flags=(), seconds=SECONDS):
         self.url, self.connections, self.expected, self.flags = url, connections, expected, flags
-        self.common = [url, str(connections), str(SECONDS)]
+        self.seconds = seconds
+        self.common = [url, str(connections), str(seconds)]
         self.environment = {"GOMAXPROCS": "1", **curve.environment(), **(authorities or {})}
 
     def ignareo(self, *flags):
@@ -60,7 +61,7 @@ class Clients:
         """It checks no certificate."""
 
         def once():
-            text, processor = wrk(self.url, self.connections)
+            text, processor = wrk(self.url, self.connections, seconds=self.seconds)
             requests = int(re.search(r"(\d+) requests in", text).group(1))
             rate = float(re.search(r"Requests/sec: +([\d.]+)", text).group(1))
             return {"rate": rate, "cpu": processor / requests * 1e6}
@@ -71,10 +72,11 @@ class Clients:
         def once():
             text, _ = workshop.output(list(command), workshop.CLIENT_CORE, self.environment)
             figures = json.loads(text)
-            if not figures["n"]:
-                raise RuntimeError(f"{command[0]} had no answer in {SECONDS:g} s")
             if figures["err"] > figures["n"] / 1000:
                 raise RuntimeError(f"{command[0]} failed {figures['err']} times")
+            if not figures["n"]:
+                # It was still in its handshakes.
+                return {"rate": 0}
             size = figures.get("bytes", 0) / figures["n"]
             if size and abs(size - self.expected) > self.expected / 100:
                 raise RuntimeError(f"{command[0]} read {size:.0f} bytes of a body, not {self.expected}")

@@ -68,8 +68,10 @@ def plain_at(connections, nginx, contest):
 
 def tls(nginx, contest):
     figures = []
-    for connections in (64, 1000):
-        clients = Clients(nginx.secure_url("kept"), connections, SMALL_BYTES, nginx.authority.environment)
+    # With P-384, a thousand handshakes alone can take six seconds.
+    for connections, seconds in ((64, 2), (1000, 15)):
+        url, authorities = nginx.secure_url("kept"), nginx.authority.environment
+        clients = Clients(url, connections, SMALL_BYTES, authorities, seconds=seconds)
         found = {
             "ignareo": clients.ignareo(),
             "wrk": clients.wrk(),
