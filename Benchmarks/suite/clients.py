@@ -75,8 +75,10 @@ class Clients:
             if figures["err"] > figures["n"] / 1000:
                 raise RuntimeError(f"{command[0]} failed {figures['err']} times")
             if not figures["n"]:
-                # It was still in its handshakes.
-                return {"rate": 0}
+                if command[0] == workshop.product("Benchmark"):
+                    raise RuntimeError(f"{command[0]} got no response in {self.seconds:g} s")
+                # A peer that is still in its handshakes counts as not measured.
+                return {}
             size = figures.get("bytes", 0) / figures["n"]
             if size and abs(size - self.expected) > self.expected / 100:
                 raise RuntimeError(f"{command[0]} read {size:.0f} bytes of a body, not {self.expected}")

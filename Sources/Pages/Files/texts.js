@@ -124,7 +124,7 @@ const texts = {
     "No reachable node supports the task type {type}: {tasks} queued ({age})",
     "{tasks} 需要任务类型 {type}，但没有可连接的节点支持（{age}）",
   ],
-  problem_where: ["No reachable node has the tags {tags}: {tasks} queued ({age})", "{tasks}：没有带 {tags} 的可用节点（{age}）"],
+  problem_where: ["No reachable node has the tags {tags}: {tasks} queued ({age})", "{tasks}：无可连接节点带有 {tags}（{age}）"],
   problem_node: ["{node} is {state} and has {tasks} ({age})", "{node} {state}，占有 {tasks}（{age}）"],
   problem_journal: ["Journal error: {text}", "磁盘有问题：{text}"],
   problem_errors: ["Failures per minute: {count}, with {code}{host}", "每分钟 {count} 次失败：{code}{host}"],
