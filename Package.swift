@@ -7,7 +7,7 @@ import PackageDescription
 /// `Tests/run` builds everything once, which takes a third less time with one compiler process per module.
 let isTestBuild = Context.environment["IGNAREO_TEST_BUILD"] != nil
 
-let settings: [SwiftSetting] =
+let common: [SwiftSetting] =
   [
     .enableUpcomingFeature("ExistentialAny"),
     .enableUpcomingFeature("MemberImportVisibility"),
@@ -18,13 +18,18 @@ let settings: [SwiftSetting] =
   + (Context.environment["IGNAREO_STRICT"] == nil ? [] : [.treatAllWarnings(as: .error)])
   + (isTestBuild ? [.unsafeFlags(["-wmo", "-num-threads", "2"])] : [])
 
+/// Without the optimizer, this pass of Swift 6.3 makes code read freed memory after a `_read` accessor or an indirect
+/// enum's payload (swiftlang/swift#89836 and #91283, fixed in 6.4). `Cluster/demo` turns it off too.
+let settings =
+  common + [.unsafeFlags(["-Xfrontend", "-disable-large-loadable-types-reg2mem"], .when(configuration: .debug))]
+
 /// Pure: no I/O, no clock, no randomness of its own, no Foundation.
 ///
 /// `Tests/run` has the optimizer for these, and all assertions: their tests compute for many minutes without it.
 func machine(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
   let optimized = ["-O", "-assert-config", "Debug"]
   return .target(
-    name: name, dependencies: dependencies, swiftSettings: settings + (isTestBuild ? [.unsafeFlags(optimized)] : []))
+    name: name, dependencies: dependencies, swiftSettings: isTestBuild ? common + [.unsafeFlags(optimized)] : settings)
 }
 
 func target(_ name: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []) -> Target {
