@@ -375,6 +375,17 @@ def test_s3_aborts_a_failed_upload(s3_node, site, bucket, s3):
     assert (s3.operations.count("abort"), bucket.uploads()) == (s3.operations.count("create"), [])
 
 
+def test_s3_retries_an_abort(s3_node, site, bucket, s3):
+    s3.faults["abort"] = [s3_error(500, "InternalError"), s3_error(503, "SlowDown")]
+    error(s3_node.save(site.add("/f", File(LARGE, has_etag=False, cuts=[18 * MIB]))))
+    assert (s3.operations.count("abort"), bucket.uploads()) == (3, [])
+
+
+def test_s3_gives_up_an_abort_and_reports_the_download_error(s3_node, site, s3):
+    s3.faults["abort"] = [s3_error(503, "SlowDown")] * 100
+    assert error(s3_node.save(site.add("/f", File(LARGE, has_etag=False, cuts=[18 * MIB]))))["code"] == "lost"
+
+
 def test_s3_faults_name_the_fix_and_no_credentials(start, s3_node, site, s3, aws):
     s3.faults["put"] = [s3_error(403, "SignatureDoesNotMatch", SECRET)] * 2
     message = error(s3_node.save(site.add("/f", b"body")))["message"]

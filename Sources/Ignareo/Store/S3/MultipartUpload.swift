@@ -69,7 +69,7 @@ final class MultipartUpload: @unchecked Sendable {
   func abort() async {
     sending?.cancel()
     _ = await sending.take()?.result
-    await client.sendLast(S3Store.Request(method: "DELETE", key: key.path, query: query))
+    await client.sendCleanup(S3Store.Request(method: "DELETE", key: key.path, query: query))
   }
 
   private func finishSending() async throws {

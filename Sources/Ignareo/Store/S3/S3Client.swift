@@ -49,11 +49,12 @@ struct S3Client: Sendable {
     }
   }
 
-  /// One try that also works in a cancelled task, and whose outcome does not matter.
-  func sendLast(_ request: S3Store.Request) async {
-    var signed = store.signed(request).request
-    signed.timeout = StoreLimits.abortTimeout
-    await runner.loop.start { [signed] _ in _ = await store.transport.fetch(signed) }.value
+  /// Retries for at most `StoreLimits.abortTimeout`, also in a cancelled task, and ignores the outcome.
+  func sendCleanup(_ request: S3Store.Request) async {
+    let sending = runner.loop.start { _ in _ = try? await send(request) }
+    let deadline = runner.loop.schedule(after: StoreLimits.abortTimeout) { sending.cancel() }
+    await sending.value
+    deadline.cancel()
   }
 
   private func backOff(after tries: Int, orThrow failure: TaskFailure) async throws {
