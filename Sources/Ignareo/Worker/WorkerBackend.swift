@@ -10,7 +10,8 @@ protocol WorkerBackend: AnyObject, Sendable {
 extension WorkerBackend {
   /// Waits, in a task of any loop, until a process has responded. Cancelling the task stops the call.
   func outcome(of call: WorkerCall, isolation: isolated (any Actor)? = #isolation) async -> WorkerOutcome {
-    await withTaskCancellationHandler {
+    defer { call.acquire() }
+    return await withTaskCancellationHandler {
       _ = isolation  // Mentioned, so that the closure is isolated like its caller: else it costs two enqueues.
       return await withUnsafeContinuation { (continuation: WorkerCall.Continuation) in
         if loop.isCurrent { submit(call, continuation) } else { loop.execute { self.submit(call, continuation) } }

@@ -1,5 +1,6 @@
 internal import JSON
 internal import Messages
+internal import Synchronization
 
 /// How a worker's pool has dealt with one attempt at a task.
 enum WorkerOutcome: Sendable {
@@ -48,6 +49,9 @@ final class WorkerCall: @unchecked Sendable {
   var diagnostics: [UInt8]?
   /// Called when a process first has it.
   private var whenHeld: (() -> Void)?
+  /// The continuation already orders the two threads, but the thread sanitizer misses that if it is resumed before its
+  /// task has suspended.
+  private let handOver = Atomic(false)
 
   init(_ arguments: JSONValue, whenHeld: @escaping () -> Void = {}) {
     (self.arguments, self.whenHeld) = (arguments, whenHeld)
@@ -96,6 +100,10 @@ final class WorkerCall: @unchecked Sendable {
   func finish(_ outcome: WorkerOutcome) {
     let continuation = self.continuation
     state = .over
+    handOver.store(true, ordering: .releasing)
     continuation?.resume(returning: outcome)
   }
+
+  /// The task that waited calls this before it reads what the pool has written.
+  func acquire() { _ = handOver.load(ordering: .acquiring) }
 }
