@@ -237,7 +237,8 @@ import Testing
     try await TestCoordinator.run { coordinator in
       let node = try coordinator.node("n1")
       for round in 1...3 {
-        _ = try await coordinator.done(try await coordinator.submit(tasks(2)))
+        // One task makes one shard. On a busy machine the node looks slow, and a larger batch would be split.
+        _ = try await coordinator.done(try await coordinator.submit(tasks(1)))
         let finished = node.shards.prefix(round - 1).map(\.id)
         #expect(Set(node.done + node.forgotten).isSuperset(of: finished))
         // The acknowledgement follows the results, in the loop's next turns.
