@@ -23,17 +23,35 @@ let common: [SwiftSetting] =
 let settings =
   common + [.unsafeFlags(["-Xfrontend", "-disable-large-loadable-types-reg2mem"], .when(configuration: .debug))]
 
+/// The directories of `Sources`, lowest layer first. A target imports only from its own layer and lower ones.
+let layers: KeyValuePairs = [
+  "System": ["CCurl", "CLinux", "COpenSSL"],
+  "Primitives": ["Checksum", "Clockwork", "Digests"],
+  "Formats": ["HTML", "JSON", "JSONScan", "Pattern", "Substitution", "XML"],
+  "Protocols": ["DNS", "HTTP", "Messages", "Postgres", "Swim"],
+  "Machines": ["Batch", "Crawl", "Flow", "Gate", "Pagination", "Simulation", "Tables"],
+  "IO": ["Charsets", "Flags", "Loop", "Net", "OpenAPIFiles", "TLS"],
+  "Members": ["Coordinator", "Gossip", "Ignareo", "Pages", "Role"],
+  "Program": ["Main"],
+]
+
+func path(of target: String) -> String {
+  guard let layer = layers.first(where: { $0.value.contains(target) }) else { fatalError("add \(target) to `layers`") }
+  return "Sources/\(layer.key)/\(target)"
+}
+
 /// Pure: no I/O, no clock, no randomness of its own, no Foundation.
 ///
 /// `Tests/run` has the optimizer for these, and all assertions: their tests compute for many minutes without it.
 func machine(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
   let optimized = ["-O", "-assert-config", "Debug"]
   return .target(
-    name: name, dependencies: dependencies, swiftSettings: isTestBuild ? common + [.unsafeFlags(optimized)] : settings)
+    name: name, dependencies: dependencies, path: path(of: name),
+    swiftSettings: isTestBuild ? common + [.unsafeFlags(optimized)] : settings)
 }
 
 func target(_ name: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []) -> Target {
-  .target(name: name, dependencies: dependencies, exclude: exclude, swiftSettings: settings)
+  .target(name: name, dependencies: dependencies, path: path(of: name), exclude: exclude, swiftSettings: settings)
 }
 
 /// A program that sees of the package what a user's program sees, outside Sources.
@@ -42,13 +60,17 @@ func program(_ name: String, _ path: String, _ dependencies: [Target.Dependency]
     name: name, dependencies: dependencies, path: path, packageAccess: false, swiftSettings: settings)
 }
 
-func tests(of name: String, _ dependencies: [Target.Dependency], resources: [Resource] = []) -> Target {
-  .testTarget(name: "\(name)Tests", dependencies: dependencies, resources: resources, swiftSettings: settings)
+func tests(of name: String, _ dependencies: [Target.Dependency], kind: String = "Unit", resources: [Resource] = [])
+  -> Target
+{
+  .testTarget(
+    name: "\(name)Tests", dependencies: dependencies, path: "Tests/\(kind)/\(name)Tests", resources: resources,
+    swiftSettings: settings)
 }
 
 /// What test targets share.
 func sharedByTests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-  .target(name: name, dependencies: dependencies, path: "Tests/\(name)", swiftSettings: settings)
+  .target(name: name, dependencies: dependencies, path: "Tests/Support/\(name)", swiftSettings: settings)
 }
 
 let package = Package(
@@ -58,9 +80,11 @@ let package = Package(
     .executable(name: "ignareo", targets: ["Main"]),
   ],
   targets: [
-    .systemLibrary(name: "CLinux"),
-    .systemLibrary(name: "CCurl", pkgConfig: "libcurl", providers: [.apt(["libcurl4-openssl-dev"])]),
-    .systemLibrary(name: "COpenSSL", pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
+    .systemLibrary(name: "CLinux", path: path(of: "CLinux")),
+    .systemLibrary(
+      name: "CCurl", path: path(of: "CCurl"), pkgConfig: "libcurl", providers: [.apt(["libcurl4-openssl-dev"])]),
+    .systemLibrary(
+      name: "COpenSSL", path: path(of: "COpenSSL"), pkgConfig: "openssl", providers: [.apt(["libssl-dev"])]),
 
     machine("Clockwork"),
     target("JSONScan"),
@@ -120,7 +144,7 @@ let package = Package(
         "Clockwork", "JSON", "HTTP", "Messages", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role", "Ignareo",
         "Batch", "Coordinator", "Simulation", "Tables", "Crawl", "Flow", "Pagination",
       ],
-      swiftSettings: settings, plugins: ["Commit"]),
+      path: path(of: "Main"), swiftSettings: settings, plugins: ["Commit"]),
     .plugin(name: "Commit", capability: .buildTool, path: "Cluster/packaging/commit"),
 
     program("Benchmark", "Benchmarks/Program", ["Ignareo"]),
@@ -177,9 +201,9 @@ let package = Package(
     tests(of: "Simulation", ["Simulation", "Swim"]),
     tests(
       of: "Main", ["Main", "Digests", "Flags", "Gossip", "JSON", "Loop", "Net", "HTTP", "Clockwork", "Simulation"]),
-    tests(of: "Tidy", []),
-    tests(of: "Interop", ["Gossip", "Swim", "Loop", "JSON", "HTTP", "Clockwork"]),
-    tests(of: "Cluster", ["Clockwork", "JSON", "HTTP", "Loop", "Net"]),
+    tests(of: "Tidy", [], kind: "Style"),
+    tests(of: "Interop", ["Gossip", "Swim", "Loop", "JSON", "HTTP", "Clockwork"], kind: "EndToEnd"),
+    tests(of: "Cluster", ["Clockwork", "JSON", "HTTP", "Loop", "Net"], kind: "EndToEnd"),
   ],
   swiftLanguageModes: [.v6]
 )
