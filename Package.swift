@@ -2,7 +2,7 @@
 import PackageDescription
 
 // Arrows point one way: pure machines <- loop <- net <- gossip <- role <- node, coordinator <- program.
-// Tests/TidyTests reads this file and holds every import against it.
+// Tests/Style/TidyTests reads this file and holds every import against it.
 
 /// `Tests/run` builds everything once, which takes a third less time with one compiler process per module.
 let isTestBuild = Context.environment["IGNAREO_TEST_BUILD"] != nil

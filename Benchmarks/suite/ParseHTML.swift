@@ -1,6 +1,7 @@
 import Glibc
 
-/// Our side of Benchmarks/peers/parse_html.py, with the same input and output. crawl.py compiles it with Sources/HTML.
+/// Our side of Benchmarks/peers/parse_html.py, with the same input and output. crawl.py compiles it with
+/// Sources/Formats/HTML.
 @main
 struct ParseHTML {
   static func main() throws {

@@ -175,9 +175,10 @@ def html(_nginx: Sites, contest: Contest) -> list[Figure]:
 
 
 def driver() -> str:
-    """Compiles Sources/HTML with its driver. As a target of the package, it would lengthen every build."""
+    """Compiles Sources/Formats/HTML with its driver. As a target of the package, it would lengthen every build."""
     program = Path(workshop.PLACE, "parse_html")
-    sources = [*Path(workshop.ROOT, "Sources/HTML").rglob("*.swift"), Path(__file__).with_name("ParseHTML.swift")]
+    module = Path(workshop.ROOT, "Sources/Formats/HTML")
+    sources = [*module.rglob("*.swift"), Path(__file__).with_name("ParseHTML.swift")]
     if not program.exists() or program.stat().st_mtime < max(path.stat().st_mtime for path in sources):
         program.parent.mkdir(exist_ok=True)
         flags = ["-O", "-wmo", "-swift-version", "6", "-parse-as-library", "-package-name", "ignareo"]

@@ -74,7 +74,7 @@ def counted(program: str, folder: str) -> list[str]:
 
 
 def needs_released() -> str | None:
-    return needs((os.path.exists(RELEASED), "the first release, which Tests/upgrade builds"))
+    return needs((os.path.exists(RELEASED), "the first release, which Tests/Release/upgrade builds"))
 
 
 def pinned(core, command):

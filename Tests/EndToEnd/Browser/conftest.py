@@ -53,7 +53,7 @@ def cluster(tmp_path_factory):
     kept = {name: value for name, value in os.environ.items() if not name.startswith("IGNAREO")}
     worker = shlex.join([sys.executable, "-m", "ignareo", "work", f"{HERE}/prices.py:price"])
     kept.update(
-        PYTHONPATH=str(HERE.parents[1] / "Cluster/python"),
+        PYTHONPATH=str(HERE.parents[2] / "Cluster/python"),
         IGNAREO_WORKER=f"price=exec {worker}",
         IGNAREO_WORKER_PROCESSES="price=1",
     )

@@ -1,6 +1,6 @@
 """What the dashboard costs in front of a thousand nodes:
 
-IGNAREO=.build/release/ignareo python Tests/Browser/figures.py [NODES]
+IGNAREO=.build/release/ignareo python Tests/EndToEnd/Browser/figures.py [NODES]
 
 The coordinator is a real one; `nodes/nodes.go` stands for the nodes, and needs Go and Debian's memberlist library. Each
 node has another load each second, so that all cells change.

@@ -1,6 +1,6 @@
 """The memory of the dashboard's page in front of a working cluster, now and then for an hour:
 
-IGNAREO=.build/release/ignareo python Tests/Browser/hour.py [MINUTES]
+IGNAREO=.build/release/ignareo python Tests/EndToEnd/Browser/hour.py [MINUTES]
 
 One browser shows the overview, another a batch that lasts longer than this does. Garbage is collected before each look.
 A line has the minute, the page, the heap of its scripts, the elements in its document, and the memory of its process.

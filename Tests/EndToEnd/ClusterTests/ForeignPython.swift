@@ -1,8 +1,8 @@
 import Foundation
 import Testing
 
-/// Programs in `Tests/Interop` that speak to ours, run by Debian's Python with Debian's packages: another Python may
-/// lack them.
+/// Programs in `Tests/EndToEnd/Interop` that speak to ours, run by Debian's Python with Debian's packages: another
+/// Python may lack them.
 enum ForeignPython {
   private static let python = URL(filePath: "/usr/bin/python3")
   private static let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
@@ -14,7 +14,7 @@ enum ForeignPython {
     return (try? await run(["-c", "import \(module)"]))?.status == 0
   }
 
-  /// - Parameter script: its path in `Tests/Interop`.
+  /// - Parameter script: its path in `Tests/EndToEnd/Interop`.
   static func run(
     script: String, _ arguments: String...
   ) async throws -> (status: Int32, output: String) {

@@ -4,7 +4,7 @@ import Testing
 
 /// The package's root is three folders above this file.
 private let example = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-  .deletingLastPathComponent().appending(path: "Cluster/examples/fetch_worker.py").path
+  .deletingLastPathComponent().deletingLastPathComponent().appending(path: "Cluster/examples/fetch_worker.py").path
 
 @Suite("Workers in a cluster", .serialized, .timeLimit(.minutes(5))) struct WorkerTests {
   @Test("a batch of a worker's tasks runs on all nodes, whose processes end with them")

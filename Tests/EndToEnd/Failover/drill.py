@@ -1,4 +1,4 @@
-"""One group in network namespaces that goes through failovers; `Tests/failovers` runs several side by side.
+"""One group in network namespaces that goes through failovers; `Tests/Endurance/failovers` runs several side by side.
 
 Usage: drill.py FAULT...   Prints a line of JSON for each, and exits with 1 at the first broken guarantee.
 """

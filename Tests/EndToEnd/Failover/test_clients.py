@@ -15,7 +15,7 @@ from group import assert_ran_once, posts
 from harness import ENVIRONMENT, TIMEOUT_S, Site, finish, ignareo, results, start, write
 from machine import wait_until
 
-PACKAGE = pathlib.Path(__file__).parents[2] / "Cluster" / "python"
+PACKAGE = pathlib.Path(__file__).parents[3] / "Cluster" / "python"
 SHIPPING_SCRIPT = """
 import sys
 from ignareo import Cluster

@@ -1,11 +1,11 @@
 import Foundation
 
-/// The real memberlist node in `Tests/Interop/memberlist-peer`, built with Go against Debian's library.
+/// The real memberlist node in `Tests/EndToEnd/Interop/memberlist-peer`, built with Go against Debian's library.
 enum PeerProgram {
   static let missing = "go or Debian's golang-github-hashicorp-memberlist-dev is missing: Tests/run installs both"
 
   private static let root = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-    .deletingLastPathComponent()
+    .deletingLastPathComponent().deletingLastPathComponent()
   private static let folder = root.appending(path: ".build/interop")
   /// One that was built against another memberlist, to run all of this against it.
   private static let given = ProcessInfo.processInfo.environment["IGNAREO_MEMBERLIST_PEER"]
@@ -20,7 +20,7 @@ enum PeerProgram {
     let process = Process()
     process.executableURL = go
     process.arguments = ["build", "-o", binary.path(percentEncoded: false), "peer.go"]
-    process.currentDirectoryURL = root.appending(path: "Tests/Interop/memberlist-peer")
+    process.currentDirectoryURL = root.appending(path: "Tests/EndToEnd/Interop/memberlist-peer")
     let settings = [
       "GO111MODULE": "off", "GOPATH": "/usr/share/gocode", "GOFLAGS": "",
       "GOCACHE": folder.appending(path: "go-cache").path(percentEncoded: false),

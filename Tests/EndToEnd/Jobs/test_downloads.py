@@ -1,4 +1,4 @@
-"""The `http` argument `save`, through a real node: IGNAREO=PROGRAM pytest Tests/Jobs"""
+"""The `http` argument `save`, through a real node: IGNAREO=PROGRAM pytest Tests/EndToEnd/Jobs"""
 
 import gzip
 import os

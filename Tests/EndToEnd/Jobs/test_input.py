@@ -1,4 +1,4 @@
-"""Input files as users bring them, through the real program: IGNAREO=PROGRAM pytest Tests/Jobs/test_input.py"""
+"""Input files as users bring them, through the real program."""
 
 import gzip
 import http.server

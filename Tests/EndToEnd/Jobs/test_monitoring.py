@@ -13,7 +13,7 @@ import time
 import pytest
 from harness import ENVIRONMENT, PROGRAM, TIMEOUT_S, ignareo, results, until
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 ALERTS = ROOT / "Cluster/monitoring/alerts.yml"
 ECHO = {"task": "echo"}
 

@@ -18,7 +18,7 @@ import urllib.parse
 import pytest
 from harness import ENVIRONMENT, TIMEOUT_S, Cluster, ignareo, results, write
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 NGINX = shutil.which("nginx") or "/usr/sbin/nginx"
 CONFIGURATION = """
 daemon off; master_process off; pid nginx.pid; events {}

@@ -15,7 +15,7 @@ import subprocess
 import pytest
 from harness import ENVIRONMENT, PROGRAM, Site, finish, results, table, write
 
-RECIPES = (pathlib.Path(__file__).parents[2] / "Cluster/docs/recipes.md").read_text()
+RECIPES = (pathlib.Path(__file__).parents[3] / "Cluster/docs/recipes.md").read_text()
 ROWS = 300
 with_and_without_kill = pytest.mark.parametrize("is_killed", [False, True])
 

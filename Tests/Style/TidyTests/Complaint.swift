@@ -24,11 +24,11 @@ struct TreeFile {
 
   var name: String { String(path.split(separator: "/").last ?? "") }
 
-  /// `Sources/Net/Server/HTTPServer.swift` belongs to `Net`, `Tests/NetTests/X.swift` to `NetTests`.
+  /// `Sources/IO/Net/Server/HTTPServer.swift` belongs to `Net`, `Tests/Unit/NetTests/X.swift` to `NetTests`.
   var target: String? {
     let parts = path.split(separator: "/")
-    guard parts.count >= 3, parts[0] == "Sources" || parts[0] == "Tests" else { return nil }
-    return String(parts[1])
+    guard parts.count >= 4, parts[0] == "Sources" || parts[0] == "Tests" else { return nil }
+    return String(parts[2])
   }
 
   func complain(_ line: Int, _ text: String) -> Complaint { Complaint(file: path, line: line, text: text) }

@@ -13,44 +13,64 @@ struct Manifest: Equatable {
     let folder: String
     /// The line of Package.swift that declares it.
     let line: Int
+    var isPure = false
+  }
+
+  struct Layer: Equatable {
+    let name: String
+    let targets: [String]
   }
 
   let targets: [Target]
+  /// Lowest first.
+  let layers: [Layer]
+
+  func layerIndex(of target: String) -> Int? { layers.firstIndex { $0.targets.contains(target) } }
 
   func target(_ name: String) -> Target? { targets.first { $0.name == name } }
 
-  /// The target that a file belongs to: `Sources/Net/Server/HTTPServer.swift` to `Net`.
+  /// The target that a file belongs to: `Sources/IO/Net/Server/HTTPServer.swift` to `Net`.
   func target(of file: TreeFile) -> Target? { targets.first { file.path.hasPrefix($0.folder + "/") } }
 
   init(_ text: String) {
     let code = SourceText(text).code.joined(separator: "\n")
     // Comments are blank in `code` and stand at the same offsets, so an opening found there is no comment's.
     let (all, shape) = (Array(text.utf8), Array(code.utf8))
+    let layers = Self.layers(in: text)
     var found: [Target] = []
     for (opening, kind) in Self.openings {
       for start in Self.places(of: Array(opening.utf8), in: shape) {
         let end = Self.closing(from: start, in: shape)
         let call = String(decoding: all[start..<end], as: UTF8.self)
         let names = Self.literals(call)
-        guard let name = names.first else { continue }
+        // The manifest's own functions have no name as a literal, but may have a default value.
+        guard let name = names.first, !call.contains("name: String"), !call.contains("name: name") else { continue }
         let line = 1 + all[..<start].count { $0 == UInt8(ascii: "\n") }
         let full = kind == .test ? name + "Tests" : name
         let folder =
           switch kind {
           case .program: names.count > 1 ? names[1] : ""
-          case .shared, .test: "Tests/\(full)"
-          case .system, .product: "Sources/\(name)"
+          case .shared: "Tests/Support/\(name)"
+          case .test: "Tests/\(call.firstMatch(of: /kind: "(\w+)"/)?.1 ?? "Unit")/\(full)"
+          case .system, .product: "Sources/\(layers.first { $0.targets.contains(name) }?.name ?? "")/\(name)"
           }
         found.append(
           Target(
-            name: full, kind: kind, arrows: kind == .system ? [] : Self.arrows(call), folder: folder, line: line))
+            name: full, kind: kind, arrows: kind == .system ? [] : Self.arrows(call), folder: folder, line: line,
+            isPure: opening == "machine("))
       }
     }
     targets = found.sorted { $0.line < $1.line }
+    self.layers = layers
+  }
+
+  private static func layers(in text: String) -> [Layer] {
+    guard let table = text.firstMatch(of: /(?s)let layers\W.*?\n\]/)?.0 else { return [] }
+    return table.matches(of: /"(\w+)": \[([^\]]*)\]/).map { Layer(name: String($0.1), targets: literals(String($0.2))) }
   }
 
   private static let openings: [(String, Kind)] = [
-    (".systemLibrary(name: ", .system), ("machine(\"", .product), ("target(\"", .product),
+    (".systemLibrary(", .system), ("machine(", .product), ("target(\"", .product),
     ("target(\n      \"", .product), (".executableTarget(", .product),
     ("program(\"", .program), ("sharedByTests(\"", .shared), ("tests(", .test),
   ]

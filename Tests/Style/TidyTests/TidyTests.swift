@@ -13,6 +13,7 @@ import Testing
     #expect(tree.swift.count > 20)
     #expect(tree.manifest.target("Net")?.arrows.contains("Loop") == true)
     #expect(tree.manifest.target("Main")?.arrows.contains("Ignareo") == true)
+    #expect(tree.manifest.target("Batch")?.isPure == true)
   }
 
   @Test("every import is an arrow of the manifest, and pure targets import nothing from outside")
@@ -20,6 +21,9 @@ import Testing
 
   @Test("every arrow of the manifest is used")
   func unusedArrows() { expectNone(Arrows.unused(tree.swift, tree.manifest)) }
+
+  @Test("no target depends on a higher layer")
+  func layers() { expectNone(Arrows.upward(tree.manifest)) }
 
   @Test("tasks are born on a loop")
   func tasks() { expectNone(tree.swift.flatMap(Calls.bareTask)) }
@@ -55,5 +59,5 @@ import Testing
   func caseCollisions() { expectNone(Layout.caseCollisions(tree.files.map(\.path))) }
 
   @Test("folders and targets are one and the same, and each target has tests")
-  func folders() { expectNone(Layout.folders(sources: tree.sources, tests: tree.tests, tree.manifest)) }
+  func folders() { expectNone(Layout.folders(tree.grouped, tree.manifest)) }
 }

@@ -5,12 +5,13 @@ struct Tree {
   let files: [TreeFile]
   let manifest: Manifest
   let topLevel: [String]
-  let sources: [String]
-  let tests: [String]
+  /// The entries of each layer of `Sources` and each kind of `Tests`, and the files beside those directories.
+  let grouped: [String]
 
-  /// Read once for all rules; the package's root is three folders above this file.
+  /// Read once for all rules; the package's root is four directories above this file.
   static let package = Tree(
-    root: URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent())
+    root: URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent()
+      .deletingLastPathComponent())
 
   init(root: URL) {
     let ignored = Ignored((try? String(contentsOf: root.appending(path: ".gitignore"), encoding: .utf8)) ?? "")
@@ -36,8 +37,8 @@ struct Tree {
     files = found
     manifest = Manifest(found.first { $0.path == "Package.swift" }?.lines.joined(separator: "\n") ?? "")
     topLevel = entries("")
-    sources = entries("Sources")
-    tests = entries("Tests")
+    let paths = found.map(\.path).filter { $0.hasPrefix("Sources/") || $0.hasPrefix("Tests/") }
+    grouped = Set(paths.map { $0.split(separator: "/").prefix(3).joined(separator: "/") }).sorted()
   }
 
   var swift: [TreeFile] { files.filter { $0.swift != nil } }

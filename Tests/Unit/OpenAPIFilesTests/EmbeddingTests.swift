@@ -4,7 +4,7 @@ import Testing
 
 @Suite struct EmbeddingTests {
   private static let directory = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-    .deletingLastPathComponent().appending(path: "Sources/OpenAPIFiles")
+    .deletingLastPathComponent().deletingLastPathComponent().appending(path: "Sources/IO/OpenAPIFiles")
 
   @Test("every JSON file in the target's directory is embedded unchanged")
   func embedded() throws {

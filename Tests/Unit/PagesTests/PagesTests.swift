@@ -5,7 +5,7 @@ import Testing
 /// What holds for the dashboard's files, which no compiler checks.
 @Suite struct PagesTests {
   private static let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-    .deletingLastPathComponent().appending(path: "Sources/Pages/Files")
+    .deletingLastPathComponent().deletingLastPathComponent().appending(path: "Sources/Members/Pages/Files")
 
   private let files: [String: Data]
 

@@ -1,6 +1,6 @@
 @testable import Pattern
 
-/// Backtracks over the syntax tree as Perl does: slow, and plainly right. Tests/fuzz compiles it, too.
+/// Backtracks over the syntax tree as Perl does: slow, and plainly right. Tests/Fuzzing/fuzz compiles it, too.
 struct NaiveMatcher {
   typealias Groups = [Range<Int>?]
 

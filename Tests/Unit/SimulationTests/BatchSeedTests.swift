@@ -2,7 +2,7 @@ import Simulation
 import Testing
 
 /// Five hundred seeds, spread over all scenarios and over clusters small enough that it takes seconds.
-/// `Tests/simulate` goes on with fresh ones.
+/// `Tests/Simulation/simulate` goes on with fresh ones.
 @Suite("five hundred seeds of batches in a virtual world", .serialized)
 struct BatchSeedTests {
   private static let shares = 20

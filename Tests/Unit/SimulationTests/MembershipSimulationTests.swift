@@ -80,7 +80,7 @@ struct MembershipSimulationTests {
     let command = "ignareo simulate membership --seed 9 --members 3 --scenario"
     for (origin, expected) in [
       (Scenario.Origin.builtIn, "\(command) calm"),
-      (.file("Tests/Scenarios/x.txt"), "\(command) Tests/Scenarios/x.txt"),
+      (.file("Tests/Simulation/Scenarios/x.txt"), "\(command) Tests/Simulation/Scenarios/x.txt"),
       (.file("my file.txt"), "\(command) 'my file.txt'"),
       (.inline("until 6s\n# it's"), "printf %s 'until 6s\n# it'\\''s' >scenario.txt; \(command) scenario.txt"),
     ] {

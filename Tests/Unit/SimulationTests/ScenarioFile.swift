@@ -2,7 +2,7 @@ import Foundation
 import Simulation
 import Testing
 
-/// A text of `Tests/Scenarios`: a scenario, and where a line `----` follows, what it must record, word for word.
+/// A text of `Tests/Simulation/Scenarios`: a scenario, and where a line `----` follows, what it must record.
 struct ScenarioFile: CustomTestStringConvertible, Sendable {
   let name: String
   let text: String
@@ -29,7 +29,7 @@ struct ScenarioFile: CustomTestStringConvertible, Sendable {
   var scenario: Scenario {
     get throws {
       var scenario = try Scenario(name: name, text: text)
-      scenario.origin = .file("Tests/Scenarios/\(name).txt")
+      scenario.origin = .file("Tests/Simulation/Scenarios/\(name).txt")
       return scenario
     }
   }
@@ -44,7 +44,7 @@ struct ScenarioFile: CustomTestStringConvertible, Sendable {
 
   static let all: [ScenarioFile] = {
     let folder = URL(fileURLWithPath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-      .appendingPathComponent("Scenarios")
+      .deletingLastPathComponent().appendingPathComponent("Simulation/Scenarios")
     let names = try! FileManager.default.contentsOfDirectory(atPath: folder.path).filter { $0.hasSuffix(".txt") }
     return names.sorted().map { try! ScenarioFile(folder.appendingPathComponent($0)) }
   }()

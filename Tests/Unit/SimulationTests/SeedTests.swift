@@ -3,7 +3,7 @@ import Swim
 import Testing
 
 /// Two hundred seeds, spread over all scenarios and over clusters small enough that it takes seconds.
-/// `Tests/simulate` goes on with fresh ones.
+/// `Tests/Simulation/simulate` goes on with fresh ones.
 @Suite("two hundred seeds in a virtual world", .serialized)
 struct SeedTests {
   private static let shares = 20

@@ -1,7 +1,7 @@
 package import JSON
 import OpenAPIFiles
 
-/// A role's OpenAPI 3.1 document, merged from the JSON files in `Sources/OpenAPIFiles`.
+/// A role's OpenAPI 3.1 document, merged from the JSON files in `Sources/IO/OpenAPIFiles`.
 ///
 /// A file may have `info`, `paths`, `defaultResponses`, and each kind of component as a top-level member:
 ///

@@ -95,7 +95,7 @@ package struct Scenario: Sendable {
   package var isWarm = false
   package var isChecked = true
   package var late = Late.nobody
-  /// What a file of `Tests/Scenarios` with an expected record is run with.
+  /// What a file of `Tests/Simulation/Scenarios` with an expected record is run with.
   package var members: Int?
   package var seed: UInt64?
 

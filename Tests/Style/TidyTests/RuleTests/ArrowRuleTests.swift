@@ -5,10 +5,20 @@ import Testing
     """
     .systemLibrary(name: "CLinux"),
     target("JSON"),
-    target("Batch", ["JSON"]),
+    machine("Batch", ["JSON"]),
     target("Loop", ["CLinux"]),
     tests(of: "Loop", ["Loop"]),
+    let layers = [
+      "System": ["CLinux"], "Machines": ["JSON", "Batch"], "IO": ["Loop"],
+    ]
     """)
+
+  @Test("a dependency may stay in its layer or point down, but not up")
+  func upward() {
+    #expect(Arrows.upward(manifest).isEmpty)
+    let inverted = Manifest("target(\"A\", [\"B\"]),\nlet layers = [\"Low\": [\"A\"], \"High\": [\"B\"],\n]")
+    #expect(Arrows.upward(inverted).map(\.line) == [1])
+  }
 
   @Test(
     "an import is found in every spelling",
@@ -26,17 +36,17 @@ import Testing
   @Test(
     "a pure target may import what it has an arrow to, and nothing from outside",
     arguments: [
-      ("Sources/Batch/A.swift", "import JSON", nil),
-      ("Sources/Batch/A.swift", "import Foundation", "is pure"),
-      ("Sources/Batch/A.swift", "import Glibc", "is pure"),
-      ("Sources/Batch/A.swift", "import Loop", "no arrow"),
-      ("Sources/Loop/A.swift", "import Glibc", nil),
-      ("Sources/Loop/A.swift", "import CLinux", nil),
-      ("Sources/Loop/A.swift", "import JSON", "no arrow"),
-      ("Sources/Loop/A.swift", "import Testing", "takes no packages"),
-      ("Sources/Loop/A.swift", "import NIO", "takes no packages"),
-      ("Tests/LoopTests/A.swift", "import Testing", nil),
-      ("Tests/LoopTests/A.swift", "import JSON", "no arrow"),
+      ("Sources/Machines/Batch/A.swift", "import JSON", nil),
+      ("Sources/Machines/Batch/A.swift", "import Foundation", "is pure"),
+      ("Sources/Machines/Batch/A.swift", "import Glibc", "is pure"),
+      ("Sources/Machines/Batch/A.swift", "import Loop", "no arrow"),
+      ("Sources/IO/Loop/A.swift", "import Glibc", nil),
+      ("Sources/IO/Loop/A.swift", "import CLinux", nil),
+      ("Sources/IO/Loop/A.swift", "import JSON", "no arrow"),
+      ("Sources/IO/Loop/A.swift", "import Testing", "takes no packages"),
+      ("Sources/IO/Loop/A.swift", "import NIO", "takes no packages"),
+      ("Tests/Unit/LoopTests/A.swift", "import Testing", nil),
+      ("Tests/Unit/LoopTests/A.swift", "import JSON", "no arrow"),
     ])
   func missing(_ path: String, _ line: String, _ complaint: String?) {
     let complaints = Arrows.missing(TreeFile(path, "// first\n" + line), manifest)
@@ -52,15 +62,20 @@ import Testing
   @Test("an arrow that nobody imports is reported at its target's line")
   func unused() {
     let files = [
-      TreeFile("Sources/Batch/A.swift", "let a = 1"), TreeFile("Sources/Loop/A.swift", "import CLinux"),
-      TreeFile("Tests/LoopTests/A.swift", "@testable import Loop"),
+      TreeFile("Sources/Machines/Batch/A.swift", "let a = 1"), TreeFile("Sources/IO/Loop/A.swift", "import CLinux"),
+      TreeFile("Tests/Unit/LoopTests/A.swift", "@testable import Loop"),
     ]
     #expect(Arrows.unused(files, manifest).map(\.line) == [3])
   }
 }
 
 @Suite struct LayoutRuleTests {
-  private let manifest = Manifest("target(\"A\"),\ntests(of: \"A\", [\"A\"]),\ntests(of: \"Tidy\", []),")
+  private let targets = "target(\"A\"),\ntests(of: \"A\", [\"A\"]),\ntests(of: \"Tidy\", [], kind: \"Style\"),"
+  private let entries = ["Sources/Low/A", "Tests/Unit/ATests", "Tests/Style/TidyTests"]
+
+  private func complaints(_ entries: [String], _ targets: String) -> [Complaint] {
+    Layout.folders(entries, Manifest(targets + "\nlet layers = [\"Low\": [\"A\", \"B\"],\n]"))
+  }
 
   @Test("the top level holds the allowed entries and dot files, no others")
   func topLevel() {
@@ -75,32 +90,30 @@ import Testing
 
   @Test("a tree whose folders and targets agree has no complaint")
   func agree() {
-    let tests = ["ATests", "TidyTests", "run", "Scenarios"]
-    #expect(Layout.folders(sources: ["A"], tests: tests, manifest).isEmpty)
+    #expect(complaints(entries + ["Tests/run", "Tests/Simulation/Scenarios"], targets).isEmpty)
   }
 
   @Test("stray folders, targets without a folder and suites without a target are reported")
   func disagree() {
-    let stray = Layout.folders(sources: ["A", "B"], tests: ["ATests", "BTests", "TidyTests"], manifest)
-    #expect(stray.map(\.file) == ["Sources/B", "Tests/BTests"])
-    let homeless = Layout.folders(sources: [], tests: ["TidyTests"], manifest)
-    #expect(homeless.map(\.line) == [1, 2])
-    let other = Manifest("target(\"A\"),\ntests(of: \"B\", []),")
-    let texts = Layout.folders(sources: ["A"], tests: ["BTests"], other).map(\.text)
+    let stray = ["Sources/Low/B", "Sources/High/A", "Tests/Unit/B", "Tests/EndToEnd/BTests", "Tests/script"]
+    #expect(complaints(entries + stray, targets).map(\.file) == stray)
+    #expect(complaints(["Tests/Style/TidyTests"], targets).map(\.line) == [1, 2])
+    let texts = complaints(["Sources/Low/A", "Tests/Unit/BTests"], "target(\"A\"),\ntests(of: \"B\", []),").map(\.text)
     #expect(texts.count == 2 && texts[0].contains("has no tests") && texts[1].contains("tests no target"))
   }
 
   @Test("what tests share has a folder beside theirs, and is of use to two of them at least")
   func shared() {
-    func folders(_ second: String, _ tests: [String] = ["ATests", "BTests", "S"]) -> [String] {
-      let manifest = Manifest(
+    func folders(_ second: String, _ support: [String] = ["Tests/Support/S"]) -> [String] {
+      let targets =
         "target(\"A\"),\ntarget(\"B\"),\nsharedByTests(\"S\", [\"A\"]),\n"
-          + "tests(of: \"A\", [\"A\", \"S\"]),\ntests(of: \"B\", [\(second)]),")
-      return Layout.folders(sources: ["A", "B"], tests: tests, manifest).map(\.text)
+        + "tests(of: \"A\", [\"A\", \"S\"]),\ntests(of: \"B\", [\(second)]),"
+      let entries = ["Sources/Low/A", "Sources/Low/B", "Tests/Unit/ATests", "Tests/Unit/BTests"]
+      return complaints(entries + support, targets).map(\.text)
     }
     #expect(folders("\"S\"") == [])
     #expect(folders("").map { $0.contains("shared by no two suites") } == [true])
-    #expect(folders("\"S\"", ["ATests", "BTests"]).map { $0.contains("no folder") } == [true])
+    #expect(folders("\"S\"", []).map { $0.contains("no folder") } == [true])
   }
 
   @Test("what .gitignore leaves out is left out", arguments: [".build", ".build-x", "a.swp", "cache"])

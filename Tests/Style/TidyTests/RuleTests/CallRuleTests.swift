@@ -8,8 +8,8 @@ import Testing
       "Task<Void, Never> { }", "_ = try await Task.sleep(for: .seconds(1))",
     ])
   func bareTask(_ line: String) {
-    #expect(Calls.bareTask(TreeFile("Sources/Net/A.swift", "\n" + line)).map(\.line) == [2])
-    #expect(Calls.bareTask(TreeFile("Sources/Loop/A.swift", line)).isEmpty)
+    #expect(Calls.bareTask(TreeFile("Sources/IO/Net/A.swift", "\n" + line)).map(\.line) == [2])
+    #expect(Calls.bareTask(TreeFile("Sources/IO/Loop/A.swift", line)).isEmpty)
   }
 
   @Test(
@@ -20,18 +20,18 @@ import Testing
       "Batch.Task(index: 1)", "func wait(for task: Task<Int, Never>) -> Int",
     ])
   func noBareTask(_ line: String) {
-    let complaints = Calls.bareTask(TreeFile("Sources/Net/A.swift", line))
+    let complaints = Calls.bareTask(TreeFile("Sources/IO/Net/A.swift", line))
     #expect(complaints.isEmpty || line.hasPrefix("func"))
   }
 
   @Test("printing is reported outside the program", arguments: ["print(x)", "  debugPrint(x)", "{ dump(x) }"])
   func printing(_ line: String) {
-    #expect(Calls.print(TreeFile("Sources/Net/A.swift", line)).count == 1)
-    #expect(Calls.print(TreeFile("Sources/Main/A.swift", line)).isEmpty)
+    #expect(Calls.print(TreeFile("Sources/IO/Net/A.swift", line)).count == 1)
+    #expect(Calls.print(TreeFile("Sources/Program/Main/A.swift", line)).isEmpty)
   }
 
   @Test("other calls are no printing", arguments: ["fingerprint(x)", "table.print(x)", "let print = 1", "// print(x)"])
-  func noPrinting(_ line: String) { #expect(Calls.print(TreeFile("Sources/Net/A.swift", line)).isEmpty) }
+  func noPrinting(_ line: String) { #expect(Calls.print(TreeFile("Sources/IO/Net/A.swift", line)).isEmpty) }
 }
 
 @Suite struct GuardRuleTests {
@@ -39,9 +39,9 @@ import Testing
     "unchecked code without a guard's comment is reported",
     arguments: ["final class A: @unchecked Sendable {", "nonisolated(unsafe) var count = 0"])
   func unchecked(_ line: String) {
-    #expect(Guards.unchecked(TreeFile("Sources/Net/A.swift", "import Loop\n" + line)).map(\.line) == [2])
-    #expect(Guards.unchecked(TreeFile("Sources/Net/A.swift", "// Counts things.\n" + line)).count == 1)
-    #expect(Guards.unchecked(TreeFile("Sources/Net/A.swift", "/// Guarded by: the loop's thread.\n" + line)).isEmpty)
+    #expect(Guards.unchecked(TreeFile("Sources/IO/Net/A.swift", "import Loop\n" + line)).map(\.line) == [2])
+    #expect(Guards.unchecked(TreeFile("Sources/IO/Net/A.swift", "// Counts things.\n" + line)).count == 1)
+    #expect(Guards.unchecked(TreeFile("Sources/IO/Net/A.swift", "/// Guarded by: the loop's thread.\n" + line)).isEmpty)
   }
 
   @Test(
@@ -51,12 +51,12 @@ import Testing
       "let slots = UnsafeMutablePointer<Int>.allocate(capacity: 4)", "private var base: UnsafeRawBufferPointer?",
     ])
   func pointer(_ line: String) {
-    #expect(Guards.pointers(TreeFile("Sources/Net/A.swift", line)).count == 1)
-    #expect(Guards.pointers(TreeFile("Sources/Net/A.swift", "// Owned; freed in deinit.\n" + line)).isEmpty)
+    #expect(Guards.pointers(TreeFile("Sources/IO/Net/A.swift", line)).count == 1)
+    #expect(Guards.pointers(TreeFile("Sources/IO/Net/A.swift", "// Owned; freed in deinit.\n" + line)).isEmpty)
   }
 
   @Test(
     "a pointer in passing needs no comment",
     arguments: ["func write(_ bytes: UnsafeRawBufferPointer) {", "let n = send(UnsafeRawPointer(p))", "let a = 1"])
-  func passing(_ line: String) { #expect(Guards.pointers(TreeFile("Sources/Net/A.swift", line)).isEmpty) }
+  func passing(_ line: String) { #expect(Guards.pointers(TreeFile("Sources/IO/Net/A.swift", line)).isEmpty) }
 }

@@ -1,7 +1,7 @@
 import Testing
 
 @Suite struct LengthRuleTests {
-  private func file(_ text: String) -> TreeFile { TreeFile("Sources/Net/A.swift", text) }
+  private func file(_ text: String) -> TreeFile { TreeFile("Sources/IO/Net/A.swift", text) }
   private func lines(_ count: Int) -> String { Array(repeating: "  x()", count: count).joined(separator: "\n") }
 
   @Test("a file is long from its 401st line on")
@@ -66,21 +66,21 @@ import Testing
       #expect(Words.postponedWork(TreeFile("README.md", "a\n\(needle): b")).map(\.line) == [2])
     }
     for phrase in Words.postponedPhrases {
-      #expect(Words.postponedWork(TreeFile("Sources/Net/A.swift", "// \(phrase) it works")).count == 1)
-      #expect(Words.postponedWork(TreeFile("Sources/Net/A.swift", "\(phrase) in times {}")).isEmpty)
-      #expect(Words.postponedWork(TreeFile("Sources/Net/A.swift", "// \(phrase)here")).isEmpty)
+      #expect(Words.postponedWork(TreeFile("Sources/IO/Net/A.swift", "// \(phrase) it works")).count == 1)
+      #expect(Words.postponedWork(TreeFile("Sources/IO/Net/A.swift", "\(phrase) in times {}")).isEmpty)
+      #expect(Words.postponedWork(TreeFile("Sources/IO/Net/A.swift", "// \(phrase)here")).isEmpty)
     }
-    #expect(Words.postponedWork(TreeFile("Sources/Net/A.swift", "let mastodon = 1")).isEmpty)
+    #expect(Words.postponedWork(TreeFile("Sources/IO/Net/A.swift", "let mastodon = 1")).isEmpty)
   }
 
   @Test("a name that is a drawer is reported, in files and folders")
   func vagueName() {
     for name in Words.vagueNames {
-      #expect(Words.vagueName(TreeFile("Sources/Net/\(name).swift", "")).count == 1)
-      #expect(Words.vagueName(TreeFile("Sources/Net/String\(name)/A.swift", "")).count == 1)
-      #expect(Words.vagueName(TreeFile("Sources/Net/HTTP+\(name).swift", "")).count == 1)
+      #expect(Words.vagueName(TreeFile("Sources/IO/Net/\(name).swift", "")).count == 1)
+      #expect(Words.vagueName(TreeFile("Sources/IO/Net/String\(name)/A.swift", "")).count == 1)
+      #expect(Words.vagueName(TreeFile("Sources/IO/Net/HTTP+\(name).swift", "")).count == 1)
     }
-    #expect(Words.vagueName(TreeFile("Sources/Net/Utilization.swift", "")).isEmpty)
+    #expect(Words.vagueName(TreeFile("Sources/IO/Net/Utilization.swift", "")).isEmpty)
     #expect(Words.words(in: "HTTPConnection+closeNow2x.swift") == ["HTTPConnection", "close", "Now2x", "swift"])
   }
 }

@@ -49,6 +49,9 @@ import Testing
         program("Shop", "Cluster/Shop", ["B"]),
         tests(of: "B", ["B"]),
       ])
+    let layers: KeyValuePairs = [
+      "System": ["CLinux"], "IO": ["A", "B"], "Program": ["Main"],
+    ]
     """
 
   @Test("targets and arrows are read from the manifest's text, comments left out")
@@ -56,15 +59,15 @@ import Testing
     let manifest = Manifest(text)
     #expect(
       manifest.targets == [
-        .init(name: "CLinux", kind: .system, arrows: [], folder: "Sources/CLinux", line: 4),
-        .init(name: "A", kind: .product, arrows: [], folder: "Sources/A", line: 6),
-        .init(name: "B", kind: .product, arrows: ["A", "CLinux"], folder: "Sources/B", line: 7),
-        .init(name: "Main", kind: .product, arrows: ["A", "B"], folder: "Sources/Main", line: 8),
+        .init(name: "CLinux", kind: .system, arrows: [], folder: "Sources/System/CLinux", line: 4),
+        .init(name: "A", kind: .product, arrows: [], folder: "Sources/IO/A", line: 6),
+        .init(name: "B", kind: .product, arrows: ["A", "CLinux"], folder: "Sources/IO/B", line: 7),
+        .init(name: "Main", kind: .product, arrows: ["A", "B"], folder: "Sources/Program/Main", line: 8),
         .init(name: "Shop", kind: .program, arrows: ["B"], folder: "Cluster/Shop", line: 14),
-        .init(name: "BTests", kind: .test, arrows: ["B"], folder: "Tests/BTests", line: 15),
+        .init(name: "BTests", kind: .test, arrows: ["B"], folder: "Tests/Unit/BTests", line: 15),
       ])
     #expect(manifest.target(of: TreeFile("Cluster/Shop/A.swift", ""))?.name == "Shop")
-    #expect(manifest.target(of: TreeFile("Sources/B/C/D.swift", ""))?.name == "B")
-    #expect(manifest.target(of: TreeFile("Sources/BB/D.swift", "")) == nil)
+    #expect(manifest.target(of: TreeFile("Sources/IO/B/C/D.swift", ""))?.name == "B")
+    #expect(manifest.target(of: TreeFile("Sources/IO/BB/D.swift", "")) == nil)
   }
 }

@@ -1,9 +1,5 @@
 /// Imports are held against the manifest: pure targets stay pure, and every arrow is there and used.
 enum Arrows {
-  static let pure: Set = [
-    "Clockwork", "JSON", "HTTP", "DNS", "Swim", "Batch", "Pattern", "Substitution", "Flow", "Tables",
-    "Simulation", "Postgres", "HTML", "XML", "Crawl", "Pagination", "Digests",
-  ]
   /// What comes with the compiler and the system, for the targets that are not pure.
   static let outside: Set = [
     "Swift", "Foundation", "FoundationEssentials", "Dispatch", "Glibc", "Synchronization", "RegexBuilder",
@@ -21,7 +17,7 @@ enum Arrows {
           "\(name) imports \(module), which is no arrow of Package.swift: move the code to where it belongs, "
             + "or add the arrow if it points from the roles towards the pure targets")
       }
-      if pure.contains(name) {
+      if target.isPure {
         return file.complain(
           line,
           "\(name) is pure and imports \(module): hand time, chance and bytes in as arguments, and let the shell "
@@ -30,6 +26,20 @@ enum Arrows {
       if outside.contains(module) || (target.kind == .test && module == "Testing") { return nil }
       return file.complain(
         line, "\(name) imports \(module), which neither the project nor the system has: Ignareo takes no packages")
+    }
+  }
+
+  /// Dependencies on a higher layer than the target's own.
+  static func upward(_ manifest: Manifest) -> [Complaint] {
+    manifest.targets.flatMap { target in
+      target.arrows.compactMap { arrow in
+        guard let own = manifest.layerIndex(of: target.name), let other = manifest.layerIndex(of: arrow), other > own
+        else { return nil }
+        return Complaint(
+          file: "Package.swift", line: target.line,
+          text: "\(target.name) depends on \(arrow) in the higher layer \(manifest.layers[other].name): "
+            + "move the code that both need to a lower layer")
+      }
     }
   }
 

@@ -1,6 +1,6 @@
 /// Calls that have one home: tasks are born on a loop, and standard output belongs to the program.
 enum Calls {
-  /// `Task { }`, `Task(…)`, `Task.detached`, `Task.immediate` and `Task.sleep` outside Sources/Loop.
+  /// `Task { }`, `Task(…)`, `Task.detached`, `Task.immediate` and `Task.sleep` outside Sources/IO/Loop.
   static func bareTask(_ file: TreeFile) -> [Complaint] {
     guard file.path.hasPrefix("Sources/"), file.target != "Loop" else { return [] }
     return file.complaints(aboutCode: { line in
@@ -18,7 +18,7 @@ enum Calls {
     })
   }
 
-  /// `print(`, `debugPrint(` and `dump(` in the sources outside Sources/Main.
+  /// `print(`, `debugPrint(` and `dump(` in the sources outside Sources/Program/Main.
   static func print(_ file: TreeFile) -> [Complaint] {
     guard file.path.hasPrefix("Sources/"), file.target != "Main" else { return [] }
     return file.complaints(aboutCode: { line in

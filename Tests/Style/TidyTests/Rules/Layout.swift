@@ -1,16 +1,10 @@
 /// The shape of the tree: what may stand at the top, and that folders and targets are one and the same.
 enum Layout {
   static let top: Set = ["Package.swift", "Sources", "Tests", "Cluster", "README.md", "Benchmarks"]
-  /// Folders of Tests that are no test target.
-  static let besides: Set = [
-    "Scenarios", "Interop", "Fuzzing", "Browser", "Jobs", "Standins", "run", "fuzz", "simulate", "upgrade", "soak",
-    "wheel",
-    "manifests",
-    "pages", "api",
-    "api.released", "package", "Failover", "failovers",
+  /// Entries of Tests that may hold scripts, data and tests in other languages.
+  static let besides: Set<Substring> = [
+    "Applications", "EndToEnd", "Endurance", "Fuzzing", "Release", "Simulation", "Support", "package", "run",
   ]
-  /// Test targets that test the whole and no single target.
-  static let whole: Set = ["TidyTests", "InteropTests", "ClusterTests"]
 
   /// A case-insensitive file system cannot check out both of such paths.
   static func caseCollisions(_ files: [String]) -> [Complaint] {
@@ -33,29 +27,29 @@ enum Layout {
   }
 
   /// Folders without a target, targets without a folder, and targets without tests.
-  static func folders(sources: [String], tests: [String], _ manifest: Manifest) -> [Complaint] {
+  static func folders(_ entries: [String], _ manifest: Manifest) -> [Complaint] {
     let products = manifest.targets.filter { $0.kind == .product || $0.kind == .system }
     let suites = manifest.targets.filter { $0.kind == .test }
     let shared = manifest.targets.filter { $0.kind == .shared }
-    let strayFolders =
-      sources.filter { name in !products.contains { $0.name == name } }.map { "Sources/\($0)" }
-      + tests.filter { name in !besides.contains(name) && !(suites + shared).contains { $0.name == name } }
-      .map { "Tests/\($0)" }
+    let strayFolders = entries.filter { path in
+      let needsTarget =
+        path.hasPrefix("Sources/") || path.hasSuffix("Tests") || !besides.contains(path.split(separator: "/")[1])
+      return needsTarget && !manifest.targets.contains { $0.folder == path }
+    }
     let stray = strayFolders.map {
       Complaint(file: $0, line: 1, text: "no target of Package.swift has this folder: declare it, or move the files")
     }
-    let homeless =
-      products.filter { !sources.contains($0.name) } + (suites + shared).filter { !tests.contains($0.name) }
+    let homeless = (products + suites + shared).filter { !entries.contains($0.folder) }
     let untested = products.filter { target in
       target.kind == .product && !suites.contains { $0.name == target.name + "Tests" }
     }
     let pointless = suites.filter { suite in
-      !whole.contains(suite.name) && !products.contains { $0.name + "Tests" == suite.name }
+      suite.folder.hasPrefix("Tests/Unit/") && !products.contains { $0.name + "Tests" == suite.name }
     }
     let unshared = shared.filter { target in suites.count { $0.arrows.contains(target.name) } < 2 }
     return stray
       + homeless.map { manifest.complain($0, "has no folder: add it, or take the target out") }
-      + untested.map { manifest.complain($0, "has no tests: add Tests/\($0.name)Tests and its target") }
+      + untested.map { manifest.complain($0, "has no tests: add Tests/Unit/\($0.name)Tests and its target") }
       + pointless.map { manifest.complain($0, "tests no target: name it after the one it tests") }
       + unshared.map { manifest.complain($0, "is shared by no two suites: move it into the one that needs it") }
   }

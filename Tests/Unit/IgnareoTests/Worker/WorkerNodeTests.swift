@@ -10,7 +10,9 @@ import Testing
 
 /// The package's root is four folders above this file.
 private let example = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
-  .deletingLastPathComponent().deletingLastPathComponent().appending(path: "Cluster/examples/fetch_worker.py").path
+  .deletingLastPathComponent().deletingLastPathComponent().deletingLastPathComponent().appending(
+    path: "Cluster/examples/fetch_worker.py"
+  ).path
 
 @Suite("A worker on a node", .timeLimit(.minutes(2)))
 struct WorkerNodeTests {
