@@ -4,8 +4,9 @@ import PackageDescription
 // Arrows point one way: pure machines <- loop <- net <- gossip <- role <- node, coordinator <- program.
 // Tests/Style/TidyTests reads this file and holds every import against it.
 
-/// `Tests/run` builds everything once, which takes a third less time with one compiler process per module.
-let isTestBuild = Context.environment["IGNAREO_TEST_BUILD"] != nil
+/// Set by `Tests/run`. `whole` has one compiler process per module, which takes a third less time in a clean build.
+/// `incremental` compiles only the files that an edit affects.
+let testBuild = Context.environment["IGNAREO_TEST_BUILD"]
 
 let common: [SwiftSetting] =
   [
@@ -16,7 +17,7 @@ let common: [SwiftSetting] =
   ]
   // `.ci/run` knows its compiler; a user's newer one may warn of what nobody could know here.
   + (Context.environment["IGNAREO_STRICT"] == nil ? [] : [.treatAllWarnings(as: .error)])
-  + (isTestBuild ? [.unsafeFlags(["-wmo", "-num-threads", "2"])] : [])
+  + (testBuild == "whole" ? [.unsafeFlags(["-wmo", "-num-threads", "2"])] : [])
 
 /// Without the optimizer, this pass of Swift 6.3 makes code read freed memory after a `_read` accessor or an indirect
 /// enum's payload (swiftlang/swift#89836 and #91283, fixed in 6.4). `Cluster/demo` turns it off too.
@@ -47,7 +48,7 @@ func machine(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target
   let optimized = ["-O", "-assert-config", "Debug"]
   return .target(
     name: name, dependencies: dependencies, path: path(of: name),
-    swiftSettings: isTestBuild ? common + [.unsafeFlags(optimized)] : settings)
+    swiftSettings: testBuild != nil ? common + [.unsafeFlags(optimized)] : settings)
 }
 
 func target(_ name: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []) -> Target {
@@ -207,3 +208,17 @@ let package = Package(
   ],
   swiftLanguageModes: [.v6]
 )
+
+// SwiftPM links all test targets into one program, and so builds every target for any test. `Tests/run --filter` lists
+// the targets that it needs in this variable, and the package shrinks to them and their dependencies.
+if let roots = Context.environment["IGNAREO_TARGETS"] {
+  var needed: Set<String> = []
+  var pending = roots.split(separator: " ").map(String.init)
+  while let name = pending.popLast() {
+    guard needed.insert(name).inserted, let target = package.targets.first(where: { $0.name == name }) else { continue }
+    for case .byNameItem(let dependency, _) in target.dependencies { pending.append(dependency) }
+    for case .plugin(let plugin, _) in target.plugins ?? [] { pending.append(plugin) }
+  }
+  package.targets.removeAll { !needed.contains($0.name) }
+  package.products.removeAll { !needed.contains($0.name == "ignareo" ? "Main" : $0.name) }
+}

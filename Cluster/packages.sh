@@ -1,5 +1,5 @@
 # What a Debian machine needs beyond the compiler, installed with apt-get: only what is missing, and saying so first.
-# Sourced by Cluster/demo and Tests/run.
+# Sourced by the demo, and the scripts in Tests and .ci.
 
 # nginx and others live in sbin, which is no part of every user's path.
 PATH=$PATH:/usr/sbin:/sbin
@@ -31,6 +31,16 @@ need() {
     printf 'Installing with apt-get: %s\n' "${missing[*]}"
     install_packages "${missing[@]}"
   fi
+}
+
+# need_python_tools NAME REQUIREMENTS: packages from PyPI, in the virtual environment .build/NAME-tools.
+need_python_tools() {
+  local directory=.build/$1-tools
+  if [[ ! -x $directory/bin/pip ]]; then
+    python3 -c 'import ensurepip' 2> /dev/null || need python3-venv
+    python3 -m venv "$directory"
+  fi
+  "$directory/bin/pip" install --quiet --disable-pip-version-check -r "$2"
 }
 
 # A program may have come another way than as Debian's package; then that one is taken.

@@ -1,3 +1,5 @@
+// Links libm, which the pure targets call through the standard library.
+import Glibc
 import Testing
 
 /// Where the program of all tests begins. The one that the package manager writes finds XCTest's cases in the
