@@ -11,9 +11,11 @@ from collections.abc import Iterable
 from types import FunctionType, ModuleType
 from typing import Any, Protocol
 
+from ignareo.identity import Globals, globals_of, is_stateless
+
 PYTHON = "{}.{}".format(*sys.version_info)
 
-Overrides = dict[tuple[str, str], Any]
+Overrides = Globals
 """By module and name, the values of globals that importing the module does not produce."""
 
 applied: Overrides = {}
@@ -47,6 +49,10 @@ class Pickler:
         """The same for the function of a task."""
         return self.is_importable(function) and not self._program.common_overrides()
 
+    def is_shareable(self, function: Any) -> bool:
+        """Whether separately submitted tasks can use one copy of it."""
+        return self._has_reference(function) or is_stateless(function)
+
     def _has_reference(self, item: Any) -> bool:
         module, name = getattr(item, "__module__", None), getattr(item, "__qualname__", None)
         if not isinstance(module, str) or not isinstance(name, str) or "<" in name:
@@ -58,27 +64,36 @@ class Pickler:
         except (KeyError, AttributeError):
             return False
 
-    def dumps(self, value: Any, *, is_function: bool = False) -> bytes:
+    def dumps(self, value: Any) -> bytes:
         """The client's Python version if it contains bytecode, a line break, and the pickle."""
+        return self._dump_with_globals(value, {})[0]
+
+    def dump_function(self, function: Any) -> tuple[bytes, Globals]:
+        """As `dumps`, and the globals of which the pickle has a copy."""
+        return self._dump_with_globals(function, self._program.common_overrides())
+
+    def _dump_with_globals(self, value: Any, common: Overrides) -> tuple[bytes, Globals]:
         used: set[str] = set()
-        pickled = self._dump(value, used)
+        copied: Globals = {}
+        pickled = self._dump(value, used, copied)
         overrides: Overrides = {}
-        common = self._program.common_overrides() if is_function else {}
         # An override may refer to functions that need further ones.
         while new := {
             key: one for key, one in (common | self._program.overrides_for(used)).items() if key not in overrides
         }:
             for (module, name), one in new.items():
                 try:
-                    self._dump(one, used)
+                    self._dump(one, used, copied)
                 except TypeError as error:
                     raise TypeError(f"the task needs the global {module}.{name}, which was changed: {error}") from None
             overrides |= new
-        return self._dump(_Overriding(value, overrides), used) if overrides else pickled
+        if overrides:
+            pickled = self._dump(_Overriding(value, overrides), used, copied)
+        return pickled, copied | overrides
 
-    def _dump(self, value: Any, used: set[str]) -> bytes:
+    def _dump(self, value: Any, used: set[str], copied: Globals) -> bytes:
         try:
-            return b"\n" + self._dump_with(pickle.Pickler, value, used)
+            return b"\n" + self._dump_with(pickle.Pickler, value, used, copied)
         except (pickle.PicklingError, AttributeError, TypeError) as error:
             cause = error
         try:
@@ -89,14 +104,14 @@ class Pickler:
                 """under `if __name__ == "__main__":`; or install cloudpickle: pip install 'ignareo[cloudpickle]'"""
             ) from None
         try:
-            return b"%b\n%b" % (PYTHON.encode(), self._dump_with(cloudpickle.CloudPickler, value, used))
+            return b"%b\n%b" % (PYTHON.encode(), self._dump_with(cloudpickle.CloudPickler, value, used, copied))
         except (pickle.PicklingError, TypeError) as error:
             raise TypeError(
                 f"{error}; create such an object in the task, or at the top level of a module that the node imports"
             ) from None
 
-    def _dump_with(self, base: Any, value: Any, used: set[str]) -> bytes:
-        """Adds to `used` the names of the script that the pickle refers to."""
+    def _dump_with(self, base: Any, value: Any, used: set[str], copied: Globals) -> bytes:
+        """Adds to `used` the names of the script that the pickle refers to, and to `copied` the globals in it."""
         has_reference = self._has_reference
 
         class Referring(base):  # type: ignore[misc]
@@ -111,6 +126,8 @@ class Pickler:
                     return NotImplemented
                 if base is pickle.Pickler and item.__module__ != "builtins":
                     raise pickle.PicklingError(f"a node cannot import {item.__qualname__}")
+                if isinstance(item, FunctionType):
+                    copied.update(globals_of(item))
                 return NotImplemented if base is pickle.Pickler else super().reducer_override(item)
 
         buffer = io.BytesIO()
@@ -142,7 +159,13 @@ def apply(value: Any, overrides: Overrides) -> Any:
     return value
 
 
-def unpickle(data: bytes) -> Any:
+class _KeepingGlobals(pickle.Unpickler):
+    def find_class(self, module: str, name: str) -> Any:
+        found = super().find_class(module, name)
+        return (lambda value, _: value) if found is apply else found
+
+
+def unpickle(data: bytes, *, keeps_globals: bool = False) -> Any:
     """The reverse of `Pickler.dumps`. Only a worker calls it."""
     version, _, pickled = data.partition(b"\n")
     if version and version.decode() != PYTHON:
@@ -150,4 +173,4 @@ def unpickle(data: bytes) -> Any:
             f"the function was pickled by Python {version.decode()}, and this node has {PYTHON}; define it in a "
             "module, or give the node another --python-interpreter"
         )
-    return pickle.loads(pickled)
+    return _KeepingGlobals(io.BytesIO(pickled)).load() if keeps_globals else pickle.loads(pickled)

@@ -12,7 +12,7 @@ from collections.abc import Callable, Mapping
 from types import FunctionType
 from typing import Any
 
-from ignareo import classes, tasks, values
+from ignareo import classes, identity, tasks, values
 from ignareo.pickling import Pickler
 from ignareo.tasks import Code, Kind, Prepared
 
@@ -34,8 +34,14 @@ def prepare(
     bundle: Code,
     pickler: Pickler,
     attach: Callable[[bytes], Code | None],
+    *,
+    bindings: identity.Bindings | None = None,
+    is_repeated: bool = False,
 ) -> Prepared:
-    """`attach` gives the `Code` under which the batch stores a pickled function; None puts it into each task."""
+    """`attach` gives the `Code` under which the batch stores a pickled function; None puts it into each task.
+
+    In a worker, tasks with the same `instance` share one copy of a pickled function. A task without one gets its own.
+    """
     if not callable(fn):
         raise TypeError(f"{fn!r} is neither callable nor the name of a task type")
     name = getattr(fn, "__qualname__", type(fn).__qualname__)
@@ -44,10 +50,18 @@ def prepare(
     attachment = None
     if pickler.is_named(fn):
         shared["function"] = classes.name_of(fn)
-    elif attachment := attach(pickled := pickler.dumps(fn, is_function=True)):
-        shared["attachment"] = attachment.hash
     else:
-        shared["pickle"] = base64.b64encode(pickled).decode()
+        pickled, used_globals = pickler.dump_function(fn)
+        if attachment := attach(pickled):
+            shared["attachment"] = attachment.hash
+        else:
+            shared["pickle"] = base64.b64encode(pickled).decode()
+        if bindings and (version := bindings.version(used_globals)):
+            shared["globals"] = version
+        if pickler.is_shareable(fn):
+            shared["instance"] = "any"
+        elif is_repeated:
+            shared["instance"] = identity.new_id()
     declared = getattr(fn, tasks.MARK, None)
     fields = {**declared.fields, **fields} if isinstance(declared, tasks.Declaration) else fields
     head = tasks.task_head(TASK_TYPE, fields) + values.dump(shared)[:-1] + b","
@@ -102,6 +116,7 @@ class Shipper:
         self._script = self._bundling.Script(sys.modules["__main__"])
         self._bundle: Any = None
         self._seen_pickles: set[str] = set()
+        self._bindings = identity.Bindings()
         self.pickler = Pickler(self._script)
 
     def prepare(self, fn: Callable[..., Any], fields: Mapping[str, Any], *, is_repeated: bool) -> Prepared:
@@ -109,7 +124,8 @@ class Shipper:
             if self._bundle is None or self._bundle.is_outdated(getattr(fn, "__module__", "")):
                 self._bundle = self._bundling.Bundle(self._script, keeps_paths=self.keeps_paths)
             bundle = self._bundle.code
-        return prepare(fn, fields, bundle, self.pickler, lambda pickled: self._attach(pickled, is_repeated))
+        attach = functools.partial(self._attach, is_repeated=is_repeated)
+        return prepare(fn, fields, bundle, self.pickler, attach, bindings=self._bindings, is_repeated=is_repeated)
 
     def _attach(self, pickled: bytes, is_repeated: bool) -> Code | None:
         if len(pickled) <= INLINE_BYTES:

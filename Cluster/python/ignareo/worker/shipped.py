@@ -26,6 +26,9 @@ THREADS = 10_000
 CACHED_FUNCTIONS = 64
 ENCODER = values.Encoder(is_exact=True)
 
+Source = tuple[str, str]
+"""A function's name, pickle or attachment, and the version of its globals."""
+
 
 def run(archive: str, directory: str, first_function: str, failure: BaseException | None) -> None:
     """`failure` is why no task can run in this process."""
@@ -90,25 +93,35 @@ class Shipped:
         self._bundle = Code(name, b"")
         self._pickler = pickling.Pickler(self)
         self._has_script = has_script
-        self._last_pickled = ""
+        self._last_pickled: Source | None = None
         self._failure = failure
-        self._functions: dict[str, Function] = {}
+        self._functions: dict[tuple[Source, str], Function] = {}
         # A module that cannot be imported is not run again for each task.
         self._errors: dict[str, tuple[BaseException, Any]] = {}
 
     def resolve(self, args: Any, may_have_tags: bool) -> tuple[Function, Any, Any]:
-        key = args.get("function") or args.get("attachment") or args["pickle"]
-        if "function" not in args and key != self._last_pickled:
-            self._last_pickled = key
-            if pickling.applied:
-                # Another function's overrides may have replaced its own.
-                self._functions.pop(key, None)
-        function = self._functions.get(key) or self._load(key, args)
+        function = self._function(args)
         given = [args.get("args", ()), args.get("kwargs", {})]
         positional, named = values.decode(given, pickling.unpickle) if may_have_tags else given
         return function, positional, named
 
-    def _load(self, key: str, args: dict[str, Any]) -> Function:
+    def _function(self, args: dict[str, Any]) -> Function:
+        key = args.get("function") or args.get("attachment") or args["pickle"]
+        is_named = "function" in args
+        source = (key, args.get("globals", ""))
+        instance = "any" if is_named else args.get("instance", "")
+        # Another function's overrides may have replaced its own.
+        has_globals = is_named or source == self._last_pickled
+        function = self._functions.get((source, instance)) if has_globals or not pickling.applied else None
+        if function is None:
+            function = self._load(key, args, keeps_globals=has_globals)
+            if instance:
+                self._functions[source, instance] = function
+        if not is_named:
+            self._last_pickled = source
+        return function
+
+    def _load(self, key: str, args: dict[str, Any], *, keeps_globals: bool) -> Function:
         if self._failure is not None:
             raise self._failure.with_traceback(None)
         if key in self._errors:
@@ -118,12 +131,14 @@ class Shipped:
             self._functions, self._errors = {}, {}
         try:
             with loading.importing(args.get("function", "a pickled function").partition(":")[0]):
-                call = classes.load(key) if "function" in args else pickling.unpickle(self._pickled(args))
+                if "function" in args:
+                    call = classes.load(key)
+                else:
+                    call = pickling.unpickle(self._pickled(args), keeps_globals=keeps_globals)
         except BaseException as error:
             self._errors[key] = (error, error.__traceback__)
             raise
-        self._functions[key] = Function(call, inspect.iscoroutinefunction(call), ENCODER.dump, self._prepare)
-        return self._functions[key]
+        return Function(call, inspect.iscoroutinefunction(call), ENCODER.dump, self._prepare)
 
     def _pickled(self, args: dict[str, Any]) -> bytes:
         if "attachment" not in args:
