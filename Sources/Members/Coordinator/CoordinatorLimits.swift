@@ -90,9 +90,9 @@ enum CoordinatorLimits {
   static let shelvedAtOnce = 16
   /// Memory for what ended batches show of their last quarter of an hour: the oldest lose it first.
   static let activityBytes = 16 << 20
-  /// Batches that are looked at in one turn for those that are too old.
+  /// Batches that a listing scans in one turn.
   static let batchesSwept = 50_000
-  /// Of them, and of forgotten keys, so many go at once: each is work for the disk.
+  /// Batches and idempotency keys that retention deletes in one turn: each is work for the disk.
   static let droppedAtOnce = 200
   /// An idempotency key is remembered for so many milliseconds after its batch has ended, whatever became of that.
   static let keysKept: Int64 = 86_400_000

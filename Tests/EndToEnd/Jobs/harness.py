@@ -126,9 +126,11 @@ def post(url, **arguments):
 class Cluster:
     """A coordinator with its data in `data/`, and nodes; all log to `log`."""
 
-    def __init__(self, nodes=1, node_flags=()):
+    def __init__(self, nodes=1, node_flags=(), coordinator_flags=()):
         self.members = []
-        self.coordinator, ready = self.member("coordinator", "--data", "data")
+        data = () if "--journal" in coordinator_flags else ("--data", "data")
+        self.command = ("coordinator", *data, *coordinator_flags)
+        self.coordinator, ready = self.member(*self.command)
         self.url, self.gossip = f"http://{ready['http']}", ready["gossip"]
         self.nodes = [self.member("node", "--join", self.gossip, *node_flags)[1]["http"] for _ in range(nodes)]
 
@@ -143,7 +145,7 @@ class Cluster:
         self.coordinator.kill()
         self.coordinator.wait()
         address = self.url.removeprefix("http://")
-        self.coordinator, _ = self.member("coordinator", "--data", "data", http=address, gossip=self.gossip)
+        self.coordinator, _ = self.member(*self.command, http=address, gossip=self.gossip)
 
     def call(self, path, body=None, method=None, base=None):
         data = None if body is None else json.dumps(body).encode()

@@ -271,7 +271,7 @@ extension Problem {
   static let full = Problem(
     status: 503, code: "full", title: "The coordinator is full",
     detail:
-      "Running batches use all the space that --keep allows; retry when one has finished.",
+      "Running or unread batches use all the space that --keep allows; retry when one has finished and been read.",
     retryAfter: 10)
 
   static func badRequest(_ detail: String, pointer: String? = nil) -> Problem {

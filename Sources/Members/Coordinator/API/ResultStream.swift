@@ -62,6 +62,8 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     guard !exchange.request.methodIs("HEAD") else { return exchange.respond(status: 200, headers: headers) }
     exchange.startStream(status: 200, headers: headers)
     dispatcher.readers += 1
+    batch.reads.streams += 1
+    batch.reads.latest = dispatcher.book.worked.now
     exchange.onAbort { [self] in end() }
     exchange.write(selection.header)
     if follows { batch.follow(self) }
@@ -173,6 +175,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
 
   private func take(_ lines: [ResultLine]) {
     failedReads = 0
+    batch.reads.latest = dispatcher.book.worked.now
     let chosen = selection.statuses.map { statuses in lines.filter { statuses.contains($0.status) } } ?? lines
     guard exchange.needsRedaction else { return send(chosen) }
     ResultRedaction(lines: chosen, of: batch, on: exchange.loop) { [self] redacted in
@@ -199,6 +202,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
   }
 
   private func finish() {
+    if batch.outcome != nil, selection.statuses == nil { batch.reads.reachedEnd = true }
     if endsWithSummary, batch.outcome != nil {
       var writer = JSONWriter()
       writer.object { $0.member("summary") { BatchDocument.write(batch, dispatcher, into: &$0) } }
@@ -215,6 +219,7 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
     heartbeat?.cancel()
     heartbeat = nil
     dispatcher.readers -= 1
+    batch.reads.streams -= 1
     batch.unfollow(self)
     dispatcher.keeper.unfollowed(batch)
   }

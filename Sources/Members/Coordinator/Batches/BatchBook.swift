@@ -47,10 +47,7 @@ final class BatchBook {
   /// Ascending: ids are born in order. Some may be gone.
   private var order: [UUIDv7] = []
   private var goneOfOrder = 0
-  /// Where the first one stands that is there still, or further in front.
-  private var first = 0
-  /// How far the search for old ones has come.
-  private var swept = 0
+  private var retention: RetentionQueue
   private var keys: [ScopedKey: KeyUse] = [:]
   private var keyOfBatch: [UUIDv7: ScopedKey] = [:]
   var retries = RetryBook()
@@ -70,6 +67,7 @@ final class BatchBook {
 
   init(journal: Journal, keep: Retention, worked: WorkedTime, log: Log) {
     (self.journal, self.keep, self.worked, self.log) = (journal, keep, worked, log)
+    retention = RetentionQueue(limit: keep.bytes, headroom: keep.capacity - keep.bytes)
   }
 
   /// One that is in memory, as all are that run.
@@ -103,7 +101,13 @@ final class BatchBook {
     batches[batch.id] = batch
     if let retry = batch.manifest.retry { retries.note(batch.id, retry) }
     place(batch.id)
-    if batch.outcome != nil { noteEnded(batch) } else { unended[batch.id] = batch }
+    if let outcome = batch.outcome {
+      noteRestored(batch.id, endedAt: outcome.workedAt)
+      cache(batch)
+    } else {
+      retention.noteSubmission(at: worked.now)
+      unended[batch.id] = batch
+    }
   }
 
   /// One that had ended before this process began.
@@ -112,6 +116,14 @@ final class BatchBook {
     shelf[id] = batch
     journal.noteShelved(batch)
     place(id)
+    noteRestored(id, endedAt: batch.endedAt)
+  }
+
+  /// Submission times are not stored, so only the batch that finished last counts as having just finished.
+  private func noteRestored(_ id: UUIDv7, endedAt: Int64) {
+    worked.advance(past: endedAt)
+    retention.noteSubmission(at: min(endedAt, worked.now) - 1)
+    retention.noteEnd(of: id, at: endedAt)
   }
 
   private func place(_ id: UUIDv7) {
@@ -119,8 +131,6 @@ final class BatchBook {
     var place = order.count
     while place > 0, order[place - 1] > id { place -= 1 }
     order.insert(id, at: place)
-    first = min(first, place)
-    if place < swept { swept += 1 }
   }
 
   func isThere(_ id: UUIDv7) -> Bool { batches[id] != nil || shelf[id] != nil }
@@ -163,15 +173,20 @@ final class BatchBook {
         journal.unshelve(shelved)
         let batch = BatchRecord(kept, journal: journal.restore(kept), now: worked.instant)
         batches[id] = batch
-        noteEnded(batch)
+        cache(batch)
       }
       for next in loading.removeValue(forKey: id) ?? [] { next(batches[id]) }
     }
   }
 
-  /// It has ended, or was read again: those that were used the longest time ago leave the memory.
   func noteEnded(_ batch: BatchRecord) {
     unended[batch.id] = nil
+    retention.noteEnd(of: batch.id, at: batch.outcome?.workedAt ?? worked.now)
+    cache(batch)
+  }
+
+  /// Keeps a finished batch in memory, and evicts the least recently used ones.
+  private func cache(_ batch: BatchRecord) {
     for id in activity.add(batch.id, batch.figures.activityBytes) { batches[id]?.forgetActivity() }
     guard journal.engine.isDurable else { return }
     recent.append(batch.id)
@@ -232,18 +247,21 @@ final class BatchBook {
     goneOfOrder += 1
     guard goneOfOrder > CoordinatorLimits.shelvedAtOnce, goneOfOrder * 2 > order.count else { return }
     order.removeAll { !isThere($0) }
-    (goneOfOrder, first, swept) = (0, 0, 0)
+    retention.compact(keeping: isThere)
+    goneOfOrder = 0
   }
 
-  /// Whether there is room for another batch or result, once ended ones have made way, the oldest first: they stay to
-  /// be read until then. Running ones never do.
+  /// Deletes finished batches as needed, and returns whether another batch or result fits.
   func makeRoom() -> Bool {
     var dropped = 0
     defer { tellDropped(dropped, "the size limit of --keep was reached") }
     while journal.byteCount > keep.bytes, dropped < CoordinatorLimits.droppedAtOnce {
       guard !dropUsedUp() else { continue }
-      guard let oldest = oldestEnded() else { return false }
-      remove(oldest)
+      switch retention.decide(bytes: journal.byteCount, at: worked.now, usage) {
+      case .fits: return true
+      case .full: return false
+      case .delete(let id): remove(id)
+      }
       dropped += 1
     }
     return true
@@ -251,47 +269,31 @@ final class BatchBook {
 
   /// Whether even a small batch would be refused. A batch counts toward the limit while it is still being read.
   func refusesBatches() -> Bool {
-    journal.byteCount > keep.bytes - 2 * CoordinatorLimits.batchBytes && oldestEnded() == nil && !hasUsedUp()
+    let bytes = journal.byteCount + 2 * CoordinatorLimits.batchBytes
+    return retention.decide(bytes: bytes, at: worked.now, usage) == .full && !hasUsedUp()
   }
 
   private func tellDropped(_ count: Int, _ why: String) {
     if count > 0 { log.info("batches_dropped", ["batches": "\(count)", "why": why]) }
   }
 
-  /// Those whose end somebody waits to be told make way last.
-  private func oldestEnded() -> UUIDv7? {
-    while first < order.count, !isThere(order[first]) { first += 1 }
-    var waiting: UUIDv7?
-    for id in order[first...] {
-      if shelf[id] != nil { return id }
-      guard let batch = batches[id], batch.outcome != nil else { continue }
-      guard batch.callback?.isPending == true else { return id }
-      waiting = waiting ?? id
+  private func usage(of id: UUIDv7) -> RetentionQueue.Usage? {
+    guard let batch = batches[id] else {
+      return shelf[id].map { RetentionQueue.Usage(bytes: $0.byteCount + CoordinatorLimits.batchBytes) }
     }
-    return waiting
+    let bytes = LogID.Kind.allCases.reduce(CoordinatorLimits.batchBytes) { $0 + journal.engine.end(of: LogID(id, $1)) }
+    return RetentionQueue.Usage(bytes: bytes, reads: batch.reads, awaitsCallback: batch.callback?.isPending == true)
   }
 
-  /// Drops ended batches that are too old, and forgets keys: looks at some of them, and at the others another time.
+  /// Deletes a bounded number of expired batches and idempotency keys.
   ///
   /// - Returns: whether there may be more, so that it should be soon.
   @discardableResult func dropOld() -> Bool {
     let now = worked.now
     let oldest = now - keep.age.inNanoseconds / 1_000_000
-    var dropped = 0
-    var end = min(swept, order.count)
-    let ids = Array(order[end...].prefix(CoordinatorLimits.batchesSwept))
-    for id in ids where dropped < CoordinatorLimits.droppedAtOnce {
-      end += 1
-      let batch = batches[id]
-      guard let endedAt = batch?.outcome?.workedAt ?? shelf[id]?.endedAt, endedAt < oldest,
-        batch?.callback?.isPending != true
-      else { continue }
-      remove(id)
-      dropped += 1
-    }
-    let isMany = dropped == CoordinatorLimits.droppedAtOnce
-    // Compacted meanwhile, the order begins anew.
-    swept = end >= order.count ? 0 : end
+    let expired = retention.takeEnded(before: oldest, count: CoordinatorLimits.droppedAtOnce, at: now, usage)
+    for id in expired { remove(id) }
+    var dropped = expired.count
     tellDropped(dropped, "they are older than --keep allows")
     while let first = goneKeys.first, first.until <= now, dropped < CoordinatorLimits.droppedAtOnce {
       dropped += 1
@@ -300,7 +302,7 @@ final class BatchBook {
       if case .gone? = keys[first.key] { keys[first.key] = nil }
       journal.engine.drop(first.batch, leavesEnd: false) {}
     }
-    return isMany || dropped == CoordinatorLimits.droppedAtOnce
+    return dropped == CoordinatorLimits.droppedAtOnce
   }
 
   // MARK: Idempotency keys

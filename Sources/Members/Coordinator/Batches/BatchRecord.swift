@@ -50,6 +50,7 @@ final class BatchRecord {
   var stopReason: String?
   /// Nil without a callback URL.
   var callback: CallbackState?
+  var reads = RetentionQueue.Reads()
   private var followers: [ObjectIdentifier: any BatchFollower] = [:]
 
   /// Ends whose results are not durable: until they are, those tasks run for all to see.

@@ -5,8 +5,12 @@ package struct Retention: Sendable, Equatable {
   package var age: Duration
   /// Of all batches, the running ones included; only ended ones make way.
   package var bytes: Int
+  /// What the journal can hold. A batch that waits to be read may exceed `bytes`, but not this.
+  private(set) var capacity = Int.max
 
   package init(age: Duration, bytes: Int) { (self.age, self.bytes) = (age, bytes) }
+
+  mutating func limit(toMemory memory: Int) { (bytes, capacity) = (min(bytes, memory), memory) }
 
   /// A week, and 20 GiB.
   package static let standard = Retention(age: .seconds(7 * 86_400), bytes: 20 << 30)

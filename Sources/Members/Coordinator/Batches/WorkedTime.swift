@@ -6,7 +6,10 @@ import Loop
 ///
 /// Guarded by: the loop's thread.
 final class WorkedTime {
-  private let before: Int64
+  /// A batch that is further ahead was copied from another journal, and must not age the others.
+  private static let longestLag: Int64 = 600_000
+
+  private var before: Int64
   private let loop: EventLoop
   private let since: Instant
 
@@ -14,4 +17,11 @@ final class WorkedTime {
 
   var instant: Instant { loop.now }
   var now: Int64 { before + (loop.now - since).inNanoseconds / 1_000_000 }
+
+  /// The time is stored only once a minute, so after a crash a batch may have finished later than the stored time.
+  /// Batches that finish from now on must not appear older than that one.
+  func advance(past time: Int64) {
+    let now = now
+    if (now..<now + Self.longestLag).contains(time) { before += time - now + 1 }
+  }
 }

@@ -103,7 +103,7 @@ extension CoordinatorService {
     folder: JournalFolder?, secrets: (any SecretVault)?
   ) {
     var keep = configuration.keep
-    if !engine.isDurable { keep.bytes = min(keep.bytes, configuration.cluster.memory) }
+    if !engine.isDurable { keep.limit(toMemory: configuration.cluster.memory) }
     self.init(
       loop: lifecycle.loop, journal: Journal(engine), log: lifecycle.log, keep: keep,
       callbacks: CallbackRules(secret: configuration.callbackSecret), memory: configuration.cluster.memory,

@@ -123,6 +123,8 @@ final class CoordinatorService: @unchecked Sendable {
     retention = loop.schedule(after: pause) { [weak self] in
       guard let self else { return }
       let hasMore = dispatcher.book.dropOld()
+      // An idle coordinator must also free a batch that is no longer spared.
+      _ = dispatcher.book.makeRoom()
       pools.dropOld(at: dispatcher.book.worked.now)
       journal.engine.keep(workedTime: dispatcher.book.worked.now)
       watchRetention(hasMore: hasMore)

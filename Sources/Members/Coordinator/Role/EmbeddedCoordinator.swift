@@ -38,9 +38,9 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
       }
     // The command deletes the journal when the job has ended, and no sooner.
     var keep = Retention.forever
-    if opening == nil { keep.bytes = memory }
+    if opening == nil { keep.limit(toMemory: memory) }
     // Its client reads results as they come, and may run for months.
-    if case .loopback = access { keep = Retention(age: .seconds(600), bytes: keep.bytes) }
+    if case .loopback = access { keep.age = .seconds(600) }
     service = CoordinatorService(
       loop: loop, journal: Journal(engine), log: log, keep: keep, memory: memory, isEmbedded: true)
     switch access {

@@ -1,0 +1,73 @@
+import Batch
+import Clockwork
+import Testing
+
+@Suite struct RetentionQueueTests {
+  private final class Store {
+    var queue: RetentionQueue
+    var batches: [UUIDv7: RetentionQueue.Usage] = [:]
+
+    init(headroom: Int = .max) { queue = RetentionQueue(limit: 100, headroom: headroom) }
+
+    /// Ids descend, so that their order is never that of the ends.
+    func end(at time: Int64, bytes: Int, streams: Int = 0, awaitsCallback: Bool = false) -> UUIDv7 {
+      let id = UUIDv7(at: Timestamp(milliseconds: 1_000 - time), random: 0, 0)
+      var reads = RetentionQueue.Reads()
+      reads.streams = streams
+      batches[id] = RetentionQueue.Usage(bytes: bytes, reads: reads, awaitsCallback: awaitsCallback)
+      queue.noteEnd(of: id, at: time)
+      return id
+    }
+
+    func decide(_ bytes: Int, at now: Int64 = 10) -> RetentionQueue.Decision {
+      let decision = queue.decide(bytes: bytes, at: now) { batches[$0] }
+      if case .delete(let id) = decision { batches[id] = nil }
+      return decision
+    }
+
+    func expire(at now: Int64) -> [UUIDv7] {
+      let ids = queue.takeEnded(before: 5, count: 10, at: now) { batches[$0] }
+      for id in ids { batches[id] = nil }
+      return ids
+    }
+  }
+
+  @Test("batches are deleted in the order of their ends, those with a pending webhook last")
+  func order() {
+    let store = Store()
+    let ids = (1...3).map { store.end(at: $0, bytes: 10, awaitsCallback: $0 == 1) }
+    store.queue.noteSubmission(at: 4)
+    #expect(store.decide(100) == .fits)
+    #expect((0..<4).map { _ in store.decide(101) } == [.delete(ids[1]), .delete(ids[2]), .delete(ids[0]), .full])
+  }
+
+  @Test("a batch that has just finished may exceed the limit for a while", arguments: [20, 150])
+  func spared(bytes: Int) {
+    let store = Store()
+    let id = store.end(at: 1, bytes: bytes)
+    #expect(store.decide(bytes + 90) == .fits)
+    store.queue.noteSubmission(at: 11)
+    #expect(store.decide(bytes + 100, at: RetentionQueue.sparedFor) == .fits)
+    #expect(store.decide(bytes + 101, at: RetentionQueue.sparedFor) == .full)
+    #expect(store.decide(bytes + 90, at: RetentionQueue.sparedFor + 1) == .delete(id))
+  }
+
+  @Test("unread batches beyond the headroom block new work only briefly", arguments: [0, Int.max])
+  func backpressure(headroom: Int) {
+    let store = Store(headroom: headroom)
+    let ids = (1...2).map { store.end(at: $0, bytes: 150) }
+    #expect(store.decide(300) == .full)
+    #expect(store.decide(300, at: RetentionQueue.blocksFor + 1) == .delete(ids[0]))
+    #expect(store.decide(150, at: RetentionQueue.blocksFor + 2) == (headroom == 0 ? .delete(ids[1]) : .fits))
+  }
+
+  @Test("neither limit deletes a batch under its reader, unless that stalls")
+  func reader() {
+    let store = Store()
+    let ids = [1, 2, 3, 6].map { store.end(at: $0, bytes: 10, streams: $0 == 1 ? 1 : 0) }
+    store.queue.noteSubmission(at: 7)
+    #expect(store.decide(120) == .delete(ids[1]))
+    #expect(store.expire(at: 10) == [ids[2]])
+    #expect(store.expire(at: RetentionQueue.sparedFor + 1) == [ids[0]])
+  }
+}
