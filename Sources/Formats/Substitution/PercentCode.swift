@@ -18,6 +18,29 @@ package enum PercentCode {
     return encoded(text) { !"+=".utf8.contains(text[$0]) && staysInQuery.contains(text[$0]) }
   }
 
+  static func decoded(_ text: [UInt8]) -> [UInt8] {
+    var (result, index) = ([UInt8](), 0)
+    while index < text.count {
+      let byte = escapedByte(text, at: index)
+      result.append(byte ?? text[index])
+      index += byte == nil ? 1 : 3
+    }
+    return result
+  }
+
+  /// Whether a server would decode a part of a text that no encoder has written, such as `10%deal` or `5%25 off`.
+  static func hasAccidentalEscape(_ text: [UInt8]) -> Bool {
+    let escaped = text.indices.compactMap { escapedByte(text, at: $0) }
+    guard !escaped.isEmpty else { return false }
+    return escaped.contains(where: \.isAlphanumeric) || escaped.count < text.count { $0 == UInt8(ascii: "%") }
+      || text.contains { $0 <= 0x20 || $0 >= 0x7f } || String(validating: decoded(text), as: UTF8.self) == nil
+  }
+
+  private static func escapedByte(_ text: [UInt8], at index: Int) -> UInt8? {
+    guard text[index] == UInt8(ascii: "%"), isEscape(text, at: index) else { return nil }
+    return UInt8(String(decoding: text[(index + 1)...(index + 2)], as: UTF8.self), radix: 16)
+  }
+
   /// `;` is not among them: older servers take it for `&`.
   private static let staysInQuery = Set("+!$'()*,:@/?=".utf8)
 
@@ -46,7 +69,7 @@ package enum PercentCode {
   private static func isHexDigit(_ byte: UInt8) -> Bool { byte &- 0x30 < 10 || (byte | 0x20) &- 0x61 < 6 }
 
   private static func isUnreserved(_ byte: UInt8) -> Bool {
-    (byte | 0x20) &- 0x61 < 26 || byte &- 0x30 < 10 || byte == UInt8(ascii: "-") || byte == UInt8(ascii: ".")
+    byte.isAlphanumeric || byte == UInt8(ascii: "-") || byte == UInt8(ascii: ".")
       || byte == UInt8(ascii: "_") || byte == UInt8(ascii: "~")
   }
 }

@@ -13,6 +13,8 @@ package enum TextFunction: String, CaseIterable, Sendable {
   case trim
   /// Makes a number of the text that a page shows: see `ShownNumber`.
   case number
+  /// Puts the text into a URL unchanged and unchecked: see `URLSlot`.
+  case raw
 
   /// Each may make its text longer: a chain that never ends would make it endless.
   package static let most = 8
@@ -26,6 +28,7 @@ package enum TextFunction: String, CaseIterable, Sendable {
     case .url: PercentCode.encoded(text)
     case .unescape: CharacterReferences.decoded(text)
     case .base64: Array(Base64.encode(text).utf8)
+    case .raw: text
     case .trim: Self.trimmed(text)
     case .number: try ShownNumber.json(of: text)
     }
@@ -52,7 +55,9 @@ extension TextFunction {
 
   /// Whether this must be one of them, misspelt or by the name that it has elsewhere (`urlencode`).
   static func isMeant(by name: String) -> Bool {
-    nearest(to: name).distance(to: name) <= (name.utf8.count < 5 ? 1 : 2)
+    // Too many words, such as `row`, are one letter away from `raw`.
+    let function = nearest(to: name)
+    return function != .raw && function.distance(to: name) <= (name.utf8.count < 5 ? 1 : 2)
   }
 
   /// How many letters were left out, added, changed, or swapped with the next one; 1 for a name that goes on.

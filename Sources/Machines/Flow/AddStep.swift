@@ -34,7 +34,7 @@ struct AddStep: Sendable {
       try task.object("args") { object throws(FlowFailure) in
         for (name, argument) in arguments {
           object.key(name)
-          try Self.write(argument, into: &object, &variables)
+          try write(argument, into: &object, &variables)
         }
       }
     }
@@ -42,12 +42,17 @@ struct AddStep: Sendable {
     return FlowChild(task: task, isAgain: isAgain, once: key)
   }
 
-  private static func write(
+  private func write(
     _ argument: Argument, into writer: inout JSONWriter, _ variables: inout Variables
   ) throws(FlowFailure) {
     switch argument {
     case .value(let template): try variables.write(template, into: &writer)
-    case .url(let template): try variables.write(template, into: &writer, isURL: true)
+    case .url(let template):
+      var method: JSONValue?
+      if case .value(let given)? = arguments?.first(where: { $0.name == "method" })?.value {
+        method = try variables.render(given)
+      }
+      try variables.write(template, into: &writer, isURL: true, hasSideEffects: FlowPath.hasSideEffects(method?.string))
     case .variables(let template):
       let values = try variables.render(template)
       // The child would refuse it, and escaping walks each level.

@@ -13,7 +13,7 @@ extension FlowMachine {
       object.member("method", request.verb.rawValue.uppercased())
       for (name, template) in request.fields where name != "want" {
         object.key(name)
-        try variables.write(template, into: &object, isURL: name == "url")
+        try variables.write(template, into: &object, isURL: name == "url", hasSideEffects: !request.verb.isSafe)
       }
       object.member("want", needed)
     }

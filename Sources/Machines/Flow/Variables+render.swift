@@ -4,7 +4,7 @@ internal import Substitution
 extension Variables {
   /// The value with everything filled in.
   ///
-  /// - Parameter isURL: a place that is all of a query parameter's value cannot cut that short.
+  /// - Parameter isURL: placeholders are filled by the rules of `URLSlot`.
   /// - Throws: `assertion` when something is not there, `tooLarge` when it becomes too much.
   mutating func render(_ template: Template, isURL: Bool = false) throws(FlowFailure) -> JSONValue {
     if case .constant(let value) = template { return value }
@@ -14,13 +14,13 @@ extension Variables {
   }
 
   mutating func write(
-    _ template: Template, into writer: inout JSONWriter, isURL: Bool = false
+    _ template: Template, into writer: inout JSONWriter, isURL: Bool = false, hasSideEffects: Bool = false
   ) throws(FlowFailure) {
     let before = writer.bytes.count
     switch template {
     case .constant(let value): writer.value(value)
     case .whole(let reference): writer.value(try json(of: try value(of: reference)))
-    case .text(let pieces): writer.string(try text(pieces, isURL: isURL))
+    case .text(let pieces): writer.string(try text(pieces, isURL: isURL, hasSideEffects: hasSideEffects))
     case .array(let elements):
       try writer.array { array throws(FlowFailure) in
         for element in elements { try write(element, into: &array) }
@@ -41,19 +41,26 @@ extension Variables {
   }
 
   /// Substitutes into a text: a string gives its text, anything else its JSON.
-  mutating func text(_ pieces: [Template.Piece], isURL: Bool = false) throws(FlowFailure) -> String {
+  mutating func text(
+    _ pieces: [Template.Piece], isURL: Bool = false, hasSideEffects: Bool = false
+  ) throws(FlowFailure) -> String {
     var text: [UInt8] = []
     for (place, piece) in pieces.enumerated() {
       switch piece {
       case .literal(let literal): text += literal.utf8
       case .reference(let reference):
-        let value = try self.text(of: try value(of: reference))
-        if isURL { try spend(1 + text.count / 16) }
-        if isURL, Template.isQueryValue(place, of: pieces, after: text) {
-          text += reference.queryValue(value)
-        } else {
-          text += value
+        let found = try self.value(of: reference)
+        var value = try self.text(of: found)
+        if isURL {
+          try spend(1 + text.count / 16)
+          let isNull = if case .value(let json) = found { json.isNull } else { false }
+          do throws(URLSlot.Ambiguity) {
+            value = try URLSlot.fill(
+              place, of: pieces, after: text, with: value, isNull: isNull, name: reference.text,
+              hasSideEffects: hasSideEffects)
+          } catch { throw FlowFailure(.assertion, error.message(about: reference.text)) }
         }
+        text += value
       }
       try checkRendered(text.count)
     }

@@ -30,6 +30,11 @@ struct Place: Hashable, Sendable {
 
   var isSecret: Bool { column.hasPrefix("$secret.") }
 
+  var isRaw: Bool { functions.contains(.raw) }
+
+  /// Without the braces.
+  var text: String { ([column] + functions.map(\.rawValue)).joined(separator: "|") }
+
   var makesNumber: Bool { functions.contains(.number) }
 
   /// What a function's name is taken for that there is not: `{{amount|numbr}}`.
@@ -120,9 +125,10 @@ struct Place: Hashable, Sendable {
       result += text[next..<(start - 2)]
       literal += text[next..<(start - 2)]
       var place = Place(String(decoding: text[start..<(end - 2)], as: UTF8.self))
-      place.isAddress = isURL && start == 2 && place.functions.allSatisfy { $0 == .trim }
+      place.isAddress = isURL && start == 2 && place.functions.allSatisfy { $0 == .trim || $0 == .raw }
       place.isInQuery =
-        isURL && isInQuery(after: literal, before: text[end...], baseIsCell: text.starts(with: "{{".utf8))
+        isURL && !place.isRaw
+        && isInQuery(after: literal, before: text[end...], baseIsCell: text.starts(with: "{{".utf8))
       if !place.isSecret, let inside = try body(place) {
         result += "{{\(inside)}}".utf8
       } else {

@@ -24,7 +24,7 @@ final class RowFiller: Sendable {
       guard !template.isFlow || isColumn(place) else { return nil }
       let number = places.firstIndex(of: place) ?? places.count
       if number == places.count { places.append(place) }
-      return "\(Self.source)/\(number)"
+      return "\(Self.source)/\(number)\(place.isRaw ? "|raw" : "")"
     }
     guard !places.isEmpty || mayBeConstant else {
       throw TableError(
@@ -33,7 +33,7 @@ final class RowFiller: Sendable {
           + #"{{url}} is the cell below the heading "url", {{2}} the second one"#)
     }
     self.places = places
-    self.template = try Self.template(value)
+    self.template = try Self.template(value, labels: places.map(\.text))
     var filledFields: Set<String> = []
     value.forEachMember { key, member in
       if !(key == "args"), member.text.contains(Self.source) { filledFields.insert(key.string) }
@@ -47,8 +47,8 @@ final class RowFiller: Sendable {
       && value["args"]?["url"]?.string.map { $0.hasSuffix("}}") && $0.count { $0 == "{" } == 2 } == true
   }
 
-  static func template(_ value: JSONValue) throws(TableError) -> TaskTemplate {
-    do throws(TaskSpecError) { return try TaskTemplate(value, taking: [source]) } catch {
+  static func template(_ value: JSONValue, labels: [String] = []) throws(TableError) -> TaskTemplate {
+    do throws(TaskSpecError) { return try TaskTemplate(value, taking: [source], labels: labels) } catch {
       let place = error.pointer.tokens.isEmpty ? "" : "\(error.pointer): "
       throw TableError(.usage, "the template: \(place)\(error.detail)")
     }

@@ -66,7 +66,7 @@ package struct RowTemplate: Sendable {
     var hasCells = false
     let trimmed = try Place.replaced(in: url) { place in
       hasCells = true
-      return ([place.column] + place.functions.map(\.rawValue) + ["trim"]).joined(separator: "|")
+      return "\(place.text)|trim"
     }
     guard hasCells else { return self }
     var named = try RowTemplate(

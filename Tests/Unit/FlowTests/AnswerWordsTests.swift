@@ -55,7 +55,7 @@ struct AnswerWordsTests {
     #expect(try said("page.json/idd", #"{"id":1,"name":"x"}"#) == "page.json has id, name")
     #expect(
       try said("page.json/id|upper", #"{"id":1}"#)
-        == "page.json has id; functions are url, unescape, base64, trim, number")
+        == "page.json has id; functions are url, unescape, base64, trim, number, raw")
     #expect(try said("page.json/a/b/c", #"{"a":{"x/y":{}}}"#) == "page.json/a has x/y")
     #expect(try said("page.json/a/7", #"{"a":[1,2]}"#) == "page.json/a is a list of 2, counted from 0")
     #expect(try said("page.json/a/b", #"{"a":"s3cret"}"#) == "page.json/a is a string")

@@ -50,7 +50,7 @@ struct FunctionTests {
     #expect(
       found?.message
         == "/steps/1/get has '{{word|ulr}}', but there is no function 'ulr': did you mean url? "
-        + "Functions: url, unescape, base64, trim, number")
+        + "Functions: url, unescape, base64, trim, number, raw")
     #expect(
       refusal(#"{"assert":{"from":"page.json/p|numbr","less_than":2}}"#)?.message.contains("mean number?") == true)
     #expect(refusal(#"{"set":{"a":"{{page.body|upper}}"}}"#)?.message.contains("no function 'upper'") == true)

@@ -5,7 +5,7 @@ import Substitution
 
 /// A task with places for what its items hold: `{{page}}` is the item of the pool `page`, `{{account.user}}` a part of
 /// one. A string that is one place keeps the item's type; inside a longer string a string gives its text, anything else
-/// its JSON. Functions (`{{page|url}}`) and places that are all of a query parameter's value are as in a flow.
+/// its JSON. Functions (`{{page|url}}`) and placeholders in URLs are as in a flow.
 ///
 /// A `flow` has variables of its own, written in the same way: there, names that are no pools are left as they are,
 /// and what is filled in is text for it and no substitution.
@@ -27,9 +27,15 @@ package struct TaskTemplate: Sendable {
   private let secretCount: Int
   /// What counts where the template says nothing.
   private let defaults: TaskFields?
+  private let labels: [String]
 
-  /// - Parameter names: of the pools, in their order.
-  package init(_ value: JSONValue, taking names: [String], defaults: TaskFields? = nil) throws(TaskSpecError) {
+  /// - Parameters:
+  ///   - names: of the pools, in their order.
+  ///   - labels: for an item that lists a row's cells, the placeholder that the user wrote for each.
+  package init(
+    _ value: JSONValue, taking names: [String], defaults: TaskFields? = nil, labels: [String] = []
+  ) throws(TaskSpecError) {
+    self.labels = labels
     guard value.kind == .object else {
       throw TaskSpecError(at: JSONPointer(), "a template must be a task object, not \(value.kind.article)")
     }
@@ -121,7 +127,7 @@ package struct TaskTemplate: Sendable {
       // Rows of JSON number their customers, and a name is a text.
       if spot == .name, value.kind == .number { return writer.string(value.text) }
       writer.value(isFlow ? FlowText.escaped(value) : value)
-    case .text(let pieces): writer.string(try text(pieces, items, isURL: spot.isURL))
+    case .text(let pieces): writer.string(try text(pieces, items))
     case .array(let elements):
       try writer.array { array throws(Refusal) in
         for element in elements { try write(element, items, at: spot, into: &array) }
@@ -130,7 +136,13 @@ package struct TaskTemplate: Sendable {
       try writer.object { object throws(Refusal) in
         for member in members {
           object.key(member.name)
-          try write(member.value, items, at: spot.inside(member.name, type), into: &object)
+          let inner = spot.inside(member.name, type)
+          if inner.isURL, case .text(let pieces) = member.value {
+            let method = member.name == "url" ? try method(among: members, items) : member.name
+            object.string(try text(pieces, items, isURL: true, hasSideEffects: FlowPath.hasSideEffects(method)))
+          } else {
+            try write(member.value, items, at: inner, into: &object)
+          }
         }
       }
     }
@@ -158,7 +170,26 @@ package struct TaskTemplate: Sendable {
     }
   }
 
-  private func text(_ pieces: [Template.Piece], _ items: [JSONValue], isURL: Bool) throws(Refusal) -> String {
+  private func method(
+    among arguments: [(name: String, value: Template)], _ items: [JSONValue]
+  ) throws(Refusal) -> String? {
+    switch arguments.last(where: { $0.name == "method" })?.value {
+    case nil: defaults?.source["args"]?["method"]?.string
+    case .constant(let value): value.string
+    case .whole(let reference): try value(of: reference, items).string
+    case .text(let pieces): try text(pieces, items)
+    case .array, .object: nil
+    }
+  }
+
+  private func label(of reference: Reference) -> String {
+    reference.tokens.first.flatMap { Int($0) }.flatMap { labels.indices.contains($0) ? labels[$0] : nil }
+      ?? reference.text
+  }
+
+  private func text(
+    _ pieces: [Template.Piece], _ items: [JSONValue], isURL: Bool = false, hasSideEffects: Bool = false
+  ) throws(Refusal) -> String {
     var text: [UInt8] = []
     for (place, piece) in pieces.enumerated() {
       switch piece {
@@ -166,7 +197,16 @@ package struct TaskTemplate: Sendable {
       case .reference(let reference):
         let value = try value(of: reference, items)
         var filled = value.string.map { Array($0.utf8) } ?? Array(value.bytes)
-        if isURL, Template.isQueryValue(place, of: pieces, after: text) { filled = reference.queryValue(filled) }
+        if isURL {
+          do throws(URLSlot.Ambiguity) {
+            filled = try URLSlot.fill(
+              place, of: pieces, after: text, with: filled, isNull: value.isNull, name: label(of: reference),
+              hasSideEffects: hasSideEffects)
+          } catch {
+            throw Refusal(
+              message: error.message(about: label(of: reference)), source: names.firstIndex(of: reference.name))
+          }
+        }
         text += isFlow ? FlowText.escaped(filled) : filled
       }
     }

@@ -1,3 +1,5 @@
+internal import HTTP
+
 /// The path from a flow's arguments to its URLs, for templates that encode what they fill into one.
 package enum FlowPath: Sendable {
   case arguments
@@ -6,6 +8,11 @@ package enum FlowPath: Sendable {
   case addedTask, addedArguments
   case url
   case elsewhere
+
+  /// - Parameter method: a step's verb, or the `method` of an `http` task, whose default is GET.
+  package static func hasSideEffects(_ method: String?) -> Bool {
+    method.map { !HTTPMethod.isSafe($0.uppercased()) } ?? false
+  }
 
   package func inside(_ member: String) -> FlowPath {
     switch (self, member) {

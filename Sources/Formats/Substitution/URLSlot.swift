@@ -1,0 +1,180 @@
+/// The position of a placeholder in a URL, which decides what its value may contain.
+///
+/// A delimiter that can only be data is percent-encoded. A value that may be either data or URL syntax is refused if
+/// the request has side effects. Every other value keeps its bytes, because a job's identity depends on them.
+package struct URLSlot {
+  /// Never quotes the value, which may be a password.
+  package struct Ambiguity: Error {
+    fileprivate let cause: String
+    fileprivate var fix: TextFunction? = .url
+
+    /// - Parameter placeholder: as the user wrote it, without braces.
+    package func message(about placeholder: String) -> String {
+      let advice = fix.map { "Write {{\(placeholder)|\($0)}} to \($0 == .trim ? "remove it" : "send it as one name")" }
+      return "{{\(placeholder)}} \(cause), so a request with side effects could reach the wrong resource. "
+        + "\(advice ?? "Correct the value"), or use {{\(placeholder)|raw}} to insert it unchanged"
+    }
+  }
+
+  private enum Part { case start, authority, path, query, fragment }
+
+  /// Bounds the work for a URL with many placeholders.
+  private static let lookahead = 8
+
+  private let part: Part
+  /// The text of that part before the placeholder.
+  private let before: ArraySlice<UInt8>
+  /// The template after it, up to its fragment, with a letter for each placeholder.
+  private let after: ArraySlice<UInt8>
+
+  /// The text to insert for the placeholder `pieces[index]`.
+  ///
+  /// - Parameters:
+  ///   - written: the URL so far.
+  ///   - name: of the column or variable. One that ends in `path` declares its slashes to be separators.
+  package static func fill(
+    _ index: Int, of pieces: [Template.Piece], after written: [UInt8], with value: [UInt8], isNull: Bool,
+    name: @autoclosure () -> String, hasSideEffects: Bool
+  ) throws(Ambiguity) -> [UInt8] {
+    guard case .reference(let reference) = pieces[index], !reference.functions.contains(.raw) else { return value }
+    if Template.isQueryValue(index, of: pieces, after: written) { return reference.queryValue(value) }
+    guard hasSideEffects || value.contains(where: \.endsPath) else { return value }
+    if written.last == .slash, !isNull, !value.isEmpty, value.allSatisfy(\.isAlphanumeric) { return value }
+    let slot = URLSlot(written: written, following: pieces[(index + 1)...].prefix(lookahead))
+    let isPath = slot.takesPath(value, name: name())
+    if !isPath, slot.isCertainlyName(value) { return PercentCode.encoded(value) }
+    guard hasSideEffects else { return value }
+    switch slot.part {
+    case .start: try slot.check(base: value)
+    case .authority where !isPath: try slot.check(authority: isNull ? [] : value)
+    case .authority, .path:
+      if isNull { throw Ambiguity(cause: "is null", fix: nil) }
+      try slot.check(path: value, isWhole: isPath)
+    case .query: try slot.check(query: value)
+    case .fragment: break
+    }
+    return value
+  }
+
+  private init(written: [UInt8], following: ArraySlice<Template.Piece>) {
+    let rest = following.flatMap { if case .literal(let text) = $0 { Array(text.utf8) } else { [UInt8.letter] } }
+    after = Self.masked(rest).prefix { $0 != .hash }
+    let url = Self.masked(written)
+    // A base URL that the node fills in may have a path and a query.
+    let hasUnknownBase = written.starts(with: "{{".utf8)
+    if url.contains(.hash) {
+      (part, before) = (.fragment, [])
+    } else if let mark = url.firstIndex(where: { $0 == .question || hasUnknownBase && $0 == .ampersand }) {
+      (part, before) = (.query, url[mark...])
+    } else if let start = url.firstRange(of: "://".utf8)?.upperBound {
+      let slash = url[start...].firstIndex(of: .slash)
+      (part, before) = (slash == nil ? .authority : .path, url[(slash ?? start)...])
+    } else {
+      (part, before) = (hasUnknownBase ? .path : .start, url[...])
+    }
+  }
+
+  /// Replaces the placeholders that are left for the node, whose names may contain delimiters.
+  private static func masked(_ text: [UInt8]) -> [UInt8] {
+    guard text.contains(UInt8(ascii: "{")) else { return text }
+    var (masked, rest) = ([UInt8](), text[...])
+    while let open = rest.firstRange(of: "{{".utf8), let close = rest[open.upperBound...].firstRange(of: "}}".utf8) {
+      masked += rest[..<open.lowerBound] + [.letter]
+      rest = rest[close.upperBound...]
+    }
+    return masked + rest
+  }
+
+  // MARK: What the value means
+
+  private var followsWord: Bool { before.last?.isAlphanumeric == true }
+  private var pathContinues: Bool { after.prefix { $0 != .question }.contains(.slash) }
+  private var isInUserInfo: Bool { after.prefix { $0 != .slash && $0 != .question }.contains(.at) }
+
+  /// Whether the value is a path, and not the name of one segment.
+  private func takesPath(_ value: [UInt8], name: String) -> Bool {
+    guard part == .path || part == .authority && !isInUserInfo else { return false }
+    if followsWord || before.last == UInt8(ascii: "]"), value.first == .slash || value.first == .question {
+      return true
+    }
+    guard part == .path else { return false }
+    return before == [.slash] && !pathContinues || name.prefix { $0 != "|" }.lowercased().hasSuffix("path")
+  }
+
+  /// As syntax, its `#` or `?` would begin nothing, or would cut off the template's own path.
+  private func isCertainlyName(_ value: [UInt8]) -> Bool {
+    guard part == .path, let mark = value.firstIndex(where: \.endsPath), mark > 0, value.first(of: "/\\=%") == nil
+    else { return false }
+    return pathContinues || mark == value.count - 1 && after.first?.isAlphanumeric != true
+  }
+
+  // MARK: Requests with side effects
+
+  private func refuse(_ delimiters: String, in value: [UInt8], fix: TextFunction? = .url) throws(Ambiguity) {
+    if let byte = value.first(of: delimiters) { throw Ambiguity(cause: "contains '\(Unicode.Scalar(byte))'", fix: fix) }
+  }
+
+  /// A URL or path must not turn the rest of the template into its fragment or query.
+  private func check(base value: [UInt8]) throws(Ambiguity) {
+    guard let next = after.first else { return }
+    try refuse("/?.".utf8.contains(next) ? "#?" : "#", in: value, fix: nil)
+  }
+
+  private func check(authority value: [UInt8]) throws(Ambiguity) {
+    if isInUserInfo { return try refuse("/\\?#", in: value) }
+    let beginsHost = before.isEmpty || before.last == .at
+    // In `https://example.com{{path}}`, a value without its slash would extend the host or the port.
+    let isForPath = followsWord && after.isEmpty && before.first(of: ".:") != nil
+    if value.isEmpty, isForPath || before.last == .colon || beginsHost && after.first?.isAlphanumeric != true {
+      throw Ambiguity(cause: "is empty", fix: nil)
+    }
+    if isForPath, value.first != .colon { throw Ambiguity(cause: "follows the host without a '/'", fix: nil) }
+    let isBase = beginsHost && after.first.map { $0 == .slash || $0 == .question || $0 == .letter } ?? true
+    if isBase { try check(base: value) } else { try refuse("/\\?#@", in: value, fix: nil) }
+  }
+
+  private func check(path value: [UInt8], isWhole: Bool) throws(Ambiguity) {
+    // After a word, an empty value is an optional suffix.
+    if value.isEmpty, !followsWord { throw Ambiguity(cause: "is empty", fix: nil) }
+    let scalars = String(decoding: value, as: UTF8.self).unicodeScalars
+    // The client trims a URL.
+    if after.isEmpty, let last = scalars.last?.properties, last.isWhitespace || last.generalCategory == .format {
+      throw Ambiguity(cause: "ends with whitespace", fix: .trim)
+    }
+    if !isWhole {
+      try refuse("/\\?#", in: value)
+    } else if value.last?.endsPath == true {
+      try refuse("?#", in: value, fix: value.contains(.slash) ? nil : .url)
+    } else if value.first != .slash, value.first != .question {
+      try refuse(value.contains(.equals) ? "#" : "?#", in: value, fix: value.contains(.slash) ? nil : .url)
+    }
+    try check(base: value)
+    let path = Array(value.prefix { !$0.endsPath })
+    let start = before.lastIndex(of: .slash) ?? before.startIndex
+    let segments = (before[start...] + path + after.prefix { $0 != .slash && $0 != .question })
+      .split { $0 == .slash || $0 == UInt8(ascii: "\\") }
+    let hasDots = segments.map { PercentCode.decoded(Array($0)) }.contains { $0 == [.dot, .dot] || $0 == [.dot] }
+    if hasDots { throw Ambiguity(cause: "makes a '.' or '..' segment", fix: nil) }
+    if !isWhole, PercentCode.hasAccidentalEscape(path) { try refuse("%", in: path) }
+  }
+
+  /// The value is a part of a parameter, or holds whole parameters.
+  private func check(query value: [UInt8]) throws(Ambiguity) {
+    let parameter = before[(before.lastIndex(of: .ampersand) ?? before.startIndex)...]
+    let isPart = parameter.contains(.equals) && value.first != .ampersand || after.first == .equals
+    try refuse(isPart ? "#&" : "#", in: value, fix: isPart ? .url : nil)
+  }
+}
+
+extension UInt8 {
+  fileprivate static let (slash, question, hash) = (UInt8(ascii: "/"), UInt8(ascii: "?"), UInt8(ascii: "#"))
+  fileprivate static let (ampersand, equals, at) = (UInt8(ascii: "&"), UInt8(ascii: "="), UInt8(ascii: "@"))
+  fileprivate static let (dot, colon, letter) = (UInt8(ascii: "."), UInt8(ascii: ":"), UInt8(ascii: "x"))
+
+  fileprivate var endsPath: Bool { self == .question || self == .hash }
+  var isAlphanumeric: Bool { (self | 0x20) &- 0x61 < 26 || self &- 0x30 < 10 }
+}
+
+extension Collection<UInt8> {
+  fileprivate func first(of characters: String) -> UInt8? { first { characters.utf8.contains($0) } }
+}
