@@ -2,8 +2,7 @@ import Batch
 
 /// Backups: the pieces make no difference, no name leaves the directory, and what was written is read back unless a
 /// byte of it is changed.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzBackups(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let whole = extract(bytes, .whole)
   require(extract(bytes, .single) == whole, "single bytes give another result")

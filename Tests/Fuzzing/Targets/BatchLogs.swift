@@ -8,8 +8,7 @@ import JSON
 ///
 /// A record with a wrong checksum is never looked into, and no mutation finds a right one: so the input's first byte
 /// says whether the rest is the bytes of a log, or payloads that are framed here. A payload begins with its length.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzBatchLogs(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   guard let form = bytes.first else { return 0 }
   checkTerm(bytes)

@@ -2,8 +2,7 @@ import HTTP
 
 /// An answer's packed body: neither the pieces it comes in nor a reader's pauses make a difference, nor what the
 /// decoder read before, and it comes out in bounded pieces.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzContentDecoder(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   for coding in ["gzip", "deflate", "deflate, gzip"] {
     guard case .packed(let layers) = AnswerCoding(["Content-Encoding": coding]) else {

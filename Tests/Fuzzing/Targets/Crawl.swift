@@ -2,8 +2,7 @@ import Crawl
 
 /// robots.txt and sitemaps: rules survive their text form and keep to their budget, and the first line, as a path, has
 /// one key and one verdict however it is escaped.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzCrawl(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let file = RobotsFile(bytes, agents: ["ignareo"])
   let copy = RobotsRules(text: file.rules.text)

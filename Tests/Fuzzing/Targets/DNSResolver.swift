@@ -4,8 +4,7 @@ import Clockwork
 
 /// The input is each configuration file, and each response of the name server. Whatever it holds, a lookup ends once,
 /// with valid addresses and a bounded TTL, and releases its query ids.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzDNSResolver(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let text = String(decoding: bytes, as: UTF8.self)
   let address = { (word: String) -> IPBytes? in UInt8(word).map { [10, 0, 0, $0] } }

@@ -1,8 +1,7 @@
 import HTTP
 
 /// What a download parses: paths, URLs, range headers, S3's XML and AWS's files. No name leaves its store.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzDownloads(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let text = String(decoding: bytes, as: UTF8.self)
   let owner = String(repeating: "0123456789abcdef", count: 2)

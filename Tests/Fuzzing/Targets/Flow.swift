@@ -4,8 +4,7 @@ import JSON
 
 /// A flow, a NUL, and the body of every answer: what is refused is refused with its pointer; what runs says only what
 /// is JSON, waits for no time before now, and ends as it should.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzFlow(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   guard let arguments = try? JSONValue.parse(bytes.prefix { $0 != 0 }) else { return 0 }
   do throws(FlowRefusal) {

@@ -2,8 +2,7 @@ import HTTP
 
 /// Gzip: the pieces make no difference, the output comes in bounded ones, and nothing is read twice or left behind. The
 /// same bytes are read as a file and as the data of one.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzGzip(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   for bytes in [bytes, [0x1f, 0x8b, 8, 0, 0, 0, 0, 0, 0, 3] + bytes] {
     let whole = said(bytes, .whole)

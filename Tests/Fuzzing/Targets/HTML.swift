@@ -2,8 +2,7 @@ import HTML
 
 /// HTML: any input gives a well-formed tree of bounded size, also below more elements than the parser keeps open.
 /// Its first line, if it is a selector, splits the elements with its negation, and gives all its values or none.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzHTML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   checkTree(of: bytes)
   if count % 64 == 0 { checkTree(of: Array(repeatElement(bytes.prefix(16), count: 600).joined()) + bytes) }

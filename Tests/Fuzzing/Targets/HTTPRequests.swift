@@ -1,8 +1,7 @@
 import HTTP
 
 /// Requests: the pieces make no difference, and what is parsed and written parses again to the same.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzHTTPRequests(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   var tight = HTTPLimits()
   (tight.startLineBytes, tight.headerBlockBytes, tight.headerFields) = (40, 100, 4)

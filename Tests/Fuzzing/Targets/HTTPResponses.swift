@@ -3,8 +3,7 @@ import Pagination
 
 /// Responses: the pieces make no difference, and what is parsed and written parses again to the same. So do
 /// the links of a `Link` field.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzHTTPResponses(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   for method in ["GET", "HEAD", "CONNECT"] {
     let whole = said(bytes, .whole, method)

@@ -1,8 +1,7 @@
 import JSON
 
 /// The scanner: places within bounds, errors that more text does not change, parts that lead back to the whole.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzJSON(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   checkEscaping(bytes)
   do throws(JSONError) {

@@ -1,8 +1,7 @@
 import Messages
 
 /// Lease messages, batch overrides and claim records: whatever parses is unchanged after a round trip.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzLeases(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   if let message = LeaseMessage(bytes) {
     require(LeaseMessage(message.bytes) == message, "\(message) changes in a round trip")

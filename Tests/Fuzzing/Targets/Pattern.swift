@@ -2,8 +2,7 @@
 
 /// A pattern, a NUL, and a text: what is refused is refused at a place inside it, searches stay within their budget,
 /// and what they find is what plain backtracking finds.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzPattern(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let text = Array(bytes.drop { $0 != 0 }.dropFirst())
   let source = String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)

@@ -2,8 +2,7 @@ import Postgres
 
 /// The input is a connection URL, and all that a server sends. A valid URL's description names the same hosts, user and
 /// database. A session has the same effects however the bytes are split, and none after it has failed.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzPostgresWire(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   if let url = try? PostgresURL(String(decoding: bytes, as: UTF8.self), environment: [:]) {
     let again = unwrap(try? PostgresURL(url.description, environment: [:]), "the description is not a valid URL")

@@ -5,8 +5,7 @@ import Messages
 
 /// Rate-limit headers, one a line, with `|` between responses: quotas are few and finite, and stop a host for at most
 /// an hour.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzQuotas(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   var limit = AdaptiveLimit(ceiling: TaskLimit(isAuto: true))
   var now = Instant.zero
   for response in String(decoding: input(start, count), as: UTF8.self).split(separator: "|") {

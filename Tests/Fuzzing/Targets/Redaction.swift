@@ -4,8 +4,7 @@ import JSON
 @testable import Messages
 
 /// Any text can be scanned, and any JSON document is still valid JSON after redaction.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzRedaction(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   for isRequest in [false, true] {
     let ranges = CredentialScanner(text: bytes, isRequest: isRequest).ranges

@@ -3,8 +3,7 @@ import JSON
 import Messages
 
 /// A secret, a line break, and a text: filling and masking keep JSON valid, and no echo survives. Also start times.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzSecrets(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let lines = bytes.split(separator: 10, maxSplits: 1).map { String(decoding: $0, as: UTF8.self) }
   guard let secret = lines.first, let text = lines.last else { return 0 }

@@ -5,8 +5,7 @@ import Swim
 /// goes on, its packets fit, its own incarnation never falls, and what it holds is bounded by what came.
 ///
 /// The input is steps: a kind, a length in two bytes, and so many bytes.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzSwimMachine(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   var bench = Bench()
   var rest = input(start, count)[...]
   while rest.count >= 3 {

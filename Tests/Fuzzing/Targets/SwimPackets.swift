@@ -1,8 +1,7 @@
 import Swim
 
 /// Datagrams: whatever they hold is either a message or a fault, and a message that is written reads again to the same.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzSwimPackets(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let contents = Packet.decode(bytes)
   require(contents.messages.count + contents.faults.count > 0, "a datagram that says nothing")

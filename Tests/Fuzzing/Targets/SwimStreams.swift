@@ -1,8 +1,7 @@
 import Swim
 
 /// Streams: the pieces make no difference, and a message that is written reads again to the same.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzSwimStreams(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   for readsLabel in [true, false] {
     let whole = heard(bytes, .whole, readsLabel)

@@ -4,8 +4,7 @@ import Tables
 /// Files of people: what is made of one is JSON, a line each, and the same in whatever pieces the file comes.
 ///
 /// The first byte says how the file is called and what is to be made of it.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzTables(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   guard let choice = bytes.first else { return 0 }
   let file = Array(bytes.dropFirst())

@@ -1,8 +1,7 @@
 @testable import HTTP
 
 /// A link, a line break, and its base: a serialization parses to itself, and the fast paths change no result.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzURLs(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let lines = input(start, count).split(separator: 10, maxSplits: 1, omittingEmptySubsequences: false)
   let (link, baseText) = (Array(lines[0]), Array(lines.last ?? []))
   let base = ParsedURL(baseText)

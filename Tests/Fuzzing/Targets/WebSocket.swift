@@ -3,8 +3,7 @@ import HTTP
 
 /// Frames: the pieces make no difference, limits hold, what is read and written reads again to the same, and a machine
 /// says only what its peer understands.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzWebSocket(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   var tight = WebSocketLimits()
   (tight.frameBytes, tight.messageBytes, tight.messageFragments) = (8, 12, 3)

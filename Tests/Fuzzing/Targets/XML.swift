@@ -2,8 +2,7 @@ import Tables
 import XML
 
 /// XML and sitemaps: the outcome is the same in whatever pieces the input arrives, and text never expands.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzXML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let (whole, urls) = (events([bytes]), sitemap([bytes]))
   for cut in [Cut.uneven, .single] {

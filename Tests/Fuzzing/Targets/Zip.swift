@@ -4,8 +4,7 @@ import Tables
 ///
 /// No mutation survives a CRC check, so any input that is not an archive is wrapped in a valid workbook: its parts,
 /// separated by zero bytes, are the sheet, the shared strings and the styles.
-@c(LLVMFuzzerTestOneInput)
-public func fuzz(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+func fuzzZip(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   do throws(TableError) {
     if ZipArchive.begins(bytes) { try readEntries(ZipArchive(bytes)) }

@@ -1,0 +1,12 @@
+import Glibc
+
+typealias FuzzTarget = @Sendable (UnsafePointer<UInt8>?, Int) -> CInt
+
+/// The script `fuzz` generates `fuzzTargets`: each file `Targets/NAME.swift` has a function `fuzzNAME`.
+private let selected: FuzzTarget = {
+  let name = getenv("FUZZ_TARGET").map { String(cString: $0) } ?? ""
+  return unwrap(fuzzTargets[name], "set FUZZ_TARGET to one of \(fuzzTargets.keys.sorted())")
+}()
+
+@c(LLVMFuzzerTestOneInput)
+public func testOneInput(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt { selected(start, count) }
