@@ -16,6 +16,7 @@ ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__)
 PEERS = os.path.join(ROOT, "Benchmarks", "peers")
 PLACE = os.path.join(ROOT, ".benchmarks")
 RELEASED = os.path.join(ROOT, ".build", "released", ".build", "release", "ignareo")
+PREBUILT = os.environ.get("BENCHMARK_PROGRAMS")
 PYTHON = os.path.join(PLACE, "venv", "bin", "python")
 # sbin is no part of every user's path.
 SEARCH = os.environ.get("PATH", "") + ":/usr/sbin:/sbin"
@@ -26,7 +27,7 @@ SERVER_CORE, CLIENT_CORE = CORES[0], CORES[-1]
 
 
 def product(name):
-    return os.path.join(ROOT, ".build", "release", name)
+    return os.path.abspath(os.path.join(PREBUILT or os.path.join(ROOT, ".build", "release"), name))
 
 
 def program(name):
