@@ -17,7 +17,7 @@ let common: [SwiftSetting] =
   ]
   // `.ci/run` knows its compiler; a user's newer one may warn of what nobody could know here.
   + (Context.environment["IGNAREO_STRICT"] == nil ? [] : [.treatAllWarnings(as: .error)])
-  + (testBuild == "whole" ? [.unsafeFlags(["-wmo", "-num-threads", "2"])] : [])
+  + (testBuild == "whole" ? [.unsafeFlags(["-wmo", "-num-threads", "2", "-no-emit-module-separately-wmo"])] : [])
 
 /// Without the optimizer, this pass of Swift 6.3 makes code read freed memory after a `_read` accessor or an indirect
 /// enum's payload (swiftlang/swift#89836 and #91283, fixed in 6.4). `Cluster/demo` turns it off too.
