@@ -42,6 +42,7 @@ package struct AttemptEnd: Sendable {
   /// Only of an attempt that succeeded.
   package var additions: TaskAdditions?
   package var worker: WorkerReport?
+  package var warnings: TaskWarnings?
 
   package init(
     index: Int, outcome: Outcome, startedMilliseconds: Double = 0, durationMilliseconds: Double = 0,

@@ -104,6 +104,7 @@ package enum ShardLine: Sendable {
     var stepRetries = 0
     var additions: JSONValue?
     var worker: WorkerReport?
+    var warnings: TaskWarnings?
     var isLoad = false
     var isEnd = false
 
@@ -128,6 +129,7 @@ package enum ShardLine: Sendable {
       case "step_retries": stepRetries = min(max(0, value.int ?? 0), 1_000)
       case "add": additions = value
       case "worker": worker = WorkerReport(json: value)
+      case "warnings": warnings = TaskWarnings(json: value)
       case "load": isLoad = true
       case "end": isEnd = value.bool == true
       default: break
@@ -155,6 +157,7 @@ package enum ShardLine: Sendable {
         index: index, outcome: outcome, startedMilliseconds: startedMilliseconds + heldMilliseconds,
         durationMilliseconds: durationMilliseconds, heldMilliseconds: heldMilliseconds)
       (end.lateMilliseconds, end.stepRetries, end.worker) = (lateMilliseconds, stepRetries, worker)
+      end.warnings = warnings
       guard case .ok = outcome, let additions else { return end }
       // A result must not count without its children.
       end.additions = TaskAdditions(json: additions)
@@ -236,6 +239,7 @@ extension AttemptEnd {
       if let lateMilliseconds { line.member("late_ms", Self.rounded(lateMilliseconds)) }
       if stepRetries > 0 { line.member("step_retries", stepRetries) }
       worker?.write(into: &line)
+      warnings?.write(into: &line)
       if let additions { line.member("add") { additions.write(into: &$0) } }
     }
     writer.endLine()

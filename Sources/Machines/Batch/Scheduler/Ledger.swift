@@ -253,7 +253,7 @@ struct Ledger: Sendable {
       queuedMilliseconds: (origin - batches[batch].moment(arrival)).inMilliseconds + (end?.startedMilliseconds ?? 0),
       durationMilliseconds: end?.durationMilliseconds ?? (now - origin).inMilliseconds,
       target: batches[batch].lanes[task.lane.offset].target)
-    (result.lateMilliseconds, result.worker) = (end?.lateMilliseconds, end?.worker)
+    (result.lateMilliseconds, result.worker, result.warnings) = (end?.lateMilliseconds, end?.worker, end?.warnings)
     if status == .ok { result.additions = end?.additions }
     return result
   }

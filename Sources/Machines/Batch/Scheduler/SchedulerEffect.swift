@@ -111,6 +111,7 @@ package struct TaskEnd: Sendable {
   /// The batch does not end before `Input.parentsSettled` has counted this result.
   package var additions: TaskAdditions?
   package var worker: WorkerReport?
+  package var warnings: TaskWarnings?
 
   package init(
     batch: UUIDv7, index: Int, status: TaskState, detail: Detail, node: String? = nil, attempts: Int = 0,

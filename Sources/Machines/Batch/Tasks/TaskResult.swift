@@ -28,6 +28,7 @@ package enum TaskResult {
       $0.member("duration_ms", rounded(end.durationMilliseconds))
       if let late = end.lateMilliseconds { $0.member("late_ms", rounded(late)) }
       end.worker?.write(into: &$0)
+      end.warnings?.write(into: &$0)
     }
     writer.endLine()
     bytes = writer.bytes

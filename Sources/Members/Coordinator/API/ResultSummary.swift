@@ -60,6 +60,7 @@ struct ResultSummary {
   private var starts: ClosedRange<Double>?
   /// The count and the worst lateness of tasks with a start time.
   private var late: (count: Int, worst: Double)?
+  private(set) var warnings = WarningCounts()
 
   init(by path: [String]) { self.path = path.isEmpty ? ["status"] : path }
 
@@ -71,12 +72,14 @@ struct ResultSummary {
     for line in lines where line.status != .ok { take(JSONValue(trusted: line.bytes.dropLast())) }
     for end in ends where end.status == .ok {
       record(start: TaskResult.startOffset(of: end), late: end.lateMilliseconds.map(TaskResult.rounded))
+      if let added = end.warnings { warnings.add(added) }
     }
   }
 
   /// Adds later results. Both summaries count by status.
   mutating func add(_ later: ResultSummary) {
     results += later.results
+    warnings.add(later.warnings)
     groups.merge(later.groups, uniquingKeysWith: +)
     errors.merge(later.errors) { $0.adding($1) }
     for start in [later.starts?.lowerBound, later.starts?.upperBound] { record(start: start, late: nil) }
@@ -101,6 +104,7 @@ struct ResultSummary {
       let start = TaskResult.startOffset(arrival: result["arrival_ms"], queued: result["queued_ms"])
       record(start: start, late: result["late_ms"]?.double)
     }
+    if let added = result["warnings"] { warnings.add(TaskWarnings(json: added)) }
     guard let error = result["error"] else { return }
     let code = error["code"]?.string ?? "internal"
     let added = Errors(result, error, known: errors[code])
@@ -122,6 +126,7 @@ struct ResultSummary {
     writer.object("errors") { object in
       for (code, error) in errors.sorted(by: { $0.key < $1.key }) { object.object(code) { error.write(into: &$0) } }
     }
+    warnings.write(into: &writer)
     if let starts { writer.member("start_span_ms", TaskResult.rounded(starts.upperBound - starts.lowerBound)) }
     guard let late else { return }
     writer.object("late") {

@@ -310,6 +310,7 @@ final class ShardRun: @unchecked Sendable {
       startedMilliseconds: ((startedAt ?? MonotonicClock.now) - receivedAt).inMilliseconds,
       durationMilliseconds: duration.inMilliseconds, heldMilliseconds: held.inMilliseconds)
     (end.lateMilliseconds, end.stepRetries) = (remarks.lateMilliseconds, remarks.stepRetries)
+    end.warnings = remarks.warnings
     end.worker = remarks.worker
     if case .ok = outcome { end.additions = remarks.additions }
     guard end.largeValueBytes > Limits.answerReadAtOnce else { return writer.write(end) }

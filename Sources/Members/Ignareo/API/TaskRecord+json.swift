@@ -95,6 +95,7 @@ extension TaskRecord {
     object.member("duration_ms", result.duration.inMilliseconds.rounded(toPlaces: 3))
     if let late = remarks.lateMilliseconds { object.member("late_ms", late.rounded(toPlaces: 3)) }
     remarks.worker?.write(into: &object)
+    remarks.warnings?.write(into: &object)
   }
 
   private func writeProgress(into object: inout JSONWriter) {

@@ -141,6 +141,7 @@ struct AttemptRemarks: Sendable {
   /// Only of an attempt that succeeded.
   var additions: TaskAdditions?
   var worker: WorkerReport?
+  var warnings: TaskWarnings?
 
   mutating func recordLateness(_ late: Duration) { lateMilliseconds = max(lateMilliseconds ?? 0, late.inMilliseconds) }
 }

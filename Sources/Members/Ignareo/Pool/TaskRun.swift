@@ -62,6 +62,12 @@ class TaskRun: Carried, @unchecked Sendable {
     /// The secrets and tokens that must not appear in its result or in the log.
     var masks: [SecretMask] = []
 
+    func warn(_ code: TaskWarnings.Code, _ message: String) {
+      var warnings = remarks.warnings ?? TaskWarnings()
+      warnings.add(code, masks.reduce(message) { $1.text($0, mayBeCut: true) })
+      remarks.warnings = warnings
+    }
+
     /// Its shard and its index in the batch, for the log.
     var origin: (line: StartLine, index: UInt32)?
     /// Nil unless it belongs to a batch that takes additions.

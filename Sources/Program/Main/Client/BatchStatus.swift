@@ -1,4 +1,5 @@
 import JSON
+import Messages
 
 /// What `GET /batches/{id}` says, as far as people are shown it. A field that is missing counts as nothing.
 struct BatchStatus {
@@ -21,6 +22,8 @@ struct BatchStatus {
   var queued = 0
   var retried = 0
   var hedged = 0
+  /// Complete only in the batch's summary: a restarted coordinator counts from zero here.
+  var warnings = WarningCounts()
   var ratePerSecond: Double?
   /// Nil once results have added tasks: the estimate covers only the tasks known so far.
   var secondsLeft: Double?
@@ -66,7 +69,7 @@ struct BatchStatus {
     (total, ok, error) = (count("total"), count("ok"), count("error"))
     (cancelled, unknown, running) = (count("cancelled"), count("unknown"), count("running"))
     (queued, retried, hedged) = (count("queued"), count("retried"), count("hedged"))
-    added = count("added")
+    (added, warnings) = (count("added"), WarningCounts(in: value))
     skipped = (value["skipped"]?.members ?? []).map { ($0.key.string, $0.value.int ?? 0) }
     skipped.sort { ($1.count, $0.reason) < ($0.count, $1.reason) }
     (isPaused, isInDoubt) = (value["paused"]?.bool ?? false, value["in_doubt"]?.string != nil)

@@ -22,7 +22,7 @@ extension Command {
         throw Failure(
           "--fail-if needs a finished batch; to wait for it, use `ignareo results \(id) --follow --fail-if …`")
       }
-      return conditions.judge(batch)
+      return try await conditions.judge(batch, at: client)
     }
   }
 }

@@ -115,7 +115,8 @@ struct ResultsPlan {
     try finish(writer, output)
     let document = try await client.ask("/batches/\(id)")
     if let damage = document["damage"]?.string { throw Failure("the coordinator's journal is corrupt: \(damage)") }
-    return follow ? BatchStatus(document).map { conditions.judge($0) } ?? .well : .well
+    guard follow, let ended = BatchStatus(document) else { return .well }
+    return try await conditions.judge(ended, at: client)
   }
 
   /// Prints what a coordinator's folder holds of the batch.

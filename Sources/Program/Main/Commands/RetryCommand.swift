@@ -123,7 +123,7 @@ struct RetryPlan: Sendable {
       }
     if output?.isStandardOutput == true { Terminal.say(text) } else { Terminal.write(text) }
     if let failure = output?.failure { throw failure }
-    return conditions.judge(ended)
+    return try await conditions.judge(ended, at: client)
   }
 
   /// The latest batch that ran some of these tasks again; nil for none.

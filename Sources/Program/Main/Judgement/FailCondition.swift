@@ -1,4 +1,5 @@
 import JSON
+import Messages
 
 /// What makes a batch a failure, `error>1%`, judged by the batch's own figures at its end.
 struct FailCondition: Equatable {
@@ -6,7 +7,7 @@ struct FailCondition: Equatable {
   enum Measure: String, CaseIterable {
     case ok, error, cancelled, unknown, failed, retried, hedged
     case p50, p90, p99, max
-    case rate, late
+    case rate, late, warnings
   }
 
   enum Comparison: String, CaseIterable {
@@ -70,7 +71,7 @@ struct FailCondition: Equatable {
   var isMetByTheBest: Bool {
     switch measure {
     case .ok, .rate: false
-    case .error, .cancelled, .unknown, .failed, .retried, .hedged, .p50, .p90, .p99, .max, .late:
+    case .error, .cancelled, .unknown, .failed, .retried, .hedged, .warnings, .p50, .p90, .p99, .max, .late:
       limit > 0 && [.below, .atMost].contains(comparison)
     }
   }
@@ -110,7 +111,7 @@ extension FailCondition {
     let number = Double(digits)
     func example(_ otherwise: String, _ unit: String) -> String { (number == nil ? otherwise : String(digits)) + unit }
     switch measure {
-    case .ok, .error, .cancelled, .unknown, .failed, .retried, .hedged:
+    case .ok, .error, .cancelled, .unknown, .failed, .retried, .hedged, .warnings:
       guard let number, ["", "%"].contains(unit) else { throw wrong(example("1", "%")) }
       return (number, unit == "%" ? .percent : .tasks)
     case .p50, .p90, .p99, .max, .late:
@@ -173,6 +174,7 @@ extension FailCondition {
     case .failed: batch.notOK
     case .retried: batch.retried
     case .hedged: batch.hedged
+    case .warnings: batch.warnings.total
     case .p50, .p90, .p99, .max, .rate, .late: nil
     }
   }

@@ -1,6 +1,7 @@
 import Flags
+import Messages
 
-/// All of a command line's `--fail-if`. Where there are any, they alone decide between exit 0 and 1.
+/// All of a command line's `--fail-if`. They alone decide between exit status 0 and 1, unless all are about warnings.
 struct FailConditions: Equatable {
   let all: [FailCondition]
 
@@ -12,10 +13,10 @@ struct FailConditions: Equatable {
 
   /// What `--fail-if` compares, for a help page.
   static let details = """
-    --fail-if CONDITION compares ok, error, cancelled, unknown, failed (the last three together), retried or hedged \
-    with a number of tasks or a share (1%); p50, p90, p99 or max, the tasks' durations, with a time (500ms, 2s, 1min); \
-    rate with 100/s; late, how far the batch fell behind its rate limit or start time, with a time. One condition \
-    that holds is enough. Quote them, because a shell interprets > and <.
+    --fail-if CONDITION compares ok, error, cancelled, unknown, failed (the last three together), retried, hedged or \
+    warnings with a count or a share of the tasks (1%); p50, p90, p99 or max, the tasks' durations, with a time \
+    (500ms, 2s, 1min); rate with 100/s; late, how far the batch fell behind its rate limit or start time, with a \
+    time. One condition that holds is enough. Quote them, because a shell interprets > and <.
     """
 
   init(_ flags: ScannedFlags) throws(UsageError) {
@@ -48,6 +49,17 @@ struct FailConditions: Equatable {
         verdict.hasFailed ? ["✗", condition.text, verdict.measured] : ["✓", "not \(condition.text)", verdict.measured])
     }
     table.text().split(separator: "\n").forEach { say(String($0)) }
-    return verdicts.contains(where: \.hasFailed) ? .failed : .well
+    if verdicts.contains(where: \.hasFailed) { return .failed }
+    // Being strict about warnings must not make errors pass.
+    return all.allSatisfy { $0.measure == .warnings } ? batch.exitCode : .well
+  }
+
+  /// Like `judge(_:_:)`, for a caller that has not read the batch's summary.
+  func judge(_ batch: BatchStatus, at client: ClusterClient) async throws(Failure) -> ExitCode {
+    var batch = batch
+    if all.contains(where: { $0.measure == .warnings }) {
+      batch.warnings = WarningCounts(in: try await client.ask("/batches/\(batch.id)/summary"))
+    }
+    return judge(batch)
   }
 }

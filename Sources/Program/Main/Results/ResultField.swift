@@ -12,7 +12,7 @@ struct ResultField: Equatable {
   static let known = [
     "id", "index", "seq", "status", "value", "error", "error.code", "error.message", "error.retryable", "error.pointer",
     "error.http", "error.http.url", "error.http.status", "node", "attempts", "started_at", "queued_ms", "duration_ms",
-    "meta", "late_ms", "error.http.body", "error.may_have_executed", "error.not_retried", "arrival_ms",
+    "meta", "late_ms", "error.http.body", "error.may_have_executed", "error.not_retried", "arrival_ms", "warnings",
   ]
 
   /// Parts of the value of an `http` task.

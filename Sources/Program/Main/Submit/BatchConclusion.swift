@@ -1,5 +1,6 @@
 import HTTP
 import JSON
+import Messages
 import Net
 
 /// What `submit` and `run` say when their batch has ended.
@@ -23,7 +24,7 @@ struct BatchConclusion {
     let summary = CrawlSetup.subtracting(omitted, fromSummary: try await client.ask(request))
     let lateness = Lateness(batch, summary: summary, limit: plan.limit)
     (self.batch, counts) = (batch, SummaryCounts(summary))
-    self.batch.lateMilliseconds = lateness.milliseconds
+    (self.batch.lateMilliseconds, self.batch.warnings) = (lateness.milliseconds, WarningCounts(in: summary))
     if plan.wantsJSON {
       Terminal.write(SummaryReport.json(answer, summary).line)
     } else {

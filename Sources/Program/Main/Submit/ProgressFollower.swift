@@ -1,6 +1,7 @@
 import Clockwork
 import JSON
 import Loop
+import Messages
 
 /// Asks how far a batch is until it has ended, and draws that in place where standard error is a terminal.
 ///
@@ -26,6 +27,7 @@ final class ProgressFollower: @unchecked Sendable {
   private var missingSince: Instant?
   private var hasToldMissing = false
   private var toldDetail: String?
+  private var reportedWarnings: Set<String> = []
   private var sleeper: Task<Void, any Error>?
   private var isWoken = false
 
@@ -57,6 +59,9 @@ final class ProgressFollower: @unchecked Sendable {
         Terminal.say("\(WallClock.now.rfc3339) \(bar.words)")
       }
       if batch.hasEnded { return (answer, batch) }
+      for warning in batch.warnings.entries where reportedWarnings.insert(warning.code).inserted {
+        say("warning: \(Table.printable(warning.example))")
+      }
       if let reason = batch.stopReason { throw Failure("stopped: \(Table.printable(reason))", code: Self.stopped) }
       await tellMissing(batch.missingTypes)
       if let detail = batch.detail, batch.waitingFor == "where", exchange(&toldDetail, with: detail) != detail {

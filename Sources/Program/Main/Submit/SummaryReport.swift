@@ -2,6 +2,7 @@ import Clockwork
 import Flags
 import Ignareo
 import JSON
+import Messages
 
 /// What a batch came to, for people: counts, durations, where it ran, what failed and how.
 struct SummaryReport {
@@ -31,7 +32,12 @@ struct SummaryReport {
 
   /// - Parameter width: the columns that there are.
   func text(width: Int = .max) -> String {
-    head + facts + values(min(width, Self.widest)) + errors(min(width, Self.widest))
+    let width = min(width, Self.widest)
+    let warnings = WarningCounts(in: summary).entries.map {
+      SummaryCounts.Kind(code: $0.code, count: $0.count, example: $0.example)
+    }
+    return head + facts + values(width) + section("errors", SummaryCounts(summary).errors, width)
+      + section("warnings", warnings, width)
   }
 
   private var head: String {
@@ -67,9 +73,8 @@ struct SummaryReport {
       + (more > 0 ? "  and \(Quantity.counted(more, "more value"))\n" : "")
   }
 
-  /// The error codes with an example each.
-  private func errors(_ width: Int) -> String {
-    let kinds = SummaryCounts(summary).errors
+  /// Codes with their counts, and an example of each.
+  private func section(_ title: String, _ kinds: [SummaryCounts.Kind], _ width: Int) -> String {
     guard !kinds.isEmpty else { return "" }
     let widest = kinds.map { Quantity.count($0.count).count }.max() ?? 0
     let codes = kinds.map(\.code.count).max() ?? 0
@@ -79,6 +84,6 @@ struct SummaryReport {
       let example = TextWidth.cut(Table.printable(kind.example), to: Self.longestExample)
       lines.add("\(Table.pad(Table.printable(kind.code), codes, .left))  \(count)", example)
     }
-    return "errors\n" + lines.text(indent: 2, width: width)
+    return "\(title)\n" + lines.text(indent: 2, width: width)
   }
 }

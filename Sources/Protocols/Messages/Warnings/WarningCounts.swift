@@ -1,0 +1,51 @@
+package import JSON
+
+/// The warnings of many results, counted by code, with the first message of each.
+package struct WarningCounts: Equatable, Sendable {
+  package struct Entry: Equatable, Sendable {
+    package let code: String
+    package fileprivate(set) var count: Int
+    package let example: String
+  }
+
+  /// In order of first occurrence.
+  package private(set) var entries: [Entry] = []
+
+  package init() {}
+
+  /// - Parameter document: a batch or its summary.
+  package init(in document: JSONValue) {
+    document["warnings"]?.forEachMember {
+      add(Entry(code: $0.string, count: $1["count"]?.int ?? 0, example: $1["example"]?.string ?? ""))
+    }
+  }
+
+  package var total: Int { entries.reduce(0) { $0 + $1.count } }
+
+  package mutating func add(_ warnings: TaskWarnings) {
+    for warning in warnings.all { add(Entry(code: warning.code, count: 1, example: warning.message)) }
+  }
+
+  package mutating func add(_ later: WarningCounts) { for entry in later.entries { add(entry) } }
+
+  private mutating func add(_ entry: Entry) {
+    if let index = entries.firstIndex(where: { $0.code == entry.code }) {
+      entries[index].count += entry.count
+    } else if entries.count < TaskWarnings.codeLimit {
+      entries.append(entry)
+    }
+  }
+
+  /// Writes the member `warnings`, unless there are none.
+  package func write(into document: inout JSONWriter) {
+    guard !entries.isEmpty else { return }
+    document.object("warnings") { object in
+      for entry in entries {
+        object.object(entry.code) {
+          $0.member("count", entry.count)
+          $0.member("example", entry.example)
+        }
+      }
+    }
+  }
+}
