@@ -5,6 +5,8 @@ package import Messages
 package struct CrawlChildren: Sendable {
   package private(set) var tasks: [ChildTask] = []
   package private(set) var skipped: [(key: OnceKey, reason: SkipReason)] = []
+  /// The first few of the skipped action links.
+  private var actions: [String] = []
 
   private let plan: CrawlPlan
   /// The children inherit the parent's limit.
@@ -20,6 +22,17 @@ package struct CrawlChildren: Sendable {
 
   mutating func skip(_ key: OnceKey, _ reason: SkipReason) {
     if skipped.count < TaskAdditions.countLimit - CrawlLimits.links { skipped.append((key, reason)) }
+  }
+
+  mutating func recordAction(_ url: CrawlURL) {
+    guard actions.count < CrawlLimits.namedActions, case let name = ActionLink.name(of: url) else { return }
+    if !actions.contains(name) { actions.append(name) }
+  }
+
+  /// Nil if no action link was skipped.
+  package var actionWarning: String? {
+    guard !actions.isEmpty else { return nil }
+    return "a heuristic skipped links that may log out or change data: \(actions.joined(separator: ", "))"
   }
 
   /// - Parameter meta: nil keeps the parent's.

@@ -23,6 +23,8 @@ package enum CrawlLimits {
   static let links = 50_000
   static let childBytes = 30 << 20
   package static let redirects = 10
+  /// Skipped action links that a page's warning names.
+  static let namedActions = 5
 
   static let urlBytes = 2_048
   static let pathSegments = 20
@@ -34,5 +36,6 @@ package enum CrawlLimits {
 
   /// For matching robots.txt rules and `exclude` patterns: about one for each byte compared.
   static let stepsPerURL = 1 << 20
+  static let actionStepsPerByte = 16
   package static let stepsPerPage = 1 << 28
 }

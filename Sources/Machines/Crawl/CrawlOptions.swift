@@ -10,6 +10,8 @@ package struct CrawlOptions: Sendable {
   package var readsSitemaps = false
   package var checksExternal = false
   package var ignoresRobots = false
+  /// Whether links that match `ActionLink` are followed. Nil in a crawl that an older release began.
+  package var followsActions: Bool?
 
   package init() {}
 }

@@ -38,6 +38,7 @@ package final class CrawlPlan: Sendable {
     (options.depth, options.maxPages) = (fields["depth"]?.int, fields["max_pages"]?.int ?? options.maxPages)
     options.checksExternal = fields["check_external"]?.bool == true
     options.ignoresRobots = fields["ignore_robots"]?.bool == true
+    options.followsActions = fields["follow_actions"]?.bool
     let pace = Pace(ratePerSecond: fields["rate_per_s"]?.double, hasCustomKey: fields["custom_key"]?.bool == true)
     self.init(id: id, options: options, sites: sites.map(CrawlSite.init), pace: pace, year: year)
   }
@@ -52,6 +53,7 @@ package final class CrawlPlan: Sendable {
       plan.member("max_pages", options.maxPages)
       plan.member("check_external", options.checksExternal)
       plan.member("ignore_robots", options.ignoresRobots)
+      if let follows = options.followsActions { plan.member("follow_actions", follows) }
       plan.member("rate_per_s", ifPresent: pace.ratePerSecond)
       plan.member("custom_key", pace.hasCustomKey)
       plan.array("sites") { list in for site in sites { site.write(into: &list) } }

@@ -148,7 +148,13 @@ package struct LinkFilter: Sendable {
     var steps = CrawlLimits.stepsPerURL
     defer { stepsLeft -= CrawlLimits.stepsPerURL - steps }
     if isPage, plan.excludes(url, steps: &steps) { return .excluded }
-    return obeysRobots ? plan.robotsVerdict(on: url, steps: &steps) : nil
+    if obeysRobots, let reason = plan.robotsVerdict(on: url, steps: &steps) { return reason }
+    // Only the origins of the start URLs receive credentials.
+    guard isPage, plan.options.followsActions == false, plan.site(of: url)?.isStart == true else { return nil }
+    steps -= CrawlLimits.actionStepsPerByte * url.bytes.count
+    guard ActionLink.matches(url, on: self.url) else { return nil }
+    children.recordAction(url)
+    return .action
   }
 
   /// Whether a link from a dated page leads to a year that is out of bounds, and further from the present.

@@ -11,4 +11,6 @@ package enum SkipReason: String, Error, Sendable, CaseIterable {
   case tooManyLinks = "too_many_links"
   /// It would carry a secret to another origin.
   case secret
+  /// It may log out or change data, and the crawl has credentials.
+  case action
 }

@@ -27,12 +27,14 @@ enum CrawlArgument: Sendable {
     #"{"type":["object","array","null"],"additionalProperties":false,"properties":{"more_urls":\#(texts),"#
     + #""within":\#(texts),"exclude":\#(texts),"depth":{"type":["integer","null"],"minimum":0},"#
     + #""max_pages":{"type":["integer","null"],"minimum":1,"default":\#(CrawlLimits.defaultPages)},"#
-    + #""sitemap":\#(toggle),"check_external":\#(toggle),"ignore_robots":\#(toggle)},"#
+    + #""sitemap":\#(toggle),"check_external":\#(toggle),"ignore_robots":\#(toggle),"#
+    + #""follow_actions":\#(toggle)},"#
     + #""minItems":2,"maxItems":8,"items":{"type":["string","integer"]}}"#
   private static let texts = #"{"type":["array","null"],"items":{"type":"string"}}"#
   private static let toggle = #"{"type":["boolean","null"]}"#
   private static let names = [
     "more_urls", "within", "exclude", "depth", "max_pages", "sitemap", "check_external", "ignore_robots",
+    "follow_actions",
   ]
   private static let form = "must be an object of options, such as {} or {\"depth\":2}"
 
@@ -55,6 +57,7 @@ enum CrawlArgument: Sendable {
       case "sitemap": seed.options.readsSitemaps = try member.bool()
       case "check_external": seed.options.checksExternal = try member.bool()
       case "ignore_robots": seed.options.ignoresRobots = try member.bool()
+      case "follow_actions": seed.options.followsActions = try member.bool()
       default: throw member.unknown(among: Self.names)
       }
     }

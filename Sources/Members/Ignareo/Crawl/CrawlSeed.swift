@@ -118,7 +118,9 @@ struct CrawlSeed: Sendable {
     let task = context.run.shared.pass?.task
     let pace = CrawlPlan.Pace(ratePerSecond: task?.limit.ratePerSecond, hasCustomKey: task?.hasCustomKey == true)
     let year = Int(WallClock.now.rfc3339.prefix(4)) ?? 0
-    return CrawlPlan(id: seed.id, options: seed.options, sites: sites, pace: pace, year: year)
+    var options = seed.options
+    options.followsActions = options.followsActions ?? (!arguments.isLoggedIn && context.run.shared.masks.isEmpty)
+    return CrawlPlan(id: seed.id, options: options, sites: sites, pace: pace, year: year)
   }
 
   private func value(_ sites: [CrawlSite], _ origins: [String]) -> JSONValue {

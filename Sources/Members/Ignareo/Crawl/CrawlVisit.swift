@@ -3,6 +3,7 @@ internal import HTML
 internal import HTTP
 internal import JSON
 internal import Loop
+internal import Messages
 internal import Net
 
 /// A task that a crawl has added: one request, whose links, redirect or sitemap entries become further tasks.
@@ -133,6 +134,8 @@ struct CrawlVisit {
   }
 
   private func expand(inputBytes: Int, _ decide: @escaping @Sendable (inout LinkFilter) -> Void) async throws {
-    try additions.add(try await CrawlTask.expand(plan, at: url, step: step, inputBytes: inputBytes, context, decide))
+    let children = try await CrawlTask.expand(plan, at: url, step: step, inputBytes: inputBytes, context, decide)
+    try additions.add(children)
+    if let warning = children.actionWarning { context.run.shared.warn(.actionLinks, warning) }
   }
 }

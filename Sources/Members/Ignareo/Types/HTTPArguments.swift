@@ -1,3 +1,4 @@
+internal import Crawl
 internal import HTTP
 internal import JSON
 internal import Net
@@ -46,6 +47,7 @@ struct HTTPArguments: Sendable {
   private(set) var extraction: Extraction?
   private(set) var crawl: CrawlArgument?
   private(set) var paginator: Paginator?
+  private(set) var isLoggedIn = false
 
   var isRepeatable: Bool { HTTPMethod.isIdempotent(request.method) }
 
@@ -102,6 +104,7 @@ struct HTTPArguments: Sendable {
     if extraction != nil {
       try configureExtraction(hasWant: members.contains { $0.name == Name.want.rawValue && !$0.argument.value.isNull })
     }
+    isLoggedIn = crawl != nil && CrawlCredentials.are(in: value)
     if crawl != nil { try configureCrawl(members) }
     if let next { try configurePaging(next) }
     if save != nil { try configureDownload() }

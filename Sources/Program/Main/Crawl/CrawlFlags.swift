@@ -2,6 +2,7 @@ import Crawl
 import Flags
 import HTTP
 import JSON
+import Tables
 
 /// The flags of `crawl`, which amount to those of a `run` with one task.
 enum CrawlFlags {
@@ -15,6 +16,9 @@ enum CrawlFlags {
     Flag("sitemap", .toggle, "also crawl the pages of the sitemaps that robots.txt names, or else of /sitemap.xml"),
     Flag("check-external", .toggle, "request each link that leaves the scope once, without following its links"),
     Flag("ignore-robots", .toggle, "for your own site: ignore robots.txt, Crawl-delay and nofollow"),
+    Flag(
+      "follow-actions", .toggle, "with credentials: also follow links that may log out or DELETE DATA",
+      isFromEnvironment: false),
     Flag(
       "arg", .repeated("K=V"), "an argument of each http task, such as verify_tls=false"),
   ]
@@ -39,6 +43,16 @@ enum CrawlFlags {
     if !run.has("summary-by"), !run.has("detach") { run.set("summary-by", ["value.status"]) }
     if !run.has("columns"), try OutputChoice(run).format != .lines { run.set("columns", columns(flags, arguments)) }
     return run
+  }
+
+  /// What the user must know before a crawl with credentials starts; nil for any other.
+  static func caution(for plan: RunPlan, _ flags: ScannedFlags) -> String? {
+    let layers = [plan.submit.source.order.template?.task, plan.submit.request.overrides]
+    guard layers.contains(where: { $0?["args"].map(CrawlCredentials.are) == true }) else { return nil }
+    return flags.has("follow-actions")
+      ? "warning: with --follow-actions, this crawl can log out, and change or delete data"
+      : "warning: this crawl has credentials, so it skips links that look like actions (logout, delete, nonces). "
+        + "That rule is a heuristic: prefer a read-only account, and --exclude admin pages"
   }
 
   /// - Returns: the URLs without user and password, and those as `auth.basic` takes them.
@@ -80,7 +94,7 @@ enum CrawlFlags {
         for name in ["within", "exclude"] where flags.has(name) { crawl.member(name, flags.texts(name)) }
         crawl.member("depth", ifPresent: depth)
         crawl.member("max_pages", ifPresent: maxPages)
-        for name in ["sitemap", "check-external", "ignore-robots"] where flags.has(name) {
+        for name in ["sitemap", "check-external", "ignore-robots", "follow-actions"] where flags.has(name) {
           crawl.member(name.replacing("-", with: "_"), true)
         }
       }

@@ -27,7 +27,7 @@ package enum CredentialName {
   }
 
   /// In lower case, split at punctuation, digits and camel-case boundaries.
-  private static func words(of name: some Sequence<UInt8>) -> [[UInt8]] {
+  package static func words(of name: some Sequence<UInt8>) -> [[UInt8]] {
     var spaced: [UInt8] = []
     var followsLowerCase = false
     for byte in name {

@@ -1,0 +1,25 @@
+import HTTP
+package import JSON
+import Messages
+
+/// Decides whether a crawl acts as a logged-in user. The command, the coordinator and the node must agree on that.
+package enum CrawlCredentials {
+  /// - Parameter arguments: of an `http` task with `crawl`.
+  package static func are(in arguments: JSONValue) -> Bool {
+    var found = false
+    arguments.forEachMember { key, value in
+      switch key {
+      case "auth", "client_cert": found = found || !value.isNull
+      case "headers": value.forEachMember { name, _ in found = found || !CredentialName.isPublicHeader(name.string) }
+      case "crawl" where value.kind == .object: found = found || hasKey(arguments["url"]?.string)
+      default: break
+      }
+    }
+    return found
+  }
+
+  private static func hasKey(_ url: String?) -> Bool {
+    guard let query = url.flatMap({ ParsedURL($0) })?.query else { return false }
+    return Query(query.utf8).items.contains { CredentialName($0.name.utf8) != .unrelated }
+  }
+}

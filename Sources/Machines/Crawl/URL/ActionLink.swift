@@ -1,0 +1,88 @@
+import HTTP
+import Messages
+
+/// Recognizes links that probably change something when a logged-in client requests them.
+///
+/// This is a heuristic. A skipped page is reported and can be fetched later, whereas a deleted one is gone, so doubtful
+/// links count as actions.
+package enum ActionLink {
+  private static let logouts = ["logout", "logoff", "signout", "signoff"]
+  private static let verbs: Set<String> = [
+    "delete", "del", "remove", "destroy", "trash", "untrash", "purge", "erase", "reset", "revoke", "cancel", "clear",
+    "subscribe", "unsubscribe", "activate", "deactivate", "enable", "disable", "approve", "unapprove", "reject", "spam",
+    "ban", "unban", "publish", "unpublish", "rollback", "revert", "restore", "toggle", "vote", "upvote", "downvote",
+    "unwatch", "unfollow", "uninstall", "addtocart", "markread", "markallread",
+  ]
+  /// Parameters whose value names an operation.
+  private static let selectors: Set<String> = ["action", "act", "do", "op", "cmd", "task", "mode", "method", "func"]
+  private static let nonces: Set<String> = ["token", "sesskey", "formkey", "formhash", "authenticitytoken", "atltoken"]
+  private static let scriptExtensions: Set<String> = ["php", "asp", "aspx", "jsp", "cgi", "pl", "do", "action", "json"]
+
+  /// - Parameter page: the page that has the link. Its own parameters were harmless, as a key in every link is.
+  package static func matches(_ url: CrawlURL, on page: CrawlURL? = nil) -> Bool {
+    let ownSegments = page?.path.split(separator: .slash).dropLast() ?? []
+    if url.path.split(separator: .slash).contains(where: { !ownSegments.contains($0) && isAction(segment: $0) }) {
+      return true
+    }
+    let ownParameters = page.map(parameters) ?? []
+    return parameters(of: url).contains { isOperation($0) || isNonce($0) && !ownParameters.contains($0) }
+  }
+
+  /// The path, and the parameters that name the operation. Other values may be credentials.
+  package static func name(of url: CrawlURL) -> String {
+    let shown = parameters(of: url).compactMap { parameter -> String? in
+      if isNonce(parameter) { return "\(text(split(parameter).name))=…" }
+      return isOperation(parameter) ? text(parameter.prefix(40)) : nil
+    }
+    let path = url.path.prefix(100).prefix { $0 != UInt8(ascii: ";") }
+    return text(path) + (shown.isEmpty ? "" : "?" + shown.prefix(2).joined(separator: "&"))
+  }
+
+  private static func isAction(segment: ArraySlice<UInt8>) -> Bool {
+    let segment = segment.prefix { $0 != UInt8(ascii: ";") }
+    let dot = segment.lastIndex(of: UInt8(ascii: ".")) ?? segment.endIndex
+    let (stem, ending) = (words(segment[..<dot]), segment[dot...].dropFirst().lowercased)
+    // `sql-delete.html` is a page about deleting.
+    return isLogout(stem) || (ending.isEmpty || scriptExtensions.contains(ending)) && isCommand(stem)
+  }
+
+  private static func isOperation(_ parameter: ArraySlice<UInt8>) -> Bool {
+    let (name, value) = (words(split(parameter).name), words(split(parameter).value))
+    if isLogout(name) || isLogout(value) || isCommand(name) { return true }
+    return name.contains(where: selectors.contains) && (isCommand(value) || value.contains(where: beginsWithVerb))
+  }
+
+  private static func isNonce(_ parameter: ArraySlice<UInt8>) -> Bool {
+    let name = words(split(parameter).name).joined()
+    return nonces.contains(name) || name.hasSuffix("nonce") && !name.hasSuffix("annonce") || name.contains("csrf")
+      || name.contains("xsrf")
+  }
+
+  /// A longer name is the title of an article.
+  private static func isCommand(_ words: [String]) -> Bool {
+    words.count <= 2 && words.contains(where: verbs.contains) || verbs.contains(words.joined())
+  }
+
+  private static func isLogout(_ words: [String]) -> Bool {
+    words.count <= 3 && (logouts.contains(where: words.joined().hasSuffix) || words.contains(where: logouts.contains))
+  }
+
+  private static func beginsWithVerb(_ word: String) -> Bool {
+    verbs.contains { word == $0 || $0.utf8.count > 3 && word.hasPrefix($0) }
+  }
+
+  private static func parameters(of url: CrawlURL) -> [ArraySlice<UInt8>] {
+    url.query.split { $0 == UInt8(ascii: "&") || $0 == UInt8(ascii: ";") }
+  }
+
+  private static func split(_ parameter: ArraySlice<UInt8>) -> (name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) {
+    let name = parameter.prefix { $0 != .equals }
+    return (name, parameter[name.endIndex...].dropFirst())
+  }
+
+  private static func words(_ encoded: ArraySlice<UInt8>) -> [String] {
+    CredentialName.words(of: PercentEncoding.decoded(encoded, plusIsSpace: true)).map { text($0[...]) }
+  }
+
+  private static func text(_ bytes: ArraySlice<UInt8>) -> String { String(decoding: bytes, as: UTF8.self) }
+}
