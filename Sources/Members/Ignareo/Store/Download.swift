@@ -41,17 +41,10 @@ enum Download {
     -> SaveTarget
   {
     let request = arguments.request
-    // One URL may serve each account its own file. Secrets are masked, so that a new key still owns the old files.
-    let headers = request.headers.all.filter { $0.name.lowercased() != "user-agent" }.map { field in
-      masks.reduce("\(field.name): \(field.value)") { $1.text($0) }
-    }
-    let variant = (headers.sorted() + [request.digest?.user ?? "", arguments.oauth2?.id ?? ""]).joined(separator: "\n")
-    let body = if case .bytes(let bytes) = request.body { Digest.sha256(bytes) } else { "" }
-    let url = request.url.utf8.prefix { $0 != UInt8(ascii: "#") }
-    let owner = Digest.identifier(request.method, String(Substring(url)), variant, body)
+    let owner = FileOwner(request, client: arguments.oauth2?.id, masks: masks)
     do {
       return SaveTarget(
-        path: try SavePath(save.path, url: request.url, owner: owner, layout: save.layout), owner: owner)
+        path: try SavePath(save.path, url: request.url, owner: owner.id, layout: save.layout), owner: owner)
     } catch {
       throw TaskFailure(.badArguments, "/save/path \(error.reason)", pointer: "/save/path")
     }

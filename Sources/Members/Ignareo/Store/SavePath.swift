@@ -20,6 +20,8 @@ struct SavePath: Sendable {
   /// Names that start with this hold the store's own state.
   static let reservedPrefix = ".ignareo"
   static let nameBytes = 255
+  /// How much of the owner the first fallback name has.
+  static let shortSuffixLength = 8
   /// The limit of an S3 key.
   static let pathBytes = 1_024
   private static let extensionBytes = 16
@@ -93,7 +95,9 @@ struct SavePath: Sendable {
     let segment = location.split(separator: slash).dropFirst(2).last ?? []
     let isIndex = layout != .flat && location.last == slash
     let name = isIndex ? Array("index.html".utf8) : sanitized(PercentEncoding.decoded(segment, plusIsSpace: false))
-    let unique = [8, 32].map { suffixed(name.isEmpty ? Array("index".utf8) : name, owner.utf8.prefix($0)) }
+    let unique = [shortSuffixLength, 32].map {
+      suffixed(name.isEmpty ? Array("index".utf8) : name, owner.utf8.prefix($0))
+    }
     // Other URLs almost surely share such a name, and which one gets it should not depend on timing.
     let isAmbiguous = name.isEmpty || location.last == slash || location.count < address.count
     let mayBeDirectory = layout != .flat && !hasExtension(name)

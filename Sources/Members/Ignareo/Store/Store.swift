@@ -23,8 +23,7 @@ protocol Destination: AnyObject, Sendable {
 /// Where a download goes, and on whose behalf.
 struct SaveTarget: Sendable {
   let path: SavePath
-  /// Identifies the request across runs. It is a hash because URLs may hold secrets.
-  let owner: String
+  let owner: FileOwner
 
   /// For an explicit path, or when every derived name is taken too.
   var conflict: TaskFailure {

@@ -13,6 +13,14 @@ package struct SecretMask: Sendable, Equatable {
   /// JSON that has none of these bytes has no secret.
   private let signs: [[UInt8]]
 
+  /// A mask for each secret that has a name.
+  private var named: [String: SecretMask] = [:]
+
+  init(named secrets: [String: String]) {
+    self.init(Array(secrets.values))
+    named = secrets.mapValues { SecretMask([$0]) }
+  }
+
   package init(_ secrets: [String]) {
     func escape(_ text: String) -> String {
       String(decoding: JSONValue.string(text).bytes.dropFirst().dropLast(), as: UTF8.self)
@@ -27,6 +35,9 @@ package struct SecretMask: Sendable, Equatable {
   package func matches(_ text: String) -> Bool {
     self.text(text) != text
   }
+
+  /// The names of the secrets that a text contains, sorted.
+  package func names(in text: String) -> [String] { named.filter { $0.value.matches(text) }.keys.sorted() }
 
   /// - Parameter mayBeCut: also masks the start of a secret before an ellipsis, or at the end of the text.
   package func text(_ text: String, mayBeCut: Bool = false) -> String {

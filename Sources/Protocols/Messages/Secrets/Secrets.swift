@@ -39,7 +39,7 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
   package var isEmpty: Bool { values.isEmpty }
   package var names: [String] { values.keys.sorted() }
   package var description: String { "secrets \(names)" }
-  package var mask: SecretMask { SecretMask(Array(values.values)) }
+  package var mask: SecretMask { SecretMask(named: values) }
   package var json: JSONValue { .object { object in for name in names { object.member(name, values[name] ?? "") } } }
 
   package func merging(_ newer: Secrets) throws(Invalid) -> Secrets { try Secrets(values.merging(newer.values) { $1 }) }

@@ -27,7 +27,7 @@ struct Publisher {
   ///
   /// - Returns: false if the file system has no extended attributes.
   static func tag(_ complete: StagedFile.Complete) throws(FileError) -> Bool {
-    let owner = complete.target.owner
+    let owner = complete.target.owner.id
     if fsetxattr(complete.file.descriptor, attribute, owner, owner.utf8.count, 0) == 0 { return true }
     guard errno == ENOSPC || errno == EDQUOT else { return false }
     throw FileError(code: errno)
@@ -39,8 +39,10 @@ struct Publisher {
     let directory = try directory(path.directories)
     changed.add(directory)
     var names = path.names
-    // A URL keeps the fallback name of an earlier run, even if the plain name has become free.
-    if path.isDerived, faccessat(directory.descriptor, names[1], F_OK, 0) == 0 { names.swapAt(0, 1) }
+    // A URL keeps the fallback name of an earlier run, even if a better name has become free.
+    if let kept = names.indices.dropFirst().last(where: { faccessat(directory.descriptor, names[$0], F_OK, 0) == 0 }) {
+      names.insert(names.remove(at: kept), at: 0)
+    }
     for name in names {
       if try !move(complete.stagedPath, toFree: name, in: directory) {
         switch occupant(of: name, in: directory, complete, isTagged: isTagged) {
@@ -51,7 +53,9 @@ struct Publisher {
           if let marker { unlinkat(root.descriptor, marker, 0) }
         }
       }
-      if !isTagged { try createMarker(Self.marker(complete.target, name, sha256: complete.sha256)) }
+      if !isTagged {
+        try createMarker(Self.marker(complete.target.owner.id, path.path(of: name), sha256: complete.sha256))
+      }
       return (path.path(of: name), true)
     }
     throw complete.target.conflict
@@ -94,9 +98,11 @@ struct Publisher {
     guard let file = try? OpenFile(name, in: directory, O_RDONLY | O_NONBLOCK), let status = try? file.status(),
       status.st_mode & S_IFMT == S_IFREG
     else { return .foreign }
-    var owner = [UInt8](repeating: 0, count: complete.target.owner.utf8.count)
+    var owner = [UInt8](repeating: 0, count: complete.target.owner.id.utf8.count)
     let hasOwner = fgetxattr(file.descriptor, Self.attribute, &owner, owner.count) == owner.count
-    if hasOwner, owner.elementsEqual(complete.target.owner.utf8) { return .own(marker: nil) }
+    if hasOwner, complete.target.owner.aliases.contains(String(decoding: owner, as: UTF8.self)) {
+      return .own(marker: nil)
+    }
     // The other URL may replace its file later, so a download that can choose its name does not share one.
     if hasOwner, complete.target.path.isDerived { return .foreign }
     let digest = Digest()
@@ -104,13 +110,15 @@ struct Publisher {
       return .foreign
     }
     let sha256 = digest.finish()
-    let marker = Self.marker(complete.target, name, sha256: sha256)
-    if !isTagged, faccessat(root.descriptor, marker, F_OK, 0) == 0 { return .own(marker: marker) }
+    for owner in complete.target.owner.aliases where !isTagged {
+      let marker = Self.marker(owner, complete.target.path.path(of: name), sha256: sha256)
+      if faccessat(root.descriptor, marker, F_OK, 0) == 0 { return .own(marker: marker) }
+    }
     return sha256 == complete.sha256 ? .identical : .foreign
   }
 
-  private static func marker(_ target: SaveTarget, _ name: String, sha256: String) -> String {
-    "\(markers)/\(Digest.identifier(target.owner, target.path.path(of: name), sha256))"
+  private static func marker(_ owner: String, _ path: String, sha256: String) -> String {
+    "\(markers)/\(Digest.identifier(owner, path, sha256))"
   }
 
   /// A marker that a crash loses can only make a later download refuse to replace the file, so it is not synced.

@@ -25,7 +25,7 @@ final class StagedFile: @unchecked Sendable {
   init(_ target: SaveTarget, in area: StagingArea) { (self.target, self.area) = (target, area) }
 
   /// The name of the partial file depends on the request alone, so every later attempt finds it.
-  private var key: String { target.owner }
+  private var key: String { target.owner.id }
   var isOpen: Bool { opened != nil }
   var mayHavePartial: Bool { area.mayHavePartial(key) }
 

@@ -20,7 +20,7 @@ final class MultipartUpload: @unchecked Sendable {
     key = try await S3Key.choose(for: target, client)
     if case .foreign(let occupant) = key.state, let length, occupant.length != length { throw target.conflict }
     let request = S3Store.Request(
-      method: "POST", key: key.path, query: "uploads=", headers: [S3Key.ownerHeader: target.owner])
+      method: "POST", key: key.path, query: "uploads=", headers: [S3Key.ownerHeader: target.owner.id])
     let response = try await client.send(request, requiring: "UploadId")
     query = "uploadId=\(PercentEncoding.encoded(S3Document(response.body)["UploadId"] ?? ""))"
   }

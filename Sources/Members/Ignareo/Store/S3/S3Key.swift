@@ -52,7 +52,7 @@ struct S3Key {
       let key = try await look(at: path, for: target, client)
       switch key.state {
       case .own: return key
-      case .free where client.store.claim(path, for: target.owner): return key
+      case .free where client.store.claim(path, for: target.owner.id): return key
       case .free, .foreign: continue
       }
     }
@@ -65,6 +65,7 @@ struct S3Key {
     let response = try await client.send(S3Store.Request(method: "HEAD", key: path), tolerating: [400, 403, 404])
     guard response.status / 100 == 2 else { return S3Key(path: path, state: .free) }
     let occupant = Occupant(headers: response.headers)
-    return S3Key(path: path, state: response.headers[ownerHeader] == target.owner ? .own(occupant) : .foreign(occupant))
+    let isOwn = target.owner.aliases.contains(response.headers[ownerHeader] ?? "")
+    return S3Key(path: path, state: isOwn ? .own(occupant) : .foreign(occupant))
   }
 }

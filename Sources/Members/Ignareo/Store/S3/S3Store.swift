@@ -53,7 +53,7 @@ final class S3Store: Store {
   }
 
   func releaseClaims(of target: SaveTarget) {
-    claims.withLock { for key in target.path.candidates where $0[key] == target.owner { $0[key] = nil } }
+    claims.withLock { for key in target.path.candidates where $0[key] == target.owner.id { $0[key] = nil } }
   }
 
   /// Follows a response that names the bucket's real region.

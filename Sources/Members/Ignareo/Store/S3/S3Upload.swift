@@ -1,4 +1,5 @@
 internal import Digests
+internal import HTTP
 internal import Loop
 internal import Net
 
@@ -97,11 +98,14 @@ final class S3Upload: Destination, @unchecked Sendable {
     defer { withExtendedLifetime(part) {} }
     for _ in 0..<StoreLimits.keyRaces {
       let key = try await S3Key.choose(for: target, client)
-      if key.occupant?.has(sha256: sha256, etag: part.md5.map(Digest.hex)) == true { return key.path }
+      let isCurrent = key.occupant?.has(sha256: sha256, etag: part.md5.map(Digest.hex)) == true
+      // An adopted object is written again, or the next account would adopt it too.
+      let isAdopted = key.condition != nil && key.occupant?.headers[S3Key.ownerHeader] != target.owner.id
+      if isCurrent, !isAdopted { return key.path }
       guard let condition = key.condition else { throw target.conflict }
       var request = part.request(key: key.path)
       request.headers.merge(condition) { $1 }
-      (request.headers[S3Key.ownerHeader], request.headers[S3Key.sha256Header]) = (target.owner, sha256)
+      (request.headers[S3Key.ownerHeader], request.headers[S3Key.sha256Header]) = (target.owner.id, sha256)
       if try await client.send(request, tolerating: [409, 412]).status / 100 == 2 { return key.path }
     }
     throw TaskFailure(
