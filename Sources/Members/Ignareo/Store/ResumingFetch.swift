@@ -1,5 +1,6 @@
 internal import HTTP
 internal import Loop
+internal import Messages
 internal import Net
 
 /// The requests of one attempt at a download. When a connection breaks, it asks for the rest with `Range`.
@@ -11,7 +12,7 @@ final class ResumingFetch {
     /// No response with an expected status has arrived.
     case pending
     case saving
-    /// The status is expected but not 2xx, so the body is not the file.
+    /// The status is expected, but the body is not the file.
     case skipped
     /// The range does not continue the bytes received so far.
     case mismatched
@@ -128,6 +129,7 @@ final class ResumingFetch {
 
   private func judge(_ head: HTTPClientResponse.Head, isResuming: Bool) -> Verdict {
     guard head.status / 100 == 2 else { return isResuming && Self.rejectsRange(head.status) ? .mismatched : .skipped }
+    if let verdict = verdict(onSubstitute: head) { return verdict }
     let isPartial = head.status == 206 && mayUseRanges
     if isPartial, isResuming {
       guard version.isContinued(by: head.headers, at: offset), capture?.canContinue(head, at: offset) != false else {
@@ -141,11 +143,26 @@ final class ResumingFetch {
     }
     let announced = RemoteVersion(head.headers, isPartial: isPartial)
     version = RemoteVersion(
-      validator: mayUseRanges ? announced.validator : nil, length: head.status == 204 ? 0 : announced.length)
+      validator: mayUseRanges ? announced.validator : nil, length: announced.length)
     offset = 0
     pump.begin(version)
     capture?.begin(head)
     return .saving
+  }
+
+  /// Nil unless the response is a success without the file (RFC 9110, sections 15.3.3, 15.3.5 and 15.3.6).
+  private func verdict(onSubstitute head: HTTPClientResponse.Head) -> Verdict? {
+    guard head.status == 202 || head.status == 204 || head.status == 205 else { return nil }
+    let cause = "\(URLTarget.forPeople(head.url)) responded \(head.status) instead of sending a file"
+    if head.status == 202, arguments.request.method == "GET", !arguments.expected.names(202) {
+      var failure = TaskFailure(.httpStatus, "\(cause); it is not ready, or a firewall intervened", isRetryable: true)
+      failure.answer = TaskFailure.Answer(url: head.url, status: head.status)
+      return .failed(failure)
+    }
+    // The receipt for an accepted POST is what the user wants to save.
+    if head.status == 202, head.headers["content-length"] != "0" { return nil }
+    context.run.shared.warn(.nothingSaved, "\(cause); any earlier file was kept")
+    return .skipped
   }
 
   private func receive(_ bytes: [UInt8], from transfer: HTTPTransfer?) {

@@ -26,6 +26,9 @@ struct ExpectedStatus: Sendable, Equatable {
 
   func contains(_ status: Int) -> Bool { ranges.contains { $0.contains(status) } }
 
+  /// Whether the status is listed by itself, and not only within a range.
+  func names(_ status: Int) -> Bool { ranges.contains(status...status) }
+
   var text: String {
     ranges.map { range in
       switch (range.lowerBound, range.upperBound) {
