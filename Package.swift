@@ -118,7 +118,8 @@ let package = Package(
     target(
       "Net",
       [
-        "Clockwork", "Digests", "TLS", "Loop", "HTTP", "JSON", "Postgres", "OpenAPIFiles", "CCurl", "CLinux",
+        "Clockwork", "Digests", "TLS", "Loop", "HTTP", "JSON", "Messages", "Postgres", "OpenAPIFiles", "CCurl",
+        "CLinux",
         "COpenSSL",
       ]),
     target("Flags", ["Clockwork", "HTTP", "Loop"]),
@@ -181,7 +182,7 @@ let package = Package(
     tests(of: "Loop", ["Loop", "DNS", "Clockwork"]),
     tests(of: "Flags", ["Flags", "Loop", "HTTP"]),
     tests(of: "Charsets", ["Charsets", "Clockwork"]),
-    tests(of: "Net", ["Net", "TLS", "Certificates", "Loop", "HTTP", "Clockwork"]),
+    tests(of: "Net", ["Net", "TLS", "Certificates", "Loop", "HTTP", "Clockwork", "Messages"]),
     tests(
       of: "Gossip", ["Gossip", "Digests", "Messages", "Swim", "Flags", "Net", "Loop", "JSON", "HTTP", "Clockwork"],
       resources: [.copy("Vectors")]),

@@ -1,4 +1,5 @@
 import HTTP
+import Messages
 
 /// The first page's URL, whose origin alone may receive the request's credentials.
 struct FirstPageURL {
@@ -40,10 +41,7 @@ struct FirstPageURL {
     return (next.text, !isTrusted(next))
   }
 
-  /// As for redirects, an upgrade to TLS on the default ports keeps the credentials.
-  private func isTrusted(_ next: ParsedURL) -> Bool {
-    next.hasSameOrigin(as: url) || Self.differInTLS(plain: url, secure: next) && url.port == nil
-  }
+  private func isTrusted(_ next: ParsedURL) -> Bool { CredentialScope.extends(from: url, to: next) }
 
   private static func differInTLS(plain: ParsedURL, secure: ParsedURL) -> Bool {
     (plain.scheme, secure.scheme) == ("http", "https") && plain.host == secure.host && plain.port == secure.port

@@ -159,16 +159,15 @@ struct ClientRedirectTests {
     }
   }
 
-  @Test("a site that sends all to TLS is the same server at the usual ports; a step back from TLS is another")
-  func upgrade() throws {
-    func isSame(_ next: String, _ last: String) throws -> Bool {
-      try Redirect.isSameServer(URLParts(next), as: URLParts(last))
-    }
-    #expect(try isSame("https://shop.example/", "http://shop.example/"))
-    #expect(try isSame("http://SHOP.example:80/", "http://shop.example/"))
-    #expect(try !isSame("http://shop.example/", "https://shop.example/"))
-    #expect(try !isSame("https://shop.example:8443/", "http://shop.example/"))
-    #expect(try !isSame("https://www.shop.example/", "http://shop.example/"))
+  @Test("credentials follow an upgrade to TLS on one host, and no other change of origin")
+  func upgrade() {
+    func keeps(_ source: String, _ target: String) -> Bool { Redirect.keepsCredentials(from: source, to: target) }
+    #expect(keeps("http://shop.example/", "https://shop.example/"))
+    #expect(keeps("http://shop.example/", "http://SHOP.example:80/"))
+    #expect(keeps("http://shop.example:8080/", "https://shop.example:8443/"))
+    #expect(!keeps("https://shop.example/", "http://shop.example/"))
+    #expect(!keeps("https://shop.example/", "https://shop.example:8443/"))
+    #expect(!keeps("http://shop.example/", "https://www.shop.example/"))
   }
 
   @Test("the message of a redirect that leads nowhere keeps what may be secret to itself")

@@ -6,11 +6,13 @@ import TLS
 import Testing
 
 @testable import Loop
+import Messages
 @testable import Net
 
 @Suite("Connection pools")
 struct ConnectionPoolTests {
   private final class Observer: TransferObserver {
+    let masks: [SecretMask] = []
     private(set) var waits: [RequestWait?] = []
     private(set) var starts = 0
 

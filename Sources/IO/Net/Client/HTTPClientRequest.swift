@@ -77,8 +77,8 @@ package struct HTTPClientRequest: Sendable {
   package var digest: Credentials?
   /// Gives the `Authorization` header when the request is written, because a token may expire while it is queued.
   package var authorization: (@Sendable () -> String)?
-  /// Headers that, like `Authorization`, do not follow a redirect to another server.
-  package var secretHeaders: [String] = []
+  /// Whether redirects use the strict `CredentialScope`.
+  package var hasStrictScope = false
   /// Asks for a compressed answer and decodes it. When false, a compressed answer comes as it is.
   package var acceptsCompression = false
   package var version = VersionPolicy.automatic

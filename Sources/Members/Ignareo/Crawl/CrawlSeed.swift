@@ -80,7 +80,7 @@ struct CrawlSeed: Sendable {
     try arguments.retarget(origin + "/robots.txt")
     if !isStart { arguments.dropCredentials() }
     arguments.expected = .robots
-    arguments.request.secretHeaders = arguments.privateHeaders
+    arguments.request.hasStrictScope = true
     (arguments.request.followsRedirects, arguments.request.maxRedirects) = (true, CrawlLimits.robotsRedirects)
     arguments.request.maxBodyBytes = CrawlLimits.robotsBytes
     arguments.request.timeout = arguments.request.timeout ?? Self.robotsTimeout

@@ -6,8 +6,8 @@ extension Session {
   public struct Options: Sendable {
     /// Where URLs without a scheme belong: they are appended to it with one `/` between. Without a query or fragment.
     public var baseURL: String?
-    /// Sent with every request, to whatever host; a request's own header of the same name takes the place of one. Of a
-    /// redirect to another host, `Authorization` and `Cookie` are left out.
+    /// Sent with every request, to whatever host; a request's own header of the same name takes the place of one. A
+    /// redirect to another origin drops those that hold a secret or are named like a credential, such as `X-Api-Key`.
     public var headers: [String: String] = [:]
     /// From the call to the last byte of the answer, with every wait and redirect.
     public var timeout = Duration.seconds(60)

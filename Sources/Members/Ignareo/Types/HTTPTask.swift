@@ -102,10 +102,6 @@ enum HTTPTask {
     let pass = attempt.pass
     (request.gate, request.lookupGroup) = (pass, pass?.group ?? 0)
     pass?.obeysRetryAfter = !arguments.expected.contains(429) && !arguments.expected.contains(503)
-    if !attempt.masks.isEmpty {
-      let secret = request.headers.all.filter { field in attempt.masks.contains { $0.matches(field.value) } }
-      request.secretHeaders += secret.map(\.name)
-    }
     let response: HTTPClientResponse
     if let client = arguments.oauth2 {
       response = try await context.runner.tokens.authorize(request, as: client, context) {

@@ -1,5 +1,6 @@
 import COpenSSL
 import HTTP
+import Messages
 
 /// Decides whether a response calls for another request, a redirect or the reply to a digest challenge, and builds it.
 struct FollowUps {
@@ -33,35 +34,39 @@ struct FollowUps {
   }
 
   /// Nil if the current response is final.
-  mutating func next(after request: HTTPClientRequest) throws(Failure) -> HTTPClientRequest? {
+  mutating func next(after request: HTTPClientRequest, masks: [SecretMask]) throws(Failure) -> HTTPClientRequest? {
     switch pending.take() {
     case nil: nil
-    case .redirect(let redirect): try follow(redirect, request)
+    case .redirect(let redirect): try follow(redirect, request, masks)
     case .challenge(let challenge): try reply(to: challenge, request)
     }
   }
 
   private mutating func follow(
-    _ redirect: Redirect.Answer, _ request: HTTPClientRequest
+    _ redirect: Redirect.Answer, _ request: HTTPClientRequest, _ masks: [SecretMask]
   ) throws(Failure) -> HTTPClientRequest {
     guard redirects < request.maxRedirects else {
       throw Failure(
         code: .tooManyRedirects, cause: "more than \(request.maxRedirects) redirects, the last to \"\(redirect.place)\""
       )
     }
-    let (url, isSameServer): (WebURL, Bool)
+    let url: WebURL
     do throws(URLFlaw) {
       url = try WebURL(redirect.location, from: request.url)
-      isSameServer = Redirect.isSameServer(url.parts, as: try URLParts(request.url))
     } catch {
       throw Failure(
         code: .badURL, cause: "the server redirects to \"\(redirect.place)\", which is not a valid URL: \(error.text)")
     }
-    switch Redirect.follow(request, status: redirect.status, to: url, isSameServer: isSameServer) {
+    switch Redirect.follow(request, status: redirect.status, to: url, masks: masks) {
     case .bodyIsGone:
       throw Failure(
         code: .protocolError,
         cause: "the server redirects with status \(redirect.status), and the uploaded body cannot be sent again")
+    case .bodyIsConfined:
+      throw Failure(
+        code: .badRequest,
+        cause: "the server redirects with status \(redirect.status) to another origin, which must not receive the "
+          + "credentials in the body; if you trust \"\(redirect.place)\", use that URL")
     case .request(var next):
       if next.cookies != nil { CookieField.yield(&next.headers, to: redirect.headers) }
       (redirects, challenges) = (redirects + 1, 0)

@@ -171,7 +171,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     guard followUps.isPending else { return end(.success(timing)) }
     let isRedirect = followUps.isRedirect
     do throws(FollowUps.Failure) {
-      request = try followUps.next(after: request) ?? request
+      request = try followUps.next(after: request, masks: observer?.masks ?? []) ?? request
     } catch {
       machine.recordTransmission()
       fail(error.code, error.cause)

@@ -1,4 +1,5 @@
 import HTTP
+import Messages
 
 /// What becomes of a request that is sent elsewhere (RFC 9110, section 15.4).
 ///
@@ -39,9 +40,11 @@ enum Redirect {
     case request(HTTPClientRequest)
     /// 307 and 308 repeat the body, and an upload's bytes are gone.
     case bodyIsGone
+    /// The redirect would repeat a body with credentials at another origin.
+    case bodyIsConfined
   }
 
-  static func follow(_ request: HTTPClientRequest, status: Int, to url: WebURL, isSameServer: Bool) -> Outcome {
+  static func follow(_ request: HTTPClientRequest, status: Int, to url: WebURL, masks: [SecretMask]) -> Outcome {
     var next = request
     let becomesGet = (status == 303 && request.method != "HEAD") || (status <= 302 && request.method == "POST")
     if becomesGet {
@@ -55,22 +58,20 @@ enum Redirect {
     }
     // It proves a password for the address of before alone.
     if next.digest != nil { next.headers.remove("Authorization") }
-    if !isSameServer {
-      // Secrets meant for one server are not shown to another; the same goes for its name.
-      for name in ["Authorization", "Cookie", "Host"] + next.secretHeaders { next.headers.remove(name) }
-      // The proxy stays the same, and it alone receives this header.
-      if next.proxy == nil { next.headers.remove("Proxy-Authorization") }
+    if !keepsCredentials(from: request.url, to: url.address) {
+      let scope = CredentialScope(masks: masks, isStrict: request.hasStrictScope)
+      if case .bytes(let body) = next.body, scope.confines(body: body) { return .bodyIsConfined }
+      scope.removeCredentials(from: &next.headers, hasProxy: next.proxy != nil)
       (next.digest, next.clientCertificate, next.authorization) = (nil, nil, nil)
     }
     next.ask(for: url, isSentOn: true)
     return .request(next)
   }
 
-  /// The same scheme, host and port; or TLS instead of none at the usual ports, where a site sends all who come
-  /// without.
-  static func isSameServer(_ next: URLParts, as last: URLParts) -> Bool {
-    guard next.host == last.host else { return false }
-    if (next.scheme, next.port) == (last.scheme, last.port) { return true }
-    return (last.scheme, last.port) == ("http", 80) && (next.scheme, next.port) == ("https", 443)
+  static func keepsCredentials(from source: String, to target: String) -> Bool {
+    guard let source = try? ParsedURL(request: Array(source.utf8)),
+      let target = try? ParsedURL(request: Array(target.utf8))
+    else { return false }
+    return CredentialScope.extends(from: source, to: target)
   }
 }
