@@ -26,6 +26,15 @@ package enum TaskOutcome: Sendable {
     }
   }
 
+  /// Whether `masked` differs in more than the request's own URL and headers, where a secret is expected.
+  func hasOtherData(than masked: TaskOutcome) -> Bool {
+    guard case .ok(let before) = self, case .ok(let after) = masked, before.bytes != after.bytes else { return false }
+    guard let old = before.members, let new = after.members else { return before != after }
+    return zip(old, new).contains { old, new in
+      !["url", "location", "headers"].contains(old.key.string) && old.value != new.value
+    }
+  }
+
   var excused: TaskOutcome {
     guard case .error(var failure) = self else { return self }
     failure.isExcused = true

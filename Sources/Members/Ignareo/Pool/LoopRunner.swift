@@ -133,7 +133,7 @@ package final class LoopRunner: @unchecked Sendable {
       var outcome =
         isLong && !attempt.prepared.boundsDepth
         ? await runner.outcomeBeside(result) : LoopRunner.outcome(of: result, cancellation, attempt)
-      if !shared.masks.isEmpty { outcome = await runner.masked(outcome, by: shared.masks, isLong: isLong) }
+      if !shared.masks.isEmpty { outcome = await runner.masked(outcome, of: shared, isLong: isLong) }
       if shared.additions != nil { outcome = await shared.attachAdditions(to: outcome) }
       (attempt.share, attempt.remarks) = (shared.share, shared.remarks)
       runner.ended(attempt, shared.hasActed ? outcome.withEffect : outcome, reportTo: delivery)
@@ -320,10 +320,16 @@ package final class LoopRunner: @unchecked Sendable {
   }
 
   @inline(never)
-  private func masked(_ outcome: TaskOutcome, by masks: [SecretMask], isLong: Bool) async -> TaskOutcome {
-    let work: @Sendable () -> TaskOutcome = { masks.reduce(outcome) { $0.masked(by: $1) } }
-    guard isLong, let reader else { return work() }
-    return await reader.run(on: loop, work)
+  private func masked(_ outcome: TaskOutcome, of attempt: TaskRun.Shared, isLong: Bool) async -> TaskOutcome {
+    let work: @Sendable () -> (TaskOutcome, Bool) = { [masks = attempt.masks] in
+      let masked = masks.reduce(outcome) { $0.masked(by: $1) }
+      return (masked, outcome.hasOtherData(than: masked))
+    }
+    let (masked, isAltered) = if isLong, let reader { await reader.run(on: loop, work) } else { work() }
+    if isAltered {
+      attempt.warn(.masked, "data that equals a secret was masked with …; a short secret can match unrelated values")
+    }
+    return masked
   }
 
   /// A value that could not be read again where it goes fails its own task, not the line it would stand in.

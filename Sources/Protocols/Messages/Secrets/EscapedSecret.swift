@@ -1,3 +1,4 @@
+import HTTP
 import JSON
 
 /// Finds a secret whichever of its characters are escaped for a URL, JSON or HTML. Encoders differ in what they escape,
@@ -36,16 +37,19 @@ struct EscapedSecret: Sendable, Equatable {
   }
 
   private func match(in bytes: [UInt8], anchoredAt position: Int) -> Range<Int>? {
-    var (start, end) = (position, position + anchor.count)
-    for spellings in after {
-      guard let found = spellings.first(where: { bytes[end...].starts(with: $0) }) else { return nil }
-      end += found.count
+    // One spelling may begin another, as `%` begins `%25`, so all that fit are followed.
+    var (starts, ends): (Set<Int>, Set<Int>) = ([position], [position + anchor.count])
+    for spellings in after where !ends.isEmpty {
+      ends = Set(ends.flatMap { end in spellings.filter { bytes[end...].starts(with: $0) }.map { end + $0.count } })
     }
-    for spellings in before {
-      guard let found = spellings.first(where: { bytes[..<start].suffix($0.count) == $0[...] }) else { return nil }
-      start -= found.count
+    guard let end = ends.max() else { return nil }
+    for spellings in before where !starts.isEmpty {
+      starts = Set(
+        starts.flatMap { start in
+          spellings.filter { bytes[..<start].suffix($0.count) == $0[...] }.map { start - $0.count }
+        })
     }
-    return start..<end
+    return starts.min().map { $0..<end }
   }
 
   private static func isPlain(_ scalar: Unicode.Scalar) -> Bool {
@@ -63,8 +67,13 @@ struct EscapedSecret: Sendable, Equatable {
       text.utf8.map { "%" + hex($0, 2) }.joined(), text.utf16.map { "\\u" + hex($0, 4) }.joined(),
       "&#x\(hex(scalar.value, 2));", "&#\(scalar.value);",
     ]
-    let texts = Set([text] + numeric + numeric.map { $0.lowercased() } + entities[scalar, default: []])
-    let json = Array(JSONValue.string(text).bytes.dropFirst().dropLast())
-    return (texts.sorted().map { Array($0.utf8) } + [json]).sorted { $0.count > $1.count }
+    let json = String(decoding: JSONValue.string(text).bytes.dropFirst().dropLast(), as: UTF8.self)
+    let once = numeric + numeric.map { $0.lowercased() } + entities[scalar, default: []] + [json]
+    // A login redirect puts the whole URL into a parameter, and single sign-on does that again.
+    let encoded = once.map { PercentEncoding.encoded($0) }
+    let nested =
+      encoded + encoded.map { $0.replacing("%", with: "%25") } + once.map { $0.replacing("&", with: "&amp;") }
+      + once.map { String(decoding: JSONValue.string($0).bytes.dropFirst().dropLast(), as: UTF8.self) }
+    return Set([text] + once + nested).sorted().map { Array($0.utf8) }.sorted { $0.count > $1.count }
   }
 }

@@ -27,7 +27,7 @@ package struct SecretMask: Sendable, Equatable {
     }
     let secrets = secrets.filter { $0.utf8.count >= Self.shortest }
     let texts = Set(secrets.flatMap { Self.base64Spellings(of: $0) + [$0, PercentEncoding.encoded($0), escape($0)] })
-    escapedSecrets = secrets.compactMap(EscapedSecret.init)
+    escapedSecrets = (secrets + secrets.flatMap(Self.base64Spellings)).compactMap(EscapedSecret.init)
     spellings = texts.map { Array($0.utf8) }.sorted { $0.count > $1.count }
     signs = texts.union(texts.map(escape) + ["\\u"]).map { Array($0.utf8) } + escapedSecrets.map(\.anchor)
   }
@@ -62,7 +62,10 @@ package struct SecretMask: Sendable, Equatable {
     switch value.kind {
     case .object: return .object { object in value.forEachMember { object.member(text($0.string), self.value($1)) } }
     case .array: return value.mapChildren { self.value($1) }
-    case .string, .number: return .string(text(value.string ?? value.text))
+    case .string, .number:
+      let original = value.string ?? value.text
+      let masked = text(original)
+      return masked == original ? value : .string(masked)
     case .bool, .null: return value
     }
   }
