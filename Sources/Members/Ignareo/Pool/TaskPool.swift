@@ -319,7 +319,9 @@ package final class TaskPool: @unchecked Sendable {
   func forgetOld(_ now: Instant) {
     while let record = table.oldestKept, case .ended(let result) = record.state {
       let isOld = now - result.endedAt > Limits.keptFor
-      guard isOld || table.kept > Limits.keptTasks || keptBytes > keptLimit else { return }
+      // The latest result stays whatever its size, because its client has had no time to read it.
+      let isTooMuch = keptBytes > keptLimit && table.kept > 1
+      guard isOld || table.kept > Limits.keptTasks || isTooMuch else { return }
       keptBytes -= result.bytes
       table.forget(record)
     }
