@@ -30,7 +30,7 @@ let layers: KeyValuePairs = [
   "Primitives": ["Checksum", "Clockwork", "Digests"],
   "Formats": ["HTML", "JSON", "JSONScan", "Pattern", "Substitution", "XML"],
   "Protocols": ["DNS", "HTTP", "Messages", "Postgres", "Swim"],
-  "Machines": ["Batch", "Crawl", "Flow", "Gate", "Pagination", "Simulation", "Tables"],
+  "Machines": ["Batch", "Crawl", "Fetch", "Flow", "Gate", "Pagination", "Simulation", "Tables"],
   "IO": ["Charsets", "Flags", "Loop", "Net", "OpenAPIFiles", "TLS"],
   "Members": ["Coordinator", "Gossip", "Ignareo", "Pages", "Role"],
   "Program": ["Main"],
@@ -104,9 +104,11 @@ let package = Package(
     machine("Pagination", ["JSON", "HTTP", "Messages"]),
     machine("Gate", ["Clockwork", "HTTP", "Messages"]),
     machine("Crawl", ["JSON", "HTML", "XML", "Pattern", "HTTP", "Messages"]),
+    machine("Fetch", ["Digests", "JSON", "HTML", "Pattern", "HTTP", "Messages", "Crawl", "Flow", "Pagination"]),
     target("Checksum"),
-    machine("Batch", ["Clockwork", "JSON", "Substitution", "Flow", "Messages", "Checksum"]),
-    machine("Tables", ["Clockwork", "JSON", "Substitution", "Flow", "HTTP", "Checksum", "Messages", "Batch", "XML"]),
+    machine("Batch", ["Clockwork", "JSON", "Substitution", "Fetch", "Flow", "Messages", "Checksum"]),
+    machine(
+      "Tables", ["Clockwork", "JSON", "Substitution", "Fetch", "Flow", "HTTP", "Checksum", "Messages", "Batch", "XML"]),
 
     // C, which can take files into the program as they are: the dashboard's.
     target("Pages", [], exclude: ["Files"]),
@@ -130,7 +132,7 @@ let package = Package(
       [
         "Clockwork", "Digests", "JSON", "Flow", "HTTP", "Messages", "Gate", "Loop", "Charsets", "Net", "Flags",
         "Gossip", "Role",
-        "HTML", "Crawl", "Pagination", "Pattern", "CLinux",
+        "HTML", "Crawl", "Fetch", "Pagination", "Pattern", "CLinux",
       ]),
     target(
       "Coordinator",
@@ -144,7 +146,7 @@ let package = Package(
       name: "Main",
       dependencies: [
         "Clockwork", "JSON", "HTTP", "Messages", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role", "Ignareo",
-        "Batch", "Coordinator", "Simulation", "Tables", "Crawl", "Flow", "Pagination",
+        "Batch", "Coordinator", "Simulation", "Tables", "Crawl", "Fetch", "Flow", "Pagination",
       ],
       path: path(of: "Main"), swiftSettings: settings, plugins: ["Commit"]),
     .plugin(name: "Commit", capability: .buildTool, path: "Cluster/packaging/commit"),
@@ -166,7 +168,7 @@ let package = Package(
     tests(of: "HTML", ["HTML"]),
     tests(of: "XML", ["XML"]),
     tests(of: "Substitution", ["Substitution"]),
-    tests(of: "Flow", ["Flow", "Clockwork", "JSON", "Batch"]),
+    tests(of: "Flow", ["Flow", "Clockwork", "JSON", "Batch", "Fetch"]),
     tests(of: "HTTP", ["HTTP", "Clockwork"]),
     tests(of: "DNS", ["DNS", "Clockwork"]),
     tests(of: "Postgres", ["Postgres", "PostgresServer", "Certificates", "Net", "Loop"]),
@@ -175,6 +177,7 @@ let package = Package(
     tests(of: "Pagination", ["Pagination", "JSON", "HTTP", "Messages"]),
     tests(of: "Gate", ["Gate", "Clockwork", "HTTP", "Messages"]),
     tests(of: "Crawl", ["Crawl", "HTML", "JSON", "Messages", "Pattern"]),
+    tests(of: "Fetch", ["Fetch", "HTTP", "JSON", "Messages"]),
     tests(of: "Checksum", ["Checksum"]),
     tests(of: "Batch", ["Batch", "Messages", "Clockwork", "JSON"]),
     tests(of: "Tables", ["Tables", "JSON", "Messages"]),
@@ -190,7 +193,7 @@ let package = Package(
     tests(
       of: "Ignareo",
       [
-        "Ignareo", "Digests", "Contract", "Messages", "Flags", "Gossip", "Role", "Net", "Loop", "JSON", "HTTP",
+        "Ignareo", "Digests", "Contract", "Fetch", "Messages", "Flags", "Gossip", "Role", "Net", "Loop", "JSON", "HTTP",
         "Clockwork",
       ]),
     tests(

@@ -8,9 +8,11 @@ package struct HTMLDocument: Sendable {
   package enum Kind: Sendable { case document, element, text, comment }
 
   private let tree: NodeArena
+  /// Nil unless they were collected, which saves a second pass of the tokenizer.
+  package let links: PageLinks?
 
-  package init(_ utf8: [UInt8]) {
-    tree = utf8.withUnsafeBufferPointer(TreeBuilder.build)
+  package init(_ utf8: [UInt8], collectsLinks: Bool = false) {
+    (tree, links) = utf8.withUnsafeBufferPointer { TreeBuilder.build($0, collectsLinks: collectsLinks) }
   }
 
   /// An upper bound of the IDs; some below it may belong to no node of the tree.

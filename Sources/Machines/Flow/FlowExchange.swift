@@ -1,4 +1,5 @@
 package import Clockwork
+package import HTML
 package import JSON
 
 /// A request that a flow wants made.
@@ -10,10 +11,9 @@ package struct FlowRequest: Sendable {
   /// Where the fields stand in the flow's arguments, as `/steps/2/poll`.
   package let place: String
   package let verb: String
-  /// What the flow looks at of the answer's body: its text, what it is as JSON, its length; maybe nothing.
+  /// Whether the flow refers to the response's body as text, and as JSON.
   package let needsText: Bool
   package let needsJSON: Bool
-  package let needsLength: Bool
   /// A poll repeats its own request after a failure.
   package var isPoll = false
 }
@@ -54,11 +54,13 @@ enum ResponseMember: String, CaseIterable, Sendable {
   case status, url, headers, body, json, bytes
   case httpVersion = "http_version"
   case timing = "timing_ms"
+  /// Of a request with `save`.
+  case path, sha256
 
   /// How `want` names it; nil for what is always there.
   var want: String? {
     switch self {
-    case .url, .httpVersion: nil
+    case .url, .httpVersion, .path, .sha256: nil
     case .timing: "timing"
     case .status, .headers, .body, .json, .bytes: rawValue
     }
@@ -66,14 +68,16 @@ enum ResponseMember: String, CaseIterable, Sendable {
 }
 
 /// What a request's fields must be: the rules of the `http` task type, which its owner hands in.
-package struct RequestRules: Sendable {
+package struct RequestRules {
   /// The names of the fields.
   package let fields: [String]
   /// What is wrong with these fields: the pointer of the one at fault, and a text that begins with it.
-  package let problem: @Sendable (JSONValue) -> (pointer: String, message: String)?
+  package let problem: (JSONValue) -> (pointer: String, message: String)?
+  /// Compiles a CSS selector. The owner may substitute a cache.
+  package var selector: (String) throws(SelectorError) -> Selector = Selector.init
 
   package init(
-    fields: [String], problem: @escaping @Sendable (JSONValue) -> (pointer: String, message: String)?
+    fields: [String], problem: @escaping (JSONValue) -> (pointer: String, message: String)?
   ) {
     (self.fields, self.problem) = (fields, problem)
   }

@@ -10,7 +10,8 @@ package struct FlowPlan: Sendable {
   /// By variable: the parts of its answer that something refers to, so that nothing else is kept.
   let needs: [String: Set<ResponseMember>]
 
-  static let fields = ["vars", "steps", "return"]
+  /// The machine ignores `overrides`, which its shell applies to each request.
+  static let fields = ["vars", "steps", "return", "overrides"]
 
   /// Of what may stand behind a name: `{{name|url}}`.
   package static let functions = TextFunction.allCases.map(\.rawValue)
@@ -42,6 +43,9 @@ package struct FlowPlan: Sendable {
 
   /// May it run again when nobody knows how far it came? If each of its requests may be made again.
   package var isRepeatable: Bool { steps.allSatisfy { $0.request?.verb.isIdempotent ?? true } }
+
+  /// As `FlowRequest.place`.
+  package var placeOfLastRequest: String? { steps.last { $0.request != nil }?.request?.place }
 
   package var stepCount: Int { steps.count }
 

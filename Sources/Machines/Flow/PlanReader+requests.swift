@@ -24,7 +24,7 @@ extension PlanReader {
   }
 
   private func wanted(_ field: Field) throws(FlowRefusal) -> Set<ResponseMember> {
-    var wanted: Set<ResponseMember> = [.url, .httpVersion]
+    var wanted: Set<ResponseMember> = [.url, .httpVersion, .path, .sha256]
     for element in try elements(of: field) {
       let name = try string(element)
       guard let member = ResponseMember.allCases.first(where: { $0.want == name }) else {

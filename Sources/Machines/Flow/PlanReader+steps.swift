@@ -174,7 +174,7 @@ extension PlanReader {
     }
     guard fields["regex"] == nil else { throw refused(css, "cannot be combined with regex; use two extractions") }
     let text = try string(css)
-    do throws(SelectorError) { return .css(try Selector(text), text: text) } catch {
+    do throws(SelectorError) { return .css(try rules.selector(text), text: text) } catch {
       throw refused(css, "is not a valid selector: \(error.message)")
     }
   }

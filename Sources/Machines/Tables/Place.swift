@@ -1,3 +1,4 @@
+import Fetch
 import Flow
 import JSON
 import Substitution
@@ -56,7 +57,8 @@ struct Place: Hashable, Sendable {
   ) throws(TableError) -> JSONValue {
     var writer = JSONWriter()
     let type = value["task"]?.string
-    let spot: Spot = type == "http" ? .http(idIsURL: idIsURL) : type == "flow" ? .flow : .elsewhere
+    let spot: Spot =
+      FetchKind(type: type) == .http ? .http(idIsURL: idIsURL) : FetchKind(type: type) == .flow ? .flow : .elsewhere
     try write(value, at: spot, into: &writer, body)
     return JSONValue(trusted: writer.bytes[...])
   }

@@ -1,3 +1,4 @@
+import Fetch
 import HTTP
 import JSON
 import Messages
@@ -6,7 +7,7 @@ import Messages
 enum RequestURL {
   /// Why a node would refuse the task's URL; nil for a valid one, and for other types of task.
   static func problem(of task: JSONValue) -> String? {
-    guard task["task"]?.isString("http") == true, let value = task["args"]?["url"] else { return nil }
+    guard FetchKind(task: task) == .http, let value = task["args"]?["url"] else { return nil }
     if value.kind == .string, isPlain(value.bytes.dropFirst().dropLast()) { return nil }
     guard let url = value.string.map({ Array($0.utf8) }) else { return "the URL is not a string" }
     guard !Blank.isAll(url[...]) else { return "the URL is empty" }

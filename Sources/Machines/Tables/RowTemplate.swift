@@ -1,3 +1,4 @@
+import Fetch
 package import JSON
 import Substitution
 
@@ -20,7 +21,7 @@ package struct RowTemplate: Sendable {
       return nil
     }
     (self.value, self.places) = (value, places)
-    isFlow = value["task"]?.isString("flow") == true
+    isFlow = FetchKind(task: value) == .flow
     // What is wrong whatever the rows hold is told before the file is opened.
     if places.isEmpty {
       _ = try RowFiller.template(try Place.replaced(in: value) { _ in nil })
@@ -39,7 +40,7 @@ package struct RowTemplate: Sendable {
   }
 
   /// An `http` template need not say where the URL goes: `--task http --arg method=HEAD`.
-  var lacksURL: Bool { value["task"]?.isString("http") == true && value["args"]?["url"] == nil }
+  var lacksURL: Bool { FetchKind(task: value) == .http && value["args"]?["url"] == nil }
 
   /// The template with a column as its URL.
   func fetching(_ column: String, isList: Bool) throws(TableError) -> RowTemplate {
@@ -60,7 +61,7 @@ package struct RowTemplate: Sendable {
   /// A task whose result nobody could tell from the others' is known by its URL, as one of a list of URLs is: where
   /// that was not reached, there is no value that has it.
   func namedByURL() throws(TableError) -> RowTemplate {
-    guard value["task"]?.isString("http") == true, value["id"] == nil, let url = value["args"]?["url"],
+    guard FetchKind(task: value) == .http, value["id"] == nil, let url = value["args"]?["url"],
       url.kind == .string
     else { return self }
     var hasCells = false

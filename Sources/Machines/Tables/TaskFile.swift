@@ -1,4 +1,5 @@
 import Batch
+import Fetch
 import JSON
 
 /// Applies defaults and overrides to the complete tasks of a JSON or NDJSON file, and validates them.
@@ -22,7 +23,7 @@ struct TaskFile: Sendable {
     if let problem = RequestURL.problem(of: task) ?? TaskMaker.fault(of: task.bytes) {
       throw TableError(.content, problem)
     }
-    guard task["task"]?.isString("http") != true || task["args"]?["url"] != nil else {
+    guard FetchKind(task: task) != .http || task["args"]?["url"] != nil else {
       throw TableError(.content, "/args/url: the URL is missing")
     }
     return task

@@ -1,3 +1,4 @@
+import Fetch
 import JSON
 
 /// Partial tasks from the command line: overrides win over a task or template, which wins over defaults.
@@ -27,14 +28,31 @@ struct TaskLayers: Sendable {
 
   func applied(to task: JSONValue) -> JSONValue {
     guard task.kind == .object, defaults != nil || overrides != nil else { return task }
-    let isHTTP = (overrides?["task"] ?? task["task"] ?? defaults?["task"])?.isString("http") == true
+    let kind = FetchKind(type: (overrides?["task"] ?? task["task"] ?? defaults?["task"])?.string)
     var members = Self.members(of: task, .task)
     for (layer, wins) in [(defaults, false), (overrides, true)] {
-      for member in Self.members(of: layer ?? .null, .task) where isHTTP || member.name != "args" {
+      for member in Self.members(of: layer ?? .null, .task) where kind == .http || member.name != "args" {
         Self.merge(member, into: &members, wins: wins, .task)
       }
     }
+    if kind == .flow, let index = members.firstIndex(where: { $0.name == "args" && $0.value.kind == .object }) {
+      members[index].value = applied(toFlow: members[index].value)
+    }
     return Self.object(members)
+  }
+
+  private func applied(toFlow arguments: JSONValue) -> JSONValue {
+    let flags = Self.members(of: overrides?["args"] ?? .null, .arguments).filter {
+      FlowOverrides.arguments.contains($0.name)
+    }
+    guard !flags.isEmpty else { return arguments }
+    guard let own = arguments[FlowOverrides.name] else {
+      // A job's identity depends on the flow's exact bytes.
+      return arguments.appending(membersOf: Self.object([(FlowOverrides.name, Self.object(flags))]))
+    }
+    var merged = Self.members(of: own, .arguments)
+    for flag in flags { Self.merge(flag, into: &merged, wins: true, .arguments) }
+    return arguments.setting(FlowOverrides.name, to: Self.object(merged))
   }
 
   /// A task with the `defaults` of its batch document, as the coordinator merges them: `headers` is one argument.

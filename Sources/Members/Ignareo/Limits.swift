@@ -33,14 +33,8 @@ package enum Limits {
   static let valueBytesCopied = 64 << 10
   /// An answer of more is read beside the loop.
   static let answerReadAtOnce = 256 << 10
-  /// Of `extract`: its selectors, and the matches of a list.
-  static let extractedFields = 100
-  static let extractedValues = 100_000
-  /// Of all its fields. Nested matches repeat their text.
-  static func extractedBytes(pageBytes: Int) -> Int { 4 * pageBytes + (1 << 20) }
-  /// The steps of all selectors on one page, and how many of them may run on the event loop.
-  static let selectorSteps = 64 << 20
-  static let selectorStepsOnLoop = 1 << 20
+  /// Steps of matching selectors or link rules against one page that may run on the event loop.
+  static let pageStepsOnLoop = 1 << 20
   /// A JSON body is checked in slices of so many tasks, or as soon as a slice has so many bytes.
   package static let tasksPerTurn = 1_000
   package static let taskBytesPerTurn = 1 << 20

@@ -9,8 +9,12 @@
 /// - 5: a node keeps claims, and knows a coordinator's process by its token.
 /// - 6: a node knows CSS selectors, the flow steps for branches, loops and links, crawls and pagination. A coordinator
 ///   takes the tasks that a result adds.
+/// - 7: a node combines `save` with `extract`, `next` and flows, knows a flow's `overrides`, skips action links, and
+///   reports warnings.
 package enum MessageVersion {
-  package static let current = 6
+  package static let current = 7
+  /// The first version with the fetch pipeline.
+  package static let pipeline = 7
   /// The first version with CSS selectors, with branches, loops and links in flows, and with `TaskAdditions`.
   package static let scraping = 6
   /// The first version with `/claims`.

@@ -96,7 +96,7 @@ def test_downloads_beyond_the_limit_wait_and_resume(start, site, store):
 def test_bad_arguments_are_named(node, site):
     result = node.post({"task": "http", "args": {"url": site.url, "save": {"store": "other"}}})
     assert "--store other=DIR" in error(result)["message"]
-    flow = {"task": "flow", "args": {"steps": [{"get": site.url, "save": {"store": "files"}}]}}
+    flow = {"task": "flow", "args": {"steps": [{"head": site.url, "save": {"store": "files"}}]}}
     for refused in [task(site.url, method="HEAD"), task(site.url, save={"path": "a"}), flow]:
         with pytest.raises(urllib.error.HTTPError) as raised:
             node.post(refused)

@@ -41,7 +41,7 @@ def test_too_much_fails_the_task(page):
         (["a[rel=next]"], "needs a name first"),
         (["url=a::attr(href)"], "page_url"),
         (["a=b", "--extract", "a[]=b"], "collides"),
-        (["a=b", "--save", "pages/"], "cannot be used with --save"),
+        (["path=b", "--save", "pages/"], "page_path"),
     ],
 )
 def test_a_mistake_is_refused_before_anything_is_sent(flags, message):

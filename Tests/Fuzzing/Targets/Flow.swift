@@ -21,13 +21,17 @@ func fuzzFlow(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
 }
 
 /// Of `http` as far as a flow knows it; what is odd about a URL or a field is refused by its first byte.
-private let rules = RequestRules(
-  fields: ["url", "method", "headers", "body", "json", "form", "timeout_s", "max_body_bytes", "expect_status", "want"]
-) { arguments in
-  check(arguments)
-  if arguments["url"]?.string?.hasPrefix("http") != true { return ("/url", "/url must be a URL") }
-  if let time = arguments["timeout_s"], time.double == nil { return ("/timeout_s", "/timeout_s must be a number") }
-  return nil
+private var rules: RequestRules {
+  RequestRules(
+    fields: [
+      "url", "method", "headers", "body", "json", "form", "timeout_s", "max_body_bytes", "expect_status", "want",
+    ]
+  ) { arguments in
+    check(arguments)
+    if arguments["url"]?.string?.hasPrefix("http") != true { return ("/url", "/url must be a URL") }
+    if let time = arguments["timeout_s"], time.double == nil { return ("/timeout_s", "/timeout_s must be a number") }
+    return nil
+  }
 }
 
 /// What a flow writes was never parsed: it must be JSON all the same.

@@ -1,3 +1,4 @@
+import Fetch
 import JSON
 import Messages
 import Testing
@@ -41,6 +42,6 @@ import Testing
     let step = #"{"repeat":[{"if":{},"do":[],"else":[{"post":"http://shop.example/"}]}]}"#
     let spec = try Self.spec(step)
     #expect(!spec.isRepeatable && spec.forbidsHedging)
-    #expect(FirstURL.host(type: "flow", args: try JSONValue.parse(#"{"steps":[\#(step)]}"#)) == "shop.example")
+    #expect(FetchKind.host(type: "flow", args: try JSONValue.parse(#"{"steps":[\#(step)]}"#)) == "shop.example")
   }
 }

@@ -5,15 +5,17 @@ import Testing
 @testable import Flow
 
 /// The names of `http`'s fields, and of its rules the two that these tests break.
-let rules = RequestRules(
-  fields: [
-    "url", "method", "headers", "body", "json", "form", "timeout_s", "follow_redirects", "max_redirects",
-    "max_body_bytes", "proxy", "verify_tls", "expect_status", "want",
-  ]
-) { arguments in
-  if arguments["url"]?.string?.hasPrefix("http://") != true { return ("/url", "/url must be a URL") }
-  if let time = arguments["timeout_s"], time.double == nil { return ("/timeout_s", "/timeout_s must be a number") }
-  return nil
+var rules: RequestRules {
+  RequestRules(
+    fields: [
+      "url", "method", "headers", "body", "json", "form", "timeout_s", "follow_redirects", "max_redirects",
+      "max_body_bytes", "proxy", "verify_tls", "expect_status", "want",
+    ]
+  ) { arguments in
+    if arguments["url"]?.string?.hasPrefix("http://") != true { return ("/url", "/url must be a URL") }
+    if let time = arguments["timeout_s"], time.double == nil { return ("/timeout_s", "/timeout_s must be a number") }
+    return nil
+  }
 }
 
 func plan(_ text: String) throws -> FlowPlan { try FlowPlan(try JSONValue.parse(text), rules: rules) }

@@ -1,6 +1,8 @@
 import JSON
+import Messages
 import Testing
 
+@testable import Fetch
 @testable import Ignareo
 
 @Suite("Arguments")
@@ -100,8 +102,8 @@ struct ArgumentTests {
 
   @Test("a password in a URL does not get into the host that messages name")
   func secret() throws {
-    let arguments = try HTTPArguments(try JSONValue.parse(#"{"url":"http://me:pw@h:81/"}"#))
-    #expect(arguments.host == "h:81")
+    let arguments = try FetchCompiler(urls: .client).plan(try JSONValue.parse(#"{"url":"http://me:pw@h:81/"}"#))
+    #expect(arguments.request.host == "h:81")
   }
 
   @Test("a form is percent-encoded")

@@ -228,7 +228,7 @@ struct FlowTaskTests {
     let schema = try JSONValue.parse(Array(type.schema.bytes))
     #expect(schema.at(pointer: "/properties/steps/items/$ref")?.string == "#/$defs/step")
     #expect(schema.at(pointer: "/$defs/request/properties/form/anyOf/0/type/0")?.string == "object")
-    for refused in ["url", "method", "save", "extract", "crawl", "next"] {
+    for refused in ["url", "method", "extract", "crawl", "next"] {
       #expect(schema.at(pointer: "/$defs/request/properties/\(refused)") == nil)
     }
     for part in ["step", "request", "condition", "conditions", "filled", "seconds"] {

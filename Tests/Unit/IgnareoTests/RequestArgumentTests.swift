@@ -1,12 +1,17 @@
 import Digests
+import Fetch
 import HTTP
 import JSON
+import Messages
 import Net
 import Testing
 
 @testable import Ignareo
 
-private func arguments(_ json: String) throws -> HTTPArguments { try HTTPArguments(try JSONValue.parse(json)) }
+private func arguments(_ json: String) throws -> (request: HTTPClientRequest, bodyUse: HTTPClientRequest.BodyUse) {
+  let plan = try FetchCompiler(urls: .client).plan(try JSONValue.parse(json))
+  return (HTTPClientRequest(plan.request), BufferSink(wants: plan.wants).wantedUse)
+}
 
 private func body(_ request: HTTPClientRequest) -> String {
   guard case .bytes(let bytes) = request.body else { return "" }
@@ -30,11 +35,11 @@ struct RequestArgumentTests {
   @Test("null sends no header field, and a part of an answer is asked for as it is")
   func fields() throws {
     let request = try arguments(#"{"url":"http://h","headers":{"X-A":null,"Range":"bytes=0-9"}}"#).request
-    #expect(request.headers.all.map(\.name) == ["Range"] && !request.acceptsCompression)
+    #expect(request.headers.all.map(\.name) == ["Range"] && !request.headers.acceptCompression)
   }
 
   @Test("an address that lacks its host leads to no other one")
-  func emptyHost() { #expect(throws: TaskFailure.self) { try arguments(#"{"url":"http:///orders/7"}"#) } }
+  func emptyHost() { #expect(throws: ArgumentError.self) { try arguments(#"{"url":"http:///orders/7"}"#) } }
 
   @Test("who asks is a header field, or left to the client where the server asks first")
   func authorization() throws {
@@ -54,7 +59,7 @@ struct RequestArgumentTests {
       #""client_cert":"-----BEGIN PRIVATE KEY-----\ns3cret\n-----END PRIVATE KEY-----""#,
     ])
   func secrets(field: String) {
-    let failure = #expect(throws: TaskFailure.self) { try arguments(#"{"url":"http://h",\#(field)}"#) }
+    let failure = #expect(throws: ArgumentError.self) { try arguments(#"{"url":"http://h",\#(field)}"#) }
     #expect(failure?.message.contains("cret") == false)
   }
 
@@ -90,7 +95,7 @@ struct RequestArgumentTests {
     let boundary = try #require(MediaType(bare.headers["Content-Type"] ?? "")?["boundary"])
     #expect(body(bare).hasPrefix("--\(boundary)\r\n"))
     #expect(body(try request("multipart/form-data; boundary=xoxo")).hasPrefix("--xoxo\r\n"))
-    let failure = #expect(throws: TaskFailure.self) { try request("application/json") }
+    let failure = #expect(throws: ArgumentError.self) { try request("application/json") }
     #expect(failure?.pointer == "/headers")
   }
 
@@ -111,7 +116,7 @@ struct RequestArgumentTests {
     ])
   func packing(field: String?, isUnpacked: Bool) throws {
     let headers = field.map { #","headers":{"accept-encoding":"\#($0)"}"# } ?? ""
-    #expect(try arguments(#"{"url":"http://h"\#(headers)}"#).request.acceptsCompression == isUnpacked)
+    #expect(try arguments(#"{"url":"http://h"\#(headers)}"#).request.headers.acceptCompression == isUnpacked)
   }
 
   @Test("a version is the client's choice, or the one that is asked for")

@@ -1,6 +1,7 @@
 import HTTP
 import JSON
 import Loop
+import Messages
 import Net
 import Testing
 
@@ -54,6 +55,25 @@ struct SessionTests {
       #expect(types[4] == "application/x-www-form-urlencoded" && types[5] == "application/json" && types[2] == nil)
       #expect(answers.allSatisfy { $0.httpVersion == "1.1" && $0.isOK && $0.url == site.url("/a") })
       #expect(try await session.head("/a").body.isEmpty)
+    }
+  }
+
+  @Test("no key and no secret follows a redirect to another origin")
+  func credentialScope() async throws {
+    try await withSite(mirror) { context, other async throws in
+      let location = other.url("/")
+      let site = try Website(context.runner.loop) { _, exchange in
+        exchange.respond(status: 307, headers: ["Location": location])
+      }
+      defer { site.close() }
+      context.run.shared.masks = [SecretMask(["hunter2"])]
+      let session = context.session(Session.Options(headers: ["X-Api-Key": "k", "X-Team": "hunter2", "X-Plain": "1"]))
+      let seen = try await session.get(site.url("/")).json()["headers"]
+      #expect(["x-api-key", "x-team", "x-plain"].map { seen?[$0]?.string } == [nil, nil, "1"])
+      let failure = await #expect(throws: TaskFailure.self) {
+        try await session.post(site.url("/"), body: .text("hunter2"))
+      }
+      #expect(failure?.message.contains("must not receive the credentials") == true)
     }
   }
 

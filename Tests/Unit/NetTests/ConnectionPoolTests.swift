@@ -1,12 +1,12 @@
 import Certificates
 import Clockwork
 import HTTP
+import Messages
 import Synchronization
 import TLS
 import Testing
 
 @testable import Loop
-import Messages
 @testable import Net
 
 @Suite("Connection pools")

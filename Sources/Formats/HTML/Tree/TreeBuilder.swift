@@ -21,19 +21,19 @@ struct TreeBuilder {
   /// The attributes of repeated `html` and `body` tags, merged at the end because each merge copies them all.
   private var lateAttributes: [Node: [Range<Int>]] = [:]
 
-  static func build(_ source: Bytes) -> NodeArena {
-    var builder = TreeBuilder(source.part(0..<min(source.count, Limits.inputBytes)))
+  static func build(_ source: Bytes, collectsLinks: Bool) -> (NodeArena, PageLinks?) {
+    var builder = TreeBuilder(source.part(0..<min(source.count, Limits.inputBytes)), collectsLinks: collectsLinks)
     while builder.processNextToken() {}
     for (node, ranges) in builder.lateAttributes.sorted(by: { $0.key < $1.key }) {
       builder.editor.tree.addAttributes(ranges, to: node)
     }
     builder.editor.tree.mergeText()
-    return builder.editor.tree
+    return (builder.editor.tree, builder.reader.links?.result)
   }
 
-  private init(_ source: Bytes) {
+  private init(_ source: Bytes, collectsLinks: Bool) {
     editor = TreeEditor(inputBytes: source.count)
-    reader = TokenReader(source)
+    reader = TokenReader(source, collectsLinks: collectsLinks)
   }
 
   /// False at the end of the input.

@@ -19,8 +19,11 @@ struct TokenReader {
   private var tokenizer: Tokenizer
   /// By name, the index of the last attribute with it, which finds a duplicate without a search.
   private var lastAttribute: [Int32] = []
+  private(set) var links: LinkCollector?
 
-  init(_ source: Bytes) { tokenizer = Tokenizer(source) }
+  init(_ source: Bytes, collectsLinks: Bool) {
+    (tokenizer, links) = (Tokenizer(source), collectsLinks ? LinkCollector() : nil)
+  }
 
   mutating func readContent(as state: Tokenizer.State) { tokenizer.state = state }
 
@@ -36,6 +39,7 @@ struct TokenReader {
       let decoder = TextDecoder(references: hasReferences ? .inText : .none)
       return .text(decoder.decode(source.part(range), into: &tree.bytes))
     case .startTag(let range, let isSelfClosing):
+      links?.startTag(source.part(range), tokenizer)
       let name = tree.names.intern(source: source.part(range))
       return .start(Tag(name), StartTag(name: name, attributes: attributes(into: &tree), isSelfClosing: isSelfClosing))
     case .endTag(let range):

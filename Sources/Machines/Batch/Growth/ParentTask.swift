@@ -1,3 +1,4 @@
+import Fetch
 import JSON
 import Messages
 
@@ -39,7 +40,7 @@ struct ParentTask {
     let type = task["task"]?.string ?? parent("task")?.string ?? ""
     if type == parent("task")?.string { names.append("timeout_s") }
     if parent("limit") != nil, task["key"]?.isNull != false,
-      parent("key")?.isString("@host") != true || FirstURL.host(type: type, args: task["args"]) != nil
+      parent("key")?.isString("@host") != true || FetchKind.host(type: type, args: task["args"]) != nil
     {
       names += ["key", "limit"]
     }

@@ -1,3 +1,4 @@
+import Fetch
 import Flow
 package import JSON
 package import Messages
@@ -56,7 +57,7 @@ package struct TaskTemplate: Sendable {
       throw TaskSpecError(
         .tooLarge, at: JSONPointer(), "a template must be at most \(TaskLimits.bytes) bytes (1 MiB), like a task")
     }
-    let reader = Reader(names: names, isFlow: type == "flow")
+    let reader = Reader(names: names, isFlow: FetchKind(type: type) == .flow)
     (self.type, self.names, isFlow, self.defaults) = (type, names, reader.isFlow, defaults)
     secretCount = SecretPlaceholder.occurrences(in: value)
     refused = try TaskSpec(.object { $0.member("task", type) })
@@ -162,7 +163,8 @@ package struct TaskTemplate: Sendable {
     func inside(_ member: String, _ type: String) -> Spot {
       switch (self, member) {
       case (.task, "id"), (.task, "key"): .name
-      case (.task, "args"): type == "flow" ? .flow(.arguments) : type == "http" ? .arguments : .elsewhere
+      case (.task, "args"):
+        FetchKind(type: type) == .flow ? .flow(.arguments) : FetchKind(type: type) == .http ? .arguments : .elsewhere
       case (.arguments, "url"): .url
       case (.flow(let path), _): .flow(path.inside(member))
       default: .elsewhere

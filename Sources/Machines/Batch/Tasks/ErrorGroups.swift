@@ -18,7 +18,7 @@ package struct ErrorSource: Hashable, Sendable {
     let message = error["message"]?.string ?? ""
     code = error["code"]?.string ?? ""
     let url = error["http"]?["url"]?.string ?? Self.peer(in: message) ?? ErrorGroups.url(in: message)
-    host = url.flatMap(FirstURL.host(ofURL:))
+    host = url.flatMap { URLDestination($0)?.name }
     httpStatus = error["http"]?["status"]?.int
   }
 

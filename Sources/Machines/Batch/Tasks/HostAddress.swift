@@ -1,4 +1,3 @@
-import Flow
 import JSON
 package import Messages
 
@@ -11,21 +10,13 @@ package struct HostAddress: Hashable, Sendable {
 
   package init(key: TaskKey, port: UInt16) { (self.key, self.port) = (key, port) }
 
-  /// Nil for a task that is not `http` or `flow`, or whose host is not known yet.
-  init?(type: String, args: JSONValue?) {
-    switch type {
-    case "http":
-      guard let url = args?["url"], url.kind == .string else { return nil }
-      // Decoding the string would cost more than everything else that is read from a task.
-      guard let address = Self.parse(url.bytes.dropFirst().dropLast()) ?? url.string.flatMap(Self.decode) else {
-        return nil
-      }
-      self = address
-    case "flow":
-      guard let address = FlowOutline(args).firstURL.flatMap(Self.decode) else { return nil }
-      self = address
-    default: return nil
-    }
+  /// Nil if the URL's host is not known yet.
+  init?(url: JSONValue) {
+    // Decoding the string would cost more than everything else that is read from a task.
+    guard url.kind == .string,
+      let address = Self.parse(url.bytes.dropFirst().dropLast()) ?? url.string.flatMap(Self.decode)
+    else { return nil }
+    self = address
   }
 
   private static func decode(_ url: String) -> HostAddress? {

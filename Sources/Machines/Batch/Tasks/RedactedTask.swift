@@ -1,3 +1,4 @@
+import Fetch
 import Flow
 package import JSON
 package import Messages
@@ -28,7 +29,7 @@ package struct RedactedTask: Sendable {
     let type = task["task"]?.string
     return task.mapChildren { name, value in
       switch (name, type) {
-      case ("args", "http"), ("args", "flow"): request(value)
+      case ("args", _) where FetchKind(type: type) != nil: request(value)
       case ("args", ShippedCode.taskType): call(value)
       // Its arguments are its result, and are sent nowhere.
       case ("args", "echo"): value

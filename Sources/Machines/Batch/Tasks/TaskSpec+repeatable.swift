@@ -1,4 +1,4 @@
-import Flow
+import Fetch
 package import JSON
 
 extension TaskSpec {
@@ -7,14 +7,7 @@ extension TaskSpec {
   package static func isRepeatable(type: String, args: JSONValue?) -> Bool? {
     switch type {
     case "echo", "sleep", "fail": true
-    case "http": isIdempotent(method: args?["method"])
-    case "flow": FlowOutline(args).isRepeatable
-    default: nil
+    default: FetchOutline(type: type, args: args)?.isRepeatable
     }
-  }
-
-  private static func isIdempotent(method: JSONValue?) -> Bool {
-    guard let method, !method.isNull else { return true }
-    return ["GET", "HEAD", "OPTIONS", "PUT", "DELETE", "TRACE"].contains(method.string?.uppercased() ?? "")
   }
 }

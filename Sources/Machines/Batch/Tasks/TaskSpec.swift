@@ -1,4 +1,5 @@
 import Clockwork
+import Fetch
 package import JSON
 package import Messages
 
@@ -66,7 +67,10 @@ package struct TaskSpec: Sendable {
     limit = fields.limit ?? defaults?.limit
     attempts = fields.attempts ?? defaults?.attempts ?? 1
     priority = fields.priority ?? defaults?.priority ?? 0
-    let repeatable = fields.isRepeatable ?? defaults?.isRepeatable ?? Self.isRepeatable(type: type, args: args)
+    let outline = FetchOutline(type: type, args: args)
+    let repeatable =
+      fields.isRepeatable ?? defaults?.isRepeatable ?? outline?.isRepeatable
+      ?? Self.isRepeatable(type: type, args: args)
     (isRepeatable, followsType) = (repeatable ?? false, repeatable == nil)
     if limit != nil, key == nil {
       throw TaskSpecError(
@@ -74,7 +78,7 @@ package struct TaskSpec: Sendable {
         "a limit needs a key, which groups the tasks that share it; \"@host\" uses the URL's host")
     }
     if key == "@host" {
-      guard let host = FirstURL.host(type: type, args: args) else {
+      guard let host = FetchKind.host(type: type, args: args) else {
         throw TaskSpecError(at: JSONPointer(tokens: ["key"]), "\"@host\" needs a task with a URL, such as args.url")
       }
       self.key = host
@@ -83,11 +87,14 @@ package struct TaskSpec: Sendable {
     }
     hasEcho = id != nil || fields.meta != nil || defaults?.meta != nil
     let startAt = fields.startAt ?? defaults?.startAt
-    let needs = TaskNeeds(type: type, args: args, hasStartTime: startAt != nil)
-    forbidsHedging = needs.forbidsHedging
+    let usesJobFeatures = startAt != nil || args.map { Secrets.areUsed(in: $0.bytes) } ?? false
+    let tags = NodeTag.adding(
+      version: max(outline?.version ?? 1, usesJobFeatures ? MessageVersion.jobs : 1), stores: outline?.stores ?? [],
+      to: fields.tags ?? defaults?.tags ?? [])
+    forbidsHedging = outline?.forbidsHedging ?? false
     traits = TaskTraits(
-      NodeConstraint(type: type, tags: needs.adding(to: fields.tags ?? defaults?.tags ?? [])), priority: priority,
-      key: self.key.map { TaskKey($0.utf8) }, limit: limit, host: HostAddress(type: type, args: args),
+      NodeConstraint(type: type, tags: tags), priority: priority,
+      key: self.key.map { TaskKey($0.utf8) }, limit: limit, host: outline?.url.flatMap(HostAddress.init),
       delay: Self.milliseconds(fields.delaySeconds ?? defaults?.delaySeconds),
       deadline: Self.milliseconds(fields.deadlineSeconds ?? defaults?.deadlineSeconds), startAt: startAt)
     guard traits.deadline == 0 || traits.deadline > traits.delay else {
@@ -102,7 +109,7 @@ package struct TaskSpec: Sendable {
 
   /// What people call that which it turns to: its host, or else its key.
   package var destinationName: String? {
-    FirstURL.host(type: type, args: JSONValue(trusted: bytes)["args"]) ?? key
+    FetchKind.host(type: type, args: JSONValue(trusted: bytes)["args"]) ?? key
   }
 
   /// The task as nodes get it: what only its coordinator heeds, those of the first release would refuse.

@@ -13,6 +13,7 @@ final class ShardEndpoints {
   private let load: () -> NodeLoad
   private let shelf: ShardShelf
   private let contexts = ContextCache()
+  private var compilers = BatchCompilers()
   let claims: CoordinatorClaims
   /// By coordinator: each one counts its own limits.
   private var gates: [String: CoordinatorGate] = [:]
@@ -28,6 +29,7 @@ final class ShardEndpoints {
     gates = gates.filter { name, gate in gate.prune(hasShards: shelf.shards.values.contains { $0.sender.name == name })
     }
     contexts.expire(at: pool.loop.now)
+    compilers.expire(at: pool.loop.now)
     guard !shelf.shards.isEmpty else { return }
     var load = load()
     load.coordinators = coordinators
@@ -80,7 +82,8 @@ final class ShardEndpoints {
     } catch {
       return exchange.respond(error)
     }
-    let reader = ShardReader(pool, contexts: contexts) { [self] reader, problem in
+    let compiler = compilers.compiler(for: heading.batch ?? "", at: pool.loop.now)
+    let reader = ShardReader(pool, contexts: contexts, compiler: compiler) { [self] reader, problem in
       if let problem { exchange.respond(problem) } else { start(heading, reader, exchange) }
     }
     reader.read(exchange)

@@ -1,3 +1,4 @@
+internal import Fetch
 internal import HTTP
 internal import Loop
 internal import Messages
@@ -18,12 +19,15 @@ final class ShardReader: LineTaker {
   private var secrets: ShardSecrets?
   private var context: SharedContext?
   private let contexts: ContextCache
+  private let compiler: FetchCompiler
 
   var batch: ShardBatch { ShardBatch(secrets: secrets, context: context) }
 
   /// - Parameter done: called once, when all lines are read, or with why they are not. No room is kept any more then.
-  init(_ pool: TaskPool, contexts: ContextCache, done: @escaping (ShardReader, Problem?) -> Void) {
-    (self.pool, self.contexts, self.done) = (pool, contexts, done)
+  init(
+    _ pool: TaskPool, contexts: ContextCache, compiler: FetchCompiler, done: @escaping (ShardReader, Problem?) -> Void
+  ) {
+    (self.pool, self.contexts, self.compiler, self.done) = (pool, contexts, compiler, done)
     reservation = Reservation(pool)
   }
 
@@ -46,7 +50,7 @@ final class ShardReader: LineTaker {
       return .next
     }
     do throws(TaskFailure) {
-      lines.append(try ShardedTask(line, types: pool.types, secrets: secrets))
+      lines.append(try ShardedTask(line, types: pool.types, secrets: secrets, compiler: compiler))
     } catch {
       return .refuse(Self.refusal(number, error))
     }

@@ -1,3 +1,4 @@
+internal import Fetch
 internal import JSON
 internal import Messages
 
@@ -12,7 +13,9 @@ struct ShardedTask {
   mutating func handBack() { draft = .failure(ShardRun.handedBack) }
 
   /// - Throws: `badArguments` when the line cannot be answered at all: no JSON object, or no index.
-  init(_ bytes: ArraySlice<UInt8>, types: TaskTypes, secrets: ShardSecrets? = nil) throws(TaskFailure) {
+  init(_ bytes: ArraySlice<UInt8>, types: TaskTypes, secrets: ShardSecrets?, compiler: FetchCompiler)
+    throws(TaskFailure)
+  {
     var fields = TaskFields(for: .node)
     var place = ShardTask()
     let value: JSONValue
@@ -30,7 +33,7 @@ struct ShardedTask {
     attempt = place.attempt
     draft = Result { () throws(TaskFailure) in
       guard value.bytes.count <= Limits.taskBytes + Limits.envelopeBytes else { throw CheckedTask.tooLarge }
-      return try CheckedTask(fields, bytes: value.bytes.count, types: types, secrets: secrets)
+      return try CheckedTask(fields, bytes: value.bytes.count, types: types, secrets: secrets, compiler: compiler)
     }
   }
 }

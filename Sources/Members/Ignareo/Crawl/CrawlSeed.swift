@@ -1,5 +1,6 @@
 internal import Clockwork
 internal import Crawl
+internal import Fetch
 internal import HTTP
 internal import JSON
 internal import Loop
@@ -13,16 +14,16 @@ struct CrawlSeed: Sendable {
   private static let robotsTimeout = Duration.seconds(30)
 
   private let seed: CrawlArgument.Seed
-  private let arguments: HTTPArguments
+  private let request: FetchRequest
   private let context: TaskContext
 
-  init(_ seed: CrawlArgument.Seed, _ arguments: HTTPArguments, _ context: TaskContext) {
-    (self.seed, self.arguments, self.context) = (seed, arguments, context)
+  init(_ seed: CrawlArgument.Seed, _ request: FetchRequest, _ context: TaskContext) {
+    (self.seed, self.request, self.context) = (seed, request, context)
   }
 
   func run() async throws -> JSONValue {
     let additions = try context.additions()
-    _ = try CrawlTask.plan(seed.id, context)
+    _ = try context.crawlPlan(seed.id)
     try refuseSecrets()
     try await context.waitForStartTime()
     let (origins, startOrigins) = (seed.origins, Set(seed.starts.map(\.origin)))
@@ -55,12 +56,16 @@ struct CrawlSeed: Sendable {
     context.run.shared.begin()
     let plan = plan(sites)
     let lists = seed.options.readsSitemaps ? Array(zip(origins, sitemaps)) : []
-    let children = try await CrawlTask.expand(plan, at: seed.starts[0], step: nil, inputBytes: .max, context) {
-      for url in seed.starts { $0.start(at: url) }
-      for (origin, sitemaps) in lists { $0.start(sitemaps: sitemaps, of: origin) }
+    let children = try await context.offLoop { [seed, masks = context.run.shared.masks] in
+      var filter = LinkFilter(plan, at: seed.starts[0], step: nil, masks: masks, steps: CrawlLimits.stepsPerPage)
+      for url in seed.starts { filter.start(at: url) }
+      for (origin, sitemaps) in lists { filter.start(sitemaps: sitemaps, of: origin) }
+      return filter.children
     }
     try additions.setContext(plan.json)
-    try additions.add(children)
+    var output = PageOutput()
+    output.add(children)
+    try output.commit(to: context)
     return value(sites, origins)
   }
 
@@ -76,29 +81,26 @@ struct CrawlSeed: Sendable {
   /// - Returns: nil if the origin has none, which allows everything.
   private func robots(of origin: String, isStart: Bool, _ context: TaskContext) async throws -> RobotsFile? {
     guard !seed.options.ignoresRobots || seed.options.readsSitemaps else { return nil }
-    var arguments = arguments
-    try arguments.retarget(origin + "/robots.txt")
-    if !isStart { arguments.dropCredentials() }
-    arguments.expected = .robots
-    arguments.request.hasStrictScope = true
-    (arguments.request.followsRedirects, arguments.request.maxRedirects) = (true, CrawlLimits.robotsRedirects)
-    arguments.request.maxBodyBytes = CrawlLimits.robotsBytes
-    arguments.request.timeout = arguments.request.timeout ?? Self.robotsTimeout
+    var request = request
+    do { request.target = try URLRules.client.target(Argument(.string(origin + "/robots.txt"), at: "/url")) } catch {
+      throw TaskFailure(error)
+    }
+    if !isStart { request.removeCredentials() }
+    request.headers.remove("accept-encoding")
+    (request.expected, request.hasStrictScope, request.maxBodyBytes) = (.robots, true, CrawlLimits.robotsBytes)
+    (request.followsRedirects, request.maxRedirects) = (true, CrawlLimits.robotsRedirects)
+    request.timeout = request.timeout ?? Self.robotsTimeout
     let response: HTTPClientResponse
     do {
-      response = try await HTTPTask.response(arguments, context) {
-        $0.selectBodyUse = { $0.status / 100 == 2 ? .truncated : .dropped }
-      }
+      response = try await Fetcher(context: context).response(to: request, into: BufferSink(reading: .successes))
     } catch let failure as TaskFailure where failure.code == .httpStatus && failure.answer?.status ?? 0 < 400 {
       // Too many redirects (RFC 9309, section 2.3.1.2).
       return nil
     }
     guard response.status / 100 == 2 else { return nil }
-    let (body, agents) = (response.body, CrawlTask.agents(of: arguments))
+    let (body, agents) = (response.body, request.robotsAgents)
     let isTruncated = response.bodyBytes > body.count
-    let parse: @Sendable () -> RobotsFile = { RobotsFile(body, agents: agents, isTruncated: isTruncated) }
-    guard let reader = context.runner.reader else { return parse() }
-    return await reader.run(on: context.runner.loop, parse)
+    return try await context.offLoop { RobotsFile(body, agents: agents, isTruncated: isTruncated) }
   }
 
   /// Fails while another attempt may read a missing robots.txt, and if nothing can be crawled without.
@@ -118,9 +120,7 @@ struct CrawlSeed: Sendable {
     let task = context.run.shared.pass?.task
     let pace = CrawlPlan.Pace(ratePerSecond: task?.limit.ratePerSecond, hasCustomKey: task?.hasCustomKey == true)
     let year = Int(WallClock.now.rfc3339.prefix(4)) ?? 0
-    var options = seed.options
-    options.followsActions = options.followsActions ?? (!arguments.isLoggedIn && context.run.shared.masks.isEmpty)
-    return CrawlPlan(id: seed.id, options: options, sites: sites, pace: pace, year: year)
+    return CrawlPlan(id: seed.id, options: seed.options, sites: sites, pace: pace, year: year)
   }
 
   private func value(_ sites: [CrawlSite], _ origins: [String]) -> JSONValue {

@@ -1,3 +1,4 @@
+internal import Fetch
 internal import Gate
 internal import HTTP
 internal import JSON
@@ -80,7 +81,7 @@ public final class Session: @unchecked Sendable {
     _ method: String, _ url: String, _ query: [(name: String, value: String)], _ headers: [String: String],
     _ content: Content?, _ timeout: Duration?, _ followsRedirects: Bool?
   ) throws(TaskFailure) -> HTTPTransfer {
-    let (client, options) = (runner.client, current)
+    let options = current
     runner.loop.assertCurrent()
     // What throws comes first, so that the request is moved into the transfer instead of copied.
     let (whole, fields) = (try options.url(url, query), try options.fields(headers))
@@ -89,7 +90,6 @@ public final class Session: @unchecked Sendable {
     options.apply(to: &request)
     if let timeout { request.timeout = timeout }
     if let followsRedirects { request.followsRedirects = followsRedirects }
-    request.acceptsCompression = request.headers.takePackedAnswers
     if let content {
       request.body = .bytes(content.bytes)
       if let type = content.mediaType, !request.headers.contains("content-type") {
@@ -97,9 +97,7 @@ public final class Session: @unchecked Sendable {
       }
     }
     request.cookies = jar
-    (request.gate, request.lookupGroup) = (shared.pass, shared.pass?.group ?? 0)
-    request.isIdempotent = shared.saysRepeatable
-    return client.transfer(for: request, observer: shared)
+    return Fetcher.transfer(for: request, in: shared)
   }
 
   @inline(never)

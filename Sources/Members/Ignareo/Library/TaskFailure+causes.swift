@@ -42,6 +42,8 @@ extension TaskFailure {
     return String(decoding: text.utf8.prefix(Limits.messageBytes), as: UTF8.self) + "…"
   }
 
+  init(_ error: ArgumentError) { self.init(.badArguments, error.message, pointer: error.pointer) }
+
   /// Whatever a task threw, as the failure that its submitter is told.
   init(from error: any Error) {
     switch error {

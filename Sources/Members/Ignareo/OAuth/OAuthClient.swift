@@ -1,5 +1,6 @@
 internal import Clockwork
 internal import Digests
+internal import Fetch
 internal import Gate
 internal import HTTP
 internal import JSON
@@ -7,33 +8,11 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// `auth.oauth2`: a client that gets tokens with the client credentials grant (RFC 6749, section 4.4).
+/// Gets tokens with the client credentials grant (RFC 6749, section 4.4).
 struct OAuthClient: Hashable, Sendable {
-  static let schema =
-    #"{"type":"object","properties":{"token_url":{"type":"string"},"client_id":{"type":"string"},"#
-    + #""client_secret":{"type":"string"},"scope":{"type":["string","null"]}},"#
-    + #""required":["token_url","client_id","client_secret"],"additionalProperties":false}"#
-
-  private static let fields = ["token_url", "client_id", "client_secret", "scope"]
   private static let timeout = Duration.seconds(30)
 
-  private let url: String
-  let id: String
-  private let secret: String
-  private let scope: String?
-
-  init(_ argument: Argument) throws(TaskFailure) {
-    let members = try argument.members().filter { !$0.argument.value.isNull }
-    if let other = members.first(where: { !Self.fields.contains($0.name) }) {
-      throw other.argument.unknown(among: Self.fields)
-    }
-    func member(_ name: String) -> Argument? { members.first { $0.name == name }?.argument }
-    guard let url = member("token_url"), let id = member("client_id"), let secret = member("client_secret") else {
-      throw argument.refused("must have token_url, client_id and client_secret")
-    }
-    (self.url, self.id, self.secret) = (try URLTarget(url).url, try id.string(), try secret.string())
-    scope = try member("scope")?.string()
-  }
+  let credentials: OAuthCredentials
 
   /// Servers want the credentials either in a `Basic` header or in the body, and say which only by refusing the other.
   ///
@@ -59,6 +38,7 @@ struct OAuthClient: Hashable, Sendable {
   }
 
   private func request(like model: HTTPClientRequest, inBody: Bool) -> HTTPClientRequest {
+    let (url, id, secret, scope) = (credentials.url, credentials.id, credentials.secret, credentials.scope)
     var form = [(name: "grant_type", value: "client_credentials")] + (scope.map { [(name: "scope", value: $0)] } ?? [])
     var headers: HTTPHeaders = ["Content-Type": "application/x-www-form-urlencoded", "Accept": "application/json"]
     if inBody {
@@ -77,6 +57,7 @@ struct OAuthClient: Hashable, Sendable {
 
   /// Quotes only the standard error fields: the rest of such a body may hold tokens.
   private func refusal(_ response: HTTPClientResponse) -> TaskFailure {
+    let url = credentials.url
     let advice = RetryAdvice(status: response.status, headers: response.headers, now: WallClock.now)
     let fields = BearerToken.fields(of: response.body)
     let reason = ["error", "error_description"].compactMap { fields[$0] }.map { ": \($0.prefix(200))" }.joined()
@@ -86,6 +67,6 @@ struct OAuthClient: Hashable, Sendable {
       isRetryable: advice.isRetryable, mayHaveTakenEffect: false)
     failure.answer = TaskFailure.Answer(url: url, status: response.status)
     (failure.retryAfter, failure.isAccessDenied) = (advice.delay, !advice.isRetryable)
-    return failure.masked(by: SecretMask([secret]))
+    return failure.masked(by: SecretMask([credentials.secret]))
   }
 }

@@ -1,5 +1,5 @@
 internal import Clockwork
-internal import Flow
+internal import Fetch
 package import JSON
 internal import Loop
 internal import Messages
@@ -40,7 +40,9 @@ package final class CheckedTask: Sendable {
   }
 
   /// - Parameter bytes: the size of the JSON text from which the fields were read.
-  init(_ fields: TaskFields, bytes: Int, types: TaskTypes, secrets: ShardSecrets? = nil) throws(TaskFailure) {
+  init(_ fields: TaskFields, bytes: Int, types: TaskTypes, secrets: ShardSecrets? = nil, compiler: FetchCompiler? = nil)
+    throws(TaskFailure)
+  {
     if let error = fields.error {
       throw TaskFailure(.badArguments, error.detail, pointer: error.pointer.description)
     }
@@ -55,10 +57,10 @@ package final class CheckedTask: Sendable {
     if let arguments = fields.args, Secrets.areUsed(in: arguments.bytes) {
       guard let secrets else { throw Self.noSecrets }
       prepared = try secrets.prepare(arguments, isTemplate: typeName == FlowTask.type.name) {
-        filled throws(TaskFailure) in try Self.prepare(type, filled)
+        filled throws(TaskFailure) in try Self.prepare(type, filled, compiler)
       }
     } else {
-      prepared = try Self.prepare(type, fields.args)
+      prepared = try Self.prepare(type, fields.args, compiler)
     }
     if let time = fields.startAt { prepared.start(at: time) }
     self.prepared = prepared
@@ -66,9 +68,7 @@ package final class CheckedTask: Sendable {
     (name, key, meta) = (fields.id?.string, fields.key, fields.meta?.detached)
     var host = prepared.authority.map { TaskKey(authority: $0) }
     if host == nil, fields.key == "@host" || typeName == FlowTask.type.name {
-      let url =
-        typeName == FlowTask.type.name ? FlowOutline(fields.args).firstURL : fields.args?["url"]?.string
-      host = url.flatMap { URLDestination($0)?.name }.map { TaskKey(writtenHost: $0) ?? TaskKey($0.utf8) }
+      host = FetchKind.host(type: typeName, args: fields.args).map { TaskKey(writtenHost: $0) ?? TaskKey($0.utf8) }
     }
     policy = TaskPolicy(key: fields.key, host: host, limit: fields.limit, priority: Int8(fields.priority ?? 0))
     timeout = fields.timeoutSeconds.map(Duration.init(secondsClamped:)) ?? prepared.timeout ?? type.timeout
@@ -94,9 +94,11 @@ package final class CheckedTask: Sendable {
 
   /// The arguments outlive the text they were cut from, so they take a copy of their own; pointers then begin at the
   /// task.
-  private static func prepare(_ type: TaskType, _ arguments: JSONValue?) throws(TaskFailure) -> PreparedTask {
+  private static func prepare(_ type: TaskType, _ arguments: JSONValue?, _ compiler: FetchCompiler?) throws(TaskFailure)
+    -> PreparedTask
+  {
     do {
-      return try type.prepare(arguments?.detached ?? JSONValue(trusted: Array("{}".utf8)[...]))
+      return try type.prepared(arguments?.detached ?? JSONValue(trusted: Array("{}".utf8)[...]), with: compiler)
     } catch {
       var failure = error
       failure.pointer = "/args" + (error.pointer ?? "")

@@ -26,6 +26,12 @@ final class ComputingTurns: @unchecked Sendable {
 }
 
 extension TaskContext {
+  /// Runs a long computation on the loop's side thread, or here if the process can start none.
+  func offLoop<Value: Sendable>(_ work: @escaping @Sendable () throws -> Value) async throws -> Value {
+    guard let reader = runner.reader else { return try work() }
+    return try await reader.perform(on: runner.loop, work)
+  }
+
   /// Waits for the loop's next turn if this one has computed enough.
   func yieldIfTurnIsSpent() async throws {
     while runner.computing.areSpent { try await sleep(.zero) }

@@ -1,4 +1,5 @@
 internal import JSON
+internal import Messages
 
 /// `fail`: fails with a code and a message, always or the first few times, so that one can see what that looks like.
 enum FailTask {
@@ -16,7 +17,7 @@ enum FailTask {
       }
       schema.member("additionalProperties", false)
     }
-  ) { value throws(TaskFailure) in
+  ) { value, _ throws(ArgumentError) in
     var code = TaskFailure.Code.internal
     var message = "failed as requested"
     var times = Int.max
@@ -37,7 +38,7 @@ enum FailTask {
     }
   }
 
-  private static func code(_ argument: Argument) throws(TaskFailure) -> TaskFailure.Code {
+  private static func code(_ argument: Argument) throws(ArgumentError) -> TaskFailure.Code {
     guard let code = TaskFailure.Code(rawValue: try argument.string()) else {
       let known = TaskFailure.Code.allCases.map(\.rawValue).joined(separator: ", ")
       throw argument.refused("must be one of \(known)")

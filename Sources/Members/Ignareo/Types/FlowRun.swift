@@ -4,7 +4,6 @@ internal import HTTP
 internal import JSON
 internal import Loop
 internal import Messages
-internal import Net
 
 /// One attempt of a flow, or one of its concurrent rounds: the shell of `FlowMachine`.
 struct FlowRun {
@@ -12,19 +11,18 @@ struct FlowRun {
 
   private let context: TaskContext
   private var machine: FlowMachine
-  /// The session. Connections belong to the loop.
-  private let cookies: CookieJar
+  private let session: FlowSession
   /// Whether a new attempt would have to repeat requests that succeeded.
   private var hasProgress = false
   /// That of the last request, with the details that the machine does not carry.
   private var lastFailure: TaskFailure?
 
-  init(_ plan: FlowPlan, _ context: TaskContext) {
-    self.init(FlowMachine(plan, seed: context.runner.generator.next()), CookieJar(), context)
+  init(_ plan: FlowPlan, _ session: FlowSession, _ context: TaskContext) {
+    self.init(FlowMachine(plan, seed: context.runner.generator.next()), session, context)
   }
 
-  private init(_ machine: FlowMachine, _ cookies: CookieJar, _ context: TaskContext) {
-    (self.machine, self.cookies, self.context) = (machine, cookies, context)
+  private init(_ machine: FlowMachine, _ session: FlowSession, _ context: TaskContext) {
+    (self.machine, self.session, self.context) = (machine, session, context)
   }
 
   private var shared: TaskRun.Shared { context.run.shared }
@@ -58,7 +56,8 @@ struct FlowRun {
   }
 
   private func add(_ child: FlowChild) -> FlowMachine.Input {
-    let source: ChildTask.Source = child.isAgain ? .again(child.task) : .task(child.task)
+    let task = session.task(of: child, context)
+    let source: ChildTask.Source = child.isAgain ? .again(task) : .task(task)
     do throws(TaskFailure) {
       try context.additions().add(ChildTask(source, once: child.once.map { OnceKey($0.utf8) }))
       return .woke
@@ -79,7 +78,7 @@ struct FlowRun {
   private mutating func perform(_ request: FlowRequest) async throws -> FlowMachine.Input {
     while true {
       do {
-        let response = try await send(request)
+        let response = try await session.send(request, context)
         (hasProgress, lastFailure) = (true, nil)
         return .answered(response)
       } catch let failure as TaskFailure {
@@ -104,42 +103,23 @@ struct FlowRun {
     return delay < context.timeLeft ? delay : nil
   }
 
-  private func send(_ request: FlowRequest) async throws -> FlowResponse {
-    var arguments = try HTTPArguments(request.arguments)
-    arguments.request.cookies = cookies
-    if let deadline = request.deadline {
-      // A poll's last request must not outlast the poll.
-      let left = max(.milliseconds(1), deadline - MonotonicClock.now)
-      arguments.request.timeout = min(left, arguments.request.timeout ?? left)
-    }
-    let use: HTTPClientRequest.BodyUse =
-      request.needsText || request.needsJSON ? .kept : request.needsLength ? .counted : .dropped
-    let response = try await HTTPTask.response(arguments, context, body: use)
-    let text = request.needsText ? try await BodyText.read(response, context) : nil
-    let json = request.needsJSON ? try await BodyText.read(response, isJSON: true, context) : nil
-    let body = text ?? json ?? response.body
-    return FlowResponse(
-      members: try HTTPTask.value(response, arguments), body: body, json: json == body ? nil : json,
-      status: response.status, contentType: response.headers["content-type"])
-  }
-
   // MARK: Concurrent rounds
 
   /// What the tasks that run a loop's rounds share. Guarded by: the attempt's loop.
   private final class RoundRunners: @unchecked Sendable {
     var rounds: FlowRounds
-    let cookies: CookieJar
+    let session: FlowSession
     var tasks: [TaskHandle<Void>] = []
     var lastFailure: TaskFailure?
 
-    init(_ rounds: FlowRounds, _ cookies: CookieJar) { (self.rounds, self.cookies) = (rounds, cookies) }
+    init(_ rounds: FlowRounds, _ session: FlowSession) { (self.rounds, self.session) = (rounds, session) }
   }
 
   private mutating func run(_ rounds: FlowRounds) async throws -> FlowRounds {
     // The start time and the attempt's start can each hold back only one request.
     try await context.waitForStartTime()
     shared.begin()
-    let runners = RoundRunners(rounds, cookies)
+    let runners = RoundRunners(rounds, session)
     runners.tasks = (0..<rounds.concurrency).map { _ in context.spawn { await Self.runRounds(runners, $0) } }
     defer { runners.tasks = [] }
     // Also after a timeout, so that the failure names the step that was running.
@@ -150,7 +130,7 @@ struct FlowRun {
 
   private static func runRounds(_ runners: RoundRunners, _ context: TaskContext) async {
     while var round = runners.rounds.next() {
-      var run = FlowRun(round.machine, runners.cookies, context)
+      var run = FlowRun(round.machine, runners.session, context)
       run.hasProgress = true
       let failure = await run.failureOfRound()
       round.machine = run.machine

@@ -1,36 +1,25 @@
+internal import Fetch
 internal import Flow
 internal import JSON
+internal import Messages
 
 /// `flow`: several requests in one session, as data. `FlowMachine` decides, and `FlowRun` performs.
 enum FlowTask {
   static let type = TaskType(
     name: "flow", summary: "makes several HTTP requests in one session, with conditions between them",
     timeout: .seconds(3600), schema: FlowSchema.value
-  ) { value throws(TaskFailure) in
-    let plan = try plan(value)
+  ) { value, compiler throws(ArgumentError) in
+    let plan = try compiler.flow(value)
+    let overrides = try FlowOverrides(flow: value, plan, compiler)
     var task = PreparedTask(isRepeatable: plan.isRepeatable, waitsForPlace: true) { context in
       // Fails before the first request, instead of after it.
       if plan.addsTasks, context.run.shared.batch == nil { throw AdditionBuffer.noBatch }
-      var run = FlowRun(plan, context)
+      var run = FlowRun(plan, FlowSession(flow: value, overrides: overrides), context)
       return try await run.value()
     }
     task.observesStartTime = true
     task.parsedBytes = plan.stepCount * Limits.flowStepBytes
     return task
-  }
-
-  static func plan(_ value: JSONValue) throws(TaskFailure) -> FlowPlan {
-    do throws(FlowRefusal) { return try FlowPlan(value, rules: rules) } catch {
-      throw TaskFailure(.badArguments, error.message, pointer: error.pointer)
-    }
-  }
-
-  /// A request's fields are those of `http`, and read by the same code.
-  private static let rules = RequestRules(fields: HTTPArguments.names) { arguments in
-    do throws(TaskFailure) {
-      _ = try HTTPArguments(arguments)
-      return nil
-    } catch { return (error.pointer ?? "", error.message) }
   }
 }
 

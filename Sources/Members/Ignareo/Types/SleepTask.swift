@@ -1,4 +1,5 @@
 internal import JSON
+internal import Messages
 
 /// `sleep`: waits for a time and gives it back.
 enum SleepTask {
@@ -12,7 +13,7 @@ enum SleepTask {
       schema.member("required", ["seconds"])
       schema.member("additionalProperties", false)
     }
-  ) { value throws(TaskFailure) in
+  ) { value, _ throws(ArgumentError) in
     var seconds: Argument?
     for (name, argument) in try Argument(value).members() {
       switch name {
@@ -20,7 +21,7 @@ enum SleepTask {
       default: throw argument.unknown(among: ["seconds"])
       }
     }
-    guard let seconds else { throw TaskFailure(.badArguments, "/seconds is missing", pointer: "/seconds") }
+    guard let seconds else { throw ArgumentError("/seconds is missing", pointer: "/seconds") }
     let duration = try seconds.seconds(upTo: Limits.longestTimeout, allowingZero: true)
     let answer = value
     return PreparedTask(isRepeatable: true) { context in

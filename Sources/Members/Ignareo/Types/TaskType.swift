@@ -1,4 +1,5 @@
 internal import Clockwork
+internal import Fetch
 package import JSON
 internal import Messages
 
@@ -16,6 +17,8 @@ package final class TaskType: Sendable {
   package let schema: JSONValue
   /// Checks the arguments before anything is registered. Throws `badArguments` with the pointer of the one at fault.
   package let prepare: @Sendable (JSONValue) throws(TaskFailure) -> PreparedTask
+  /// For a built-in type: like `prepare`, with the compiler of the task's batch.
+  private let compile: (@Sendable (JSONValue, FetchCompiler) throws(ArgumentError) -> PreparedTask)?
 
   package init(
     name: String, summary: String, timeout: Duration = .seconds(60), isRepeatable: Bool = false, schema: JSONValue,
@@ -27,6 +30,25 @@ package final class TaskType: Sendable {
     self.isRepeatable = isRepeatable
     self.schema = schema
     self.prepare = prepare
+    compile = nil
+  }
+
+  init(
+    name: String, summary: String, timeout: Duration = .seconds(60), schema: JSONValue,
+    compile: @escaping @Sendable (JSONValue, FetchCompiler) throws(ArgumentError) -> PreparedTask
+  ) {
+    (self.name, self.summary, self.timeout, self.schema, isRepeatable) = (name, summary, timeout, schema, false)
+    self.compile = compile
+    prepare = { arguments throws(TaskFailure) in
+      do throws(ArgumentError) { return try compile(arguments, FetchCompiler(urls: .client)) } catch {
+        throw TaskFailure(error)
+      }
+    }
+  }
+
+  func prepared(_ arguments: JSONValue, with compiler: FetchCompiler?) throws(TaskFailure) -> PreparedTask {
+    guard let compile, let compiler else { return try prepare(arguments) }
+    do { return try compile(arguments, compiler) } catch { throw TaskFailure(error) }
   }
 }
 

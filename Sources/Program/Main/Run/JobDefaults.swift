@@ -1,4 +1,5 @@
 import Batch
+import Fetch
 import JSON
 import Messages
 
@@ -35,7 +36,7 @@ struct JobDefaults {
     line.append(UInt8(ascii: "{"))
     if !task.hasAttempts { line += "\"attempts\":\(RunPlan.defaultAttempts),".utf8 }
     if !task.hasLimit, !limit.isNull {
-      let hasHost = task.type == "http" || FirstURL.host(type: task.type, args: task.args) != nil
+      let hasHost = FetchKind(type: task.type) == .http || FetchKind.host(type: task.type, args: task.args) != nil
       // An adaptive limit learns from responses, so tasks without a URL get only one that was asked for.
       if hasHost || hasExplicitLimit {
         if !task.hasKey { line += (hasHost ? "\"key\":\"@host\"," : "\"key\":\"run\",").utf8 }
@@ -45,7 +46,7 @@ struct JobDefaults {
       }
     }
     let rest = task.bytes.dropFirst()
-    guard task.type == "http", !task.choosesValue, let want = task.isRead ? wants.page : wants.other,
+    guard FetchKind(type: task.type) == .http, !task.choosesValue, let want = task.isRead ? wants.page : wants.other,
       let args = task.args, args.kind == .object, args["url"] != nil
     else {
       line += rest

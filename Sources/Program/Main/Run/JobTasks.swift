@@ -1,5 +1,6 @@
 import Batch
 import Coordinator
+import Fetch
 import Flow
 import JSON
 import Loop
@@ -20,6 +21,7 @@ struct JobTasks: Sendable {
   /// Results may add tasks, so `count` says nothing about the job's size.
   private(set) var mayGrow = false
   private var onceKeys: Set<OnceKey> = []
+  private var hasOnlyFlows = true
   private var duplicates = 0
   private var digest = BodyDigest()
   private let defaults: JobDefaults
@@ -53,6 +55,7 @@ struct JobTasks: Sendable {
       }
     }
     guard count > 0 else { throw Failure("\(input.name) contains no tasks") }
+    if hasOnlyFlows, let conflict = plan.submit.request.flowConflict { throw Failure(conflict, status: .usage) }
     if duplicates > 0 { Terminal.say(Submit.note(duplicates: duplicates)) }
     onceKeys = []
     if count > 1, let name = plan.submit.request.save?.singleName {
@@ -115,7 +118,8 @@ struct JobTasks: Sendable {
       throw Failure("\(input.name), task \(count + 1): has no \"task\" type; rows need --template or --format rows")
     }
     if let args = outline.args { try SecretFlag.check(args.bytes, against: secrets) }
-    if outline.type == "flow", !hasTimedFlows { hasTimedFlows = FlowOutline(outline.args).hasTimedStep }
+    if FetchKind(type: outline.type) == .flow, !hasTimedFlows { hasTimedFlows = FlowOutline(outline.args).hasTimedStep }
+    hasOnlyFlows = hasOnlyFlows && FetchKind(type: outline.type) == .flow
     var line: [UInt8] = []
     line.reserveCapacity(outline.bytes.count + 128)
     defaults.apply(to: outline, into: &line)

@@ -1,5 +1,6 @@
 import Batch
 import Coordinator
+import Fetch
 import Flow
 import JSON
 import Messages
@@ -40,9 +41,9 @@ struct TaskOutline {
     }
     identity.take(slice: Array("\n\(type)".utf8)[...])
     isRepeatable = isRepeatable ?? TaskSpec.isRepeatable(type: type, args: args)
-    guard type == "http", let args else {
+    guard FetchKind(type: type) == .http, let args else {
       readAdditions()
-      identity.take(slice: args?.bytes ?? [])
+      identity.take(slice: args.map(withoutOverrides) ?? [])
       return
     }
     args.forEachMember { key, value in
@@ -57,8 +58,16 @@ struct TaskOutline {
     }
   }
 
+  /// A flow's bytes before `TaskLayers` appended the flags, as state directories of commit bcc77c34 identify it.
+  private func withoutOverrides(_ args: JSONValue) -> ArraySlice<UInt8> {
+    guard FetchKind(type: type) == .flow, let last = args.members?.last, last.key == FlowOverrides.name else {
+      return args.bytes
+    }
+    return args.bytes[..<last.key.raw.startIndex].dropLast(2) + "}".utf8
+  }
+
   private mutating func readAdditions() {
-    guard type == "flow" else { return mayAddTasks = !["echo", "sleep", "fail"].contains(type) }
+    guard FetchKind(type: type) == .flow else { return mayAddTasks = !["echo", "sleep", "fail"].contains(type) }
     let flow = FlowOutline(args)
     if flow.addsTasks { mayAddTasks = true }
     for child in flow.addedTasks {

@@ -16,20 +16,20 @@ enum ExtractFlag {
       fields.append((String(name), String(text[text.index(after: sign)...])))
     }
     guard !fields.isEmpty else { return nil }
-    if flags.has("save") { throw flags.error("extract", "cannot be used with --save; run two jobs") }
     // A selector with a placeholder is checked with its row.
-    if let fault = fault(in: fields.map { ($0.name, $0.selector.contains("{{") ? "*" : $0.selector) }) {
+    if let fault = fault(in: fields.map { ($0.name, $0.selector.contains("{{") ? "*" : $0.selector) }, flags) {
       throw flags.error("extract", Table.printable(fault))
     }
     return object(fields)
   }
 
-  private static func fault(in fields: [(name: String, selector: String)]) -> String? {
+  private static func fault(in fields: [(name: String, selector: String)], _ flags: ScannedFlags) -> String? {
     let task = JSONValue.object { task in
       task.member("task", "http")
       task.object("args") { args in
         args.member("url", "http://example.invalid/")
         args.member("extract", object(fields))
+        if flags.has("save") { args.object("save") { $0.member("store", "any") } }
       }
     }
     return TaskCheck.fault(of: task.bytes).map { String($0.trimmingPrefix("/args/extract").dropFirst()) }

@@ -18,9 +18,6 @@ enum PagingFlags {
       guard let option = ["next-while", "max-pages"].first(where: flags.isOnCommandLine) else { return nil }
       throw flags.error(option, "needs --next, such as --next link")
     }
-    if flags.has("save") {
-      throw flags.error("next", "cannot be used with --save; list the URLs first, then download them")
-    }
     do { _ = try NextRule(rule) } catch { throw flags.error("next", Table.printable(error.message)) }
     let (rows, condition) = (try flags.pointer("rows"), try flags.pointer("next-while"))
     let maxPages = try flags.integer("max-pages", in: NextArgument.maxPagesRange)
@@ -34,7 +31,7 @@ enum PagingFlags {
 
   /// A partial task for `--rows`, so that a body that is not JSON fails its task; nil without the flag.
   static func defaults(_ flags: ScannedFlags) -> JSONValue? {
-    guard flags.has("rows"), !flags.has("extract"), !flags.has("save") else { return nil }
+    guard flags.has("rows"), !flags.has("extract") else { return nil }
     return .object { task in
       task.object("args") { args in
         args.member("want", ["status", "json"])

@@ -30,13 +30,22 @@ struct RequestFlags: Sendable {
   let startAt: Timestamp?
   let save: SavePattern?
   let paginates: Bool
+  /// Why these flags do not suit an input that has only flows; nil if they do.
+  let flowConflict: String?
 
   init(_ flags: ScannedFlags, isEmbedded: Bool) throws(UsageError) {
     let (attempts, timeout) = (try flags.integer("attempts", in: 1...1_000), try flags.seconds("timeout"))
     if timeout == .zero { throw flags.error("timeout", "must be more than 0") }
-    let (headers, save) = (try Self.headers(flags), try SavePattern(flags, isEmbedded: isEmbedded))
+    let headers = try Self.headers(flags)
+    let save = try SavePattern(flags, isEmbedded: isEmbedded, keepsBody: PagingFlags.defaults(flags) != nil)
     let (extract, next) = (try ExtractFlag.argument(flags), try PagingFlags.argument(flags))
     paginates = next != nil
+    if paginates, save?.isDirectory == false {
+      throw flags.error("save", "needs a directory with --next, such as pages/")
+    }
+    flowConflict = ["extract", "next", "method"].first(where: flags.isOnCommandLine).map {
+      "--\($0) has no meaning for a flow, whose steps choose their methods, extract fields and repeat requests"
+    }
     let startAt = try flags.text("at").map { text throws(UsageError) in
       guard let time = ClockTime.parse(text, now: WallClock.now) else {
         throw flags.error(

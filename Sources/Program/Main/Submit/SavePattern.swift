@@ -8,13 +8,16 @@ struct SavePattern: Sendable {
   /// Where an embedded node finds the store: the pattern's literal directory. Nil on a cluster.
   let location: String?
   private let path: String
+  /// `--rows` reads the body from the value.
+  private let keepsBody: Bool
 
-  init?(_ flags: ScannedFlags, isEmbedded: Bool) throws(UsageError) {
+  init?(_ flags: ScannedFlags, isEmbedded: Bool, keepsBody: Bool = false) throws(UsageError) {
     guard var pattern = flags.text("save") else {
       if flags.has("store"), !isEmbedded { throw flags.error("store", "needs --save, such as --save img/") }
       if flags.has("store") { throw flags.error("store", "names a cluster's store; here, --save DIR/ is enough") }
       return nil
     }
+    self.keepsBody = keepsBody
     guard isEmbedded else {
       guard let store = flags.text("store") else {
         throw flags.error("save", "on a cluster needs --store NAME, which nodes declare with --store NAME=DIR")
@@ -42,6 +45,7 @@ struct SavePattern: Sendable {
     .object {
       $0.member("store", store)
       $0.member("path", path)
+      if keepsBody { $0.member("keep_body", true) }
     }
   }
 }

@@ -1,7 +1,9 @@
 import Batch
+import Fetch
 import Flags
 import JSON
 import Messages
+import Tables
 
 /// The flags of `submit`, which `run` takes too.
 struct SubmitPlan: Sendable {
@@ -51,6 +53,9 @@ struct SubmitPlan: Sendable {
   {
     request = try RequestFlags(flags, isEmbedded: isEmbedded)
     source = try SourcePlan(flags, overrides: request.overrides)
+    if let conflict = request.flowConflict, (source.order.template?.task).flatMap(FetchKind.init) == .flow {
+      throw UsageError(conflict)
+    }
     secrets = try SecretFlag.secrets(flags)
     stopAfter = try flags.integer("stop-after", in: BatchChange.stopAfterRange)
     name = flags.text("name")

@@ -1,3 +1,4 @@
+import Fetch
 import Ignareo
 import JSON
 import Messages
@@ -24,7 +25,7 @@ enum TaskCheck {
   /// What is allowed and hardly ever meant.
   static func doubt(of task: ArraySlice<UInt8>) -> String? {
     let value = JSONValue(trusted: task)
-    guard value["task"]?.isString("http") == true, let args = value["args"], args["method"] == nil,
+    guard FetchKind(task: value) == .http, let args = value["args"], args["method"] == nil,
       let body = ["json", "form", "files", "body", "body_base64"].first(where: { args[$0] != nil })
     else { return nil }
     return "the tasks have a body (\(body)) but use GET: set \"method\":\"POST\" if you meant POST"

@@ -1,4 +1,5 @@
 import Clockwork
+import Fetch
 import HTTP
 import JSON
 import Loop
@@ -171,8 +172,7 @@ final class Upload: @unchecked Sendable {
     if let why = TaskCheck.fault(of: line) {
       throw Failure("\(input.name): \(why)", status: order.template == nil ? .failed : .usage)
     }
-    if let sums, JSONValue(trusted: line)["task"]?.isString("http") == true, let why = ResultField.problem(ofPage: sums)
-    {
+    if let sums, FetchKind(task: JSONValue(trusted: line)) == .http, let why = ResultField.problem(ofPage: sums) {
       throw Failure("--summary-by: \(why)", status: .usage)
     }
     if let args = JSONValue(trusted: line)["args"] { try SecretFlag.check(args.bytes, against: secrets) }

@@ -10,6 +10,8 @@ final class ResponseBody {
   private unowned(unsafe) let transfer: HTTPTransfer
   private let use: HTTPClientRequest.BodyUse
   private let stream: (([UInt8]) -> Void)?
+  private let tee: (([UInt8]) -> Void)?
+  private let decompresses: Bool
   @exclusivity(unchecked) private var collected: [UInt8] = []
   /// Nil until the body is large enough to count toward the memory budget.
   @exclusivity(unchecked) private var share: BodyShare?
@@ -24,8 +26,10 @@ final class ResponseBody {
   @exclusivity(unchecked) private(set) var isSatisfied = false
 
   /// - Parameter stream: receives the pieces of a kept body; nil collects them.
-  init(of transfer: HTTPTransfer, use: HTTPClientRequest.BodyUse, stream: (([UInt8]) -> Void)?) {
-    (self.transfer, self.use, self.stream) = (transfer, use, stream)
+  init(of transfer: HTTPTransfer, route: consuming BodyRoute, stream: (([UInt8]) -> Void)?) {
+    (self.transfer, self.stream, tee) = (transfer, stream, route.tee)
+    use = route.tee != nil && route.use == .dropped ? .counted : route.use
+    decompresses = route.decompresses || transfer.request.acceptsCompression
   }
 
   var wantsMore: Bool { transfer.isActive && !isSatisfied }
@@ -42,7 +46,7 @@ final class ResponseBody {
       return
     }
     isPartialContent = head.status == 206
-    if transfer.request.acceptsCompression, !isDecoded { chooseDecoder(AnswerCoding(head.headers)) }
+    if decompresses, !isDecoded { chooseDecoder(AnswerCoding(head.headers)) }
     // A 304 announces the length of a body that it does not send.
     guard let length, use == .kept || use == .truncated, head.status != 304 else { return }
     if use == .kept, decoder == nil, length > limit { return failAsTooLarge() }
@@ -135,20 +139,22 @@ final class ResponseBody {
       isSatisfied = byteCount > ClientLimits.drainedBytes
     case .truncated:
       collect(UnsafeRawBufferPointer(rebasing: bytes.prefix(limit - collected.count)))
-      isSatisfied = byteCount > limit
+      isSatisfied = byteCount > limit && tee == nil
     case .counted: break
     case .kept where byteCount > limit: failAsTooLarge()
     case .kept: if let stream { stream(Array(bytes)) } else { collect(bytes) }
     }
+    if let tee, transfer.isActive { tee(Array(bytes)) }
     return wantsMore
   }
 
   private func collect(_ bytes: UnsafeRawBufferPointer) {
     collected.append(contentsOf: bytes)
-    guard byteCount - chargedBytes >= ClientLimits.chargedBytes, let throttle = transfer.client.throttle else { return }
-    let growth = byteCount - exchange(&chargedBytes, with: byteCount)
+    let size = collected.count
+    guard size - chargedBytes >= ClientLimits.chargedBytes, let throttle = transfer.client.throttle else { return }
+    let growth = size - exchange(&chargedBytes, with: size)
     share = share ?? BodyShare(of: throttle.budget)
-    share?.hold(byteCount)
+    share?.hold(size)
     throttle.bodyDidGrow(in: transfer, by: growth)
   }
 

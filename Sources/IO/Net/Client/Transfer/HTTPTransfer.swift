@@ -41,11 +41,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
 
   // MARK: For the owner
 
-  /// Called with the final head of an awaited transfer, unless `isError` holds for it. If it returns a closure, that
-  /// receives the body instead of the response. Both may pause or cancel the transfer.
-  @exclusivity(unchecked) package var consumer: ((HTTPClientResponse.Head) -> (([UInt8]) -> Void)?)?
   /// Replaces the request's `bodyUse`, for an owner that decides by the final head.
-  @exclusivity(unchecked) package var selectBodyUse: ((HTTPClientResponse.Head) -> HTTPClientRequest.BodyUse)?
+  @exclusivity(unchecked) package var sink: (any BodySink)?
 
   /// How long after its `notBefore` the request was written.
   package private(set) var lateness: Duration?
@@ -154,15 +151,18 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     request.cookies?.take(head.headers, from: hop.route.cookiePlace(request.url))
     if head.status >= 300 { followUps.inspect(head, of: request) }
     let callbacks: TransferOwner.Callbacks? = if case .streaming(let callbacks) = owner { callbacks } else { nil }
-    let use =
-      followUps.isPending
-      ? .dropped : request.isError?(head.status) == true ? .sampled : selectBodyUse?(head) ?? request.bodyUse
     if !followUps.isPending { self.head = head }
-    let body = ResponseBody(of: self, use: use, stream: callbacks?.onBody ?? (use == .kept ? consumer?(head) : nil))
+    let body = ResponseBody(of: self, route: route(head), stream: callbacks?.onBody)
     self.body = body
     body.begin(head, length: length, isDecoded: isDecoded)
     if machine.isActive, !followUps.isPending { callbacks?.onHead(head) }
     return body.wantsMore
+  }
+
+  private func route(_ head: HTTPClientResponse.Head) -> BodyRoute {
+    if followUps.isPending { return BodyRoute(.dropped) }
+    if request.isError?(head.status) == true { return BodyRoute(.sampled) }
+    return sink?.route(head, of: self) ?? BodyRoute(request.bodyUse)
   }
 
   /// The response is complete, or the rest of it is not wanted.
@@ -377,7 +377,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   private func end(_ outcome: TransferOwner.Outcome) {
     guard machine.phase != .ended else { return }
     handle(.end)
-    (observer, consumer) = (nil, nil)
+    (observer, sink) = (nil, nil)
     timer.take()?.handle.cancel()
     client.deferredTimers.remove(self)
     let hop = hop.take()

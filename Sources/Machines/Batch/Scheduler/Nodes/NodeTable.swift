@@ -1,4 +1,5 @@
 import Clockwork
+import Fetch
 import Messages
 
 /// A task type that a batch uses, and the nodes that satisfy its constraint.
@@ -15,7 +16,9 @@ struct TypeState: Sendable {
   fileprivate var batches = 0
 
   fileprivate init(_ constraint: NodeConstraint) {
-    (self.constraint, name, isFlow) = (constraint, TaskKey(constraint.type.utf8), constraint.type == "flow")
+    (self.constraint, name, isFlow) = (
+      constraint, TaskKey(constraint.type.utf8), FetchKind(type: constraint.type) == .flow
+    )
   }
 }
 

@@ -1,0 +1,76 @@
+/// Collects `PageLinks` from start tags, whether or not a tree is built from the same tokens.
+struct LinkCollector {
+  private var base: String?
+  private var links: [PageLinks.Link] = []
+  private var isPageNofollow = false
+
+  var result: PageLinks {
+    PageLinks(base: base, links: isPageNofollow ? links.map { .init(href: $0.href, isNofollow: true) } : links)
+  }
+
+  /// - Parameter tokenizer: has the tag's attributes.
+  mutating func startTag(_ name: Bytes, _ tokenizer: Tokenizer) {
+    if name.equals("a") || name.equals("area") {
+      add(tokenizer.attribute("href"), tokenizer)
+    } else if name.equals("frame") || name.equals("iframe") {
+      add(tokenizer.attribute("src"), tokenizer)
+    } else if name.equals("link") {
+      if lists("next", in: "rel", tokenizer) || lists("prev", in: "rel", tokenizer) {
+        add(tokenizer.attribute("href"), tokenizer)
+      }
+    } else if name.equals("base") {
+      base = base ?? tokenizer.attribute("href").map(url)
+    } else if name.equals("meta") {
+      if lists("refresh", in: "http-equiv", tokenizer) {
+        add(tokenizer.attribute("content").flatMap(refreshTarget), tokenizer)
+      }
+      guard lists("robots", in: "name", tokenizer) else { return }
+      isPageNofollow =
+        isPageNofollow || lists("nofollow", in: "content", tokenizer) || lists("none", in: "content", tokenizer)
+    }
+  }
+
+  /// Of `5; url='/next'`, in which the name and the quotes are optional. Nil for a page that only reloads itself.
+  private func refreshTarget(_ content: Bytes) -> Bytes? {
+    var start = content.skipSpaces(from: 0)
+    while start < content.count, content[start] &- 0x30 < 10 || content.has(".", at: start) { start += 1 }
+    start = content.skipSpaces(from: start)
+    if content.has(";", at: start) || content.has(",", at: start) { start = content.skipSpaces(from: start + 1) }
+    if content.has(word: "url", at: start), case let equals = content.skipSpaces(from: start + 3),
+      content.has("=", at: equals)
+    {
+      start = content.skipSpaces(from: equals + 1)
+    }
+    guard start < content.count else { return nil }
+    guard content.has("'", at: start) || content.has("\"", at: start) else {
+      return content.part(start..<content.count)
+    }
+    return content.part(start + 1..<content.find(Unicode.Scalar(content[start]), from: start + 1))
+  }
+
+  private mutating func add(_ value: Bytes?, _ tokenizer: Tokenizer) {
+    guard let value else { return }
+    links.append(.init(href: url(value), isNofollow: lists("nofollow", in: "rel", tokenizer)))
+  }
+
+  private func url(_ value: Bytes) -> String {
+    let start = value.skipSpaces(from: 0)
+    var end = value.count
+    while end > start, value[end - 1].isSpace { end -= 1 }
+    return TextDecoder.attribute.string(value.part(start..<end))
+  }
+
+  /// Whether an attribute has the word among others, between spaces or commas.
+  private func lists(_ word: StaticString, in attribute: StaticString, _ tokenizer: Tokenizer) -> Bool {
+    guard let value = tokenizer.attribute(attribute) else { return false }
+    var start = 0
+    var isValue = false
+    for end in 0...value.count where end == value.count || value[end].isSpace || value.has(",", at: end) {
+      if !isValue, value.part(start..<end).equals(word) { return true }
+      // `max-image-preview: none` is not the directive `none`.
+      if end > start { isValue = value.has(":", at: end - 1) }
+      start = end + 1
+    }
+    return false
+  }
+}

@@ -1,0 +1,112 @@
+package import Crawl
+import HTTP
+import JSON
+import Messages
+import Pattern
+
+/// The argument `crawl` of `http`.
+package enum CrawlArgument: Sendable {
+  /// What the user submits: it reads robots.txt, and adds the start URLs.
+  indirect case seed(Seed)
+  /// What the crawl adds.
+  indirect case step(CrawlStep, CrawlURL)
+
+  package struct Seed: Sendable {
+    package let id: Int
+    package var starts: [CrawlURL]
+    package var options = CrawlOptions()
+
+    /// Those of the start URLs first.
+    package var origins: [String] {
+      var seen: Set<String> = []
+      return (starts + options.within).map(\.origin).filter { seen.insert($0).inserted }
+    }
+  }
+
+  /// The crawler's name in robots.txt.
+  package static let agent = "ignareo"
+  static let userAgent = "\(agent)/\(Release.version) (crawler)"
+  /// The members that a crawl adds to a value.
+  static let fieldNames = ["content_type", "location", "truncated", "crawl"]
+  static let schema =
+    #"{"type":["object","array","null"],"additionalProperties":false,"properties":{"more_urls":\#(texts),"#
+    + #""within":\#(texts),"exclude":\#(texts),"depth":{"type":["integer","null"],"minimum":0},"#
+    + #""max_pages":{"type":["integer","null"],"minimum":1,"default":\#(CrawlLimits.defaultPages)},"#
+    + #""sitemap":\#(toggle),"check_external":\#(toggle),"ignore_robots":\#(toggle),"#
+    + #""follow_actions":\#(toggle)},"#
+    + #""minItems":2,"maxItems":8,"items":{"type":["string","integer"]}}"#
+  private static let texts = #"{"type":["array","null"],"items":{"type":"string"}}"#
+  private static let toggle = #"{"type":["boolean","null"]}"#
+  private static let names = [
+    "more_urls", "within", "exclude", "depth", "max_pages", "sitemap", "check_external", "ignore_robots",
+    "follow_actions",
+  ]
+  private static let form = "must be an object of options, such as {} or {\"depth\":2}"
+
+  init(_ argument: Argument, url: Argument) throws(ArgumentError) {
+    let start = try Self.url(url)
+    if argument.value.kind == .array, let step = CrawlStep(json: argument.value) {
+      self = .step(step, start)
+      return
+    }
+    guard argument.value.kind == .object else { throw argument.refused(Self.form) }
+    var seed = Seed(id: Int(OnceKey(url.value.bytes + argument.value.bytes).hash >> 40), starts: [start])
+    var prefixes: [Argument] = []
+    for (name, member) in try argument.members() where !member.value.isNull || !Self.names.contains(name) {
+      switch name {
+      case "more_urls": seed.starts += try Self.list(member).map(Self.url)
+      case "within": prefixes = try Self.list(member)
+      case "exclude": seed.options.exclude = try Self.list(member).map(Self.pattern)
+      case "depth": seed.options.depth = try member.integer(in: 0...1_000_000_000)
+      case "max_pages": seed.options.maxPages = try member.integer(in: 1...1_000_000_000)
+      case "sitemap": seed.options.readsSitemaps = try member.bool()
+      case "check_external": seed.options.checksExternal = try member.bool()
+      case "ignore_robots": seed.options.ignoresRobots = try member.bool()
+      case "follow_actions": seed.options.followsActions = try member.bool()
+      default: throw member.unknown(among: Self.names)
+      }
+    }
+    let origins = seed.origins
+    if origins.count <= CrawlLimits.origins { seed.options.within = try Self.scope(prefixes, of: origins) }
+    guard seed.origins.count <= CrawlLimits.origins, seed.options.within.count <= CrawlLimits.listed else {
+      throw argument.refused(
+        "may span at most \(CrawlLimits.origins) origins and \(CrawlLimits.listed) prefixes; split it into several")
+    }
+    self = .seed(seed)
+  }
+
+  private static func list(_ argument: Argument) throws(ArgumentError) -> [Argument] {
+    let elements = try argument.elements()
+    guard elements.count <= CrawlLimits.listed else {
+      throw argument.refused("may have at most \(CrawlLimits.listed) entries")
+    }
+    return elements
+  }
+
+  private static func url(_ argument: Argument) throws(ArgumentError) -> CrawlURL {
+    guard let parsed = ParsedURL(try argument.string()), let url = CrawlURL(parsed) else {
+      throw argument.refused("must be a URL such as https://host/path")
+    }
+    guard !parsed.hasCredentials else { throw argument.refused("cannot have a password in a crawl; use auth") }
+    return url
+  }
+
+  private static func pattern(_ argument: Argument) throws(ArgumentError) -> Pattern {
+    let text = try argument.string()
+    do { return try Pattern(text) } catch { throw argument.refused("is not a valid regular expression: \(error)") }
+  }
+
+  /// A prefix that is only a path applies to each start URL's origin.
+  private static func scope(_ prefixes: [Argument], of origins: [String]) throws(ArgumentError) -> [CrawlURL] {
+    var scope = prefixes.isEmpty ? origins.compactMap { CrawlURL($0) } : []
+    for prefix in prefixes {
+      let text = try prefix.string()
+      let urls = (text.hasPrefix("/") ? origins.map { $0 + text } : [text]).compactMap { CrawlURL($0) }
+      guard !urls.isEmpty else {
+        throw prefix.refused("must be a URL or path prefix, such as https://host/docs/ or /docs/")
+      }
+      scope += urls
+    }
+    return scope
+  }
+}

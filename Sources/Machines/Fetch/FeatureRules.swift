@@ -1,0 +1,91 @@
+import Crawl
+import HTTP
+import JSON
+import Messages
+import Pagination
+
+/// How `extract`, `crawl`, `next` and `save` change a plan's defaults, and which combinations have no meaning.
+struct FeatureRules {
+  /// Each request of a crawl inherits the arguments of the first.
+  private static let excludedByCrawl: [FetchArgument] = [
+    .query, .body, .bodyBase64, .json, .form, .files, .maxRedirects, .next,
+  ]
+
+  let given: GivenArguments
+  let url: Argument
+
+  func apply(to plan: inout FetchPlan, _ urls: URLRules) throws(ArgumentError) {
+    if plan.request.method == "HEAD", let reader = given[.extract] ?? given[.next] ?? given[.save] {
+      throw reader.refused("needs a response body, which HEAD does not have")
+    }
+    if plan.selectors != nil { applyPageDefaults(to: &plan) }
+    if let crawl = given[.crawl] { try apply(crawl: crawl, to: &plan) }
+    if let next = given[.next] { try apply(next: next, to: &plan, urls) }
+    if let save = given[.save] { try apply(save: save, to: &plan) }
+    if let limit = try given[.maxBodyBytes]?.integer(in: 0...(plan.save == nil ? FetchLimits.bodyBytes : .max)) {
+      plan.request.maxBodyBytes = min(limit, FetchLimits.bodyBytes)
+      plan.save?.maxBytes = limit
+    }
+  }
+
+  /// For a body that is parsed instead of returned.
+  private func applyPageDefaults(to plan: inout FetchPlan) {
+    plan.request.maxBodyBytes = CrawlLimits.pageBytes
+    if given[.want] == nil { plan.wants = .status }
+  }
+
+  private func apply(crawl argument: Argument, to plan: inout FetchPlan) throws(ArgumentError) {
+    let crawl = try CrawlArgument(argument, url: url)
+    if case .seed = crawl {
+      if let other = Self.excludedByCrawl.compactMap({ given[$0] }).first(where: { !$0.value.isNull }) {
+        throw other.refused("cannot be combined with crawl")
+      }
+      if let method = given[.method], plan.request.method != "GET" { throw method.refused("must be GET in a crawl") }
+      if let follows = given[.followRedirects] {
+        throw follows.refused("cannot be combined with crawl, whose redirects are tasks")
+      }
+      try plan.selectors?.check(against: CrawlArgument.fieldNames)
+    }
+    applyPageDefaults(to: &plan)
+    plan.follower = .links(crawl, hasCredentials: CrawlCredentials.are(in: given.json))
+    plan.request.followsRedirects = false
+    if given[.expectStatus] == nil { plan.request.expected = .crawled }
+    if !plan.request.headers.contains("user-agent") { plan.request.headers.add("User-Agent", CrawlArgument.userAgent) }
+  }
+
+  /// Turns the first page's request into this page's.
+  private func apply(next: Argument, to plan: inout FetchPlan, _ urls: URLRules) throws(ArgumentError) {
+    if let name = plan.selectors?.names.first(where: PageOutcome.fieldNames.contains) {
+      throw next.refused("sets \(name) in the value; give the extracted field another name")
+    }
+    var request = plan.request
+    let first = PageRequest(url: request.url, body: request.body ?? [], contentType: request.headers["content-type"])
+    let paginator: Paginator
+    do { paginator = try Paginator(NextArgument(next.value), first: first) } catch {
+      throw ArgumentError("/next: \(error.message)", pointer: next.pointer)
+    }
+    request.target = try urls.target(Argument(.string(paginator.request.url), at: url.pointer))
+    request.maxBodyBytes = NextArgument.defaultBodyBytes
+    if request.body != nil { request.body = paginator.request.body }
+    for status in paginator.extraStatuses { request.expected.insert(status) }
+    if paginator.request.isForeign {
+      let negotiation = request.headers.all.filter { ["accept", "accept-language"].contains($0.name.lowercased()) }
+      request.removeCredentials()
+      for field in negotiation { request.headers.add(field.name, field.value) }
+    }
+    (plan.request, plan.follower) = (request, .pages(paginator))
+  }
+
+  private func apply(save argument: Argument, to plan: inout FetchPlan) throws(ArgumentError) {
+    guard plan.follower == nil || plan.save?.isDirectory == true else {
+      throw argument.refused(
+        "needs a directory \(given[.next] == nil ? "in a crawl" : "with next"): end the path with /")
+    }
+    try plan.selectors?.check(against: SaveArgument.fieldNames)
+    // A file has the server's exact bytes, and ranges count those.
+    plan.request.headers.remove("accept-encoding")
+    plan.request.headers.add("Accept-Encoding", "identity")
+    plan.request.maxBodyBytes = max(plan.request.maxBodyBytes, CrawlLimits.pageBytes)
+    plan.wants = plan.wants.subtracting(plan.save?.keepsBody == true ? .bytes : [.bytes, .content]).union(.status)
+  }
+}

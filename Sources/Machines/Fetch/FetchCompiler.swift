@@ -1,0 +1,102 @@
+package import Flow
+import HTML
+import HTTP
+package import JSON
+package import Messages
+
+/// The only parser of `http` arguments. One compiler serves a batch, so that what its tasks share is compiled once.
+package final class FetchCompiler {
+  private static let flowSelectorLimit = 1_000
+
+  private let urls: URLRules
+  private var headers = CompileCache<HTTPHeaders>()
+  private var authorizations = CompileCache<Authorization>()
+  private var proxies = CompileCache<String>()
+  private var authorities = CompileCache<String>()
+  private var certificates = CompileCache<String>()
+  private var statuses = CompileCache<ExpectedStatus>()
+  private var wants = CompileCache<FetchPlan.Wants>()
+  private var fields = CompileCache<FieldSelectors>()
+  private var flowSelectors: [[UInt8]: Selector] = [:]
+
+  package init(urls: URLRules) { self.urls = urls }
+
+  package func plan(_ value: JSONValue) throws(ArgumentError) -> FetchPlan {
+    let given = try GivenArguments(value)
+    guard let url = given[.url] else { throw ArgumentError("/url is missing", pointer: "/url") }
+    var plan = FetchPlan(request: FetchRequest(target: try urls.target(url)))
+    var content = RequestContent()
+    for (name, argument) in given.all { try read(name, argument, into: &plan, &content) }
+    try content.write(into: &plan.request)
+    if let argument = given[.auth] { try authorize(&plan.request, argument) }
+    try FeatureRules(given: given, url: url).apply(to: &plan, urls)
+    return plan
+  }
+
+  package func flow(_ value: JSONValue) throws(ArgumentError) -> FlowPlan {
+    var rules = RequestRules(fields: FetchArgument.namesInFlows) { [self] arguments in
+      do throws(ArgumentError) {
+        _ = try plan(arguments)
+        return nil
+      } catch { return (error.pointer, error.message) }
+    }
+    rules.selector = { [self] text throws(SelectorError) in
+      if let known = flowSelectors[Array(text.utf8)] { return known }
+      let selector = try Selector(text)
+      if flowSelectors.count < Self.flowSelectorLimit { flowSelectors[Array(text.utf8)] = selector }
+      return selector
+    }
+    do { return try FlowPlan(value, rules: rules) } catch { throw ArgumentError(error.message, pointer: error.pointer) }
+  }
+
+  private func read(
+    _ name: FetchArgument, _ argument: Argument, into plan: inout FetchPlan, _ content: inout RequestContent
+  ) throws(ArgumentError) {
+    switch name {
+    // These depend on other arguments.
+    case .url, .auth, .maxBodyBytes, .crawl, .next: break
+    case .method: plan.request.method = try HTTPFields.method(argument)
+    case .query:
+      plan.request.target.url = URLTarget.adding(try FormBody.pairs(argument, isQuery: true), to: plan.request.url)
+    case .headers: plan.request.headers = try headers.value(of: argument, compile: HTTPFields.headers)
+    case .body, .bodyBase64, .json, .form, .files: try content.take(name, argument)
+    case .timeout: plan.request.timeout = try argument.seconds(upTo: FetchLimits.longestTimeout)
+    case .followRedirects: plan.request.followsRedirects = try argument.bool()
+    case .maxRedirects: plan.request.maxRedirects = try argument.integer(in: 0...100)
+    case .proxy: plan.request.proxy = try proxies.value(of: argument, compile: urls.proxy)
+    case .verifyTLS: plan.request.verifiesTLS = try argument.bool()
+    case .authorities: plan.request.authorities = try authorities.value(of: argument, compile: PEMText.authorities)
+    case .clientCertificate:
+      plan.request.clientCertificate = try certificates.value(of: argument, compile: PEMText.clientCertificate)
+    case .httpVersion:
+      plan.request.version = argument.value.string.flatMap(FetchRequest.Version.init)
+      if plan.request.version == nil { throw argument.refused("must be \"1.1\" or \"2\"") }
+    case .expectStatus: plan.request.expected = try statuses.value(of: argument, compile: ExpectedStatus.init)
+    case .want: plan.wants = try wants.value(of: argument, compile: Self.wants)
+    case .extract: plan.selectors = try fields.value(of: argument, compile: FieldSelectors.init)
+    case .save: plan.save = try SaveArgument(argument)
+    }
+  }
+
+  private func authorize(_ request: inout FetchRequest, _ argument: Argument) throws(ArgumentError) {
+    let authorization = try authorizations.value(of: argument) { [urls] argument throws(ArgumentError) in
+      try Authorization(argument, urls)
+    }
+    guard !request.headers.contains("authorization") else {
+      throw argument.refused("cannot be combined with an Authorization header")
+    }
+    guard case .header(let value) = authorization else { return request.authorization = authorization }
+    request.headers.add("authorization", value)
+  }
+
+  private static func wants(_ argument: Argument) throws(ArgumentError) -> FetchPlan.Wants {
+    var bits: UInt8 = 0
+    for element in try argument.elements() {
+      guard let bit = FetchPlan.Wants.names.firstIndex(of: try element.string()) else {
+        throw element.refused("must be one of \(FetchPlan.Wants.names.joined(separator: ", "))")
+      }
+      bits |= 1 << bit
+    }
+    return FetchPlan.Wants(rawValue: bits)
+  }
+}

@@ -1,0 +1,18 @@
+/// The bounds of a request's arguments.
+package enum FetchLimits {
+  /// The default and the maximum of `max_body_bytes`, for a body in memory.
+  static let defaultBodyBytes = 1 << 20
+  static let bodyBytes = 64 << 20
+  static let longestTimeout = Duration.seconds(30 * 86_400)
+  /// Of `extract`: its selectors, and the matches of a list.
+  static let extractedFields = 100
+  static let extractedValues = 100_000
+  /// Of all its fields. Nested matches repeat their text.
+  static func extractedBytes(pageBytes: Int) -> Int { 4 * pageBytes + (1 << 20) }
+  /// Of all selectors on one page.
+  package static let selectorSteps = 64 << 20
+  /// Stores of one flow by which it is routed.
+  static let stores = 4
+  /// Origins that a flow's `overrides` may send credentials to.
+  static let origins = 1_000
+}

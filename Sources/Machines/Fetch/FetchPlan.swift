@@ -1,0 +1,38 @@
+import HTTP
+package import Pagination
+
+/// The compiled arguments of one `http` task, or of one request of a flow. `FetchCompiler` makes it.
+package struct FetchPlan: Sendable {
+  /// The parts of a response that go into the value.
+  package struct Wants: OptionSet, Sendable {
+    /// In the order of their bits.
+    static let names = ["status", "headers", "body", "json", "bytes", "timing"]
+    package static var status: Wants { Wants(rawValue: 1 << 0) }
+    package static var headers: Wants { Wants(rawValue: 1 << 1) }
+    package static var body: Wants { Wants(rawValue: 1 << 2) }
+    package static var json: Wants { Wants(rawValue: 1 << 3) }
+    package static var bytes: Wants { Wants(rawValue: 1 << 4) }
+    package static var timing: Wants { Wants(rawValue: 1 << 5) }
+    package static var content: Wants { body.union(json) }
+
+    package let rawValue: UInt8
+
+    package init(rawValue: UInt8) { self.rawValue = rawValue }
+
+    package var hasContent: Bool { !isDisjoint(with: .content) }
+  }
+
+  /// What turns a response into further tasks.
+  package indirect enum Follower: Sendable {
+    case pages(Paginator)
+    case links(CrawlArgument, hasCredentials: Bool)
+  }
+
+  package var request: FetchRequest
+  package var wants = Wants.status.union(.body)
+  package var save: SaveArgument?
+  package var selectors: FieldSelectors?
+  package var follower: Follower?
+
+  package var isRepeatable: Bool { HTTPMethod.isIdempotent(request.method) }
+}

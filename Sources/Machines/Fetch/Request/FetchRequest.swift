@@ -1,0 +1,44 @@
+package import HTTP
+import Messages
+
+/// What to send, how to connect, and which statuses count as success.
+package struct FetchRequest: Sendable {
+  package enum Version: String, Sendable {
+    case http1 = "1.1"
+    case http2 = "2"
+  }
+
+  package var target: URLTarget
+  package var method = "GET"
+  package var headers = HTTPHeaders()
+  package var body: [UInt8]?
+  /// A scheme that takes more than a fixed header.
+  package var authorization: Authorization?
+  package var expected = ExpectedStatus.belowErrors
+  /// Nil leaves the limit to the attempt.
+  package var timeout: Duration?
+  package var idleTimeout: Duration?
+  package var followsRedirects = true
+  package var maxRedirects = 10
+  /// Of the part of the decompressed body that is kept in memory.
+  package var maxBodyBytes = FetchLimits.defaultBodyBytes
+  package var proxy: String?
+  package var verifiesTLS = true
+  /// CA certificates as PEM text.
+  package var authorities: String?
+  package var clientCertificate: String?
+  package var version: Version?
+  /// Whether redirects use the strict `CredentialScope`.
+  package var hasStrictScope = false
+
+  package var url: String { target.url }
+  package var host: String { target.host }
+  /// For messages.
+  package var summary: String { "\(method) \(URLTarget.forPeople(url))" }
+
+  /// For a URL that a response chose, outside the `CredentialScope`.
+  package mutating func removeCredentials() {
+    CredentialScope(isStrict: true).removeCredentials(from: &headers, hasProxy: proxy != nil)
+    (authorization, clientCertificate) = (nil, nil)
+  }
+}

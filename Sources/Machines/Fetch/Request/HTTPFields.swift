@@ -1,0 +1,61 @@
+import HTTP
+import JSON
+import Messages
+
+/// Methods and header fields from arguments: what HTTP cannot carry is refused before anything is sent.
+package enum HTTPFields {
+  /// What a field is to the client, which says itself how a message is framed, and whether the connection lives on.
+  package enum Role { case sent, implied, theClients }
+
+  package static func role(of name: String, _ value: String) -> Role {
+    switch name.lowercased() {
+    // Browsers send it, and people copy what browsers send.
+    case "connection": value.lowercased() == "keep-alive" ? .implied : .theClients
+    case "content-length", "transfer-encoding": .theClients
+    default: .sent
+    }
+  }
+
+  static func method(_ argument: Argument) throws(ArgumentError) -> String {
+    let method = try argument.string()
+    guard HTTPHeaders.isName(method), method.utf8.count <= 32 else {
+      throw argument.refused("must be a method such as GET")
+    }
+    guard method.uppercased() != "CONNECT" else {
+      throw argument.refused("must not be CONNECT; use /proxy to tunnel through another host")
+    }
+    return method.uppercased()
+  }
+
+  /// An object of texts; a list of texts sends the field several times, and null does not send it.
+  static func headers(_ argument: Argument) throws(ArgumentError) -> HTTPHeaders {
+    var headers = HTTPHeaders()
+    for (name, argument) in try argument.members() where !argument.value.isNull {
+      guard HTTPHeaders.isName(name) else {
+        throw argument.refused("is not a valid header name" + (name.hasPrefix(":") ? pseudo : ""))
+      }
+      let values = argument.value.kind == .array ? try argument.elements() : [argument]
+      headers.remove(name)
+      for value in values {
+        let text = try text(value)
+        switch role(of: name, text) {
+        case .sent: headers.add(name, text)
+        case .implied: break
+        case .theClients: throw argument.refused("is managed by the HTTP client and cannot be set")
+        }
+      }
+    }
+    return headers
+  }
+
+  private static let pseudo = ": it is an HTTP/2 pseudo-header; remove it"
+
+  private static func text(_ argument: Argument) throws(ArgumentError) -> String {
+    if argument.value.kind == .number { return argument.value.text }
+    let text = try argument.string()
+    guard HTTPHeaders.isValue(text) else {
+      throw argument.refused("must not contain control characters")
+    }
+    return text
+  }
+}

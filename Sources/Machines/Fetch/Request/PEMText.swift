@@ -1,0 +1,70 @@
+import Digests
+import HTTP
+import Messages
+
+/// Certificates and keys in an argument, as far as they can be checked before a connection needs them. They come out in
+/// the lines that OpenSSL wants, however the text has lost its own: in an environment's variable, or a folded document.
+enum PEMText {
+  private struct Block {
+    let label: String
+    let bytes: [UInt8]
+
+    var isCertificate: Bool { label.hasSuffix("CERTIFICATE") }
+    var isKey: Bool { label.hasSuffix("PRIVATE KEY") }
+
+    var text: String {
+      let base64 = Array(Base64.encode(bytes).utf8)
+      let lines = stride(from: 0, to: base64.count, by: 64).map {
+        String(decoding: base64[$0..<min($0 + 64, base64.count)], as: UTF8.self)
+      }
+      return "-----BEGIN \(label)-----\n\(lines.joined(separator: "\n"))\n-----END \(label)-----\n"
+    }
+  }
+
+  static func authorities(_ argument: Argument) throws(ArgumentError) -> String {
+    let blocks = try blocks(argument).filter(\.isCertificate)
+    guard !blocks.isEmpty else { throw argument.refused("contains no certificate") }
+    return blocks.map(\.text).joined()
+  }
+
+  static func clientCertificate(_ argument: Argument) throws(ArgumentError) -> String {
+    let blocks = try blocks(argument).filter { $0.isCertificate || $0.isKey }
+    guard blocks.contains(where: \.isCertificate), blocks.contains(where: \.isKey) else {
+      throw argument.refused("must contain a certificate followed by its private key")
+    }
+    guard !blocks.contains(where: { $0.label.contains("ENCRYPTED") }) else { throw encrypted(argument) }
+    return blocks.map(\.text).joined()
+  }
+
+  private static func encrypted(_ argument: Argument) -> ArgumentError {
+    argument.refused(
+      "has a passphrase-protected key, which is not supported; decrypt it with `openssl pkey -in FILE`")
+  }
+
+  private static func blocks(_ argument: Argument) throws(ArgumentError) -> [Block] {
+    let text = try argument.string().replacing("\\n", with: "\n")
+    var blocks: [Block] = []
+    var rest = text[...]
+    while let begin = rest.firstRange(of: "-----BEGIN ") {
+      rest = rest[begin.upperBound...]
+      guard let labelEnd = rest.firstRange(of: "-----"),
+        let end = rest[labelEnd.upperBound...].firstRange(of: "-----END ")
+      else {
+        throw argument.refused("has a PEM block without an -----END line")
+      }
+      let (label, content) = (String(rest[..<labelEnd.lowerBound]), rest[labelEnd.upperBound..<end.lowerBound])
+      if content.contains("ENCRYPTED") { throw encrypted(argument) }
+      let block = Block(label: label, bytes: Base64Text.bytes(content.utf8) ?? [])
+      // A sequence, as both kinds are. Others stand beside them: what curve a key has, or how it may be used.
+      guard block.bytes.first == 0x30 || !(block.isCertificate || block.isKey) else {
+        throw argument.refused("has corrupt data in PEM block \(blocks.count + 1)")
+      }
+      blocks.append(block)
+      rest = rest[end.upperBound...]
+    }
+    guard !blocks.isEmpty else {
+      throw argument.refused("must be PEM text, starting with -----BEGIN, not a file name")
+    }
+    return blocks
+  }
+}

@@ -1,0 +1,44 @@
+import HTTP
+import JSON
+import Messages
+
+/// What a request carries, from the arguments that say it: `body`, `body_base64`, `json`, `form`, or `files`, which a
+/// `form` may go with.
+struct RequestContent {
+  static let names: [FetchArgument] = [.body, .bodyBase64, .json, .form, .files]
+
+  static func exclude(_ first: FetchArgument, _ second: FetchArgument) -> Bool {
+    first != second && !(first == .form && second == .files) && !(first == .files && second == .form)
+  }
+
+  private var given: [FetchArgument] = []
+  private var bytes: [UInt8] = []
+  private var mediaType: String?
+  private var fields: [(name: String, value: String)] = []
+  private var files: [UploadedFile] = []
+
+  mutating func take(_ name: FetchArgument, _ argument: Argument) throws(ArgumentError) {
+    if let other = given.first(where: { Self.exclude($0, name) }) {
+      throw argument.refused("cannot be combined with /\(other.text)")
+    }
+    given.append(name)
+    switch name {
+    case .body: bytes = Array(try argument.string().utf8)
+    case .bodyBase64: bytes = try Base64Text.bytes(argument)
+    case .json: (bytes, mediaType) = (Array(argument.value.bytes), "application/json")
+    case .form: fields = try FormBody.pairs(argument)
+    case .files: for file in try argument.elements() { files.append(try UploadedFile(file)) }
+    default: preconditionFailure("/\(name.text) is nothing that a request carries")
+    }
+  }
+
+  /// A media type that the headers name wins.
+  func write(into request: inout FetchRequest) throws(ArgumentError) {
+    guard !given.isEmpty else { return }
+    if given.contains(.files) { return try MultipartForm.write(fields, files, into: &request) }
+    let isForm = given == [.form]
+    request.body = isForm ? FormBody.bytes(fields) : bytes
+    guard let type = isForm ? "application/x-www-form-urlencoded" : mediaType else { return }
+    if !request.headers.contains("content-type") { request.headers.add("content-type", type) }
+  }
+}

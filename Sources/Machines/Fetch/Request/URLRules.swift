@@ -1,0 +1,36 @@
+package import HTTP
+package import Messages
+
+/// Reads URL arguments with the HTTP client's parsers. The node supplies those, because they call libcurl for IDNA.
+package struct URLRules: Sendable {
+  package typealias Flaw = URLFlaw
+
+  private static let form = "must be a URL such as http://host:port/path or https://host/path"
+
+  private let parseTarget: @Sendable (String) throws(Flaw) -> URLTarget
+  private let parseProxy: @Sendable (String) throws(Flaw) -> String
+
+  package init(
+    target: @escaping @Sendable (String) throws(Flaw) -> URLTarget,
+    proxy: @escaping @Sendable (String) throws(Flaw) -> String
+  ) {
+    parseTarget = target
+    parseProxy = proxy
+  }
+
+  package func target(_ argument: Argument) throws(ArgumentError) -> URLTarget {
+    let text = try argument.string()
+    let rest = text.utf8.drop { $0 != UInt8(ascii: ":") }
+    guard rest.starts(with: "://".utf8) || text.firstRange(of: "://") != nil else { throw argument.refused(Self.form) }
+    // Browsers take what follows for the host; here, a variable was empty.
+    guard !rest.starts(with: ":///".utf8) else { throw argument.refused("\(Self.form): the host is missing") }
+    do { return try parseTarget(text) } catch { throw argument.refused("\(Self.form): \(error.text)") }
+  }
+
+  func proxy(_ argument: Argument) throws(ArgumentError) -> String {
+    let text = try argument.string()
+    do { return try parseProxy(text) } catch {
+      throw argument.refused("must be a proxy URL such as http://host:port or socks5h://host:port: \(error.text)")
+    }
+  }
+}

@@ -1,0 +1,28 @@
+import HTTP
+
+/// A normalized URL that the HTTP client can dial.
+package struct URLTarget: Sendable {
+  package var url: String
+  /// `host:port`, without user and password, because it goes into messages.
+  package let host: String
+
+  package init(url: String, host: String) { (self.url, self.host) = (url, host) }
+
+  /// The URL with more in its query, whose names and values are encoded whole.
+  package static func adding(_ query: [(name: String, value: String)], to url: String) -> String {
+    guard !query.isEmpty else { return url }
+    let end = url.firstIndex(of: "#") ?? url.endIndex
+    let added = Query(items: query.map { Query.Item(name: $0.name, value: $0.value) }).encoded
+    let separator = !url[..<end].contains("?") ? "?" : url[..<end].last == "?" || url[..<end].last == "&" ? "" : "&"
+    return url[..<end] + separator + added + url[end...]
+  }
+
+  /// The URL for messages: in front of an `@` may be a password, and a token behind a `?`.
+  package static func forPeople(_ url: String) -> String {
+    let bare = url.prefix { $0 != "?" && $0 != "#" }
+    guard let slashes = bare.firstRange(of: "://") else { return String(bare) }
+    let rest = bare[slashes.upperBound...]
+    guard let at = rest.prefix(while: { $0 != "/" }).lastIndex(of: "@") else { return String(bare) }
+    return String(bare[..<slashes.upperBound] + rest[rest.index(after: at)...])
+  }
+}

@@ -1,0 +1,106 @@
+package import JSON
+import Messages
+
+/// JSON Schema (2020-12) of the arguments of `http`.
+package enum FetchSchema {
+  package static let value: JSONValue = .object { schema in
+    schema.member("type", "object")
+    schema.object("properties") { properties in
+      for name in FetchArgument.allCases {
+        let (description, example) = name.prose
+        properties.described(name.text, description, example, raw: text(of: name))
+      }
+    }
+    schema.member("required", [FetchArgument.url.text])
+    schema.member("additionalProperties", false)
+    schema.array("allOf") { rules in
+      rules.raw(bodyLimit.utf8)
+      let bodies = RequestContent.names
+      for (place, first) in bodies.enumerated() {
+        for second in bodies[(place + 1)...] where RequestContent.exclude(first, second) {
+          rules.object { rule in rule.object("not") { write(together: [first, second], into: &$0) } }
+        }
+      }
+    }
+  }
+
+  /// Two arguments, of which one excludes the other; null is a value for `json` alone.
+  private static func write(together bodies: [FetchArgument], into schema: inout JSONWriter) {
+    schema.member("required", bodies.map(\.text))
+    schema.object("properties") { properties in
+      for name in bodies where name != .json {
+        properties.object(name.text) { body in body.object("not") { $0.member("type", "null") } }
+      }
+    }
+  }
+
+  /// Null counts as absent, but for `json`. Only `FetchCompiler` refuses the client's own headers.
+  private static func text(of name: FetchArgument) -> String {
+    switch name {
+    case .url: #"{"type":"string","pattern":"^[^!-~]*[Hh][Tt][Tt][Pp][Ss]?://[^/?#]"}"#
+    case .method: #"{"type":["string","null"],"pattern":"\#(token){1,32}$","default":"GET"}"#
+    case .query, .form: pairs
+    case .headers:
+      #"{"type":["object","null"],"propertyNames":{"pattern":"\#(token)+$"},"#
+        + #""additionalProperties":{"type":["string","number","array"],"items":{"type":["string","number"]}}}"#
+    case .auth: auth
+    case .body: #"{"type":["string","null"]}"#
+    case .bodyBase64: #"{"type":["string","null"],"contentEncoding":"base64"}"#
+    case .json: "{}"
+    case .files: files
+    case .timeout: #"{"type":["number","null"],"exclusiveMinimum":0,"maximum":2592000}"#
+    case .followRedirects, .verifyTLS: #"{"type":["boolean","null"],"default":true}"#
+    case .maxRedirects: #"{"type":["integer","null"],"minimum":0,"maximum":100,"default":10}"#
+    case .maxBodyBytes: #"{"type":["integer","null"],"minimum":0,"default":1048576}"#
+    case .proxy: #"{"type":["string","null"]}"#
+    case .authorities, .clientCertificate:
+      #"{"type":["string","null"],"pattern":"-----BEGIN "}"#
+    case .httpVersion: #"{"enum":["1.1","2",null]}"#
+    case .expectStatus:
+      #"{"anyOf":[\#(status),{"type":"array","minItems":1,"items":\#(status)},{"type":"null"}],"default":"<400"}"#
+    case .want:
+      #"{"type":["array","null"],"items":{"enum":["status","headers","body","json","bytes","timing"]},"#
+        + #""default":["status","body"]}"#
+    case .save:
+      #"{"type":["object","null"],"properties":{"store":{"type":"string"},"path":{"type":["string","null"]},"#
+        + #""keep_body":{"type":["boolean","null"]}},"required":["store"],"additionalProperties":false}"#
+    case .crawl: CrawlArgument.schema
+    case .next:
+      #"{"type":["string","object","null"],"minLength":1,"properties":{"by":{"type":"string"},"#
+        + #""rows":{"type":["string","null"]},"while":{"type":["string","null"]},"#
+        + #""max_pages":{"type":["integer","null"],"minimum":1,"maximum":100000000},"#
+        + #""state":{"type":["object","null"],"readOnly":true}},"required":["by"],"additionalProperties":false}"#
+    case .extract:
+      #"{"type":["object","null"],"minProperties":1,"additionalProperties":{"type":"string"},"#
+        + #""propertyNames":{"pattern":"^[^.\\[\\]]+(\\[\\])?$"}}"#
+    }
+  }
+
+  /// Only a download may be larger than what a node holds in memory.
+  private static let bodyLimit =
+    #"{"anyOf":[{"required":["save"],"properties":{"save":{"type":"object"}}},"#
+    + #"{"properties":{"max_body_bytes":{"maximum":\#(FetchLimits.bodyBytes)}}}]}"#
+
+  private static let pairs =
+    #"{"type":["object","null"],"additionalProperties":{"type":["string","number","boolean","null","array"],"#
+    + #""items":{"type":["string","number","boolean","null"]}}}"#
+
+  private static let credentials = #"{"type":"array","items":{"type":"string"},"minItems":2,"maxItems":2}"#
+  private static let auth =
+    #"{"type":["object","null"],"properties":{"basic":\#(credentials),"digest":\#(credentials),"#
+    + #""bearer":{"type":"string","pattern":"^[!-~]+$"},"oauth2":\#(OAuthCredentials.schema)},"#
+    + #""additionalProperties":false,"anyOf":[{"type":"null"},{"oneOf":[{"required":["basic"]},"#
+    + #"{"required":["digest"]},{"required":["bearer"]},{"required":["oauth2"]}]}]}"#
+
+  private static let files =
+    #"{"type":["array","null"],"items":{"type":"object","properties":{"name":{"type":"string"},"#
+    + #""filename":{"type":["string","null"]},"type":{"type":["string","null"]},"text":{"type":"string"},"#
+    + #""base64":{"type":"string","contentEncoding":"base64"}},"required":["name"],"#
+    + #""oneOf":[{"required":["text"]},{"required":["base64"]}],"additionalProperties":false}}"#
+
+  /// RFC 9110, section 5.6.2.
+  private static let token = "^[!#$%&'*+.^_`|~0-9A-Za-z-]"
+  private static let status =
+    #"{"type":["integer","string"],"minimum":100,"maximum":999,"#
+    + #""pattern":"^([<>]=?[1-9][0-9][0-9]|[1-9][0-9][0-9](-[1-9][0-9][0-9])?)$"}"#
+}

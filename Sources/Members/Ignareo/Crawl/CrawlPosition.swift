@@ -1,0 +1,114 @@
+internal import Crawl
+internal import Fetch
+internal import HTTP
+internal import Net
+
+/// Where a task is in its crawl, which decides what it may request and which steps read the response.
+struct CrawlPosition: Sendable {
+  let step: CrawlStep
+  let url: CrawlURL
+  let crawl: CrawlPlan
+
+  init(_ step: CrawlStep, at url: CrawlURL, _ context: TaskContext) throws(TaskFailure) {
+    guard let crawl = try context.crawlPlan(step.crawl) else {
+      throw TaskFailure(.badArguments, "/crawl continues a crawl that this batch has not started", pointer: "/crawl")
+    }
+    (self.step, self.url, self.crawl) = (step, url, crawl)
+  }
+
+  func checkAccess(hasCredentials: Bool) throws(TaskFailure) {
+    // In a crawl that an older release began, action links become tasks.
+    if crawl.options.followsActions == nil, hasCredentials, step.kind != .start, crawl.site(of: url)?.isStart == true,
+      ActionLink.matches(url)
+    {
+      let message = "\(ActionLink.name(of: url)) was not requested, because it may log out or change data"
+      throw TaskFailure(.rejected, message, isRetryable: false)
+    }
+    guard step.kind == .start, crawl.robotsVerdict(on: url) != nil else { return }
+    let cause =
+      crawl.site(of: url)?.failure.map { "is unreachable, which forbids the site: \($0)" } ?? "disallows this URL"
+    throw TaskFailure(
+      .rejected, "\(url.origin)/robots.txt \(cause); for your own site, use --ignore-robots", isRetryable: false)
+  }
+
+  func pipeline(for plan: FetchPlan, _ context: TaskContext) -> FetchPipeline {
+    var plan = plan
+    if crawl.site(of: url)?.isStart != true { plan.request.removeCredentials() }
+    switch step.kind {
+    // A missing page is a finding, but without its start URL or a sitemap, a crawl has failed.
+    case .start: if plan.request.expected == .crawled { plan.request.expected = .belowErrors }
+    case .sitemap:
+      (plan.request.expected, plan.request.maxBodyBytes) = (.belowErrors, CrawlLimits.sitemapBytes)
+      (plan.save, plan.selectors) = (nil, nil)
+      plan.request.headers.remove("accept-encoding")
+    case .external: plan.save = nil
+    case .page: break
+    }
+    var pipeline = FetchPipeline(plan, context)
+    pipeline.placement.layout = crawl.sites.count > 1 ? .hostTree : .tree
+    if step.kind == .sitemap {
+      pipeline.add(SitemapStep(position: self), reading: .everything)
+    } else {
+      pipeline.add(LinkStep(position: self), reading: step.kind == .external ? .headsOnly : .pages)
+    }
+    return pipeline
+  }
+
+  func filter(for page: Page, steps: Int) -> LinkFilter {
+    LinkFilter(crawl, at: url, step: step, masks: page.masks, steps: steps)
+  }
+
+  /// Adds the target of a redirect as a task.
+  ///
+  /// - Returns: that target; nil for any other response.
+  func followRedirect(_ page: Page, _ output: inout PageOutput) throws -> String? {
+    let head = page.response.head
+    guard [301, 302, 303, 307, 308].contains(head.status), let location = head.headers.firstValue("location") else {
+      return nil
+    }
+    let target = ParsedURL(location, base: ParsedURL(url.text)).flatMap { CrawlURL($0) }
+    var filter = filter(for: page, steps: .max)
+    let reason = target.map { filter.redirect(to: $0) } ?? .scope
+    let text = target?.text ?? head.headers.texts("location")[0]
+    // A loop is a dead link, whereas a long chain is a trap.
+    let isLoop = reason == .redirects && step.redirects < CrawlLimits.redirects
+    if let reason, step.kind == .start || step.kind == .sitemap || isLoop {
+      var failure = TaskFailure(.httpStatus, "\(url.text) redirects to \(text), \(Self.explanation(reason, target))")
+      failure.answer = TaskFailure.Answer(url: url.text, status: head.status)
+      throw failure
+    }
+    output.add(filter.children)
+    return text
+  }
+
+  private static func explanation(_ reason: SkipReason, _ target: CrawlURL?) -> String {
+    guard let target else { return "which is not an http or https URL" }
+    return switch reason {
+    case .scope: "which is outside the scope; start there, or add --within \(target.origin)/"
+    case .robots, .robotsUnreachable: "which robots.txt forbids; for your own site, use --ignore-robots"
+    case .excluded: "which --exclude matches"
+    case .redirects: "in a loop or after too many redirects; if the site needs a cookie, pass it with -H 'Cookie: …'"
+    case .action: "which looks like an action link; if it changes nothing, start there"
+    default: "which is skipped as \(reason.rawValue)"
+    }
+  }
+}
+
+extension TaskContext {
+  /// The plan in the batch's context, if there is one.
+  ///
+  /// - Throws: if the context is that of anything but this crawl.
+  func crawlPlan(_ id: Int) throws(TaskFailure) -> CrawlPlan? {
+    guard let shared = batchContext else { return nil }
+    guard let plan = shared.decoded({ CrawlPlan(json: $0) }), plan.id == id else {
+      throw TaskFailure(
+        .badArguments, "/crawl: a batch holds one crawl; list the other start URLs in more_urls", pointer: "/crawl")
+    }
+    return plan
+  }
+}
+
+extension FetchRequest {
+  /// The crawler's names in robots.txt and `X-Robots-Tag`, the most specific first.
+  var robotsAgents: [String] { [RobotsFile.productToken(headers.firstValue("user-agent") ?? []), CrawlArgument.agent] }
+}

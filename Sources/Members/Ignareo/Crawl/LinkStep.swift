@@ -1,0 +1,38 @@
+internal import Crawl
+internal import Fetch
+internal import HTTP
+internal import JSON
+internal import Messages
+internal import Net
+
+/// Turns a crawled page's links, or its redirect, into tasks.
+struct LinkStep: PageStep {
+  let position: CrawlPosition
+
+  func apply(to page: Page, _ output: inout PageOutput) throws {
+    let response = page.response
+    let location = try position.followRedirect(page, &output)
+    if !response.body.isEmpty, response.head.isPage { try followLinks(of: page, &output) }
+    let isTruncated = !response.body.isEmpty && response.bodyBytes > response.body.count
+    if isTruncated {
+      let part = "the first \(response.body.count) bytes of \(URLTarget.forPeople(response.url))"
+      output.warnings.append((.truncated, "only \(part) were searched for links and fields; raise max_body_bytes"))
+    }
+    output.trailingFields = .object {
+      $0.member("content_type", response.head.mediaType.map(JSONValue.string) ?? .null)
+      $0.member("location", location.map(JSONValue.string) ?? .null)
+      if isTruncated { $0.member("truncated", true) }
+    }
+  }
+
+  private func followLinks(of page: Page, _ output: inout PageOutput) throws {
+    let isNofollow = page.response.headers.values("x-robots-tag").contains {
+      RobotsTag.isNofollow($0, agents: page.request.robotsAgents)
+    }
+    var filter = position.filter(for: page, steps: page.budget(of: CrawlLimits.stepsPerPage))
+    filter.follow(try page.links(), isNofollow: isNofollow)
+    if filter.isOutOfSteps { try page.leaveLoop() }
+    output.add(filter.children)
+    output.isBreadthFirst = position.crawl.options.depth != nil
+  }
+}

@@ -1,0 +1,29 @@
+internal import Crawl
+internal import JSON
+internal import Net
+
+/// Turns a sitemap's entries, or its redirect, into tasks.
+struct SitemapStep: PageStep {
+  let position: CrawlPosition
+
+  func apply(to page: Page, _ output: inout PageOutput) throws {
+    let count = try position.followRedirect(page, &output) == nil ? list(page, &output) : 0
+    output.value = .object {
+      $0.member("crawl", "sitemap")
+      $0.member("urls", count)
+    }
+  }
+
+  private func list(_ page: Page, _ output: inout PageOutput) throws -> Int {
+    // A small body may be a compressed file of any size.
+    try page.leaveLoop()
+    let sitemap: Sitemap
+    do { sitemap = try Sitemap(page.response.body) } catch {
+      throw TaskFailure(.assertion, "\(position.url.text) is not a valid sitemap: \(error.message)")
+    }
+    var filter = position.filter(for: page, steps: CrawlLimits.stepsPerPage)
+    filter.list(sitemap)
+    output.add(filter.children)
+    return sitemap.locations.count
+  }
+}

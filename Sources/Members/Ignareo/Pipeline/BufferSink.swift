@@ -1,0 +1,55 @@
+internal import Crawl
+internal import Fetch
+internal import HTTP
+internal import Net
+
+/// Keeps as much of a body in memory as the value and the steps need; otherwise counts or drops it.
+struct BufferSink: BodySink {
+  /// The responses that a step reads, whatever the value needs.
+  enum Reading {
+    case nothing, everything
+    /// A download of any size may be among the URLs, and only markup has fields.
+    case markup
+    /// The start of a page that may have links.
+    case pages
+    /// The start of any response with status 2xx.
+    case successes
+    /// Drops even a body that the value wants.
+    case headsOnly
+  }
+
+  var wants: FetchPlan.Wants = []
+  var reading = Reading.nothing
+
+  func route(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyRoute { BodyRoute(use(of: head)) }
+
+  func use(of head: HTTPClientResponse.Head) -> HTTPClientRequest.BodyUse {
+    switch reading {
+    case .everything: .kept
+    case .headsOnly: .dropped
+    case .markup where head.isPage || head.mediaType?.hasSuffix("xml") == true: .kept
+    case .pages where head.isPage, .successes where head.status / 100 == 2: .truncated
+    default: wantedUse
+    }
+  }
+
+  var wantedUse: HTTPClientRequest.BodyUse { wants.hasContent ? .kept : wants.contains(.bytes) ? .counted : .dropped }
+}
+
+extension HTTPClientResponse.Head {
+  /// In lower case, without parameters.
+  var mediaType: String? {
+    guard let value = headers.firstValue("content-type") else { return nil }
+    let type = value.prefix { $0 > 0x20 && $0 != UInt8(ascii: ";") && $0 != UInt8(ascii: ",") }
+    return type.isEmpty ? nil : String(decoding: type, as: UTF8.self).lowercased()
+  }
+
+  /// Whether the body may have links. One without a type may, unless it is too large for a page.
+  var isPage: Bool {
+    guard status / 100 == 2 else { return false }
+    guard let type = mediaType else {
+      return headers["content-length"].flatMap { Int($0) } ?? 0 <= CrawlLimits.pageBytes
+    }
+    return type == "text/html" || type == "application/xhtml+xml"
+  }
+}

@@ -1,0 +1,99 @@
+internal import Fetch
+internal import JSON
+internal import Net
+
+/// One attempt at a `FetchPlan`: fetches into the sinks, runs the steps on the page, and publishes the file.
+///
+/// The file is published last, so a page that a step rejects replaces nothing.
+struct FetchPipeline {
+  var plan: FetchPlan
+  var fetcher: Fetcher
+  var placement = StoreSink.Placement()
+  private var reading = BufferSink.Reading.nothing
+  private var steps: [any PageStep] = []
+
+  init(_ plan: FetchPlan, _ context: TaskContext) {
+    (self.plan, fetcher) = (plan, Fetcher(context: context))
+    guard let selectors = plan.selectors else { return }
+    add(ExtractStep(selectors: selectors), reading: plan.save == nil ? .everything : .markup)
+  }
+
+  /// The last step decides which bodies are read.
+  mutating func add(_ step: some PageStep, reading: BufferSink.Reading) {
+    steps.append(step)
+    self.reading = reading
+  }
+
+  private var context: TaskContext { fetcher.context }
+  private var buffer: BufferSink { BufferSink(wants: plan.wants, reading: reading) }
+
+  /// For a task: its value counts toward the node's memory budget until it is sent.
+  func value() async throws -> JSONValue {
+    guard plan.save == nil else { return try await retaining(run()) }
+    let response = try await fetcher.response(to: plan.request, into: buffer)
+    if let share = response.share {
+      // JSON writes a control character as six, and the body is still in memory.
+      try await reserve(7 * response.body.count, in: share)
+    } else if steps.isEmpty, Page.isSmall(response),
+      let value = ResponseValue.withoutDecoding(response, plan.wants, fields: nil)
+    {
+      return value
+    }
+    return try await retaining(finish(response, store: nil))
+  }
+
+  struct Fetched {
+    let response: HTTPClientResponse
+    let output: PageOutput
+    let value: JSONValue
+  }
+
+  /// A download reserves no memory for its value: it holds a slot that the bodies which fill the budget may wait for.
+  func run() async throws -> Fetched {
+    guard let save = plan.save else {
+      return try await finish(fetcher.response(to: plan.request, into: buffer), store: nil)
+    }
+    do { return try await download(save) } catch is S3Upload.KeyWasTaken
+      where context.run.shared.saysRepeatable ?? plan.isRepeatable
+    {
+      return try await download(save)
+    }
+  }
+
+  private func download(_ save: SaveArgument) async throws -> Fetched {
+    let store = try StoreSink(plan.request, save, placement, buffer, fetcher)
+    do { return try await finish(store.fetch(), store: store) } catch {
+      await store.abandon(keepingPartial: (error as? TaskFailure)?.isRetryable ?? true)
+      throw error
+    }
+  }
+
+  private func finish(_ response: HTTPClientResponse, store: StoreSink?) async throws -> Fetched {
+    let page = Page(response, to: plan.request, masks: context.run.shared.masks, collectsLinks: reading == .pages)
+    let (output, described) = try await page.process(context) { [steps, wants = plan.wants] page in
+      var output = PageOutput()
+      for step in steps { try step.apply(to: page, &output) }
+      let wanted = output.hasBody ? wants : wants.subtracting(.content)
+      return (output, try output.value ?? ResponseValue.of(page, wanted, fields: output.fields))
+    }
+    let file = try await store?.finish(publishes: output.hasBody) ?? .null
+    try output.commit(to: context)
+    let value = described.appending(membersOf: file.appending(membersOf: output.trailingFields ?? .null))
+    return Fetched(response: response, output: output, value: value)
+  }
+
+  private func reserve(_ bytes: Int, in share: BodyShare) async throws {
+    guard !share.holdIfRoom(bytes) else { return }
+    context.run.shared.noteHeld(true)
+    defer { context.run.shared.noteHeld(false) }
+    repeat { try await context.sleep(Limits.roomLook) } while !share.holdIfRoom(bytes)
+  }
+
+  private func retaining(_ fetched: Fetched) -> JSONValue {
+    if let share = fetched.response.share {
+      share.hold(fetched.value.bytes.count)
+      context.run.shared.share = share
+    }
+    return fetched.value
+  }
+}

@@ -1,0 +1,95 @@
+internal import Clockwork
+internal import Fetch
+internal import HTTP
+internal import Loop
+internal import Messages
+internal import Net
+
+/// Request in, response out. Every request of a task passes the same layers in this order: cookies, OAuth 2, tracing,
+/// and then, for each hop, the credential scope and the host gate.
+struct Fetcher {
+  let context: TaskContext
+  /// The session's. Without one, a request keeps cookies only across its own redirects.
+  var cookies: CookieJar?
+
+  /// The layers that a `Session` shares with tasks. The attempt observes the transfer, which gives it the secrets.
+  @inline(__always)
+  static func transfer(for request: consuming HTTPClientRequest, in attempt: TaskRun.Shared) -> HTTPTransfer {
+    if let trace = attempt.trace, !request.headers.contains(TraceParent.field) {
+      request.headers.add(TraceParent.field, trace.next(.random(in: 1 ... .max)))
+    }
+    request.acceptsCompression = request.headers.acceptCompression
+    (request.gate, request.lookupGroup) = (attempt.pass, attempt.pass?.group ?? 0)
+    request.isIdempotent = attempt.saysRepeatable
+    return attempt.runner.client.transfer(for: request, observer: attempt)
+  }
+
+  /// A response with an expected status.
+  func response(to request: FetchRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
+    var outgoing = HTTPClientRequest(request)
+    outgoing.cookies = cookies ?? CookieJar()
+    context.run.shared.pass?.obeysRetryAfter = !request.expected.contains(429) && !request.expected.contains(503)
+    let response: HTTPClientResponse
+    do {
+      if case .oauth2(let credentials) = request.authorization {
+        response = try await context.runner.tokens.authorize(
+          outgoing, as: OAuthClient(credentials: credentials), context
+        ) {
+          try await send($0, into: sink)
+        }
+      } else {
+        response = try await send(outgoing, into: sink)
+      }
+    } catch let error as HTTPClientError {
+      throw FetchFailure.of(error, request, hasTimedOut: context.cancellation == .timeout)
+    }
+    guard request.expected.contains(response.status) else { throw FetchFailure.unexpected(response, request) }
+    return response
+  }
+
+  private func send(_ request: consuming HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse
+  {
+    let (attempt, pass) = (context.run.shared, context.run.shared.pass)
+    request.notBefore = attempt.startTime
+    var transfer: HTTPTransfer
+    repeat {
+      while attempt.whenBegun != nil, let pause = pass?.remainingPause {
+        pass?.noteHold(.backoff)
+        try await context.sleep(pause)
+      }
+      pass?.isWithdrawn = false
+      transfer = Self.transfer(for: copy request, in: attempt)
+      transfer.sink = sink
+      await context.runner.client.run(transfer)
+    } while pass?.isWithdrawn == true && context.cancellation == nil
+    if let late = transfer.lateness {
+      attempt.startTime = nil
+      attempt.remarks.recordLateness(late)
+    }
+    return try transfer.takeResponse()
+  }
+}
+
+extension HTTPClientRequest {
+  init(_ request: FetchRequest) {
+    self.init(
+      request.url, method: request.method, headers: request.headers, body: request.body.map(Body.bytes) ?? .none)
+    (timeout, idleTimeout, maxBodyBytes) = (request.timeout, request.idleTimeout, request.maxBodyBytes)
+    (followsRedirects, maxRedirects) = (request.followsRedirects, request.maxRedirects)
+    (proxy, verifiesTLS, hasStrictScope) = (request.proxy, request.verifiesTLS, request.hasStrictScope)
+    (authorities, clientCertificate) = (request.authorities, request.clientCertificate)
+    if let wanted = request.version { version = wanted == .http1 ? .http1 : .http2 }
+    if case .digest(let user, let password) = request.authorization {
+      digest = Credentials(user: user, password: password)
+    }
+    isError = { [expected = request.expected] in !expected.contains($0) }
+  }
+}
+
+extension URLRules {
+  static let client = URLRules(
+    target: { text throws(URLFlaw) in
+      let url = try WebURL(text)
+      return URLTarget(url: url.text, host: url.authority)
+    }, proxy: { text throws(URLFlaw) in try ProxyURL(text).text })
+}

@@ -1,0 +1,107 @@
+internal import Fetch
+internal import Flow
+internal import HTML
+internal import HTTP
+internal import JSON
+internal import Loop
+internal import Messages
+internal import Net
+
+/// A response with its text, JSON and HTML tree, each computed at most once. It alone decides which work on a body
+/// leaves the event loop.
+///
+/// Guarded by: its task, which lends it to one thread at a time and waits.
+final class Page: @unchecked Sendable {
+  /// Thrown on the event loop, to have the work repeated on a thread.
+  private struct TooSlow: Error {}
+
+  let response: HTTPClientResponse
+  let request: FetchRequest
+  /// The secrets and tokens that the attempt has used, which the page may echo.
+  let masks: [SecretMask]
+  private let collectsLinks: Bool
+  private var isOnLoop = false
+  private var cachedText: [UInt8]??
+  private var cachedJSONText: [UInt8]??
+  private var cachedJSON: Result<JSONValue, TaskFailure>?
+  private var cachedDocument: HTMLDocument?
+
+  /// - Parameter collectsLinks: whether `links()` may be called after `document()`.
+  init(_ response: HTTPClientResponse, to request: FetchRequest, masks: [SecretMask], collectsLinks: Bool) {
+    (self.response, self.request, self.masks, self.collectsLinks) = (response, request, masks, collectsLinks)
+  }
+
+  /// Whether linear work on the body is short enough for the event loop.
+  static func isSmall(_ response: HTTPClientResponse) -> Bool { response.body.count <= Limits.answerReadAtOnce }
+
+  /// Runs `work` on the event loop if that turns out to be quick, and otherwise again on a thread.
+  func process<Output: Sendable>(
+    _ context: TaskContext, _ work: @escaping @Sendable (Page) throws -> Output
+  ) async throws -> Output {
+    if Self.isSmall(response) {
+      try await context.yieldIfTurnIsSpent()
+      isOnLoop = true
+      defer { isOnLoop = false }
+      do { return try context.runner.computing.compute { Result { try work(self) } }.get() } catch is TooSlow {}
+    }
+    return try await context.offLoop { [self] in
+      // Freeing a large tree takes time too.
+      defer { cachedDocument = nil }
+      return try work(self)
+    }
+  }
+
+  /// How many of these matching steps may be taken here. If they do not suffice, call `leaveLoop()`.
+  func budget(of steps: Int) -> Int { isOnLoop ? Limits.pageStepsOnLoop : steps }
+
+  /// Returns only off the event loop.
+  func leaveLoop() throws { if isOnLoop { throw TooSlow() } }
+
+  /// In UTF-8; nil if the body is not text.
+  func text() throws -> [UInt8]? {
+    if let cachedText { return cachedText }
+    let text = try decode(isJSON: false)
+    cachedText = .some(text)
+    return text
+  }
+
+  /// The same by the charset rules of JSON.
+  func jsonText() throws -> [UInt8]? {
+    if let cachedJSONText { return cachedJSONText }
+    let text = try decode(isJSON: true)
+    cachedJSONText = .some(text)
+    return text
+  }
+
+  func json() throws -> Result<JSONValue, TaskFailure> {
+    let json = try cachedJSON ?? parse(jsonText() ?? response.body)
+    cachedJSON = json
+    return json
+  }
+
+  func document() throws -> HTMLDocument {
+    let document = try cachedDocument ?? HTMLDocument(text() ?? [], collectsLinks: collectsLinks && !isXHTML)
+    cachedDocument = document
+    return document
+  }
+
+  func links() throws -> PageLinks { try cachedDocument?.links ?? PageLinks(text() ?? [], isXML: isXHTML) }
+
+  /// The tree follows HTML's rules, by which XHTML's `<script/>` would hide all later links.
+  private var isXHTML: Bool { response.head.mediaType == "application/xhtml+xml" }
+
+  private func decode(isJSON: Bool) throws -> [UInt8]? {
+    let text = BodyText.of(response.body, type: response.headers.firstValue("content-type"), isJSON: isJSON)
+    if text.needsTable { try leaveLoop() }
+    return text.decode(response.body)
+  }
+
+  private func parse(_ text: [UInt8]) -> Result<JSONValue, TaskFailure> {
+    do { return .success(try JSONValue.parse(text, depthLimit: Limits.valueDepth - 1)) } catch {
+      if error.code == .tooDeep { return .failure(.tooDeep("the response body from \(request.host)")) }
+      let kind = AnswerKind(status: response.status, contentType: response.headers["content-type"])
+      let message = "\(request.host) responded to \(request.summary) with \(kind.insteadOfJSON(text, error))"
+      return .failure(TaskFailure(.assertion, message))
+    }
+  }
+}

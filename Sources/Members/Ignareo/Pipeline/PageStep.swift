@@ -1,0 +1,42 @@
+internal import Crawl
+internal import JSON
+internal import Messages
+
+/// Page in; fields, added tasks and warnings out. A step has no other effect, because `Page` may run it twice.
+protocol PageStep: Sendable {
+  func apply(to page: Page, _ output: inout PageOutput) throws
+}
+
+/// What the steps have made of one page.
+struct PageOutput: Sendable {
+  /// Objects with members for the value, before and after those of the response.
+  var fields: JSONValue?
+  var trailingFields: JSONValue?
+  /// Set by a step whose value does not describe the response.
+  var value: JSONValue?
+  /// False if the body belongs neither in the value nor in a file, like the repetition of a listing's last page.
+  var hasBody = true
+  var children: [ChildTask] = []
+  var skipped: [(key: OnceKey, reason: String)] = []
+  var isBreadthFirst = false
+  var warnings: [(code: TaskWarnings.Code, message: String)] = []
+  /// The decoded body, for a flow's variables.
+  var text: [UInt8]?
+  var jsonText: [UInt8]?
+
+  mutating func add(_ found: CrawlChildren) {
+    children = children.isEmpty ? found.tasks : children + found.tasks
+    skipped += found.skipped.map { ($0.key, $0.reason.rawValue) }
+    if let warning = found.actionWarning { warnings.append((.actionLinks, warning)) }
+  }
+
+  /// Hands the added tasks and the warnings to the attempt.
+  func commit(to context: TaskContext) throws(TaskFailure) {
+    for (code, message) in warnings { context.run.shared.warn(code, message) }
+    guard !children.isEmpty || !skipped.isEmpty || isBreadthFirst else { return }
+    let additions = try context.additions()
+    for child in children { try additions.add(child) }
+    for (key, reason) in skipped { additions.skip(key, reason: reason) }
+    if isBreadthFirst { additions.isBreadthFirst = true }
+  }
+}

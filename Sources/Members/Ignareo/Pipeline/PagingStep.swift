@@ -1,0 +1,37 @@
+internal import JSON
+internal import Messages
+internal import Net
+internal import Pagination
+
+/// `next`: adds the task for the following page. Its pointers refer to the extracted fields, if there are any.
+struct PagingStep: PageStep {
+  let paginator: Paginator
+  let wantsJSON: Bool
+
+  func apply(to page: Page, _ output: inout PageOutput) throws {
+    let (response, extracted) = (page.response, output.fields)
+    let listed = PageResponse(
+      status: response.status, url: response.url, headers: response.headers, body: response.body,
+      document: try extracted ?? document(of: page))
+    let outcome = paginator.outcome(of: listed, listing: .random(in: 0 ... .max)) { text in
+      page.masks.contains { $0.matches(text) }
+    }
+    if let error = outcome.error {
+      throw TaskFailure(.assertion, "the response has an error instead of rows: \(error)", isRetryable: true)
+    }
+    if let child = outcome.child { output.children.append(child) }
+    output.skipped += outcome.skipped.map { (outcome.skipKey(for: $0), $0) }
+    output.hasBody = outcome.hasBody
+    let position = JSONValue.object { outcome.write(into: &$0) }
+    output.fields = outcome.hasBody ? position.appending(membersOf: extracted ?? .null) : position
+  }
+
+  /// Nil if the body is not JSON and need not be.
+  private func document(of page: Page) throws -> JSONValue? {
+    let text = try page.jsonText() ?? page.response.body
+    if paginator.isPastEnd(status: page.response.status) || text.allSatisfy({ $0 <= 0x20 }) { return nil }
+    let json = try page.json()
+    // A login page that comes twice must not pass for a repeated last page.
+    return paginator.argument.needsDocument || wantsJSON ? try json.get() : try? json.get()
+  }
+}

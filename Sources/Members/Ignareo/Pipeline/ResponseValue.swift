@@ -1,0 +1,84 @@
+internal import Clockwork
+internal import Digests
+internal import Fetch
+internal import HTTP
+internal import JSON
+internal import Net
+
+/// Writes the parts of a response that `want` names as a task's value.
+enum ResponseValue {
+  /// - Parameter fields: an object with further members.
+  static func of(_ page: Page, _ wants: FetchPlan.Wants, fields: JSONValue?) throws -> JSONValue {
+    if let value = withoutDecoding(page.response, wants, fields: fields) { return value }
+    let text = wants.contains(.body) ? try page.text() : nil
+    let json = wants.contains(.json) ? try page.json().get() : nil
+    return value(page.response, wants, json: json, fields: fields) { value in
+      guard let text else { return value.member("body_base64", Base64.encode(page.response.body)) }
+      value.key("body")
+      if value.string(validating: text) == nil { value.string(String(decoding: text, as: UTF8.self)) }
+    }
+  }
+
+  /// Most bodies are UTF-8: one pass validates and escapes them. Nil for a body that must be decoded or parsed.
+  static func withoutDecoding(_ response: HTTPClientResponse, _ wants: FetchPlan.Wants, fields: JSONValue?)
+    -> JSONValue?
+  {
+    guard !wants.contains(.json) else { return nil }
+    var repertoire: JSONWriter.Repertoire?
+    let value = value(response, wants, json: nil, fields: fields) {
+      $0.key("body")
+      repertoire = $0.string(validating: response.body)
+    }
+    guard wants.contains(.body) else { return value }
+    let type = response.headers.firstValue("content-type")
+    guard let repertoire, case .plain(from: 0) = BodyText.of(response.body, type: type, validated: repertoire) else {
+      return nil
+    }
+    return value
+  }
+
+  private static func value(
+    _ response: HTTPClientResponse, _ wants: FetchPlan.Wants, json: JSONValue?, fields: JSONValue?,
+    body: (inout JSONWriter) -> Void
+  ) -> JSONValue {
+    .object { value in
+      if wants.contains(.status) { value.member("status", response.status) }
+      value.member("url", response.url)
+      value.member("http_version", response.httpVersion)
+      fields?.forEachMember { value.member($0.string, $1) }
+      if wants.contains(.headers) { write(response.headers, into: &value) }
+      if wants.contains(.body) { body(&value) }
+      if let json { value.member("json", json) }
+      if wants.contains(.bytes) { value.member("bytes", response.bodyBytes) }
+      if wants.contains(.timing) { write(response.timing, into: &value) }
+    }
+  }
+
+  /// Names in lower case; a field that came several times keeps all its values, joined as RFC 9110, section 5.3, says,
+  /// but for `set-cookie`, whose values are a list because they may hold commas.
+  private static func write(_ headers: HTTPHeaders, into value: inout JSONWriter) {
+    value.object("headers") { object in
+      var written: Set<String> = []
+      for field in headers.all {
+        let name = field.name.lowercased()
+        guard written.insert(name).inserted else { continue }
+        let values = headers.texts(name)
+        if name == "set-cookie" {
+          object.member(name, values)
+        } else {
+          object.member(name, values.joined(separator: ", "))
+        }
+      }
+    }
+  }
+
+  private static func write(_ timing: HTTPClientTiming, into value: inout JSONWriter) {
+    value.object("timing_ms") {
+      $0.member("dns", timing.dns.inMilliseconds)
+      $0.member("connect", timing.connect.inMilliseconds)
+      $0.member("tls", timing.tls.inMilliseconds)
+      $0.member("first_byte", timing.firstByte.inMilliseconds)
+      $0.member("total", timing.total.inMilliseconds)
+    }
+  }
+}

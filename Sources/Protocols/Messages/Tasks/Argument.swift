@@ -1,0 +1,104 @@
+import Clockwork
+package import JSON
+
+/// An argument that its task type refuses.
+package struct ArgumentError: Error, Equatable {
+  /// Begins with the pointer, unless that is empty.
+  package let message: String
+  package let pointer: String
+
+  package init(_ message: String, pointer: String) { (self.message, self.pointer) = (message, pointer) }
+}
+
+/// One argument of a task under the pointer where it stands: reads it as what it should be, or says what it is instead.
+package struct Argument {
+  package let value: JSONValue
+  /// RFC 6901, from the arguments' root, which is the empty pointer.
+  package let pointer: String
+
+  package init(_ value: JSONValue, at pointer: String = "") {
+    self.value = value
+    self.pointer = pointer
+  }
+
+  package func string() throws(ArgumentError) -> String {
+    guard let text = value.string else { throw refused("must be a string") }
+    return text
+  }
+
+  package func bool() throws(ArgumentError) -> Bool {
+    guard let truth = value.bool else { throw refused("must be true or false") }
+    return truth
+  }
+
+  package func integer(in range: ClosedRange<Int>) throws(ArgumentError) -> Int {
+    guard let number = value.int, range.contains(number) else {
+      throw refused("must be an integer from \(range.lowerBound) to \(range.upperBound)")
+    }
+    return number
+  }
+
+  /// A number of seconds, fractions allowed.
+  package func seconds(upTo longest: Duration, allowingZero: Bool = false) throws(ArgumentError) -> Duration {
+    guard let seconds = value.double, seconds <= longest.inSeconds, allowingZero ? seconds >= 0 : seconds > 0 else {
+      let least = allowingZero ? "from 0" : "above 0 and"
+      throw refused("must be a number of seconds \(least) up to \(Int(longest.inSeconds))")
+    }
+    return Duration(secondsClamped: seconds)
+  }
+
+  /// The members of an object, in order. A name that comes twice is refused: which one was meant?
+  ///
+  /// - Parameter subject: what the root is called in a message.
+  package func members(
+    called subject: String = "the arguments"
+  ) throws(ArgumentError) -> [(name: String, argument: Argument)] {
+    guard let members = value.members else {
+      throw ArgumentError("\(pointer.isEmpty ? subject : pointer) must be an object", pointer: pointer)
+    }
+    var found: [(name: String, argument: Argument)] = []
+    found.reserveCapacity(members.count)
+    var names: Set<String> = []
+    for member in members {
+      let name = member.key.string
+      let isPlain = !name.utf8.contains { $0 == UInt8(ascii: "~") || $0 == UInt8(ascii: "/") }
+      let token = isPlain ? "/" + name : JSONPointer(tokens: [name]).description
+      let argument = Argument(member.value, at: pointer + token)
+      // Hashing pays only for many names.
+      let isNew = members.count > 8 ? names.insert(name).inserted : !found.contains { $0.name == name }
+      guard isNew else { throw argument.refused("is given twice") }
+      found.append((name, argument))
+    }
+    return found
+  }
+
+  package func elements() throws(ArgumentError) -> [Argument] {
+    guard let elements = value.elements else { throw refused("must be a list") }
+    return elements.enumerated().map { Argument($1, at: "\(pointer)/\($0)") }
+  }
+
+  package func refused(_ why: String) -> ArgumentError {
+    ArgumentError("\(pointer.isEmpty ? "the arguments" : pointer) \(why)", pointer: pointer)
+  }
+
+  package func unknown(among names: [String]) -> ArgumentError {
+    let name = (try? JSONPointer(pointer))?.tokens.last ?? ""
+    let hint = NearestName.of(name, among: names).map { "; did you mean \($0)? Known" } ?? "; known"
+    return refused("is not a known field\(hint): \(names.joined(separator: ", "))")
+  }
+}
+
+extension JSONWriter {
+  /// An argument's schema, with what people read of it.
+  ///
+  /// - Parameters:
+  ///   - example: a value, as JSON.
+  ///   - schema: an object.
+  package mutating func described(_ name: String, _ description: String, _ example: String, raw schema: String) {
+    object(name) { argument in
+      JSONValue(trusted: Array(schema.utf8)[...]).forEachMember { argument.member($0.string, $1) }
+      argument.member("description", description)
+      argument.array("examples") { $0.raw(example.utf8) }
+    }
+  }
+}

@@ -1,0 +1,43 @@
+import shutil
+import socket
+import subprocess
+
+import pytest
+
+
+@pytest.fixture(autouse=True)
+def directory(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+@pytest.fixture
+def nginx(tmp_path):
+    """Starts nginx with the given directives, and returns its URL. It logs to `access.log`."""
+    processes = []
+
+    def start(server, http=""):
+        with socket.create_server(("127.0.0.1", 0), backlog=1024) as listener:
+            listener.setblocking(False)
+            address = f"127.0.0.1:{listener.getsockname()[1]}"
+            (tmp_path / "nginx.conf").write_text(
+                "daemon off; master_process off; pid nginx.pid; events {} http { include /etc/nginx/mime.types; "
+                f"access_log access.log; client_body_temp_path body; {http} server {{ listen {address}; {server} }} }}"
+            )
+            command = [
+                shutil.which("nginx") or "/usr/sbin/nginx",
+                "-p",
+                tmp_path,
+                "-c",
+                "nginx.conf",
+                "-e",
+                "error.log",
+            ]
+            # nginx inherits the sockets in this variable, so no other process can take the port first.
+            environment = {"NGINX": f"{listener.fileno()};"}
+            processes.append(subprocess.Popen(command, env=environment, pass_fds=[listener.fileno()]))
+        return f"http://{address}"
+
+    yield start
+    for process in processes:
+        process.kill()
+        process.wait()

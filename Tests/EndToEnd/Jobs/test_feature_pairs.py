@@ -1,0 +1,95 @@
+"""Every pair of fetch features works together, or is refused before any request because it has no meaning."""
+
+import gzip
+import itertools
+import json
+import pathlib
+import urllib.parse
+
+import pytest
+from harness import Site, ignareo, results, write
+
+FLAGS = {
+    "save": ["--save", "out/"],
+    "extract": ["--extract", "title=h1::text"],
+    "next": ["--next", "link"],
+    "header": ["-H", "X-Team: blue"],
+    "secret": ["-H", "X-Api-Key: {{$secret.KEY}}", "--secret", "KEY"],
+    "post": ["-X", "POST"],
+}
+FEATURES = [*FLAGS, "crawl", "flow", "proxy", "oauth", "gzip", "redirect", "charset"]
+MEANINGLESS = [{"crawl", other} for other in ("next", "post", "flow")]
+MEANINGLESS += [{"flow", other} for other in ("extract", "next", "post")]
+
+
+def path_of(request):
+    return urllib.parse.urlsplit(request.path).path
+
+
+def page(number, features):
+    text = f"<h1>café {number}</h1><a href=/2.html>next</a>"
+    return text.encode("latin-1" if "charset" in features else "utf-8")
+
+
+def respond(request, features):
+    match path_of(request):
+        case "/robots.txt":
+            return 404
+        case "/token":
+            return 200, {"access_token": "issued-token"}
+        case "/moved.html":
+            return 307, "", {"Location": "/1.html"}
+    number = int(path_of(request)[1])
+    headers = {"Content-Type": "text/html; charset=" + ("iso-8859-1" if "charset" in features else "utf-8")}
+    if number == 1:
+        headers["Link"] = '</2.html>; rel="next"'
+    if "gzip" in features:
+        return 200, gzip.compress(page(number, features)), {**headers, "Content-Encoding": "gzip"}
+    return 200, page(number, features), headers
+
+
+def command(features, site):
+    url = site.url + ("/moved.html" if "redirect" in features else "/1.html")
+    client = {"token_url": site.url + "/token", "client_id": "me", "client_secret": "client-secret"}
+    arguments = {"auth": {"oauth2": client}} if "oauth" in features else {}
+    task = {"task": "http", "args": {"url": url, **arguments}}
+    if "flow" in features:
+        steps = [{"get": url, "as": "page", **arguments}]
+        task = {"task": "flow", "args": {"steps": steps, "return": {"body": "{{page.body}}"}}}
+    if "crawl" not in features:
+        return ["run", write("tasks.ndjson", [json.dumps(task)])]
+    words = ["crawl", url, *(f"--arg={name}={json.dumps(value)}" for name, value in arguments.items())]
+    return words + (["--template", json.dumps(task)] if "flow" in features else [])
+
+
+@pytest.mark.parametrize("pair", list(itertools.combinations(FEATURES, 2)), ids="+".join)
+def test_pair(pair):
+    features = set(pair)
+    site, proxy = (Site(lambda request: respond(request, features)) for _ in range(2))
+    flags = {**FLAGS, "proxy": ["--proxy", proxy.url]}
+    words = [word for name in pair for word in flags.get(name, [])]
+    done = ignareo(*command(features, site), *words, env={"KEY": "planted-key"})
+    if features in MEANINGLESS:
+        assert (done.returncode, site.requests) == (2, []), done.stderr
+        return
+    assert done.returncode == 0, done.stderr
+    used, unused = (proxy, site) if "proxy" in features else (site, proxy)
+    numbers = [1, 2] if features & {"next", "crawl"} else [1]
+    requests = [request for request in used.requests if path_of(request)[1].isdigit()]
+    assert ([path_of(request) for request in requests], unused.requests) == ([f"/{n}.html" for n in numbers], [])
+    for request in requests:
+        assert request.method == ("POST" if "post" in features else "GET")
+        assert request.headers.get("x-team") == ("blue" if "header" in features else None)
+        assert request.headers.get("x-api-key") == ("planted-key" if "secret" in features else None)
+        assert request.headers.get("authorization") == ("Bearer issued-token" if "oauth" in features else None)
+    values = [result["value"] for result in results(done.stdout) if result["value"].get("status") != 307]
+    for number, value in zip(numbers, values, strict=True):
+        if "extract" in features:
+            assert value["title"] == f"café {number}"
+        elif "flow" in features or not features & {"save", "crawl"}:
+            assert f"café {number}" in value["body"]
+    files = [path.read_bytes() for path in pathlib.Path().glob("out/*.html")]
+    if features == {"save", "gzip"}:
+        assert "saved_compressed" in done.stderr
+        files = map(gzip.decompress, files)
+    assert sorted(files) == [page(number, features) for number in numbers if "save" in features]

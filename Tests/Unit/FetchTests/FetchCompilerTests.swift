@@ -1,0 +1,58 @@
+import HTTP
+import JSON
+import Messages
+import Testing
+
+@testable import Fetch
+
+@Suite struct FetchCompilerTests {
+  private let compiler = FetchCompiler(
+    urls: URLRules(target: { URLTarget(url: $0, host: "h:80") }, proxy: { $0 }))
+
+  private func plan(_ members: String) throws -> FetchPlan {
+    try compiler.plan(JSONValue.parse(#"{"url":"http://h/",\#(members)}"#))
+  }
+
+  @Test func everyArgumentHasOneName() {
+    #expect(FetchArgument.names.compactMap { FetchArgument($0) } == FetchArgument.allCases)
+  }
+
+  @Test func equalTextIsCompiledOnce() throws {
+    var (cache, compilations) = (CompileCache<Int>(), 0)
+    for number in [1, 2, 1, 1, 2] {
+      let value = try cache.value(of: Argument(.int(number))) { _ in
+        compilations += 1
+        return number
+      }
+      #expect(value == number)
+    }
+    #expect(compilations == 2)
+  }
+
+  @Test func aTaskGetsNothingOfTheOneBefore() throws {
+    _ = try plan(#""headers":{"A":"1"},"auth":{"bearer":"t"},"json":1,"save":{"store":"s"}"#)
+    #expect(try plan(#""headers":{"A":"1"}"#).request.headers == ["A": "1"])
+  }
+
+  @Test(arguments: [
+    (#""save":{"store":"s","path":"one.json"},"next":"link""#, "/save"),
+    (#""save":{"store":"s"},"extract":{"path":"h1"}"#, "/extract/path"),
+    (#""crawl":{},"next":"link""#, "/next"), (#""method":"HEAD","save":{"store":"s"}"#, "/save"),
+  ])
+  func meaninglessCombinationsAreRefused(members: String, pointer: String) {
+    let error = #expect(throws: ArgumentError.self) { try plan(members) }
+    #expect(error?.pointer == pointer)
+  }
+
+  @Test(arguments: [
+    ("http", #"{"url":"http://h/"}"#, 1), ("http", #"{"save":{"store":"s"}}"#, 4),
+    ("http", #"{"crawl":{},"save":{"store":"s"},"headers":{"User-Agent":"a"}}"#, 6),
+    ("http", #"{"crawl":["page",1],"headers":{"Cookie":"a"}}"#, 7), ("http", #"{"crawl":{"follow_actions":true}}"#, 7),
+    ("http", #"{"save":{"store":"s"},"extract":{}}"#, 7), ("http", #"{"save":{"store":"s"},"next":"link"}"#, 7),
+    ("flow", #"{"steps":[{"get":"http://h/"}]}"#, 1), ("flow", #"{"steps":[],"overrides":{}}"#, 7),
+    ("flow", #"{"steps":[{"get":"http://h/","save":{"store":"s"}}]}"#, 7),
+  ])
+  func olderNodesGetOnlyWhatTheyKnow(type: String, args: String, version: Int) throws {
+    #expect(FetchOutline(type: type, args: try JSONValue.parse(args))?.version == version)
+  }
+}

@@ -1,0 +1,68 @@
+import JSON
+import Messages
+import Testing
+
+@testable import Fetch
+
+@Suite("Certificates in arguments")
+struct PEMTextTests {
+  /// Nothing but what every certificate and key begins with: a sequence.
+  private static func block(_ label: String, _ content: String = "MAMCAQE=") -> String {
+    "-----BEGIN \(label)-----\n\(content)\n-----END \(label)-----\n"
+  }
+
+  private static let certificate = block("CERTIFICATE")
+  private static let key = block("PRIVATE KEY")
+
+  private func argument(_ text: String) -> Argument { Argument(.string(text), at: "/ca") }
+
+  @Test("a text that has lost its lines gets them again, and what stands between the blocks goes")
+  func lines() throws {
+    let given = [
+      Self.certificate, "# my own\r\n" + Self.certificate.replacing("\n", with: "\r\n"),
+      Self.certificate.replacing("\n", with: " "), Self.certificate.replacing("\n", with: "\\n"),
+      "Bag Attributes\n  friendlyName: x\n" + Self.certificate + Self.key,
+    ]
+    for text in given { #expect(try PEMText.authorities(argument(text)) == Self.certificate) }
+    let long = Self.block("CERTIFICATE", "MII" + String(repeating: "A", count: 97))
+    let lines = try PEMText.authorities(argument(long)).split(separator: "\n")
+    #expect(lines.map(\.utf8.count) == [27, 64, 36, 25])
+  }
+
+  @Test("a client's certificate stands beside its key, in either order")
+  func client() throws {
+    for text in [
+      Self.certificate + Self.key, Self.key + Self.certificate, Self.certificate + Self.block("EC PRIVATE KEY"),
+    ] {
+      #expect(try PEMText.clientCertificate(argument(text)) == text)
+      // As `openssl ecparam -genkey` writes it: what curve it is stands before.
+      let curve = Self.block("EC PARAMETERS", "BggqhkjOPQMBBw==")
+      #expect(try PEMText.clientCertificate(argument(curve + text)) == text)
+    }
+  }
+
+  @Test(
+    "what cannot be read is refused with what is wrong",
+    arguments: [
+      ("-----BEGIN X-----END ", "without an -----END"), ("/etc/ssl/ca.pem", "not a file name"),
+      ("", "starting with -----BEGIN"), (key, "contains no certificate"),
+      ("-----BEGIN CERTIFICATE-----\nMAMCAQE=", "without an -----END"), (block("CERTIFICATE", "MAMC*"), "corrupt"),
+      (block("CERTIFICATE", "AAAA"), "corrupt"), (certificate + block("CERTIFICATE", ""), "block 2"),
+    ])
+  func refused(text: String, why: String) {
+    let failure = #expect(throws: ArgumentError.self) { try PEMText.authorities(argument(text)) }
+    #expect(failure?.message.contains(why) == true, "\(failure?.message ?? "")")
+  }
+
+  @Test("a key that is missing or has a passphrase is refused")
+  func keys() {
+    for (text, why) in [
+      (Self.certificate, "private key"), (Self.key, "certificate"),
+      (Self.certificate + Self.block("ENCRYPTED PRIVATE KEY"), "passphrase"),
+      (Self.certificate + Self.block("RSA PRIVATE KEY", "Proc-Type: 4,ENCRYPTED\n\nMAMCAQE="), "passphrase"),
+    ] {
+      let failure = #expect(throws: ArgumentError.self) { try PEMText.clientCertificate(argument(text)) }
+      #expect(failure?.message.contains(why) == true)
+    }
+  }
+}
