@@ -7,6 +7,8 @@ package struct TaskWarnings: Equatable, Sendable {
     case actionLinks = "action_links"
     case headersWithheld = "headers_withheld"
     case nothingSaved = "nothing_saved"
+    case notExtracted = "not_extracted"
+    case repeatedPage = "repeated_page"
     case savedCompressed = "saved_compressed"
   }
 
