@@ -6,6 +6,8 @@ import Testing
 @testable import Batch
 
 @Suite struct FlowRoutingTests {
+  private static let scraping = NodeTag(name: "@messages:\(MessageVersion.scraping)", value: "")
+
   private static func spec(_ step: String) throws -> TaskSpec {
     try TaskSpec(JSONValue.parse(#"{"task":"flow","args":{"steps":[\#(step)]}}"#))
   }
@@ -20,13 +22,13 @@ import Testing
       (#"{"for_each":[],"do":[]}"#, true), (#"{"add":{"task":"echo"}}"#, true), (#"{"again":{}}"#, true),
     ])
   func needs(step: String, isNew: Bool) throws {
-    #expect(try Self.spec(step).traits.constraint.tags.contains(.scraping) == isNew)
+    #expect(try Self.spec(step).traits.constraint.tags.contains(Self.scraping) == isNew)
   }
 
   @Test("pagination needs a current node")
   func pagination() throws {
     let spec = try TaskSpec(parsing: Array(#"{"task":"http","args":{"url":"http://a/","next":"link"}}"#.utf8)[...])
-    #expect(spec.traits.constraint.tags.contains(.scraping))
+    #expect(spec.traits.constraint.tags.contains(Self.scraping))
   }
 
   @Test("adding tasks can be repeated and hedged, whatever those tasks do")

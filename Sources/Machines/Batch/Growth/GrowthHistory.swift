@@ -30,7 +30,8 @@ package struct GrowthHistory {
   }
 
   /// The remaining records.
-  package func finish() -> [JournalRecord] {
-    [.keys(keys), .growth(growth.forRetry.json.bytes)] + (context.map { [.context($0[...])] } ?? [])
+  package func finish(amendment: TaskAmendment? = nil) -> [JournalRecord] {
+    let context = context.map { JSONValue(trusted: $0[...]) }.map { amendment?.applied(toContext: $0) ?? $0 }
+    return [.keys(keys), .growth(growth.forRetry.json.bytes)] + (context.map { [.context($0.bytes)] } ?? [])
   }
 }

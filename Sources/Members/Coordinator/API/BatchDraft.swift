@@ -2,6 +2,7 @@ import Batch
 import Clockwork
 import JSON
 import Messages
+import Net
 
 /// A batch that is being submitted: its tasks go straight into the journal.
 ///
@@ -22,6 +23,8 @@ final class BatchDraft {
   /// Its `stop_after`, and the changes to the batch whose tasks run once more.
   var change = BatchChange()
   var secrets = Secrets()
+  /// The batch that `?inherit=` names.
+  var ancestor: BatchRecord?
   /// The name of the pool that gets the values of its results.
   var resultsTo: String?
   /// What its tasks are made of; nil where they are submitted.
@@ -33,6 +36,19 @@ final class BatchDraft {
 
   private func append(_ task: TaskSpec) {
     if journal.appendTask(task) { table.append(task) } else { duplicates += 1 }
+  }
+
+  /// Copies another batch's once keys, context and code. Call it after the last task, whose own key may be among them.
+  func inheritHistory(of batch: BatchRecord?, amendment: TaskAmendment? = nil, _ done: @escaping (Problem?) -> Void) {
+    guard let batch, batch.hasHistory else { return done(nil) }
+    var history = GrowthHistory()
+    LogWalk(batch.journal.engine, batch.journal.tasks) { [journal] record, _ in
+      if let inherited = history.take(record) { journal.inherit(inherited) }
+    }.start { [journal] isWhole in
+      guard isWhole else { return done(.unreadable) }
+      for record in history.finish(amendment: amendment) { journal.inherit(record) }
+      done(nil)
+    }
   }
 
   /// The draft then no longer holds the table: it is large, and the scheduler changes it.

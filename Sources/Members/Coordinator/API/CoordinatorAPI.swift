@@ -55,7 +55,7 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     results = ResultEndpoints(dispatcher: dispatcher)
     pools = PoolEndpoints(book, journal: journal, room: room)
     backups = BackupEndpoint(folder: folder, pools: book)
-    let names = KeyNames(dispatcher.book)
+    let names = dispatcher.keyNames
     hosts = HostListing(dispatcher, names)
     feed = DashboardFeed(dispatcher, names)
   }
@@ -153,7 +153,9 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     case (.batches, "POST"):
       guard !isDraining else { throw .draining }
       try submissions.take(exchange)
-    case (.batches, _): try batches.list(exchange)
+    case (.batches, _):
+      guard let key = RequestQuery(exchange)["idempotency_key"] else { return try batches.list(exchange) }
+      try submissions.lookUp(key: key, exchange)
     case (.batch(let id), "DELETE"): try batches.delete(id, exchange)
     case (.batch(let id), "PATCH"): try batches.change(id, exchange)
     case (.batch(let id), _): try batches.show(id, exchange)

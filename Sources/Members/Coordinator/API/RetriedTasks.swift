@@ -68,10 +68,11 @@ struct RetryChoice: Sendable {
     return line["index"]?.int
   }
 
-  func retry(of batch: BatchRecord) -> BatchManifest.Retry {
+  /// - Parameter isListed: it covers no kind of failure as a whole.
+  func retry(of batch: BatchRecord, isListed: Bool) -> BatchManifest.Retry {
     BatchManifest.Retry(
       of: batch.id, statuses: statuses.map(\.name).sorted(), codes: (codes ?? []).map(\.rawValue).sorted(),
-      hosts: (hosts ?? []).sorted(), results: batch.resultCount)
+      hosts: (hosts ?? []).sorted(), results: isListed ? 0 : batch.resultCount)
   }
 
   var text: String {
@@ -89,6 +90,8 @@ struct RetryChoice: Sendable {
 final class RetriedTasks: @unchecked Sendable {
   private let batch: BatchRecord
   private let choice: RetryChoice
+  /// If set, it replaces `choice`.
+  private let list: RetryList?
   private let draft: BatchDraft
   private let exchange: HTTPExchange
   private let last: Int
@@ -108,11 +111,11 @@ final class RetriedTasks: @unchecked Sendable {
   ///   - obstacle: why there is no room for more.
   ///   - done: called once, with a problem where the new batch cannot be.
   init(
-    of batch: BatchRecord, _ choice: RetryChoice, for draft: BatchDraft, _ exchange: HTTPExchange,
+    of batch: BatchRecord, _ choice: RetryChoice, _ list: RetryList?, for draft: BatchDraft, _ exchange: HTTPExchange,
     obstacle: @escaping () -> Problem?, _ done: @escaping (Problem?) -> Void
   ) {
     (self.batch, self.choice, self.draft, self.exchange, self.done) = (batch, choice, draft, exchange, done)
-    self.obstacle = obstacle
+    (self.obstacle, self.list, wanted) = (obstacle, list, list?.indexes[...] ?? [])
     last = batch.resultCount
   }
 
@@ -120,6 +123,7 @@ final class RetriedTasks: @unchecked Sendable {
     guard exchange.isOpen else { return done(.submitterLeft) }
     if let problem = obstacle() { return done(problem) }
     guard wanted.isEmpty else { return readTasks() }
+    guard list == nil else { return finish() }
     guard !choice.isResendableOnly else { return readByIndex() }
     guard seq < last else { return finish() }
     batch.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.readBytes) { [self] read in
@@ -153,7 +157,14 @@ final class RetriedTasks: @unchecked Sendable {
     batch.journal.readTasks(indexes) { [self] read in
       guard case .success(let tasks) = read else { return done(.unreadable) }
       for index in indexes {
-        if let task = tasks[index] {
+        if let list {
+          // The client matches results to its list by position.
+          guard let task = tasks[index], !task.isRefused else {
+            return done(.badRequest("Task \(index) is invalid or lost, and cannot run again.", pointer: "/indexes"))
+          }
+          let bytes = list.amendment?.applied(to: JSONValue(trusted: task.bytes)).bytes ?? task.bytes
+          draft.tasks.add(draft.tasks.reader(bytes), line: index)
+        } else if let task = tasks[index] {
           if !task.isRefused { draft.tasks.add(draft.tasks.reader(task.bytes), line: index) }
         } else {
           lost = ((lost?.count ?? 0) + 1, lost?.first ?? index)
@@ -177,21 +188,13 @@ final class RetriedTasks: @unchecked Sendable {
         "\(lost.count) of the tasks to retry are lost: their journal records in batch "
         + "\(batch.id.text) are corrupt, starting with task \(lost.first)"
     }
-    guard draft.tasks.count == 0 else { return inheritHistory() }
+    guard draft.tasks.count == 0, list == nil else { return inheritHistory() }
     done(.nothingToRetry(choice, draft.journal.missing, unknown: choice.statuses.contains(.unknown) ? 0 : unknown))
   }
 
-  /// After the tasks, whose own keys are in that history.
   private func inheritHistory() {
-    guard batch.hasHistory, draft.tasks.problem == nil else { return done(draft.tasks.problem) }
-    var history = GrowthHistory()
-    LogWalk(batch.journal.engine, batch.journal.tasks) { [draft] record, _ in
-      if let inherited = history.take(record) { draft.journal.inherit(inherited) }
-    }.start { [self] isWhole in
-      guard isWhole else { return done(.unreadable) }
-      for record in history.finish() { draft.journal.inherit(record) }
-      done(nil)
-    }
+    if let problem = draft.tasks.problem { return done(problem) }
+    draft.inheritHistory(of: draft.ancestor ?? batch, amendment: list?.amendment, done)
   }
 
   private func goOn() { exchange.loop.execute { self.read() } }

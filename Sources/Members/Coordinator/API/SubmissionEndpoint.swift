@@ -24,8 +24,57 @@ final class SubmissionEndpoint {
     journal.writer.onAccepted = { [weak self] in self?.begin($0) }
   }
 
+  /// `GET /batches?idempotency_key=`: what became of a submission whose response was lost.
+  func lookUp(key: String, _ exchange: HTTPExchange) throws(Problem) {
+    func respond(_ batch: BatchRecord?) {
+      var writer = JSONWriter()
+      writer.object { page in
+        page.array("batches") { if let batch { $0.raw(BatchDocument.bytes(of: batch, dispatcher)) } }
+        page.member("idempotency_key", key)
+      }
+      exchange.respond(json: writer.bytes)
+    }
+    // A coordinator with stale data may lack the batch.
+    if let refusal = dispatcher.fencing.refusal { throw refusal }
+    switch dispatcher.book.use(ofKey: ScopedKey(key, owner: exchange.caller?.name)) {
+    case nil: respond(nil)
+    case .reading?: throw .keyInUse
+    case .gone?: throw .batchGone(key)
+    case .taken(_, let id)?:
+      dispatcher.book.find(id) { if $0 == nil { exchange.respond(.unreadable) } else { respond($0) } }
+    }
+  }
+
+  /// Calls `body` with the batch that `?inherit=` names, which may have to be read from disk.
+  private func withAncestor(_ exchange: HTTPExchange, _ body: @escaping (BatchRecord?) throws(Problem) -> Void)
+    throws(Problem)
+  {
+    guard let text = RequestQuery(exchange)["inherit"] else { return try body(nil) }
+    guard let id = UUIDv7(text) else { throw .badParameter("inherit", text, "a batch ID") }
+    dispatcher.book.find(id) { batch in
+      do throws(Problem) {
+        guard let batch else { throw .noBatch("/batches/\(text)") }
+        try Self.checkOwner(of: batch, exchange)
+        try body(batch)
+      } catch { exchange.respond(error) }
+    }
+  }
+
+  /// Also for operators: a context or an amended proxy would reveal the batch's credentials.
+  private static func checkOwner(of batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
+    guard let caller = exchange.caller, batch.manifest.owner != caller.name else { return }
+    throw Problem(
+      status: 403, code: "forbidden", title: "The batch belongs to another token",
+      detail: "Only a token with the name of the one that submitted a batch may inherit from it or amend its tasks.")
+  }
+
   func take(_ exchange: HTTPExchange) throws(Problem) {
+    try withAncestor(exchange) { [self] ancestor throws(Problem) in try take(exchange, ancestor) }
+  }
+
+  private func take(_ exchange: HTTPExchange, _ ancestor: BatchRecord?) throws(Problem) {
     try open(exchange, SubmissionOptions(exchange)) { [self] options, draft in
+      draft.ancestor = ancestor
       (draft.name, draft.callbackURL, draft.isOpen) = (options.name, options.callbackURL, options.isOpen)
       (draft.resultsTo, draft.tasks.defaults) = (options.resultsTo, options.defaults)
       (draft.secrets, draft.change.stopAfter) = (options.secrets, options.stopAfter)
@@ -36,44 +85,52 @@ final class SubmissionEndpoint {
 
   /// Makes a new batch of a batch's tasks that failed.
   func retry(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
-    let options = try SubmissionOptions(ofRetry: exchange)
-    guard !batch.manifest.secretNames.isEmpty else { return try retry(batch, options, options.secrets, exchange) }
-    exchange.collectBody(upTo: CoordinatorLimits.changeBytes) { [self] result in
+    let (options, isListed) = (try SubmissionOptions(ofRetry: exchange), try RequestQuery(exchange).flag("listed"))
+    if isListed { try Self.checkOwner(of: batch, exchange) }
+    guard isListed || !batch.manifest.secretNames.isEmpty else {
+      return try retry(batch, options, options.secrets, nil, exchange)
+    }
+    exchange.collectBody(upTo: isListed ? RetryList.bodyBytes : CoordinatorLimits.changeBytes) { [self] result in
       do throws(Problem) {
-        var secrets = options.secrets
-        if let given = (try? JSONValue.parse(try result.get()))?["secrets"] {
+        var (options, secrets) = (options, options.secrets)
+        let body = try? JSONValue.parse(try result.get())
+        let list = isListed ? try RetryList(body, of: batch) : nil
+        if isListed { options.signature += body?.setting("secrets", to: nil).text ?? "" }
+        if let given = body?["secrets"] {
           secrets = try SubmissionOptions.checked(secrets: given, over: secrets)
         }
         if let name = batch.manifest.secretNames.first(where: { !secrets.names.contains($0) }) {
           throw .missingSecret(name)
         }
-        try retry(batch, options, secrets, exchange)
+        try retry(batch, options, secrets, list, exchange)
       } catch { exchange.respond(error) }
     }
   }
 
   private func retry(
-    _ batch: BatchRecord, _ options: SubmissionOptions, _ secrets: Secrets, _ exchange: HTTPExchange
+    _ batch: BatchRecord, _ options: SubmissionOptions, _ secrets: Secrets, _ list: RetryList?, _ exchange: HTTPExchange
   ) throws(Problem) {
-    let choice = try RetryChoice(RequestQuery(exchange), dispatcher.book.retries.ranAgain(of: batch.id))
-    try open(exchange, options) { [self] options, draft in
-      (draft.name, draft.secrets) = (options.name ?? batch.name, secrets)
-      let retry = choice.retry(of: batch)
-      (draft.retry, draft.change, draft.trace) = (retry, batch.change, batch.manifest.trace)
-      draft.resultsTo = batch.manifest.resultsTo.map(\.name).flatMap { name in
-        pools.obstacle(toFeeding: name, takingFrom: []) == nil ? name : nil
-      }
-      // Two who ask at once do not both send.
-      dispatcher.book.retries.note(draft.id, retry)
-      let obstacle = { [self] in dispatcher.book.obstacle(journal) }
-      RetriedTasks(of: batch, choice, for: draft, exchange, obstacle: obstacle) { [self] problem in
-        if let problem {
-          refuse(exchange, options, draft, problem)
-        } else {
-          dispatcher.log.audit(.retryBatch, batch.id.text, detail: "batch=\(draft.id.text)", by: exchange)
-          accept(exchange, options, draft, options.digest)
+    try withAncestor(exchange) { [self] ancestor throws(Problem) in
+      let choice = try RetryChoice(RequestQuery(exchange), dispatcher.book.retries.ranAgain(of: batch.id))
+      try open(exchange, options) { [self] options, draft in
+        (draft.name, draft.secrets, draft.ancestor) = (options.name ?? batch.name, secrets, ancestor)
+        let retry = choice.retry(of: batch, isListed: list != nil)
+        (draft.retry, draft.change, draft.trace) = (retry, batch.change, batch.manifest.trace)
+        draft.resultsTo = batch.manifest.resultsTo.map(\.name).flatMap { name in
+          pools.obstacle(toFeeding: name, takingFrom: []) == nil ? name : nil
         }
-      }.read()
+        // Two who ask at once do not both send.
+        dispatcher.book.retries.note(draft.id, retry)
+        let obstacle = { [self] in dispatcher.book.obstacle(journal) }
+        RetriedTasks(of: batch, choice, list, for: draft, exchange, obstacle: obstacle) { [self] problem in
+          if let problem {
+            refuse(exchange, options, draft, problem)
+          } else {
+            dispatcher.log.audit(.retryBatch, batch.id.text, detail: "batch=\(draft.id.text)", by: exchange)
+            accept(exchange, options, draft, options.digest)
+          }
+        }.read()
+      }
     }
   }
 
@@ -298,7 +355,11 @@ private final class Submission: TaskTaker {
 
   let smallerForm = "send the tasks as application/x-ndjson, which has no size limit."
 
-  func accept(_ digest: BodyDigest) { endpoint.accept(exchange, options, batch, digest) }
+  func accept(_ digest: BodyDigest) {
+    batch.inheritHistory(of: batch.ancestor) { [self] problem in
+      if let problem { refuse(problem) } else { endpoint.accept(exchange, options, batch, digest) }
+    }
+  }
 
   func refuse(_ problem: Problem) { endpoint.refuse(exchange, options, batch, problem) }
 }

@@ -1,0 +1,91 @@
+import Fetch
+package import JSON
+import Messages
+
+/// Changes how retried tasks run, and nothing of what they do. A null removes a setting.
+package struct TaskAmendment: Sendable {
+  private static let mostMembers = 64
+
+  package var timeout: JSONValue?
+  package var attempts: JSONValue?
+  package var proxy: JSONValue?
+  /// Members to replace in the batch's context.
+  package var context: JSONValue?
+  /// By `NAME:HASH`. The old value's hash spares a task that has its own credential for another service.
+  private var credentials: [String: JSONValue] = [:]
+
+  package init() {}
+
+  /// Nil if it is invalid. The values are validated with the amended tasks.
+  package init?(json: JSONValue) {
+    guard json.bytes.count <= TaskLimits.bytes, let members = json.members else { return nil }
+    for (key, value) in members {
+      let isSmallObject = value.members.map { $0.count <= Self.mostMembers } == true
+      switch key {
+      case "timeout_s": timeout = value
+      case "attempts": attempts = value
+      case "proxy": proxy = value
+      case "context" where isSmallObject: context = value
+      case "credentials" where isSmallObject: credentials = value.fields
+      default: return nil
+      }
+    }
+  }
+
+  package var json: JSONValue {
+    .object { object in
+      object.member("timeout_s", ifPresent: timeout)
+      object.member("attempts", ifPresent: attempts)
+      object.member("proxy", ifPresent: proxy)
+      object.member("context", ifPresent: context)
+      object.object("credentials") {
+        for key in credentials.keys.sorted() { $0.member(key, ifPresent: credentials[key]) }
+      }
+    }
+  }
+
+  /// - Parameter name: `auth`, `client_cert`, or `headers.` and a name in lower case.
+  package mutating func replaceCredential(_ name: String, hash: UInt64, with value: JSONValue) {
+    credentials[Self.key(name, hash)] = value
+  }
+
+  package func applied(to original: JSONValue) -> JSONValue {
+    let task = Self.setting("attempts", attempts, in: Self.setting("timeout_s", timeout, in: original))
+    guard proxy != nil || !credentials.isEmpty, let args = task["args"], args.kind == .object else { return task }
+    switch FetchKind(task: task) {
+    case nil: return task
+    case .http: return task.setting("args", to: applied(toRequest: args))
+    case .flow:
+      let overrides = applied(toRequest: args[FlowOverrides.name] ?? .object { _ in })
+      return task.setting("args", to: args.setting(FlowOverrides.name, to: overrides))
+    }
+  }
+
+  func applied(toContext original: JSONValue) -> JSONValue {
+    (context?.members ?? []).reduce(original) { Self.setting($1.key.string, $1.value, in: $0) }
+  }
+
+  private func applied(toRequest args: JSONValue) -> JSONValue {
+    func replaced(_ name: String, _ value: JSONValue) -> JSONValue {
+      credentials[Self.key(name, TaskKey(value.bytes).hash)] ?? value
+    }
+    return .object { object in
+      Self.setting("proxy", proxy, in: args).forEachMember { key, value in
+        switch key {
+        case "auth", "client_cert": object.member(key.string, replaced(key.string, value))
+        case "headers" where value.kind == .object:
+          object.object("headers") { headers in
+            value.forEachMember { headers.member($0.string, replaced("headers.\($0.string.lowercased())", $1)) }
+          }
+        default: object.member(key.string, value)
+        }
+      }
+    }
+  }
+
+  private static func key(_ name: String, _ hash: UInt64) -> String { "\(name):\(String(hash, radix: 16))" }
+
+  private static func setting(_ name: String, _ value: JSONValue?, in object: JSONValue) -> JSONValue {
+    value.map { object.setting(name, to: $0.isNull ? nil : $0) } ?? object
+  }
+}

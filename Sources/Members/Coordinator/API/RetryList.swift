@@ -1,0 +1,32 @@
+import Batch
+import JSON
+import Net
+
+/// The body of a retry with `?listed=true`: which tasks run again, and with which changes.
+struct RetryList {
+  static let bodyBytes = 2 << 20
+  private static let mostIndexes = 100_000
+
+  let indexes: [Int]
+  let amendment: TaskAmendment?
+
+  init(_ body: JSONValue?, of batch: BatchRecord) throws(Problem) {
+    guard batch.outcome != nil else {
+      throw Problem(
+        status: 409, code: "batch_runs", title: "The batch is still running",
+        detail: "A listed task might run twice at once; wait for the batch to end, or cancel it.")
+    }
+    let rule = "indexes must list 1 to \(Self.mostIndexes) indexes below \(batch.total), in ascending order."
+    var indexes: [Int] = []
+    try body?["indexes"]?.forEachElement { element throws(Problem) in
+      guard let index = element.int, index > indexes.last ?? -1, index < batch.total, indexes.count < Self.mostIndexes
+      else { throw .badRequest(rule, pointer: "/indexes") }
+      indexes.append(index)
+    }
+    guard !indexes.isEmpty else { throw .badRequest(rule, pointer: "/indexes") }
+    (self.indexes, amendment) = (indexes, body?["amend"].flatMap(TaskAmendment.init))
+    guard amendment != nil || body?["amend"] == nil else {
+      throw .badRequest("amend takes timeout_s, attempts, proxy, credentials and context.", pointer: "/amend")
+    }
+  }
+}
