@@ -1,4 +1,5 @@
 internal import Clockwork
+internal import Fetch
 internal import JSON
 package import Loop
 internal import Messages
@@ -16,10 +17,12 @@ package final class LoopRunner: @unchecked Sendable {
   let workers: WorkerPools
   let stores: Stores
   let tokens: TokenCache
+  private let attemptLog: AttemptLog?
   /// How long a cancelled task may clean up before its result is given.
   private let patience: Duration
 
   private(set) lazy var computing = ComputingTurns(loop)
+  private(set) lazy var compiler = LoopCompiler(loop)
   /// Reads long answers while the loop goes on. Nil where the process gets no further thread: then the loop does it.
   private(set) lazy var reader = try? SideThread("answers")
   /// What has yet to be handed to the loop's executor, and what was and has not begun.
@@ -36,14 +39,14 @@ package final class LoopRunner: @unchecked Sendable {
   init(
     loop: EventLoop, types: TaskTypes, log: Log, http: HTTPClientConfiguration = HTTPClientConfiguration(),
     workers: WorkerPools = .none, stores: Stores = Stores(), tokens: TokenCache = TokenCache(),
-    patience: Duration = Limits.cleanUp
+    attemptLog: AttemptLog? = nil, patience: Duration = Limits.cleanUp
   ) {
     self.http = http
     self.loop = loop
     self.types = types
     self.log = log
     (self.workers, self.stores, self.tokens) = (workers, stores, tokens)
-    self.patience = patience
+    (self.attemptLog, self.patience) = (attemptLog, patience)
   }
 
   /// One client a loop: its connections are shared by all of the loop's tasks.
@@ -122,6 +125,8 @@ package final class LoopRunner: @unchecked Sendable {
 
     override var deadline: Instant { attempt.deadline + shared.heldTime(at: runner.loop.now) }
 
+    override var timeout: Duration? { attempt.timeout }
+
     override func run(_ isolation: isolated LoopIsolation) async {
       guard runner.begins(attempt, reportTo: delivery) else { return }
       let result: Result<JSONValue, any Error>
@@ -154,9 +159,12 @@ package final class LoopRunner: @unchecked Sendable {
         attempt.phase = .waiting
         return false
       }
+      attemptLog?.recordStart(of: attempt)
       begin(attempt, run, reportTo: delivery)
       return true
     }
+    // A worker's call may start on another loop, before this one hears of it.
+    if let attemptLog, FetchKind(type: attempt.typeName) == nil { attemptLog.recordStart(of: attempt) }
     (attempt.phase, attempt.heldSince) = (.held(run), attempt.heldSince ?? MonotonicClock.now)
     attempt.pass?.noteHold(.capacity)
     if !attempt.isToldToWait {
@@ -164,6 +172,7 @@ package final class LoopRunner: @unchecked Sendable {
       lookAtHolds(after: Limits.heldToldAfter)
     }
     run.shared.whenBegun = { [self] in
+      if let attemptLog, FetchKind(type: attempt.typeName) != nil { attemptLog.recordStart(of: attempt) }
       switch attempt.phase {
       case .held(let run): begin(attempt, run, reportTo: delivery)
       // Its clean-up has got what it had waited for in vain.
@@ -269,6 +278,9 @@ package final class LoopRunner: @unchecked Sendable {
   private func ended(
     _ attempt: Attempt, _ outcome: TaskOutcome, reportTo delivery: @escaping @Sendable ([AttemptReport]) -> Void
   ) {
+    if let attemptLog, case .running = attempt.phase, let span = attempt.spanUntilNow {
+      attemptLog.recordEnd(of: attempt, outcome, span)
+    }
     attempt.pass?.leave()
     let outcome = attempt.pass?.isExcused == true ? outcome.excused : outcome
     let span = attempt.spanUntilNow

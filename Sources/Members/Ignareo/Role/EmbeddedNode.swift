@@ -19,7 +19,8 @@ package final class EmbeddedNode: Sendable {
     service = NodeService(
       loops: try NodeRole.loops(configuration.loops, first: loop), capacity: configuration.capacity, types: types,
       connectionsPerHost: configuration.connectionsPerHost, memory: configuration.cluster.memory,
-      targets: rules.isEmpty ? nil : TargetGuard(rules), stores: configuration.stores, log: log)
+      targets: rules.isEmpty ? nil : TargetGuard(rules), stores: configuration.stores,
+      attemptLog: configuration.attemptLog, log: log)
     _ = try service.listen(.inProcess(port: port))
     let absent = { (exchange: HTTPExchange) in exchange.respond(.notFound(exchange.request.path)) }
     service.serve(

@@ -20,6 +20,8 @@ package struct NodeConfiguration: Sendable {
   /// Nil: it runs no code that clients send.
   package var python: PythonSettings?
   package var stores = Stores()
+  /// Only for an embedded node.
+  package var attemptLog: AttemptLog?
 
   /// The contract's defaults.
   package init(cluster: ClusterOptions = ClusterOptions(role: .node)) {
@@ -44,7 +46,7 @@ package struct NodeConfiguration: Sendable {
     tags = Dictionary(try flags.pairs("tag").map { ($0.key, $0.value) }) { _, last in last }
     workers = try WorkerFlags.specifications(from: flags, besides: types)
     if flags.has("python") { python = try pythonSettings(flags, types) }
-    stores = try Stores(try flags.pairs("store"))
+    stores = try Stores(try flags.pairs("store"), readable: Stores.readable(flags))
     try meta(http: cluster.http).checkFits()
   }
 
@@ -73,7 +75,7 @@ package struct NodeConfiguration: Sendable {
         "connections-per-host", .value("N"),
         "concurrent requests per host and port (default \(Limits.connectionsPerHost)); the rest queue"),
       Flag("tag", .repeated("K=V"), "a label for this node, which a task's `where` can select"),
-      Stores.flag,
+      Stores.flag, Stores.readFlag,
     ] + WorkerFlags.declarations + PythonSettings.declarations
   }
 

@@ -33,19 +33,21 @@ package final class NodeService: @unchecked Sendable {
   ///   - connectionsPerHost: requests under way to one host and port, from all loops together.
   package convenience init(
     loops: [EventLoop], capacity: Int, types: TaskTypes, connectionsPerHost: Int = Limits.connectionsPerHost,
-    memory: Int = .max, grace: Duration? = nil, targets: TargetGuard? = nil, stores: Stores = Stores(), log: Log
+    memory: Int = .max, grace: Duration? = nil, targets: TargetGuard? = nil, stores: Stores = Stores(),
+    attemptLog: AttemptLog? = nil, log: Log
   ) {
     var shards = ShardShelf.Bounds(grace: grace ?? Limits.shardGrace)
     shards.restingBytes = min(Limits.endedShardBytes, memory / 8)
     self.init(
       loops: loops, capacity: capacity, types: types, connectionsPerHost: connectionsPerHost, memory: memory,
-      shards: shards, targets: targets, stores: stores, log: log)
+      shards: shards, targets: targets, stores: stores, attemptLog: attemptLog, log: log)
   }
 
   /// - Parameter shards: how long and how much is kept of coordinators' shards.
   init(
     loops: [EventLoop], capacity: Int, types: TaskTypes, connectionsPerHost: Int = Limits.connectionsPerHost,
-    memory: Int = .max, shards: ShardShelf.Bounds, targets: TargetGuard? = nil, stores: Stores = Stores(), log: Log
+    memory: Int = .max, shards: ShardShelf.Bounds, targets: TargetGuard? = nil, stores: Stores = Stores(),
+    attemptLog: AttemptLog? = nil, log: Log
   ) {
     self.connectionsPerHost = connectionsPerHost
     var http = HTTPClientConfiguration()
@@ -63,7 +65,9 @@ package final class NodeService: @unchecked Sendable {
     let workers = WorkerPools(types.workers, python: types.python, on: loops, log: log)
     let tokens = TokenCache()
     let runners = loops.map {
-      LoopRunner(loop: $0, types: types, log: log, http: http, workers: workers, stores: stores, tokens: tokens)
+      LoopRunner(
+        loop: $0, types: types, log: log, http: http, workers: workers, stores: stores, tokens: tokens,
+        attemptLog: attemptLog)
     }
     let watch = LoopWatch(runners)
     let pool = TaskPool(runners: runners, capacity: capacity, types: types, memory: memory, log: log)
@@ -123,6 +127,7 @@ package final class NodeService: @unchecked Sendable {
     let load = load
     var told = load.told
     (told.version, told.connectionsPerHost) = (MessageVersion.current, connectionsPerHost)
+    told.readStores = runners[0].stores.readableNames
     (told.stores, told.process) = (runners[0].stores.names, process.update(lag: loop.lag))
     told.shardHistory = api.shardHistory
     (told.taskTypes, told.repeatableTypes) = (pool.types.names, pool.types.repeatableNames)
