@@ -33,7 +33,7 @@ let layers: KeyValuePairs = [
   "Machines": ["Batch", "Crawl", "Fetch", "Flow", "Gate", "Pagination", "Simulation", "Tables"],
   "IO": ["Charsets", "Flags", "Loop", "Net", "OpenAPIFiles", "TLS"],
   "Members": ["Coordinator", "Gossip", "Ignareo", "Pages", "Role"],
-  "Program": ["Main"],
+  "Program": ["Job", "Main"],
 ]
 
 func path(of target: String) -> String {
@@ -142,11 +142,12 @@ let package = Package(
         "Postgres", "Tables",
       ]),
     machine("Simulation", ["Clockwork", "JSON", "Swim", "Messages", "Gate", "Batch"]),
+    target("Job", ["Clockwork", "JSON", "HTTP", "Messages", "Fetch", "Flow", "Batch", "Loop", "Net", "Coordinator"]),
     .executableTarget(
       name: "Main",
       dependencies: [
         "Clockwork", "JSON", "HTTP", "Messages", "Loop", "Charsets", "Net", "Flags", "Gossip", "Role", "Ignareo",
-        "Batch", "Coordinator", "Simulation", "Tables", "Crawl", "Fetch", "Flow", "Pagination",
+        "Batch", "Coordinator", "Simulation", "Tables", "Crawl", "Fetch", "Flow", "Pagination", "Job",
       ],
       path: path(of: "Main"), swiftSettings: settings, plugins: ["Commit"]),
     .plugin(name: "Commit", capability: .buildTool, path: "Cluster/packaging/commit"),
@@ -203,9 +204,11 @@ let package = Package(
         "HTTP",
         "Clockwork", "Postgres", "PostgresServer",
       ]),
+    tests(of: "Job", ["Job", "Clockwork", "JSON"]),
     tests(of: "Simulation", ["Simulation", "Swim"]),
     tests(
-      of: "Main", ["Main", "Digests", "Flags", "Gossip", "JSON", "Loop", "Net", "HTTP", "Clockwork", "Simulation"]),
+      of: "Main",
+      ["Main", "Ignareo", "Digests", "Flags", "Gossip", "JSON", "Loop", "Net", "HTTP", "Clockwork", "Simulation"]),
     tests(of: "Tidy", [], kind: "Style"),
     tests(of: "Interop", ["Gossip", "Swim", "Loop", "JSON", "HTTP", "Clockwork"], kind: "EndToEnd"),
     tests(of: "Cluster", ["Clockwork", "JSON", "HTTP", "Loop", "Net"], kind: "EndToEnd"),

@@ -1,11 +1,12 @@
 """Whole jobs of `ignareo run`, from its start to its exit, beside the tools that users would otherwise take.
 
-JOBS=one,urls,images,large,quota,at in the environment chooses some of them:
+JOBS=one,urls,images,large,rerun,quota,at in the environment chooses some of them:
 
 one     one URL
 urls    10,000 small URLs, beside `curl --parallel`
 images  5,000 files of 50 KB, beside aria2c
 large   one file of 3 GB: the peak of resident memory
+rerun   a million rows, and then with ten more and `--only-new`
 quota   POSTs to an API that announces limits on requests and tokens a minute, with no limit flag (3 minutes)
 at      500 logged-in sessions order at the same time
 """
@@ -40,7 +41,7 @@ class Files(workshop.Nginx):
 
 
 def measure(rounds: int, quiet: bool) -> list[Figure]:
-    parts = {"one": one, "urls": urls, "images": images, "large": large, "quota": quota, "at": at}
+    parts = {"one": one, "urls": urls, "images": images, "large": large, "rerun": rerun, "quota": quota, "at": at}
     chosen = os.environ.get("JOBS", ",".join(parts)).split(",")
     if unknown := [name for name in chosen if name not in parts]:
         raise SystemExit(f"JOBS has no part {unknown[0]}; there are {', '.join(parts)}")
@@ -105,6 +106,23 @@ def images(nginx: Files, contest: Contest) -> list[Figure]:
 def large(nginx: Files, _contest: Contest) -> list[Figure]:
     measures = ours({}, nginx.url("/large"), "--save", "files/")()
     return [Figure("jobs-large", "MiB", measures["memory"], {}, goals=[Goal(limit=100)])]
+
+
+def rerun(nginx: Files, _contest: Contest) -> list[Figure]:
+    command = [workshop.product("ignareo"), "run", "rows.csv", "--only-new", "-o", "out.csv"]
+    runs = []
+    with tempfile.TemporaryDirectory() as directory:
+        for count in 1_000_000, 1_000_010:
+            with pathlib.Path(directory, "rows.csv").open("w") as rows:
+                rows.write("n,url\n")
+                rows.writelines(f"{n},{nginx.url(f'/small/{n}')}\n" for n in range(count))
+            runs.append(timed(command, directory))
+    return [
+        Figure(
+            "jobs-rerun-cpu", "% of the first run", 100 * runs[1]["cpu"] / runs[0]["cpu"], {}, goals=[Goal(limit=20)]
+        ),
+        Figure("jobs-rerun-memory", "MiB", runs[1]["memory"], {}, goals=[Goal(limit=300)]),
+    ]
 
 
 def post_rows(count: int, task: dict[str, object], *words: str) -> None:

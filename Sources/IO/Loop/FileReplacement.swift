@@ -45,7 +45,7 @@ package enum FileReplacement {
     }
   }
 
-  private static func syncFolder(of path: String) -> Outcome {
+  package static func syncFolder(of path: String) -> Outcome {
     let folder = path.lastIndex(of: "/").map { path[...$0] } ?? "."
     let descriptor = open(String(folder), O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     guard descriptor >= 0 else { return .unsynced(cause: "open the directory: \(LoopError.text(of: errno))") }

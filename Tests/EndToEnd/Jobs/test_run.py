@@ -120,17 +120,15 @@ def test_an_interrupted_run_resumes(number, is_remote, cluster):
     assert not os.path.exists("out.csv.ignareo")
 
 
-def test_changed_input_is_refused_and_a_changed_limit_applies():
+def test_an_added_row_and_a_changed_limit_apply():
     site = Site()
     job = start("run", urls(site, 30), "-o", "out.csv", "--limit", "30/min")
     site.wait_for(1)
     job.send_signal(signal.SIGINT)
     finish(job)
-    refused = ignareo("run", urls(site, 31), "-o", "out.csv")
-    assert (refused.returncode, "--fresh" in refused.stderr) == (2, True)
-    assert ignareo("run", urls(site, 30), "-o", "out.csv", "--limit", "none").returncode == 0
+    assert ignareo("run", urls(site, 31), "-o", "out.csv", "--limit", "none").returncode == 0
     assert site.requests[-1].at - site.requests[0].at < 30
-    assert len(table("out.csv")) == 30
+    assert len(table("out.csv")) == 31
 
 
 def test_ctrl_c_lets_posts_finish_and_sends_none_twice():
@@ -176,9 +174,9 @@ def test_a_finished_job_starts_over_only_if_it_is_repeatable():
     assert "--fresh" in again.stderr
     assert "--retry-failed" in again.stderr
     ignareo(*rows(site, 3), "--fresh")
-    assert (ignareo(*rows(site, 4)).returncode, len(site.requests)) == (2, 6)
+    assert (ignareo(*rows(site, 4)).returncode, len(site.requests)) == (0, 7)
     ignareo(*rows(site, 4), "--fresh")
-    assert len(site.requests) == 10
+    assert len(site.requests) == 11
 
 
 def test_retry_failed_resends_what_is_safe_and_merges():
@@ -239,19 +237,19 @@ def test_a_refusal_while_resuming_keeps_the_state():
     assert ignareo(*command, "--limit", "none").returncode == 1
     # The state of a second round that was killed before its batch was accepted.
     coordinator, path = Site(lambda _: 401), pathlib.Path("o.csv.ignareo/job.json")
-    record = {**json.loads(path.read_text()), "round": 1, "coordinator": coordinator.url}
-    path.write_text(json.dumps({name: value for name, value in record.items() if name not in ("failed", "batch")}))
+    unaccepted = {"round": {"key": "k", "limit": "null"}, "finished": False, "coordinator": coordinator.url}
+    path.write_text(json.dumps({**json.loads(path.read_text()), **unaccepted}))
     assert ignareo(*command, "--coordinator", coordinator.url).returncode != 0
     assert coordinator.requests
     ignareo(*command)
     assert site.paths().count("/a") == 1
 
 
-def test_the_same_data_in_another_encoding_is_another_job_and_needs_fresh():
+def test_the_same_data_in_another_encoding_is_refused():
     site = Site()
     for encoding in ("json", "form"):
         done = ignareo("run", write("t.ndjson", [post(site.url, **{encoding: {"a": "b"}})]), "-o", "o.csv")
-    assert ([request.body for request in site.requests], "--fresh" in done.stderr) == ([b'{"a": "b"}'], True)
+    assert ([request.body for request in site.requests], "--only-new" in done.stderr) == ([b'{"a": "b"}'], True)
 
 
 def test_each_account_gets_its_own_file_from_one_url(directory):
@@ -280,7 +278,7 @@ def test_corrected_rows_are_retried_alone():
     for cells, flags, status in [
         ("a bad c", [], 1),
         ("x b c", ["--retry-failed"], 2),
-        ("a b c d", [], 2),
+        ("a b x", [], 2),
         ("a b c", ["--retry-failed"], 0),
         ("a b c", [], 0),
     ]:

@@ -19,6 +19,7 @@ struct ClusterClient: Sendable {
   let http: HTTPClient
   let group: CoordinatorGroup
   var access = ClusterAccess()
+  var isEmbedded = false
   /// The URL of the coordinator in use, for messages.
   var base: String { group.preferred.description }
   /// What another command needs to reach the same cluster.
@@ -55,7 +56,9 @@ struct ClusterClient: Sendable {
       let client = HTTPClient(loop: loop, configuration: configuration)
       defer { client.close() }
       let base = "http://127.0.0.1:\(EmbeddedCluster.coordinatorPort)"
-      return try await body(ClusterClient(loop: loop, http: client, base: base))
+      var embedded = ClusterClient(loop: loop, http: client, base: base)
+      embedded.isEmbedded = true
+      return try await body(embedded)
     }
   }
 
@@ -67,11 +70,13 @@ struct ClusterClient: Sendable {
     try run(flags) { try await $0.untilSignal(body) }
   }
 
-  /// The first signal cancels `body`, and the second ends the process.
-  func untilSignal(_ body: @escaping @Sendable (ClusterClient) async throws -> ExitCode) async throws -> ExitCode {
+  /// The first signal cancels `body`, and the second ends the process. A closing terminal may send SIGHUP twice.
+  func untilSignal(
+    of numbers: [Int32] = [SIGINT, SIGTERM], _ body: @escaping @Sendable (ClusterClient) async throws -> ExitCode
+  ) async throws -> ExitCode {
     let story = loop.spawn { try await body(self) }
-    let signals = try Signals([SIGINT, SIGTERM], on: loop) { _ in
-      if story.isCancelled { exit(ExitCode.interrupted.rawValue) }
+    let signals = try Signals(numbers, on: loop) { number in
+      if story.isCancelled, number != SIGHUP { exit(ExitCode.interrupted.rawValue) }
       story.cancel()
     }
     defer { signals.close() }

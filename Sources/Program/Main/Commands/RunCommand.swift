@@ -1,6 +1,7 @@
 import Flags
 import Glibc
 import Ignareo
+import Job
 import Loop
 
 extension Command {
@@ -17,11 +18,11 @@ extension Command {
       The tasks run in this process, unless --coordinator or IGNAREO_COORDINATOR names a cluster.
       Defaults: --limit auto, --attempts 3, --stop-after 50. Without --output, results go to standard output.
 
-      An output file is written in input order when the job ends or is interrupted. Until then the job's state is in \
-      OUTPUT.ignareo/, and repeating the command resumes it, also after kill -9. Once it has finished, repeating it \
-      starts over, unless it has non-repeatable tasks such as POST requests: those are sent again only with --fresh.
-      After correcting failed rows, --retry-failed sends only those.
-      Coming from curl: for -d, --json, -u and -k, use --arg with body, json, auth and verify_tls; for -O, --save ./
+      An output file is replaced, in input order, when the job ends or is interrupted. OUTPUT.ignareo/ remembers each \
+      row, so repeating the command sends only rows without a result: after kill -9, with a new token, or with new \
+      rows. A finished job of repeatable tasks such as GET requests starts over, unless you pass --only-new.
+      --dry-run checks every row, and says what this run would send and skip.
+      Coming from curl: for --json and -k, use --arg with json and verify_tls; for -O, --save ./
       A CSV file gets no response bodies of GET requests unless --columns names value.body or value.json.
       Exit status: 0 every task is ok, 1 a task failed or the job was stopped, 130 interrupted.
       \(FailConditions.details)
@@ -34,13 +35,19 @@ extension RunPlan {
   func perform(_ flags: ScannedFlags) throws -> ExitCode {
     let input = try submit.source.input()
     let output = submit.source.isDryRun ? nil : try OutputFile(submit.output.path ?? "-", besides: input)
-    Signals.block([SIGINT, SIGTERM])
+    // Under nohup, SIGHUP stays ignored.
+    var hangup = sigaction()
+    sigaction(SIGHUP, nil, &hangup)
+    let signals = [SIGINT, SIGTERM] + (hangup.__sigaction_handler.sa_handler == nil ? [SIGHUP] : [])
+    Signals.block(signals)
     let body: @Sendable (ClusterClient) async throws -> ExitCode = { client in
-      let tasks = try await JobTasks(reading: input, self, on: client.loop)
-      guard let output else { return try tasks.preview() }
-      return try await Job(self, tasks, output, client).run()
+      try await client.untilSignal(of: signals) { client in
+        var job = job
+        if node == nil { job.coordinator = client.group.text }
+        let tasks = try await JobReader(input, job, submit, on: client.loop).tasks
+        return try await JobRun(self, tasks, inputName: input.name, client).run(to: output)
+      }
     }
-    guard node != nil else { return try ClusterClient.runUntilSignal(flags, body) }
-    return try ClusterClient.runEmbedded { try await $0.untilSignal(body) }
+    return try node == nil ? ClusterClient.run(flags, body) : ClusterClient.runEmbedded(body)
   }
 }

@@ -1,4 +1,5 @@
 import JSON
+import Job
 
 /// Holds pages in a temporary file, and returns each listing's pages together, in the order of the first pages.
 ///
@@ -17,8 +18,7 @@ struct PageSpool {
     let rank = page.listing.flatMap { ranks[$0] } ?? nextRank(for: page.listing)
     if let listing = page.listing { ranks[listing] = page.isLast ? nil : rank }
     let start = file.byteCount
-    try file.append((page.meta ?? .null).bytes)
-    try file.append(page.rows.bytes)
+    for line in [page.meta ?? .null, page.rows] { try Failure.wrapping { try file.append(line.bytes) } }
     if let last = extents.last, last.rank == rank {
       extents[extents.count - 1].bytes = last.bytes.lowerBound..<file.byteCount
     } else {
@@ -29,7 +29,7 @@ struct PageSpool {
   func forEach(_ body: (_ rows: JSONValue, _ meta: JSONValue) -> Void) throws(Failure) {
     for extent in extents.sorted(by: { ($0.rank, $0.bytes.lowerBound) < ($1.rank, $1.bytes.lowerBound) }) {
       let reader = LineFile.Reader(file, bytes: extent.bytes)
-      while let meta = try reader.nextLine(), let rows = try reader.nextLine() {
+      while let meta = try Failure.wrapping(reader.nextLine), let rows = try Failure.wrapping(reader.nextLine) {
         body(JSONValue(trusted: rows), JSONValue(trusted: meta))
       }
     }

@@ -1,29 +1,20 @@
 import Flags
+import Glibc
 import Ignareo
 import JSON
+import Job
 
 /// The flags of `run`.
 struct RunPlan: Sendable {
-  static let defaultAttempts = 3
   private static let defaultStopAfter = 50
 
   static let flags =
-    ClusterClient.flags + SubmitPlan.flags + [
-      Flag(
-        "fresh", .toggle, "discard the state of an earlier run, and send everything again", isFromEnvironment: false),
-      Flag(
-        "retry-failed", .toggle, "rerun the failed tasks that are safe to resend, and merge their results",
-        isFromEnvironment: false),
-    ] + NodeConfiguration.tuningDeclarations
+    ClusterClient.flags + SubmitPlan.flags + RerunFlags.flags + NodeConfiguration.tuningDeclarations
 
   var submit: SubmitPlan
   /// That of the embedded node; nil on a cluster.
   let node: NodeConfiguration?
-  /// In the API's form; null is no limit.
-  let limit: JSONValue
-  let hasExplicitLimit: Bool
-  let isFresh: Bool
-  let retriesFailed: Bool
+  var job = JobDescription()
 
   init(_ flags: ScannedFlags) throws(UsageError) {
     let isEmbedded = !flags.has("coordinator")
@@ -35,17 +26,19 @@ struct RunPlan: Sendable {
     }
     submit = try SubmitPlan(flags, isEmbedded: isEmbedded, isJob: true, defaultLimit: "auto")
     node = isEmbedded ? try NodeConfiguration(tuning: flags) : nil
-    (limit, hasExplicitLimit) = (submit.limit ?? .null, flags.has("limit"))
-    (isFresh, retriesFailed) = (flags.has("fresh"), flags.has("retry-failed"))
-    if isFresh, retriesFailed { throw flags.error("retry-failed", "and --fresh are mutually exclusive") }
-    if isFresh, submit.idempotencyKey != nil {
-      throw flags.error("fresh", "would get the earlier batch of --idempotency-key again; leave the key out")
+    (job.limit, job.hasExplicitLimit) = (submit.limit ?? .null, flags.has("limit"))
+    (job.batchKey, job.saveLocation) = (submit.idempotencyKey, submit.request.save?.location)
+    (job.columns, job.isTable, job.summaryField) = (
+      submit.output.columns, submit.output.format != .lines, submit.summaryBy
+    )
+    job.start = submit.request.startAt.map { (flags.text("at") ?? "", $0) }
+    var facts = stat()
+    if let path = submit.output.path, path != "-", stat(path, &facts) != 0 || facts.st_mode & S_IFMT == S_IFREG {
+      job.stateDirectory = path + ".ignareo"
     }
-    if retriesFailed, submit.output.path ?? "-" == "-" {
-      throw flags.error("retry-failed", "needs the same --output file as the run that had the errors")
-    }
+    try RerunFlags.read(flags, into: &job)
   }
 
-  /// A later round has only tasks that failed, so a streak of denials says nothing about its credentials.
-  func stopAfter(inRound round: Int) -> Int { submit.stopAfter ?? (round == 0 ? Self.defaultStopAfter : 0) }
+  /// Among tasks that have all failed before, a streak of denials says nothing about the credentials.
+  func stopAfter(isRetry: Bool) -> Int { submit.stopAfter ?? (isRetry ? 0 : Self.defaultStopAfter) }
 }

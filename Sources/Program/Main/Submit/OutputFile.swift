@@ -83,6 +83,15 @@ final class OutputFile: @unchecked Sendable {
     return facts
   }
 
+  /// Gives this file the permissions of another.
+  func copyAccess(of other: OutputFile) {
+    let facts = other.facts
+    _ = (fchown(descriptor, facts.st_uid, facts.st_gid), fchmod(descriptor, facts.st_mode & 0o777))
+  }
+
+  /// An empty result is a result too, and stays when the command ends.
+  func keep() { isUnused = false }
+
   /// Makes what was written durable.
   func sync() throws(Failure) {
     flush()

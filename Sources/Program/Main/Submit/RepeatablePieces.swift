@@ -1,3 +1,5 @@
+import Job
+
 /// The pieces of an upload, kept so that it can be sent again after a redirect or a failover, although a pipe gives
 /// everything once.
 ///
@@ -26,7 +28,7 @@ final class RepeatablePieces: @unchecked Sendable {
   /// The next piece; nil at the end.
   func next() async throws(Failure) -> [UInt8]? {
     if let sourceFailure { throw sourceFailure }
-    if let piece = try replay?.nextPiece() { return piece }
+    if let replay, let piece = try Failure.wrapping(replay.nextPiece) { return piece }
     replay = nil
     let piece: [UInt8]?
     do { piece = try await source() } catch {

@@ -26,7 +26,7 @@ enum TaskCheck {
   static func doubt(of task: ArraySlice<UInt8>) -> String? {
     let value = JSONValue(trusted: task)
     guard FetchKind(task: value) == .http, let args = value["args"], args["method"] == nil,
-      let body = ["json", "form", "files", "body", "body_base64"].first(where: { args[$0] != nil })
+      let body = ["json", "form", "files", "body", "body_base64", "body_file"].first(where: { args[$0] != nil })
     else { return nil }
     return "the tasks have a body (\(body)) but use GET: set \"method\":\"POST\" if you meant POST"
   }

@@ -1,0 +1,26 @@
+import JSON
+import Messages
+
+/// A 64-bit hash. State directories store these, so the function cannot change.
+struct Digest: Hashable, Sendable {
+  private(set) var bits: UInt64 = 0
+
+  init() {}
+  init(bits: UInt64) { self.bits = bits }
+  init(_ bytes: ArraySlice<UInt8>) { bits = bytes.withUnsafeBufferPointer { TaskKey($0).hash } }
+  init(_ text: String) { bits = TaskKey(text.utf8).hash }
+
+  init?(json: JSONValue?) {
+    guard let bits = json?.string.flatMap({ UInt64($0, radix: 16) }) else { return nil }
+    self.bits = bits
+  }
+
+  var text: String { String(bits, radix: 16) }
+
+  func appending(_ other: Digest) -> Digest { Digest(bits: TaskKey.mix(TaskKey.mix(bits &+ 1) ^ other.bits)) }
+
+  /// The order of insertions does not matter.
+  mutating func insert(_ name: ArraySlice<UInt8>, _ value: JSONValue) {
+    bits &+= Digest(name).appending(Digest(value.bytes)).bits
+  }
+}

@@ -1,0 +1,19 @@
+import Fetch
+
+/// One row of the current input, as far as a rerun compares it.
+struct InputRow: Sendable {
+  /// Zero without an id column.
+  var id = Digest()
+  var content: Digest
+  var request: Digest
+  var echo: UInt32 = 0
+  var shown = FetchPlan.Wants()
+  var fetched = FetchPlan.Wants()
+  var hasSideEffects = false
+  /// Known to be, as opposed to a type that only the nodes know.
+  var isNonRepeatable = false
+  var isRead = false
+  var mayAddTasks = false
+  /// Its id is among those to resend.
+  var isChosen = false
+}

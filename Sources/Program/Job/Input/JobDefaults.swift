@@ -1,0 +1,76 @@
+import Fetch
+import JSON
+
+/// Adds a job's defaults to a task that lacks them: attempts, a limit, and what to keep of a response.
+struct JobDefaults {
+  typealias Wants = FetchPlan.Wants
+
+  /// The members of a value that each part gives.
+  static let parts: [String: Wants] = [
+    "body": .body, "body_base64": .body, "json": .json, "headers": .headers, "bytes": .bytes, "timing_ms": .timing,
+  ]
+  private static let names: [(Wants, String)] = [
+    (.body, "body"), (.bytes, "bytes"), (.headers, "headers"), (.json, "json"), (.status, "status"),
+    (.timing, "timing"),
+  ]
+  /// Without `json`, which is parsed from the body later: the node would discard a response that is not JSON.
+  private static let wholeResponse: Wants = [.status, .headers, .body, .bytes, .timing]
+  private static let keptBodyBytes = 16 << 20
+  private static let attempts = Array("\"attempts\":\(JobDescription.defaultAttempts),".utf8)
+
+  private let job: JobDescription
+  private let named: Wants?
+  private let summed: Wants
+  /// By raw value, the member `want`.
+  private let members: [[UInt8]]
+
+  init(_ job: JobDescription) {
+    (self.job, named) = (job, job.columns.map(Self.wants))
+    summed = Self.wants(of: job.summaryField.map { [$0] } ?? [])
+    members = (0..<UInt8(1) << Self.names.count).map { bits in
+      let names = Self.names.filter { Wants(rawValue: bits).contains($0.0) }.map { "\"\($0.1)\"" }
+      return Array("\"want\":[\(names.joined(separator: ","))],".utf8)
+    }
+  }
+
+  private static func wants(of columns: [String]) -> Wants {
+    columns.map { $0.split(separator: ".") }.filter { $0.first == "value" }.reduce(.status) { wants, path in
+      wants.union(parts[String(path.dropFirst().first ?? "body")] ?? [])
+    }
+  }
+
+  /// - Returns: the parts of the response that the output shows, and those that the task fetches. Both are empty if the
+  ///   task decides that itself.
+  func apply(to task: TaskOutline, hasSideEffects: Bool, into line: inout [UInt8]) -> (shown: Wants, fetched: Wants) {
+    line.append(UInt8(ascii: "{"))
+    if task.attempts == nil { line += Self.attempts }
+    appendLimit(of: task, to: &line)
+    let rest = task.bytes.dropFirst()
+    guard task.hasURL, !task.choosesValue, let start = task.args?.bytes.startIndex else {
+      line += rest
+      return ([], [])
+    }
+    let usual: Wants = task.parsesBody ? .status : [.status, .body]
+    let shown = named?.union(summed) ?? (job.isTable && task.isRead ? summed.union(.bytes) : usual)
+    var fetched = shown
+    line += rest[...start]
+    if hasSideEffects, job.stateDirectory != nil {
+      fetched = Self.wholeResponse.union(summed)
+      if !task.hasBodyLimit, !task.mayAddTasks { line += "\"max_body_bytes\":\(Self.keptBodyBytes),".utf8 }
+    }
+    if fetched != usual { line += members[Int(fetched.rawValue)] }
+    line += rest[(start + 1)...]
+    return (shown, fetched)
+  }
+
+  private func appendLimit(of task: TaskOutline, to line: inout [UInt8]) {
+    guard !task.hasLimit, !job.limit.isNull else { return }
+    let hasHost = task.kind == .http || FetchKind.host(type: task.type.string ?? "", args: task.args) != nil
+    // An adaptive limit learns from responses, so tasks without a URL get only one that was asked for.
+    guard hasHost || job.hasExplicitLimit else { return }
+    if !task.hasKey { line += (hasHost ? "\"key\":\"@host\"," : "\"key\":\"run\",").utf8 }
+    line += "\"limit\":".utf8
+    line += job.limit.bytes
+    line.append(UInt8(ascii: ","))
+  }
+}

@@ -1,0 +1,148 @@
+import Clockwork
+import Fetch
+import Flow
+import HTTP
+package import JSON
+import Messages
+
+/// All tasks of a job, read before any is sent: what to do with one depends on the others.
+package struct JobInput: Sendable {
+  typealias Role = TaskParts.Role
+
+  let job: JobDescription
+  /// With the job's defaults.
+  let lines = LineFile()
+  private(set) var rows: [InputRow] = []
+  /// Of all requests and their credentials, in order.
+  private(set) var requests = Digest()
+  /// The first task's method and origin.
+  private(set) var target = Digest()
+  /// For each role in which all tasks agree, their parts.
+  private(set) var sharedParts: [Role: JSONValue] = [:]
+  private(set) var isTaskFile = false
+  /// The ids to resend that no row has.
+  private(set) var unmatchedIDs: Set<String>
+
+  package private(set) var count = 0
+  package private(set) var hasSideEffects = false
+  package private(set) var hasTimedFlows = false
+  package private(set) var hasOnlyFlows = true
+  /// Results may add tasks, so `count` says nothing about the job's size.
+  package private(set) var mayGrow = false
+  /// Tasks that were dropped for their `once` key.
+  package private(set) var duplicates = 0
+  /// Nil if no task sets one.
+  package private(set) var longestTimeout: Duration?
+
+  private let defaults: JobDefaults
+  private var parts: TaskParts
+  private var everything = Digest()
+  private var onceKeys: Set<OnceKey> = []
+  /// By role, those of the first task and of the current one.
+  private var firstDigests: [Digest] = []
+  private var digests = Role.allCases.map { _ in Digest() }
+  private var line: [UInt8] = []
+
+  package init(_ job: JobDescription) {
+    (self.job, defaults, unmatchedIDs) = (job, JobDefaults(job), job.resend.ids)
+    parts = TaskParts(saveLocation: job.saveLocation)
+  }
+
+  var settings: JobSettings { JobSettings(values: sharedParts) }
+
+  /// Equal for two runs that would submit the same tasks, but for their limit.
+  var fingerprint: Digest {
+    let flags = "\(job.first ?? -1) \(job.sendsOnlyNew) \(job.idempotencyHeader ?? "") \(job.start?.text ?? "")"
+    return everything.appending(Digest(flags)).appending(job.resend.digest)
+  }
+
+  /// - Parameter content: the digest of its row's cells; nil in a file of tasks.
+  package mutating func add(_ json: JSONValue, content: UInt64?) throws(JobError) {
+    let task = TaskOutline(json)
+    // The coordinator would drop it too, and then results would not match the rows by index.
+    if let once = task.once, !onceKeys.insert(OnceKey(once.utf8)).inserted { return duplicates += 1 }
+    count += 1
+    guard task.type.kind == .string else {
+      throw JobError("task \(count) has no \"task\" type; rows need --template or --format rows")
+    }
+    let isKeyed = job.idempotencyHeader != nil && !task.isStandIn
+    guard !isKeyed || task.kind == .http && !task.mayAddTasks else {
+      throw .refusal("--idempotency-header needs one request for each row, but row \(count) may send several")
+    }
+    line.removeAll(keepingCapacity: true)
+    let wants = defaults.apply(to: task, hasSideEffects: task.hasSideEffects || isKeyed, into: &line)
+    try lines.append(line[...])
+    (hasSideEffects, mayGrow) = (hasSideEffects || task.hasSideEffects || isKeyed, mayGrow || task.mayAddTasks)
+    (hasTimedFlows, hasOnlyFlows) = (hasTimedFlows || task.hasTimedStep, hasOnlyFlows && task.kind == .flow)
+    if let seconds = task.timeout?.double {
+      longestTimeout = max(longestTimeout ?? .zero, .init(secondsClamped: seconds))
+    }
+    guard job.stateDirectory != nil else { return }
+    var row = try identify(task, content: content)
+    (row.shown, row.fetched, row.hasSideEffects) = (wants.shown, wants.fetched, task.hasSideEffects || isKeyed)
+    everything = everything.appending(Digest(bits: UInt64(wants.fetched.rawValue)))
+    rows.append(row)
+  }
+
+  private mutating func identify(_ task: TaskOutline, content: UInt64?) throws(JobError) -> InputRow {
+    var digests = exchange(&self.digests, with: [])
+    defer { self.digests = digests }
+    for index in digests.indices { digests[index] = Digest() }
+    parts.forEach(of: task) { digests[$0.rawValue].insert($1, $2) }
+    if !task.isStandIn { compareSettings(of: task, digests) }
+    let request = digests[Role.request.rawValue]
+    // Two tasks that differ only in their accounts are different rows.
+    let authorized = request.appending(digests[Role.credentials.rawValue])
+    var row = InputRow(content: content.map(Digest.init(bits:)) ?? authorized.appending(task.echo), request: request)
+    (row.isNonRepeatable, row.isRead, row.mayAddTasks) = (task.isRepeatable == false, task.isRead, task.mayAddTasks)
+    row.echo = UInt32(truncatingIfNeeded: task.echo.bits)
+    if let column = job.idColumn {
+      if let id = task.id, id.bytes.count > 2 {
+        row.id = Digest(id.bytes)
+      } else if !task.isStandIn {
+        throw .refusal("row \(count) has no \(column); --id-column needs a value in every row")
+      }
+    }
+    if !job.resend.ids.isEmpty, let id = task.id?.string, job.resend.ids.contains(id) {
+      guard unmatchedIDs.remove(id) != nil else {
+        throw .refusal("--resend: several rows have the id \(id); name a unique column with --id-column")
+      }
+      row.isChosen = true
+    }
+    (isTaskFile, requests) = (content == nil, requests.appending(authorized))
+    everything = digests.reduce(everything) { $0.appending($1) }
+      .appending(row.content).appending(row.id).appending(task.echo).appending(task.scheduling)
+    return row
+  }
+
+  private mutating func compareSettings(of task: TaskOutline, _ digests: [Digest]) {
+    let roles = Role.credentials.rawValue...Role.filters.rawValue
+    guard firstDigests.isEmpty else {
+      for index in roles where digests[index] != firstDigests[index] { sharedParts[Role.allCases[index]] = nil }
+      return
+    }
+    firstDigests = digests
+    for role in Role.allCases[roles] { sharedParts[role] = parts.object(role, of: task) }
+    let url = task.kind == .flow ? FlowOutline(task.args).firstURL : task.args?["url"]?.string
+    let method = task.args?["method"]?.string?.uppercased() ?? "GET"
+    target = Digest("\(task.type.text) \(method) \(url.flatMap { ParsedURL($0)?.origin } ?? "")")
+  }
+
+  /// Call it after the last task.
+  package mutating func finish() throws(JobError) {
+    onceKeys = []
+    guard let column = job.idColumn else { return }
+    let ids = rows.map(\.id.bits).sorted()
+    guard let twice = zip(ids, ids.dropFirst()).first(where: { $0 == $1 && $0 != 0 })?.0 else { return }
+    let positions = rows.indices.filter { rows[$0].id.bits == twice }
+    let id = try task(at: positions[0])["id"]?.text ?? ""
+    throw .refusal("rows \(positions[0] + 1) and \(positions[1] + 1) both have the \(column) \(id); ids must be unique")
+  }
+
+  /// Reads all tasks before it.
+  func task(at position: Int) throws(JobError) -> JSONValue {
+    let reader = LineFile.Reader(lines)
+    for _ in 0..<position { _ = try reader.nextLine() }
+    return try reader.nextLine().map(JSONValue.init(trusted:)) ?? .null
+  }
+}

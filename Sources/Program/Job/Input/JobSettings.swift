@@ -1,0 +1,61 @@
+import Batch
+import JSON
+
+/// Digests of the credentials, timeout, attempts, proxy and filters that all tasks of an input share.
+struct JobSettings: Equatable, Sendable {
+  typealias Role = TaskParts.Role
+
+  private static let roles: [(role: Role, key: String, label: String)] = [
+    (.credentials, "credentials", "the credentials"), (.timeout, "timeout_s", "--timeout"),
+    (.attempts, "attempts", "--attempts"), (.proxy, "proxy", "--proxy"), (.filters, "context", "the crawl's filters"),
+  ]
+
+  /// A role is absent if it is unknown, or differs between tasks.
+  private var digests: [Role: [String: Digest]] = [:]
+
+  init() {}
+
+  /// - Parameter values: as `TaskParts.object` gives them.
+  init(values: [Role: JSONValue]) { digests = values.mapValues { $0.fields.mapValues { Digest($0.bytes) } } }
+
+  init(json: JSONValue?) {
+    for (role, key, _) in Self.roles { digests[role] = json?[key]?.fields.compactMapValues { Digest(json: $0) } }
+  }
+
+  var json: JSONValue {
+    .object { object in
+      for (role, key, _) in Self.roles {
+        guard let parts = digests[role] else { continue }
+        object.object(key) { for name in parts.keys.sorted() { $0.member(name, ifPresent: parts[name]?.text) } }
+      }
+    }
+  }
+
+  var sharesCredentials: Bool { digests[.credentials] != nil }
+
+  func differs(in role: Role, from other: JobSettings) -> Bool {
+    guard let own = digests[role], let others = other.digests[role] else { return false }
+    return own != others
+  }
+
+  func changes(since old: JobSettings) -> [String] {
+    Self.roles.filter { differs(in: $0.role, from: old) }.map(\.label)
+  }
+
+  /// Turns tasks that have these settings into tasks with those `values`.
+  func amendment(to values: [Role: JSONValue]) -> TaskAmendment {
+    let new = JobSettings(values: values)
+    func changed(_ role: Role) -> JSONValue? {
+      let value = values[role]?.members?.first?.value
+      return digests[role] == nil ? value : differs(in: role, from: new) ? value ?? .null : nil
+    }
+    var amendment = TaskAmendment()
+    (amendment.timeout, amendment.proxy, amendment.context) = (changed(.timeout), changed(.proxy), changed(.filters))
+    amendment.attempts = changed(.attempts).map { $0.isNull ? .int(JobDescription.defaultAttempts) : $0 }
+    values[.credentials]?.forEachMember { key, value in
+      guard let old = digests[.credentials]?[key.string], old != Digest(value.bytes) else { return }
+      amendment.replaceCredential(key.string, hash: old.bits, with: value)
+    }
+    return amendment
+  }
+}

@@ -1,0 +1,90 @@
+import Batch
+import Fetch
+import Flow
+import JSON
+
+/// What a job needs to know of one task.
+struct TaskOutline {
+  let bytes: ArraySlice<UInt8>
+  private(set) var type = JSONValue.null
+  private(set) var kind: FetchKind?
+  private(set) var args: JSONValue?
+  private(set) var id: JSONValue?
+  private(set) var once: String?
+  private(set) var attempts: JSONValue?
+  private(set) var timeout: JSONValue?
+  /// Of `id` and `meta`, which its result repeats.
+  private(set) var echo = Digest()
+  /// Of the fields that decide where and how it runs.
+  private(set) var scheduling = Digest()
+  private(set) var hasKey = false
+  private(set) var hasLimit = false
+  private(set) var hasURL = false
+  private(set) var hasBodyLimit = false
+  /// It has `want` or `save`.
+  private(set) var choosesValue = false
+  /// By default, its value has fields in place of the body.
+  private(set) var parsesBody = false
+  /// GET or HEAD.
+  private(set) var isRead = true
+  /// Nil if only the nodes know.
+  private(set) var isRepeatable: Bool?
+  private(set) var mayAddTasks = false
+  private(set) var hasTimedStep = false
+  private var addsSideEffects = false
+
+  var hasSideEffects: Bool { isRepeatable != true || addsSideEffects }
+  /// It stands in for an invalid row.
+  var isStandIn: Bool { kind == nil && type.isString("fail") }
+
+  init(_ task: JSONValue) {
+    bytes = task.bytes
+    task.forEachMember { key, value in
+      switch key {
+      case "task": type = value
+      case "args": args = value
+      case "id":
+        id = value
+        echo.insert(key.raw, value)
+      case "meta": echo.insert(key.raw, value)
+      case "attempts": attempts = value
+      case "timeout_s": timeout = value
+      case "start_at": break
+      default:
+        scheduling.insert(key.raw, value)
+        (hasKey, hasLimit) = (hasKey || key == "key", hasLimit || key == "limit")
+        if key == "repeatable" { isRepeatable = value.bool }
+        if key == "once" { once = value.string }
+      }
+    }
+    kind = type.isString("http") ? .http : FetchKind(type: type.string)
+    switch kind {
+    case .http: readRequest()
+    case .flow: readFlow()
+    case nil: mayAddTasks = !["echo", "sleep", "fail"].contains(type.string)
+    }
+    guard isRepeatable == nil else { return }
+    isRepeatable = kind == .http && isRead ? true : TaskSpec.isRepeatable(type: type.string ?? "", args: args)
+  }
+
+  private mutating func readRequest() {
+    args?.forEachMember { key, value in
+      switch key {
+      case "url": hasURL = true
+      case "method": isRead = ["GET", "HEAD"].contains(value.string?.uppercased() ?? "GET")
+      case "want", "save": choosesValue = true
+      case "next": mayAddTasks = true
+      case "crawl": (mayAddTasks, parsesBody) = (true, true)
+      case "extract": parsesBody = true
+      case "max_body_bytes": hasBodyLimit = true
+      default: break
+      }
+    }
+  }
+
+  private mutating func readFlow() {
+    let flow = FlowOutline(args)
+    (mayAddTasks, hasTimedStep) = (flow.addsTasks, flow.hasTimedStep)
+    addsSideEffects = flow.addedTasks.contains { TaskOutline($0).hasSideEffects }
+  }
+}

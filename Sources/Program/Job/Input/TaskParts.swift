@@ -1,0 +1,135 @@
+import Fetch
+import JSON
+import Messages
+
+/// Splits a task into what it does, which must not change once it has run, and how it runs, which may.
+struct TaskParts {
+  enum Role: Int, CaseIterable {
+    case request, credentials, timeout, attempts, proxy, filters, other
+  }
+
+  typealias Visitor = (Role, _ name: ArraySlice<UInt8>, JSONValue) -> Void
+
+  /// Not `key` or `token`, which often name the thing that a request is about.
+  private static let credentialParameters: Set<String> = [
+    "access_token", "api-key", "api_key", "api_token", "apikey", "auth_token", "private_token",
+  ]
+  private static let cachedHeaders = 256
+  private static let typeName = name("task")
+  private static let timeoutName = name("timeout_s")
+  private static let attemptsName = name("attempts")
+
+  private let saveLocation: String?
+  /// By spelling. Classifying a name costs more than the rest of a row.
+  private var headers: [Digest: (name: ArraySlice<UInt8>, isCredential: Bool)] = [:]
+
+  init(saveLocation: String?) { self.saveLocation = saveLocation }
+
+  private static func name(_ text: String) -> ArraySlice<UInt8> { ArraySlice(text.utf8) }
+
+  /// An object of the parts with one role.
+  mutating func object(_ wanted: Role, of task: TaskOutline) -> JSONValue {
+    .object { object in
+      forEach(of: task) { if $0 == wanted { object.member(String(decoding: $1, as: UTF8.self), $2) } }
+    }
+  }
+
+  mutating func forEach(of task: TaskOutline, _ visit: Visitor) {
+    if let timeout = task.timeout { visit(.timeout, Self.timeoutName, timeout) }
+    if let attempts = task.attempts { visit(.attempts, Self.attemptsName, attempts) }
+    if task.kind != .http { visit(.request, Self.typeName, task.type) }
+    guard let args = task.args else { return }
+    switch task.kind {
+    case nil: visit(.request, Self.name("args"), args)
+    case .http: forEach(ofRequest: args, task, visit)
+    case .flow:
+      args.forEachMember { key, value in
+        if key == FlowOverrides.name { forEach(ofRequest: value, task, visit) } else { visit(.request, key.raw, value) }
+      }
+    }
+  }
+
+  private mutating func forEach(ofRequest args: JSONValue, _ task: TaskOutline, _ visit: Visitor) {
+    args.forEachMember { key, value in
+      switch key {
+      // Added tasks get their URLs from responses, so a new credential would not reach them.
+      case "url" where !task.mayAddTasks: visit(.request, key.raw, Self.withoutCredentials(url: value, visit))
+      case "method":
+        let method = value.string?.uppercased() ?? "GET"
+        if method != "GET" { visit(.request, key.raw, .string(method)) }
+      case "headers" where value.kind == .object: forEach(ofHeaders: value, task, visit)
+      case "query" where value.kind == .object && !task.mayAddTasks:
+        value.forEachMember {
+          let isCredential = Self.credentialParameters.contains($0.string.lowercased())
+          visit(isCredential ? .credentials : .request, Self.name("query.\($0.string)"), $1)
+        }
+      case "auth", "client_cert": Self.credential(key.raw, value, of: task, visit)
+      case "proxy": visit(.proxy, key.raw, value)
+      case "want", "timeout_s", "max_body_bytes", "verify_tls", "ca", "http_version", "expect_status":
+        visit(.other, key.raw, value)
+      case "save" where value.kind == .object:
+        visit(.request, key.raw, .string((saveLocation ?? "") + (value["path"]?.string ?? "")))
+        if let sum = value["sha256"] { visit(.request, Self.name("sha256"), sum) }
+        visit(saveLocation == nil ? .request : .other, Self.name("store"), value["store"] ?? .null)
+      // `rows` comes from `--rows`, which is a choice of columns, and `total` only checks the result.
+      case "next" where value.kind == .object:
+        visit(.request, key.raw, value.setting("rows", to: nil).setting("total", to: nil))
+      case "crawl":
+        let crawl = CrawlFilters(args)
+        visit(.request, key.raw, crawl?.rest ?? value)
+        if let crawl { visit(.filters, Self.name("context"), crawl.context) }
+      default: visit(.request, key.raw, value)
+      }
+    }
+  }
+
+  private mutating func forEach(ofHeaders object: JSONValue, _ task: TaskOutline, _ visit: Visitor) {
+    object.forEachMember { key, value in
+      let header = headers[Digest(key.raw)] ?? classify(key)
+      guard header.isCredential || Secrets.areUsed(in: value.bytes) else { return visit(.request, header.name, value) }
+      Self.credential(header.name, value, of: task, visit)
+    }
+  }
+
+  private mutating func classify(_ key: JSONKey) -> (name: ArraySlice<UInt8>, isCredential: Bool) {
+    let name = key.string.lowercased()
+    let header = (Self.name("headers.\(name)"), CredentialName(key.raw) != .unrelated && !name.contains("idempoten"))
+    if headers.count < Self.cachedHeaders { headers[Digest(key.raw)] = header }
+    return header
+  }
+
+  /// A credential of added tasks can be replaced, but not introduced: a crawl would have queued its action links.
+  private static func credential(_ name: ArraySlice<UInt8>, _ value: JSONValue, of task: TaskOutline, _ visit: Visitor)
+  {
+    visit(.credentials, name, value)
+    if task.mayAddTasks { visit(.request, name, .bool(true)) }
+  }
+
+  private static func withoutCredentials(url: JSONValue, _ visit: Visitor) -> JSONValue {
+    guard mayHaveCredentials(url.bytes), let text = url.string else { return url }
+    var (base, query) = (text.prefix { $0 != "?" }, [Substring]())
+    for pair in text[base.endIndex...].dropFirst().split(separator: "&", omittingEmptySubsequences: false) {
+      let key = pair.prefix { $0 != "=" }
+      let isCredential = credentialParameters.contains(key.lowercased())
+      if isCredential { visit(.credentials, name("query.\(key)"), .string(String(pair))) }
+      query.append(isCredential ? key : pair)
+    }
+    let suffix = base.endIndex == text.endIndex ? "" : "?" + query.joined(separator: "&")
+    if let authority = base.split(separator: "/").dropFirst().first, let end = authority.lastIndex(of: "@") {
+      visit(.credentials, name("user"), .string(String(authority[..<end])))
+      base.removeSubrange(authority.startIndex...end)
+    }
+    return .string(base + suffix)
+  }
+
+  /// Looks for `@`, and for the last two letters of a credential parameter.
+  private static func mayHaveCredentials(_ url: ArraySlice<UInt8>) -> Bool {
+    url.withUnsafeBufferPointer { bytes in
+      bytes.indices.dropFirst(2).contains { index in
+        guard bytes[index] == UInt8(ascii: "=") else { return bytes[index] == UInt8(ascii: "@") }
+        let last = bytes[index - 1] | 0x20
+        return bytes[index - 2] | 0x20 == UInt8(ascii: "e") && (last == UInt8(ascii: "y") || last == UInt8(ascii: "n"))
+      }
+    }
+  }
+}

@@ -1,0 +1,87 @@
+package import JSON
+
+/// Where a job's batches run: on a cluster, or in this process.
+package protocol JobBackend {
+  /// Whether it is the place where an earlier run had its batches.
+  func isAt(_ coordinator: String?) -> Bool
+  /// Idempotent. An embedded backend sends nothing before `follow`, `drain` or `cancel`.
+  func open(journal: String) async throws
+  /// Makes an embedded node append its attempts to this file, if it exists.
+  func logAttempts(to path: String)
+  func lookUp(key: String) async throws -> KeyLookup
+  /// - Returns: the batch's id.
+  /// - Throws: `BatchRejection` if the batch certainly does not exist.
+  func submit(_ request: BatchRequest) async throws -> String
+  func state(of batch: String) async throws -> BatchState
+  /// Unpauses it with the current secrets.
+  func resume(_ batch: String, isRetry: Bool, changesLimit: Bool) async throws
+  func follow(_ batch: String) async throws -> BatchEnding
+  /// Pauses it, and waits for the tasks in flight.
+  func drain(_ batch: String) async throws
+  /// Returns once it has ended.
+  func cancel(_ batch: String) async throws
+  /// Makes one attempt to cancel a cluster's batch whose results nobody wants.
+  func discard(_ batch: String, at coordinator: String) async
+  /// Those that exist now, in index order.
+  func readResults(of batch: String, _ body: @escaping (ArraySlice<UInt8>) throws -> Void) async throws
+}
+
+package enum KeyLookup: Equatable, Sendable {
+  /// The coordinator is a released one, which also cannot inherit or amend.
+  case unsupported
+  case unused
+  case batch(String)
+}
+
+package struct BatchRequest: Sendable {
+  package enum Tasks: Sendable {
+    case lines(LineFile)
+    /// With the body of a retry.
+    case copies(from: String, JSONValue)
+    case resendable(from: String)
+  }
+
+  package let tasks: Tasks
+  package let key: String?
+  /// The batch whose once keys and context it starts with.
+  package internal(set) var inherits: String?
+  /// All its tasks have failed before.
+  package internal(set) var isRetry = false
+  /// Set if the start time meant another day when the job began.
+  package internal(set) var earlierStart: String?
+}
+
+package struct BatchRejection: Error {
+  package let cause: any Error
+
+  package init(_ cause: any Error) { self.cause = cause }
+}
+
+package struct BatchState: Sendable {
+  let submitted: Int
+  let added: Int
+  let ok: Int
+  let hasEnded: Bool
+
+  package init(submitted: Int, added: Int, ok: Int, hasEnded: Bool) {
+    (self.submitted, self.added, self.ok, self.hasEnded) = (submitted, added, ok, hasEnded)
+  }
+}
+
+package enum BatchEnding: Sendable {
+  case ended
+  case detached
+  /// - Parameter isDrained: no task with side effects is in flight.
+  case suspended(cause: any Error, isDrained: Bool)
+}
+
+/// The file that gets a job's results.
+package protocol JobOutput {
+  var isEmpty: Bool { get }
+  /// Starts the replacement, which nobody sees before `publish`.
+  func begin() throws
+  func add(_ result: ArraySlice<UInt8>)
+  /// Keeps the current file under another name.
+  func keepPrevious() throws
+  func publish() throws
+}

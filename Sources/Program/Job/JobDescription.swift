@@ -1,0 +1,52 @@
+package import Clockwork
+package import JSON
+
+/// What a user asks of one run of a job, apart from its rows.
+package struct JobDescription: Sendable {
+  /// Which rows to send although they have a result.
+  package struct Resend: Equatable, Sendable {
+    /// Only the failures that cannot have taken effect.
+    package var safeFailures = false
+    package var failed = false
+    package var unknown = false
+    package var ids: Set<String> = []
+
+    package var isEmpty: Bool { self == Resend() }
+
+    var digest: Digest { Digest("\(safeFailures) \(failed) \(unknown) \(ids.sorted().joined(separator: "\n"))") }
+  }
+
+  /// Stripe, whose scheme most providers follow, keeps keys for at least 24 hours.
+  package static let idempotencyWindow = Duration.seconds(23 * 3_600)
+  static let defaultAttempts = 3
+
+  /// Without it, the job is not remembered.
+  package var stateDirectory: String?
+  /// As `--coordinator` takes it; nil for an embedded run.
+  package var coordinator: String?
+  package var isFresh = false
+  package var sendsOnlyNew = false
+  package var resend = Resend()
+  package var first: Int?
+  /// If set, each task's `id` is its row's identity.
+  package var idColumn: String?
+  package var idempotencyHeader: String?
+  /// The user's key for the submission of the first batch.
+  package var batchKey: String?
+  /// In the API's form; null is no limit.
+  package var limit = JSONValue.null
+  package var hasExplicitLimit = false
+  /// The text matters because a time of day means tomorrow once it has passed.
+  package var start: (text: String, time: Timestamp)?
+  /// Where an embedded node saves files.
+  package var saveLocation: String?
+  /// The fields of a result that the output has; nil for all.
+  package var columns: [String]?
+  package var isTable = false
+  package var summaryField: String?
+
+  package init() {}
+
+  /// Whether a finished job of repeatable tasks keeps its results instead of starting over.
+  var continuesFinishedJob: Bool { sendsOnlyNew || !resend.isEmpty }
+}

@@ -1,0 +1,24 @@
+import Glibc
+
+/// Why a job cannot go on, with the fix.
+package struct JobError: Error, Equatable, CustomStringConvertible {
+  package let description: String
+  /// The command conflicts with its input or with the job's state, and has sent nothing.
+  package private(set) var isRefusal = false
+
+  init(_ description: String) { self.description = description }
+
+  init(_ code: Int32, _ action: String) {
+    let fix = code == ENOSPC || code == EDQUOT ? "; free some disk space, then repeat the command" : ""
+    self.init("\(action): \(String(cString: strerror(code)))\(fix)")
+  }
+
+  static func refusal(_ description: String) -> JobError {
+    var error = JobError(description)
+    error.isRefusal = true
+    return error
+  }
+
+  /// Advice must say when it repeats side effects.
+  package static let freshAdvice = "--fresh forgets what was sent, and sends every row again"
+}

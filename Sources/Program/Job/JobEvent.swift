@@ -1,0 +1,46 @@
+/// What a job tells its user while it runs.
+package enum JobEvent: Sendable {
+  case resuming(startedAt: String)
+  /// Only for a job that has run before.
+  case planned(RerunSummary)
+  /// A released coordinator cannot change the tasks that results have added.
+  case addedTasksKeepSettings
+}
+
+/// What a run does with the rows of its input and the tasks that results have added.
+package struct RerunSummary: Equatable, Sendable {
+  package internal(set) var toSend = 0
+  /// Of those to send, how many have a result already.
+  package internal(set) var resent = 0
+  package internal(set) var kept = 0
+  /// Kept rows whose request has changed.
+  package internal(set) var changed = 0
+  /// Kept rows that did not succeed, but may have taken effect.
+  package internal(set) var unsafe = 0
+  /// Rows beyond `first` that are still to run.
+  package internal(set) var postponed = 0
+  /// Rows with a result that have left the input since the last run.
+  package internal(set) var removed = 0
+  package internal(set) var changedSettings: [String] = []
+}
+
+/// The results in a job's output.
+package struct JobTotals: Equatable, Sendable {
+  package internal(set) var ok = 0
+  package internal(set) var failed = 0
+  package internal(set) var unknown = 0
+  /// Failures that are safe to resend, and that may pass with time or with other credentials.
+  package internal(set) var worthRetrying = 0
+  /// Rows without a result.
+  package internal(set) var pending = 0
+
+  package var results: Int { ok + failed + unknown }
+  var isComplete: Bool { failed + unknown + pending == 0 }
+
+  /// Without so many successful results that the output does not show.
+  package func omitting(_ count: Int) -> JobTotals {
+    var totals = self
+    totals.ok -= count
+    return totals
+  }
+}

@@ -1,0 +1,170 @@
+import Clockwork
+package import JSON
+import Loop
+
+/// One run of a job that is remembered: from its state on disk to its output.
+package struct JobRunner {
+  package enum Ending {
+    /// All that this run was to send has a result.
+    case done(JobTotals)
+    case suspended(JobTotals, cause: any Error)
+    case detached
+    /// Rows were to be resent, but the job had no failures and was forgotten.
+    case nothingToResend
+  }
+
+  private let input: JobInput
+  private let store: JobStore
+  private let backend: any JobBackend
+  private let rounds: JobRounds
+  private let emit: (JobEvent) -> Void
+
+  /// Nil for a job without a state directory.
+  package init?(_ input: JobInput, on backend: any JobBackend, emit: @escaping (JobEvent) -> Void) {
+    guard let path = input.job.stateDirectory else { return nil }
+    (self.input, store, self.backend, self.emit) = (input, JobStore(path: path), backend, emit)
+    rounds = JobRounds(input: input, store: store, backend: backend, emit: emit)
+  }
+
+  private var job: JobDescription { input.job }
+
+  private static func newLedger() -> JobLedger {
+    JobLedger(record: JobRecord(id: JobRounds.uniqueID(), startedAt: WallClock.now.rfc3339))
+  }
+
+  /// Nil if this run starts from nothing.
+  private func storedLedger() throws(JobError) -> JobLedger? {
+    guard !job.isFresh, let ledger = try store.load(for: input), !RerunPlan.startsOver(ledger, job) else { return nil }
+    return ledger
+  }
+
+  private func plan(_ ledger: inout JobLedger) throws(JobError) -> RerunSummary {
+    let findings = try RerunPlan.Findings(ledger, input, results: store.results)
+    let plan: RerunPlan
+    do { plan = try RerunPlan(ledger, input, findings, now: WallClock.now) } catch {
+      throw try RefusalText(ledger: ledger, input: input, results: store.results()).error(error)
+    }
+    return plan.apply(to: &ledger)
+  }
+
+  /// What `run` would do, with the first tasks that it would send.
+  package func preview(tasks count: Int) async throws -> (RerunSummary, [JSONValue]) {
+    var ledger = try storedLedger() ?? Self.newLedger()
+    guard ledger.record.roundCount > 0 || job.resend.isEmpty else { return (RerunSummary(), []) }
+    try await rounds.recover(&ledger, isDryRun: true)
+    try await rounds.fold(into: &ledger, storesResults: false)
+    let summary = try plan(&ledger)
+    let due = ledger.inputOrder.filter { ledger.rows[$0].isDue(first: job.first) }
+    return (summary, try due.prefix(count).map { try input.task(at: Int(ledger.rows[$0].position)) })
+  }
+
+  package func run(to output: any JobOutput) async throws -> Ending {
+    var ledger = try storedLedger() ?? Self.newLedger()
+    if !ledger.rows.isEmpty {
+      try await continueJob(&ledger)
+    } else if job.resend.isEmpty {
+      ledger.record.isOutputComplete = await discardState() && !output.isEmpty
+      _ = try plan(&ledger)
+    } else {
+      guard output.isEmpty || !job.resend.ids.isEmpty else { return .nothingToResend }
+      throw JobError.refusal("no earlier run is recorded for this output, so there is nothing to send again")
+    }
+    var hasCommitted = false
+    while ledger.record.round != nil || ledger.rows.contains(where: { $0.isDue(first: job.first) }) {
+      if ledger.record.round == nil { try await rounds.submit(&ledger) }
+      if let ending = try await completeRound(&ledger, output) { return ending }
+      hasCommitted = true
+    }
+    if !hasCommitted { try store.commit(ledger) }
+    let totals = try export(ledger, committed: &ledger, to: output)
+    // Not sooner: a finished job of repeatable tasks starts over.
+    (ledger.record.isFinished, ledger.record.resend) = (job.first == nil, nil)
+    if totals.isComplete, isDisposable(ledger) { store.forget() } else { try store.commitRecord(of: ledger) }
+    return .done(totals)
+  }
+
+  /// Deletes the files that the job no longer needs. Close the backend first.
+  package func cleanUp() { store.prune() }
+
+  private func isDisposable(_ ledger: JobLedger) -> Bool {
+    !ledger.hasSideEffects && !ledger.record.keepsResults && job.first == nil
+  }
+
+  /// - Returns: whether the last run's output was complete, as it is if that run left no state.
+  private func discardState() async -> Bool {
+    let old = store.readableRecord()
+    if let batch = old?.round?.batch, let coordinator = old?.coordinator {
+      await backend.discard(batch, at: coordinator)
+    }
+    store.forget()
+    store.prune()
+    return old?.isOutputComplete ?? true
+  }
+
+  private func continueJob(_ ledger: inout JobLedger) async throws {
+    store.prune()
+    let resuming = ledger.record.isFinished ? nil : JobEvent.resuming(startedAt: ledger.record.startedAt)
+    try await rounds.recover(&ledger, isDryRun: false)
+    if try await rounds.canResume(ledger) {
+      resuming.map(emit)
+      return try await rounds.resume(&ledger)
+    }
+    if ledger.record.round != nil {
+      // A command that is refused must not have cancelled the batch.
+      var trial = ledger
+      try await rounds.fold(into: &trial, storesResults: false)
+      _ = try plan(&trial)
+    }
+    try await rounds.supersede(&ledger)
+    let summary = try plan(&ledger)
+    resuming.map(emit)
+    emit(.planned(summary))
+  }
+
+  /// - Returns: nil if the run goes on.
+  private func completeRound(_ ledger: inout JobLedger, _ output: any JobOutput) async throws -> Ending? {
+    guard let batch = ledger.record.round?.batch else {
+      preconditionFailure("a round is followed before its submission")
+    }
+    switch try await backend.follow(batch) {
+    case .detached: return .detached
+    case .suspended(let cause, let isDrained):
+      do {
+        if isDrained { try rounds.markDrained(&ledger) }
+        var partial = ledger
+        try await rounds.fold(into: &partial, storesResults: true)
+        return .suspended(try export(partial, committed: &ledger, to: output), cause: cause)
+      } catch { throw JobError("\(cause)\nThe output was not updated: \(error)") }
+    case .ended: break
+    }
+    let state = try await backend.state(of: batch)
+    if state.ok == state.submitted + state.added, isDisposable(ledger), ledger.rows.allSatisfy({ $0.flags[.inRound] }),
+      ledger.record.round?.isCopied == false
+    {
+      // The common case needs no copy of its results.
+      try output.begin()
+      try await backend.readResults(of: batch, output.add)
+      try output.publish()
+      store.forget()
+      return .done(JobTotals(ok: state.ok))
+    }
+    try await rounds.fold(into: &ledger, storesResults: true)
+    try store.commit(ledger)
+    return nil
+  }
+
+  private func export(_ ledger: JobLedger, committed: inout JobLedger, to output: any JobOutput) throws -> JobTotals {
+    var export = ResultExport(input, results: try store.results())
+    try output.begin()
+    let totals = try export.write(ledger, to: output)
+    let isComplete = totals.isComplete && ledger.record.round == nil
+    if committed.record.isOutputComplete, !isComplete {
+      try output.keepPrevious()
+      committed.record.isOutputComplete = false
+      try store.commitRecord(of: committed)
+    }
+    try output.publish()
+    committed.record.isOutputComplete = isComplete
+    return totals
+  }
+}

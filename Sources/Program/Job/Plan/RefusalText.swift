@@ -1,0 +1,71 @@
+import JSON
+import Messages
+
+/// Explains a refusal with one difference, and the ways forward.
+struct RefusalText {
+  private static let context = 40
+
+  let ledger: JobLedger
+  let input: JobInput
+  let results: LineFile
+
+  func error(_ refusal: RerunPlan.Refusal) throws(JobError) -> JobError {
+    let fresh = JobError.freshAdvice
+    switch refusal {
+    case .anotherJob:
+      return .refusal(
+        "this output belongs to another job, which started at \(ledger.record.startedAt). Choose another --output; "
+          + "--fresh discards that job's results and its record of what was sent")
+    case .changed(let number, let position, let count):
+      return .refusal(
+        """
+        the request has changed for \(Self.rows(count)) that succeeded or may have taken effect, so nothing was sent.
+        \(try difference(number, position))
+        --only-new keeps the results of such rows and runs the rest; \(fresh)
+        """)
+    case .edited(let number, let position, let count):
+      return .refusal(
+        """
+        \(Self.rows(count)) that may have taken effect left the input, and others are new. That may be an edit, so \
+        nothing was sent.
+        \(try difference(number, position))
+        --only-new sends the new rows, and so sends an edited row again. To tell edits from new rows, undo the change \
+        and run once with --id-column NAME
+        """)
+    case .hasAddedTasks(let position):
+      return .refusal("--resend: row \(position + 1) has added tasks, which would run again; use another --output")
+    case .tooManyIDColumns: return .refusal("--id-column has had 255 different values in this job; use one of them")
+    }
+  }
+
+  private static func rows(_ count: Int) -> String { count == 1 ? "1 row" : "\(count) rows" }
+
+  private func difference(_ number: Int, _ position: Int) throws(JobError) -> String {
+    var parts = TaskParts(saveLocation: input.job.saveLocation)
+    let task = TaskOutline(try input.task(at: position))
+    let (new, stored) = (parts.object(.request, of: task), ledger.rows[number])
+    guard stored.requestOffset >= 0,
+      let old = try? JSONValue.parse(LineFile.Reader(results).line(at: stored.requestOffset))
+    else { return "  row \(position + 1) is now \(Self.excerpt(Self.redacted(new).text, from: 0))" }
+    let names = Set(old.fields.keys).union(new.fields.keys).sorted()
+    guard let name = names.first(where: { old[$0]?.bytes != new[$0]?.bytes }) else {
+      return "  row \(position + 1) has the same request as before, but other cells or credentials"
+    }
+    let (before, after) = (Self.redacted(old)[name]?.text ?? "(none)", Self.redacted(new)[name]?.text ?? "(none)")
+    let start = max(0, zip(before, after).prefix { $0 == $1 }.count - Self.context)
+    return """
+        row \(position + 1), \(name)
+          was: \(Self.excerpt(before, from: start))
+          now: \(Self.excerpt(after, from: start))
+      """
+  }
+
+  private static func redacted(_ request: JSONValue) -> JSONValue {
+    Redactor().document(.object { $0.member("value", request) })["value"] ?? .null
+  }
+
+  private static func excerpt(_ text: String, from start: Int) -> String {
+    let shown = text.dropFirst(start).prefix(3 * context)
+    return (start > 0 ? "…" : "") + shown + (shown.endIndex < text.endIndex ? "…" : "")
+  }
+}

@@ -1,0 +1,200 @@
+import Clockwork
+import Fetch
+
+/// Compares a job's stored rows with its input, and decides what to send. It does no I/O.
+struct RerunPlan {
+  enum Refusal: Error, Equatable {
+    case anotherJob
+    case changed(number: Int, position: Int, count: Int)
+    /// Rows that may have taken effect vanished, and others appeared.
+    case edited(number: Int, position: Int, count: Int)
+    /// Resending it would repeat the tasks that it added.
+    case hasAddedTasks(position: Int)
+    case tooManyIDColumns
+  }
+
+  /// What only the stored results and the file system can tell, as row numbers.
+  struct Findings {
+    var missingFiles: Set<Int> = []
+    var chosenAddedTasks: Set<Int> = []
+  }
+
+  private let input: JobInput
+  private let old: JobRecord
+  private let findings: Findings
+  private let now: Timestamp
+  /// Empty while an earlier run's same choice is being carried out.
+  private let resend: JobDescription.Resend
+  private let continuesResend: Bool
+  private let hasNewCredentials: Bool
+  private let keepsKeys: Bool
+  private let idColumns: [String]
+  private let idColumn: UInt8
+  private let matching: RowMatching
+
+  /// Whether the job is forgotten before this run.
+  static func startsOver(_ ledger: JobLedger, _ job: JobDescription) -> Bool {
+    ledger.record.isFinished && !ledger.hasSideEffects && !job.continuesFinishedJob
+  }
+
+  init(_ ledger: JobLedger, _ input: JobInput, _ findings: Findings, now: Timestamp) throws(Refusal) {
+    let job = input.job
+    (self.input, old, self.findings, self.now) = (input, ledger.record, findings, now)
+    continuesResend = old.resend == job.resend.digest
+    resend = continuesResend ? JobDescription.Resend(safeFailures: job.resend.safeFailures) : job.resend
+    hasNewCredentials = input.settings.differs(in: .credentials, from: old.settings)
+    keepsKeys = job.idempotencyHeader != nil && job.idempotencyHeader?.lowercased() == old.idempotencyHeader
+    var columns = old.idColumns
+    let name = job.idColumn?.lowercased()
+    if let name, !columns.contains(name) { columns.append(name) }
+    guard let column = UInt8(exactly: (name.flatMap(columns.firstIndex) ?? -1) + 1) else { throw .tooManyIDColumns }
+    (idColumns, idColumn, matching) = (columns, column, RowMatching(ledger, input, idColumn: column))
+    try check(ledger)
+  }
+
+  // MARK: Refusing
+
+  private func check(_ ledger: JobLedger) throws(Refusal) {
+    let rows = ledger.rows
+    let hasGrown = rows.contains { $0.flags[.added] }
+    if !matching.hasAnyMatch {
+      // A cluster may be sending rows that have no result yet.
+      let isRunning = old.round?.isDrained == false && old.coordinator != nil && ledger.hasSideEffects
+      if input.target != old.target, isRunning || rows.contains(where: { $0.flags[.mayHaveActed] }) {
+        throw .anotherJob
+      }
+      // The added tasks of the old rows would end up in the new output.
+      if hasGrown, input.target != old.target || !input.job.sendsOnlyNew { throw .anotherJob }
+    }
+    var changed: (number: Int, position: Int, count: Int)?
+    for (position, row) in input.rows.enumerated() {
+      guard let number = matching[position] else { continue }
+      if hasGrown, row.isChosen, row.mayAddTasks, rows[number].outcome == .ok {
+        throw .hasAddedTasks(position: position)
+      }
+      guard conflicts(rows[number], row) else { continue }
+      changed = (changed?.number ?? number, changed?.position ?? position, (changed?.count ?? 0) + 1)
+    }
+    guard !input.job.sendsOnlyNew else { return }
+    if let changed { throw .changed(number: changed.number, position: changed.position, count: changed.count) }
+    guard let position = matching.firstNewPosition else { return }
+    let vanished = rows.indices.filter {
+      !matching.isMatched($0) && rows[$0].position >= 0 && rows[$0].flags[.mayHaveActed]
+        && (idColumn == 0 || rows[$0].idColumn != idColumn)
+    }
+    if let number = vanished.first { throw .edited(number: number, position: position, count: vanished.count) }
+  }
+
+  private func conflicts(_ stored: StoredRow, _ row: InputRow) -> Bool {
+    stored.request != row.request && (stored.outcome == .ok || stored.flags[.mayHaveActed])
+      && !isExplicitlyResent(stored, isChosen: row.isChosen)
+  }
+
+  // MARK: Choosing
+
+  private func isExplicitlyResent(_ stored: StoredRow, isChosen: Bool) -> Bool {
+    if continuesResend { return stored.flags[.queued] }
+    return switch stored.outcome {
+    case .pending: false
+    case .ok: isChosen
+    case .unknown: isChosen || resend.unknown
+    case .failed, .denied, .invalid, .failedAfterSending: isChosen || resend.failed
+    }
+  }
+
+  private func isSafelyResent(_ stored: StoredRow, _ number: Int) -> Bool {
+    switch stored.outcome {
+    case .pending: false
+    case .ok: !stored.flags[.sideEffects] && findings.missingFiles.contains(number)
+    case .denied where hasNewCredentials: true
+    case .failed, .denied, .invalid: resend.safeFailures || input.job.sendsOnlyNew && !stored.flags[.sideEffects]
+    case .failedAfterSending: resend.safeFailures && hasLiveKey(stored)
+    case .unknown: hasLiveKey(stored)
+    }
+  }
+
+  private func hasLiveKey(_ stored: StoredRow) -> Bool {
+    let age = Timestamp(milliseconds: Int64(stored.keyedAt) * 1_000).duration(to: now)
+    return keepsKeys && stored.flags[.keyed] && age < JobDescription.idempotencyWindow
+  }
+
+  /// The output now shows a part of the response that was not kept, and that is free to fetch.
+  private func lacksColumns(_ stored: StoredRow, _ row: InputRow) -> Bool {
+    let available = stored.fetched.contains(.body) ? stored.fetched.union(.json) : stored.fetched
+    return stored.outcome == .ok && !stored.flags[.sideEffects] && row.isRead && !row.mayAddTasks
+      && !stored.fetched.isEmpty && !row.shown.isSubset(of: available)
+  }
+
+  /// Puts the input's rows into the ledger, and queues those that are to be sent again.
+  func apply(to ledger: inout JobLedger) -> RerunSummary {
+    var summary = RerunSummary(changedSettings: input.settings.changes(since: old.settings))
+    for number in ledger.rows.indices {
+      update(&ledger.rows[number], number, &summary)
+    }
+    ledger.rows.reserveCapacity(input.count)
+    for (position, row) in input.rows.enumerated() {
+      let number = matching[position] ?? ledger.rows.count
+      if number == ledger.rows.count { ledger.rows.append(StoredRow()) }
+      update(&ledger.rows[number], number, from: row, at: position, &summary)
+    }
+    update(&ledger.record)
+    for row in ledger.rows where row.isInOutput {
+      if row.isDue(first: input.job.first) {
+        (summary.toSend, summary.resent) = (summary.toSend + 1, summary.resent + (row.outcome == .pending ? 0 : 1))
+      } else if row.isUnfinished {
+        summary.postponed += 1
+      } else {
+        summary.kept += 1
+        if row.outcome == .unknown || row.outcome == .failedAfterSending { summary.unsafe += 1 }
+      }
+    }
+    return summary
+  }
+
+  private func update(_ stored: inout StoredRow, _ number: Int, _ summary: inout RerunSummary) {
+    // A choice to repeat an effect holds only for the command that made it.
+    if stored.flags[.mayHaveActed], !continuesResend { stored.flags[.queued] = false }
+    if !keepsKeys { stored.flags[.keyed] = false }
+    if stored.flags[.added], stored.outcome != .invalid {
+      let isChosen = findings.chosenAddedTasks.contains(number)
+      if isExplicitlyResent(stored, isChosen: isChosen) || isSafelyResent(stored, number) {
+        stored.flags[.queued] = true
+      }
+    } else if stored.position >= 0, !matching.isMatched(number) {
+      stored.position = Int32(StoredRow.absent)
+      if stored.outcome != .pending { summary.removed += 1 }
+    }
+  }
+
+  private func update(
+    _ stored: inout StoredRow, _ number: Int, from row: InputRow, at position: Int, _ summary: inout RerunSummary
+  ) {
+    if stored.outcome == .pending {
+      stored.request = row.request
+    } else if stored.echo != row.echo {
+      stored.flags[.staleEcho] = true
+    }
+    (stored.content, stored.echo, stored.position) = (row.content, row.echo, Int32(position))
+    if row.id != Digest() { (stored.id, stored.idColumn) = (row.id, idColumn) }
+    if conflicts(stored, row) {
+      stored.flags[.queued] = false
+      summary.changed += 1
+    } else if stored.outcome != .pending, position < input.job.first ?? .max,
+      stored.request != row.request || isExplicitlyResent(stored, isChosen: row.isChosen)
+        || isSafelyResent(stored, number) || lacksColumns(stored, row)
+    {
+      stored.flags[.queued] = true
+    }
+  }
+
+  private func update(_ record: inout JobRecord) {
+    let job = input.job
+    (record.requests, record.target, record.settings) = (input.requests, input.target, input.settings)
+    (record.idColumns, record.idempotencyHeader) = (idColumns, job.idempotencyHeader?.lowercased())
+    record.resend = job.resend.failed || job.resend.unknown || !job.resend.ids.isEmpty ? job.resend.digest : nil
+    if record.isFinished || job.start?.text != record.startText {
+      (record.startText, record.startTime) = (job.start?.text, job.start?.time.rfc3339)
+    }
+    (record.isFinished, record.keepsResults) = (false, record.keepsResults || job.sendsOnlyNew)
+  }
+}

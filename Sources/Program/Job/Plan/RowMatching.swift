@@ -1,0 +1,54 @@
+/// Pairs the rows of an input with the rows that a job remembers.
+struct RowMatching {
+  /// By position, the stored row's number.
+  private var numbers: [Int32]
+  private var isTaken: [Bool]
+
+  /// - Parameter idColumn: the current one, as `StoredRow.idColumn` counts.
+  init(_ ledger: JobLedger, _ input: JobInput, idColumn: UInt8) {
+    let (stored, rows) = (ledger.rows, input.rows)
+    numbers = [Int32](repeating: Int32(StoredRow.absent), count: rows.count)
+    isTaken = stored.map { $0.flags[.added] }
+    func hasID(_ number: Int) -> Bool { idColumn != 0 && stored[number].idColumn == idColumn }
+    if idColumn != 0 { match(stored: { hasID($0) ? stored[$0].id : nil }, input: { rows[$0].id }) }
+    match(stored: { hasID($0) ? nil : stored[$0].content }, input: { rows[$0].content })
+    if input.isTaskFile, input.settings.sharesCredentials, ledger.record.settings.sharesCredentials {
+      // A task's content includes its credentials, which may have been rotated.
+      match(
+        stored: { hasID($0) ? nil : stored[$0].request.appending(Digest(bits: UInt64(stored[$0].echo))) },
+        input: { rows[$0].request.appending(Digest(bits: UInt64(rows[$0].echo))) })
+    }
+    guard input.requests == ledger.record.requests else { return }
+    // The same requests in the same order: only cells that they do not use have changed.
+    match(stored: { hasID($0) || stored[$0].position < 0 ? nil : stored[$0].request }, input: { rows[$0].request })
+  }
+
+  subscript(position: Int) -> Int? { numbers[position] < 0 ? nil : Int(numbers[position]) }
+
+  var firstNewPosition: Int? { numbers.firstIndex { $0 < 0 } }
+  var hasAnyMatch: Bool { numbers.contains { $0 >= 0 } }
+
+  func isMatched(_ number: Int) -> Bool { isTaken[number] }
+
+  /// Among rows that are still free and have equal keys, pairs the first with the first, and so on.
+  private mutating func match(stored storedKey: (Int) -> Digest?, input inputKey: (Int) -> Digest) {
+    var stored = isTaken.indices.compactMap { number in
+      isTaken[number] ? nil : storedKey(number).map { ($0.bits, number) }
+    }[...]
+    guard !stored.isEmpty else { return }
+    var rows = numbers.indices.compactMap { numbers[$0] < 0 ? (inputKey($0).bits, $0) : nil }[...]
+    // Most reruns only append rows, and need no sorting.
+    var isSorted = false
+    while let (old, number) = stored.first, let (new, position) = rows.first {
+      if old != new, !isSorted {
+        stored.sort(by: <)
+        rows.sort(by: <)
+        isSorted = true
+        continue
+      }
+      if old == new { (numbers[position], isTaken[number]) = (Int32(number), true) }
+      if old <= new { stored = stored.dropFirst() }
+      if new <= old { rows = rows.dropFirst() }
+    }
+  }
+}

@@ -1,0 +1,28 @@
+import Clockwork
+import Fetch
+import JSON
+
+/// A row's key, in the form of a version 4 UUID because some providers accept nothing else.
+struct IdempotencyKey {
+  let text: String
+
+  init(seed: String) {
+    let high = Digest("high " + seed).bits & ~0xf000 | 0x4000
+    let low = Digest(String(seed.reversed())).bits >> 2 | 1 << 63
+    let hex = String(high, radix: 16) + String(low, radix: 16)
+    var digits = Array(String(repeating: "0", count: 32 - hex.count) + hex)
+    for index in [20, 16, 12, 8] { digits.insert("-", at: index) }
+    text = String(digits)
+  }
+
+  /// - Parameter expires: for a cluster, which would otherwise retry after an outage of any length.
+  func added(to original: JSONValue, header: String, expires: Bool) -> JSONValue {
+    guard FetchKind(task: original) == .http, let args = original["args"] else { return original }
+    // Of names that differ in case, the last one counts.
+    let headers = (args["headers"] ?? .null).setting(header, to: nil).setting(header, to: .string(text))
+    let task = original.setting("args", to: args.setting("headers", to: headers)).setting("repeatable", to: .bool(true))
+    guard expires else { return task }
+    let window = JobDescription.idempotencyWindow.inSeconds
+    return task.setting("deadline_s", to: .double(min(window, task["deadline_s"]?.double ?? window)))
+  }
+}

@@ -1,0 +1,150 @@
+import Clockwork
+import JSON
+import Loop
+
+/// Takes a job's batches from submission to stored results. Each step is committed before it has an effect, so a crash
+/// at any point is recovered by the next run.
+struct JobRounds {
+  let input: JobInput
+  let store: JobStore
+  let backend: any JobBackend
+  let emit: (JobEvent) -> Void
+
+  private var job: JobDescription { input.job }
+
+  static func uniqueID() -> String {
+    var random = SystemRandomNumberGenerator()
+    return "run-\(UUIDv7(at: WallClock.now, using: &random).text)"
+  }
+
+  private func openBackend(for record: JobRecord) async throws {
+    guard record.round == nil && record.origins.isEmpty || backend.isAt(record.coordinator) else {
+      let flag = record.coordinator.map { "with --coordinator \($0)" } ?? "without --coordinator"
+      throw JobError.refusal("this job's tasks were submitted \(flag). Continue it that way; \(JobError.freshAdvice)")
+    }
+    try await backend.open(journal: store.journal(of: record))
+  }
+
+  private func canAmend() async throws -> Bool { try await backend.lookUp(key: Self.uniqueID()) != .unsupported }
+
+  // MARK: An earlier run's round
+
+  /// Finds the batch of a run that ended while it submitted, or closes its round if there is none.
+  func recover(_ ledger: inout JobLedger, isDryRun: Bool) async throws {
+    guard let round = ledger.record.round else { return }
+    try await openBackend(for: ledger.record)
+    guard round.batch == nil else { return }
+    switch try await backend.lookUp(key: round.key) {
+    case .unused: ledger.closeRound()
+    case .batch(let id): ledger.record.round?.batch = id
+    case .unsupported:
+      guard !isDryRun, input.requests == ledger.record.requests else {
+        throw JobError.refusal("the last run ended while it submitted its tasks; repeat that command unchanged")
+      }
+      let tasks: BatchRequest.Tasks =
+        if round.isCopied { .resendable(from: ledger.record.origins.last?.batch ?? "") } else {
+          .lines(try RoundBuilder(input: input, now: WallClock.now).lines(of: ledger))
+        }
+      let request = BatchRequest(tasks: tasks, key: round.key, isRetry: Self.isRetry(ledger))
+      do {
+        let id = try await backend.submit(request)
+        ledger.record.round?.batch = id
+      } catch let rejection as BatchRejection { throw rejection.cause }
+    }
+  }
+
+  private static func isRetry(_ ledger: JobLedger) -> Bool {
+    !ledger.rows.contains { $0.flags[.inRound] && $0.outcome == .pending }
+  }
+
+  /// Whether the open round's batch can go on as it is.
+  func canResume(_ ledger: JobLedger) async throws -> Bool {
+    guard let round = ledger.record.round, let batch = round.batch, !round.isSuperseded else { return false }
+    // An embedded crash leaves results to correct, and keys may have expired meanwhile.
+    let needsReview = ledger.hasSideEffects && (!round.isDrained || job.idempotencyHeader != nil)
+    if round.fingerprint == input.fingerprint { return job.coordinator != nil || !needsReview }
+    let isSameWork = input.requests == ledger.record.requests && job.first == nil
+    // A released job does not say when its `--at` was, nor which settings its running batch has.
+    if round.fingerprint == nil, isSameWork, job.coordinator != nil || job.start != nil { return true }
+    guard input.mayGrow, try await !backend.state(of: batch).hasEnded, try await !canAmend() else { return false }
+    guard isSameWork else {
+      throw JobError.refusal("the coordinator's release can resume this job only with the same input and credentials")
+    }
+    emit(.addedTasksKeepSettings)
+    return true
+  }
+
+  func resume(_ ledger: inout JobLedger) async throws {
+    guard var round = ledger.record.round, let batch = round.batch else { return }
+    if round.boot != nil { round.boot = AttemptHistory.currentBoot }
+    round.isDrained = false
+    ledger.record.round = round
+    try store.commitRecord(of: ledger)
+    backend.logAttempts(to: store.attempts(of: ledger.record))
+    try await backend.resume(batch, isRetry: Self.isRetry(ledger), changesLimit: round.limit != job.limit.text)
+    ledger.record.round?.limit = job.limit.text
+    if round.limit != job.limit.text { try store.commitRecord(of: ledger) }
+  }
+
+  /// Ends the open round, so that its unsent rows can go into another.
+  func supersede(_ ledger: inout JobLedger) async throws {
+    guard let batch = ledger.record.round?.batch else { return }
+    let hasEnded = try await backend.state(of: batch).hasEnded
+    if !hasEnded, ledger.hasSideEffects { try await backend.drain(batch) }
+    if !hasEnded { ledger.record.round?.isSuperseded = true }
+    try store.commitRecord(of: ledger)
+    if !hasEnded { try await backend.cancel(batch) }
+    try await fold(into: &ledger, storesResults: true)
+    try store.commit(ledger)
+  }
+
+  // MARK: A new round
+
+  func submit(_ ledger: inout JobLedger) async throws {
+    let isFirst = ledger.record.roundCount == 0
+    let results = try store.results()
+    try await openBackend(for: ledger.record)
+    let canAmend = ledger.record.origins.isEmpty ? true : try await canAmend()
+    let request = try RoundBuilder(input: input, now: WallClock.now)
+      .open(in: &ledger, key: (isFirst ? job.batchKey : nil) ?? Self.uniqueID(), results: results, canAmend: canAmend)
+    if case .resendable = request.tasks { emit(.addedTasksKeepSettings) }
+    if job.coordinator == nil, ledger.hasSideEffects {
+      try LineFile(path: store.attempts(of: ledger.record), length: 0).truncate(to: 0)
+      ledger.record.round?.boot = AttemptHistory.currentBoot
+    }
+    try store.commit(ledger)
+    backend.logAttempts(to: store.attempts(of: ledger.record))
+    do {
+      let id = try await backend.submit(request)
+      ledger.record.round?.batch = id
+    } catch let rejection as BatchRejection {
+      ledger.closeRound()
+      if isFirst { store.forget() } else { try store.commit(ledger) }
+      throw rejection.cause
+    }
+    // Copies have the limit of the batch that they came from.
+    if ledger.record.round?.isCopied == true { try await resume(&ledger) } else { try store.commitRecord(of: ledger) }
+  }
+
+  func markDrained(_ ledger: inout JobLedger) throws(JobError) {
+    if (try? LineFile(path: store.attempts(of: ledger.record)).sync()) == nil { ledger.record.round?.boot = nil }
+    ledger.record.round?.isDrained = true
+    try store.commitRecord(of: ledger)
+  }
+
+  /// Takes the results so far, and closes the round if its batch has ended. If it throws, discard the ledger.
+  func fold(into ledger: inout JobLedger, storesResults: Bool) async throws {
+    guard let round = ledger.record.round, let batch = round.batch else { return }
+    let (state, count) = (try await backend.state(of: batch), ledger.rows.count { $0.flags[.inRound] })
+    // `ignareo add` may have put more tasks into an open batch.
+    guard state.submitted == count || state.submitted > count && !round.isCopied else {
+      throw JobError("the batch \(batch) does not have this job's tasks; \(JobError.freshAdvice)")
+    }
+    let (record, results) = (ledger.record, storesResults ? try store.results() : nil)
+    let fold = RoundFold(
+      exchange(&ledger, with: JobLedger(record: record)), round, results: results,
+      attemptLog: store.attempts(of: record))
+    try await backend.readResults(of: batch, fold.take)
+    ledger = try fold.finish(state)
+  }
+}

@@ -1,0 +1,112 @@
+import Fetch
+import JSON
+
+/// Writes a job's stored results as the current input and columns need them: the input's rows in order, and then the
+/// tasks that results added.
+struct ResultExport {
+  typealias Wants = FetchPlan.Wants
+
+  private let input: JobInput
+  private let results: LineFile.Reader
+  private let tasks: LineFile.Reader
+  private var tasksRead = 0
+  private var totals = JobTotals()
+
+  init(_ input: JobInput, results: LineFile) {
+    (self.input, self.results, tasks) = (input, LineFile.Reader(results), LineFile.Reader(input.lines))
+  }
+
+  mutating func write(_ ledger: JobLedger, to output: any JobOutput) throws(JobError) -> JobTotals {
+    let added = ledger.rows.indices.filter { ledger.rows[$0].flags[.added] }
+    // Only the pages of a listing or a crawl inherit `want`.
+    let shownByAdded = input.rows.first(where: \.mayAddTasks)?.shown ?? []
+    for (index, number) in (ledger.inputOrder + added).enumerated() {
+      let row = ledger.rows[number]
+      guard row.resultOffset >= 0 else {
+        totals.pending += 1
+        continue
+      }
+      guard var result = try? JSONValue.parse(results.line(at: row.resultOffset), depthLimit: 2 * JSONLimits.depth)
+      else {
+        throw JobError("the stored result of row \(index + 1) is unreadable; --resend @FILE with its id sends it again")
+      }
+      result = Self.renumbered(result, index)
+      if row.flags[.staleEcho], !row.flags[.added] { result = Self.echoing(try task(at: index), in: result) }
+      var outcome = row.outcome
+      let shown = row.flags[.added] ? shownByAdded : input.rows[index].shown
+      if outcome == .ok, !shown.isEmpty, shown != row.fetched, !Self.project(&result, from: row.fetched, to: shown) {
+        outcome = .failedAfterSending
+      }
+      count(outcome)
+      if outcome == .denied || outcome == .failed && result["error"]?["retryable"]?.bool != false {
+        totals.worthRetrying += 1
+      }
+      output.add(result.bytes)
+    }
+    return totals
+  }
+
+  private mutating func count(_ outcome: StoredRow.Outcome) {
+    switch outcome {
+    case .pending: totals.pending += 1
+    case .ok: totals.ok += 1
+    case .unknown: totals.unknown += 1
+    case .failed, .denied, .invalid, .failedAfterSending: totals.failed += 1
+    }
+  }
+
+  /// Positions must ascend.
+  private mutating func task(at position: Int) throws(JobError) -> JSONValue {
+    for _ in tasksRead..<position { _ = try tasks.nextLine() }
+    tasksRead = position + 1
+    return try tasks.nextLine().map(JSONValue.init(trusted:)) ?? .null
+  }
+
+  private static func renumbered(_ result: JSONValue, _ index: Int) -> JSONValue {
+    var layout = JSONLayout(result.bytes)
+    guard layout.skip("{\"seq\":"), layout.count() != nil, layout.skip(",\"index\":"),
+      let old = layout.value(depthLimit: 1)
+    else { return result.setting("index", to: .int(index)) }
+    guard old.int != index else { return result }
+    var line: [UInt8] = []
+    line.reserveCapacity(result.bytes.count + 10)
+    line += result.bytes[..<old.bytes.startIndex]
+    line += String(index).utf8
+    line += result.bytes[old.bytes.endIndex...]
+    return JSONValue(trusted: line[...])
+  }
+
+  private static func echoing(_ task: JSONValue, in result: JSONValue) -> JSONValue {
+    .object { object in
+      result.forEachMember { key, value in
+        if key == "status" { for name in ["id", "meta"] { object.member(name, ifPresent: task[name]) } }
+        if !(key == "id" || key == "meta") { object.member(key.string, value) }
+      }
+    }
+  }
+
+  /// Leaves the parts of the response that the task would have returned with `want`.
+  ///
+  /// - Returns: false if that makes it an error.
+  private static func project(_ result: inout JSONValue, from fetched: Wants, to shown: Wants) -> Bool {
+    guard let value = result["value"], value.kind == .object else { return true }
+    let needsJSON = shown.contains(.json) && value["json"] == nil && (value["body"] ?? value["body_base64"]) != nil
+    let json = needsJSON ? value["body"]?.string.flatMap { try? JSONValue.parse($0) } : nil
+    let hidden = fetched.subtracting(shown)
+    let projected = JSONValue.object { object in
+      value.forEachMember {
+        if hidden.isDisjoint(with: JobDefaults.parts[$0.string] ?? []) { object.member($0.string, $1) }
+      }
+      object.member("json", ifPresent: json)
+    }
+    result = result.setting("value", to: projected)
+    guard needsJSON, json == nil else { return true }
+    let error = JSONValue.object {
+      $0.member("code", "assertion")
+      $0.member("message", "the response is not JSON; it is kept, and --columns value.body shows it")
+      $0.member("retryable", false)
+    }
+    result = result.setting("status", to: .string("error")).setting("error", to: error)
+    return false
+  }
+}

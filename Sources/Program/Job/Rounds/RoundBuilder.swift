@@ -1,0 +1,132 @@
+import Batch
+import Clockwork
+import JSON
+
+/// Opens a job's next round: chooses its rows, and makes the request for its batch.
+struct RoundBuilder {
+  /// A request is stored only to show a difference later, which is not worth a copy of every URL of a large job.
+  private static let describedRepeatableRows = 10_000
+  private static let describedBytes = 64 << 10
+  /// Keeps the body of a retry under 1 MiB.
+  private static let copiesPerRound = 100_000
+
+  let input: JobInput
+  let now: Timestamp
+
+  private var job: JobDescription { input.job }
+
+  /// The input's rows go first, and then the added tasks of one earlier batch at a time.
+  ///
+  /// - Parameter canAmend: false for a released coordinator.
+  func open(in ledger: inout JobLedger, key: String, results: LineFile, canAmend: Bool) throws(JobError) -> BatchRequest
+  {
+    let origins = ledger.record.origins
+    var due = ledger.rows.indices.filter { ledger.rows[$0].isDue(first: job.first) }
+    var round = JobRecord.Round(
+      key: key, fingerprint: input.fingerprint, limit: job.limit.text, settings: input.settings)
+    let lacksIndexes = due.contains { ledger.rows[$0].flags[.added] && ledger.rows[$0].index < 0 }
+    var request: BatchRequest
+    if let last = origins.last, !canAmend || lacksIndexes {
+      try narrowToResendable(&due, in: &ledger)
+      (round.isCopied, round.limit, round.settings) = (true, last.limit, last.settings)
+      request = BatchRequest(tasks: .resendable(from: last.batch ?? ""), key: key)
+    } else if due.allSatisfy({ ledger.rows[$0].flags[.added] }) {
+      let number = ledger.rows[due[0]].origin
+      guard let origin = origins.dropFirst(Int(number)).first else {
+        throw .refusal("the tasks that results added to this job are no longer stored; \(JobError.freshAdvice)")
+      }
+      due = Array(due.filter { ledger.rows[$0].origin == number }.prefix(Self.copiesPerRound))
+      (round.isCopied, round.limit) = (true, origin.limit)
+      let body = retryBody(due.map { Int(ledger.rows[$0].index) }, from: origin, after: origins[origins.count - 1])
+      request = BatchRequest(tasks: .copies(from: origin.batch ?? "", body), key: key, inherits: origins.last?.batch)
+    } else {
+      due.removeAll { ledger.rows[$0].flags[.added] }
+      for number in due { prepare(&ledger.rows[number]) }
+      try describe(&ledger, in: results)
+      request = BatchRequest(tasks: .lines(try lines(of: ledger)), key: key, inherits: origins.last?.batch)
+    }
+    for number in due { ledger.rows[number].flags[.inRound] = true }
+    if ledger.record.startTime != job.start?.time.rfc3339 { request.earlierStart = ledger.record.startTime }
+    request.isRetry = due.allSatisfy { ledger.rows[$0].outcome != .pending }
+    (ledger.record.round, ledger.record.coordinator) = (round, job.coordinator)
+    ledger.record.roundCount += 1
+    return request
+  }
+
+  /// A released coordinator can retry only all failures of a batch that are safe to resend.
+  private func narrowToResendable(_ due: inout [Int], in ledger: inout JobLedger) throws(JobError) {
+    for number in due where ledger.rows[number].outcome == .invalid { ledger.rows[number].flags[.queued] = false }
+    due.removeAll { ledger.rows[$0].outcome == .invalid }
+    let resendable = ledger.rows.indices.filter { [.failed, .denied].contains(ledger.rows[$0].outcome) }
+    let isUnchanged = due.allSatisfy {
+      ledger.rows[$0].position < 0 || ledger.rows[$0].request == input.rows[Int(ledger.rows[$0].position)].request
+    }
+    guard due == resendable, isUnchanged else {
+      throw .refusal(
+        "an older version has the tasks that results added to this job, and can only rerun them with the same input "
+          + "and --retry-failed. Put new rows into a job with another --output")
+    }
+  }
+
+  private func retryBody(_ indexes: [Int], from origin: JobRecord.Round, after last: JobRecord.Round) -> JSONValue {
+    var amendment = origin.settings.amendment(to: input.sharedParts)
+    amendment.context = last.settings.amendment(to: input.sharedParts).context
+    return .object {
+      $0.array("indexes") { for index in indexes.sorted() { $0.int(index) } }
+      $0.member("amend", amendment.json)
+    }
+  }
+
+  private func prepare(_ stored: inout StoredRow) {
+    let row = input.rows[Int(stored.position)]
+    if !stored.flags[.keyed] || !stored.flags[.mayHaveActed] {
+      stored.keyedAt = UInt32(clamping: now.milliseconds / 1_000)
+    }
+    if stored.request != row.request || stored.outcome == .pending { stored.requestOffset = StoredRow.absent }
+    (stored.request, stored.fetched) = (row.request, row.fetched)
+    stored.flags[.inRound] = true
+    stored.flags[.sideEffects] = row.hasSideEffects || stored.flags[.mayHaveActed]
+    stored.flags[.nonRepeatable] = row.isNonRepeatable
+    stored.flags[.keyed] = job.idempotencyHeader != nil && row.hasSideEffects
+  }
+
+  private func describe(_ ledger: inout JobLedger, in results: LineFile) throws(JobError) {
+    var parts = TaskParts(saveLocation: job.saveLocation)
+    let tasks = LineFile.Reader(input.lines)
+    for number in ledger.inputOrder.prefix(input.hasSideEffects ? .max : Self.describedRepeatableRows) {
+      guard let line = try tasks.nextLine(), ledger.rows[number].flags[.inRound], ledger.rows[number].requestOffset < 0,
+        line.count <= Self.describedBytes
+      else { continue }
+      ledger.rows[number].requestOffset = results.byteCount
+      try results.append(parts.object(.request, of: TaskOutline(JSONValue(trusted: line))).bytes)
+    }
+  }
+
+  // MARK: Tasks
+
+  /// The tasks of the input's rows that are in the round.
+  func lines(of ledger: JobLedger) throws(JobError) -> LineFile {
+    let (order, record) = (ledger.inputOrder, ledger.record)
+    return try lines(startTime: record.startTime, includes: { ledger.rows[order[$0]].flags[.inRound] }) {
+      // A provider rejects a known key with other parameters, so a corrected row needs a new one.
+      "\(record.id) \(order[$0]) \(ledger.rows[order[$0]].request.text)"
+    }
+  }
+
+  /// - Parameter keySeed: by position, what makes a row's idempotency key unique.
+  func lines(startTime: String?, includes: (Int) -> Bool, keySeed: (Int) -> String) throws(JobError) -> LineFile {
+    let startTime = startTime == job.start?.time.rfc3339 ? nil : startTime
+    if startTime == nil, job.idempotencyHeader == nil, (0..<input.count).allSatisfy(includes) { return input.lines }
+    let (tasks, lines) = (LineFile.Reader(input.lines), LineFile())
+    for position in 0..<input.count {
+      guard let line = try tasks.nextLine(), includes(position) else { continue }
+      var task = JSONValue(trusted: line)
+      if let startTime { task = task.setting("start_at", to: .string(startTime)) }
+      if let name = job.idempotencyHeader {
+        task = IdempotencyKey(seed: keySeed(position)).added(to: task, header: name, expires: job.coordinator != nil)
+      }
+      try lines.append(task.bytes)
+    }
+    return lines
+  }
+}

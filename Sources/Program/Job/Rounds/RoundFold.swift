@@ -1,0 +1,102 @@
+import Fetch
+import JSON
+
+/// Moves the results of a round's batch into the ledger.
+///
+/// Guarded by: the task that runs the job.
+final class RoundFold {
+  private var ledger: JobLedger
+  private let round: JobRecord.Round
+  /// By index in the batch, row numbers.
+  private var members: [Int]
+  private var hasResult: [Bool]
+  /// What a task that a result added has in common with the tasks before it.
+  private var addedRow = StoredRow(flags: .added)
+  private let results: LineFile?
+  private let attemptLog: String
+  private lazy var history = AttemptHistory(at: attemptLog, of: round)
+
+  /// - Parameter results: nil to record only outcomes.
+  init(_ ledger: consuming JobLedger, _ round: JobRecord.Round, results: LineFile?, attemptLog: String) {
+    members = ledger.members
+    addedRow.flags[.sideEffects] = ledger.hasSideEffects
+    if let first = members.first { addedRow.fetched = ledger.rows[first].fetched }
+    hasResult = members.map { _ in false }
+    (self.ledger, self.round, self.results, self.attemptLog) = (ledger, round, results, attemptLog)
+  }
+
+  func take(_ line: ArraySlice<UInt8>) throws(JobError) {
+    let result = JSONValue(trusted: line)
+    guard let index = result["index"]?.integer(as: Int32.self).map(Int.init), index >= 0 else {
+      throw JobError("the batch has a result without an index")
+    }
+    extend(to: index + 1)
+    hasResult[index] = true
+    if let result = try corrected(result, at: index) { try record(result, at: index) }
+  }
+
+  /// - Parameter batch: as it was before its results were read. The round is closed if it had ended.
+  func finish(_ batch: BatchState) throws(JobError) -> JobLedger {
+    extend(to: batch.submitted + batch.added)
+    for index in members.indices where !hasResult[index] && ledger.rows[members[index]].flags[.sideEffects] {
+      // Without a result in an ended batch, the journal is damaged.
+      guard batch.hasEnded || !round.isDrained && history != nil else { break }
+      let lost = Self.unknown(.object { $0.member("index", index) })
+      if let result = try corrected(lost, at: index) {
+        try record(result, at: index)
+        ledger.rows[members[index]].flags[.staleEcho] = true
+      }
+    }
+    if batch.hasEnded {
+      for (index, number) in members.enumerated() {
+        (ledger.rows[number].index, ledger.rows[number].origin) = (Int32(index), UInt32(ledger.record.origins.count))
+      }
+      if ledger.rows.contains(where: { $0.flags[.added] }) { ledger.record.origins.append(round) }
+      ledger.closeRound()
+    }
+    let empty = JobLedger(record: ledger.record)
+    return exchange(&ledger, with: empty)
+  }
+
+  private func extend(to count: Int) {
+    while members.count < count {
+      members.append(ledger.rows.count)
+      hasResult.append(false)
+      ledger.rows.append(addedRow)
+    }
+  }
+
+  private func record(_ result: JSONValue, at index: Int) throws(JobError) {
+    ledger.rows[members[index]].take(result, at: results?.byteCount ?? StoredRow.absent)
+    try results?.append(result.bytes)
+  }
+
+  /// - Returns: nil if the task is still to run.
+  private func corrected(_ result: JSONValue, at index: Int) throws(JobError) -> JSONValue? {
+    let status = result["status"] ?? .null
+    let wasWithdrawn = round.isSuperseded && status.isString("cancelled") && result["error"] == nil
+    guard wasWithdrawn || status.isString("unknown") else { return result }
+    let flags = ledger.rows[members[index]].flags
+    guard flags[.sideEffects] else { return wasWithdrawn ? nil : result }
+    let evidence = try history?.evidence(for: index)
+    switch evidence {
+    case .unsent: return nil
+    case .ended(let logged):
+      return (logged.members ?? []).reduce(result.setting("error", to: nil)) { $0.setting($1.key.string, to: $1.value) }
+    case .sent, nil: guard wasWithdrawn else { return result }
+    }
+    let hasAttempts = result["attempts"]?.int != 0
+    // A keyed task goes back into the queue when its node is lost, and that attempt is not counted.
+    if flags[.keyed] { return hasAttempts || ledger.record.coordinator == nil ? Self.unknown(result) : nil }
+    return hasAttempts && result["node"] != nil ? Self.unknown(result) : nil
+  }
+
+  private static func unknown(_ result: JSONValue) -> JSONValue {
+    let error = JSONValue.object {
+      $0.member("code", "lost")
+      $0.member("message", "the run ended before a response was stored, so the request may have taken effect")
+      $0.member("retryable", false)
+    }
+    return result.setting("status", to: .string("unknown")).setting("error", to: error)
+  }
+}

@@ -1,0 +1,52 @@
+import JSON
+import Loop
+
+/// Reads an embedded node's `AttemptLog`. After a crash, the journal knows only which tasks the node had been given.
+struct AttemptHistory {
+  enum Evidence {
+    case unsent
+    case sent
+    /// The members of its result.
+    case ended(JSONValue)
+  }
+
+  static let currentBoot = KernelFile.text(at: "/proc/sys/kernel/random/boot_id").split(separator: "\n").first
+    .map(String.init)
+
+  private let reader: LineFile.Reader
+  /// By index: the attempts that may have acted, and the offset of the last one's result.
+  private var tasks: [Int: (attempts: Int, result: Int?)] = [:]
+
+  /// Nil unless the log is known to be whole.
+  init?(at path: String, of round: JobRecord.Round) {
+    guard round.boot != nil, round.isDrained || round.boot == Self.currentBoot, let file = try? LineFile(path: path)
+    else { return nil }
+    self.init(file)
+  }
+
+  init?(_ file: LineFile) {
+    reader = LineFile.Reader(file)
+    var offset = 0
+    do {
+      while let line = try reader.nextLine() {
+        let record = try JSONValue.parse(line, depthLimit: JSONLimits.depth + 1)
+        if let index = record["start"]?.int {
+          tasks[index] = ((tasks[index]?.attempts ?? 0) + 1, nil)
+        } else if let index = record["no_effect"]?.int {
+          tasks[index]?.attempts -= 1
+        } else if let index = record["index"]?.int {
+          tasks[index]?.result = offset
+        } else {
+          return nil
+        }
+        offset += line.count + 1
+      }
+    } catch { return nil }
+  }
+
+  func evidence(for index: Int) throws(JobError) -> Evidence {
+    guard let task = tasks[index], task.attempts > 0 else { return .unsent }
+    guard let offset = task.result else { return .sent }
+    return .ended(JSONValue(trusted: try reader.line(at: offset)))
+  }
+}

@@ -1,0 +1,115 @@
+import JSON
+
+/// What `job.json` says of a job, apart from its rows.
+struct JobRecord: Equatable, Sendable {
+  /// One batch of a job, from before its submission until its results are stored.
+  struct Round: Equatable, Sendable {
+    /// Stored before the submission, so that the batch can be found after a crash.
+    var key: String
+    var batch: String?
+    /// `JobInput.fingerprint`; nil for a released job.
+    var fingerprint: Digest?
+    /// As JSON.
+    var limit: String
+    var settings = JobSettings()
+    /// Its tasks are copies from an earlier batch, in the order that they had there.
+    var isCopied = false
+    /// The boot in which the attempt log was last written. The log is not synced, so it does not outlast that.
+    var boot: String?
+    /// It was suspended with nothing in flight and its attempt log synced.
+    var isDrained = false
+    /// The job has cancelled it, to send the rest with other settings.
+    var isSuperseded = false
+  }
+
+  var id: String
+  /// RFC 3339.
+  var startedAt: String
+  var coordinator: String?
+  var journal = "journal-0"
+  var isFinished = false
+  /// It has run with `--only-new`, so it is not forgotten when it succeeds.
+  var keepsResults = false
+  /// Whether the output file has a successful result for every row of the run that wrote it.
+  var isOutputComplete = false
+  /// These three are the latest input's.
+  var requests = Digest()
+  var target = Digest()
+  var settings = JobSettings()
+  var idColumns: [String] = []
+  var idempotencyHeader: String?
+  /// `--at` as it was typed, and in RFC 3339.
+  var startText: String?
+  var startTime: String?
+  /// The `--resend` choice whose rows are queued. Repeating an interrupted command must not choose them again.
+  var resend: Digest?
+  var roundCount = 0
+  var round: Round?
+  /// The ended rounds since results first added tasks. Only their batches have those tasks.
+  var origins: [Round] = []
+}
+
+extension JobRecord {
+  init?(_ json: JSONValue) {
+    guard let id = json["id"]?.string, let startedAt = json["started_at"]?.string,
+      let journal = json["journal"]?.string, !journal.contains("/"), let requests = Digest(json: json["requests"]),
+      let target = Digest(json: json["target"]), let rounds = json["rounds"]?.integer(as: UInt32.self),
+      let origins = json["origins"]?.elements
+    else { return nil }
+    self.init(
+      id: id, startedAt: startedAt, coordinator: json["coordinator"]?.string, journal: journal,
+      isFinished: json["finished"]?.bool == true, keepsResults: json["keeps_results"]?.bool == true,
+      isOutputComplete: json["output_complete"]?.bool == true,
+      requests: requests, target: target, settings: JobSettings(json: json["settings"]),
+      idColumns: json["id_columns"]?.elements?.compactMap(\.string) ?? [],
+      idempotencyHeader: json["idempotency_header"]?.string, startText: json["at"]?.string,
+      startTime: json["start_at"]?.string, resend: Digest(json: json["resend"]), roundCount: Int(rounds),
+      round: json["round"].flatMap(Round.init), origins: origins.compactMap(Round.init))
+    guard self.origins.count == origins.count, (round == nil) == (json["round"] == nil) else { return nil }
+  }
+
+  func write(into object: inout JSONWriter) {
+    object.member("id", id)
+    object.member("started_at", startedAt)
+    object.member("coordinator", ifPresent: coordinator)
+    object.member("journal", journal)
+    object.member("finished", isFinished)
+    object.member("keeps_results", keepsResults)
+    object.member("output_complete", isOutputComplete)
+    object.member("requests", requests.text)
+    object.member("target", target.text)
+    object.member("settings", settings.json)
+    object.member("id_columns", idColumns)
+    object.member("idempotency_header", ifPresent: idempotencyHeader)
+    object.member("at", ifPresent: startText)
+    object.member("start_at", ifPresent: startTime)
+    object.member("resend", ifPresent: resend?.text)
+    object.member("rounds", roundCount)
+    object.member("round", ifPresent: round?.json)
+    object.array("origins") { for origin in origins { $0.value(origin.json) } }
+  }
+}
+
+extension JobRecord.Round {
+  fileprivate init?(_ json: JSONValue) {
+    guard let key = json["key"]?.string, let limit = json["limit"]?.string else { return nil }
+    self.init(
+      key: key, batch: json["batch"]?.string, fingerprint: Digest(json: json["fingerprint"]), limit: limit,
+      settings: JobSettings(json: json["settings"]), isCopied: json["copied"]?.bool == true, boot: json["boot"]?.string,
+      isDrained: json["drained"]?.bool == true, isSuperseded: json["superseded"]?.bool == true)
+  }
+
+  fileprivate var json: JSONValue {
+    .object {
+      $0.member("key", key)
+      $0.member("batch", ifPresent: batch)
+      $0.member("fingerprint", ifPresent: fingerprint?.text)
+      $0.member("limit", limit)
+      $0.member("settings", settings.json)
+      $0.member("copied", isCopied)
+      $0.member("boot", ifPresent: boot)
+      $0.member("drained", isDrained)
+      $0.member("superseded", isSuperseded)
+    }
+  }
+}

@@ -1,0 +1,159 @@
+import Glibc
+import JSON
+import Loop
+
+/// `OUTPUT.ignareo/`. The lock on the output file keeps other commands out of it.
+///
+///     job.json           the `JobRecord`, and which files count; replacing it commits a change
+///     rows-N             the `StoredRow`s
+///     results-N.ndjson   results and requests, appended
+///     attempts-N         the embedded node's log of round N
+///     journal-N/         the embedded coordinator's, while a round is open or results have added tasks
+///
+/// Guarded by: the task that runs the job.
+final class JobStore {
+  private static let format = 2
+  private static let prefixes = ["job.json", "rows-", "results-", "attempts-", "journal-"]
+  private static let rowBytes = MemoryLayout<StoredRow.Words>.size
+
+  let path: String
+  private var generation = 0
+  private var checksum = Digest()
+  private var resultsNumber = 0
+  private var resultsBytes = 0
+  private var openResults: LineFile?
+  /// The files that the committed record needs; nil while that is unknown, or has the released format.
+  private var needed: [String]?
+
+  init(path: String) { self.path = path }
+
+  func journal(of record: JobRecord) -> String { "\(path)/\(record.journal)" }
+  func attempts(of record: JobRecord) -> String { "\(path)/attempts-\(record.roundCount)" }
+  private var rowsPath: String { "\(path)/rows-\(generation)" }
+  private var resultsPath: String { "\(path)/results-\(resultsNumber).ndjson" }
+
+  private var corruption: JobError { JobError("\(path) is corrupt or of a newer version; \(JobError.freshAdvice)") }
+
+  func results() throws(JobError) -> LineFile {
+    if let openResults { return openResults }
+    guard mkdir(path, 0o700) == 0 || errno == EEXIST else { throw JobError(errno, "cannot create \(path)") }
+    let file = try LineFile(path: resultsPath, length: resultsBytes)
+    openResults = file
+    return file
+  }
+
+  // MARK: Reading
+
+  private func manifest() throws(JobError) -> JSONValue? {
+    guard let bytes = KernelFile.bytes(at: "\(path)/job.json", upTo: 64 << 20) else {
+      if errno == ENOENT { return nil }
+      throw JobError(errno, "cannot read \(path)/job.json")
+    }
+    do { return try JSONValue.parse(bytes) } catch { throw corruption }
+  }
+
+  /// For a job that is about to be discarded.
+  func readableRecord() -> JobRecord? { (try? manifest()).flatMap { JobRecord($0) ?? ReleasedState($0)?.record } }
+
+  /// Changes nothing on disk.
+  ///
+  /// - Parameter input: identifies the rows of a released job.
+  func load(for input: JobInput) throws(JobError) -> JobLedger? {
+    guard let json = try manifest() else { return nil }
+    if let released = ReleasedState(json) {
+      resultsNumber = released.resultsNumber ?? 0
+      if released.resultsNumber != nil { openResults = try LineFile(path: resultsPath) }
+      return try released.ledger(for: input, results: openResults)
+    }
+    guard json["format"]?.int == Self.format, let record = JobRecord(json), let sum = Digest(json: json["checksum"]),
+      let rows = json["rows"]?.integer(as: UInt32.self), let results = json["results"]?.int,
+      let bytes = json["results_bytes"]?.int
+    else { throw corruption }
+    (generation, checksum, resultsNumber, resultsBytes) = (Int(rows), sum, results, bytes)
+    let ledger = JobLedger(record: record, rows: try readRows(spare: input.count))
+    needed = files(of: record)
+    return ledger
+  }
+
+  /// - Parameter spare: capacity for new rows, which takes no memory until it is used.
+  private func readRows(spare: Int) throws(JobError) -> [StoredRow] {
+    let file = try LineFile(path: rowsPath)
+    let reader = LineFile.Reader(file)
+    var (rows, sum) = ([StoredRow](), Digest())
+    rows.reserveCapacity(file.byteCount / Self.rowBytes + spare)
+    while let piece = try reader.nextPiece() {
+      for offset in stride(from: 0, through: piece.count - Self.rowBytes, by: Self.rowBytes) {
+        let words = piece.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: offset, as: StoredRow.Words.self) }
+        guard let row = StoredRow(words) else { throw corruption }
+        rows.append(row)
+      }
+      sum = Self.checksum(of: piece, after: sum)
+    }
+    guard sum == checksum else { throw corruption }
+    return rows
+  }
+
+  private static func checksum(of bytes: [UInt8], after sum: Digest) -> Digest {
+    bytes.withUnsafeBytes { $0.bindMemory(to: UInt64.self).reduce(sum) { $0.appending(Digest(bits: $1)) } }
+  }
+
+  // MARK: Writing
+
+  func commit(_ ledger: JobLedger) throws(JobError) {
+    let (results, oldRows) = (try results(), rowsPath)
+    if results.byteCount != resultsBytes { try results.sync() }
+    (generation, checksum, resultsBytes, needed) = (generation + 1, Digest(), results.byteCount, nil)
+    unlink(rowsPath)
+    let file = try LineFile(path: rowsPath, length: 0)
+    for start in stride(from: 0, to: ledger.rows.count, by: 4_096) {
+      let piece = ledger.rows[start...].prefix(4_096).map(\.words).withUnsafeBytes { Array($0) }
+      checksum = Self.checksum(of: piece, after: checksum)
+      try file.append(piece: piece)
+    }
+    try file.sync()
+    try write(ledger.record)
+    unlink(oldRows)
+  }
+
+  /// For a ledger whose rows are those of the last load or commit.
+  func commitRecord(of ledger: JobLedger) throws(JobError) {
+    if needed == nil { try commit(ledger) } else { try write(ledger.record) }
+  }
+
+  private func write(_ record: JobRecord) throws(JobError) {
+    let json = JSONValue.object {
+      $0.member("format", Self.format)
+      record.write(into: &$0)
+      $0.member("rows", generation)
+      $0.member("checksum", checksum.text)
+      $0.member("results", resultsNumber)
+      $0.member("results_bytes", resultsBytes)
+    }
+    do { _ = try FileReplacement.write(json.bytes + [0x0a], to: "\(path)/job.json") } catch {
+      throw JobError("cannot store the job's state: \(error)")
+    }
+    needed = files(of: record)
+  }
+
+  private func files(of record: JobRecord) -> [String] {
+    ["\(path)/job.json", rowsPath, resultsPath] + (record.round == nil ? [] : [attempts(of: record)])
+      + (record.round == nil && record.origins.isEmpty ? [] : [journal(of: record)])
+  }
+
+  /// Only the record goes at once, so that an interrupted removal leaves no job that lacks its files.
+  func forget() {
+    unlink("\(path)/job.json")
+    (generation, resultsNumber, resultsBytes, openResults, needed) = (0, 0, 0, nil, [])
+  }
+
+  /// Deletes what the record does not need. The journal must be closed.
+  func prune() {
+    guard let needed else { return }
+    openResults?.truncate(to: resultsBytes)
+    for name in DirectoryListing.names(in: path)
+    where Self.prefixes.contains(where: name.hasPrefix) && !needed.contains("\(path)/\(name)") {
+      ScratchDirectory.remove("\(path)/\(name)")
+    }
+    if needed.isEmpty { rmdir(path) }
+  }
+}

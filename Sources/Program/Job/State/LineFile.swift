@@ -1,0 +1,146 @@
+import Glibc
+import Loop
+import Net
+
+/// Lines that are appended and read, in any number of passes. Few of them stay in memory.
+///
+/// Guarded by: the loop's thread, on which the command runs.
+package final class LineFile: @unchecked Sendable {
+  private static let pieceBytes = 256 << 10
+  /// A temporary one gets a file only beyond this size.
+  private static let memoryBytes = 8 << 20
+
+  private let name: String
+  private var descriptor: Int32?
+  private var fileBytes = 0
+  /// What follows the bytes in the file.
+  private var tail: [UInt8] = []
+
+  /// One without a name, which ends with the process.
+  package init() { name = "a temporary file in \(ScratchDirectory.parent) (set TMPDIR to use another directory)" }
+
+  /// - Parameter length: how much of it counts; appending overwrites the rest. Nil is all of it, and 0 creates it.
+  package init(path: String, length: Int? = nil) throws(JobError) {
+    name = path
+    let descriptor = open(path, O_CLOEXEC | O_RDWR | (length == 0 ? O_CREAT : 0), 0o600)
+    guard descriptor >= 0 else { throw JobError(errno, "cannot open \(path)") }
+    self.descriptor = descriptor
+    let size = lseek(descriptor, 0, SEEK_END)
+    fileBytes = length ?? size
+    guard (0...size).contains(fileBytes) else { throw JobError("\(path) is truncated; \(JobError.freshAdvice)") }
+  }
+
+  deinit { if let descriptor { close(descriptor) } }
+
+  package var byteCount: Int { fileBytes + tail.count }
+
+  /// - Parameter line: without its line break.
+  package func append(_ line: ArraySlice<UInt8>) throws(JobError) {
+    tail += line
+    tail.append(0x0a)
+    try flushIfFull()
+  }
+
+  package func append(piece: [UInt8]) throws(JobError) {
+    tail += piece
+    try flushIfFull()
+  }
+
+  private func flushIfFull() throws(JobError) {
+    if tail.count >= (descriptor == nil ? Self.memoryBytes : Self.pieceBytes) { try flush() }
+  }
+
+  func sync() throws(JobError) {
+    try flush()
+    guard let descriptor, fdatasync(descriptor) != 0 else { return }
+    throw JobError(errno, "cannot write \(name)")
+  }
+
+  /// Forgets what was appended beyond that length.
+  func truncate(to length: Int) {
+    tail = Array(tail.prefix(max(0, length - fileBytes)))
+    fileBytes = min(fileBytes, length)
+    if let descriptor { _ = ftruncate(descriptor, fileBytes) }
+  }
+
+  private func flush() throws(JobError) {
+    let descriptor = if let descriptor { descriptor } else { try createTemporary() }
+    self.descriptor = descriptor
+    var rest = tail[...]
+    while !rest.isEmpty {
+      let count = rest.withUnsafeBytes { pwrite(descriptor, $0.baseAddress, $0.count, fileBytes + rest.startIndex) }
+      guard count > 0 || errno == EINTR else { throw JobError(errno, "cannot write \(name)") }
+      rest = rest.dropFirst(max(0, count))
+    }
+    fileBytes += tail.count
+    tail.removeAll(keepingCapacity: true)
+  }
+
+  private func createTemporary() throws(JobError) -> Int32 {
+    var path = Array("\(ScratchDirectory.parent)/ignareo-XXXXXX".utf8CString)
+    let descriptor = mkstemp(&path)
+    guard descriptor >= 0 else { throw JobError(errno, "cannot create \(name)") }
+    unlink(path)
+    _ = fcntl(descriptor, F_SETFD, FD_CLOEXEC)
+    return descriptor
+  }
+
+  /// Empty at the end.
+  private func piece(at offset: Int, before end: Int) throws(JobError) -> ArraySlice<UInt8> {
+    let limit = min(Self.pieceBytes, end - offset)
+    guard limit > 0 else { return [] }
+    guard offset < fileBytes, let descriptor else { return tail.dropFirst(offset - fileBytes).prefix(limit) }
+    var piece = [UInt8](repeating: 0, count: min(limit, fileBytes - offset))
+    let count = pread(descriptor, &piece, piece.count, offset)
+    guard count > 0 else { throw JobError(count < 0 ? errno : EIO, "cannot read \(name)") }
+    return piece[..<count]
+  }
+
+  /// One pass over a file.
+  ///
+  /// Guarded by: the loop's thread, on which the command runs.
+  package final class Reader: @unchecked Sendable {
+    private let file: LineFile
+    private var offset: Int
+    private let end: Int
+    private var unread: ArraySlice<UInt8> = []
+    /// Small after a seek, so that reading in random order stays cheap.
+    private var readAhead = LineFile.pieceBytes
+
+    package init(_ file: LineFile, bytes: Range<Int> = 0..<Int.max) {
+      (self.file, offset, end) = (file, bytes.lowerBound, bytes.upperBound)
+    }
+
+    /// Any number of bytes; nil at the end. Do not mix it with `nextLine`.
+    package func nextPiece() throws(JobError) -> [UInt8]? {
+      let piece = try file.piece(at: offset, before: min(end, offset + readAhead))
+      (offset, readAhead) = (offset + piece.count, min(2 * readAhead, LineFile.pieceBytes))
+      return piece.isEmpty ? nil : Array(piece)
+    }
+
+    func line(at start: Int) throws(JobError) -> ArraySlice<UInt8> {
+      if (offset - unread.count...offset).contains(start) {
+        unread = unread.suffix(offset - start)
+      } else {
+        (offset, unread, readAhead) = (start, [], 512)
+      }
+      guard let line = try nextLine() else { throw JobError("\(file.name) is truncated; \(JobError.freshAdvice)") }
+      return line
+    }
+
+    /// Without its line break; nil at the end.
+    package func nextLine() throws(JobError) -> ArraySlice<UInt8>? {
+      var searched = 0
+      while true {
+        if let end = LineSplitter.lineBreak(in: unread, from: unread.startIndex + searched) {
+          defer { unread = unread[(end + 1)...] }
+          return unread[..<end]
+        }
+        guard let piece = try nextPiece() else { return nil }
+        searched = unread.count
+        if unread.startIndex > 0 { unread = Array(unread)[...] }
+        unread += piece
+      }
+    }
+  }
+}

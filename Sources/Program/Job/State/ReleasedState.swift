@@ -1,0 +1,122 @@
+import Coordinator
+import Fetch
+import JSON
+
+/// A state directory of commit bcc77c34 (format 1). It has one digest for all tasks, so its rows can be identified only
+/// by an input that begins with the same tasks.
+struct ReleasedState {
+  private(set) var record: JobRecord
+  /// Of the file with one result for each task; nil during the first round.
+  let resultsNumber: Int?
+  private let digest: String
+  private let succeeded: String?
+  private let isRepeatable: Bool
+  private let hasGrown: Bool
+
+  init?(_ json: JSONValue) {
+    guard json["format"]?.int == 1, let digest = json["input"]?.string, let key = json["idempotency_key"]?.string,
+      let number = json["round"]?.integer(as: UInt16.self).map(Int.init), let startedAt = json["started_at"]?.string
+    else { return nil }
+    let (failed, grownIn) = (json["failed"]?.int, json["grown_in_round"]?.int)
+    (self.digest, succeeded) = (digest, json["succeeded"]?.string)
+    (isRepeatable, hasGrown) = (json["repeatable"]?.bool == true, grownIn != nil)
+    resultsNumber = failed != nil ? number : number > 0 ? number - 1 : nil
+    record = JobRecord(
+      id: key, startedAt: startedAt, coordinator: json["coordinator"]?.string, journal: "journal-\(grownIn ?? number)",
+      isFinished: failed != nil, isOutputComplete: failed == 0, roundCount: number + 1)
+    var round = JobRecord.Round(
+      key: key, batch: json["batch"]?.string, limit: json["limit"]?.text ?? "null", isCopied: hasGrown)
+    if failed == nil { (record.round, round.batch) = (round, json["retry_of"]?.string) }
+    // That release deleted the journal of a job without errors.
+    if hasGrown, failed != 0 { record.origins = [round] }
+  }
+
+  func ledger(for input: JobInput, results: LineFile?) throws(JobError) -> JobLedger {
+    var ledger = JobLedger(record: record)
+    if record.isFinished, isRepeatable, !input.job.continuesFinishedJob { return ledger }
+    var matched = try matchingPrefix(of: input)
+    if matched == nil { matched = try correctedCount(of: input, results) }
+    guard let count = matched else {
+      throw .refusal(
+        "an older version started this job at \(record.startedAt) with other tasks. Repeat that command once with "
+          + "--first 0, which sends nothing; after that, rows and credentials may change. \(JobError.freshAdvice)")
+    }
+    for (position, row) in input.rows.prefix(count).enumerated() {
+      var stored = StoredRow(
+        content: row.content, request: row.request, position: Int32(position), echo: row.echo, flags: .staleEcho)
+      (stored.flags[.sideEffects], stored.flags[.nonRepeatable]) = (row.hasSideEffects, row.isNonRepeatable)
+      stored.flags[.inRound] = results == nil
+      ledger.rows.append(stored)
+    }
+    if let results { try read(results, into: &ledger) }
+    // The digest covers these settings, and no others.
+    let settings = JobSettings(values: input.sharedParts.filter { $0.key == .credentials || $0.key == .filters })
+    (ledger.record.settings, ledger.record.target) = (settings, input.target)
+    ledger.record.round?.settings = settings
+    for index in ledger.record.origins.indices { ledger.record.origins[index].settings = settings }
+    if count == input.count { ledger.record.requests = input.requests }
+    return ledger
+  }
+
+  private func read(_ results: LineFile, into ledger: inout JobLedger) throws(JobError) {
+    let reader = LineFile.Reader(results)
+    let corruption = JobError("the job's stored results are corrupt; \(JobError.freshAdvice)")
+    var (number, offset) = (0, 0)
+    while let line = try reader.nextLine() {
+      guard let result = try? JSONValue.parse(line), result["index"]?.int == number else { throw corruption }
+      if number == ledger.rows.count {
+        ledger.rows.append(StoredRow(flags: isRepeatable ? .added : [.added, .sideEffects]))
+      }
+      var row = ledger.rows[number]
+      row.take(result, at: offset)
+      // Later rounds renumbered their results.
+      if resultsNumber == 0 { row.index = Int32(number) }
+      if record.round != nil, row.outcome.isHarmlessFailure, !hasGrown || row.outcome != .invalid {
+        row.flags.formUnion([.queued, .inRound])
+      }
+      ledger.rows[number] = row
+      (number, offset) = (number + 1, offset + line.count + 1)
+    }
+    guard number == ledger.rows.count else { throw corruption }
+  }
+
+  private func matchingPrefix(of input: JobInput) throws(JobError) -> Int? {
+    let tasks = LineFile.Reader(input.lines)
+    var (sum, count) = (BodyDigest(), 0)
+    sum.take(slice: ArraySlice((input.job.saveLocation ?? "").utf8))
+    while let task = try tasks.nextLine() {
+      Self.add(JSONValue(trusted: task), to: &sum)
+      count += 1
+      if sum.text == digest { return count }
+    }
+    return nil
+  }
+
+  /// `--retry-failed` allowed changes to the rows that had failed.
+  private func correctedCount(of input: JobInput, _ results: LineFile?) throws(JobError) -> Int? {
+    guard input.job.resend.safeFailures, let succeeded, let results else { return nil }
+    let (tasks, reader) = (LineFile.Reader(input.lines), LineFile.Reader(results))
+    var sum = BodyDigest()
+    while let task = try tasks.nextLine() {
+      guard let result = try reader.nextLine().flatMap({ try? JSONValue.parse($0) }) else { return nil }
+      if result["status"]?.isString("ok") == true { Self.add(JSONValue(trusted: task), to: &sum) }
+    }
+    return try reader.nextLine() == nil && sum.text == succeeded ? input.count : nil
+  }
+
+  private static func add(_ task: JSONValue, to sum: inout BodyDigest) {
+    sum.take(slice: ArraySlice("\n\(task["task"]?.string ?? "")".utf8))
+    guard let args = task["args"] else { return }
+    if FetchKind(task: task) == .flow, let last = args.members?.last, last.key == FlowOverrides.name {
+      return sum.take(slice: args.bytes[..<last.key.raw.startIndex].dropLast(2) + "}".utf8)
+    }
+    guard FetchKind(task: task) == .http else { return sum.take(slice: args.bytes) }
+    args.forEachMember { key, value in
+      guard !["want", "proxy", "timeout_s", "max_body_bytes"].contains(key.string) else { return }
+      sum.take(slice: ArraySlice("\n\(key.string):".utf8))
+      if key == "save", value["job"] != nil { return sum.take(slice: value.setting("job", to: nil).bytes) }
+      guard key == "next", value.kind == .object else { return sum.take(slice: value.bytes) }
+      for name in ["by", "while", "max_pages"] { sum.take(slice: (value[name] ?? .null).bytes) }
+    }
+  }
+}

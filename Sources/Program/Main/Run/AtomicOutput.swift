@@ -1,0 +1,83 @@
+import Glibc
+import JSON
+import Job
+import Loop
+import Messages
+
+/// A job's output file, which is written under another name and then renamed.
+///
+/// Guarded by: the loop's thread, on which the command runs.
+final class AtomicOutput: JobOutput {
+  private let choice: OutputChoice
+  /// Both files stay open and locked until the command ends.
+  private let current: OutputFile
+  private var replacement: OutputFile?
+  private var writer: ResultWriter?
+  /// Without symbolic links, which a rename would replace.
+  private let directory: Substring
+  private let name: Substring
+  /// Those of the results in it.
+  private(set) var warnings = WarningCounts()
+
+  init(_ choice: OutputChoice, _ current: OutputFile) {
+    let resolved = realpath(choice.path ?? "", nil)
+    defer { free(resolved) }
+    let path = resolved.map { String(cString: $0) } ?? choice.path ?? ""
+    let start = path.lastIndex(of: "/").map(path.index(after:)) ?? path.startIndex
+    (self.choice, self.current, directory, name) = (choice, current, path[..<start], path[start...])
+  }
+
+  deinit { if replacement != nil { unlink(temporary) } }
+
+  private var path: String { "\(directory)\(name)" }
+  private var temporary: String { "\(directory).\(name).part" }
+
+  var isEmpty: Bool { current.isEmpty }
+  var outputWarnings: WarningCounts { writer?.warnings ?? WarningCounts() }
+  var written: OutputFile { replacement ?? current }
+
+  func begin() throws {
+    unlink(temporary)
+    let file = try OutputFile(temporary)
+    file.copyAccess(of: current)
+    file.begin()
+    (replacement, writer) = (file, ResultWriter(choice, file))
+  }
+
+  func add(_ result: ArraySlice<UInt8>) {
+    writer?.add(result)
+    // They are a result's last member.
+    guard result.dropLast().last == UInt8(ascii: "]"), let list = JSONValue(trusted: result)["warnings"] else { return }
+    warnings.add(TaskWarnings(json: list))
+  }
+
+  func keepPrevious() throws {
+    guard !current.isEmpty else { return }
+    let dot = name.dropFirst().lastIndex(of: ".") ?? name.endIndex
+    let previous = "\(name[..<dot]).previous\(name[dot...])"
+    unlink(directory + previous)
+    if link(path, directory + previous) != 0 {
+      let copy = try OutputFile(directory + previous)
+      copy.copyAccess(of: current)
+      try Self.copy(path, to: copy)
+    }
+    Terminal.say("this output is incomplete, so the last complete one is kept as \(Table.printable(previous))")
+  }
+
+  func publish() throws {
+    writer?.end()
+    try replacement?.sync()
+    current.keep()
+    guard rename(temporary, path) != 0 else { return _ = FileReplacement.syncFolder(of: path) }
+    // A file that is mounted into a container cannot be replaced.
+    guard errno == EBUSY || errno == EPERM else { throw Failure(errno, "cannot replace \(path)") }
+    try Self.copy(temporary, to: current)
+  }
+
+  private static func copy(_ path: String, to file: OutputFile) throws {
+    let reader = LineFile.Reader(try LineFile(path: path))
+    file.begin()
+    while let piece = try reader.nextPiece() { file.write(piece) }
+    try file.sync()
+  }
+}

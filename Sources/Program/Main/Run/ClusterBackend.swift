@@ -1,0 +1,274 @@
+import Clockwork
+import HTTP
+import Ignareo
+import JSON
+import Job
+import Loop
+import Messages
+import Net
+import Role
+
+/// Runs a job's batches through a coordinator's API, on a cluster or on one that it embeds.
+///
+/// Guarded by: the loop's thread, on which the command runs.
+final class ClusterBackend: JobBackend, @unchecked Sendable {
+  /// The default of `max_body_bytes`, by which the results' need for memory is estimated.
+  private static let resultBytes = 1 << 20
+  private static let defaultTimeout = Duration.seconds(60)
+  /// For a result to reach the journal after its request has ended.
+  private static let drainMargin = Duration.seconds(5)
+  private static let cancelTime = Duration.seconds(300)
+
+  private let plan: RunPlan
+  private let tasks: JobInput
+  private let inputName: String
+  private let client: ClusterClient
+  private let interruption: Interruption
+  private let attemptLog = AttemptLog()
+  private var cluster: EmbeddedCluster?
+  private var isConnected = false
+  private var scratch: String?
+  private var submitted: (batch: String, at: Instant)?
+  /// The last batch that was followed to its end, and how long it took if this command submitted it.
+  private(set) var ended: (document: JSONValue, status: BatchStatus, took: Duration?)?
+
+  init(_ plan: RunPlan, _ tasks: JobInput, inputName: String, _ client: ClusterClient, _ interruption: Interruption) {
+    (self.plan, self.tasks, self.inputName) = (plan, tasks, inputName)
+    (self.client, self.interruption) = (client, interruption)
+  }
+
+  private var drainTime: Duration { (tasks.longestTimeout ?? Self.defaultTimeout) + Self.drainMargin }
+
+  func isAt(_ coordinator: String?) -> Bool {
+    CoordinatorGroup.overlap(coordinator, plan.node == nil ? client.group.text : nil)
+  }
+
+  // MARK: The embedded cluster
+
+  func open(journal: String) async throws { try await start(journal: journal) }
+
+  func openWithoutState() async throws {
+    if let node = plan.node, tasks.mayGrow || tasks.count > node.cluster.memory / 2 / Self.resultBytes {
+      do { scratch = try ScratchDirectory.create() } catch { throw Failure("cannot \(error)") }
+    }
+    try await start(journal: scratch)
+  }
+
+  private func start(journal: String?) async throws {
+    guard cluster == nil, var node = plan.node else { return }
+    if !plan.submit.source.isDryRun { node.stores = try plan.submit.request.embeddedStores() }
+    if plan.job.stateDirectory != nil { node.attemptLog = attemptLog }
+    cluster = try await EmbeddedCluster(node, journal: journal)
+  }
+
+  func logAttempts(to path: String) { attemptLog.open(path) }
+
+  private func connect() { if !exchange(&isConnected, with: true) { cluster?.connect() } }
+
+  func close() async {
+    await cluster?.close()
+    if let scratch { ScratchDirectory.remove(scratch) }
+  }
+
+  // MARK: Submitting
+
+  func lookUp(key: String) async throws -> KeyLookup {
+    let page = try await interruption.allowed { [client] in
+      try await client.ask("/batches?limit=1&idempotency_key=\(PercentEncoding.encoded(key))")
+    }
+    guard page["idempotency_key"] != nil else { return .unsupported }
+    return page["batches"]?.elements?.first?["id"]?.string.map(KeyLookup.batch) ?? .unused
+  }
+
+  func submit(_ request: BatchRequest) async throws -> String {
+    let start = MonotonicClock.now
+    let (document, isNew): Upload.Answer
+    do {
+      // A connected node starts on the batch at once, so only `follow` may stop for a signal.
+      (document, isNew) =
+        if isConnected, cluster != nil { try await post(request) } else {
+          try await interruption.allowed { [self] in try await post(request) }
+        }
+    } catch let failure as Failure {
+      // Without a response, the batch may be there; its idempotency key finds it on the next run.
+      if [.interrupted, .unreachable].contains(failure.status) || failure.code == "key_in_use" { throw failure }
+      throw BatchRejection(Self.explained(failure))
+    }
+    guard let batch = BatchStatus(document) else { throw Failure.notACoordinator(client.base) }
+    if plan.node == nil { Terminal.say("batch \(batch.id): \(Quantity.counted(batch.total, "task"))") }
+    submitted = (batch.id, start)
+    if !isNew, request.key == plan.submit.idempotencyKey { Terminal.say("an earlier run with this key created it") }
+    if !isNew { try await resume(batch.id, isRetry: request.isRetry, changesLimit: false) }
+    return batch.id
+  }
+
+  private func post(_ request: BatchRequest) async throws(Failure) -> Upload.Answer {
+    let submit = plan.submit
+    var retry: HTTPClientRequest
+    switch request.tasks {
+    case .lines(let lines):
+      // Not for the rows that keep their results, whose files may be gone.
+      let reader = LineFile.Reader(lines)
+      while let line = try Failure.wrapping(reader.nextLine) {
+        try submit.request.checkFiles(ofTask: JSONValue(trusted: line))
+      }
+      if let time = request.earlierStart {
+        Terminal.say("the tasks keep their start time, \(time)")
+      } else if let note = submit.request.startNote {
+        Terminal.say(note)
+      }
+      let target = UploadTarget.batches(
+        isOpen: submit.isOpen, resultsTo: submit.resultsTo, stopAfter: plan.stopAfter(isRetry: request.isRetry),
+        inherit: request.inherits)
+      return try await Upload(
+        client, InputFile(holding: "".utf8, name: inputName), submit.source.order, name: submit.name,
+        idempotencyKey: request.key, sums: submit.summaryBy, secrets: submit.secrets, to: target
+      ).send(lines)
+    case .copies(let batch, let body):
+      retry = client.request(
+        "/batches/\(batch)/retry?listed=true&inherit=\(request.inherits ?? batch)", method: "POST",
+        headers: ["Content-Type": "application/json"], body: .bytes(Array(body.bytes)))
+    case .resendable(let batch):
+      retry = client.request("/batches/\(batch)/retry?status=error,cancelled&resendable=true", method: "POST")
+    }
+    (retry.headers["Idempotency-Key"], retry.timeout) = (request.key, nil)
+    SecretFlag.attach(submit.secrets, to: &retry)
+    return (try await client.ask(retry), true)
+  }
+
+  private static func explained(_ failure: Failure) -> Failure {
+    guard failure.code == "no_batch" else { return failure }
+    return Failure("the batch that has this job's tasks no longer exists; \(JobError.freshAdvice)")
+  }
+
+  // MARK: Controlling
+
+  private func status(of id: String) async throws(Failure) -> BatchStatus {
+    let document: JSONValue
+    do { document = try await client.ask("/batches/\(id)") } catch { throw Self.explained(error) }
+    guard let batch = BatchStatus(document) else { throw .notACoordinator(client.base) }
+    return batch
+  }
+
+  func state(of id: String) async throws -> BatchState {
+    let batch = if let ended, ended.status.id == id { ended.status } else { try await status(of: id) }
+    return BatchState(submitted: batch.total - batch.added, added: batch.added, ok: batch.ok, hasEnded: batch.hasEnded)
+  }
+
+  func resume(_ id: String, isRetry: Bool, changesLimit: Bool) async throws {
+    let batch = try await status(of: id)
+    guard !batch.hasEnded else { return }
+    if submitted?.batch != id {
+      let total = Quantity.counted(batch.total, "task") + (batch.isGrowing ? " so far" : "")
+      Terminal.say("\(Quantity.count(batch.done)) of \(total) have their results")
+    }
+    let change = JSONValue.object {
+      $0.member("paused", false)
+      $0.member("stop_after", plan.stopAfter(isRetry: isRetry))
+      if !plan.submit.secrets.isEmpty { $0.member("secrets", plan.submit.secrets.json) }
+      if changesLimit { $0.object("limits") { $0.member(BatchOverride.everyKey, plan.job.limit) } }
+    }
+    try await apply(change, to: id)
+  }
+
+  private func apply(_ change: JSONValue, to id: String) async throws(Failure) {
+    do { _ = try await client.change(id, change) } catch { if error.code != "batch_ended" { throw error } }
+  }
+
+  func drain(_ id: String) async throws {
+    guard try await !status(of: id).isInDoubt else {
+      throw Failure("the batch \(id) is in doubt, so its unsent rows are not known; see `ignareo why \(id)`")
+    }
+    try await apply(.object { $0.member("paused", true) }, to: id)
+    try await wait(for: id, within: drainTime) { $0.running == 0 }
+  }
+
+  func cancel(_ id: String) async throws {
+    // An embedded node must report before the tasks that it had can end, and must not get others.
+    try await apply(.object { $0.member("paused", true) }, to: id)
+    connect()
+    try await client.order("/batches/\(id)", method: "DELETE")
+    try await wait(for: id, within: Self.cancelTime) { $0.hasEnded && $0.finishedAt != nil }
+  }
+
+  private func wait(for id: String, within patience: Duration, until isDone: @escaping @Sendable (BatchStatus) -> Bool)
+    async throws
+  {
+    connect()
+    let deadline = MonotonicClock.now + patience
+    try await interruption.allowed { [self] in
+      while case let batch = try await status(of: id), !isDone(batch) {
+        guard MonotonicClock.now < deadline else {
+          throw Failure(
+            "the last run still has \(Quantity.counted(batch.running, "task")) in flight; repeat this later")
+        }
+        try await client.loop.sleep(for: .milliseconds(cluster == nil ? 100 : 10))
+      }
+    }
+  }
+
+  func discard(_ id: String, at coordinator: String) async {
+    if isAt(coordinator), (try? await client.order("/batches/\(id)", method: "DELETE")) != nil { return }
+    Terminal.say("the discarded run is still at \(coordinator); `ignareo cancel \(id)` ends it")
+  }
+
+  // MARK: Following
+
+  func follow(_ id: String) async throws -> BatchEnding { try await follow(id, streamingTo: nil) }
+
+  /// - Parameter stream: gets the results as they arrive, in a job without state.
+  func follow(_ id: String, streamingTo stream: OutputFile?) async throws -> BatchEnding {
+    connect()
+    guard !plan.submit.detach else {
+      Terminal.write(id + "\n", orSay: "batch \(id) was accepted and continues")
+      return .detached
+    }
+    do {
+      let (document, status) = try await interruption.allowed { [self] in
+        let followed = FollowedBatch(client, id)
+        guard let stream else {
+          return try await followed.end(checking: plan.submit.output, waitsForDisk: tasks.hasSideEffects)
+        }
+        guard tasks.hasSideEffects else { return try await followed.end(plan.submit.output, stream) }
+        // This is the only chance to report what was executed.
+        return try await followed.end(plan.submit.output, stream) { [self] in _ = await pause(id) }
+      }
+      if let damage = status.damage { Terminal.say("the journal is corrupt: \(damage)") }
+      ended = (document, status, submitted.flatMap { $0.batch == id ? MonotonicClock.now - $0.at : nil })
+      return .ended
+    } catch let cause as Failure where cause.status == .interrupted || cause.code == ProgressFollower.stopped {
+      if stream != nil, cluster == nil { await discard(id, at: client.group.text) }
+      return .suspended(cause: cause, isDrained: stream == nil ? await pause(id) : false)
+    }
+  }
+
+  /// Stops sending, and lets an embedded node finish the requests that must not be repeated.
+  ///
+  /// - Returns: whether nothing is in flight.
+  private func pause(_ id: String) async -> Bool {
+    var running: Int?
+    do throws(Failure) {
+      if tasks.hasTimedFlows {
+        Terminal.say("cancelling the batch, because a pause would not stop the flows that wait for their time")
+        try await client.order("/batches/\(id)", method: "DELETE")
+      } else {
+        running = try await client.setPaused(true, id)["running"]?.int
+      }
+    } catch { if error.code != "batch_ended" { Terminal.say("\(error)") } }
+    guard let cluster, tasks.hasSideEffects else { return running == 0 }
+    if running ?? 0 > 0 {
+      Terminal.say("waiting for the requests in flight; after another Ctrl-C their outcome would be unknown")
+    }
+    await cluster.settle(within: drainTime)
+    return (try? await status(of: id)).map { $0.hasEnded || $0.isPaused && $0.running == 0 } ?? false
+  }
+
+  func readResults(of id: String, _ body: @escaping (ArraySlice<UInt8>) throws -> Void) async throws {
+    var failure: (any Error)?
+    let reader = ResultReader(client, id, after: 0, isInOrder: true) { line in
+      do { if failure == nil { try body(line) } } catch { failure = error }
+    }
+    try await reader.read(follow: false)
+    if let failure { throw failure }
+  }
+}

@@ -1,0 +1,85 @@
+import Job
+
+/// What `run` prints about a job's events.
+struct JobMessages: Sendable {
+  let job: JobDescription
+  let output: String
+  let mayGrow: Bool
+
+  private func rows(_ count: Int) -> String { Quantity.counted(count, mayGrow ? "task" : "row") }
+
+  var nothingToResend: String {
+    "no failed tasks are recorded for \(output), so nothing was sent; --fresh runs everything again"
+  }
+
+  func lines(for event: JobEvent) -> [String] {
+    switch event {
+    case .resuming(let startedAt): return ["resuming the job that started at \(startedAt)"]
+    case .addedTasksKeepSettings:
+      return ["an older version has these tasks, so only new secrets, --limit and --stop-after apply"]
+    case .planned(let summary) where summary.toSend == 0:
+      let advice =
+        job.sendsOnlyNew || !job.resend.isEmpty || job.first != nil
+        ? "" : ". --retry-failed reruns the errors that are safe to resend; --fresh sends everything again"
+      return ["nothing to send; writing the stored results of \(rows(summary.kept))\(advice)"] + notes(summary)
+    case .planned(let summary):
+      let again = summary.resent > 0 ? " (\(Quantity.count(summary.resent)) again)" : ""
+      return ["sending \(rows(summary.toSend))\(again), and keeping the results of \(Quantity.count(summary.kept))"]
+        + notes(summary)
+    }
+  }
+
+  private func notes(_ summary: RerunSummary) -> [String] {
+    var notes: [String] = []
+    if !summary.changedSettings.isEmpty {
+      notes.append(
+        "changed: \(summary.changedSettings.joined(separator: ", ")); that applies only to what is still to run")
+    }
+    if summary.changed > 0 {
+      notes.append("--only-new keeps the old results of \(rows(summary.changed)) whose request has changed")
+    }
+    if summary.removed > 0 {
+      notes.append("\(rows(summary.removed)) left the input and so the output; a row that returns has its result again")
+    }
+    if summary.unsafe > 0 {
+      notes.append(
+        "\(Quantity.count(summary.unsafe)) may have taken effect without succeeding; only --resend sends such rows again"
+      )
+    }
+    return notes
+  }
+
+  func dryRun(_ summary: RerunSummary, shown: Int) -> [String] {
+    let sample = shown > 0 && summary.toSend > shown ? ", the first \(shown) of them above" : ""
+    let kept = summary.kept > 0 ? ", skip \(Quantity.count(summary.kept)) with a result" : ""
+    let later = summary.postponed > 0 ? ", leave \(Quantity.count(summary.postponed)) for a run without --first" : ""
+    return notes(summary) + [
+      "would run \(Quantity.counted(summary.toSend, "task"))\(sample)\(kept)\(later); nothing was sent"
+    ]
+  }
+
+  func progress(_ totals: JobTotals) -> String {
+    let total = Quantity.counted(totals.results + totals.pending, "result") + (mayGrow ? " known so far" : "")
+    return "\(Quantity.count(totals.results)) of \(total) are in \(output)."
+  }
+
+  /// - Parameter repeatsCounts: the summary has covered only a part of the job.
+  func ending(_ totals: JobTotals, repeatsCounts: Bool) -> [String] {
+    var lines: [String] = []
+    if repeatsCounts {
+      lines.append("\(output) now has \(Quantity.count(totals.ok)) ok of \(Quantity.counted(totals.results, "result"))")
+    }
+    if totals.worthRetrying > 0 {
+      lines.append("\(Quantity.counted(totals.worthRetrying, "error")) may be transient: rerun with --retry-failed")
+    }
+    if totals.unknown > 0 {
+      lines.append(
+        "\(rows(totals.unknown)) with the status unknown may have taken effect. Check at the server, and list the ids "
+          + "of the missing ones for --resend @FILE; --resend unknown sends all of them, and may repeat their effects")
+    }
+    if let first = job.first, totals.pending > 0 {
+      lines.append("stopped at --first \(first); without it, the command sends the other \(rows(totals.pending))")
+    }
+    return lines
+  }
+}

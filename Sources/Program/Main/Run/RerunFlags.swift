@@ -1,0 +1,70 @@
+import Flags
+import Glibc
+import HTTP
+import Job
+import Loop
+
+/// The flags that say what repeating a job does.
+enum RerunFlags {
+  private static let idFileBytes = 256 << 20
+
+  static let flags = [
+    Flag("first", .value("N"), "run only the first N rows; a later run sends the rest", isFromEnvironment: false),
+    Flag(
+      "only-new", .toggle, "skip rows that have succeeded, also if they changed or are repeatable",
+      isFromEnvironment: false),
+    Flag(
+      "id-column", .value("NAME"), "the column that identifies a row (default: all its cells)", isFromEnvironment: false
+    ),
+    Flag(
+      "retry-failed", .toggle, "rerun the failed tasks that are safe to resend, and merge their results",
+      isFromEnvironment: false),
+    Flag(
+      "resend", .repeated("unknown|failed|@FILE"),
+      "send these rows, or the ids in FILE, again; this may repeat their effects", isFromEnvironment: false),
+    Flag(
+      "idempotency-header", .value("NAME"),
+      "send a key for each row, and retry after a crash or a 5xx for up to 23 hours", isFromEnvironment: false),
+    Flag("fresh", .toggle, "discard the state of an earlier run, and send everything again", isFromEnvironment: false),
+  ]
+
+  static func read(_ flags: ScannedFlags, into job: inout JobDescription) throws(UsageError) {
+    (job.isFresh, job.sendsOnlyNew) = (flags.has("fresh"), flags.has("only-new"))
+    (job.first, job.idColumn) = (try flags.integer("first", in: 0...1_000_000_000), flags.text("id-column"))
+    (job.idempotencyHeader, job.resend.safeFailures) = (flags.text("idempotency-header"), flags.has("retry-failed"))
+    if let name = job.idempotencyHeader, !HTTPHeaders.isName(name) {
+      throw flags.error("idempotency-header", "takes a header's name, such as Idempotency-Key")
+    }
+    for choice in flags.texts("resend") {
+      switch choice {
+      case "unknown": job.resend.unknown = true
+      case "failed": job.resend.failed = true
+      case _ where choice.hasPrefix("@"): job.resend.ids.formUnion(try ids(in: String(choice.dropFirst()), flags))
+      default: throw flags.error("resend", "takes unknown, failed, or @FILE with one id per line")
+      }
+    }
+    if job.isFresh, let flag = ["retry-failed", "resend"].first(where: flags.has) {
+      throw flags.error(flag, "and --fresh are mutually exclusive")
+    }
+    if job.isFresh, job.batchKey != nil {
+      throw flags.error("fresh", "would get the earlier batch of --idempotency-key again; leave the key out")
+    }
+    if job.stateDirectory == nil, let flag = ["retry-failed", "resend", "only-new"].first(where: flags.has) {
+      throw flags.error(flag, "needs the same --output file in every run, next to which the job is remembered")
+    }
+  }
+
+  private static func ids(in path: String, _ flags: ScannedFlags) throws(UsageError) -> [String] {
+    guard let bytes = KernelFile.bytes(at: path, upTo: idFileBytes) else {
+      throw flags.error("resend", "cannot read '\(Table.printable(path))': \(String(cString: strerror(errno)))")
+    }
+    let ids = bytes.dropFirst(bytes.starts(with: ResultRows.byteOrderMark) ? 3 : 0).split(separator: 0x0a).compactMap {
+      line in
+      line.lastIndex { $0 > 0x20 }.map { String(decoding: line[...$0].drop { $0 <= 0x20 }, as: UTF8.self) }
+    }
+    guard !ids.isEmpty, bytes.count < idFileBytes else {
+      throw flags.error("resend", "'\(Table.printable(path))' must list ids, one per line, in less than 256 MiB")
+    }
+    return ids
+  }
+}

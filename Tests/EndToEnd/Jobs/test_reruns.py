@@ -1,0 +1,304 @@
+"""What repeating a job sends after its input, flags or luck have changed. Everything is counted at the server."""
+
+import asyncio
+import collections
+import json
+import os
+import pathlib
+import random
+import signal
+import uuid
+
+import pytest
+from harness import Site, finish, ignareo, post, results, start, table, write
+
+
+class Shop(Site):
+    """Requests beyond `allowed` wait until it is raised."""
+
+    def __init__(self, respond=lambda request: (200, {"echo": request.body.decode()}), allowed=10**9):
+        self.respond, self.allowed = respond, allowed
+        super().__init__(self.hold)
+
+    async def hold(self, request):
+        if len(self.requests) > self.allowed:
+            await self.gate.wait()
+        return self.respond(request)
+
+    def release(self):
+        self.allowed = 10**9
+        self.loop.call_soon_threadsafe(lambda: (self.gate.set(), self.gate.clear()))
+
+    def counts(self):
+        return collections.Counter(request.body.decode() for request in self.requests)
+
+    def job(self, rows, *flags, body="{{n}}"):
+        write("in.csv", ["n,note", *(row if "," in str(row) else f"{row}," for row in rows)])
+        return "run", "in.csv", "--template", post(self.url, body=body), "--keep-columns", "-o", "out.csv", *flags
+
+    def cut(self, command, requests, number=signal.SIGKILL):
+        process = start(*command)
+        self.wait_for(requests)
+        process.send_signal(number)
+        finish(process)
+        self.release()
+
+
+def once(rows):
+    return dict.fromkeys(map(str, rows), 1)
+
+
+def column(name, file="out.csv"):
+    return [row[name] for row in table(file)]
+
+
+def ok(*command):
+    done = ignareo(*command)
+    assert done.returncode == 0, done.stdout + done.stderr
+    return done.stderr
+
+
+def refused(*command):
+    done = ignareo(*command)
+    assert done.returncode == 2, done.stderr
+    return done.stderr
+
+
+@pytest.fixture(params=["embedded", "cluster"])
+def where(request, cluster):
+    return ["--coordinator", cluster().url] if request.param == "cluster" else []
+
+
+def test_a_trial_then_all_rows_then_more_in_another_order(where):
+    shop = Shop()
+    assert "other 7 rows" in ok(*shop.job(range(10), "--first", 3, *where))
+    assert "would run 7 tasks, the first 3 of them above, skip 3" in ok(*shop.job(range(10), "--dry-run", *where))
+    assert shop.counts() == once(range(3))
+    ok(*shop.job(range(10), *where))
+    ok(*shop.job(range(11, -1, -1), "--columns", "index,value.json.echo", *where))
+    assert shop.counts() == once(range(12))
+    assert column("n") == column("value.json.echo") == column("index")[::-1]
+
+
+def test_a_dry_run_checks_the_last_row_too(directory):
+    tasks = write("t.ndjson", [post("http://127.0.0.1/")] * 9 + [post("http://127.0.0.1/", hedaers={})])
+    done = ignareo("run", tasks, "-o", "out.csv", "--dry-run")
+    assert (done.returncode, "row 10" in done.stderr, os.listdir(directory)) == (1, True, [tasks])
+
+
+def test_a_changed_request_is_refused_with_its_difference():
+    shop = Shop()
+    ok(*shop.job("ab", "-H", "Authorization: hunter22"))
+    said = refused(*shop.job("abc", body="{{n}}!"))
+    assert ('was: "a"' in said, 'now: "a!"' in said) == (True, True)
+    assert "may be an edit" in refused(*shop.job("ax"))
+    assert "another job" in refused("run", shop.url, "-o", "out.csv", "--only-new")
+    ok(*shop.job("abc", "--only-new", body="{{n}}!"))
+    assert shop.counts() == once(["a", "b", "c!"])
+    assert not any(b"hunter22" in path.read_bytes() for path in pathlib.Path("out.csv.ignareo").iterdir())
+
+
+def test_an_id_column_tells_edits_from_new_rows():
+    shop = Shop()
+    ok(*shop.job(["a,old", "b,old"], "--id-column", "n"))
+    ok(*shop.job(["c,new", "a,new"], "--id-column", "n"))
+    assert (column("id"), column("note")) == (["c", "a"], ["new", "new"])
+    ok(*shop.job(["b,old"]))
+    assert "rows 1 and 2" in refused(*shop.job(["d,1", "d,2"], "--id-column", "n"))
+    assert shop.counts() == once("abc")
+
+
+def test_tasks_that_differ_only_in_their_accounts_are_different_rows():
+    shop = Shop()
+    for accounts in "ab", "cab":
+        ok("run", write("t.ndjson", [post(shop.url, auth={"bearer": name}) for name in accounts]), "-o", "out.csv")
+    assert sorted(request.headers["authorization"][-1] for request in shop.requests) == list("abc")
+
+
+@pytest.mark.parametrize("stop_after", [3, 0])
+def test_a_new_token_applies_to_the_rest(stop_after, where):
+    created = []
+
+    def respond(request):
+        if len(created) >= 5 and request.headers["authorization"] == "old":
+            return 401
+        created.append(int(request.body))
+        return 201
+
+    command = Shop(respond).job(range(20), "--stop-after", stop_after, "--limit", 1, *where)
+    assert ignareo(*command, "-H", "Authorization: old").returncode == 1
+    said = ok(*command, "-H", "Authorization: new")
+    assert ("credentials" in said, "results of 5" in said, sorted(created)) == (True, True, list(range(20)))
+
+
+def test_a_new_token_reaches_the_pages_that_results_added(where):
+    def respond(request):
+        page = int(request.path[2:])
+        if page > 2 and request.headers["authorization"] == "old":
+            return 401
+        return 200, {"data": [{"id": request.path}], "next": f"{request.path[:2]}{page + 1}" if page < 4 else None}
+
+    shop = Shop(respond)
+    flags = "--next", "/next", "--rows", "/data", "--stop-after", 1, "-o", "out.csv", *where
+    assert ignareo("run", shop.url + "/a1", *flags, "-H", "Authorization: old").returncode == 1
+    ok("run", shop.url + "/a1", shop.url + "/b1", *flags, "-H", "Authorization: new")
+    assert column("id") == [f"/{name}{page}" for name in "ab" for page in range(1, 5)]
+    assert shop.paths().count("/a2") == 1
+
+
+def test_new_filters_apply_to_the_rest_of_a_crawl():
+    def respond(request):
+        links = [f'<a href="{request.path}{name}">x</a>' for name in "abc" if len(request.path) < 4]
+        return 200, "".join(links), {"Content-Type": "text/html"}
+
+    shop = Shop(respond, allowed=3)
+    command = "crawl", shop.url + "/", "--limit", 1, "-o", "out.csv"
+    shop.cut(command, 4, signal.SIGINT)
+    assert "filters" in ok(*command, "--exclude", "c$")
+    assert not any("c" in path for path in shop.paths())
+    assert len(column("id")) == len(set(column("id"))) == 15
+
+
+@pytest.mark.parametrize("limit", ["8", "none"])
+def test_after_a_kill_only_rows_in_flight_are_unknown_and_can_be_resent(limit):
+    shop = Shop(allowed=100)
+    command = shop.job(range(400), "--id-column", "n", "--limit", limit, "--connections-per-host", 8, "--loops", 1)
+    shop.cut(command, 108)
+    assert "would run 292 tasks" in ok(*command, "--dry-run")
+    assert ignareo(*command).returncode == 1
+    unknown = [row["n"] for row in table("out.csv") if row["status"] == "unknown"]
+    assert (shop.counts(), 8 <= len(unknown) <= 10) == (once(range(400)), True), unknown
+    assert "no row has the id" in refused(*command, "--resend", "@" + write("ids", ["typo"]))
+    ignareo(*command, "--resend", "@" + write("ids", unknown[:1]))
+    assert len(shop.requests) == 401
+    ok(*command, "--resend", "unknown", "--columns", "value.json.echo")
+    assert shop.counts() == {**once(range(400)), **dict.fromkeys(unknown, 2)}
+    assert column("value.json.echo") == column("n")
+
+
+def test_after_a_power_cut_the_attempt_log_proves_nothing():
+    shop = Shop(allowed=20)
+    command = shop.job(range(100), "--limit", 4)
+    shop.cut(command, 24)
+    state, boot = pathlib.Path("out.csv.ignareo"), pathlib.Path("/proc/sys/kernel/random/boot_id").read_text().strip()
+    (state / "attempts-1").write_text("")
+    (state / "job.json").write_text((state / "job.json").read_text().replace(boot, "earlier"))
+    assert (ignareo(*command).returncode, max(shop.counts().values()), len(column("n"))) == (1, 1, 100)
+
+
+def test_only_resend_repeats_a_failure_that_may_have_taken_effect():
+    shop = Shop(lambda _: 500 if len(shop.requests) == 1 else 200)
+    assert [ignareo(*shop.job("a", *flags)).returncode for flags in ([], ["--retry-failed"], ["--only-new"])] == [1] * 3
+    ok(*shop.job("a", "--resend", "failed"))
+    assert shop.counts() == {"a": 2}
+
+
+def test_idempotency_keys_outlast_a_crash_until_fresh():
+    shop = Shop(lambda request: 500 if request is shop.requests[0] else 200, allowed=10)
+    command = shop.job([*range(30), 0], "--idempotency-header", "Idempotency-Key", "--limit", 4)
+
+    def keys():
+        return {(uuid.UUID(request.headers["idempotency-key"]), request.body) for request in shop.requests}
+
+    shop.cut(command, 14)
+    ok(*command)
+    sent = len(shop.requests)
+    ok(*command)
+    assert (len(keys()), len(dict(keys())), sent >= 36, len(shop.requests)) == (31, 31, True, sent)
+    ok(*command, "--fresh")
+    assert len(dict(keys())) == 62
+
+
+def test_only_new_skips_downloads_whose_files_exist():
+    shop = Shop()
+    for names in "ab", "abc":
+        ok("run", *(f"{shop.url}/{name}" for name in names), "--save", "files/", "--only-new", "-o", "out.csv")
+        os.remove("files/a")
+    assert sorted(shop.paths()) == ["/a", "/a", "/b", "/c"]
+
+
+def test_any_columns_can_be_written_later():
+    shop = Shop(lambda _: (200, "x" * 2_000_000, {"X-Cost": "7"}))
+    assert ignareo(*shop.job("a", "--columns", "value.json.text")).returncode == 1
+    ok(*shop.job("a", "--columns", "value.headers.x-cost,value.bytes"))
+    assert (column("value.headers.x-cost"), column("value.bytes"), len(shop.requests)) == (["7"], ["2000000"], 1)
+
+
+def test_an_incomplete_export_keeps_the_last_complete_one():
+    shop = Shop(lambda _: 200 if len(shop.requests) == 1 else 404)
+    os.symlink("real.csv", "out.csv")
+    ok("run", shop.url, "-o", "out.csv")
+    os.chmod("real.csv", 0o600)
+    with open("out.csv") as reader:
+        for _ in range(2):
+            assert ignareo("run", shop.url, "-o", "out.csv").returncode == 1
+        assert ",ok," in reader.read()
+    assert (column("status"), column("status", "real.previous.csv")) == (["error"], ["ok"])
+    assert (os.path.islink("out.csv"), os.stat("out.csv").st_mode & 0o777) == (True, 0o600)
+
+
+def test_a_closed_terminal_drains():
+    shop = Shop(allowed=5)
+    command = shop.job(range(30), "--limit", 4)
+    inherited = signal.signal(signal.SIGHUP, signal.SIG_DFL)
+    process = start(*command)
+    signal.signal(signal.SIGHUP, inherited)
+    shop.wait_for(9)
+    process.send_signal(signal.SIGHUP)
+    assert any("in flight" in line for line in process.stderr)
+    process.send_signal(signal.SIGHUP)
+    shop.release()
+    assert finish(process).returncode == 130
+    ok(*command)
+    assert shop.counts() == once(range(30))
+
+
+def test_a_batch_whose_id_was_never_stored_is_found(cluster):
+    shop, flags = Shop(), ["--coordinator", cluster().url]
+    shop.allowed = 0
+    shop.cut(shop.job("ab", *flags), 2)
+    path = pathlib.Path("out.csv.ignareo/job.json")
+    record = json.loads(path.read_text())
+    record["round"].pop("batch", None)
+    path.write_text(json.dumps(record))
+    ok(*shop.job("cab", *flags))
+    assert shop.counts() == once("abc")
+
+
+@pytest.mark.parametrize("seed", range(int(os.environ.get("RERUN_SEEDS", "6"))))
+def test_edits_kills_and_repeats_lose_no_row_and_send_none_twice(seed, cluster):
+    """With odd seeds, each row is a flow that adds a second POST."""
+    chance, grows = random.Random(seed), seed % 2
+    site = Site(lambda _: asyncio.sleep(0.002, 200))
+    child = {"add": {**json.loads(post(site.url + "/{{n}}+")), "id": "{{n}}+"}}
+    flow = {"task": "flow", "args": {"steps": [{"post": site.url + "/{{n}}"}, child]}}
+    task = {**(flow if grows else json.loads(post(site.url + "/{{n}}"))), "id": "{{n}}"}
+    command = ["run", "in.csv", "--template", json.dumps(task), "--limit", 4, "-o", "out.ndjson"]
+    command += ["--coordinator", cluster().url] if seed % 3 == 2 else []
+    known = []
+    for _ in range(6):
+        known += [f"r{len(known) + n}" for n in range(chance.randrange(10, 30))]
+        write("in.csv", ["n,x", *(f"{n},1" for n in chance.sample(known, len(known) - chance.randrange(4)))])
+        options = [["--id-column", "n"], ["--only-new"], ["--first", 25], ["--timeout", chance.randrange(30, 60)]]
+        flags = [word for option in options if chance.random() < 0.6 for word in option]
+        target = len(site.requests) + chance.randrange(25)
+        process = start(*command, *flags, "-H", f"Authorization: {chance.random()}")
+        number = chance.choice([signal.SIGKILL, signal.SIGKILL, signal.SIGTERM])
+
+        def respond(_, process=process, target=target, number=number):
+            if len(site.requests) == target:
+                process.send_signal(number)
+            return asyncio.sleep(0.002, 200)
+
+        site.script = respond
+        finish(process)
+    write("in.csv", ["n,x", *(f"{n},1" for n in known)])
+    said = ignareo(*command, "--only-new", "-H", "Authorization: last").stderr
+    output = results(pathlib.Path("out.ndjson").read_text())
+    status, sent = {row["id"]: row["status"] for row in output}, collections.Counter(p[1:] for p in site.paths())
+    assert [row["id"] for row in output[: len(known)]] == known, said
+    assert sorted(row["id"] for row in output[len(known) :]) == sorted(
+        f"{n}+" for n in known if grows and status[n] == "ok"
+    )
+    assert max(sent.values()) == 1, sent
+    assert all(sent[n] == 1 if state == "ok" else state == "unknown" for n, state in status.items()), said

@@ -1,0 +1,19 @@
+import Batch
+import JSON
+
+/// Whatever is read as a job's state is written back unchanged, and an amended task is JSON.
+func fuzzJobState(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+  if let start, count >= MemoryLayout<StoredRow.Words>.size {
+    let words = UnsafeRawPointer(start).loadUnaligned(as: StoredRow.Words.self)
+    precondition(StoredRow(words)?.words ?? words == words, "a row changed")
+  }
+  guard let json = try? JSONValue.parse(input(start, count)), json.kind == .object else { return 0 }
+  if let record = JobRecord(json) {
+    precondition(JobRecord(.object { record.write(into: &$0) }) == record, "a record changed")
+  }
+  var parts = TaskParts(saveLocation: nil)
+  _ = parts.object(.request, of: TaskOutline(json))
+  guard let amended = json["amend"].flatMap(TaskAmendment.init)?.applied(to: json) else { return 0 }
+  precondition((try? JSONValue.parse(amended.bytes, depthLimit: 2 * JSONLimits.depth)) != nil, "not JSON")
+  return 0
+}

@@ -1,0 +1,93 @@
+import Clockwork
+import JSON
+import Testing
+
+@testable import Job
+
+@Suite struct RerunPlanTests {
+  /// A job without a disk or a network. Each letter is a row, and its upper case is the same row after an edit.
+  private struct Model {
+    var ledger = JobLedger(record: JobRecord(id: "job", startedAt: ""))
+    var now = Timestamp(milliseconds: 1_800_000_000_000)
+
+    /// - Returns: the rows that are sent.
+    mutating func run(
+      _ rows: String, url: String = "http://a/", token: String = "t", status: String = "ok",
+      _ flags: (inout JobDescription) -> Void = { _ in }
+    ) throws -> String {
+      var job = JobDescription()
+      job.stateDirectory = "unused"
+      flags(&job)
+      var input = JobInput(job)
+      for row in rows {
+        let args = #"{"url":"\#(url)","method":"POST","body":"\#(row)","headers":{"Authorization":"\#(token)"}}"#
+        let task = try JSONValue.parse(#"{"task":"http","id":"\#(row.lowercased())","args":\#(args)}"#)
+        try input.add(task, content: Digest(String(row)).bits)
+      }
+      _ = try RerunPlan(ledger, input, RerunPlan.Findings(), now: now).apply(to: &ledger)
+      guard ledger.rows.contains(where: { $0.isDue(first: job.first) }) else { return "" }
+      _ = try RoundBuilder(input: input, now: now).open(in: &ledger, key: "k", results: LineFile(), canAmend: true)
+      let sent = ledger.members
+      for number in sent { ledger.rows[number].take(.object { $0.member("status", status) }, at: 0) }
+      ledger.closeRound()
+      return String(sent.map { Array(rows)[Int(ledger.rows[$0].position)] })
+    }
+  }
+
+  @Test("only rows without a result are sent, whatever their order and credentials")
+  func additions() throws {
+    var job = Model()
+    let sent = try [job.run("aab") { $0.first = 2 }, job.run("bacaa", token: "u"), job.run("c"), job.run("abc")]
+    #expect(sent == ["aa", "bca", "", ""])
+  }
+
+  @Test("an edit, a changed request and another job are refused")
+  func refusals() throws {
+    var job = Model()
+    _ = try job.run("ab")
+    #expect(throws: RerunPlan.Refusal.edited(number: 1, position: 1, count: 1)) { try job.run("aB") }
+    #expect(throws: RerunPlan.Refusal.changed(number: 0, position: 0, count: 2)) {
+      try job.run("ab", url: "http://a/2")
+    }
+    #expect(throws: RerunPlan.Refusal.anotherJob) { try job.run("xy", url: "http://b/") { $0.sendsOnlyNew = true } }
+    let sent = try job.run("abc", url: "http://a/2") { $0.sendsOnlyNew = true }
+    #expect(sent == "c")
+  }
+
+  @Test("rows stay remembered when the id column changes")
+  func idColumns() throws {
+    var job = Model()
+    let sent = try [
+      job.run("ab"), job.run("ab") { $0.idColumn = "x" },
+      job.run("Bc") { ($0.idColumn, $0.sendsOnlyNew) = ("x", true) },
+      job.run("ac") { $0.idColumn = "y" },
+    ]
+    #expect(sent == ["ab", "", "c", ""])
+  }
+
+  @Test("an unknown row is retried only while the provider knows its key")
+  func window() throws {
+    var (job, sent) = (Model(), [String]())
+    for hours: Int64 in [0, 22, 2] {
+      job.now.milliseconds += hours * 3_600_000
+      sent.append(try job.run("a", status: "unknown") { $0.idempotencyHeader = "Idempotency-Key" })
+    }
+    #expect(sent == ["a", "a", ""])
+  }
+
+  @Test("a key does not make a row safe that was sent without one")
+  func lateKey() throws {
+    var job = Model()
+    let sent = try [job.run("a", status: "unknown"), job.run("ab") { $0.idempotencyHeader = "K" }]
+    #expect(sent == ["a", "b"])
+  }
+
+  @Test("rows and records survive their stored form")
+  func storedForm() throws {
+    var job = Model()
+    _ = try job.run("abc") { ($0.idColumn, $0.idempotencyHeader, $0.first) = ("x", "K", 2) }
+    #expect(job.ledger.rows.compactMap { StoredRow($0.words) } == job.ledger.rows)
+    let json = JSONValue.object { job.ledger.record.write(into: &$0) }
+    #expect(JobRecord(json) == job.ledger.record)
+  }
+}
