@@ -68,7 +68,9 @@ struct Command: Sendable {
     let head = "ignareo \(name)\(operands.isEmpty ? "" : " " + operands)\(flags.isEmpty ? "" : " [flags]")"
     var sections = [head, "\(summary.prefix(1).uppercased())\(summary.dropFirst())."]
     if !examples.isEmpty { sections.append("Examples:\n  " + examples.joined(separator: "\n  ")) }
-    if !flags.isEmpty { sections.append("Flags:\n" + String(Flag.table(flags, width: width).dropLast())) }
+    for (heading, flags) in FlagGroup.sections(of: self) {
+      sections.append("\(heading):\n" + String(Flag.table(flags, width: width).dropLast()))
+    }
     if !details.isEmpty { sections.append(details) }
     return Explained.folded(sections.joined(separator: "\n\n"), to: width) + "\n"
   }

@@ -28,6 +28,19 @@ import Testing
     for line in lines(pages.joined()) { #expect(TextWidth.of(line) <= 100, "\(line)") }
   }
 
+  @Test("long pages group their flags, the common ones first, and every page lists each flag once")
+  func groups() {
+    for command in Command.all {
+      #expect(
+        FlagGroup.sections(of: command).flatMap(\.flags).map(\.name).sorted() == command.flags.map(\.name).sorted())
+    }
+    for command in [Command.runJob, .crawl, .submit] {
+      let sections = FlagGroup.sections(of: command)
+      #expect(sections[0].flags[0].name == "output" && sections[0].flags.count <= 10)
+      #expect(sections.first { $0.heading == "On a cluster" }?.flags[0].name == "coordinator")
+    }
+  }
+
   @Test("a page shows its examples, unwrapped, before its flags")
   func examples() {
     #expect(!Command.runJob.examples.isEmpty)

@@ -1,0 +1,45 @@
+import Flags
+import Ignareo
+
+/// A section of the help pages of `run`, `crawl` and `submit`, which have too many flags for one list.
+struct FlagGroup {
+  private static let common = FlagGroup("Flags", "output header limit save extract columns timeout first dry-run")
+  private static let scope = FlagGroup(
+    "Scope", "within exclude depth max-pages sitemap check-external ignore-robots follow-actions")
+  private static let topics = [
+    FlagGroup("Input", "template curl task arg format sheet no-headings encoding skip-invalid"),
+    FlagGroup("Requests", "method data data-binary form upload-file read-store sha256 proxy at"),
+    FlagGroup("Credentials", "secret user cookie oauth2"),
+    FlagGroup("Pagination", "next next-while next-total max-pages rows"),
+    FlagGroup("Output", "keep-columns csv semicolons summary-by json name"),
+    FlagGroup("Failures", "attempts outage-timeout stop-after fail-if"),
+    FlagGroup("Reruns", "retry-failed only-new id-column resend idempotency-header state fresh"),
+    FlagGroup("On a cluster", "coordinator secure ca store detach open results-to idempotency-key"),
+    FlagGroup(
+      "Resources and workers, without a cluster",
+      NodeConfiguration.tuningDeclarations.map(\.name).joined(separator: " ")),
+  ]
+
+  private let heading: String
+  private let names: [String]
+
+  private init(_ heading: String, _ names: String) {
+    (self.heading, self.names) = (heading, names.split(separator: " ").map(String.init))
+  }
+
+  /// Each flag is in the first group that names it, or else in a last section.
+  static func sections(of command: Command) -> [(heading: String, flags: [Flag])] {
+    let groups: [FlagGroup] =
+      switch command.name {
+      case "run", "submit": [common] + topics
+      case "crawl": [common, scope] + topics
+      default: []
+      }
+    var rest = command.flags
+    let sections = groups.map { group in
+      let flags = group.names.compactMap { name in rest.firstIndex { $0.name == name }.map { rest.remove(at: $0) } }
+      return (heading: group.heading, flags: flags)
+    }
+    return (sections + [(groups.isEmpty ? common.heading : "Other flags", rest)]).filter { !$0.flags.isEmpty }
+  }
+}
