@@ -6,9 +6,11 @@ import Messages
 
 /// `GET /batches/{id}` as JSON.
 enum BatchDocument {
-  static func bytes(of batch: BatchRecord, _ dispatcher: Dispatcher, receipt: TaskReceipt? = nil) -> [UInt8] {
+  static func bytes(
+    of batch: BatchRecord, _ dispatcher: Dispatcher, receipt: TaskReceipt? = nil, awaited: AwaitedHost? = nil
+  ) -> [UInt8] {
     var writer = JSONWriter()
-    write(batch, dispatcher, receipt: receipt, into: &writer)
+    write(batch, dispatcher, receipt: receipt, awaited: awaited, into: &writer)
     return writer.bytes
   }
 
@@ -19,7 +21,8 @@ enum BatchDocument {
 
   /// - Parameter receipt: in the response to a request that brought tasks.
   static func write(
-    _ batch: BatchRecord, _ dispatcher: Dispatcher, receipt: TaskReceipt? = nil, into writer: inout JSONWriter
+    _ batch: BatchRecord, _ dispatcher: Dispatcher, receipt: TaskReceipt? = nil, awaited: AwaitedHost? = nil,
+    into writer: inout JSONWriter
   ) {
     let progress = dispatcher.progress(of: batch)
     let counts = progress.counts
@@ -57,6 +60,8 @@ enum BatchDocument {
       if let cause = batch.failingAttempts(progress, at: dispatcher.loop.now)?.largest {
         $0.object("failing") { cause.writeCause(into: &$0) }
       }
+      awaited?.write(into: &$0)
+      if batch.outcome == nil { writeTrouble(batch, counts, dispatcher, into: &$0) }
       writeTimes(batch, progress, dispatcher.loop.now, into: &$0)
       $0.object("nodes") { nodes in
         for (name, count) in batch.figures.nodeCounts.sorted(by: { $0.key < $1.key }) { nodes.member(name, count) }
@@ -107,6 +112,19 @@ enum BatchDocument {
     for (name, part) in [("p50", 0.5), ("p90", 0.9), ("p99", 0.99), ("max", 1.0)] {
       writer.key(name)
       if let value = durations.quantile(part) { writer.double(Double(value) / 1_000) } else { writer.null() }
+    }
+  }
+
+  private static func writeTrouble(
+    _ batch: BatchRecord, _ counts: TaskCounts, _ dispatcher: Dispatcher, into writer: inout JSONWriter
+  ) {
+    if counts.error + counts.unknown > 0, let cause = batch.errors?.largest {
+      writer.object("leading_error") { cause.writeCause(into: &$0) }
+    }
+    guard let trouble = dispatcher.book.journal.engine.trouble else { return }
+    writer.object("journal_error") {
+      $0.member("code", trouble.code)
+      $0.member("message", trouble.text)
     }
   }
 

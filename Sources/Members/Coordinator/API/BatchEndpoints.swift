@@ -21,7 +21,9 @@ final class BatchEndpoints {
 
   func show(_ id: UUIDv7?, _ exchange: HTTPExchange) throws(Problem) {
     let batch = try find(id, exchange)
-    batch.journal.check { [dispatcher] in exchange.respond(json: BatchDocument.bytes(of: batch, dispatcher)) }
+    batch.journal.check { [dispatcher] in
+      exchange.respond(json: BatchDocument.bytes(of: batch, dispatcher, awaited: AwaitedHost(of: batch, dispatcher)))
+    }
   }
 
   /// Newest first; `next` is the `?after=` of the following page.
@@ -134,7 +136,7 @@ extension Problem {
     Problem(
       status: trouble == .full ? 507 : 503, code: trouble.code,
       title: "The cancellation is not durable yet",
-      detail: "Its tasks are stopped. The cancellation is lost if the coordinator restarts before the journal is "
+      detail: "Its tasks are stopped. The cancellation is lost if Ignareo restarts before the journal is "
         + "writable: \(trouble.text); then retry.", retryAfter: 10)
   }
 }

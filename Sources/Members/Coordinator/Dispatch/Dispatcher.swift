@@ -30,6 +30,7 @@ final class Dispatcher: @unchecked Sendable {
     on: loop, client: control, calls: calls, log: log,
     sender: { [weak self] in self?.sender }, expectedNodes: { [weak self] in self?.expectedNodes() },
     onRefused: { [weak self] in self?.fencing.feed(.refused(by: $0, $1)) })
+  private(set) lazy var keyNames = KeyNames(book)
   private(set) lazy var fencing = Fencing(self)
   /// Counts the changes to batches, which orders their overrides.
   var changeCount = 0
