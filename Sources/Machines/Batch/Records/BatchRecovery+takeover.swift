@@ -82,8 +82,8 @@ extension BatchRecovery {
       let attempts = table.attempts(of: Int(index)) + 1
       table.restore(Int(index), as: .unknown, attempts: UInt16(clamping: attempts))
       let why =
-        "the coordinator restarted while the task may have executed on node \(sent.node), which no longer has it, "
-        + "and it is not repeatable; submit it again if that is safe"
+        "Ignareo restarted and lost track of the attempt while the task may have executed, "
+        + "and it is not repeatable; resend it if that is safe"
       ends.append(
         TaskEnd(
           batch: batch, index: Int(index), status: .unknown, detail: .failure(.lost, message: why),

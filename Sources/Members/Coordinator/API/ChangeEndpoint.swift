@@ -140,6 +140,6 @@ extension Problem {
   /// For a disk that is slow.
   fileprivate static let unkeptChange = Problem(
     status: 503, code: "busy", title: "The change is not durable yet",
-    detail: "It is in effect, but may be lost if the coordinator restarts; retry shortly.",
+    detail: "It is in effect, but may be lost in a restart; retry shortly.",
     retryAfter: 1)
 }

@@ -3,6 +3,6 @@ import Net
 extension Problem {
   static let unreadable = Problem(
     status: 503, code: "busy", title: "The journal cannot be read now",
-    detail: "A disk read failed; see the coordinator's log. No data is known to be lost; "
+    detail: "A disk read failed; check the journal's disk and the log. No data is known to be lost; "
       + "retry shortly.", retryAfter: 1)
 }

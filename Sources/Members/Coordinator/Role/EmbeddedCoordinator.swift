@@ -30,7 +30,7 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
   /// - Parameter directory: that of the journal; nil keeps it in memory.
   package init(directory: String?, access: Access, memory: Int, on loop: EventLoop, log: Log) throws {
     do throws(JournalOpening.Refusal) { opening = try directory.map(JournalOpening.init) } catch {
-      throw StartError(error.text)
+      throw StartError(error.embeddedText ?? error.text)
     }
     let engine: any JournalEngine =
       if let opening { try DurableEngine(folder: opening.folder, on: loop, log: log) } else {

@@ -49,7 +49,9 @@ struct CoordinatorCall: Sendable {
     client.group.recordActive(url)
     client.group.recordInterruption(url)
     throw Failure(
-      "the response of the coordinator at \(url) was cut off: \((probe.failure ?? error).message)",
+      client.isEmbedded
+        ? Failure.stalled.text
+        : "the response of the coordinator at \(url) was cut off: \((probe.failure ?? error).message)",
       status: .unreachable,
       code: error.code == .timeout ? ClusterClient.silent : nil)
   }

@@ -42,11 +42,12 @@ final class CoordinatorGroup: @unchecked Sendable {
 
   /// None of them served a request.
   ///
+  /// - Parameter cause: nil waits silently.
   /// - Returns: when the outage began.
-  func recordOutage(_ cause: String, at now: Instant) -> Instant {
+  func recordOutage(_ cause: String?, at now: Instant) -> Instant {
     if let outageStart { return outageStart }
     (exists, outageStart) = (true, now)
-    if patience > .zero { notify("waiting up to \(Int(patience.inSeconds)) s for a coordinator: \(cause)") }
+    if let cause, patience > .zero { notify("waiting up to \(Int(patience.inSeconds)) s for a coordinator: \(cause)") }
     return now
   }
 }

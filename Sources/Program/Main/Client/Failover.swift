@@ -56,7 +56,7 @@ struct Failover {
         guard rewind() else { throw notResent }
       }
       guard isWorthWaiting else { throw unavailable }
-      let start = client.group.recordOutage("\(unavailable)", at: MonotonicClock.now)
+      let start = client.group.recordOutage(client.isEmbedded ? nil : "\(unavailable)", at: MonotonicClock.now)
       // A load balancer chooses its coordinator for each connection, and a kept-alive one may lead to a standby.
       request.headers["Connection"] = "close"
       // Its own deadline stays, even if other requests succeed meanwhile.
@@ -100,6 +100,7 @@ struct Failover {
       return true
     }
     let refusal = Self.refusal(response, from: url)
+    if client.isEmbedded, !["starting", "key_in_use"].contains(refusal.code) { throw refusal.forEmbeddedRun }
     let isProxy = (502...504).contains(response.status) && refusal.code == nil
     // An earlier attempt holds the key until the coordinator has committed or discarded it.
     let isOwnKey = refusal.code == "key_in_use" && mayHaveArrived
@@ -147,12 +148,14 @@ struct Failover {
   }
 
   private var unavailable: Failure {
+    guard !client.isEmbedded else { return .stalled }
     let start = "Start a cluster with `ignareo up`, or set its address: --coordinator URL or IGNAREO_COORDINATOR."
     let advice = advice ?? (isWorthWaiting ? nil : start)
     return Failure((causes + [advice].compactMap(\.self)).joined(separator: "\n"), status: .unreachable)
   }
 
   private var notResent: Failure {
+    guard !client.isEmbedded else { return .stalled }
     let cause = "The input was too large to keep for another attempt; repeat the command."
     return Failure((causes + [cause]).joined(separator: "\n"), status: .unreachable)
   }

@@ -21,7 +21,7 @@ struct OverloadAdvice {
     self.example = example
     text =
       "\(Quantity.count(count)) responses were 429 or 5xx, and no limit is set: the site may be overloaded. "
-      + "Submit with `--limit auto` to adapt to its capacity."
+      + "Use `--limit auto` to adapt to its capacity."
   }
 
   /// A request that fails only omits the advice.

@@ -11,10 +11,10 @@ struct Settlement: Sendable {
     func text(node: String) -> String {
       switch self {
       case .connection: "the connection to node \(node) was lost"
-      case .inherited: "an earlier coordinator sent it to node \(node), which no longer has it,"
+      case .inherited: "Ignareo restarted and lost track of the attempt"
       case .nodeLeft: "node \(node) left the cluster"
       case .cancelledByNode:
-        "node \(node) cancelled it, on shutdown or after --grace without its coordinator,"
+        "node \(node) cancelled it, on shutdown or at the end of its grace period,"
       }
     }
   }
@@ -334,7 +334,7 @@ struct Settlement: Sendable {
     if mayHaveActed && !task.isRepeatable {
       ledger.batches[batch].countAttempt(of: index)
       let message =
-        "\(cause) while the task may have executed, and it is not repeatable; submit it again if that is safe"
+        "\(cause) while the task may have executed, and it is not repeatable; resend it if that is safe"
       ledger.finish(index, of: shard, .unknown, .failure(.lost, message: message), nil)
     } else if ledger.batches[batch].isCancelled {
       ledger.finish(index, of: shard, .cancelled, .none, nil)

@@ -33,6 +33,8 @@ struct JournalOpening: Sendable {
   /// What kept a folder from being used, for people.
   struct Refusal: Error, Equatable {
     let text: String
+    /// Replaces a `text` that only the operator of a coordinator could act on.
+    var embeddedText: String?
   }
 
   private static let format = "ignareo journal 1"
@@ -108,7 +110,8 @@ struct JournalOpening: Sendable {
     } catch {
       guard error.errno == EWOULDBLOCK else { throw Refusal(text: error.text) }
       throw Refusal(
-        text: "another coordinator\(Self.owner(of: folder)) uses the directory \(path); give each its own with --data")
+        text: "another coordinator\(Self.owner(of: folder)) uses the directory \(path); give each its own with --data",
+        embeddedText: "another run\(Self.owner(of: folder)) uses the directory \(path); wait for it to end")
     }
     do throws(Refusal) {
       isNew = try Self.checkFormat(of: folder)
@@ -163,7 +166,8 @@ struct JournalOpening: Sendable {
       guard text.split(separator: "\n").first.map(String.init) == format else {
         throw Refusal(
           text: "\(path) contains '\(text.prefix(60).split(separator: "\n").first ?? "")', but this version reads "
-            + "'\(format)': use the version that wrote the directory, or another directory with --data")
+            + "'\(format)': use the version that wrote the directory, or another directory with --data",
+          embeddedText: "\(path) names an unknown format: use the version of Ignareo that wrote it")
       }
       return false
     }
