@@ -33,6 +33,8 @@ package struct ScannedFlags {
     found[name] = Found(texts: texts, origin: .commandLine)
   }
 
+  package func isDeclared(_ name: String) -> Bool { declared[name] != nil }
+
   package func has(_ name: String) -> Bool { !texts(name).isEmpty }
 
   package func isOnCommandLine(_ name: String) -> Bool { has(name) && found[name]?.origin == .commandLine }

@@ -115,7 +115,8 @@ struct ResultsPlan {
     try finish(writer, output)
     let document = try await client.ask("/batches/\(id)")
     if let damage = document["damage"]?.string { throw Failure("the coordinator's journal is corrupt: \(damage)") }
-    guard follow, let ended = BatchStatus(document) else { return .well }
+    guard follow, var ended = BatchStatus(document) else { return .well }
+    ended.outputWarnings = writer.warnings
     return try await conditions.judge(ended, at: client)
   }
 

@@ -174,7 +174,7 @@ extension FailCondition {
     case .failed: batch.notOK
     case .retried: batch.retried
     case .hedged: batch.hedged
-    case .warnings: batch.warnings.total
+    case .warnings: batch.warnings.total + batch.outputWarnings.total
     case .p50, .p90, .p99, .max, .rate, .late: nil
     }
   }

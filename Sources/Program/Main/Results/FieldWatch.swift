@@ -10,6 +10,7 @@ struct FieldWatch {
     let field: ResultField
     /// Results that have the field's parent and not the field.
     var lacking = 0
+    var isReported = false
   }
 
   private var watched: [Watched]
@@ -21,6 +22,10 @@ struct FieldWatch {
     watched = columns.fields.filter { !ResultField.known.contains($0.name) }.map { Watched(field: $0) }
   }
 
+  var isWatching: Bool { !watched.isEmpty }
+  /// A field that was reported early and appeared later is not among them.
+  var warnings: [String] { watched.filter { $0.lacking > 0 }.map(warning) }
+
   /// - Returns: what is to be told now.
   mutating func take(_ result: JSONValue) -> [String] {
     guard !watched.isEmpty else { return [] }
@@ -28,7 +33,7 @@ struct FieldWatch {
     for place in watched.indices {
       guard let parent = watched[place].field.parent, let value = result[parent], !value.isNull else { continue }
       watched[place].lacking += 1
-      learn(parent, value)
+      if !watched[place].isReported { learn(parent, value) }
     }
     return tell { $0.lacking >= Self.enough }
   }
@@ -44,16 +49,18 @@ struct FieldWatch {
   }
 
   private mutating func tell(_ isDue: (Watched) -> Bool) -> [String] {
-    let due = watched.filter(isDue)
-    watched.removeAll(where: isDue)
-    return due.map { watched in
-      let name = watched.field.name
-      let there = names.filter { $0.hasPrefix((watched.field.parent ?? "") + ".") }
-      let hint = NearestName.of(name, among: there).map { "; did you mean \($0)?" } ?? ""
-      let list = there.isEmpty ? "" : " Available: \(there.joined(separator: ", "))."
-      return Table.printable(
-        "column \(name) is empty so far: none of \(Quantity.counted(watched.lacking, "result")) has it"
-          + (hint.isEmpty ? "." : hint) + list)
-    }
+    let due = watched.indices.filter { !watched[$0].isReported && isDue(watched[$0]) }
+    for index in due { watched[index].isReported = true }
+    return due.map { warning(watched[$0]) }
+  }
+
+  private func warning(_ watched: Watched) -> String {
+    let name = watched.field.name
+    let there = names.filter { $0.hasPrefix((watched.field.parent ?? "") + ".") }
+    let hint = NearestName.of(name, among: there).map { "; did you mean \($0)?" } ?? ""
+    let list = there.isEmpty ? "" : " Available: \(there.joined(separator: ", "))."
+    return Table.printable(
+      "column \(name) is empty so far: none of \(Quantity.counted(watched.lacking, "result")) has it"
+        + (hint.isEmpty ? "." : hint) + list)
   }
 }

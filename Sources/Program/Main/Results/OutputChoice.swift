@@ -16,6 +16,8 @@ struct OutputChoice: Equatable {
   let isArray: Bool
   /// `--rows`: each element there is a row, instead of each result.
   let elements: PagePointer?
+  /// The members of the value that `--extract` fills.
+  let extracted: [String]
 
   static let flags = [
     Flag(
@@ -45,6 +47,8 @@ struct OutputChoice: Equatable {
     for name in names where elements == nil {
       if let problem = ResultField.problem(of: name) { throw flags.error("columns", Table.printable(problem)) }
     }
+    extracted =
+      flags.isDeclared("extract") ? flags.texts("extract").map { String($0.prefix { !"=[".contains($0) }) } : []
     columns = names.isEmpty ? nil : names
     isArray = isJob && format == .lines && path?.lowercased().hasSuffix(".json") == true
   }

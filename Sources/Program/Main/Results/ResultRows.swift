@@ -74,14 +74,18 @@ struct ResultRows {
   mutating func end(into bytes: inout [UInt8]) -> [String] {
     if case .sampling = state { decide(into: &bytes) }
     if case .writing(let columns, _) = state, !hasHead { writeHead(columns, into: &bytes) }
-    var remarks = watch?.end() ?? []
-    if !missing.isEmpty {
-      remarks.append(
-        Table.printable(
-          "the columns come from the first results, and later ones have more: \(missing.joined(separator: ", ")). "
-            + "List the columns you need with --columns."))
-    }
-    return remarks
+    return (watch?.end() ?? []) + omittedColumns
+  }
+
+  var emptyColumns: [String] { watch?.warnings ?? [] }
+
+  var omittedColumns: [String] {
+    guard !missing.isEmpty else { return [] }
+    let names = Table.printable(missing.joined(separator: ", "))
+    return [
+      "the columns come from the first results, and later ones have more: \(names). "
+        + "List the columns you need with --columns."
+    ]
   }
 
   private mutating func decide(into bytes: inout [UInt8]) {

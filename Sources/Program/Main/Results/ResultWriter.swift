@@ -1,3 +1,6 @@
+import JSON
+import Messages
+
 /// Writes results as they come, in the form that was asked for.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
@@ -8,6 +11,8 @@ final class ResultWriter: @unchecked Sendable {
   private var pages: PageWriter?
   private var rows: ResultRows?
   private var table: ResultTable?
+  private var selectors = SelectorWatch([])
+  private var hasEnded = false
   private(set) var count = 0
   /// How many elements a JSON array has so far; nil for any other format.
   private var elements: Int?
@@ -17,7 +22,7 @@ final class ResultWriter: @unchecked Sendable {
     pages = choice.elements.map { PageWriter(rowsAt: $0, choice) }
     rows = pages == nil ? choice.rows : nil
     if let note = choice.formatNote { Terminal.say(note) }
-    isCrawl = choice.isCrawl
+    (isCrawl, selectors) = (choice.isCrawl, SelectorWatch(choice.extracted))
   }
 
   /// For the person at a terminal so many columns wide.
@@ -28,12 +33,23 @@ final class ResultWriter: @unchecked Sendable {
   /// Whether it looks into the lines, which must then be valid JSON.
   var parsesLines: Bool { rows?.isVerbatim != true }
 
+  /// What the output lacks. Read it after `end()`.
+  var warnings: WarningCounts {
+    var counts = WarningCounts()
+    for message in selectors.warnings { counts.add(code: "no_match", message) }
+    for message in rows?.emptyColumns ?? [] { counts.add(code: "empty_column", message) }
+    for message in rows?.omittedColumns ?? [] { counts.add(code: "omitted_columns", message) }
+    for message in pages?.warnings ?? [] { counts.add(code: "rows_mismatch", message) }
+    return counts
+  }
+
   func add(_ line: ArraySlice<UInt8>) {
     if isCrawl, let setup = CrawlSetup(line) {
       output.omittedResults += 1
       return say(setup.remarks)
     }
     count += 1
+    if selectors.isWatching, let result = try? JSONValue.parse(line) { say(selectors.observe(result)) }
     guard parsesLines || elements != nil else { return output.add(line) }
     writePages { pages throws(Failure) in try pages.add(line, write: write) }
     table?.take(line)
@@ -51,13 +67,14 @@ final class ResultWriter: @unchecked Sendable {
 
   /// No more results come.
   func end() {
+    guard !exchange(&hasEnded, with: true) else { return }
     var bytes: [UInt8] = []
     writePages { pages throws(Failure) in try pages.end(write: write) }
     let remarks = rows?.end(into: &bytes) ?? pages?.remarks
     write(bytes)
     if let elements = elements.take() { output.write(Array((elements == 0 ? "[]\n" : "\n]\n").utf8)) }
     flush()
-    say(remarks)
+    say((remarks ?? []) + selectors.unreported)
   }
 
   private func writePages(_ body: (PageWriter) throws(Failure) -> Void) {

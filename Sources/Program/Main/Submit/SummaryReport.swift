@@ -23,17 +23,24 @@ struct SummaryReport {
   }
 
   /// The batch's own answer with the summary as one more member.
-  static func json(_ batch: JSONValue, _ summary: JSONValue) -> JSONValue {
+  static func json(_ batch: JSONValue, _ summary: JSONValue, outputWarnings: WarningCounts = WarningCounts())
+    -> JSONValue
+  {
     .object { writer in
       batch.forEachMember { key, value in writer.member(key.string, value) }
-      writer.member("summary", summary)
+      var warnings = WarningCounts(in: summary)
+      warnings.add(outputWarnings)
+      writer.object("summary") { object in
+        summary.forEachMember { key, value in if key.string != "warnings" { object.member(key.string, value) } }
+        warnings.write(into: &object)
+      }
     }
   }
 
   /// - Parameter width: the columns that there are.
   func text(width: Int = .max) -> String {
     let width = min(width, Self.widest)
-    let warnings = WarningCounts(in: summary).entries.map {
+    let warnings = (WarningCounts(in: summary).entries + batch.outputWarnings.entries).map {
       SummaryCounts.Kind(code: $0.code, count: $0.count, example: $0.example)
     }
     return head + facts + values(width) + section("errors", SummaryCounts(summary).errors, width)
@@ -51,6 +58,7 @@ struct SummaryReport {
   private var facts: String {
     var table = Table([.left(""), .right(""), .left("")])
     for (label, count) in batch.counts { table.add([label, Quantity.count(count), ""]) }
+    if batch.downloadedBytes > 0 { table.add(["downloaded", Quantity.bytes(batch.downloadedBytes), ""]) }
     for share in batch.nodes where share.node != EmbeddedNode.name {
       table.add(["on \(share.node)", Quantity.count(share.tasks), ""])
     }

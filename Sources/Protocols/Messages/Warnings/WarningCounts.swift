@@ -26,6 +26,8 @@ package struct WarningCounts: Equatable, Sendable {
     for warning in warnings.all { add(Entry(code: warning.code, count: 1, example: warning.message)) }
   }
 
+  package mutating func add(code: String, _ message: String) { add(Entry(code: code, count: 1, example: message)) }
+
   package mutating func add(_ later: WarningCounts) { for entry in later.entries { add(entry) } }
 
   private mutating func add(_ entry: Entry) {
