@@ -24,6 +24,10 @@ struct BatchStatus {
   var hedged = 0
   /// Complete only in the batch's summary: a restarted coordinator counts from zero here.
   var warnings = WarningCounts()
+  /// What this command noticed while it wrote the results.
+  var outputWarnings = WarningCounts()
+  /// Known only to an embedded run.
+  var downloadedBytes = 0
   var ratePerSecond: Double?
   /// Nil once results have added tasks: the estimate covers only the tasks known so far.
   var secondsLeft: Double?
@@ -38,6 +42,15 @@ struct BatchStatus {
   var lateMilliseconds: Double?
   /// The most frequent cause of recent attempts that failed and are retried.
   var failing: FailureCause?
+  /// That of failed tasks, while the batch runs.
+  var leadingError: FailureCause?
+  var awaited: (host: String, reason: String)?
+  /// When a backoff or a delay ends.
+  var until: String?
+  /// Queued tasks whose type, tags or store no node has.
+  var unservable = 0
+  /// Why results cannot be stored.
+  var journalError: (isDiskFull: Bool, message: String)?
   /// What was changed since the batch began.
   var priority: Int?
   var limits: [(key: String, words: String)] = []
@@ -84,6 +97,10 @@ struct BatchStatus {
     waitingFor = value["waiting_for"]?.string
     (detail, stopReason) = (value["detail"]?.string, value["stop_reason"]?.string)
     failing = value["failing"].map(FailureCause.init)
+    (leadingError, until) = (value["leading_error"].map(FailureCause.init), value["until"]?.string)
+    awaited = value["awaited"].map { ($0["host"]?.string ?? "", $0["reason"]?.string ?? "") }
+    journalError = value["journal_error"].map { ($0["code"]?.string == "no_space", $0["message"]?.string ?? "") }
+    unservable = ["task_type", "where"].compactMap { value["waiting"]?[$0]?.int }.reduce(0, +)
     missingTypes = value["missing_task_types"]?.elements?.compactMap(\.string) ?? []
     if !missingTypes.isEmpty { waitingFor = "a node with \(missingTypes.joined(separator: ", "))" }
     if waitingFor == nil, let pools = value["missing_items"]?.elements?.compactMap(\.string), !pools.isEmpty {

@@ -1,4 +1,5 @@
 import HTTP
+import Ignareo
 import JSON
 import Messages
 import Net
@@ -25,16 +26,19 @@ struct BatchConclusion {
     let lateness = Lateness(batch, summary: summary, limit: plan.limit)
     (self.batch, counts) = (batch, SummaryCounts(summary))
     (self.batch.lateMilliseconds, self.batch.warnings) = (lateness.milliseconds, WarningCounts(in: summary))
+    self.batch.downloadedBytes = DownloadMeter.totals.received
     if plan.wantsJSON {
-      Terminal.write(SummaryReport.json(answer, summary).line)
+      Terminal.write(SummaryReport.json(answer, summary, outputWarnings: batch.outputWarnings).line)
     } else {
-      let text = SummaryReport(batch, summary, field: plan.summaryBy, took: took).text(width: Terminal.outputColumns)
+      let text = SummaryReport(self.batch, summary, field: plan.summaryBy, took: took).text(
+        width: Terminal.outputColumns)
       if hasResultsOnStandardOutput { Terminal.say(String(text.dropLast())) } else { Terminal.write(text) }
     }
     lateness.notes.forEach(Terminal.say)
     if plan.request.paginates { await PagingAdvice.notes(for: batch, client).forEach(Terminal.say) }
-    if summary["errors"]?["http_status"] != nil {
+    if summary["errors"]?["http_status"] != nil || summary["errors"]?["timeout"] != nil {
       let errors = try? await client.ask("/batches/\(batch.id)/errors")
+      if let advice = TimeoutAdvice.text(errors: errors) { Terminal.say(advice) }
       if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { Terminal.say(advice) }
     }
     guard counts.notRepeatable > 0 else { return }

@@ -4,14 +4,25 @@ import Loop
 
 /// A batch that a command follows to its end, its results into a file meanwhile.
 struct FollowedBatch: Sendable {
+  /// A shorter job writes its output, and warns then, soon enough.
+  private static let sampleDelay = Duration.seconds(2)
+
   private let client: ClusterClient
   private let id: String
 
   init(_ client: ClusterClient, _ id: String) { (self.client, self.id) = (client, id) }
 
-  /// Without reading its results.
-  func end() async throws(Failure) -> (JSONValue, BatchStatus) {
-    let progress = ProgressFollower(client, id)
+  /// Without writing its results.
+  ///
+  /// - Parameters:
+  ///   - choice: how they will be written; its fields are checked against the first results.
+  ///   - waitsForDisk: whether an embedded run waits on a full disk instead of ending.
+  func end(checking choice: OutputChoice? = nil, waitsForDisk: Bool = true) async throws(Failure) -> (
+    JSONValue, BatchStatus
+  ) {
+    let progress = ProgressFollower(client, id, waitsForDisk: waitsForDisk)
+    let sampling = choice.map { choice in client.loop.spawn { try await checkFields(of: choice, progress) } }
+    defer { sampling?.cancel() }
     // A stream after any possible result stays empty and ends with the batch, which saves waiting for the next poll.
     let waiting = client.loop.spawn { [client, id] in
       let path = "/batches/\(id)/results?follow=true&after=\(Int32.max)"
@@ -32,7 +43,7 @@ struct FollowedBatch: Sendable {
   {
     // A bar and results cannot share a terminal.
     let isShared = output?.isStandardOutput == true && isatty(STDOUT_FILENO) == 1
-    let progress = ProgressFollower(client, id, draws: Terminal.errorIsTerminal && !isShared)
+    let progress = ProgressFollower(client, id, draws: Terminal.errorIsTerminal && !isShared, output: output)
     guard let output else { return try await progress.follow(expectsWake: false) }
     let writer = ResultWriter(choice, output)
     let reader = ResultReader(
@@ -46,7 +57,7 @@ struct FollowedBatch: Sendable {
       reading.cancel()
       writer.end()
     }
-    let end: (JSONValue, BatchStatus)
+    var end: (JSONValue, BatchStatus)
     do throws(Failure) { end = try await progress.follow(expectsWake: true) } catch {
       guard let settle, Task.isCancelled || error.code == ProgressFollower.stopped else { throw error }
       // In a task of its own, which an interrupt has not cancelled.
@@ -64,6 +75,25 @@ struct FollowedBatch: Sendable {
       reading.cancel()
     }
     if case .failure(let error) = outcome { throw (error as? Failure) ?? Failure("\(error)") }
+    writer.end()
+    end.1.outputWarnings = writer.warnings
     return end
+  }
+
+  private func checkFields(of choice: OutputChoice, _ progress: ProgressFollower) async throws {
+    var columns = FieldWatch(ResultColumns(choice.elements == nil ? choice.columns ?? [] : []))
+    var selectors = SelectorWatch(choice.extracted)
+    guard columns.isWatching || selectors.isWatching else { return }
+    try await client.loop.sleep(for: Self.sampleDelay)
+    // Some results, such as a crawl's redirects, count for neither.
+    var (lines, budget) = (AnswerLines(), FieldWatch.enough * 2)
+    try await client.follow("/batches/\(id)/results?follow=true&status=ok", silence: nil) { chunk in
+      lines.feed(chunk) { line in
+        guard let result = try? JSONValue.parse(line) else { return }
+        budget -= 1
+        (columns.take(result) + selectors.observe(result)).forEach(progress.say)
+      }
+      return budget > 0 && (columns.isWatching || selectors.isWatching)
+    }
   }
 }

@@ -1,4 +1,5 @@
 import Clockwork
+import Ignareo
 import JSON
 import Loop
 import Messages
@@ -21,6 +22,11 @@ final class ProgressFollower: @unchecked Sendable {
   private let client: ClusterClient
   private let id: String
   private let draws: Bool
+  private let output: OutputFile?
+  private var tracker: ProgressTracker
+  private var journal: JournalWatch
+  private var hasCheckedTimeouts = false
+  private var hasReportedOutput = false
   private var line = LiveLine()
   private var log = ProgressLog(from: MonotonicClock.now)
   /// When it was first seen that no node has a type of the batch's tasks.
@@ -31,8 +37,16 @@ final class ProgressFollower: @unchecked Sendable {
   private var sleeper: Task<Void, any Error>?
   private var isWoken = false
 
-  init(_ client: ClusterClient, _ id: String, draws: Bool = Terminal.errorIsTerminal) {
-    (self.client, self.id, self.draws) = (client, id, draws)
+  /// - Parameters:
+  ///   - output: where the results are being written meanwhile.
+  ///   - waitsForDisk: whether an embedded run waits on a full disk instead of ending.
+  init(
+    _ client: ClusterClient, _ id: String, draws: Bool = Terminal.errorIsTerminal, output: OutputFile? = nil,
+    waitsForDisk: Bool = true
+  ) {
+    (self.client, self.id, self.draws, self.output) = (client, id, draws, output)
+    tracker = ProgressTracker(isEmbedded: client.isEmbedded)
+    journal = JournalWatch(!client.isEmbedded ? .cluster : waitsForDisk ? .wait : .end)
   }
 
   /// The batch has probably ended: polls at once.
@@ -53,9 +67,9 @@ final class ProgressFollower: @unchecked Sendable {
     while true {
       let answer = try await client.poll("/batches/\(id)")
       guard let batch = BatchStatus(answer) else { throw Failure("the coordinator's response is not a batch") }
-      let bar = ProgressBar(batch)
+      let bar = tracker.bar(for: batch, DownloadMeter.totals, at: MonotonicClock.now, time: WallClock.now)
       draw(bar.line(width: Terminal.columns))
-      if !draws, !batch.hasEnded, log.isDue(at: MonotonicClock.now) {
+      if !draws, !batch.hasEnded, log.isDue(at: MonotonicClock.now, topics: Self.topics(of: batch)) {
         Terminal.say("\(WallClock.now.rfc3339) \(bar.words)")
       }
       if batch.hasEnded { return (answer, batch) }
@@ -63,25 +77,53 @@ final class ProgressFollower: @unchecked Sendable {
         say("warning: \(Table.printable(warning.example))")
       }
       if let reason = batch.stopReason { throw Failure("stopped: \(Table.printable(reason))", code: Self.stopped) }
-      await tellMissing(batch.missingTypes)
-      if let detail = batch.detail, batch.waitingFor == "where", exchange(&toldDetail, with: detail) != detail {
-        say("the batch is waiting: \(Table.printable(detail))")
-      }
+      if let notice = try journal.check(batch, at: MonotonicClock.now) { say(notice) }
+      try checkOutput()
+      try await checkUnservable(batch)
+      await adviseOnTimeouts(batch)
       if !isWoken { try await sleep(pause) }
       isWoken = false
       pause = min(pause * 1.5, expectsWake && !draws ? Self.quietPause : Self.longestPause)
     }
   }
 
-  /// Says once that the batch waits for a type that no node has: its name may be misspelt, or its node yet to come.
-  private func tellMissing(_ types: [String]) async {
-    guard !types.isEmpty else { return missingSince = nil }
-    guard !hasToldMissing else { return }
+  private static func topics(of batch: BatchStatus) -> [String] {
+    let downHost = batch.awaited.flatMap { $0.reason == "host_down" ? $0.host : nil }
+    return [batch.leadingError?.code, batch.failing?.code, downHost].compactMap(\.self)
+  }
+
+  /// A cluster keeps the results, but an embedded run would discard every further response.
+  private func checkOutput() throws(Failure) {
+    guard let failure = output?.failure, !exchange(&hasReportedOutput, with: true) else { return }
+    if client.isEmbedded { throw Failure(failure.text, code: Self.stopped) }
+    say("\(failure); the batch continues, and keeps its results")
+  }
+
+  /// Reports tasks that no node can run: a name may be misspelt, or a node yet to come.
+  private func checkUnservable(_ batch: BatchStatus) async throws(Failure) {
+    if client.isEmbedded {
+      guard batch.unservable > 0, let obstacle = await MissingTypes.obstacle(to: batch, client).map(Table.printable)
+      else { return }
+      if batch.done + batch.unservable == batch.total { throw Failure("stopped: \(obstacle)", code: Self.stopped) }
+      if exchange(&toldDetail, with: obstacle) != obstacle { say(obstacle) }
+      return
+    }
+    if let detail = batch.detail, batch.waitingFor == "where", exchange(&toldDetail, with: detail) != detail {
+      say("the batch is waiting: \(Table.printable(detail))")
+    }
+    guard !batch.missingTypes.isEmpty else { return missingSince = nil }
     let since = missingSince ?? MonotonicClock.now
     missingSince = since
-    guard MonotonicClock.now - since >= Self.typesMayCome else { return }
-    hasToldMissing = true
-    await MissingTypes.tell(types, client, say: say)
+    guard MonotonicClock.now - since >= Self.typesMayCome, !exchange(&hasToldMissing, with: true) else { return }
+    await MissingTypes.tell(batch.missingTypes, client, say: say)
+  }
+
+  private func adviseOnTimeouts(_ batch: BatchStatus) async {
+    guard [batch.failing?.code, batch.leadingError?.code].contains("timeout"),
+      !exchange(&hasCheckedTimeouts, with: true),
+      let advice = TimeoutAdvice.text(errors: try? await client.poll("/batches/\(id)/errors"))
+    else { return }
+    say(advice)
   }
 
   private func sleep(_ pause: Duration) async throws(Failure) {
@@ -95,7 +137,7 @@ final class ProgressFollower: @unchecked Sendable {
     if Task.isCancelled { throw Failure("interrupted", status: .interrupted) }
   }
 
-  private func say(_ text: String) {
+  func say(_ text: String) {
     draw(nil)
     Terminal.say(text)
   }
@@ -111,26 +153,26 @@ final class ProgressFollower: @unchecked Sendable {
 /// When a log is told how far a batch is, where there is no terminal: seldom enough that a day's batch fills no page.
 struct ProgressLog {
   static let longestGap = Duration.seconds(600)
+  private static let mostTopics = 20
+  /// The summary says everything about a shorter batch.
+  private static let quietStart = Duration.seconds(2)
 
+  private let start: Instant
   private var due: Instant
   private var gap = Duration.seconds(10)
+  private var logged: Set<String> = []
 
-  init(from start: Instant) { due = start + gap }
+  init(from start: Instant) { (self.start, due) = (start, start + gap) }
 
   /// After ten seconds, then each time that twice as long has passed.
-  mutating func isDue(at now: Instant) -> Bool {
-    guard now >= due else { return false }
+  ///
+  /// - Parameter topics: causes of failures, and hosts that are down. A new one does not wait for the next line.
+  mutating func isDue(at now: Instant, topics: [String] = []) -> Bool {
+    let known = logged.count
+    if now - start >= Self.quietStart, known < Self.mostTopics { logged.formUnion(topics) }
+    guard now >= due else { return logged.count > known }
     gap = min(gap * 2, Self.longestGap)
     due = now + gap
     return true
-  }
-}
-
-extension ProgressBar {
-  init(_ batch: BatchStatus) {
-    self.init(
-      total: batch.total, done: batch.done, failed: batch.error + batch.unknown, ratePerSecond: batch.ratePerSecond,
-      secondsLeft: batch.secondsLeft, waitingFor: batch.running == 0 ? batch.waitingFor : nil,
-      isGrowing: batch.isGrowing)
   }
 }

@@ -6,7 +6,7 @@
 ///
 ///     1,180/2,048 so far (the total grows)  3,110/s  3 failed
 ///
-/// On a narrow terminal the bar shrinks first, then the parts go from the right; the line never wraps.
+/// On a narrow terminal the bar shrinks first, then the least important parts go; the line never wraps.
 struct ProgressBar: Equatable {
   var total: Int
   var done: Int
@@ -16,6 +16,20 @@ struct ProgressBar: Equatable {
   /// Why nothing moves, when the coordinator says so.
   var waitingFor: String?
   var isGrowing = false
+  /// The leading cause of failed tasks, and that of attempts that are being retried.
+  var cause: String?
+  var retrying: String?
+  var download: Download?
+
+  struct Download: Equatable {
+    var bytes: Int
+    /// Known once every unfinished task is receiving a file of known length.
+    var total: Int?
+    var bytesPerSecond: Int?
+  }
+
+  /// From the least important.
+  private enum Part: Comparable { case rate, percent, timeLeft, byteRate, retrying, bytes, failed, waiting, counts }
 
   static let widestBar = 30
   static let narrowestBar = 8
@@ -24,30 +38,46 @@ struct ProgressBar: Equatable {
   func line(width: Int) -> String {
     let room = max(0, width - 1)
     var parts = self.parts
-    while parts.count > 1, parts.joined(separator: "  ").count > room { parts.removeLast() }
-    let text = parts.joined(separator: "  ")
+    var text: String { parts.map(\.text).joined(separator: "  ") }
+    // The reason for a wait is cut rather than dropped.
+    while text.count > room, let least = parts.map(\.kind).min(), least < .waiting {
+      parts.removeAll { $0.kind == least }
+    }
     let bar = min(Self.widestBar, room - text.count - 2)
     let line = bar >= Self.narrowestBar && !isGrowing ? self.bar(width: bar) + "  " + text : text
     return String(line.prefix(room))
   }
 
   /// For a log, where a bar would be in the way.
-  var words: String { parts.joined(separator: ", ") }
+  var words: String { parts.map(\.text).joined(separator: ", ") }
 
-  private var parts: [String] {
+  private var parts: [(kind: Part, text: String)] {
     let counts = "\(Quantity.count(done))/\(Quantity.count(total))"
-    var parts = isGrowing ? [counts + " so far (the total grows)"] : [counts, "\(percent)%"]
-    if let ratePerSecond { parts.append(Quantity.rate(ratePerSecond)) }
-    if let secondsLeft, done < total { parts.append(Quantity.span(seconds: secondsLeft) + " left") }
-    if failed > 0 { parts.append("\(Quantity.count(failed)) failed") }
-    if let waitingFor { parts.append("waiting for \(Table.printable(waitingFor))") }
-    return parts
+    let size = download?.total.map { " of \(Quantity.bytes($0))" } ?? ""
+    let why = cause.map { " (\($0))" } ?? ""
+    let all: [(Part, String?)] = [
+      (.counts, isGrowing ? counts + " so far (the total grows)" : counts),
+      (.percent, isGrowing ? nil : "\(percent)%"),
+      (.rate, ratePerSecond.map(Quantity.rate)),
+      (.bytes, download.map { "\(Quantity.bytes($0.bytes))\(size)" }),
+      (.byteRate, download?.bytesPerSecond.map { "\(Quantity.bytes($0))/s" }),
+      (.timeLeft, done < total ? secondsLeft.map { "\(Quantity.span(seconds: $0)) left" } : nil),
+      (.failed, failed > 0 ? "\(Quantity.count(failed)) failed\(why)" : nil),
+      (.retrying, retrying.map { "retrying after \($0)" }),
+      (.waiting, waitingFor.map { "waiting for \($0)" }),
+    ]
+    return all.compactMap { kind, text in text.map { (kind, Table.printable($0)) } }
   }
 
   /// Rounded down: 100 % is said when all is done, not before.
   private var percent: Int { Int(part * 100) }
   /// Of a batch that waits for its first task, nothing is done.
-  private var part: Double { total > 0 ? Double(done) / Double(total) : waitingFor == nil ? 1 : 0 }
+  private var part: Double {
+    guard total > 0 else { return waitingFor == nil ? 1 : 0 }
+    let tasks = Double(done) / Double(total)
+    guard let download, let size = download.total, size > 0 else { return tasks }
+    return max(tasks, min(0.99, Double(download.bytes) / Double(size)))
+  }
 
   /// Block characters in eighths of a column.
   func bar(width: Int) -> String {

@@ -16,6 +16,14 @@ enum Quantity {
     return (perSecond < 99.95 ? decimal(perSecond) : count(Int(perSecond.rounded()))) + "/s"
   }
 
+  /// In decimal units: `512 B`, `12.3 MB`.
+  static func bytes(_ count: Int) -> String {
+    guard count >= 1000 else { return "\(count) B" }
+    var (value, units) = (Double(count) / 1000, ["kB", "MB", "GB", "TB"][...])
+    while value >= 999.95, units.count > 1 { (value, units) = (value / 1000, units.dropFirst()) }
+    return "\(decimal(value)) \(units[units.startIndex])"
+  }
+
   /// A latency: three digits or so, in the unit that fits.
   static func milliseconds(_ value: Double) -> String {
     guard value.isFinite, value >= 0, value < 1e15 else { return "-" }
