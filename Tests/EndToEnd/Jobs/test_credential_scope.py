@@ -34,7 +34,14 @@ def test_no_credential_follows_a_redirect_to_another_origin(make):
 
 @pytest.mark.parametrize(
     ("body", "arrives"),
-    [({"form": {"a": "{{$secret.KEY}}"}}, False), ({"json": {"password": "p"}}, False), ({"json": {"n": 1}}, True)],
+    [
+        ({"form": {"a": "{{$secret.KEY}}"}}, False),
+        ({"json": {"password": "p"}}, False),
+        ({"json": {"n": 1}}, True),
+        ({"json": {"pageToken": "abc", "token": "ETH"}}, True),
+        ({"form": {"user[password]": "p"}}, False),
+        ({"form": {"client_secret": "s"}}, False),
+    ],
 )
 def test_a_307_repeats_only_a_body_without_credentials(body, arrives):
     other = Site()

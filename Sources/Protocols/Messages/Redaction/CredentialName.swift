@@ -26,6 +26,19 @@ package enum CredentialName {
     self = isCertain ? .certain : words.contains(where: Self.words.contains) ? .ambiguous : .unrelated
   }
 
+  /// Whether the name hardly ever has plain data, as `pageToken`, `token` and `signature` may.
+  static func isUnambiguous(_ name: some Sequence<UInt8>) -> Bool {
+    // Percent-encoded brackets, as in `user%5Bpassword%5D`, leave single letters.
+    let joined = String(decoding: words(of: name).filter { $0.count > 1 }.joined(), as: UTF8.self)
+    return unambiguousEndings.contains(where: joined.hasSuffix)
+  }
+
+  private static let unambiguousEndings = [
+    "password", "passwd", "pwd", "passphrase", "passcode", "secret", "authorization", "clientassertion", "apikey",
+    "appkey", "authkey", "accesskey", "privatekey", "secretkey", "accesstoken", "refreshtoken", "authtoken", "apitoken",
+    "idtoken", "sessiontoken", "privatetoken", "bearertoken",
+  ]
+
   /// In lower case, split at punctuation, digits and camel-case boundaries.
   package static func words(of name: some Sequence<UInt8>) -> [[UInt8]] {
     var spaced: [UInt8] = []

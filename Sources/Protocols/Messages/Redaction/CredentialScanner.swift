@@ -9,6 +9,8 @@ package struct CredentialScanner {
   let text: [UInt8]
   /// Whether ambiguous names count everywhere, and not only in a URL's query.
   let isRequest: Bool
+  /// For a caller to whom a false match costs more than a masked value.
+  var needsUnambiguousNames = false
 
   package init(text: [UInt8], isRequest: Bool) { (self.text, self.isRequest) = (text, isRequest) }
 
@@ -69,6 +71,7 @@ package struct CredentialScanner {
   }
 
   private func isCredential(_ name: ArraySlice<UInt8>, orAmbiguous: Bool) -> Bool {
+    if needsUnambiguousNames { return CredentialName.isUnambiguous(name) }
     let kind = CredentialName(name)
     return kind == .certain || orAmbiguous && kind == .ambiguous
   }

@@ -1,10 +1,12 @@
 package import HTTP
 
 /// The rule for where a request's credentials may go: to the origin that the user addressed, and from `http` to `https`
-/// on that host. Redirects, next pages, crawled links and flows all apply it.
+/// on that host. Redirects, next pages and flows apply it. A crawl sends credentials only to its start URLs' origins.
 package struct CredentialScope: Sendable {
-  /// A redirect is decided on the event loop, so only this much of a body is searched.
+  /// A redirect is decided on the event loop, so only this much of a body is searched for field names.
   private static let searchedBytes = 1 << 20
+  /// The search for secrets is faster. A larger body is assumed to have one.
+  private static let maskedBytes = 8 << 20
 
   private let masks: [SecretMask]
   private let isStrict: Bool
@@ -30,10 +32,12 @@ package struct CredentialScope: Sendable {
 
   /// Whether a body has a secret, or a field such as `password`.
   package func confines(body: [UInt8]) -> Bool {
-    if body.count > Self.searchedBytes, !masks.isEmpty { return true }
-    let start = Array(body.prefix(Self.searchedBytes))
-    return masks.contains { $0.matches(String(decoding: start, as: UTF8.self)) }
-      || !CredentialScanner(text: start, isRequest: false).ranges.isEmpty
+    if masks.contains(where: { body.count > Self.maskedBytes || $0.matches(String(decoding: body, as: UTF8.self)) }) {
+      return true
+    }
+    var scanner = CredentialScanner(text: Array(body.prefix(Self.searchedBytes)), isRequest: false)
+    scanner.needsUnambiguousNames = true
+    return !scanner.ranges.isEmpty
   }
 
   /// - Parameter hasProxy: the proxy stays the same, and it alone receives `Proxy-Authorization`.
