@@ -49,6 +49,9 @@ import Testing
     #expect(SecretMask([Self.secret]).value(.string("<\(echo)>")).string == "<…>")
   }
 
+  @Test("the plain part of a secret alone is not masked, also at the ends of a text")
+  func anchorAlone() { #expect(SecretMask(["+key/"]).text("key/ keys %2Bkey%2F +key") == "key/ keys … +key") }
+
   @Test("the start of a secret is masked where a message was cut")
   func cut() { #expect(SecretMask(["planted-secret"]).text("key planted-s", mayBeCut: true) == "key …") }
 }

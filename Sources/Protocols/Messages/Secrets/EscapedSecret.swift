@@ -14,6 +14,9 @@ struct EscapedSecret: Sendable, Equatable {
   let anchor: [UInt8]
   private let before: [Spellings]
   private let after: [Spellings]
+  /// The bytes that may precede and follow the anchor; nil at an end of the secret.
+  private let preceding: [UInt8]?
+  private let following: [UInt8]?
 
   /// Nil for a secret with no letter or digit, or with nothing else.
   init?(_ secret: String) {
@@ -24,6 +27,8 @@ struct EscapedSecret: Sendable, Equatable {
     anchor = run.map { UInt8(ascii: $0) }
     before = scalars[..<run.startIndex].reversed().compactMap { spellings[$0] }
     after = scalars[run.endIndex...].compactMap { spellings[$0] }
+    preceding = before.first.map { Set($0.compactMap(\.last)).sorted() }
+    following = after.first.map { Set($0.compactMap(\.first)).sorted() }
   }
 
   func ranges(in bytes: [UInt8]) -> [Range<Int>] {
@@ -37,8 +42,12 @@ struct EscapedSecret: Sendable, Equatable {
   }
 
   private func match(in bytes: [UInt8], anchoredAt position: Int) -> Range<Int>? {
+    // A short anchor is common in ordinary text, and these tests allocate nothing.
+    let next = position + anchor.count
+    if let following, next == bytes.count || !following.contains(bytes[next]) { return nil }
+    if let preceding, position == 0 || !preceding.contains(bytes[position - 1]) { return nil }
     // One spelling may begin another, as `%` begins `%25`, so all that fit are followed.
-    var (starts, ends): (Set<Int>, Set<Int>) = ([position], [position + anchor.count])
+    var (starts, ends): (Set<Int>, Set<Int>) = ([position], [next])
     for spellings in after where !ends.isEmpty {
       ends = Set(ends.flatMap { end in spellings.filter { bytes[end...].starts(with: $0) }.map { end + $0.count } })
     }
