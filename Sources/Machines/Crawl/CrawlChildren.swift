@@ -30,10 +30,7 @@ package struct CrawlChildren: Sendable {
   }
 
   /// Nil if no action link was skipped.
-  package var actionWarning: String? {
-    guard !actions.isEmpty else { return nil }
-    return "a heuristic skipped links that may log out or change data: \(actions.joined(separator: ", "))"
-  }
+  package var actionWarning: String? { actions.isEmpty ? nil : ActionLink.warning(naming: actions) }
 
   /// - Parameter meta: nil keeps the parent's.
   mutating func add(_ url: CrawlURL, _ step: CrawlStep, once key: OnceKey, meta: JSONValue?) {

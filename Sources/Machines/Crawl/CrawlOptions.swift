@@ -12,6 +12,8 @@ package struct CrawlOptions: Sendable {
   package var ignoresRobots = false
   /// Whether links that match `ActionLink` are followed. Nil in a crawl that an older release began.
   package var followsActions: Bool?
+  /// Whether a rerun has changed the filters, so that queued tasks may violate them.
+  package var isAmended = false
 
   package init() {}
 }

@@ -39,6 +39,7 @@ package final class CrawlPlan: Sendable {
     options.checksExternal = fields["check_external"]?.bool == true
     options.ignoresRobots = fields["ignore_robots"]?.bool == true
     options.followsActions = fields["follow_actions"]?.bool
+    options.isAmended = fields["amended"]?.bool == true
     let pace = Pace(ratePerSecond: fields["rate_per_s"]?.double, hasCustomKey: fields["custom_key"]?.bool == true)
     self.init(id: id, options: options, sites: sites.map(CrawlSite.init), pace: pace, year: year)
   }
@@ -54,6 +55,7 @@ package final class CrawlPlan: Sendable {
       plan.member("check_external", options.checksExternal)
       plan.member("ignore_robots", options.ignoresRobots)
       if let follows = options.followsActions { plan.member("follow_actions", follows) }
+      if options.isAmended { plan.member("amended", true) }
       plan.member("rate_per_s", ifPresent: pace.ratePerSecond)
       plan.member("custom_key", pace.hasCustomKey)
       plan.array("sites") { list in for site in sites { site.write(into: &list) } }
@@ -68,6 +70,14 @@ package final class CrawlPlan: Sendable {
   }
 
   func isInScope(_ url: CrawlURL) -> Bool { options.within.contains { url.bytes.starts(with: $0.bytes) } }
+
+  /// What a queued task is under the current filters; nil if they forbid its URL.
+  package func kind(of step: CrawlStep, at url: CrawlURL) -> CrawlStep.Kind? {
+    guard options.isAmended, step.kind == .page || step.kind == .external else { return step.kind }
+    var steps = CrawlLimits.stepsPerURL
+    guard step.depth <= options.depth ?? CrawlLimits.defaultDepth, !excludes(url, steps: &steps) else { return nil }
+    return isInScope(url) ? .page : options.checksExternal ? .external : nil
+  }
 
   /// Requests per second to one of `sites`, or to any other host; nil is no limit.
   func rate(atSite index: Int?) -> Double? {

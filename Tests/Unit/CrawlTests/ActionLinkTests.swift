@@ -9,13 +9,15 @@ import Testing
     "/users/sign_out",
     "/index.php?title=Special:UserLogout", "/ucp.php?mode=logout", "/items/7/delete", "/deletePost.php?id=1",
     "/course/view.php?hide=2&sesskey=a", "/shop/?add-to-cart=7", "/comment.php?action=trashcomment", "/a/%64elete/1",
-    "/logout;jsessionid=1", "/index.php?task=articles.unpublish",
+    "/logout;jsessionid=1", "/index.php?task=articles.unpublish", "/deleteUserAccount.php?id=1",
+    "/x?delete_post_id=3", "/delete_all_items", "/7/delete.html", "/admin_user_delete/7",
   ])
   func actions(path: String) throws { #expect(ActionLink.matches(try url(path))) }
 
   @Test(arguments: [
     "/docs/sql-delete.html", "/blog/how-to-delete-a-file/", "/?s=delete", "/edit.php?post_status=trash",
     "/list?pageToken=abc", "/index.php?title=A&action=history", "/catalog-outlet/", "/delivery", "/voir?annonce=3",
+    "/icons/delete.png", "/remove-red-wine-from-a-carpet",
   ])
   func pages(path: String) throws { #expect(!ActionLink.matches(try url(path))) }
 

@@ -38,12 +38,19 @@ package enum ActionLink {
     return text(path) + (shown.isEmpty ? "" : "?" + shown.prefix(2).joined(separator: "&"))
   }
 
+  package static func warning(naming names: [String]) -> String {
+    "a heuristic skipped links that may log out or change data: \(names.joined(separator: ", "))"
+  }
+
   private static func isAction(segment: ArraySlice<UInt8>) -> Bool {
     let segment = segment.prefix { $0 != UInt8(ascii: ";") }
     let dot = segment.lastIndex(of: UInt8(ascii: ".")) ?? segment.endIndex
     let (stem, ending) = (words(segment[..<dot]), segment[dot...].dropFirst().lowercased)
+    if isLogout(stem) { return true }
+    if ending.isEmpty { return isCommand(stem) }
+    if scriptExtensions.contains(ending) { return isCommand(stem) || stem.contains(where: verbs.contains) }
     // `sql-delete.html` is a page about deleting.
-    return isLogout(stem) || (ending.isEmpty || scriptExtensions.contains(ending)) && isCommand(stem)
+    return (ending == "html" || ending == "htm") && stem.count <= 3 && stem.prefix(1).contains(where: verbs.contains)
   }
 
   private static func isOperation(_ parameter: ArraySlice<UInt8>) -> Bool {
@@ -60,7 +67,8 @@ package enum ActionLink {
 
   /// A longer name is the title of an article.
   private static func isCommand(_ words: [String]) -> Bool {
-    words.count <= 2 && words.contains(where: verbs.contains) || verbs.contains(words.joined())
+    if verbs.contains(words.joined()) { return true }
+    return words.count <= 4 && (words.prefix(2) + words.suffix(1)).contains(where: verbs.contains)
   }
 
   private static func isLogout(_ words: [String]) -> Bool {

@@ -1,6 +1,7 @@
 internal import Crawl
 internal import Fetch
 internal import HTTP
+internal import Messages
 internal import Net
 
 /// Where a task is in its crawl, which decides what it may request and which steps read the response.
@@ -9,21 +10,25 @@ struct CrawlPosition: Sendable {
   let url: CrawlURL
   let crawl: CrawlPlan
 
-  init(_ step: CrawlStep, at url: CrawlURL, _ context: TaskContext) throws(TaskFailure) {
+  /// Nil if the rules have changed since the task was added, and now forbid its URL.
+  init?(_ step: CrawlStep, at url: CrawlURL, hasCredentials: Bool, _ context: TaskContext) throws(TaskFailure) {
     guard let crawl = try context.crawlPlan(step.crawl) else {
       throw TaskFailure(.badArguments, "/crawl continues a crawl that this batch has not started", pointer: "/crawl")
     }
+    guard let kind = crawl.kind(of: step, at: url) else { return nil }
+    // In a crawl that an older release began, or that began without credentials, action links become tasks.
+    if crawl.options.followsActions == nil, hasCredentials, kind == .page || kind == .external,
+      crawl.site(of: url)?.isStart == true, ActionLink.matches(url)
+    {
+      context.run.shared.warn(.actionLinks, ActionLink.warning(naming: [ActionLink.name(of: url)]))
+      return nil
+    }
+    var step = step
+    step.kind = kind
     (self.step, self.url, self.crawl) = (step, url, crawl)
   }
 
-  func checkAccess(hasCredentials: Bool) throws(TaskFailure) {
-    // In a crawl that an older release began, action links become tasks.
-    if crawl.options.followsActions == nil, hasCredentials, step.kind != .start, crawl.site(of: url)?.isStart == true,
-      ActionLink.matches(url)
-    {
-      let message = "\(ActionLink.name(of: url)) was not requested, because it may log out or change data"
-      throw TaskFailure(.rejected, message, isRetryable: false)
-    }
+  func checkRobots() throws(TaskFailure) {
     guard step.kind == .start, crawl.robotsVerdict(on: url) != nil else { return }
     let cause =
       crawl.site(of: url)?.failure.map { "is unreachable, which forbids the site: \($0)" } ?? "disallows this URL"

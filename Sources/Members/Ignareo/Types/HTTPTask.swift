@@ -16,8 +16,8 @@ enum HTTPTask {
       return try await run(plan, follower, context)
     }
     task.observesStartTime = true
-    // No total limit suits files of any size. The request's idle timeout ends a stalled download.
-    if isDownload(plan) { task.timeout = Limits.longestTimeout }
+    // No total limit suits files of any size. The request's idle timeout ends a stalled transfer.
+    if isDownload(plan) || plan.request.fileBody != nil { task.timeout = Limits.longestTimeout }
     return task
   }
 
@@ -41,8 +41,9 @@ enum HTTPTask {
       seed.options.followsActions = seed.options.followsActions ?? (!hasCredentials && masks.isEmpty)
       return try await CrawlSeed(seed, plan.request, context).run()
     case .links(.step(let step, let url), let hasCredentials):
-      let position = try CrawlPosition(step, at: url, context)
-      try position.checkAccess(hasCredentials: hasCredentials || !masks.isEmpty)
+      guard let position = try CrawlPosition(step, at: url, hasCredentials: hasCredentials || !masks.isEmpty, context)
+      else { return .object { $0.member("crawl", "skipped") } }
+      try position.checkRobots()
       return try await position.pipeline(for: plan, context).value()
     case .pages(let paginator):
       var pipeline = FetchPipeline(plan, context)
