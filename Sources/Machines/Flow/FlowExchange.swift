@@ -16,6 +16,8 @@ package struct FlowRequest: Sendable {
   package let needsJSON: Bool
   /// A poll repeats its own request after a failure.
   package var isPoll = false
+  /// Whether it is a later round of the poll that sent the previous request.
+  package var isRepetition = false
 }
 
 /// The answer to a request of a flow.

@@ -22,7 +22,7 @@ extension FlowMachine {
       FlowRequest(
         arguments: arguments, deadline: poll?.deadline?.at, place: request.place, verb: request.verb.rawValue,
         needsText: needs.contains(.body), needsJSON: needs.contains(.json) || request.mustBeJSON,
-        isPoll: poll != nil))
+        isPoll: poll != nil, isRepetition: poll?.rounds ?? 0 > 1))
   }
 
   private func needed(_ request: RequestStep) -> Set<ResponseMember> {

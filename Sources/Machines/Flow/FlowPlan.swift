@@ -44,9 +44,6 @@ package struct FlowPlan: Sendable {
   /// May it run again when nobody knows how far it came? If each of its requests may be made again.
   package var isRepeatable: Bool { steps.allSatisfy { $0.request?.verb.isIdempotent ?? true } }
 
-  /// As `FlowRequest.place`.
-  package var placeOfLastRequest: String? { steps.last { $0.request != nil }?.request?.place }
-
   package var stepCount: Int { steps.count }
 
   /// Whether it has a step that needs a batch.

@@ -89,7 +89,4 @@ def test_pair(pair):
         elif "flow" in features or not features & {"save", "crawl"}:
             assert f"café {number}" in value["body"]
     files = [path.read_bytes() for path in pathlib.Path().glob("out/*.html")]
-    if features == {"save", "gzip"}:
-        assert "saved_compressed" in done.stderr
-        files = map(gzip.decompress, files)
     assert sorted(files) == [page(number, features) for number in numbers if "save" in features]

@@ -1,4 +1,4 @@
-package import JSON
+internal import JSON
 
 extension FlowOutline {
   /// Only the host is wanted, so a longer URL may be cut.
@@ -12,21 +12,6 @@ extension FlowOutline {
       }
     }
     return nil
-  }
-
-  /// The texts in a flow's variables and steps that begin like a URL, once the variables are filled in.
-  package static func writtenURLs(in arguments: JSONValue, limit: Int) -> [String] {
-    let variables = arguments["vars"]
-    var (urls, pending, templatesLeft) = ([String](), [variables, arguments["steps"]].compactMap(\.self), 100)
-    while urls.count < limit, let value = pending.popLast() {
-      value.forEachMember { pending.append($1) }
-      value.forEachElement { pending.append($0) }
-      guard let text = value.string, text.prefix(4).lowercased() == "http" else { continue }
-      let isTemplate = text.split(separator: "/").prefix(2).contains { $0.contains("{") } && templatesLeft > 0
-      if isTemplate { templatesLeft -= 1 }
-      urls.append(isTemplate ? substituting(variables, in: text) : text)
-    }
-    return urls
   }
 
   /// `{{name}}` becomes the variable's text; what a later step would give is not known yet.

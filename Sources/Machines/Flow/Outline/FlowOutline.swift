@@ -34,6 +34,18 @@ package struct FlowOutline {
   /// A second copy could send a POST or PATCH twice, and a flow that waits for its time is not slow.
   package var forbidsHedging: Bool { !isIdempotent || hasTimedStep }
 
+  /// The JSON pointers of the last request in a valid list of steps. An `if` has one for each branch.
+  package static func lastRequests(in steps: JSONValue?, at pointer: String = "/steps") -> [String] {
+    for (index, step) in (steps?.elements ?? []).enumerated().reversed() {
+      let own = "\(pointer)/\(index)"
+      if step["poll"] != nil { return [own + "/poll"] }
+      if RequestStep.Verb.allCases.contains(where: { step[$0.rawValue] != nil }) { return [own] }
+      let nested = blocks.flatMap { lastRequests(in: step[$0], at: "\(own)/\($0)") }
+      if !nested.isEmpty { return nested }
+    }
+    return []
+  }
+
   private mutating func read(steps: JSONValue, depth: Int) {
     guard steps.kind == .array, depth <= Self.depthLimit else { return isWellFormed = false }
     steps.forEachElement { read(step: $0, depth: depth) }

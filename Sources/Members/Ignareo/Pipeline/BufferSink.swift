@@ -8,7 +8,7 @@ struct BufferSink: BodySink {
   /// The responses that a step reads, whatever the value needs.
   enum Reading {
     case nothing, everything
-    /// A download of any size may be among the URLs, and only markup has fields.
+    /// A download of any size may be among the URLs, so only what may be markup.
     case markup
     /// The start of a page that may have links.
     case pages
@@ -27,7 +27,8 @@ struct BufferSink: BodySink {
     switch reading {
     case .everything: .kept
     case .headsOnly: .dropped
-    case .markup where head.isPage || head.mediaType?.hasSuffix("xml") == true: .kept
+    case .markup where head.mediaType == "text/html" || head.mediaType?.hasSuffix("xml") == true: .kept
+    case .markup where head.mayBeMarkup && !wants.hasContent: .truncated
     case .pages where head.isPage, .successes where head.status / 100 == 2: .truncated
     default: wantedUse
     }
@@ -44,12 +45,15 @@ extension HTTPClientResponse.Head {
     return type.isEmpty ? nil : String(decoding: type, as: UTF8.self).lowercased()
   }
 
+  /// Servers also send HTML as plain text, or without a type.
+  fileprivate var mayBeMarkup: Bool { status / 100 != 2 || mediaType?.hasPrefix("text/") != false && fitsPage }
+
+  private var fitsPage: Bool { headers["content-length"].flatMap { Int($0) } ?? 0 <= CrawlLimits.pageBytes }
+
   /// Whether the body may have links. One without a type may, unless it is too large for a page.
   var isPage: Bool {
     guard status / 100 == 2 else { return false }
-    guard let type = mediaType else {
-      return headers["content-length"].flatMap { Int($0) } ?? 0 <= CrawlLimits.pageBytes
-    }
+    guard let type = mediaType else { return fitsPage }
     return type == "text/html" || type == "application/xhtml+xml"
   }
 }

@@ -25,8 +25,8 @@ enum FetchFailure {
   }
 
   static func unexpected(_ response: HTTPClientResponse, _ request: FetchRequest) -> TaskFailure {
-    let (asked, answered) = (URLTarget.forPeople(request.url), URLTarget.forPeople(response.url))
-    let place = asked == answered ? "" : ", redirected to \(answered)"
+    let (requested, final) = (URLTarget.forPeople(request.url), URLTarget.forPeople(response.url))
+    let redirect = requested == final ? "" : ", redirected to \(final)"
     let isProxy = response.status == 407 && request.proxy != nil
     let host = isProxy ? "the proxy" : (try? WebURL(response.url))?.authority ?? request.host
     let advice = RetryAdvice(
@@ -35,7 +35,7 @@ enum FetchFailure {
     let words = PageText.beginning(of: text)
     var failure = TaskFailure(
       .httpStatus,
-      "\(host) responded \(response.status) to \(request.summary)\(place)"
+      "\(host) responded \(response.status) to \(request.summary)\(redirect)"
         + "\(words.isEmpty ? "" : ": '\(words)'"); expected \(request.expected.text)"
         + hint(response, request),
       isRetryable: advice.isRetryable, mayHaveTakenEffect: advice.mayHaveExecuted || response.wasRedirected)

@@ -1,5 +1,6 @@
 internal import Fetch
 internal import JSON
+internal import Messages
 internal import Net
 
 /// One attempt at a `FetchPlan`: fetches into the sinks, runs the steps on the page, and publishes the file.
@@ -76,10 +77,22 @@ struct FetchPipeline {
       let wanted = output.hasBody ? wants : wants.subtracting(.content)
       return (output, try output.value ?? ResponseValue.of(page, wanted, fields: output.fields))
     }
-    let file = try await store?.finish(publishes: output.hasBody) ?? .null
+    let file = try await store?.finish(response.head, publishes: output.hasBody) ?? .null
+    if reading == .markup, response.bodyBytes > response.body.count { warnOfUnreadBody(response) }
     try output.commit(to: context)
     let value = described.appending(membersOf: file.appending(membersOf: output.trailingFields ?? .null))
     return Fetched(response: response, output: output, value: value)
+  }
+
+  private func warnOfUnreadBody(_ response: HTTPClientResponse) {
+    let url = URLTarget.forPeople(response.url)
+    guard response.body.isEmpty else {
+      let part = "the first \(response.body.count) bytes of \(url)"
+      return context.run.shared.warn(.truncated, "only \(part) were searched for fields; raise max_body_bytes")
+    }
+    let body = "\(response.head.mediaType ?? "no type"), \(response.bodyBytes) bytes"
+    context.run.shared.warn(
+      .notExtracted, "\(url) (\(body)) was saved, but not searched for fields; if it is a page, extract without --save")
   }
 
   private func reserve(_ bytes: Int, in share: BodyShare) async throws {

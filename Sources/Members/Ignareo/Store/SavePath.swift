@@ -31,8 +31,11 @@ struct SavePath: Sendable {
   let directories: [String]
   /// In order of preference. An explicit path has one; a derived name has fallbacks that are unique to the URL.
   let names: [String]
+  /// The fallback of an earlier run, which a file keeps if it is there.
+  private(set) var formerName: String?
 
   var isDerived: Bool { names.count > 1 }
+  var knownNames: [String] { formerName.map { names + [$0] } ?? names }
   var candidates: [String] { names.map(path(of:)) }
 
   func path(of name: String) -> String { directories.isEmpty ? name : (directories + [name]).joined(separator: "/") }
@@ -40,7 +43,8 @@ struct SavePath: Sendable {
   /// - Parameters:
   ///   - path: if it is empty or ends in a slash, the name is derived from `url`.
   ///   - owner: a hash of the request in hexadecimal.
-  init(_ path: String, url: String, owner: String, layout: Layout = .flat) throws(Invalid) {
+  ///   - formerOwner: the hash that an earlier run may have used.
+  init(_ path: String, url: String, owner: String, formerOwner: String? = nil, layout: Layout = .flat) throws(Invalid) {
     let bytes = Array(path.utf8)
     guard bytes.first != Self.slash else { throw Invalid(reason: "must be relative to the store") }
     guard !bytes.contains(where: Self.isControl) else { throw Invalid(reason: "must not contain control characters") }
@@ -50,6 +54,7 @@ struct SavePath: Sendable {
     directories = given + Self.directories(for: url, layout)
     let name = segments.last ?? []
     names = name.isEmpty || name == [Self.dot] ? Self.names(for: url, owner: owner, layout) : [Self.text(name)]
+    if let formerOwner, isDerived { formerName = Self.names(for: url, owner: formerOwner, layout).dropLast().last }
     let longest = directories.reduce(names.last?.utf8.count ?? 0) { $0 + $1.utf8.count + 1 }
     guard longest <= Self.pathBytes else { throw Invalid(reason: "must not be longer than \(Self.pathBytes) bytes") }
   }

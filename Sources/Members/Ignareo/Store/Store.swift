@@ -3,6 +3,8 @@ internal import Loop
 /// A directory or a bucket that downloads are saved in.
 protocol Store: Sendable {
   func destination(for target: SaveTarget, _ context: TaskContext) -> any Destination
+  /// The first `StoreLimits.sniffedBytes` of the file that a download would replace; nil if there is none.
+  func start(ofFileAt target: SaveTarget, _ context: TaskContext) async throws -> [UInt8]?
 }
 
 /// Receives the bytes of one download. Call it on its loop, and one method at a time.
@@ -14,24 +16,10 @@ protocol Destination: AnyObject, Sendable {
   /// The following bytes are the start of this version, and replace all earlier ones.
   func begin(_ version: RemoteVersion)
   func write(_ block: [UInt8]) async throws
-  /// Appends the last bytes, makes the file durable and gives it its name.
+  /// Appends the last bytes, verifies the file, makes it durable and gives it its name.
   func publish(_ tail: [UInt8]) async throws -> SavedFile
   /// Frees what an unpublished download holds.
   func abandon(keepingPartial: Bool) async
-}
-
-/// Where a download goes, and on whose behalf.
-struct SaveTarget: Sendable {
-  let path: SavePath
-  let owner: FileOwner
-
-  /// For an explicit path, or when every derived name is taken too.
-  var conflict: TaskFailure {
-    TaskFailure(
-      .assertion,
-      "the store already has a different '\(path.candidates[0])' that was not saved from this URL; "
-        + "choose another path, or remove it")
-  }
 }
 
 struct SavedFile: Sendable {

@@ -10,6 +10,12 @@ enum StoreLimits {
   /// Consecutive requests that may fail to get further than an earlier one, before the attempt fails.
   static let stalledResumes = 3
   static let resumeBackoff = Backoff(first: .milliseconds(100), longest: .seconds(2), factor: 4, jitter: .equal)
+  /// How much of a file shows what kind it is.
+  static let sniffedBytes = 1_024
+  /// The default limit of a file that is decompressed, so that a small response cannot fill the disk.
+  static func decompressedBytes(from length: Int?) -> Int {
+    min(4 << 30, max(64 << 20, 200 * min(length ?? .max, 1 << 30)))
+  }
 
   /// A smaller file is cheaper to fetch again than to track.
   static let resumableBytes = 1 << 20

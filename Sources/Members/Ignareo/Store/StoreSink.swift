@@ -13,8 +13,8 @@ final class StoreSink: BodySink {
   /// What a file's name and owner depend on, besides its request.
   struct Placement {
     var layout = SavePath.Layout.flat
-    /// As in `FileOwner`.
-    var session: String?
+    /// Nil derives it from the request.
+    var owner: FileOwner?
   }
 
   /// What was decided at the head of the latest response.
@@ -31,14 +31,19 @@ final class StoreSink: BodySink {
 
   private var request: FetchRequest
   private let maxBytes: Int?
-  private let isMirror: Bool
+  private let check: SubstituteCheck
   private let destination: any Destination
   private let buffer: BufferSink
   private let fetcher: Fetcher
   private let pump: BodyPump
+  private let meter = DownloadMeter()
   private var version = RemoteVersion(validator: nil, length: nil)
   /// How many bytes of `version` have been received.
   private var offset = 0
+  /// Nil if only an earlier attempt has seen it.
+  private var prefix: BodyPrefix?
+  /// Set while the body is decompressed.
+  private var decompressionLimit: Int?
   private var verdict = Verdict.pending
   private var hasSaved = false
   /// Whether the latest request asks for the rest of the file.
@@ -53,14 +58,13 @@ final class StoreSink: BodySink {
         .badArguments, "/save/store: this node has no store '\(save.store)'; start it with --store \(save.store)=DIR",
         pointer: "/save/store")
     }
-    let owner = FileOwner(request, masks: context.run.shared.masks, session: placement.session)
-    let path: SavePath
-    do { path = try SavePath(save.path, url: request.url, owner: owner.id, layout: placement.layout) } catch {
-      throw TaskFailure(.badArguments, "/save/path \(error.reason)", pointer: "/save/path")
-    }
+    let owner = placement.owner ?? FileOwner(request, job: save.job, masks: context.run.shared.masks)
+    let target = try SaveTarget(save, url: request.url, owner: owner, layout: placement.layout)
     (self.request, self.buffer, self.fetcher) = (request, buffer, fetcher)
-    (maxBytes, isMirror) = (save.maxBytes, placement.layout != .flat)
-    destination = store.destination(for: SaveTarget(path: path, owner: owner), context)
+    maxBytes = save.maxBytes
+    check = SubstituteCheck(
+      request: request, target: target, store: store, context: context, isMirror: placement.layout != .flat)
+    destination = store.destination(for: target, context)
     pump = BodyPump(to: destination, on: context.runner.loop)
     self.request.idleTimeout = StoreLimits.idleTimeout
   }
@@ -81,6 +85,10 @@ final class StoreSink: BodySink {
       let failure: TaskFailure
       switch try await send() {
       case .success(var response):
+        if isResuming, response.status == 206 {
+          prefix?.complete(&response)
+          response.bodyBytes = offset
+        }
         if mayUseRanges, response.status == 206 { response.head.status = 200 }
         return response
       case .failure(let error): failure = error
@@ -97,8 +105,8 @@ final class StoreSink: BodySink {
   }
 
   /// - Returns: an object with the file's members of the value.
-  func finish(publishes: Bool) async throws -> JSONValue {
-    guard publishes, case .saving = verdict else {
+  func finish(_ head: HTTPClientResponse.Head, publishes: Bool) async throws -> JSONValue {
+    guard publishes, case .saving = verdict, try await check.admits(head, start: prefix?.start) else {
       await abandon(keepingPartial: false)
       return .object { $0.member("path", JSONValue.null) }
     }
@@ -155,16 +163,15 @@ final class StoreSink: BodySink {
 
   func route(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyRoute {
     var route = BodyRoute(buffer.use(of: head))
-    let (isRead, coding) = (route.use != .dropped, AnswerCoding(head.headers))
-    // Some servers compress whatever the request accepts, and others label an archive's own compression so.
-    let isArchive = [".gz", ".tgz", ".svgz", ".br", ".zst"].contains(where: URLTarget.forPeople(head.url).hasSuffix)
-    route.decompresses = coding != .plain && (isRead || isMirror && !isArchive)
-    if route.decompresses, coding == .foreign, !request.headers.acceptCompression, mayUseRanges, mayResend {
-      // Only libcurl decompresses these, and it must know beforehand.
-      request.headers.remove("accept-encoding")
-      verdict = .mismatched
+    if head.status / 100 != 2 {
+      verdict = isResuming && Self.rejectsRange(head.status) ? .mismatched : .skipped
+      route.decompresses = true
+    } else if let failure = check.failure(head) {
+      verdict = .failed(failure)
+    } else if head.status == 206, isResuming {
+      (verdict, route.use) = (resume(head), .counted)
     } else {
-      verdict = judge(head, isRead: isRead, isDecompressed: route.decompresses || request.headers.acceptCompression)
+      verdict = begin(head, &route)
     }
     if case .saving = verdict, let failure = excess(version.length ?? 0) { verdict = .failed(failure) }
     switch verdict {
@@ -173,59 +180,75 @@ final class StoreSink: BodySink {
       pump.attach(transfer, isResumable: version.validator != nil && mayResend)
       // The transfer owns this closure, so a strong reference would be a cycle.
       route.tee = { [weak transfer] in self.receive($0, from: transfer) }
-      if coding != .plain, !route.decompresses, !isArchive {
-        let cause = "\(URLTarget.forPeople(head.url)) came with Content-Encoding although none was requested"
-        context.run.shared.warn(.savedCompressed, "\(cause), so its file is compressed")
-      }
     case .mismatched, .failed: transfer.cancel()
     case .pending, .skipped: break
     }
     return route
   }
 
-  /// A body that is read must arrive in one response, and ranges of a compressed one do not count the file's bytes.
-  private func judge(_ head: HTTPClientResponse.Head, isRead: Bool, isDecompressed: Bool) -> Verdict {
-    guard head.status / 100 == 2 else { return isResuming && Self.rejectsRange(head.status) ? .mismatched : .skipped }
-    if let verdict = verdict(onSubstitute: head) { return verdict }
+  private func begin(_ head: HTTPClientResponse.Head, _ route: inout BodyRoute) -> Verdict {
     let isPartial = head.status == 206 && mayUseRanges
-    // In a crawl, a body without a type is searched on the chance that it is a page.
-    let needsWholeBody = isDecompressed || isRead && !(isMirror && head.mediaType == nil)
-    if isPartial, isResuming {
-      guard version.isContinued(by: head.headers, at: offset), !needsWholeBody else {
-        return .mismatched
-      }
-      version = RemoteVersion(validator: version.validator, length: ContentRange(head.headers)?.total)
-      return .saving
-    }
     if isPartial, ContentRange(head.headers)?.first != 0 {
       return .failed(TaskFailure(.lost, "\(request.host) sent a range that was not requested"))
     }
+    let encoding = SavedEncoding(head, name: check.target.path.names[0])
+    if encoding == .archive, head.mediaType != "text/html", route.use == .truncated { route.use = .counted }
+    let isRead = route.use == .kept || route.use == .truncated
+    route.decompresses = encoding != .plain && isRead || decompresses(encoding)
+    if route.decompresses, AnswerCoding(head.headers) == .foreign, !request.headers.acceptCompression {
+      if mayUseRanges, mayResend {
+        // Only libcurl decompresses these, and it must know beforehand.
+        request.headers.remove("accept-encoding")
+        return .mismatched
+      }
+      route.decompresses = isRead
+    }
+    let isDecompressed = route.decompresses || request.headers.acceptCompression
+    if !isDecompressed, encoding == .transfer || encoding == .unknown { warnOfCompression(head) }
+    // Ranges of a compressed body do not count the file's bytes, and a kept body must arrive in one response.
+    let isResumable = mayUseRanges && !isDecompressed && route.use != .kept
     let announced = RemoteVersion(head.headers, isPartial: isPartial)
     version = RemoteVersion(
-      validator: mayUseRanges && !needsWholeBody ? announced.validator : nil,
-      length: isDecompressed ? nil : announced.length)
+      validator: isResumable ? announced.validator : nil, length: isDecompressed ? nil : announced.length)
+    version.contentType = head.headers["content-type"]
+    version.contentEncoding = isDecompressed || encoding == .archive ? nil : head.headers["content-encoding"]
+    decompressionLimit = isDecompressed ? StoreLimits.decompressedBytes(from: announced.length) : nil
+    prefix = BodyPrefix(head, pageBytes: isRead && version.validator != nil ? request.maxBodyBytes : nil)
     offset = 0
     pump.begin(version)
     return .saving
   }
 
-  /// Nil unless the response is a success without the file (RFC 9110, sections 15.3.3, 15.3.5 and 15.3.6).
-  private func verdict(onSubstitute head: HTTPClientResponse.Head) -> Verdict? {
-    guard head.status == 202 || head.status == 204 || head.status == 205 else { return nil }
-    let cause = "\(URLTarget.forPeople(head.url)) responded \(head.status) instead of sending a file"
-    if head.status == 202, request.method == "GET", !request.expected.names(202) {
-      var failure = TaskFailure(.httpStatus, "\(cause); it is not ready, or a firewall intervened", isRetryable: true)
-      failure.answer = TaskFailure.Answer(url: head.url, status: head.status)
-      return .failed(failure)
+  private func resume(_ head: HTTPClientResponse.Head) -> Verdict {
+    guard version.isContinued(by: head.headers, at: offset), let total = ContentRange(head.headers)?.total,
+      !decompresses(SavedEncoding(head, name: check.target.path.names[0]))
+    else { return .mismatched }
+    if prefix == nil {
+      var whole = head
+      whole.headers.remove("content-length")
+      whole.headers.add("Content-Length", "\(total)")
+      // A step needs the start of its page.
+      guard buffer.use(of: whole) == .dropped else { return .mismatched }
     }
-    // The receipt for an accepted POST is what the user wants to save.
-    if head.status == 202, head.headers["content-length"] != "0" { return nil }
-    context.run.shared.warn(.nothingSaved, "\(cause); any earlier file was kept")
-    return .skipped
+    version = RemoteVersion(validator: version.validator, length: total)
+    return .saving
+  }
+
+  private func decompresses(_ encoding: SavedEncoding) -> Bool {
+    (encoding == .transfer || encoding == .unknown && check.isMirror) && !request.headers.contains("range")
+  }
+
+  private func warnOfCompression(_ head: HTTPClientResponse.Head) {
+    context.run.shared.warn(
+      .savedCompressed,
+      "\(URLTarget.forPeople(head.url)) was saved as it arrived, with Content-Encoding "
+        + "\(head.headers["content-encoding"] ?? ""); decompress the file, or give it an archive's name such as .gz")
   }
 
   private func receive(_ bytes: [UInt8], from transfer: HTTPTransfer?) {
     offset += bytes.count
+    meter.record(bytes.count, remaining: version.length.map { $0 - offset })
+    prefix?.append(bytes)
     guard let failure = excess(offset) else { return pump.append(bytes) }
     verdict = .failed(failure)
     transfer?.cancel()
@@ -236,6 +259,11 @@ final class StoreSink: BodySink {
     if let limit = maxBytes, size > limit {
       return TaskFailure(
         .tooLarge, "\(request.host): its body is larger than \(limit) bytes; raise max_body_bytes")
+    }
+    if maxBytes == nil, let limit = decompressionLimit, size > limit {
+      return TaskFailure(
+        .tooLarge,
+        "\(request.host): its body decompresses to more than \(limit) bytes; set max_body_bytes to allow that")
     }
     guard let length = version.length, size > length else { return nil }
     return TaskFailure(.lost, "\(request.host) sent more than the \(length) bytes it announced", isRetryable: false)

@@ -16,6 +16,8 @@ struct FlowRun {
   private var hasProgress = false
   /// That of the last request, with the details that the machine does not carry.
   private var lastFailure: TaskFailure?
+  /// Identifies the file of the last request.
+  private var file: String?
 
   init(_ plan: FlowPlan, _ session: FlowSession, _ context: TaskContext) {
     self.init(FlowMachine(plan, seed: context.runner.generator.next()), session, context)
@@ -30,6 +32,7 @@ struct FlowRun {
   mutating func value() async throws -> JSONValue {
     switch try await end() {
     case .success(let value):
+      try session.checkSaved(mayHaveActed: machine.mayHaveActed, context)
       try await context.waitForStartTime()
       return value
     case .failure(let failure): throw TaskFailure(failure).withDetails(of: lastFailure)
@@ -76,9 +79,10 @@ struct FlowRun {
 
   /// Retries the step itself, within the task's attempts: a new attempt would log in again, or be impossible.
   private mutating func perform(_ request: FlowRequest) async throws -> FlowMachine.Input {
+    if !request.isRepetition { file = nil }
     while true {
       do {
-        let response = try await session.send(request, context)
+        let response = try await session.send(request, file: &file, context)
         (hasProgress, lastFailure) = (true, nil)
         return .answered(response)
       } catch let failure as TaskFailure {

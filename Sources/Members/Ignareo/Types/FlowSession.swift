@@ -1,5 +1,4 @@
 internal import Clockwork
-internal import Digests
 internal import Fetch
 internal import Flow
 internal import HTTP
@@ -26,12 +25,16 @@ final class FlowSession {
   private let flow: JSONValue
   private let overrides: FlowOverrides?
   private let cookies = CookieJar()
-  private var cachedAccount: String?
+  /// Nil until a request is saved.
+  private var files: FlowFiles?
+  /// An added flow inherits `save`, and may be the one that saves the file.
+  private var hasAddedFlow = false
 
   init(flow: JSONValue, overrides: FlowOverrides?) { (self.flow, self.overrides) = (flow, overrides) }
 
-  func send(_ request: FlowRequest, _ context: TaskContext) async throws -> FlowResponse {
-    let fetched = try await pipeline(for: request, context).run()
+  /// - Parameter file: identifies the file, if the request is saved. Pass it again to repeat the request.
+  func send(_ request: FlowRequest, file: inout String?, _ context: TaskContext) async throws -> FlowResponse {
+    let fetched = try await pipeline(for: request, &file, context).run()
     let (response, json) = (fetched.response, fetched.output.jsonText)
     let body = fetched.output.text ?? json ?? response.body
     return FlowResponse(
@@ -40,18 +43,31 @@ final class FlowSession {
   }
 
   func task(of child: FlowChild, _ context: TaskContext) -> JSONValue {
-    var withheld: [String] = []
+    hasAddedFlow = hasAddedFlow || child.isAgain || FetchKind(task: child.task) == .flow
+    var withheld = FlowOverrides.Withheld()
     defer { warn(of: withheld, context) }
     return overrides?.task(of: child, masks: context.run.shared.masks, withheld: &withheld) ?? child.task
   }
 
-  private func pipeline(for request: FlowRequest, _ context: TaskContext) throws(TaskFailure) -> FetchPipeline {
-    var withheld: [String] = []
+  /// Call it when the flow has succeeded.
+  func checkSaved(mayHaveActed: Bool, _ context: TaskContext) throws(TaskFailure) {
+    guard files == nil, !hasAddedFlow, overrides?.expectsFile == true, let save = overrides?.save else { return }
+    let cause = "the flow's last request step did not run, or was a HEAD"
+    guard !save.isDirectory else { return context.run.shared.warn(.nothingSaved, "nothing was saved: \(cause)") }
+    throw TaskFailure(
+      .assertion, "'\(save.path)' was not saved: \(cause); to save another step or an optional one, give it `save`",
+      mayHaveTakenEffect: mayHaveActed)
+  }
+
+  private func pipeline(for request: FlowRequest, _ file: inout String?, _ context: TaskContext) throws(TaskFailure)
+    -> FetchPipeline
+  {
+    var withheld = FlowOverrides.Withheld()
     let masks = context.run.shared.masks
     let arguments = overrides?.arguments(of: request, masks: masks, withheld: &withheld) ?? request.arguments
     warn(of: withheld, context)
     var plan: FetchPlan
-    do { plan = try FetchCompiler(urls: .client).plan(arguments) } catch { throw TaskFailure(error) }
+    do { plan = try context.runner.compiler.current.plan(arguments) } catch { throw TaskFailure(error) }
     if let deadline = request.deadline {
       // A poll's last request must not outlast the poll.
       let left = max(.milliseconds(1), deadline - MonotonicClock.now)
@@ -59,28 +75,25 @@ final class FlowSession {
     }
     var pipeline = FetchPipeline(plan, context)
     pipeline.fetcher.cookies = cookies
-    if plan.save != nil { pipeline.placement.session = account(masks) }
+    if let save = plan.save {
+      if file == nil {
+        files = files ?? FlowFiles(flow: flow, masks: masks)
+        let url = masks.reduce(plan.request.url) { $1.text($0) }
+        file = try files?.identify(save, step: request.place, url: url, arguments: request.arguments)
+      }
+      pipeline.placement.owner = file.map { FileOwner(flowFile: $0, overrides, masks: masks) }
+    }
     if request.needsText || request.needsJSON {
       pipeline.add(DecodeStep(needsText: request.needsText, needsJSON: request.needsJSON), reading: .everything)
     }
     return pipeline
   }
 
-  /// Two flows may log in as different users and then request the same URL. Secrets count by their names.
-  private func account(_ masks: [SecretMask]) -> String {
-    if let cachedAccount { return cachedAccount }
-    let text = (flow["vars"]?.text ?? "") + (flow["steps"]?.text ?? "")
-    let names = masks.flatMap { $0.names(in: text) }.joined(separator: ",")
-    let account = Digest.identifier(masks.reduce(text) { $1.text($0) }, names)
-    cachedAccount = account
-    return account
-  }
-
-  private func warn(of withheld: [String], _ context: TaskContext) {
-    guard !withheld.isEmpty else { return }
+  private func warn(of withheld: FlowOverrides.Withheld, _ context: TaskContext) {
+    guard !withheld.names.isEmpty else { return }
     context.run.shared.warn(
       .headersWithheld,
-      "\(withheld.joined(separator: ", ")) did not go to an origin that only a response named; if you trust that "
-        + "origin, set the header in the step")
+      "\(withheld.names.joined(separator: ", ")) did not go to \(withheld.origin), which no request step of the flow "
+        + "names; if you trust that origin, set the header in the step")
   }
 }

@@ -10,14 +10,19 @@ struct SavePattern: Sendable {
   private let path: String
   /// `--rows` reads the body from the value.
   private let keepsBody: Bool
+  private let sha256: String?
 
   init?(_ flags: ScannedFlags, isEmbedded: Bool, keepsBody: Bool = false) throws(UsageError) {
+    // `crawl` has no `--sha256`.
+    var flags = flags
+    flags.declareAbsent(RequestFlags.flags)
     guard var pattern = flags.text("save") else {
       if flags.has("store"), !isEmbedded { throw flags.error("store", "needs --save, such as --save img/") }
       if flags.has("store") { throw flags.error("store", "names a cluster's store; here, --save DIR/ is enough") }
+      if flags.has("sha256") { throw flags.error("sha256", "verifies a download, so it needs --save") }
       return nil
     }
-    self.keepsBody = keepsBody
+    (self.keepsBody, sha256) = (keepsBody, flags.text("sha256"))
     guard isEmbedded else {
       guard let store = flags.text("store") else {
         throw flags.error("save", "on a cluster needs --store NAME, which nodes declare with --store NAME=DIR")
@@ -46,6 +51,7 @@ struct SavePattern: Sendable {
       $0.member("store", store)
       $0.member("path", path)
       if keepsBody { $0.member("keep_body", true) }
+      $0.member("sha256", ifPresent: sha256)
     }
   }
 }

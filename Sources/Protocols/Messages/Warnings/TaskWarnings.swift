@@ -10,6 +10,7 @@ package struct TaskWarnings: Equatable, Sendable {
     case notExtracted = "not_extracted"
     case repeatedPage = "repeated_page"
     case savedCompressed = "saved_compressed"
+    case savedSubstitute = "saved_substitute"
   }
 
   package struct Warning: Equatable, Sendable {

@@ -22,6 +22,10 @@ final class DirectoryStore: Store {
     FileDestination(store: self, staged: StagedFile(target, in: area), loop: context.runner.loop)
   }
 
+  func start(ofFileAt target: SaveTarget, _ context: TaskContext) async -> [UInt8]? {
+    await writer.run(on: context.runner.loop) { [root] in try? Publisher(root: root).start(ofFileAt: target) }
+  }
+
   /// Like `mkdir -p`.
   ///
   /// - Returns: its absolute path.

@@ -9,7 +9,7 @@ internal import Net
 /// owner, the path and the content, so it stops matching if anything else replaces the file.
 struct Publisher {
   private enum Occupant {
-    case own(marker: String?)
+    case own(markers: [String])
     case identical
     case foreign
   }
@@ -38,7 +38,7 @@ struct Publisher {
     let path = complete.target.path
     let directory = try directory(path.directories)
     changed.add(directory)
-    var names = path.names
+    var names = path.knownNames
     // A URL keeps the fallback name of an earlier run, even if a better name has become free.
     if let kept = names.indices.dropFirst().last(where: { faccessat(directory.descriptor, names[$0], F_OK, 0) == 0 }) {
       names.insert(names.remove(at: kept), at: 0)
@@ -48,17 +48,34 @@ struct Publisher {
         switch occupant(of: name, in: directory, complete, isTagged: isTagged) {
         case .foreign: continue
         case .identical: return (path.path(of: name), false)
-        case .own(let marker):
+        case .own(let markers):
           try FileError.check(renameat(AT_FDCWD, complete.stagedPath, directory.descriptor, name))
-          if let marker { unlinkat(root.descriptor, marker, 0) }
+          for marker in markers { unlinkat(root.descriptor, marker, 0) }
         }
       }
-      if !isTagged {
-        try createMarker(Self.marker(complete.target.owner.id, path.path(of: name), sha256: complete.sha256))
+      for owner in complete.target.owner.hashes where !isTagged {
+        try createMarker(Self.marker(owner, path.path(of: name), sha256: complete.sha256))
       }
       return (path.path(of: name), true)
     }
     throw complete.target.conflict
+  }
+
+  /// As `Store.start(ofFileAt:_:)`.
+  func start(ofFileAt target: SaveTarget) -> [UInt8]? {
+    let directory = try? target.path.directories.reduce(root) { try OpenFile($1, in: $0, O_RDONLY | O_DIRECTORY) }
+    for name in target.path.knownNames.reversed() {
+      guard let directory, let (file, size) = Self.regularFile(name, in: directory) else { continue }
+      let isOwn =
+        Self.owner(of: file).map(target.owner.owns)
+        ?? (faccessat(root.descriptor, Self.markers, F_OK, 0) == 0
+          && !markers(of: name, target, sha256: Self.sha256(of: file, size: size) ?? "").isEmpty)
+      guard isOwn else { continue }
+      return [UInt8](unsafeUninitializedCapacity: StoreLimits.sniffedBytes) {
+        $1 = max(0, pread(file.descriptor, $0.baseAddress, StoreLimits.sniffedBytes, 0))
+      }
+    }
+    return nil
   }
 
   /// Makes the new names durable.
@@ -95,26 +112,39 @@ struct Publisher {
   private func occupant(
     of name: String, in directory: OpenFile, _ complete: StagedFile.Complete, isTagged: Bool
   ) -> Occupant {
+    guard let (file, size) = Self.regularFile(name, in: directory) else { return .foreign }
+    if let owner = Self.owner(of: file) {
+      if complete.target.owner.owns(owner) { return .own(markers: []) }
+      // The other URL may replace its file later, so a download that can choose its name does not share one.
+      if complete.target.path.isDerived { return .foreign }
+    }
+    guard size == complete.size || !isTagged, let sha256 = Self.sha256(of: file, size: size) else { return .foreign }
+    let markers = isTagged ? [] : markers(of: name, complete.target, sha256: sha256)
+    return !markers.isEmpty ? .own(markers: markers) : sha256 == complete.sha256 ? .identical : .foreign
+  }
+
+  private static func regularFile(_ name: String, in directory: OpenFile) -> (file: OpenFile, size: Int)? {
     guard let file = try? OpenFile(name, in: directory, O_RDONLY | O_NONBLOCK), let status = try? file.status(),
       status.st_mode & S_IFMT == S_IFREG
-    else { return .foreign }
-    var owner = [UInt8](repeating: 0, count: complete.target.owner.id.utf8.count)
-    let hasOwner = fgetxattr(file.descriptor, Self.attribute, &owner, owner.count) == owner.count
-    if hasOwner, complete.target.owner.aliases.contains(String(decoding: owner, as: UTF8.self)) {
-      return .own(marker: nil)
-    }
-    // The other URL may replace its file later, so a download that can choose its name does not share one.
-    if hasOwner, complete.target.path.isDerived { return .foreign }
+    else { return nil }
+    return (file, status.st_size)
+  }
+
+  private static func owner(of file: OpenFile) -> String? {
+    var owner = [UInt8](repeating: 0, count: FileOwner.idBytes)
+    let count = fgetxattr(file.descriptor, attribute, &owner, owner.count)
+    return count > 0 ? String(decoding: owner[..<count], as: UTF8.self) : nil
+  }
+
+  private static func sha256(of file: OpenFile, size: Int) -> String? {
     let digest = Digest()
-    guard status.st_size == complete.size || !isTagged, (try? file.hash(0..<status.st_size, into: digest)) != nil else {
-      return .foreign
-    }
-    let sha256 = digest.finish()
-    for owner in complete.target.owner.aliases where !isTagged {
-      let marker = Self.marker(owner, complete.target.path.path(of: name), sha256: sha256)
-      if faccessat(root.descriptor, marker, F_OK, 0) == 0 { return .own(marker: marker) }
-    }
-    return sha256 == complete.sha256 ? .identical : .foreign
+    return (try? file.hash(0..<size, into: digest)).map { digest.finish() }
+  }
+
+  /// Those that exist, and make the file the target's own.
+  private func markers(of name: String, _ target: SaveTarget, sha256: String) -> [String] {
+    target.owner.aliases.map { Self.marker($0, target.path.path(of: name), sha256: sha256) }
+      .filter { faccessat(root.descriptor, $0, F_OK, 0) == 0 }
   }
 
   private static func marker(_ owner: String, _ path: String, sha256: String) -> String {

@@ -25,7 +25,7 @@ final class StagedFile: @unchecked Sendable {
   init(_ target: SaveTarget, in area: StagingArea) { (self.target, self.area) = (target, area) }
 
   /// The name of the partial file depends on the request alone, so every later attempt finds it.
-  private var key: String { target.owner.id }
+  private var key: String { target.owner.stableHash }
   var isOpen: Bool { opened != nil }
   var mayHavePartial: Bool { area.mayHavePartial(key) }
 
@@ -75,11 +75,13 @@ final class StagedFile: @unchecked Sendable {
     let sha256: String
   }
 
-  func finish(_ tail: [UInt8]) throws(FileError) -> Complete {
+  func finish(_ tail: [UInt8]) throws -> Complete {
     let (file, path) = try write(tail, isLast: true)
+    let sha256 = digest.finish()
     // Now, because the lock stops protecting the record once the file has been renamed.
     removeRecord()
-    return Complete(file: file, stagedPath: path, target: target, size: size, sha256: digest.finish())
+    try target.verify(sha256: sha256)
+    return Complete(file: file, stagedPath: path, target: target, size: size, sha256: sha256)
   }
 
   /// The file has left the staging area.

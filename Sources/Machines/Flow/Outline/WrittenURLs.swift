@@ -1,0 +1,90 @@
+package import JSON
+
+/// Finds the URLs that a flow's requests and added tasks use, as far as the flow's own text determines their origins.
+/// A URL that is only data, as in a request body, is not among them.
+package struct WrittenURLs {
+  /// A value that the flow assigns to a variable.
+  private struct Binding {
+    let value: JSONValue
+    /// The variable takes each of its elements.
+    let isList: Bool
+  }
+
+  /// Of variables that refer to others.
+  private static let depthLimit = 8
+  private static let originBytes = 512
+
+  private var templates: [String] = []
+  private var bindings: [String: [Binding]] = [:]
+  /// So that many steps with one base URL spend the budget once.
+  private var expanded: Set<[String]> = []
+  /// Bytes that may still be read. Variables can multiply each other's values.
+  private var budget = 4 << 20
+
+  /// Each is cut at its first placeholder that has no known value, or that follows the origin.
+  package static func of(flow: JSONValue) -> [String] {
+    var finder = WrittenURLs()
+    finder.read(flow, at: .arguments)
+    return finder.templates.flatMap { finder.expand($0, depth: 0) }
+  }
+
+  private mutating func read(_ value: JSONValue, at path: FlowPath) {
+    if path == .url, let template = value.string { templates.append(template) }
+    guard path != .url, path != .elsewhere else { return }
+    if let (name, list) = FlowMember.loopVariable(of: value) {
+      bindings[name, default: []].append(Binding(value: list, isList: true))
+    }
+    value.forEachElement { read($0, at: path) }
+    value.forEachMember { key, member in
+      guard FlowMember(key.string) == .assignments else { return read(member, at: path.inside(key.string)) }
+      member.forEachMember { name, assigned in
+        let value = key == "collect" ? JSONValue(trusted: ("[".utf8 + assigned.bytes + "]".utf8)) : assigned
+        bindings[name.string, default: []].append(Binding(value: value, isList: false))
+      }
+    }
+  }
+
+  private mutating func expand(_ template: String, depth: Int) -> [String] {
+    guard let (start, reference, rest) = Self.split(template) else { return [template] }
+    guard depth < Self.depthLimit, start.utf8.count(where: { $0 == UInt8(ascii: "/") }) < 3 else { return [start] }
+    guard expanded.insert([start, reference, rest.hasPrefix("/") ? "/" : rest]).inserted else { return [] }
+    let texts = values(of: reference, depth: 0).compactMap { $0.kind == .number ? $0.text : $0.string }
+    guard !texts.isEmpty else { return [start] }
+    return texts.flatMap { expand(start + $0.prefix(Self.originBytes) + rest, depth: depth + 1) }
+  }
+
+  /// - Parameter reference: such as `site/urls/0|raw`.
+  private mutating func values(of reference: String, depth: Int) -> [JSONValue] {
+    let path = reference.prefix { $0 != "|" }.split(whereSeparator: "./ ".contains).map(String.init)
+    guard depth < Self.depthLimit, let name = path.first else { return [] }
+    var found: [JSONValue] = []
+    for binding in bindings[name] ?? [] {
+      guard budget > 0 else { break }
+      budget -= binding.value.bytes.count
+      let values = resolve(binding.value, depth: depth)
+      found += binding.isList ? values.flatMap { $0.elements ?? [] }.flatMap { resolve($0, depth: depth) } : values
+    }
+    return path.dropFirst().reduce(found) { values, key in
+      values.compactMap { value in
+        value[key] ?? UInt16(key).flatMap { value.elements?.dropFirst(Int($0)).first }
+      }
+    }
+  }
+
+  /// A text that is only a placeholder stands for a value of any kind.
+  private mutating func resolve(_ value: JSONValue, depth: Int) -> [JSONValue] {
+    guard budget > 0 else { return [] }
+    budget -= Self.originBytes
+    guard case ("", let reference, "")? = value.string.flatMap(Self.split) else { return [value] }
+    return values(of: reference, depth: depth + 1)
+  }
+
+  /// At the first placeholder.
+  private static func split(_ template: String) -> (start: String, reference: String, rest: String)? {
+    let bytes = Array(template.utf8.prefix(originBytes))[...]
+    guard let open = bytes.firstMatch(of: Array("{{".utf8)), let close = bytes[open...].firstMatch(of: Array("}}".utf8))
+    else { return nil }
+    func text(_ part: ArraySlice<UInt8>) -> String { String(decoding: part, as: UTF8.self) }
+    return (text(bytes[..<open]), text(bytes[(open + 2)..<close]), text(bytes[(close + 2)...]))
+  }
+}

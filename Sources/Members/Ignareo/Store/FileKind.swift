@@ -1,0 +1,46 @@
+internal import JSON
+
+/// What the first bytes of a file show.
+enum FileKind {
+  case empty, html, gzip, text
+  /// An image, a document, an archive or any other binary file.
+  case media
+
+  private static let signatures =
+    [[0xFF, 0xD8, 0xFF], [0x89] + "PNG".utf8] + ["%PDF-", "GIF8"].map { Array($0.utf8) }
+  private static let tags = "!doctype html,html,head,body,script,meta,title,form,div,h1,p".split(separator: ",")
+    .map { Array("<\($0)".utf8) }
+
+  init(_ start: [UInt8]) {
+    let text = start.drop { $0 <= 0x20 || [0xEF, 0xBB, 0xBF].contains($0) }.map { $0 &- 0x41 < 26 ? $0 | 0x20 : $0 }
+    let root = Self.skippingProlog(text[...])
+    func opens(_ tag: [UInt8]) -> Bool {
+      root.starts(with: tag) && root.dropFirst(tag.count).prefix(1).allSatisfy { $0 <= 0x20 || $0 == UInt8(ascii: ">") }
+    }
+    self =
+      if start.isEmpty {
+        .empty
+      } else if start.starts(with: [0x1F, 0x8B]) {
+        .gzip
+      } else if Self.tags.contains(where: opens) {
+        .html
+      } else if start.contains(where: { $0 < 0x09 }) || Self.signatures.contains(where: start.starts)
+        || opens(Array("<svg".utf8))
+      {
+        .media
+      } else {
+        .text
+      }
+  }
+
+  /// Drops an XML declaration and comments.
+  private static func skippingProlog(_ text: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    var rest = text
+    while let (_, close) = [("<?", "?>"), ("<!--", "-->")].first(where: { rest.starts(with: $0.0.utf8) }),
+      let end = rest.firstMatch(of: Array(close.utf8))
+    {
+      rest = rest[(end + close.utf8.count)...].drop { $0 <= 0x20 }
+    }
+    return rest
+  }
+}

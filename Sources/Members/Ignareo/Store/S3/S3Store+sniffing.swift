@@ -1,0 +1,19 @@
+internal import HTTP
+internal import Net
+
+extension S3Store {
+  func start(ofFileAt target: SaveTarget, _ context: TaskContext) async throws -> [UInt8]? {
+    let client = S3Client(store: self, runner: context.runner)
+    let former = target.path.formerName.map(target.path.path)
+    for key in [former].compactMap(\.self) + target.path.candidates {
+      let request = Request(method: "GET", key: key, headers: ["range": "bytes=0-\(StoreLimits.sniffedBytes - 1)"])
+      // An empty object has no such range. The write that follows explains the other errors.
+      let response = try await client.send(request, tolerating: [400, 403, 404, 416])
+      if response.status == 404, key != former { return nil }
+      if response.status / 100 == 2, target.owner.owns(response.headers[S3Key.ownerHeader] ?? "") {
+        return response.body
+      }
+    }
+    return nil
+  }
+}

@@ -1,0 +1,37 @@
+internal import Fetch
+
+/// Where a download goes, on whose behalf, and which content it must have.
+struct SaveTarget: Sendable {
+  let path: SavePath
+  let owner: FileOwner
+  /// In lower case.
+  let sha256: String?
+
+  init(_ save: SaveArgument, url: String, owner: FileOwner, layout: SavePath.Layout) throws(TaskFailure) {
+    do {
+      path = try SavePath(save.path, url: url, owner: owner.stableHash, formerOwner: owner.formerHash, layout: layout)
+    } catch { throw TaskFailure(.badArguments, "/save/path \(error.reason)", pointer: "/save/path") }
+    self.owner = owner
+    sha256 = save.sha256.map { String($0.prefix(128).lowercased().filter { $0 != " " }.trimmingPrefix("sha256:")) }
+    if let sha256, sha256.utf8.count != 64 || !sha256.utf8.allSatisfy("0123456789abcdef".utf8.contains) {
+      throw TaskFailure(.badArguments, "/save/sha256 must have 64 hexadecimal digits", pointer: "/save/sha256")
+    }
+  }
+
+  /// Call it before the file gets its name.
+  func verify(sha256 actual: String) throws(TaskFailure) {
+    guard let sha256, sha256 != actual else { return }
+    throw TaskFailure(
+      .assertion,
+      "'\(path.candidates[0])' was not saved: its sha256 is \(actual), expected \(sha256); check the URL, the "
+        + "credentials and the checksum")
+  }
+
+  /// For an explicit path, or when every derived name is taken too.
+  var conflict: TaskFailure {
+    TaskFailure(
+      .assertion,
+      "the store already has a different '\(path.candidates[0])' that was not saved from this URL with these headers; "
+        + "choose another path, or remove it")
+  }
+}

@@ -1,0 +1,87 @@
+internal import Fetch
+internal import HTTP
+internal import Messages
+internal import Net
+
+/// Recognizes a successful response that is not the requested file: a login page, a receipt, or no content.
+struct SubstituteCheck {
+  private static let dataExtensions = Set(
+    """
+    jpg jpeg png gif webp avif heic bmp tif tiff ico svg zip gz tgz tar bz2 xz zst 7z rar jar whl deb rpm iso dmg exe \
+    pdf doc docx xlsx pptx epub mp3 mp4 mov mkv webm wav parquet csv tsv json jsonl ndjson
+    """.split(separator: " "))
+
+  let request: FetchRequest
+  let target: SaveTarget
+  let store: any Store
+  let context: TaskContext
+  /// Wikis and source browsers name their pages after files, so a crawl expects HTML under any name.
+  let isMirror: Bool
+
+  /// - Parameter start: of the body; nil if only an earlier attempt has seen it.
+  /// - Returns: whether to publish the file.
+  func admits(_ head: HTTPClientResponse.Head, start: [UInt8]?) async throws -> Bool {
+    // A checksum is better evidence than any of these rules.
+    guard target.sha256 == nil, let start else { return true }
+    // RFC 9110, sections 15.3.3, 15.3.5 and 15.3.6.
+    if head.status == 204 || head.status == 205 || head.status == 202 && start.isEmpty {
+      context.run.shared.warn(.nothingSaved, "\(Self.cause(head)); any earlier file was kept")
+      return false
+    }
+    try await checkForPage(head, start)
+    // The receipt for an accepted POST may be what the user wants to save.
+    if head.status == 202, let earlier = try await store.start(ofFileAt: target, context), earlier != start {
+      context.run.shared.warn(.savedSubstitute, "\(Self.cause(head)), and its receipt replaced the earlier file")
+    }
+    return true
+  }
+
+  /// What the head alone shows.
+  func failure(_ head: HTTPClientResponse.Head) -> TaskFailure? {
+    guard head.status == 202, request.method == "GET", !request.expected.names(202) else { return nil }
+    let message = "\(Self.cause(head)); it is not ready, or a firewall intervened"
+    var failure = TaskFailure(.httpStatus, message, isRetryable: true)
+    failure.answer = TaskFailure.Answer(url: head.url, status: head.status)
+    return failure
+  }
+
+  private func checkForPage(_ head: HTTPClientResponse.Head, _ start: [UInt8]) async throws {
+    let isLabelled = head.mediaType == "text/html"
+    guard isLabelled || start.first(where: { (0x21..<0x80).contains($0) }) == UInt8(ascii: "<"),
+      case let ending = Self.ending(of: target.path.names[0]), ending != "html", ending != "htm",
+      case let kind = FileKind(start), kind == .html || isLabelled && (kind == .text || kind == .empty)
+    else { return }
+    let expectsData = Self.dataExtensions.contains(ending)
+    let isMisnamed = expectsData && kind == .html
+    let earlier = try await store.start(ofFileAt: target, context).map(FileKind.init)
+    let isWrong =
+      switch earlier {
+      case .media: true
+      // Commit bcc77c34 saved a compressed page as it arrived.
+      case .gzip: expectsData || head.headers["content-encoding"] == nil
+      case .text: isMisnamed
+      case .html, .empty, nil:
+        isMisnamed && Self.ending(of: request.url) == ending && Self.ending(of: head.url) != ending
+      }
+    let cause =
+      "\(URLTarget.forPeople(head.url)) sent an HTML page, perhaps a login page, for '\(target.path.candidates[0])'"
+    guard isWrong else {
+      if isMisnamed, !isMirror {
+        context.run.shared.warn(.savedSubstitute, "\(cause); check the URL and the credentials")
+      }
+      return
+    }
+    let outcome = earlier == nil ? "nothing was saved" : "the earlier file was kept"
+    var failure = TaskFailure(.assertion, "\(cause); \(outcome). Renew the credentials, or save the page as .html")
+    failure.answer = TaskFailure.Answer(url: head.url, status: head.status)
+    throw failure
+  }
+
+  private static func ending(of name: String) -> Substring {
+    (name.prefix { $0 != "?" && $0 != "#" }.split(separator: ".").dropFirst().last ?? "").lowercased()[...]
+  }
+
+  private static func cause(_ head: HTTPClientResponse.Head) -> String {
+    "\(URLTarget.forPeople(head.url)) responded \(head.status) instead of sending a file"
+  }
+}

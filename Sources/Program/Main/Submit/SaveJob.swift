@@ -1,0 +1,47 @@
+import Flags
+import Glibc
+import JSON
+import Messages
+
+/// Sets the argument `save.job`, with which a job keeps its files when its credentials are rotated.
+///
+/// The output file identifies a job, as it does its state. Without one, another credential may be another account's.
+enum SaveJob {
+  /// - Parameter overrides: the partial task that the flags make. Released nodes refuse the result.
+  static func marking(_ overrides: JSONValue?, template: JSONValue?, _ flags: ScannedFlags) -> JSONValue? {
+    guard let arguments = overrides?["args"], let save = arguments["save"], let id = flags.text("output").flatMap(id)
+    else { return overrides }
+    let values = credentials(in: template?["args"]).merging(credentials(in: arguments)) { $1 }
+    // A credential from a cell differs between rows, and a secret counts by its name.
+    let headers = values.filter { !$0.value.text.contains("{{") }.keys.sorted()
+    guard !headers.isEmpty || flags.has("secret") else { return overrides }
+    let job = JSONValue.object {
+      $0.member("id", id)
+      $0.member("headers", headers)
+    }
+    return overrides?.setting("args", to: arguments.setting("save", to: save.setting("job", to: job)))
+  }
+
+  /// By the name of their header, in lower case.
+  private static func credentials(in arguments: JSONValue?) -> [String: JSONValue] {
+    var values: [String: JSONValue] = [:]
+    values["authorization"] = arguments?["auth"]
+    arguments?["headers"]?.forEachMember { key, value in
+      let name = key.string.lowercased()
+      // `X-Auth-User` names the account.
+      let isAccount = ["user", "name", "email", "account", "login"].contains(where: name.hasSuffix)
+      if CredentialName(key.string.utf8) != .unrelated, !isAccount { values[name] = value }
+    }
+    return values
+  }
+
+  private static func id(output: String) -> String? {
+    let start = output.lastIndex(of: "/").map(output.index(after:)) ?? output.startIndex
+    var facts = stat()
+    guard output != "-", output != "/dev/stdout", stat(output, &facts) != 0 || facts.st_mode & S_IFMT == S_IFREG,
+      let directory = realpath(output[..<start] + ".", nil)
+    else { return nil }
+    defer { free(directory) }
+    return String(OnceKey("\(String(cString: directory))/\(output[start...])".utf8).hash, radix: 16)
+  }
+}
