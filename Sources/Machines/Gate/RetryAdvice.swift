@@ -21,7 +21,8 @@ package struct RetryAdvice: Equatable, Sendable {
   package init(status: Int, headers: HTTPHeaders, body: [UInt8] = [], now: Timestamp) {
     let asked = RetryAfter.pause(headers, now: now)
     let isLimitable = status == 403 || status == 429
-    let exhausted = isLimitable ? Quota.all(in: headers, now: now).filter { $0.remaining < 1 } : []
+    let quotas = isLimitable ? Quota.all(in: headers, now: now, defaultRemaining: status == 429 ? 0 : nil) : []
+    let exhausted = quotas.filter { $0.remaining < 1 }
     let letters = isLimitable ? body.prefix(4_096).map { $0 | 0x20 }.filter { $0 &- 0x61 < 26 } : []
     func says(_ words: String) -> Bool { letters.firstRange(of: Array(words.utf8)) != nil }
     isRateLimit =
@@ -31,7 +32,7 @@ package struct RetryAdvice: Equatable, Sendable {
     // These refuse the request's content, so a corrected request repeats nothing.
     mayHaveExecuted = Self.mayHaveExecuted(status: status) && ![400, 413, 415, 422].contains(status)
     isAccessDenied = !Self.mayHaveExecuted(status: status) && !isRateLimit
-    let implied = status == 403 ? exhausted.compactMap(\.reset).max() ?? Self.defaultRateLimitDelay : nil
+    let implied = exhausted.compactMap(\.reset).max() ?? (status == 403 ? Self.defaultRateLimitDelay : nil)
     delay = isRetryable ? asked ?? implied : nil
   }
 

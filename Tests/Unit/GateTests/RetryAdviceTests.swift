@@ -14,6 +14,15 @@ import Testing
     #expect(advice.isRetryable && !advice.mayHaveExecuted && advice.delay == .milliseconds(250))
   }
 
+  @Test("a 429 without Retry-After waits for the reset of the quota that is used up")
+  func announcedReset() {
+    #expect(advice(429, ["ratelimit": #""minute";r=0;t=30, "day";r=4;t=900"#]).delay == .seconds(30))
+    #expect(advice(429, ["x-ratelimit-reset": "30"]).delay == .seconds(30))
+    #expect(advice(429, ["x-ratelimit-reset": "30", "retry-after": "2"]).delay == .seconds(2))
+    #expect(advice(429, ["x-ratelimit-remaining": "12", "x-ratelimit-reset": "30"]).delay == nil)
+    #expect(!advice(403, ["x-ratelimit-reset": "30"]).isRateLimit)
+  }
+
   @Test("waiting does not refill an account's credit")
   func usedUpCredit() {
     let advice = advice(429, [:], #"{"error":{"code":"insufficient_quota"}}"#)

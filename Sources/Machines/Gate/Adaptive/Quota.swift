@@ -21,12 +21,15 @@ package struct Quota: Equatable, Sendable {
   /// Reads the IETF draft's `RateLimit`, the `*RateLimit-{Remaining,Reset}*` families and Shopify's call limit.
   /// Malformed fields are ignored.
   ///
-  /// - Parameter now: the reference for absolute reset times if the response has no `Date`.
-  package static func all(in headers: HTTPHeaders, now: Timestamp? = nil) -> [Quota] {
+  /// - Parameters:
+  ///   - now: the reference for absolute reset times if the response has no `Date`.
+  ///   - defaultRemaining: the balance of a quota that states only its reset.
+  package static func all(in headers: HTTPHeaders, now: Timestamp? = nil, defaultRemaining: Double? = nil) -> [Quota] {
     var fields = QuotaFields()
     headers.forEach { fields.read(name: $0, value: $1) }
     guard !fields.isEmpty else { return [] }
     let date = headers["date"].flatMap(HTTPDate.unixSeconds).map { Double($0) }
-    return fields.quotas(unixSeconds: date ?? now.map { Double($0.milliseconds) / 1e3 })
+    return fields.quotas(
+      unixSeconds: date ?? now.map { Double($0.milliseconds) / 1e3 }, defaultRemaining: defaultRemaining)
   }
 }

@@ -27,9 +27,9 @@ struct QuotaFields {
     }
   }
 
-  func quotas(unixSeconds now: Double?) -> [Quota] {
+  func quotas(unixSeconds now: Double?, defaultRemaining: Double?) -> [Quota] {
     groups.compactMap { group in
-      guard let remaining = group.remaining else { return nil }
+      guard let remaining = group.remaining ?? defaultRemaining else { return nil }
       return Quota(
         name: group.name, remaining: remaining,
         reset: group.reset.flatMap { ResetTime.delay($0, unixSeconds: now) })
