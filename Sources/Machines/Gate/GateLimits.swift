@@ -18,6 +18,11 @@ package enum GateLimits {
   /// How long a node stays away from a lease whose task slots are all in use on other nodes.
   static let retry = Duration.milliseconds(100)
 
+  /// If more URLs wait or fail in a row, a host gets no health check: one working page must not fail a large job.
+  static let brokenURLs = 30
+  /// Nor does it during a longer `Retry-After`, because the check delays the end of an attempt.
+  static let healthCheckPause = Duration.seconds(10)
+
   /// A rate that could have been charged this long ago has no debt left. It exceeds every tolerance.
   static let settling = Duration.milliseconds(250)
   /// How long an unused key keeps its lease.

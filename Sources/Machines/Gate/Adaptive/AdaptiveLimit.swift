@@ -22,30 +22,39 @@ package struct AdaptiveLimit: Sendable {
   package var ceiling: TaskLimit
   private var window = LatencyWindow()
   private var overload = OverloadLimit()
+  private var ramp = SlowHostRamp()
+  private var spacing = SpacingLimit()
   private var quotas = QuotaBudget()
   private var breaker = CircuitBreaker()
   private var traffic = Traffic()
+  private var check: HealthCheck?
   private var hasLease = true
   private var lastOutcomeAt = Instant.zero
 
   package init(ceiling: TaskLimit) { self.ceiling = ceiling }
 
   package var concurrency: Int {
-    min(ceiling.concurrency ?? .max, breaker.concurrency ?? min(window.size, overload.concurrency ?? .max))
+    let learned = breaker.concurrency ?? min(window.size, overload.concurrency ?? .max)
+    return min(ceiling.concurrency ?? .max, spacing.concurrency, max(learned, ramp.guess))
   }
+
+  /// When time alone raises `concurrency`.
+  var nextIncrease: Instant? { ramp.nextIncrease }
 
   package var ratePerSecond: Double? {
     guard breaker.isClosed, let rate = overload.ratePerSecond else { return ceiling.ratePerSecond }
     return min(rate, ceiling.ratePerSecond ?? rate)
   }
 
-  package var notBefore: Instant { max(breaker.nextProbe ?? .zero, quotas.notBefore(traffic)) }
+  package var notBefore: Instant { max(breaker.nextProbe ?? .zero, quotas.notBefore(traffic), spacing.notBefore) }
   package var isDown: Bool { breaker.nextProbe != nil }
   /// Until then, retries of an idle host's tasks may still arrive and need this state.
   package var retainUntil: Instant { max(lastOutcomeAt, notBefore) + Self.retention }
 
   /// Whether requests are spaced in time, which only one node at a time can do.
-  var isPacing: Bool { overload.ratePerSecond != nil || !quotas.isEmpty || isDown }
+  var isPacing: Bool { overload.ratePerSecond != nil || !quotas.isEmpty || isDown || spacing.isPacing }
+
+  func healthCheck(after url: UInt64) -> HealthCheck? { breaker.needsHealthCheck(after: url) ? check : nil }
 
   /// Each node learns by itself, so it must not mistake the other nodes' share for a weaker host.
   ///
@@ -54,12 +63,17 @@ package struct AdaptiveLimit: Sendable {
     traffic.elsewhere = elsewhere
     if hasLease, !self.hasLease { quotas.distrustBalances(traffic, at: now) }
     self.hasLease = hasLease
+    ramp.advance(inFlight: traffic.inFlight, to: now)
+    // The gaps to other nodes' requests are unknown.
+    if elsewhere > 0 { spacing.ruleOut() }
   }
 
-  package mutating func didSend(at now: Instant) -> Ticket {
+  package mutating func didSend(timeoutSeconds: Double = 0, at now: Instant) -> Ticket {
     traffic.sent += 1
     traffic.inFlight += 1
     quotas.didSend(traffic, at: now)
+    ramp.didSend(timeoutSeconds: timeoutSeconds, at: now)
+    spacing.didSend(sequence: traffic.sent, at: now)
     return Ticket(sequence: traffic.sent, inFlight: traffic.load, localInFlight: traffic.inFlight, sentAt: now)
   }
 
@@ -78,29 +92,50 @@ package struct AdaptiveLimit: Sendable {
       ticket ?? Ticket(sequence: traffic.sent, inFlight: traffic.load + 1, localInFlight: 1, sentAt: admittedAt)
     switch outcome {
     case .abandoned: return false
-    case .connectionFailed, .timedOut: return fail(url, ticket, isSilent: true, admittedAt: admittedAt, at: now)
-    case .response(let status, let latency, let announced):
+    case .connectionFailed, .timedOut:
+      if breaker.blamesHost(for: url) { slowDown(.tooMany, ticket, admittedAt: admittedAt, at: now) }
+      return fail(url, ticket, isSilent: true, at: now)
+    case .response(let status, let latency, let announced, let check):
       quotas.update(announced, sequence: ticket.sequence, traffic, at: now)
-      if (502...504).contains(status) { return fail(url, ticket, isSilent: false, admittedAt: admittedAt, at: now) }
-      if breaker.recordResponse(sentAt: ticket.sentAt) {
+      let isTooSoon = (status == 429 || status == 503) && quotas.isEmpty && spacingExplains(ticket, at: now)
+      if (502...504).contains(status) {
+        if !isTooSoon, breaker.blamesHost(for: url) { slowDown(.tooMany, ticket, admittedAt: admittedAt, at: now) }
+        return fail(url, ticket, isSilent: false, at: now)
+      }
+      if breaker.recordResponse(sentAt: ticket.sentAt, isHealthCheck: url == HealthCheck.identity) {
         (window, overload) = (LatencyWindow(), OverloadLimit())
       }
       switch status {
-      case 429 where quotas.notBefore(traffic) > now: break  // The wait for the reset is the remedy.
+      case 429 where isTooSoon || quotas.notBefore(traffic) > now: break  // The wait is the remedy.
       case 429: slowDown(.tooFast, ticket, admittedAt: admittedAt, at: now)
       case 500, 508, 520...524, 529: slowDown(.tooMany, ticket, admittedAt: admittedAt, at: now)
+      case _ where url == HealthCheck.identity: break  // Another URL helped, not a lower load.
       default:
+        if let check { self.check = check }
         overload.recordSuccess(inFlight: ticket.localInFlight, admittedAt: admittedAt, at: now)
-        window.record(latency, inFlight: ticket.inFlight)
+        spacing.recordSuccess(ticket, at: now)
+        recordLatency(latency, ticket, at: now)
       }
       return false
     }
   }
 
-  private mutating func fail(
-    _ url: UInt64, _ ticket: Ticket, isSilent: Bool, admittedAt: Instant, at now: Instant
-  ) -> Bool {
-    if breaker.hasResponded, !breaker.failsAlone(url) { slowDown(.tooMany, ticket, admittedAt: admittedAt, at: now) }
+  private mutating func spacingExplains(_ refused: Ticket, at now: Instant) -> Bool {
+    let wasPacing = spacing.isPacing
+    // The window has grown without being tested.
+    defer { if wasPacing, !spacing.isPacing { window.restart() } }
+    return spacing.recordRefusal(refused, at: now)
+  }
+
+  private mutating func recordLatency(_ latency: Duration, _ ticket: Ticket, at now: Instant) {
+    window.record(latency, inFlight: ticket.inFlight, sequence: ticket.sequence)
+    if window.isCongested { ramp.stop() }
+    let ended = traffic.sent - traffic.inFlight
+    window.raise(to: ramp.recordSuccess(latency: latency, overtaken: ticket.sequence - ended, at: now))
+  }
+
+  private mutating func fail(_ url: UInt64, _ ticket: Ticket, isSilent: Bool, at now: Instant) -> Bool {
+    defer { if isDown { ramp.stop() } }
     return breaker.recordFailure(
       of: url, isSilent: isSilent, timeout: ceiling.outageTimeout ?? TaskLimit.defaultOutageTimeout,
       sentAt: ticket.sentAt, at: now)
@@ -110,6 +145,7 @@ package struct AdaptiveLimit: Sendable {
   {
     let load = max(ticket.inFlight, traffic.load + 1)
     if overload.recordError(signal, inFlight: load, admittedAt: admittedAt, at: now) { window.restart() }
+    if overload.concurrency != nil || overload.ratePerSecond != nil { ramp.stop() }
   }
 }
 

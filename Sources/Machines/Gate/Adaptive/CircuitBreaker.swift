@@ -15,6 +15,8 @@ struct CircuitBreaker: Sendable {
   private static let longestProbeDelay = Duration.seconds(10)
   /// A shorter run of failures may be overload.
   private static let shortestOutage = Duration.seconds(2)
+  /// Requests that are sent within this time may arrive in any order.
+  private static let reordering = Duration.milliseconds(100)
   private static let rememberedURLs = 4_096
   private static let urlRetention = Duration.seconds(600)
 
@@ -22,12 +24,16 @@ struct CircuitBreaker: Sendable {
   /// The URLs of the consecutive failures while closed, each at most twice.
   private var streak: [UInt64] = []
   private var firstFailures: [UInt64: Instant] = [:]
-  private var lastRememberedAt = Instant.zero
+  /// The newest times in `firstFailures`, at most `urlsToOpen`.
+  private var latestFailures: [Instant] = []
   /// When the newest request that got a response was sent.
   private var healthyAt = Instant.zero
+  /// The URL of the last probe, if that got an error status.
+  private var refusedProbe: UInt64?
+  /// URLs that began to fail since anything but a health check got a response.
+  private var newFailures = 0
 
   var isClosed: Bool { if case .closed = state { true } else { false } }
-  var hasResponded: Bool { if case .unreachable = state { false } else { true } }
   var nextProbe: Instant? { if case .open(_, let next) = state { next } else { nil } }
 
   /// Overrides the other concurrency bounds. The timeouts of a dead host overlap, or its tasks would take hours to
@@ -40,13 +46,21 @@ struct CircuitBreaker: Sendable {
     }
   }
 
+  func needsHealthCheck(after url: UInt64) -> Bool {
+    nextProbe != nil && refusedProbe == url && newFailures <= GateLimits.brokenURLs
+  }
+
+  /// Whether a failure of this URL may mean overload.
+  func blamesHost(for url: UInt64) -> Bool { if case .unreachable = state { false } else { !failsAlone(url) } }
+
   /// Whether the host has served other requests since this URL first failed.
-  func failsAlone(_ url: UInt64) -> Bool { firstFailures[url].map { $0 <= healthyAt } ?? false }
+  private func failsAlone(_ url: UInt64) -> Bool { firstFailures[url].map { $0 <= healthyAt } ?? false }
 
   /// Returns true if this ends an outage, after which earlier measurements of the host are void.
-  mutating func recordResponse(sentAt: Instant) -> Bool {
+  mutating func recordResponse(sentAt: Instant, isHealthCheck: Bool) -> Bool {
+    if !isHealthCheck { newFailures = 0 }
     healthyAt = max(healthyAt, sentAt)
-    if !streak.isEmpty { streak = [] }
+    if !streak.isEmpty { (streak, refusedProbe) = ([], nil) }
     defer { state = .closed }
     switch state {
     case .unreachable: return true
@@ -70,19 +84,28 @@ struct CircuitBreaker: Sendable {
       return false
     case .open(let since, _):
       _ = remember(url, at: now)
-      if sentAt >= since { open(since: since, timeout: timeout, at: now) }
+      guard sentAt >= since else { return true }
+      refusedProbe = isSilent ? nil : url
+      open(since: since, timeout: timeout, at: now)
       return true
     case .closed:
       guard !failsAlone(url) else { return false }
       // An outage is recognized only after several failures. Excusing each URL's first one saves those tasks too.
       // An error status describes the host when the request arrived; silence may have begun at any time since.
-      let isFirst = remember(url, at: isSilent ? now : sentAt)
+      let isFirst = remember(url, at: isSilent ? now : min(now, sentAt + Self.reordering))
       if sentAt >= healthyAt, streak.count(where: { $0 == url }) < 2 { streak.append(url) }
       let urls = Set(streak).count
-      guard urls >= Self.urlsToOpen, streak.count >= Self.failuresToOpen || streak.count > urls else { return isFirst }
+      guard urls >= Self.urlsToOpen, streak.count >= Self.failuresToOpen || streak.count > urls else {
+        return isFirst || suspectsOutage(at: now)
+      }
       open(since: now, timeout: timeout, at: now)
       return true
     }
+  }
+
+  /// Late responses to earlier requests reset the streak, and a task must not use up its attempts meanwhile.
+  private func suspectsOutage(at now: Instant) -> Bool {
+    latestFailures.count { $0 > healthyAt && now - $0 < Self.shortestOutage } == Self.urlsToOpen
   }
 
   private mutating func open(since: Instant, timeout: Duration, at now: Instant) {
@@ -94,10 +117,11 @@ struct CircuitBreaker: Sendable {
   private mutating func remember(_ url: UInt64, at now: Instant) -> Bool {
     guard firstFailures[url] == nil else { return false }
     if firstFailures.count >= Self.rememberedURLs {
-      guard now - lastRememberedAt > Self.urlRetention else { return false }
+      guard now - (latestFailures.last ?? .zero) > Self.urlRetention else { return false }
       firstFailures = [:]
     }
-    (firstFailures[url], lastRememberedAt) = (now, now)
+    (firstFailures[url], latestFailures) = (now, latestFailures.suffix(Self.urlsToOpen - 1) + [now])
+    newFailures += 1
     return true
   }
 }

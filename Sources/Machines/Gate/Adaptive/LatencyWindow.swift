@@ -11,10 +11,19 @@ struct LatencyWindow: Sendable {
     var sum = 0.0
     var sumOfSquares = 0.0
     var sumOfLoads = 0.0
+    var lastSequence = 0
 
     var mean: Double { sum / count }
     var variance: Double { max(0, sumOfSquares - sum * mean) / (count - 1) }
     var load: Double { sumOfLoads / count }
+
+    mutating func add(_ sample: Double, load: Double, sequence: Int) {
+      count += 1
+      sum += sample
+      sumOfSquares += sample * sample
+      sumOfLoads += load
+      lastSequence = max(lastSequence, sequence)
+    }
   }
 
   static let initialSize = 2.0
@@ -32,11 +41,14 @@ struct LatencyWindow: Sendable {
   private var congested: Round?
 
   var size: Int { Int(window) }
+  var isCongested: Bool { congested != nil }
+
+  mutating func raise(to size: Double) { window = max(window, min(size, Self.maximumSize)) }
 
   mutating func restart() { (window, growth, round, congested) = (Self.initialSize, 1, Round(), nil) }
 
   /// - Parameter inFlight: when the request was sent.
-  mutating func record(_ latency: Duration, inFlight: Int) {
+  mutating func record(_ latency: Duration, inFlight: Int, sequence: Int) {
     let load = Double(inFlight)
     // An unused window proves nothing.
     window = min(window + growth, max(window, 2 * load + 2), Self.maximumSize)
@@ -45,10 +57,11 @@ struct LatencyWindow: Sendable {
     let milliseconds = max(0, latency.inMilliseconds) + Self.toleranceMilliseconds
     // Within 0.09 of the binary logarithm.
     let sample = Double(milliseconds.exponent) + milliseconds.significand - 1
-    round.count += 1
-    round.sum += sample
-    round.sumOfSquares += sample * sample
-    round.sumOfLoads += load
+    // The fastest responses arrive first. Without those that they overtook, the baseline would be too low.
+    if latency >= SlowHostRamp.slowLatency, let base = baseline, sequence < base.lastSequence {
+      baseline?.add(sample, load: load, sequence: sequence)
+    }
+    round.add(sample, load: load, sequence: sequence)
     guard round.count >= max(6, window / 3) else { return }
     adjust()
     round = Round()

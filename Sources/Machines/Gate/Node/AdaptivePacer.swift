@@ -13,6 +13,9 @@ struct AdaptivePacer: Sendable {
   var isDown: Bool { !limit.isEmpty && limit[0].isDown }
   var isPacing: Bool { !limit.isEmpty && limit[0].isPacing }
   var retainUntil: Instant { limit.isEmpty ? .zero : limit[0].retainUntil }
+  var nextIncrease: Instant? { limit.isEmpty ? nil : limit[0].nextIncrease }
+
+  func healthCheck(after url: UInt64) -> HealthCheck? { limit.isEmpty ? nil : limit[0].healthCheck(after: url) }
 
   mutating func setCeiling(highestOf limits: [TaskLimit]) {
     let (rates, slots) = (limits.compactMap(\.ratePerSecond), limits.compactMap(\.concurrency))
@@ -38,9 +41,9 @@ struct AdaptivePacer: Sendable {
   }
 
   /// A start that is repeated because it went stale keeps its ticket.
-  mutating func start(_ ticket: inout AdaptiveLimit.Ticket?, at now: Instant) {
+  mutating func start(_ ticket: inout AdaptiveLimit.Ticket?, timeoutSeconds: Float, at now: Instant) {
     if let rate = ratePerSecond { starts.charge(rate, earliest: .zero, at: now) } else { starts.advance(to: now) }
-    if ticket == nil, !limit.isEmpty { ticket = limit[0].didSend(at: now) }
+    if ticket == nil, !limit.isEmpty { ticket = limit[0].didSend(timeoutSeconds: Double(timeoutSeconds), at: now) }
   }
 
   mutating func observe(

@@ -14,9 +14,11 @@ package struct Claim: Hashable, Sendable {
     package var priority: Int
     /// Among equal priorities, lower goes first.
     package var order: Int
+    /// How long a request may take; 0 if unknown.
+    package var timeoutSeconds: Float
 
-    package init(limit: TaskLimit, priority: Int = 0, order: Int = 0) {
-      (self.limit, self.priority, self.order) = (limit, priority, order)
+    package init(limit: TaskLimit, priority: Int = 0, order: Int = 0, timeoutSeconds: Float = 0) {
+      (self.limit, self.priority, self.order, self.timeoutSeconds) = (limit, priority, order, timeoutSeconds)
     }
   }
 

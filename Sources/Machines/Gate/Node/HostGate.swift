@@ -81,6 +81,11 @@ package struct HostGate: Sendable {
     indices[key].map { gates[$0].holdReason(at: now) } ?? .limit
   }
 
+  /// What the task should request next, after its failure was excused.
+  package func healthCheck(_ key: TaskKey, after url: UInt64, at now: Instant) -> HealthCheck? {
+    indices[key].flatMap { gates[$0].healthCheck(after: url, at: now) }
+  }
+
   // MARK: Leases
 
   package mutating func obey(_ order: LeaseOrder, at now: Instant, into effects: inout [Effect]) {

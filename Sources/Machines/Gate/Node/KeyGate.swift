@@ -30,6 +30,10 @@ struct KeyGate: Sendable {
     requests.isHostDown ? .hostDown : pausedUntil > now ? .backoff : .limit
   }
 
+  func healthCheck(after url: UInt64, at now: Instant) -> HealthCheck? {
+    pausedUntil <= now + GateLimits.healthCheckPause ? requests.healthCheck(after: url) : nil
+  }
+
   mutating func obey(_ order: LeaseOrder, at now: Instant) {
     switch order {
     case .grant(_, let usage, let debt):

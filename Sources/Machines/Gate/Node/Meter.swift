@@ -64,6 +64,10 @@ struct Meter: Sendable {
   /// Until when forgetting the meter would lose something.
   var retainUntil: Instant { max(admissionPacer.settled, startPacer.settled, adaptive.retainUntil) }
 
+  func healthCheck(after url: UInt64) -> HealthCheck? {
+    claims.count < GateLimits.brokenURLs ? adaptive.healthCheck(after: url) : nil
+  }
+
   // MARK: Claims
 
   mutating func enter(_ id: Int, _ terms: Claim.Terms, hasStarted: Bool, at now: Instant) {
@@ -163,7 +167,10 @@ struct Meter: Sendable {
       guard let first = isStart ? lanes[lane].starts.first : lanes[lane].admissions.first else { continue }
       let limit = lanes[lane].limit
       let free = isStart ? .max : freeSlots(in: lane)
-      guard free > 0 else { continue }
+      guard free > 0 else {
+        if let increase = adaptive.nextIncrease { outlook.wakeup = min(outlook.wakeup, increase) }
+        continue
+      }
       let needsLease =
         isStart ? limit.ratePerSecond != nil || adapts(limit) && adaptive.isPacing : lanes[lane].isLimited
       if conditions.hasLease, free <= conditions.elsewhere {
@@ -209,7 +216,7 @@ struct Meter: Sendable {
     let limit = state.terms.limit
     if state.stage == .awaitingStart {
       if let rate = limit.ratePerSecond { startPacer.charge(rate, earliest: .zero, at: now) }
-      if adapts(limit) { adaptive.start(&state.ticket, at: now) }
+      if adapts(limit) { adaptive.start(&state.ticket, timeoutSeconds: state.terms.timeoutSeconds, at: now) }
       state.stage = .started
     } else {
       // Only a task's admission sets the schedule. The later steps keep their tolerance, so they rarely wait again.

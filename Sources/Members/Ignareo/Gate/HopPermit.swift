@@ -41,10 +41,11 @@ final class HopPermit: RequestPermit {
 
   private func observation(_ outcome: HopOutcome, isRateLimit: Bool) -> HostOutcome {
     switch outcome {
-    case .response(let status, let headers, let latency):
+    case .response(let status, let headers, let latency) where ticket?.terms.limit.isAuto == true:
       .response(
         status: isRateLimit ? 429 : status, latency: latency,
-        quotas: ticket?.terms.limit.isAuto == true ? Quota.all(in: headers, now: WallClock.now) : [])
+        quotas: Quota.all(in: headers, now: WallClock.now), check: pass.healthCheck(status: status, headers: headers))
+    case .response(let status, _, let latency): .response(status: isRateLimit ? 429 : status, latency: latency)
     case .connectionFailed: .connectionFailed
     case .timedOut: .timedOut
     // The attempt's clock stops in the node's own queues, so an unsent request that timed out was connecting.

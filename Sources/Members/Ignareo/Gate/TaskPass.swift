@@ -1,5 +1,7 @@
 internal import Clockwork
+internal import Fetch
 internal import Gate
+internal import HTTP
 internal import Loop
 internal import Messages
 internal import Net
@@ -20,6 +22,11 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   let group: Int
   /// The same for all attempts of the task.
   let identity: UInt64
+  private let timeoutSeconds: Float
+  /// False for a flow, whose requests depend on each other.
+  private let hasRepeatableRequests: Bool
+  /// The URL of the current request, if that is safe to repeat.
+  private var repeatableURL: String?
   private var policy: ShardPolicy
   private var ticket: GateTicket?
   private var hops: [ObjectIdentifier: GateTicket] = [:]
@@ -36,9 +43,14 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   var hasTimedOut = false
   /// Whether the last request failed because of an outage of its host.
   private(set) var isExcused = false
+  /// Set if the gate wants a `HealthCheck` after the last request.
+  var healthCheckURL: String?
+  var isCheckingHealth = false
 
-  init(_ task: TaskPolicy, _ policy: ShardPolicy, group: Int, index: Int, order: Int, on loop: EventLoop) {
-    (self.task, self.policy, self.group, self.order, self.loop) = (task, policy, group, order, loop)
+  init(_ task: CheckedTask, _ policy: ShardPolicy, group: Int, index: Int, order: Int, on loop: EventLoop) {
+    (self.task, self.policy, self.group, self.order, self.loop) = (task.policy, policy, group, order, loop)
+    timeoutSeconds = Float(task.timeout.inSeconds)
+    hasRepeatableRequests = task.isRepeatable && task.type.name != FlowTask.type.name
     identity = UInt64(truncatingIfNeeded: group &+ index)
   }
 
@@ -108,7 +120,20 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   private func terms(at host: TaskKey) -> Claim.Terms {
     Claim.Terms(
       limit: policy.limit(of: task, at: host), priority: policy.priority(of: task) + (hasSent ? Self.runningBoost : 0),
-      order: order)
+      order: order, timeoutSeconds: timeoutSeconds)
+  }
+
+  @inline(__always) func willFetch(_ request: borrowing FetchRequest) {
+    guard hasRepeatableRequests, !policy.ignores(task) else { return }
+    repeatableURL = request.method == "GET" ? request.url : nil
+  }
+
+  /// The current request as a future health check. Cached pages and robots.txt often survive an outage.
+  func healthCheck(status: Int, headers: HTTPHeaders) -> HealthCheck? {
+    guard let url = repeatableURL, status < 300, !headers.contains("age"), !url.hasSuffix("/robots.txt") else {
+      return nil
+    }
+    return HealthCheck(url: url, group: group)
   }
 
   func permit(host: String, port: UInt16) -> (any RequestPermit)? {
@@ -133,6 +158,10 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   func finish(_ hop: GateTicket?, _ outcome: HostOutcome, wasSent: Bool) {
     hasSent = hasSent || wasSent
     if let hop { hops[ObjectIdentifier(hop)] = nil }
+    guard !isCheckingHealth else { return _ = hop?.leave(outcome, url: HealthCheck.identity) }
     isExcused = hop?.leave(outcome, url: identity) ?? false
+    guard isExcused, let hop, repeatableURL != nil else { return }
+    let check = policy.gate.read { $0.healthCheck(hop.key, after: identity, at: MonotonicClock.now) }
+    healthCheckURL = check?.group == group ? check?.url : nil
   }
 }

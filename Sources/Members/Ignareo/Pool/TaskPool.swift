@@ -168,7 +168,7 @@ package final class TaskPool: @unchecked Sendable {
     if case .shard(let shard, let index) = record.owner {
       shard.startLine.noteHandedOut()
       pass = TaskPass(
-        draft.policy, shard.policy, group: shard.group, index: index, order: record.serial, on: runners[place].loop)
+        draft, shard.policy, group: shard.group, index: index, order: record.serial, on: runners[place].loop)
     }
     let attempt = Attempt(record: record, draft: draft, number: record.attemptsBegun, place: place, pass: pass)
     table.move(record, to: attempt.isToldToWait ? .placing(attempt) : .running(attempt))

@@ -27,8 +27,9 @@ final class AutoBatch {
   private(set) var seconds = 0.0
 
   /// Runs the batch to its end, or for a virtual hour.
-  init(_ pages: Int, at site: VirtualSite, limit: TaskLimit = TaskLimit(isAuto: true)) {
-    (world, self.site, terms, self.pages) = (site.world, site, Claim.Terms(limit: limit), pages)
+  init(_ pages: Int, at site: VirtualSite, limit: TaskLimit = TaskLimit(isAuto: true), timeout: Float = 30) {
+    (world, self.site, self.pages) = (site.world, site, pages)
+    terms = Claim.Terms(limit: limit, timeoutSeconds: timeout)
     for _ in 0..<min(pages, Self.window) { submitNext() }
     while successes.count + lost < pages, world.seconds < 3_600 { world.run(for: 1) }
   }
@@ -65,14 +66,27 @@ final class AutoBatch {
     let sentAt = world.now
     site.receive(page) { [self] response in
       guard let response else { return end(claim, .timedOut, of: page, number: number) }
-      if let seconds = response.headers["retry-after"].flatMap(Double.init) {
+      let advice = RetryAdvice(status: response.status, headers: response.headers, now: Timestamp(milliseconds: 0))
+      if let delay = advice.delay {
         world.withGate(node(of: page)) {
-          $0.pause(claim.key, until: world.now + .seconds(seconds), at: world.now, into: &$1)
+          $0.pause(claim.key, until: world.now + delay, at: world.now, into: &$1)
         }
       }
       let outcome = HostOutcome.response(
-        status: response.status, latency: world.now - sentAt, quotas: Quota.all(in: response.headers))
+        status: response.status, latency: world.now - sentAt, quotas: Quota.all(in: response.headers),
+        check: HealthCheck(url: "\(page)", group: 0))
       end(claim, outcome, of: page, number: number)
+    }
+  }
+
+  private func perform(_ check: HealthCheck, on node: Int) {
+    world.enter(GateWorld.host, .request, Claim.Terms(limit: terms.limit, priority: 1), on: node) { [self] claim in
+      world.start(claim, on: node) { [self] in
+        site.receive(Int(check.url)!) { [self] response in
+          let outcome = response.map { HostOutcome.response(status: $0.status, latency: .zero) } ?? .timedOut
+          world.withGate(node) { $0.leave(claim, outcome, url: HealthCheck.identity, at: world.now, into: &$1) }
+        }
+      }
     }
   }
 
@@ -81,10 +95,14 @@ final class AutoBatch {
     world.withGate(node(of: page)) { isExcused = $0.leave(claim, outcome, url: UInt64(page), at: world.now, into: &$1) }
     connected -= 1
     waitingForConnection.popFirst()?()
-    if case .response(200, _, _) = outcome {
+    if case .response(200, _, _, _) = outcome {
       successes.append(world.seconds)
     } else {
       errors += 1
+      let gate = world.nodes[node(of: page)].gate
+      if isExcused, let check = gate.healthCheck(claim.key, after: UInt64(page), at: world.now) {
+        perform(check, on: node(of: page))
+      }
       if isExcused || number < Self.attempts {
         let backoff = Double.random(in: 0...0.5 * Double(number), using: &world.random)
         return world.after(backoff) { [self] in attempt(page, number: isExcused ? number : number + 1) }

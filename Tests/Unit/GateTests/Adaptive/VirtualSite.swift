@@ -23,6 +23,8 @@ final class VirtualSite {
   var outage: (kind: Outage, seconds: Range<Double>)?
   /// Sees each page and the time first. A request with any status but 200 gets no worker.
   var frontEnd: (_ page: Int, _ seconds: Double) -> Response = { _, _ in Response() }
+  /// Changes a service time, given the number of requests in progress.
+  var adjustTime: (_ seconds: Double, _ busy: Int) -> Double = { seconds, _ in seconds }
   private(set) var busySeconds = 0.0
   private(set) var longestQueue = 0
   private(set) var mostBusy = 0
@@ -57,7 +59,7 @@ final class VirtualSite {
 
   private func serve() {
     guard busy < workers, let finish = queue.popFirst() else { return }
-    let time = Double.random(in: serviceTime, using: &world.random)
+    let time = adjustTime(.random(in: serviceTime, using: &world.random), busy + 1)
     (busy, busySeconds, mostBusy) = (busy + 1, busySeconds + time, max(mostBusy, busy + 1))
     world.after(time) { [self] in
       busy -= 1

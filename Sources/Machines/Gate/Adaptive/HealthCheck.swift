@@ -1,0 +1,12 @@
+/// A URL that has worked and is safe to request again. When all remaining URLs of a host fail, only such a request can
+/// distinguish broken pages from an outage.
+package struct HealthCheck: Equatable, Sendable {
+  /// What a check passes to `HostGate.leave` as its `url`.
+  package static let identity = UInt64.max
+
+  package let url: String
+  /// Identifies the batch that requested the URL.
+  package let group: Int
+
+  package init(url: String, group: Int) { (self.url, self.group) = (url, group) }
+}

@@ -1,0 +1,62 @@
+import Clockwork
+
+/// Searches for the shortest interval between requests that a host accepts. Probes get bolder while they succeed, and
+/// smaller and rarer while they fail. Times are in seconds.
+struct IntervalSearch: Sendable {
+  private static let firstInterval = 0.125
+  private static let smallestStep = 0.04
+  private static let largestStep = 0.5
+  private static let longestPatience = 150
+  private static let timerLateness = 0.003
+
+  private(set) var interval: Double
+  /// What a failed probe returns to.
+  private var accepted: Double?
+  private var shortestAccepted = Double.infinity
+  /// Requests that were sent before this say nothing about `interval`.
+  private var changedAt: Instant
+  /// The fraction by which the next probe shortens the interval.
+  private var step = 0.2
+  /// Successes between two probes.
+  private var patience = 1
+  private var successesSinceProbe = 0
+  private var successesSinceRefusal = 0
+
+  init(refused: Double, accepted: Double, at now: Instant) {
+    (interval, changedAt) = (min(accepted, max(Self.firstInterval, 2 * refused)), now)
+  }
+
+  var hasSucceeded: Bool { accepted != nil }
+  /// Longer intervals have not stopped the refusals, so they have another cause.
+  var hasFailed: Bool { interval > 2 * shortestAccepted }
+
+  /// - Parameter gap: since the previous request, which was not refused.
+  mutating func recordSuccess(gap: Double, sentAt: Instant, at now: Instant) {
+    successesSinceRefusal += 1
+    guard sentAt >= changedAt, gap <= 1.2 * interval + Self.timerLateness else { return }
+    successesSinceProbe += 1
+    if interval < accepted ?? .infinity {
+      step = min(Self.largestStep, 1.5 * step)
+    } else if successesSinceProbe < patience {
+      return
+    }
+    (accepted, interval, changedAt) = (max(interval, gap), interval * (1 - step), now)
+    shortestAccepted = min(shortestAccepted, gap)
+  }
+
+  /// - Parameter gap: to the nearest request that was not refused.
+  mutating func recordRefusal(gap: Double, sentAt: Instant, at now: Instant) {
+    guard sentAt >= changedAt else { return }
+    let successes = exchange(&successesSinceRefusal, with: 0)
+    changedAt = now
+    guard let accepted else { return interval = max(1.5 * interval, gap) }
+    if interval < accepted {
+      (interval, step) = (accepted, max(Self.smallestStep, step / 3))
+      (patience, successesSinceProbe) = (min(Self.longestPatience, 3 * patience), 0)
+    } else if (1..<20).contains(successes) {
+      // Rarer refusals cost less than a longer interval, and consecutive ones may be broken pages or an outage.
+      interval *= 1 + Self.smallestStep
+      (self.accepted, patience) = (interval, max(1, patience * 2 / 3))
+    }
+  }
+}

@@ -1,0 +1,58 @@
+import Clockwork
+
+/// Raises concurrency at a host whose responses take so long that doubling once per round trip would take minutes.
+///
+/// A response that overtakes earlier requests shows that they are being served in parallel, and are not in a queue.
+/// The requests' timeout bounds the risk: the host must be able to finish them all even if it is already saturated.
+struct SlowHostRamp: Sendable {
+  static let slowLatency = Duration.seconds(2)
+  private static let silenceStep = Duration.seconds(1)
+  private static let largestGuess = 20.0
+  /// Without evidence, the host is assumed to serve one request at a time, and to take this long.
+  private static let assumedSeconds = 30.0
+  private static let responsesPerEstimate = 4
+
+  /// The concurrency to try while there are too few responses to judge by.
+  private(set) var guess = 0
+  private var silentSince: Instant?
+  private var timeoutSeconds = 0.0
+  private var responses = 0
+  /// The moving average of the time between responses, in seconds.
+  private var responseGap = 0.0
+  private var lastResponseAt: Instant?
+  /// The highest of the first responses. Load may explain any that is much higher.
+  private var earlyLatency = slowLatency
+  private var isStopped = false
+
+  var nextIncrease: Instant? {
+    guard let silentSince, max(guess, Int(LatencyWindow.initialSize)) < guessLimit else { return nil }
+    return silentSince + Self.silenceStep
+  }
+
+  private var guessLimit: Int { Int(min(Self.largestGuess, timeoutSeconds / Self.assumedSeconds)) }
+
+  mutating func didSend(timeoutSeconds: Double, at now: Instant) {
+    guard !isStopped else { return }
+    (self.timeoutSeconds, lastResponseAt) = (timeoutSeconds, lastResponseAt ?? now)
+    if responses < Self.responsesPerEstimate { silentSince = now }
+  }
+
+  mutating func advance(inFlight: Int, to now: Instant) {
+    guard let due = nextIncrease, due <= now else { return }
+    (guess, silentSince) = (min(guessLimit, max(guess, inFlight + 2)), nil)
+  }
+
+  /// - Parameter overtaken: how many earlier requests are still in flight.
+  /// - Returns: the concurrency that this response justifies.
+  mutating func recordSuccess(latency: Duration, overtaken: Int, at now: Instant) -> Double {
+    guard !isStopped, let last = exchange(&lastResponseAt, with: now) else { return 0 }
+    responses += 1
+    responseGap += ((now - last).inSeconds - responseGap) / Double(min(responses, Self.responsesPerEstimate))
+    if responses <= Self.responsesPerEstimate { earlyLatency = max(earlyLatency, latency) }
+    guard latency >= Self.slowLatency, latency <= earlyLatency * 5 / 4 else { return 0 }
+    return min(4 * Double(overtaken), timeoutSeconds / 2 / max(responseGap, 1e-3))
+  }
+
+  /// Call at the first sign of overload.
+  mutating func stop() { (isStopped, guess, silentSince) = (true, 0, nil) }
+}

@@ -1,0 +1,96 @@
+import Clockwork
+
+/// Recognizes a rate limiter that allows no burst, such as nginx's `limit_req`, and keeps requests far enough apart.
+///
+/// Such a limiter refuses every second request at a rate slightly above its own, so throughput does not reveal its
+/// rate. The gap before each request does.
+struct SpacingLimit: Sendable {
+  private enum State {
+    case watching(shortestAcceptedGap: Double)
+    case pacing(IntervalSearch)
+    case ruledOut
+  }
+
+  private struct Request {
+    let sequence: Int
+    let sentAt: Instant
+    var isAccepted = false
+  }
+
+  /// In seconds. Timers cannot keep shorter gaps, and longer ones look like an outage.
+  private static let gaps = 0.002...2.5
+  private static let rememberedRequests = 64
+
+  private var state = State.watching(shortestAcceptedGap: .infinity)
+  /// The latest requests that are in flight or were accepted, oldest first.
+  private var recent: [Request] = []
+  private var lastSentAt = Instant.zero
+  /// Refusals that a host with a single worker would explain too; nil once it is known to be no such host.
+  private var singleWorkerRefusals: Int? = 0
+
+  var isPacing: Bool { if case .pacing = state { true } else { false } }
+
+  /// Two requests are enough to find out whether the host has a single worker.
+  var concurrency: Int { isPacing && singleWorkerRefusals != nil ? 2 : .max }
+
+  /// Unlike a `Pace`, this never makes up for a late start.
+  var notBefore: Instant {
+    if case .pacing(let search) = state { lastSentAt + Duration(secondsClamped: search.interval) } else { .zero }
+  }
+
+  mutating func ruleOut() { (state, recent) = (.ruledOut, []) }
+
+  mutating func didSend(sequence: Int, at now: Instant) {
+    if case .ruledOut = state { return }
+    if recent.count == Self.rememberedRequests { recent.removeFirst() }
+    recent.append(Request(sequence: sequence, sentAt: now))
+    lastSentAt = now
+  }
+
+  mutating func recordSuccess(_ ticket: AdaptiveLimit.Ticket, at now: Instant) {
+    guard let index = recent.lastIndex(where: { $0.sequence == ticket.sequence }) else { return }
+    switch state {
+    case .ruledOut: return
+    case .watching(let shortest):
+      let gap = distance(from: ticket, to: recent.lazy.filter(\.isAccepted))
+      guard gap >= Self.gaps.lowerBound else { return ruleOut() }
+      state = .watching(shortestAcceptedGap: min(shortest, gap))
+    case .pacing(var search):
+      guard index > 0, recent[index - 1].sequence == ticket.sequence - 1 else { break }
+      if ticket.localInFlight > 1 { singleWorkerRefusals = nil }
+      search.recordSuccess(gap: (ticket.sentAt - recent[index - 1].sentAt).inSeconds, sentAt: ticket.sentAt, at: now)
+      guard search.interval >= Self.gaps.lowerBound else { return ruleOut() }
+      state = .pacing(search)
+    }
+    recent[index].isAccepted = true
+  }
+
+  /// Returns whether the gap to another request explains the refusal, so that no other bound has to drop.
+  mutating func recordRefusal(_ ticket: AdaptiveLimit.Ticket, at now: Instant) -> Bool {
+    guard let index = recent.lastIndex(where: { $0.sequence == ticket.sequence }) else { return false }
+    recent.remove(at: index)
+    let gap = distance(from: ticket, to: recent)
+    switch state {
+    case .ruledOut: return false
+    case .watching(let shortest):
+      guard gap < min(0.8 * shortest, Self.gaps.upperBound) else { return false }
+      state = .pacing(IntervalSearch(refused: gap, accepted: shortest, at: now))
+    case .pacing(var search):
+      if !search.hasSucceeded, gap > Self.gaps.upperBound {
+        state = .watching(shortestAcceptedGap: .infinity)
+        return false
+      }
+      guard !search.hasSucceeded || gap < 3.5 * search.interval else { return false }
+      singleWorkerRefusals = ticket.localInFlight > 1 ? singleWorkerRefusals.map { $0 + 1 } : nil
+      search.recordRefusal(gap: gap, sentAt: ticket.sentAt, at: now)
+      state = .pacing(search)
+      if singleWorkerRefusals ?? 0 >= 5 || search.hasFailed { ruleOut() }
+    }
+    return isPacing
+  }
+
+  /// In either direction, because requests that are sent together arrive in any order.
+  private func distance(from ticket: AdaptiveLimit.Ticket, to others: some Sequence<Request>) -> Double {
+    others.reduce(.infinity) { min($0, abs((ticket.sentAt - $1.sentAt).inSeconds)) }
+  }
+}

@@ -1,0 +1,50 @@
+"""Slow hosts, broken pages, outages and announced resets."""
+
+import json
+
+import pytest
+from harness import Site, ignareo, results, write
+
+
+def urls(site, count):
+    return write("urls.txt", (f"{site.url}/{n}" for n in range(count)))
+
+
+def test_a_long_timeout_raises_concurrency_before_the_first_response():
+    async def script(_):
+        if len(site.requests) == 6:
+            site.gate.set()
+        await site.gate.wait()
+        return 200
+
+    site = Site(script)
+    assert ignareo("run", urls(site, 6), "--timeout", 600).returncode == 0
+
+
+@pytest.mark.parametrize("status", [502, 503])
+def test_broken_pages_at_the_end_are_not_an_outage(status):
+    site = Site(lambda request: 200 if int(request.path[1:]) < 20 else status)
+    done = ignareo("run", urls(site, 28), "-H", "X-Account: a")
+    assert [row["status"] for row in results(done.stdout)] == ["ok"] * 20 + ["error"] * 8
+    assert all(request.headers["x-account"] == "a" for request in site.requests)
+
+
+def test_an_outage_at_the_end_uses_no_attempts():
+    site = Site(lambda _: 502 if 20 < len(site.requests) <= 36 else 200)
+    done = ignareo("run", urls(site, 26), "--attempts", 1, "--limit", "auto,1")
+    assert done.returncode == 0, done.stderr
+
+
+def test_a_health_check_repeats_nothing_with_side_effects():
+    site = Site(lambda request: 200 if int(request.path[1:]) < 4 else 502)
+    tasks = ({"task": "http", "args": {"url": f"{site.url}/{n}"}, "repeatable": n >= 4} for n in range(10))
+    done = ignareo("run", write("tasks.jsonl", map(json.dumps, tasks)), "--limit", "auto,1", "--outage-timeout", "2s")
+    assert [site.paths().count(f"/{n}") for n in range(4)] == [1] * 4, done.stderr
+
+
+@pytest.mark.parametrize("limit", ["none", "4", "auto"])
+def test_a_429_waits_for_its_reset(limit):
+    refusal = (429, "", {"X-RateLimit-Remaining": 0, "X-RateLimit-Reset": 2})
+    site = Site(lambda request: refusal if request.at < site.requests[0].at + 1.9 else 200)
+    done = ignareo("run", urls(site, 8), "--limit", limit, "--attempts", 2)
+    assert done.returncode == 0, done.stderr
