@@ -2,17 +2,26 @@ package import JSON
 
 /// The argument `next` of `http`: a rule, or an object with the rule as `by` and with options.
 package struct NextArgument: Sendable {
+  /// Where a page has the number of all rows.
+  package enum Total: Equatable, Sendable {
+    case detected, ignored
+    case at(PagePointer)
+
+    package init(_ text: String) throws(PagingError) { self = text == "none" ? .ignored : .at(try PagePointer(text)) }
+  }
+
   package static let defaultMaxPages = 100_000
   package static let maxPagesRange = 1...100_000_000
   /// The default of `max_body_bytes` for pages of rows, many of which exceed the usual 1 MiB.
   package static let defaultBodyBytes = 32 << 20
-  private static let names = ["by", "rows", "while", "max_pages", "state"]
+  private static let names = ["by", "rows", "while", "total", "max_pages", "state"]
 
   package let rule: NextRule
   /// Where a page has its rows; nil takes all arrays near the top.
   private(set) var rows: PagePointer?
   /// Pagination continues only while this is true.
-  private(set) var condition: PagePointer?
+  private(set) var condition: PageCondition?
+  private(set) var total = Total.detected
   private(set) var maxPages: Int?
   private(set) var state = PageState()
   private let ruleText: String
@@ -26,7 +35,8 @@ package struct NextArgument: Sendable {
       switch key {
       case "by": break
       case "rows": rows = try PagePointer(member.string ?? member.text)
-      case "while": condition = try PagePointer(member.string ?? member.text)
+      case "while": condition = try PageCondition(member.string ?? member.text)
+      case "total": total = try Total(member.string ?? member.text)
       case "max_pages":
         guard let count = member.int, Self.maxPagesRange.contains(count) else {
           throw PagingError("max_pages must be an integer from 1 to \(Self.maxPagesRange.upperBound)")
@@ -43,6 +53,12 @@ package struct NextArgument: Sendable {
 
   /// From 1.
   package var pageNumber: Int { state.number }
+
+  /// Whether the rule follows previous pages, so that a next page is one that the listing already has.
+  var runsBackward: Bool {
+    let text = ruleText.lowercased()
+    return text.contains("prev") || text.hasSuffix("startcursor") || text.hasSuffix("/before")
+  }
 
   /// Whether a body that is not JSON fails the page.
   package var needsDocument: Bool {

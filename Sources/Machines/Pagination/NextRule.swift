@@ -36,6 +36,18 @@ package enum NextRule: Equatable, Sendable {
 
   package var isCounter: Bool { if case .counter = self { true } else { false } }
 
+  var parameter: PageParameter? {
+    switch self {
+    case .cursor(let parameter, _), .counter(let parameter, _): parameter
+    case .url: nil
+    }
+  }
+
+  var countsPages: Bool {
+    guard case .counter(let parameter, 1) = self else { return false }
+    return !["offset", "skip", "start", "from"].contains(parameter.name.lowercased())
+  }
+
   var source: Source? {
     switch self {
     case .url(let source), .cursor(_, let source): source

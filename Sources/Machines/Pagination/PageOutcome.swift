@@ -24,8 +24,10 @@ package struct PageOutcome: Sendable {
   package internal(set) var end: End?
   /// For a first page that lacks what the arguments point at.
   package internal(set) var note: String?
-  /// What a page without rows says at `error` or `errors`. Such a page is a failure, not the end.
-  package internal(set) var error: String?
+  /// Set for a response that has no new rows and is not the end either.
+  package internal(set) var failure: (message: String, isRetryable: Bool)?
+  /// Why the listing may be incomplete, although nothing proves it.
+  package internal(set) var warning: String?
   package internal(set) var child: ChildTask?
   /// Reasons why pages or rows may be missing, for the batch's summary.
   package internal(set) var skipped: [String] = []

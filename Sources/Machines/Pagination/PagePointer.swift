@@ -20,6 +20,8 @@ package struct PagePointer: Equatable, Sendable, CustomStringConvertible {
 
   package var description: String { tokens.isEmpty ? "/" : JSONPointer(tokens: tokens).description }
 
+  var isInsideArray: Bool { tokens.contains { Int($0) != nil } }
+
   package func value(in page: JSONValue) -> JSONValue? {
     var value: JSONValue? = page
     for token in tokens {

@@ -2,6 +2,9 @@ import JSON
 
 /// What a page's task knows of the pages before it: `next.state` in its arguments.
 struct PageState: Sendable {
+  /// Sums of these cannot overflow.
+  static let counts = 0...(1 << 48)
+
   /// From 1.
   var number = 1
   /// Shared by all pages that follow from one first page.
@@ -18,18 +21,19 @@ struct PageState: Sendable {
   var rowCount: Int?
   /// How many pages in a row were empty.
   var emptyPages = 0
+  var tally = ListingTally()
 }
 
 extension PageState {
   init?(json: JSONValue) {
     func hash(_ value: JSONValue?) -> UInt64? { value?.string.flatMap { UInt64($0, radix: 16) } }
-    func count(_ name: String) -> Int? { json[name]?.int.flatMap { (0...Int(Int32.max)).contains($0) ? $0 : nil } }
+    func count(_ name: String) -> Int? { json[name]?.int.flatMap { Self.counts.contains($0) ? $0 : nil } }
     guard let number = count("page"), number > 1, let listing = hash(json["listing"]) else { return nil }
     self.init(
       number: number, listing: listing, position: json["position"], problem: json["problem"]?.string,
       visited: json["visited"]?.elements?.compactMap(hash) ?? [],
       contents: json["contents"]?.elements?.compactMap(hash) ?? [], rowCount: count("rows"),
-      emptyPages: count("empty") ?? 0)
+      emptyPages: count("empty") ?? 0, tally: ListingTally(json: json["tally"] ?? .null))
     guard position != nil || problem != nil else { return nil }
   }
 
@@ -43,6 +47,7 @@ extension PageState {
       $0.member("contents", contents.map { String($0, radix: 16) })
       $0.member("rows", ifPresent: rowCount)
       $0.member("empty", emptyPages)
+      $0.member("tally", tally.json)
     }
   }
 }

@@ -7,6 +7,8 @@ import Messages
 package struct Paginator: Sendable {
   /// The statuses with which a server says that a counter has passed the end.
   private static let endStatuses = [404, 410, 416]
+  /// These mean the same only after a page that said it was the last. WordPress responds 400.
+  private static let refusalStatuses = [400, 422]
   /// Of consecutive empty pages, unless the arguments state an end or a cap.
   static let emptyPageLimit = 100
   static let positionByteLimit = 64 << 10
@@ -39,7 +41,11 @@ package struct Paginator: Sendable {
   }
 
   /// Statuses that succeed on this page, besides those that the task expects.
-  package var extraStatuses: [Int] { Self.endStatuses.filter(isPastEnd) }
+  package var extraStatuses: [Int] {
+    (Self.endStatuses + (followsLastPage ? Self.refusalStatuses : [])).filter(isPastEnd)
+  }
+
+  private var followsLastPage: Bool { argument.rule.isCounter && argument.state.tally.expectsMore == false }
 
   package func isPastEnd(status: Int) -> Bool { argument.rule.isCounter && argument.pageNumber > 1 && status >= 300 }
 
@@ -48,10 +54,15 @@ package struct Paginator: Sendable {
   ///   - isSecret: whether a text contains a secret, which only the first page's origin may receive.
   package func outcome(of response: PageResponse, listing: UInt64, isSecret: (String) -> Bool) -> PageOutcome {
     var state = argument.state
-    if state.number == 1 { (state.listing, state.visited) = (listing, firstPositions(response, isSecret)) }
-    var outcome = PageOutcome(number: state.number, listing: state.listing)
     let content = PageContent(
       body: response.body, document: response.document, rows: argument.rows, hadRows: state.rowCount != nil)
+    let claims = PageClaims(response, rows: content.pointer, argument)
+    if state.number == 1 {
+      (state.listing, state.visited) = (listing, firstPositions(response, isSecret))
+      state.tally = ListingTally(
+        startingAt: current.map(Self.text), of: first.url, rule: argument.rule, hasPrevious: claims.hasPrevious)
+    }
+    var outcome = PageOutcome(number: state.number, listing: state.listing)
     let position = Result { () throws(PagingError) in try nextPosition(response, content, isSecret) }
     let positionHash = (try? position.get()).map(Self.hash) ?? 0
     // Where the server names the next page, equal rows are a repetition only if they lead to the same one.
@@ -59,13 +70,20 @@ package struct Paginator: Sendable {
 
     if isPastEnd(status: response.status) {
       outcome.end = .pastEnd
-    } else if content.isEmpty, content.rowCount == nil, let error = Self.error(in: response.document) {
-      outcome.error = error
-      return outcome
+    } else if let error = ErrorPage.text(of: response, content, argument) {
+      guard followsLastPage else {
+        outcome.failure = ("the response has an error instead of rows: \(error)", isRetryable: true)
+        return outcome
+      }
+      outcome.end = .pastEnd
     } else if !content.isEmpty, state.contents.contains(contentHash) {
       outcome.end = .repeated
     } else {
-      if skipsRows(before: content) { outcome.skipped.append("offset_gap") }
+      if skipsRows(before: content) {
+        outcome.skipped.append("offset_gap")
+        state.tally.hasGap = true
+      }
+      state.tally.add(content, claims, pageNumber: argument.rule.countsPages ? count : nil)
       state.emptyPages = content.isEmpty ? state.emptyPages + 1 : 0
       outcome.end = end(response, content, position, state)
     }
@@ -73,6 +91,10 @@ package struct Paginator: Sendable {
     if let end = outcome.end {
       if [.cycle, .maxPages, .emptyPages].contains(end) { outcome.skipped.append(end.rawValue) }
       if state.number == 1 { outcome.note = note(response) }
+      let ending = ListingEnd(
+        end: end, argument: argument, response: response, content: content, claims: claims, tally: state.tally,
+        note: outcome.note)
+      conclude(&outcome, ending)
       return outcome
     }
     (state.number, state.rowCount) = (state.number + 1, content.rowCount ?? state.rowCount)
@@ -82,12 +104,31 @@ package struct Paginator: Sendable {
     case .success(let position): state.position = position
     case .failure(let error): (state.position, state.problem) = (nil, error.message)
     }
-    let once = OnceKey(hash: TaskKey.mix(state.listing) ^ positionHash)
+    let turn = positionHash == current.map(Self.hash) ? TaskKey.mix(UInt64(state.number)) : 0
+    let once = OnceKey(hash: TaskKey.mix(state.listing) ^ positionHash ^ turn)
     outcome.child = ChildTask(.again(argument.changes(for: state)), once: once)
     return outcome
   }
 
   // MARK: The end
+
+  private func conclude(_ outcome: inout PageOutcome, _ ending: ListingEnd) {
+    switch ending.verdict {
+    case .complete: break
+    case .bounded: outcome.skipped.append("while")
+    case .suspect(let warning): outcome.warning = warning
+    case .incomplete(let reason):
+      let message = "the listing is incomplete: \(reason)"
+      let isVoid = ending.content.isEmpty && outcome.note == nil && outcome.skipped.isEmpty
+      if isVoid || ending.end.isBeyondLastPage {
+        outcome.failure = (message, isRetryable: ending.end != .repeated && !ending.tally.hasGap)
+      } else {
+        // This page keeps its rows, and a task that sends nothing reports the failure.
+        let state = PageState(number: outcome.number + 1, listing: outcome.listing, problem: message)
+        outcome.child = ChildTask(.again(argument.changes(for: state)), once: outcome.skipKey(for: "incomplete"))
+      }
+    }
+  }
 
   /// Nil if a page follows, even one that can only fail.
   private func end(
@@ -98,25 +139,27 @@ package struct Paginator: Sendable {
     if case .success(let position) = position {
       guard let position else { return .last }
       // A feed that has nothing new hands out its current cursor again.
-      if state.visited.contains(Self.hash(position)) { return content.isEmpty ? .last : .cycle }
+      if state.visited.contains(Self.hash(position)), !scrolls(to: position, content, state) {
+        return content.isEmpty ? .last : .cycle
+      }
     }
     if state.number >= argument.maxPages ?? NextArgument.defaultMaxPages { return .maxPages }
-    let isBounded = argument.maxPages != nil || argument.condition != nil
+    let isBounded = argument.maxPages != nil || hasMore(response) != nil
     return !isBounded && state.emptyPages >= Self.emptyPageLimit ? .emptyPages : nil
   }
 
-  private static func error(in document: JSONValue?) -> String? {
-    let error = (document?["error"] ?? document?["errors"]).map(text) ?? ""
-    return ["", "null", "false", "0", "[]", "{}"].contains(error) ? nil : String(error.prefix(200))
+  /// Whether the server keeps the position itself, and returns new rows for one cursor, as Elasticsearch's scroll does.
+  private func scrolls(to position: JSONValue, _ content: PageContent, _ state: PageState) -> Bool {
+    let hash = Self.hash(position)
+    guard hash == current.map(Self.hash), content.rowCount ?? 0 > 0, state.tally.expectsMore != false else {
+      return false
+    }
+    // After URLs that differed, this is a last page that links to itself.
+    return argument.rule.parameter != nil || state.visited.dropFirst(2).allSatisfy { $0 == hash }
   }
 
   /// What the response says at `while`; nil without that option.
-  private func hasMore(_ response: PageResponse) -> Bool? {
-    argument.condition.map { pointer in
-      let value = response.document.flatMap(pointer.value) ?? .null
-      return !["false", "null", "0", ""].contains(Self.text(value))
-    }
-  }
+  private func hasMore(_ response: PageResponse) -> Bool? { argument.condition?.holds(in: response) }
 
   /// A server that caps its page size below an offset's step never sends the rows in between.
   private func skipsRows(before content: PageContent) -> Bool {
@@ -125,7 +168,8 @@ package struct Paginator: Sendable {
   }
 
   private func note(_ response: PageResponse) -> String? {
-    let pointers = [argument.condition, argument.rule.isCounter ? argument.rows : nil].compactMap(\.self)
+    let condition = argument.condition.flatMap { $0.isNegated ? nil : $0.pointer }
+    let pointers = [condition, argument.rule.isCounter ? argument.rows : nil].compactMap(\.self)
     if let pointer = pointers.first(where: { response.value(at: .body($0)) == nil }) {
       return "the first page has nothing at \(pointer), so it was treated as the only page"
     }
@@ -141,7 +185,7 @@ package struct Paginator: Sendable {
   private func nextPosition(_ response: PageResponse, _ content: PageContent, _ isSecret: (String) -> Bool)
     throws(PagingError) -> JSONValue?
   {
-    if case .counter(let parameter, let step) = argument.rule { return try count(parameter, step, content) }
+    if case .counter(_, let step) = argument.rule { return try nextCount(step, content) }
     guard let source = argument.rule.source else { return nil }
     let hasMore = hasMore(response) == true
     // An empty cursor usually marks the end; it is a cursor only where the response says that more follows.
@@ -166,14 +210,13 @@ package struct Paginator: Sendable {
   /// A bare word is far more likely a cursor than a relative URL.
   private static func isReference(_ text: String) -> Bool { text.utf8.contains(where: "/?.".utf8.contains) }
 
-  private func count(_ parameter: PageParameter, _ step: Int?, _ content: PageContent) throws(PagingError) -> JSONValue
-  {
+  private var count: Int { current.flatMap { Int(Self.text($0)) } ?? (argument.rule.countsPages ? 1 : 0) }
+
+  private func nextCount(_ step: Int?, _ content: PageContent) throws(PagingError) -> JSONValue {
     guard let increment = step ?? content.rowCount else {
       throw PagingError("the previous page has no array for +rows to count")
     }
-    let isPageNumber = step == 1 && !["offset", "skip", "start", "from"].contains(parameter.name.lowercased())
-    let (next, overflows) = (current.flatMap { Int(Self.text($0)) } ?? (isPageNumber ? 1 : 0))
-      .addingReportingOverflow(increment)
+    let (next, overflows) = count.addingReportingOverflow(increment)
     guard !overflows else { throw PagingError("the counter exceeds 64 bits") }
     return current?.kind == .string ? .string(String(next)) : .int(next)
   }

@@ -104,6 +104,11 @@ private func link(_ target: String) -> String { "<\(target)>; rel=next" }
     #expect(disguised.end == .repeated && disguised.outcomes.last?.hasBody == false)
   }
 
+  @Test func aConstantCursorContinuesWhileItsRowsAreNew() throws {
+    let walk = try Walk("c=/next", ["1", "2", "3", "3"].map { page($0, "7") })
+    #expect(walk.outcomes.map(\.hasBody) == [true, true, true, false] && walk.outcomes.last?.warning != nil)
+  }
+
   @Test func equalRowsWithANewCursorAreAPage() throws {
     #expect(
       try Walk("c=/next", [page("1", "1"), page("1", "2"), page("1")]).outcomes.map(\.hasBody) == [true, true, true])
@@ -143,6 +148,7 @@ private func link(_ target: String) -> String { "<\(target)>; rel=next" }
     #expect(try Walk(rule, [page("1", "1"), page("2")]).end == .last)
     let endless = try Walk("c=/next", (0..<200).map { page("", "\($0)") })
     #expect(endless.requests.count == 100 && endless.end == .emptyPages)
+    #expect(endless.problem?.contains("incomplete") == true)
     #expect(endless.outcomes[0].skipKey(for: "offset_gap") != endless.outcomes[0].skipKey(for: "max_pages"))
   }
 

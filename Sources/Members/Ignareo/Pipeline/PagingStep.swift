@@ -16,9 +16,8 @@ struct PagingStep: PageStep {
     let outcome = paginator.outcome(of: listed, listing: .random(in: 0 ... .max)) { text in
       page.masks.contains { $0.matches(text) }
     }
-    if let error = outcome.error {
-      throw TaskFailure(.assertion, "the response has an error instead of rows: \(error)", isRetryable: true)
-    }
+    if let (message, isRetryable) = outcome.failure { throw TaskFailure(.assertion, message, isRetryable: isRetryable) }
+    if let warning = outcome.warning { output.warnings.append((.repeatedPage, warning)) }
     if let child = outcome.child { output.children.append(child) }
     output.skipped += outcome.skipped.map { (outcome.skipKey(for: $0), $0) }
     output.hasBody = outcome.hasBody

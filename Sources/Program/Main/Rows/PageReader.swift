@@ -13,7 +13,7 @@ struct PageReader {
   }
 
   private static let shownFailures = 5
-  private static let longestMessage = 300
+  private static let longestMessage = 500
 
   private let pointer: PagePointer
   private var failed = 0
@@ -57,13 +57,17 @@ struct PageReader {
       rows: rows, meta: members["meta"], listing: fields["listing"]?.string, isLast: fields["page_end"] != nil)
   }
 
+  var warnings: [String] {
+    hint.map { [Table.printable("\(Quantity.counted(lacking, "response")) had nothing at \(pointer); \($0)")] } ?? []
+  }
+
   var remarks: [String] {
-    var remarks = hint.map { ["\(Quantity.counted(lacking, "response")) had nothing at \(pointer); \($0)"] } ?? []
+    var remarks: [String] = []
     if failed > 0 {
       remarks.append("the rows are incomplete: \(Quantity.counted(failed, "page")) failed")
       remarks += failures + (failed > failures.count ? ["  and \(Quantity.count(failed - failures.count)) more"] : [])
     }
-    return remarks.map(Table.printable)
+    return warnings + remarks.map(Table.printable)
   }
 
   private mutating func recordFailure(_ result: [String: JSONValue]) {

@@ -48,6 +48,9 @@ final class PageWriter {
     return [counts] + reader.remarks + columns.remarks(isTable: choice.format != .lines)
   }
 
+  /// The remarks that count as warnings.
+  var warnings: [String] { reader.warnings + columns.remarks(isTable: choice.format != .lines) }
+
   /// Empty after the first call.
   private func heading() -> [UInt8] {
     guard let delimiter = choice.format.delimiter, !exchange(&hasHeading, with: true) else { return [] }

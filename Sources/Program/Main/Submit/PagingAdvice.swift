@@ -4,6 +4,7 @@ import JSON
 enum PagingAdvice {
   private static let explanations = [
     "max_pages": "stopped at the page cap, and may have more pages; --max-pages raises it",
+    "while": "stopped at the condition of --next-while, and has more pages",
     "cycle": "stopped at a next URL or cursor that had been used before; if the server has more, check --next",
     "empty_pages": "stopped after 100 empty pages in a row; to continue beyond that, set --next-while or --max-pages",
     "offset_gap": "had a page with fewer rows than the counter's step, so rows may be missing; use the step +rows",

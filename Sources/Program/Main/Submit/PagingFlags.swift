@@ -8,23 +8,30 @@ enum PagingFlags {
     Flag(
       "next", .value("RULE"),
       "fetch all pages: link (the Link header), /paging/next (a URL), cursor=/meta/cursor or page=+1"),
-    Flag("next-while", .value("POINTER"), "with --next: continue only while this is true, such as /has_more"),
+    Flag(
+      "next-while", .value("POINTER"), "with --next: continue only while this is true, such as /has_more or '!/is_last'"
+    ),
+    Flag("next-total", .value("POINTER|none"), "with --next: the number of rows to expect (default: detected)"),
     Flag("max-pages", .value("N"), "with --next: at most N pages from each first page (default 100,000)"),
   ]
 
   /// The `next` of `http`; nil without the flag.
   static func argument(_ flags: ScannedFlags) throws(UsageError) -> JSONValue? {
     guard let rule = flags.text("next") else {
-      guard let option = ["next-while", "max-pages"].first(where: flags.isOnCommandLine) else { return nil }
+      guard let option = ["next-while", "next-total", "max-pages"].first(where: flags.isOnCommandLine) else {
+        return nil
+      }
       throw flags.error(option, "needs --next, such as --next link")
     }
-    do { _ = try NextRule(rule) } catch { throw flags.error("next", Table.printable(error.message)) }
-    let (rows, condition) = (try flags.pointer("rows"), try flags.pointer("next-while"))
+    _ = try flags.parsed("next", NextRule.init)
+    _ = try flags.parsed("next-total", NextArgument.Total.init)
+    let (rows, condition) = (try flags.pointer("rows"), try flags.parsed("next-while", PageCondition.init))
     let maxPages = try flags.integer("max-pages", in: NextArgument.maxPagesRange)
     return .object {
       $0.member("by", rule)
       $0.member("rows", ifPresent: rows?.description)
       $0.member("while", ifPresent: condition?.description)
+      $0.member("total", ifPresent: flags.text("next-total"))
       $0.member("max_pages", ifPresent: maxPages)
     }
   }
@@ -42,8 +49,12 @@ enum PagingFlags {
 }
 
 extension ScannedFlags {
-  func pointer(_ name: String) throws(UsageError) -> PagePointer? {
+  func pointer(_ name: String) throws(UsageError) -> PagePointer? { try parsed(name, PagePointer.init) }
+
+  fileprivate func parsed<Value>(_ name: String, _ parse: (String) throws(PagingError) -> Value) throws(UsageError)
+    -> Value?
+  {
     guard let text = text(name) else { return nil }
-    do { return try PagePointer(text) } catch { throw self.error(name, Table.printable(error.message)) }
+    do { return try parse(text) } catch { throw self.error(name, Table.printable(error.message)) }
   }
 }

@@ -1,0 +1,31 @@
+import JSON
+
+/// Recognizes a response that has a successful status, but an error in place of its rows.
+enum ErrorPage {
+  private static let shownCharacters = 200
+  /// A first page with more members and no array is more likely a record that has an `error` field.
+  private static let envelopeMembers = 3
+
+  /// What the response says; nil for a page, even an empty one.
+  static func text(of response: PageResponse, _ content: PageContent, _ argument: NextArgument) -> String? {
+    let hadRows = argument.state.rowCount != nil
+    guard let document = response.document else { return hadRows && !content.isEmpty ? "its body is not JSON" : nil }
+    let lacksRows = content.rowCount == nil
+    guard
+      content.isEmpty
+        || lacksRows && argument.rows == nil && argument.pageNumber == 1 && document.fields.count <= envelopeMembers
+    else { return nil }
+    // A counter may pass the end and get a polite message. A page that the server named has to exist.
+    let names =
+      ["error", "errors", "error_message"]
+      + (hadRows && lacksRows && !argument.rule.isCounter ? ["message", "detail"] : [])
+    for value in names.compactMap({ document[$0] })
+    where value.elements?.isEmpty != true && value.members?.isEmpty != true {
+      let text = String((value.string ?? value.text).prefix(shownCharacters))
+      if !["", "null", "false", "0", "ok", "success"].contains(text.lowercased()) { return text }
+    }
+    let hasFailed =
+      (document["ok"] ?? document["success"])?.bool == false || document["status"]?.isString("error") == true
+    return hasFailed ? String(document.text.prefix(shownCharacters)) : nil
+  }
+}

@@ -1,0 +1,96 @@
+import JSON
+
+/// Decides whether a listing that cannot continue is complete.
+struct ListingEnd {
+  enum Verdict {
+    case complete
+    /// The user's own condition ended it before the server did.
+    case bounded
+    /// With the evidence and the fix.
+    case incomplete(String)
+    case suspect(String)
+  }
+
+  let end: PageOutcome.End
+  let argument: NextArgument
+  let response: PageResponse
+  let content: PageContent
+  let claims: PageClaims
+  /// Includes this page, unless it lies beyond the last one.
+  let tally: ListingTally
+  /// What the first page lacks.
+  let note: String?
+
+  var verdict: Verdict {
+    if tally.hasGap {
+      return .incomplete("a page had fewer rows than the counter's step, so rows were skipped; use the step +rows")
+    }
+    if end == .maxPages, argument.maxPages != nil { return .complete }
+    let shortfall = argument.total == .ignored ? nil : tally.shortfall
+    let announcement = flag ?? nextPage
+    if isUsersBound { return (shortfall ?? announcement ?? claims.next) == nil ? .complete : .bounded }
+    if let evidence = shortfall ?? announcement {
+      let waiver = announcement == nil ? ". If that total is not exact, pass --next-total none" : ""
+      return .incomplete("\(evidence), but \(cause)\(waiver)")
+    }
+    if tally.expectsMore == false { return .complete }
+    switch end {
+    case .maxPages, .emptyPages: return .incomplete(cause)
+    case .repeated, .cycle: return .suspect("rows may be missing: \(cause)")
+    case .last, .empty, .pastEnd: return .complete
+    }
+  }
+
+  private var isUsersBound: Bool {
+    guard end == .last, note == nil, let condition = argument.condition else { return false }
+    return condition.holds(in: response) == false && !PageClaims.isFlag(condition.pointer)
+  }
+
+  private var flag: String? {
+    // Beyond the end, a flag that is computed as `page != last` is true again.
+    guard tally.expectsMore != false else { return nil }
+    if let condition = argument.condition, condition.holds(in: response) == true,
+      response.value(at: .body(condition.pointer))?.kind == .bool, !condition.pointer.isInsideArray
+    {
+      return "\(condition.pointer) says that more follows"
+    }
+    if let more = claims.more { return more.value ? more.source : nil }
+    return tally.expectsMore == true && content.rowCount == nil ? "the previous page says that more follows" : nil
+  }
+
+  /// A next URL or cursor is evidence only if the rule never followed one: many last pages have one too.
+  private var nextPage: String? {
+    guard tally.expectsMore != false, claims.more?.value != false, content.rowCount != 0 else { return nil }
+    let isIgnored = end == .repeated && (argument.rule.isCounter || argument.pageNumber == 2)
+    let isMissed =
+      argument.pageNumber == 1 && end != .cycle && (note != nil || argument.condition == nil)
+    if isIgnored || isMissed, let next = claims.next { return "\(next) names a next page" }
+    guard isIgnored, let source = argument.rule.source else { return nil }
+    if case .body(let pointer) = source, pointer.isInsideArray { return nil }
+    return "the response names a next page"
+  }
+
+  private var cause: String {
+    if let note { return note }
+    let page = "page \(argument.pageNumber)"
+    switch end {
+    case .repeated:
+      let name = argument.rule.parameter.map { "the parameter '\($0.name)'" } ?? "its next URL"
+      return "\(page) repeats an earlier page; check --next, because the server may ignore \(name)"
+    case .cycle: return "\(page) leads back to an earlier page; check --next"
+    case .maxPages: return "it reached the default cap of \(NextArgument.defaultMaxPages) pages; raise --max-pages"
+    case .emptyPages:
+      return
+        "\(Paginator.emptyPageLimit) pages in a row were empty and named a next one; "
+        + "state the end with --next-while or --max-pages"
+    case .empty where claims.more?.value == true: return "\(page) is empty; --next-while continues past empty pages"
+    case .empty, .pastEnd:
+      return "\(page) \(end == .empty ? "is empty" : "has status \(response.status)"); check the counter's start "
+        + "(such as ?page=0) and step, or narrow the query if the server caps its results"
+    case .last where argument.condition?.holds(in: response) == false && claims.more?.value == true:
+      return "--next-while ended it at \(page); a ! before the pointer negates the condition"
+    case .last:
+      return "\(page) leads to no further page; check --next, or narrow the query if the server caps its results"
+    }
+  }
+}

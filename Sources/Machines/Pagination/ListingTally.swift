@@ -1,0 +1,84 @@
+import HTTP
+import JSON
+
+/// What a listing has delivered so far, compared with what its pages announced.
+struct ListingTally: Sendable {
+  private static let offsetNames: Set = ["offset", "skip", "start", "startat", "startindex", "from", "pageoffset"]
+  private static let pageNames: Set = ["page", "p", "pagenumber", "pageno", "pagenum", "paged"]
+  private static let cursorNames: Set = [
+    "cursor", "after", "next", "startingafter", "pagetoken", "nexttoken", "skiptoken", "pageafter", "pagecursor",
+    "sinceid",
+  ]
+
+  /// Both are nil if the listing began in the middle, or a node of an earlier version ran one of its pages.
+  private var rows: Int?
+  private var pages: Int?
+  /// The lowest that any page announced, because rows may be added or deleted meanwhile.
+  private var total: Int?
+  private var totalPages: Int?
+  /// Whether the latest page said that more follows, by a flag or by meeting its total.
+  private(set) var expectsMore: Bool?
+  /// A counter's step passed over rows.
+  var hasGap = false
+
+  init() {}
+
+  /// - Parameter position: the first request's cursor or count.
+  init(startingAt position: String?, of url: String, rule: NextRule, hasPrevious: Bool) {
+    func isStart(_ text: String) -> Bool { ["", "0", "*", "-1"].contains(text) }
+    var isMidway = hasPrevious || position.map { !isStart($0) && $0 != "1" } == true
+    for item in Query((ParsedURL(url)?.query ?? "").utf8).items where !isStart(item.value) {
+      let name = PageClaims.normalized(item.name)
+      let isOffset = Self.offsetNames.contains(name) && Int(item.value) != nil
+      if isOffset || Self.cursorNames.contains(name) || Self.pageNames.contains(name) && item.value != "1" {
+        isMidway = true
+      }
+    }
+    // `page=+2` asks for every other page.
+    if case .counter(let parameter, let step?) = rule, step > 1, Self.pageNames.contains(parameter.name) {
+      isMidway = true
+    }
+    if !isMidway { (rows, pages) = (0, 0) }
+  }
+
+  /// - Parameter pageNumber: the value of a counter that counts pages.
+  mutating func add(_ content: PageContent, _ claims: PageClaims, pageNumber: Int?) {
+    // Beyond the end, some servers report a total of 0.
+    guard !content.isEmpty || pages == 0 else { return }
+    total = [total, claims.total].compactMap(\.self).min()
+    guard !content.isEmpty else { return }
+    totalPages = [totalPages, claims.pageCount].compactMap(\.self).min()
+    rows = content.isCountExact ? rows.map { $0 + (content.rowCount ?? 0) } : nil
+    pages = pages.map { $0 + 1 }
+    let meetsRows = rows != nil && rows == claims.total && !(claims.isTotalVague && pages == 1)
+    let meetsPages = claims.pageCount != nil && claims.pageCount == pages ?? pageNumber
+    if meetsRows { hasGap = false }
+    expectsMore = claims.more?.value ?? ((meetsRows || meetsPages) && claims.next == nil ? false : nil)
+  }
+
+  /// Describes an unmet total.
+  var shortfall: String? {
+    if let rows, let total, rows < total { return "it has \(rows) of the \(total) rows that the server announced" }
+    guard let pages, let totalPages, pages < totalPages, rows == nil || rows != total || pages == 1 else { return nil }
+    return "it has \(pages) of the \(totalPages) pages that the server announced"
+  }
+}
+
+extension ListingTally {
+  init(json: JSONValue) {
+    func count(_ name: String) -> Int? { json[name]?.int.flatMap { PageState.counts.contains($0) ? $0 : nil } }
+    (rows, pages, total, totalPages) = (count("rows"), count("pages"), count("total"), count("total_pages"))
+    (expectsMore, hasGap) = (json["more"]?.bool, json["gap"]?.bool == true)
+  }
+
+  var json: JSONValue {
+    .object {
+      $0.member("rows", ifPresent: rows)
+      $0.member("pages", ifPresent: pages)
+      $0.member("total", ifPresent: total)
+      $0.member("total_pages", ifPresent: totalPages)
+      if let expectsMore { $0.member("more", expectsMore) }
+      $0.member("gap", hasGap)
+    }
+  }
+}

@@ -1,0 +1,125 @@
+import HTTP
+import JSON
+
+/// What a response says about the rest of its listing, under the names that APIs commonly use.
+///
+/// Only the objects around the rows and their metadata count: `/user/total` is not about `/orders`.
+struct PageClaims {
+  private typealias Field = (name: String, path: [String], value: JSONValue)
+
+  // All names are as `normalized` returns them.
+  private static let moreNames: Set = [
+    "hasmore", "hasnext", "hasnextpage", "hasmorepages", "more", "moreresults", "morerecords", "istruncated",
+  ]
+  private static let endNames: Set = ["islast", "islastpage", "last", "lastpage", "done", "endofstream"]
+  private static let nextNames: Set = [
+    "next", "nexturl", "nextlink", "nextpage", "nextpageurl", "nextcursor", "nexttoken", "nextpagetoken", "nextoffset",
+    "nextrecordsurl", "odatanextlink",
+  ]
+  private static let totalNames = [
+    "totalcount", "totalresults", "totalitems", "totalelements", "totalrecords", "totalentries", "numfound",
+    "odatacount", "filteredtablerowscount",
+  ]
+  /// Some APIs count the rows of one page under these.
+  private static let vagueTotalNames = ["total", "count"]
+  private static let containerNames: Set = [
+    "meta", "metadata", "responsemetadata", "paging", "pagination", "page", "pages", "pageinfo", "info", "links",
+  ]
+  private static let fieldLimit = 400
+  private static let depthLimit = 8
+
+  /// Whether more pages follow, and the flag that says so.
+  private(set) var more: (value: Bool, source: String)?
+  /// Where the response has a next URL or cursor.
+  private(set) var next: String?
+  private(set) var hasPrevious = false
+  private(set) var total: Int?
+  private(set) var isTotalVague = false
+  private(set) var pageCount: Int?
+
+  init(_ response: PageResponse, rows: PagePointer?, _ argument: NextArgument) {
+    let fields = Self.fields(around: rows?.tokens ?? [], in: response.document)
+    if !argument.runsBackward { readDirections(fields, response.headers["link"] ?? "") }
+    switch argument.total {
+    case .ignored: break
+    case .at(let pointer): total = response.value(at: .body(pointer)).flatMap(Self.count)
+    case .detected:
+      // A total counts neither the rows inside one row nor sideloaded ones.
+      guard rows?.tokens.contains(where: { Int($0) != nil || $0.hasPrefix("include") }) != true else { break }
+      readTotals(fields, response.headers)
+    }
+  }
+
+  /// Whether the pointer is at a flag by which servers mark the end, and so is no bound of the user's own.
+  static func isFlag(_ pointer: PagePointer) -> Bool {
+    moreNames.union(endNames).union(nextNames).contains(normalized(pointer.tokens.last ?? ""))
+  }
+
+  /// In lower case, and with letters only: `has_more` and `hasMore` are one name.
+  static func normalized(_ name: String) -> String {
+    String(decoding: name.utf8.prefix(40).map { $0 | 0x20 }.filter { $0 &- 0x61 < 26 }, as: UTF8.self)
+  }
+
+  private mutating func readDirections(_ fields: [Field], _ links: String) {
+    if LinkHeader.target(of: "next", in: links) != nil { next = "the Link header" }
+    hasPrevious = LinkHeader.target(of: "prev", in: links) != nil
+    for (name, path, value) in fields {
+      if let flag = value.bool {
+        guard more == nil, Self.moreNames.contains(name) || Self.endNames.contains(name) else { continue }
+        more = (value: flag == Self.moreNames.contains(name), source: "\(JSONPointer(tokens: path)) is \(flag)")
+      } else if Self.nextNames.contains(name), Self.isPosition(value) {
+        next = next ?? "\(JSONPointer(tokens: path))"
+      } else if name == "prev" || name == "previous", Self.isPosition(value) {
+        hasPrevious = true
+      }
+    }
+  }
+
+  private mutating func readTotals(_ fields: [Field], _ headers: HTTPHeaders) {
+    func find(headers names: [String] = [], _ members: [String]) -> Int? {
+      for name in names {
+        if let count = headers[name].flatMap({ Self.count(.string($0)) }) { return count }
+      }
+      for name in members {
+        for field in fields where field.name == name {
+          if let count = Self.count(field.value) { return count }
+        }
+      }
+      return nil
+    }
+    total = find(headers: ["x-total-count", "x-total", "x-wp-total"], Self.totalNames)
+    if total == nil { (total, isTotalVague) = (find(Self.vagueTotalNames), true) }
+    pageCount = find(headers: ["x-total-pages", "x-wp-totalpages"], ["totalpages", "lastpage"])
+  }
+
+  private static func isPosition(_ value: JSONValue) -> Bool {
+    (value["href"] ?? value).string.map { !["", "0", "-1"].contains($0) } ?? (value.int ?? 0 > 0)
+  }
+
+  private static func count(_ value: JSONValue) -> Int? {
+    // Elasticsearch says whether its total is exact.
+    let number = value["relation"]?.isString("eq") == true ? value["value"] ?? .null : value
+    return Int(number.string ?? number.text).flatMap { PageState.counts.contains($0) ? $0 : nil }
+  }
+
+  /// Those nearest to the rows come first.
+  private static func fields(around rows: [String], in document: JSONValue?) -> [Field] {
+    var (fields, budget) = ([Field](), fieldLimit)
+    func visit(_ object: JSONValue, at path: [String]) {
+      var own: [Field] = []
+      object.forEachMember { key, value in
+        guard budget > 0, value.kind != .array else { return }
+        budget -= 1
+        let (name, inner) = (normalized(key.string), path + [key.string])
+        own.append((name, inner, value))
+        guard inner.count < depthLimit, rows.dropLast().starts(with: inner) || containerNames.contains(name) else {
+          return
+        }
+        visit(value, at: inner)
+      }
+      fields += own
+    }
+    visit(document ?? .null, at: [])
+    return fields
+  }
+}

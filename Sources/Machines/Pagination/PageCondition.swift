@@ -1,0 +1,20 @@
+import JSON
+
+/// `while`: a pointer at a value that is true while more pages follow, or after a `!`, false.
+package struct PageCondition: Sendable, CustomStringConvertible {
+  let pointer: PagePointer
+  let isNegated: Bool
+
+  package init(_ text: String) throws(PagingError) {
+    isNegated = text.hasPrefix("!")
+    pointer = try PagePointer(text.dropFirst(isNegated ? 1 : 0))
+  }
+
+  package var description: String { (isNegated ? "!" : "") + pointer.description }
+
+  /// Nil if a negated value is absent: only the last page may have it, or the pointer may be wrong.
+  func holds(in response: PageResponse) -> Bool? {
+    guard let value = response.value(at: .body(pointer)), !value.isNull else { return isNegated ? nil : false }
+    return ["false", "null", "0", ""].contains(value.string ?? value.text) == isNegated
+  }
+}

@@ -1,0 +1,97 @@
+"""A listing succeeds only if nothing says that rows are missing."""
+
+import json
+
+import pytest
+from harness import Site, ignareo, table
+
+PAGE, CURSOR = "--next page=+1", "--next c=/next"
+
+
+def page(*rows, **members):
+    return 200, {"data": rows, **members}
+
+
+def run(flags, responses):
+    """The last response repeats. A first word with `?` is the URL's query."""
+    site = Site(lambda _: responses[min(len(site.requests), len(responses)) - 1])
+    words = flags.split()
+    query = words.pop(0) if flags.startswith("?") else ""
+    done = ignareo("run", f"{site.url}/{query}", *words, "--rows", "/data", "--attempts", 2, "-o", "out.csv")
+    return done.returncode, [int(row["value"]) for row in table("out.csv")], done.stderr + done.stdout
+
+
+INCOMPLETE = {
+    "may ignore the parameter 'page'": (PAGE, [page(1, 2, next="/?offset=2")]),
+    "may ignore the parameter 'c'": ("--next c=/token", [page(1, 2, token="a")]),
+    "/pageInfo/hasNextPage is true": (CURSOR, [page(1, next="a"), page(2, pageInfo={"hasNextPage": True})]),
+    "2 of the 9 rows": (CURSOR, [page(1, next="a", meta={"total": 9}), page(2)]),
+    "2 of the 3 pages": (PAGE, [page(1, total_pages=3), page(2), page()]),
+    "has status 404": (PAGE, [page(1, 2, has_more=True), 404]),
+    "responded 400": (PAGE, [page(1, 2, count=2), 400]),
+    "use the step +rows": ("--next offset=+5", [page(1), page(2), page()]),
+    "try --next /links/next": ("--next /next", [page(1, 2, links={"next": "/2"})]),
+    "nothing at /hasmore": (CURSOR + " --next-while /hasmore", [page(1, 2, next="a", has_more=True)]),
+    "negates": (PAGE + " --next-while /is_last", [page(1, 2, is_last=False)]),
+    "2 of the 7 rows": (PAGE + " --next-total /n", [page(1, 2, n=7), page()]),
+    "leads back": (CURSOR, [page(1, next="a"), page(next="b"), page(2, next="a", has_more=True)]),
+}
+
+
+@pytest.mark.parametrize("message", INCOMPLETE)
+def test_evidence_of_more_rows_fails_the_job_and_keeps_its_rows(message):
+    status, rows, text = run(*INCOMPLETE[message])
+    assert (status, rows) == (1, [1, 2]), text
+    assert message in text
+
+
+COMPLETE = {
+    "constant cursor": (CURSOR, [page(1, next="a"), page(2, next="a"), page(3, next="a"), page(next="a")]),
+    "negated": (PAGE + " --next-while !/done", [page(1, done=False), page(2), page(3, done=True), 500]),
+    "wordpress": (PAGE, [(*page(1, 2), {"X-WP-Total": 3}), (*page(3), {"X-WP-Total": 3}), 400]),
+    "wordpress from page 2": ("?page=2 " + PAGE, [(*page(1, 2, 3), {"X-WP-Total": 13, "X-WP-TotalPages": 2}), 400]),
+    "last page repeats": (PAGE, [page(1, 2, total=3), page(3, total=3)]),
+    "begun in the middle": ("?offset=6 --next /next", [page(1, 2, 3, total=9, next=None)]),
+    "rows deleted meanwhile": (PAGE, [page(1, 2, total=4), page(3, total=3), page()]),
+    "count of one page": (PAGE, [page(1, 2, count=2), page(3, count=1), page()]),
+    "unrelated total": (PAGE, [page(1, 2, 3, user={"total": 9}), page()]),
+    "waived total": (PAGE + " --next-total none", [page(1, 2, 3, total=9), page()]),
+    "endless next": (PAGE, [page(1, 2, 3, next=2), page(next=3)]),
+    "backward": ("--next /prev", [page(1, prev="/b"), page(2, 3, prev=None, has_next=True)]),
+    "empty for a moment": (PAGE, [page(1, total=3), page(), page(2, 3), page()]),
+    "errors": (CURSOR, [page(1, next="a"), page(errors=["busy"]), page(2, 3, errors=[])]),
+    "only a message": (CURSOR, [page(1, next="a"), (200, {"message": "busy"}), page(2, 3)]),
+    "no success": (PAGE, [page(1), page(success=False), page(2, 3), page()]),
+}
+
+
+@pytest.mark.parametrize("name", COMPLETE)
+def test_a_complete_listing_succeeds_without_a_warning(name):
+    flags, responses = COMPLETE[name]
+    status, rows, text = run(flags + " --fail-if warnings>0", responses)
+    assert (status, rows) == (0, [1, 2, 3]), text
+
+
+@pytest.mark.parametrize("bound", ["--max-pages 2", "--next-while /recent"])
+def test_a_bound_of_the_user_succeeds_and_says_so(bound):
+    status, rows, text = run(f"{PAGE} {bound}", [page(n, total=9, has_more=True, recent=n < 2) for n in (1, 2, 3)])
+    assert (status, rows) == (0, [1, 2])
+    assert "1 listing stopped at" in text
+
+
+def test_a_repeated_page_without_evidence_is_a_warning():
+    status, rows, text = run(PAGE, [page(1)])
+    assert (status, rows) == (0, [1])
+    assert "page 2 repeats an earlier page" in text
+    assert run(PAGE + " --fail-if warnings>0", [page(1)])[0] == 1
+
+
+@pytest.mark.parametrize("error", ["<h1>Maintenance", {"errors": ["busy"], "data": None}])
+def test_an_error_page_is_retried_without_rows_too(error):
+    responses = iter([page(1), (200, error), page(2), page()])
+    done = ignareo("run", Site(lambda _: next(responses)).url, *PAGE.split())
+    assert [json.loads(json.loads(line)["value"]["body"])["data"] for line in done.stdout.splitlines()] == [
+        [1],
+        [2],
+        [],
+    ]

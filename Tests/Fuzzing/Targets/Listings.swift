@@ -1,0 +1,21 @@
+import HTTP
+import JSON
+import Messages
+import Pagination
+
+/// The first line is the argument `next`, and each further line a page. Every page fails, ends its listing or adds one.
+func fuzzListings(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
+  let lines = input(start, count).split(separator: 0x0a).map(Array.init)
+  guard var next = try? JSONValue.parse(lines.first ?? []), next.kind == .object else { return 0 }
+  for body in lines.dropFirst() {
+    guard let paginator = try? Paginator(NextArgument(next), first: PageRequest(url: "http://a/")) else { break }
+    let response = PageResponse(
+      status: 200, url: paginator.request.url, headers: [:], body: body, document: try? JSONValue.parse(body))
+    let outcome = paginator.outcome(of: response, listing: 1) { _ in false }
+    require(outcome.failure != nil || outcome.end != nil || outcome.child != nil, "a listing ends without a reason")
+    guard let state = outcome.child?.json["args"]?["next"]?["state"] else { break }
+    require(outcome.failure == nil, "a failed page adds another")
+    next = next.setting("state", to: state)
+  }
+  return 0
+}
