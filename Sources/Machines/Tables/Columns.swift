@@ -19,7 +19,7 @@ struct Columns: Sendable {
           + "'\(place.column)': refer to the latter as {{\(other + 1)}}, or change the heading")
     }
     if let counted { return counted }
-    guard let first = named.first else { throw missing(place) }
+    guard let first = named.first ?? Heading.onlyMatch(of: place.column, in: headings) else { throw missing(place) }
     if named.count > 1 {
       let all = named.map { "\($0 + 1)" }.joined(separator: ", ")
       throw TableError(

@@ -102,11 +102,14 @@ struct JSONRows: Sendable {
 
 extension JSONValue {
   /// What a column's name means in a row of JSON: a member of that name, a part of one (`user.name`), or the place.
-  func cell(_ name: String, number: Int?) -> JSONValue? {
+  func cell(_ name: String, number: Int?, ignoresCase: Bool = true) -> JSONValue? {
     if kind == .object {
       if let member = self[name] { return member }
-      let parts = name.split(separator: ".").map(String.init)
+      let parts = name.utf8.contains(UInt8(ascii: ".")) ? name.split(separator: ".").map(String.init) : []
       if parts.count > 1, let part = at(JSONPointer(tokens: parts)) { return part }
+      if number == nil, ignoresCase, let members {
+        return Heading.onlyMatch(of: name, in: members.map(\.key.string)).map { members[$0].value }
+      }
       return number.flatMap { number in members.flatMap { number <= $0.count ? $0[number - 1].value : nil } }
     }
     // A list of strings has one column, by any of the names that a text file's has.

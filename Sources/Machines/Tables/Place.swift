@@ -9,6 +9,8 @@ import Substitution
 struct Place: Hashable, Sendable {
   let column: String
   let functions: [TextFunction]
+  /// `|json`, which applies after the functions. It is not one of them, because nodes never evaluate it.
+  private(set) var parsesJSON = false
   /// It is a request's URL, or begins it: only there does `example.com` get `http://`.
   private(set) var isAddress = false
   /// It is in a name or value of a request's query, so its cell is percent-encoded.
@@ -17,10 +19,14 @@ struct Place: Hashable, Sendable {
   init(_ text: String) {
     var parts = text.split(separator: "|", omittingEmptySubsequences: false)
     var functions: [TextFunction] = []
-    while parts.count > 1, functions.count < TextFunction.most,
-      let function = parts.last.flatMap({ TextFunction(rawValue: Heading.normal($0.utf8)) })
-    {
-      functions.insert(function, at: 0)
+    while parts.count > 1, functions.count < TextFunction.most, let name = parts.last.map({ Heading.normal($0.utf8) }) {
+      if let function = TextFunction(rawValue: name) {
+        functions.insert(function, at: 0)
+      } else if name == "json" {
+        parsesJSON = true
+      } else {
+        break
+      }
       parts.removeLast()
     }
     (column, self.functions) = (Heading.normal(parts.joined(separator: "|").utf8), functions)
@@ -34,7 +40,7 @@ struct Place: Hashable, Sendable {
   var isRaw: Bool { functions.contains(.raw) }
 
   /// Without the braces.
-  var text: String { ([column] + functions.map(\.rawValue)).joined(separator: "|") }
+  var text: String { ([column] + functions.map(\.rawValue) + (parsesJSON ? ["json"] : [])).joined(separator: "|") }
 
   var makesNumber: Bool { functions.contains(.number) }
 
@@ -155,6 +161,13 @@ struct Place: Hashable, Sendable {
 
 /// Headings as people compare them.
 enum Heading {
+  /// The index of the heading that equals the name in any letter case; nil unless there is exactly one.
+  static func onlyMatch(of name: String, in headings: [String]) -> Int? {
+    let name = name.lowercased()
+    let matches = headings.indices.filter { headings[$0].lowercased() == name }
+    return matches.count == 1 && !name.isEmpty ? matches[0] : nil
+  }
+
   /// Without blanks around it; each run of blanks and line breaks inside is one blank.
   static func normal(_ text: some Collection<UInt8>) -> String {
     var text = String(decoding: text, as: UTF8.self)

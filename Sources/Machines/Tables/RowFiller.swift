@@ -15,6 +15,8 @@ final class RowFiller: Sendable {
   private let isNamedByURL: Bool
   /// Whether a plain URL always makes a valid task that contains it unchanged: see `URLStamp`.
   let copiesURL: Bool
+  /// Whether cells reach only the fields that take any text.
+  let fillsOnlyData: Bool
 
   /// - Parameter isColumn: whether the file has what a flow's place names.
   init(_ template: RowTemplate, mayBeConstant: Bool = false, isColumn: (Place) -> Bool) throws(TableError) {
@@ -41,9 +43,10 @@ final class RowFiller: Sendable {
     // What @host stands for is in the arguments.
     changesFields = value["key"] != nil || !filledFields.isEmpty
     isNamedByURL = template.isNamedByURL
+    fillsOnlyData = filledFields.isSubset(of: ["id", "meta"])
     copiesURL =
       filledFields.isSubset(of: ["id"]) && !template.lacksURL && places.contains(where: \.isAddress)
-      && places.allSatisfy { !$0.isInQuery && $0.functions.allSatisfy { $0 == .trim } }
+      && places.allSatisfy { !$0.isInQuery && !$0.parsesJSON && $0.functions.allSatisfy { $0 == .trim } }
       && value["args"]?["url"]?.string.map { $0.hasSuffix("}}") && $0.count { $0 == "{" } == 2 } == true
   }
 
@@ -69,7 +72,9 @@ final class RowFiller: Sendable {
     if place.isAddress, case .url(let url) = URLLine(cell) {
       return writer.string(String(decoding: url, as: UTF8.self))
     }
-    if place.functions.isEmpty, !place.isInQuery { return writer.string(String(decoding: cell, as: UTF8.self)) }
+    if place.functions.isEmpty, !place.isInQuery, !place.parsesJSON {
+      return writer.string(String(decoding: cell, as: UTF8.self))
+    }
     try write(Array(cell), isNumber: false, place, decimals, &writer)
   }
 
@@ -77,7 +82,7 @@ final class RowFiller: Sendable {
   static func write(
     _ value: JSONValue, for place: Place, _ decimals: DecimalMark, into writer: inout JSONWriter
   ) throws(TableError) {
-    if !place.isAddress, !place.isInQuery, place.functions.isEmpty { return writer.value(value) }
+    if !place.isAddress, !place.isInQuery, place.functions.isEmpty, !place.parsesJSON { return writer.value(value) }
     let text = value.string.map { Array($0.utf8) } ?? Array(value.bytes)
     if place.isAddress, value.isNull { return writer.string("") }
     if place.isAddress { return try write(text[...], for: place, decimals, into: &writer) }
@@ -87,6 +92,7 @@ final class RowFiller: Sendable {
   private static func write(
     _ text: [UInt8], isNumber: Bool, _ place: Place, _ decimals: DecimalMark, _ writer: inout JSONWriter
   ) throws(TableError) {
+    if place.parsesJSON, Blank.isAll(text[...]) { return writer.value(JSONValue.null) }
     var (text, isNumber) = (text, isNumber)
     for function in place.functions {
       do throws(TextFunction.Failure) {
@@ -101,6 +107,11 @@ final class RowFiller: Sendable {
         throw TableError(.content, "column '\(place.column)': \(cause(error))\(wayOut)")
       }
     }
+    if place.parsesJSON {
+      let value = try json(of: text, place)
+      guard place.isInQuery else { return writer.value(value) }
+      text = Array((value.string ?? value.text).utf8)
+    }
     if place.isInQuery, place.functions.last(where: { $0 != .trim }) != .url {
       writer.string(String(decoding: PercentCode.queryValue(cell: text), as: UTF8.self))
     } else if place.functions.last == .number {
@@ -108,6 +119,21 @@ final class RowFiller: Sendable {
     } else {
       writer.string(String(decoding: text, as: UTF8.self))
     }
+  }
+
+  private static func json(of cell: [UInt8], _ place: Place) throws(TableError) -> JSONValue {
+    let text = Blank.trimmed(cell[...])
+    // Spreadsheets write TRUE, Python True, and databases NULL.
+    let isWord = text.allSatisfy { ($0 | 0x20) &- 0x61 < 26 }
+    guard let value = try? JSONValue.parse(isWord ? text.map { $0 | 0x20 } : Array(text)) else {
+      throw TableError(
+        .content,
+        "column '\(place.column)': \(TableError.quoted(text)) is not JSON, such as true, 12.5 or null: use |number for "
+          + "a formatted number, and no function for text")
+    }
+    // An escape such as \u0024 hides a secret's placeholder from the check of the row's text.
+    guard SecretPlaceholder.occurrences(in: value) == 0 else { throw TableError(.content, SecretPlaceholder.refusal) }
+    return value
   }
 
   /// What pages are told of regular expressions is no help for a table.

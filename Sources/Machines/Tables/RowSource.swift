@@ -85,6 +85,8 @@ struct RowSource: Sendable {
     for place in places { indexes.append(try columns.index(of: place)) }
   }
 
+  private var isTable: Bool { if case .table = kind { true } else { false } }
+
   var isList: Bool { if case .list = kind { true } else { false } }
 
   // MARK: Reading
@@ -183,6 +185,8 @@ struct RowSource: Sendable {
   /// The current row, if all of it is one plain URL.
   var plainURL: ArraySlice<UInt8>? { cells.row.count == 1 && RequestURL.isPlain(cells.row[0]) ? cells.row[0] : nil }
 
+  func content(_ digest: RowDigest) -> OnceKey { isJSON ? digest.of(value) : digest.of(cells.row) }
+
   /// The key of a list's only column in `allCells`.
   var listColumn: String { cellNames.first ?? "url" }
 
@@ -192,6 +196,7 @@ struct RowSource: Sendable {
   func values(for places: [Place], from first: Int = 0) throws(TableError) -> JSONValue {
     var writer = JSONWriter(appendingTo: [UInt8(ascii: "[")])
     for (number, place) in places.enumerated() {
+      if origin == .sheet, isUncomputed(indexes[first + number]) { throw UncomputedCell.error(column: place.column) }
       switch kind {
       case .json, .tasks: break
       case .lines, .list: try RowFiller.write(Blank.trimmed(cells.row[0]), for: place, decimals, into: &writer)
@@ -206,7 +211,12 @@ struct RowSource: Sendable {
     return JSONValue(trusted: (writer.bytes + [UInt8(ascii: "]")])[...])
   }
 
-  private func cell(_ index: Int) -> ArraySlice<UInt8> {
+  private func isUncomputed(_ index: Int) -> Bool { origin == .sheet && UncomputedCell.isMarked(cells.row[index]) }
+
+  /// - Parameter number: among those given to `find`.
+  func cell(ofPlaceholder number: Int) -> ArraySlice<UInt8> { isTable ? cell(indexes[number]) : cells.row[0] }
+
+  func cell(_ index: Int) -> ArraySlice<UInt8> {
     origin == .file ? TextMark.removed(from: cells.row[index]) : cells.row[index]
   }
 
@@ -222,12 +232,17 @@ struct RowSource: Sendable {
       let count = cells.row.filledCount
       let names =
         count > cellNames.count ? Columns(headings: cellNames, areNamed: true).uniqueNames(count: count) : cellNames
-      for (index, name) in names.enumerated() { writer.member(name, String(decoding: cells.row[index], as: UTF8.self)) }
+      for (index, name) in names.enumerated() {
+        writer.member(name, isUncomputed(index) ? "" : String(decoding: cells.row[index], as: UTF8.self))
+      }
     }
   }
 
   /// The row as a pool's item.
-  func writeItem(_ writer: inout JSONWriter) {
+  func writeItem(_ writer: inout JSONWriter) throws(TableError) {
+    if let index = (0..<cells.row.count).first(where: isUncomputed) {
+      throw UncomputedCell.error(column: "\(index + 1)")
+    }
     switch kind {
     case .json, .rows, .tasks: writer.value(value)
     // As it stands: a pool's template may put something before it.

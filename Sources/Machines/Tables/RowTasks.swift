@@ -8,7 +8,9 @@ struct RowTasks: Sendable {
   /// Fills the `id` alone, for a row whose task cannot be made.
   private let idFiller: RowFiller?
   private let keepsColumns: Bool
+  private var methodColumn: MethodColumn?
   private var stamp: URLStamp?
+  private var rowStamp: RowStamp?
 
   /// - Parameters:
   ///   - template: with the defaults and overrides.
@@ -20,7 +22,9 @@ struct RowTasks: Sendable {
     let first = source.kind == .rows ? try source.firstValue(text, isWhole) : nil
     var template = template
     if template.lacksURL, order.template?.hasPlaces != true {
-      template = try template.fetching(try source.urlColumn(text, first), isList: source.isList)
+      let column = try source.urlColumn(text, first)
+      if template.value["args"]?["method"] == nil { methodColumn = MethodColumn(source, urlColumn: column) }
+      template = try template.fetching(column, isList: source.isList)
     } else {
       template = try template.namedByURL()
     }
@@ -28,8 +32,9 @@ struct RowTasks: Sendable {
       throw TableError(.usage, "--keep-columns sets each task's meta, and the template has one: remove one of them")
     }
     let (columns, isJSON) = (source.columns, source.kind == .rows)
+    // In a flow, a name in another letter case may be one of its variables.
     func isColumn(_ place: Place) -> Bool {
-      isJSON ? first?.cell(place.column, number: place.number) != nil : columns.has(place)
+      isJSON ? first?.cell(place.column, number: place.number, ignoresCase: false) != nil : columns.has(place)
     }
     filler = try RowFiller(template, isColumn: isColumn)
     try filler.check(first)
@@ -46,12 +51,19 @@ struct RowTasks: Sendable {
       let values = JSONValue.writing { $0.array { array in for _ in filler.places { array.value(probe) } } }
       let meta = keepsColumns ? JSONValue.object { $0.member(source.listColumn, probe) } : nil
       stamp = (try? filler.task(of: values)).flatMap { URLStamp(Self.task($0, meta: meta)) }
+    } else if !isJSON {
+      rowStamp = RowStamp(filler)
     }
   }
 
   func write(_ source: borrowing RowSource, to writer: inout JSONWriter) throws(TableError) {
+    try methodColumn?.check(source)
     if let stamp, let url = source.plainURL { return stamp.write(url, to: &writer.bytes) }
-    let task = Self.task(try filler.task(of: try source.values(for: filler.places)), meta: meta(source))
+    let filled =
+      if let stamped = rowStamp?.task(of: source) { stamped } else {
+        try filler.task(of: try source.values(for: filler.places))
+      }
+    let task = Self.task(filled, meta: meta(source))
     guard task.bytes.count <= TaskLimits.bytes else {
       throw TableError(.content, "the task has \(task.bytes.count) bytes; the limit is 1 MiB")
     }

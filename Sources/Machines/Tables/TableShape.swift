@@ -131,14 +131,17 @@ private struct Sample {
     return share > 0.5 && (first == 0 || (tally[usual] ?? 0) > first) ? share - Double(min(first, 10)) / 100 : 0
   }
 
-  /// The row that has all these names.
+  /// The row that has all these names, or else the one below any titles that has them in another letter case.
   func headings(_ names: [Place]) -> Int? {
     guard !names.isEmpty else { return nil }
-    return rows.prefix(TableLimits.rowsAboveHeadings).firstIndex { row in
-      guard row.filledCount > 0 else { return false }
-      let cells = Set(row.cells.prefix(TableLimits.columns).map { Heading.normal($0) })
-      return names.allSatisfy { cells.contains($0.column) }
+    func search(from first: Int, _ fold: (String) -> String) -> Int? {
+      rows.prefix(TableLimits.rowsAboveHeadings).dropFirst(first).firstIndex { row in
+        guard row.filledCount > 0 else { return false }
+        let cells = Set(row.cells.prefix(TableLimits.columns).map { fold(Heading.normal($0)) })
+        return names.allSatisfy { cells.contains(fold($0.column)) }
+      }
     }
+    return search(from: 0) { $0 } ?? search(from: start) { $0.lowercased() }
   }
 
   /// The first row that is no title: one with several cells, in a table that has several.

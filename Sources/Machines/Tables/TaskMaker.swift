@@ -1,6 +1,6 @@
 import Batch
 package import JSON
-import Messages
+package import Messages
 
 /// Makes tasks of a file as it is read: of a list of URLs, of the rows of a table, of rows in JSON. Or a pool's items.
 ///
@@ -25,6 +25,10 @@ package struct TaskMaker: Sendable {
     package var defaults: JSONValue?
     /// The same, but it wins over the template or task.
     package var overrides: JSONValue?
+    /// Fills `rowDigests`.
+    package var digestsRows = false
+    /// The name of a workbook's sheet; nil for the first visible one.
+    package var sheet: String?
 
     package init() {}
 
@@ -57,6 +61,10 @@ package struct TaskMaker: Sendable {
   /// Of the latest row, in the file.
   package var line: Int { source.line }
 
+  /// The content of the row of each line that `next` has just returned. Empty for a file of tasks.
+  package private(set) var rowDigests: [OnceKey] = []
+
+  private var digest: RowDigest?
   private let pieceBytes: Int
   private var source: RowSource
   /// nil for items and task files.
@@ -90,6 +98,7 @@ package struct TaskMaker: Sendable {
       if order.rewritesTasks, !isWhole || !Blank.isAll(text) { taskFile = try TaskFile(layers) }
     } else if let template {
       rowTasks = try RowTasks(template, order, &source, text, isWhole)
+      if order.digestsRows { digest = RowDigest(columns: source.columns.headings) }
     } else if case .table = kind {
       try source.columns.checkNames()
       if order.format == .auto, source.columns.headings.count < 2, !isNamedTable {
@@ -118,11 +127,15 @@ package struct TaskMaker: Sendable {
   package mutating func next() throws(TableError) -> [UInt8]? {
     if isText { return try source.nextText() }
     var writer = JSONWriter()
+    rowDigests.removeAll(keepingCapacity: true)
     while writer.bytes.count < pieceBytes, try nextRow() {
       write(&writer)
       writer.endLine()
       count += 1
-      if isRefused { writer.bytes.removeAll(keepingCapacity: true) }
+      if let digest { rowDigests.append(source.content(digest)) }
+      guard isRefused else { continue }
+      writer.bytes.removeAll(keepingCapacity: true)
+      rowDigests.removeAll(keepingCapacity: true)
     }
     if isRefused, hasEnded { throw TableError(invalid) }
     return writer.bytes.isEmpty ? nil : writer.bytes
@@ -163,7 +176,7 @@ package struct TaskMaker: Sendable {
       } else if let taskFile {
         writer.value(try taskFile.task(source.value))
       } else {
-        source.writeItem(&writer)
+        try source.writeItem(&writer)
       }
     } catch { reject(error.text, &writer) }
   }

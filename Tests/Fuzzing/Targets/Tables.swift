@@ -14,7 +14,8 @@ func fuzzTables(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   if !order.makesItems, choice & 0x20 != 0 { order.template = choice & 0x40 == 0 ? byName : byPlace }
   // The low bits choose among fewer formats than they could.
   if choice & 0xf >= 6, !order.makesItems {
-    (order.skipsInvalid, order.keepsColumns) = (true, true)
+    (order.skipsInvalid, order.keepsColumns, order.digestsRows) = (true, true, true)
+    if choice & 0x60 == 0x40 { order.template = typed }
     order.defaults = try! JSONValue.parse(#"{"attempts":2,"args":{"headers":{"A":"b"}}}"#)
   }
   let name = choice & 0x80 == 0 ? "file" : "file.csv"
@@ -26,6 +27,7 @@ func fuzzTables(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
 
 private let byName = template(
   #"{"task":"http","args":{"url":"{{url}}","json":["{{a|number}}","{{b|trim}} {{b|url}}"]}}"#)
+private let typed = template(#"{"task":"http","args":{"url":"http://a/{{1}}","json":["{{2|json}}","{{2}}"]}}"#)
 private let byPlace = template(#"{"task":"flow","args":{"steps":[{"get":"{{1}}?q={{2}}"}],"return":"{{x}}"}}"#)
 
 private func template(_ text: String) -> RowTemplate { try! RowTemplate(try! JSONValue.parse(text)) }

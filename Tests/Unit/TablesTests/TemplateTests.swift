@@ -59,7 +59,6 @@ import Testing
     "that cannot be meant is refused before any row is read",
     arguments: [
       (#"{"task":"echo","args":"{{urll}}"}"#, "the table has no column 'urll'; did you mean {{url}}?"),
-      (#"{"task":"echo","args":"{{URL}}"}"#, "did you mean {{url}}?"),
       (#"{"task":"echo","args":"{{First name}}"}"#, "columns 2, 3 are all called 'First name'"),
       (#"{"task":"echo","args":"{{2}}"}"#, "{{2}} may mean column 2, or column 5"),
       (#"{"task":"echo","args":"{{9}}"}"#, "{{9}} names no column: the table has 7"),

@@ -1,4 +1,4 @@
-/// Reads the one input that a zip archive holds: the first sheet of an .xlsx workbook, or its only data file.
+/// Reads the one input that a zip archive holds: a sheet of an .xlsx workbook, or its only data file.
 ///
 /// Guarded by: one owner at a time, who may create it on another thread.
 package final class ArchiveReader: @unchecked Sendable {
@@ -18,9 +18,9 @@ package final class ArchiveReader: @unchecked Sendable {
   package var origin: TextOrigin { if case .sheet = content { .sheet } else { .file } }
 
   /// - Parameter entryLimit: a lower limit than the usual ones, for each decompressed part.
-  package init(_ bytes: [UInt8], entryLimit: Int = .max) throws(TableError) {
+  package init(_ bytes: [UInt8], sheet: String? = nil, entryLimit: Int = .max) throws(TableError) {
     let archive = try ZipArchive(bytes, entryLimit: entryLimit)
-    if let workbook = try Workbook(archive) {
+    if let workbook = try Workbook(archive, sheet: sheet) {
       (name, note, content) = (nil, workbook.note, .sheet(try SheetReader(workbook)))
     } else {
       let entry = try Self.dataFile(in: archive)

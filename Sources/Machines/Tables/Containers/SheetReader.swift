@@ -29,6 +29,8 @@ final class SheetReader {
   /// The column that the CSV record has reached.
   private var writtenColumn = 1
   private var cell: Cell?
+  /// Those in which a formula had a real result, so that a 0 is one too.
+  private var computedColumns: Set<Int> = []
 
   init(_ workbook: Workbook) throws(TableError) {
     (self.workbook, source) = (workbook, try workbook.archive.reader(of: workbook.sheet))
@@ -92,7 +94,14 @@ final class SheetReader {
   }
 
   private func write(_ cell: Cell) throws(TableError) {
-    let value = try value(of: cell)
+    var value = try value(of: cell)
+    if cell.hasFormula, workbook.needsCalculation, !computedColumns.contains(cell.column) {
+      if value.isEmpty || cell.value == [UInt8(ascii: "0")] {
+        value += UncomputedCell.mark
+      } else {
+        computedColumns.insert(cell.column)
+      }
+    }
     guard !value.isEmpty else { return }
     guard cell.column <= TableLimits.columns else {
       throw problem(cell.column, "is beyond the limit of \(TableLimits.columns) columns")

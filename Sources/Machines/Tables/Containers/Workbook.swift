@@ -1,16 +1,18 @@
 import XML
 
-/// The parts of an .xlsx workbook (ECMA-376) that are needed to read its first visible sheet.
+/// The parts of an .xlsx workbook (ECMA-376) that are needed to read one of its sheets.
 struct Workbook {
   let archive: ZipArchive
   let sheet: ZipArchive.Entry
-  /// Which sheet is read; nil if there is only one.
+  /// Which sheet is read; nil if there is only one, or the user chose it.
   let note: String?
   let strings: SharedStrings
   /// By a cell's style index.
   let formats: [NumberFormat]
   /// Dates count from 1904 instead of 1900.
   let uses1904: Bool
+  /// `fullCalcOnLoad`, which libraries set that store 0 as the result of every formula.
+  let needsCalculation: Bool
 
   private struct Relationship {
     let id: String
@@ -18,8 +20,9 @@ struct Workbook {
     let path: String
   }
 
+  /// - Parameter name: nil for the first visible sheet.
   /// - Returns: nil for an archive that is not a workbook.
-  init?(_ archive: ZipArchive) throws(TableError) {
+  init?(_ archive: ZipArchive, sheet name: String?) throws(TableError) {
     let main = try Self.relationships(of: "", in: archive).first { $0.type.hasSuffix("/officeDocument") }
     guard let entry = archive.entry(named: main?.path ?? "xl/workbook.xml"), entry.name.hasSuffix(".xml") else {
       return nil
@@ -27,24 +30,31 @@ struct Workbook {
     let parts = try Self.relationships(of: entry.name, in: archive)
     let worksheets = Dictionary(parts.filter { $0.type.hasSuffix("/worksheet") }.map { ($0.id, $0.path) }) { $1 }
     var sheets: [(name: String, path: String, isVisible: Bool)] = []
-    var uses1904 = false
+    var (uses1904, needsCalculation) = (false, false)
     try Self.scan(entry, in: archive) { event throws(TableError) in
       guard case .start(let tag) = event else { return }
       if tag.isNamed("workbookPr"), let flag = try tag["date1904"] {
         uses1904 = ["1", "true"].contains(flag)
       }
+      if tag.isNamed("calcPr"), let flag = try tag["fullCalcOnLoad"] {
+        needsCalculation = ["1", "true"].contains(flag)
+      }
       guard tag.isNamed("sheet"), let path = worksheets[try tag["id"] ?? ""] else { return }
       sheets.append((try tag["name"] ?? "", path, try tag["state"] ?? "visible" == "visible"))
     }
     guard let first = sheets.first(where: \.isVisible) ?? sheets.first else { return nil }
+    let chosen = try name.map { name throws(TableError) in sheets[try Self.index(of: name, in: sheets.map(\.name))] }
     func part(_ path: String) throws(TableError) -> ZipArchive.Entry {
       guard let entry = archive.entry(named: path) else {
         throw ZipArchive.corrupt("the workbook's part \(TableError.quoted(path.utf8)) is missing")
       }
       return entry
     }
-    (self.archive, self.uses1904, sheet) = (archive, uses1904, try part(first.path))
-    note = sheets.count > 1 ? "sheet \(TableError.quoted(first.name.utf8)), the first of \(sheets.count)" : nil
+    (self.archive, self.uses1904, sheet) = (archive, uses1904, try part((chosen ?? first).path))
+    self.needsCalculation = needsCalculation
+    note =
+      sheets.count > 1 && chosen == nil
+      ? "sheet \(TableError.quoted(first.name.utf8)), the first of \(sheets.count)" : nil
     var strings = SharedStrings()
     if let path = parts.first(where: { $0.type.hasSuffix("/sharedStrings") })?.path {
       try Self.scan(try part(path), in: archive, limit: TableLimits.sharedStringBytes) { event throws(TableError) in
@@ -54,6 +64,13 @@ struct Workbook {
     self.strings = strings
     let styles = parts.first { $0.type.hasSuffix("/styles") }
     formats = try styles.map { styles throws(TableError) in try Self.formats(try part(styles.path), in: archive) } ?? []
+  }
+
+  /// Sheet names are unique regardless of letter case.
+  private static func index(of name: String, in names: [String]) throws(TableError) -> Int {
+    if let index = names.firstIndex(where: { $0.lowercased() == name.lowercased() }) { return index }
+    let list = names.prefix(30).map { TableError.quoted($0.utf8) }.joined(separator: ", ")
+    throw TableError(.usage, "the workbook has no sheet \(TableError.quoted(name.utf8)); it has \(list)")
   }
 
   private static func scan(

@@ -22,7 +22,7 @@ final class InputContainer: @unchecked Sendable {
   private var sitemap = SitemapReader()
 
   /// Reads the whole archive, because its directory is at its end.
-  init(archive file: SubmissionFile, _ input: InputFile, on loop: EventLoop) async throws(Failure) {
+  init(archive file: SubmissionFile, _ input: InputFile, sheet: String?, on loop: EventLoop) async throws(Failure) {
     try await file.read(on: loop) { $0.count > TableLimits.archiveBytes }
     guard file.text.count <= TableLimits.archiveBytes else {
       throw Failure(
@@ -31,7 +31,7 @@ final class InputContainer: @unchecked Sendable {
     }
     // A workbook's string table can take seconds, in which the loop still has to handle signals.
     let opened = try? await BlockingCall.run("archive", on: loop) { [bytes = file.text] in
-      Result { () throws(TableError) in try ArchiveReader(bytes) }
+      Result { () throws(TableError) in try ArchiveReader(bytes, sheet: sheet) }
     }
     guard let opened else { throw Failure("cannot start a thread to read \(Table.printable(input.name))") }
     let reader = try opened.mapError { Failure($0, in: input.name) }.get()

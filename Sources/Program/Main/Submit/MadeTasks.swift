@@ -1,4 +1,5 @@
 import Loop
+import Messages
 import Tables
 
 /// Tasks that are made of a file while it is read, or a pool's items.
@@ -17,6 +18,9 @@ final class MadeTasks: @unchecked Sendable {
   /// Of the latest row, in the file; nil where that is JSON, whose lines are the tasks'.
   var line: Int? { maker.isText ? nil : maker.line }
 
+  /// Under `digestsRows`, one for each line that `next` has just returned. Empty for a file of tasks.
+  var rowDigests: [OnceKey] { maker.rowDigests }
+
   private let name: String
   private let file: SubmissionFile
   private let loop: EventLoop
@@ -31,7 +35,10 @@ final class MadeTasks: @unchecked Sendable {
   ) async throws(Failure) {
     repeat {
       try await file.read(on: loop) { $0.count >= Submission.headBytes || Submission.isDecided(by: $0) }
-    } while try await file.extract(allowsSitemap: order.format == .auto || order.format == .urls, on: loop)
+    } while try await file.extract(for: order, on: loop)
+    guard order.sheet == nil || file.origin == .sheet else {
+      throw Failure("--sheet needs an .xlsx workbook, and \(Table.printable(name)) is not one", status: .usage)
+    }
     if Submission.isPlainJSON(file.text), order.passesThrough(file.text[...]) { return nil }
     try await file.read(on: loop) { $0.count >= TableLimits.headBytes }
     let text = file.text

@@ -44,14 +44,17 @@ final class SubmissionFile: @unchecked Sendable {
   /// If the text so far begins a zip archive or a sitemap, starts over with what that holds.
   ///
   /// - Returns: whether it did.
-  func extract(allowsSitemap: Bool, on loop: EventLoop) async throws(Failure) -> Bool {
+  func extract(for order: TaskMaker.Order, on loop: EventLoop) async throws(Failure) -> Bool {
+    let allowsSitemap = order.format == .auto || order.format == .urls
     let isArchive = container == nil && ZipArchive.begins(text)
     guard isArchive || allowsSitemap && origin == .file && SitemapReader.begins(text) else { return false }
     let outer = SubmissionFile(input)
     (outer.container, outer.bytes, outer.decoded) = (container, bytes, decoded)
     (outer.reader, outer.place, outer.isWhole) = (reader, place, isWhole)
     container =
-      isArchive ? try await InputContainer(archive: outer, input, on: loop) : InputContainer(sitemap: outer, input)
+      isArchive
+      ? try await InputContainer(archive: outer, input, sheet: order.sheet, on: loop)
+      : InputContainer(sitemap: outer, input)
     (bytes, decoded, place, isWhole, wasGzip) = ([], [], 0, false, false)
     return true
   }

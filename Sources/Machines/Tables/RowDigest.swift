@@ -1,0 +1,52 @@
+import JSON
+import Messages
+
+/// Hashes a row's content: the sum over its filled cells, each mixed with its column's name.
+///
+/// Jobs store these digests, so a change here would send their rows again.
+struct RowDigest: Sendable {
+  private let seeds: [UInt64]
+
+  /// A single column has no name, because the template decides whether its file is a list or a table.
+  init(columns: [String]) {
+    let names = Columns(headings: columns.count > 1 ? columns.map { $0.lowercased() } : [""], areNamed: true)
+    seeds = names.uniqueNames(count: names.headings.count).map { Self.seed($0.utf8) }
+  }
+
+  func of(_ row: borrowing TableRow) -> OnceKey {
+    var sum: UInt64 = 0
+    for index in 0..<row.count {
+      let cell = TextMark.removed(from: Blank.trimmed(row[index]))
+      guard !cell.isEmpty else { continue }
+      sum &+= TaskKey.mix((index < seeds.count ? seeds[index] : Self.seed("\(index + 1)".utf8)) ^ TaskKey(cell).hash)
+    }
+    return OnceKey(hash: sum)
+  }
+
+  func of(_ row: JSONValue) -> OnceKey {
+    let hash = Self.hash(row)
+    return OnceKey(hash: row.kind == .object || row.kind == .array ? hash : TaskKey.mix(seeds[0] ^ hash))
+  }
+
+  private static func hash(_ value: JSONValue) -> UInt64 {
+    var (sum, count): (UInt64, Int) = (0, 0)
+    func add(_ cell: JSONValue, seed: UInt64) {
+      if !cell.isNull, !cell.isString("") { sum &+= TaskKey.mix(seed ^ hash(cell)) }
+    }
+    switch value.kind {
+    case .object: value.forEachMember { add($1, seed: $0.hasEscape ? seed($0.string.utf8) : seed($0.raw)) }
+    case .array:
+      value.forEachElement { element in
+        count += 1
+        add(element, seed: seed("\(count)".utf8))
+      }
+    case .string where value.bytes.contains(UInt8(ascii: "\\")): return TaskKey((value.string ?? "").utf8).hash
+    case .string: return TaskKey(value.bytes.dropFirst().dropLast()).hash
+    case .number, .bool, .null: return TaskKey(value.bytes).hash
+    }
+    return sum
+  }
+
+  /// Mixed once more than a cell, so that a name and its cell cannot be swapped.
+  private static func seed(_ name: some Sequence<UInt8>) -> UInt64 { TaskKey.mix(TaskKey(name).hash) }
+}

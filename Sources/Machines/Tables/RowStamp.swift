@@ -1,0 +1,104 @@
+import Fetch
+import JSON
+import Messages
+import Substitution
+
+/// The fast path for tables: the bytes of a task that was made once, cut where its cells occur.
+///
+/// It takes only cells that no function, encoding or check would change or refuse. `RowFiller` makes the other rows.
+struct RowStamp: Sendable {
+  private enum Syntax { case url, integer, word, text }
+
+  /// With a placeholder's two digits, an integer that no template contains.
+  private static let probe = "730591826457"
+  private static let probeOrigin = "http://row-stamp.invalid/"
+  private static let placeholderNumbers = 10..<100
+  private static let cellBytes = 1_024
+  /// More digits may not survive `|number`.
+  private static let integerDigits = 15
+
+  /// For each of the filler's placeholders.
+  private let syntaxes: [Syntax]
+  private let start: [UInt8]
+  private let parts: [(placeholder: Int, following: [UInt8])]
+  private let templateBytes: Int
+
+  /// Nil for a template in which even a plain cell needs validation.
+  init?(_ filler: RowFiller) {
+    let places = filler.places
+    guard filler.fillsOnlyData, places.count <= Self.placeholderNumbers.count,
+      !places.contains(where: { $0.functions.contains(.base64) || $0.isAddress && $0.parsesJSON })
+    else { return nil }
+    let probes = zip(places, Self.placeholderNumbers).map {
+      "\($0.isAddress ? Self.probeOrigin : "")\(Self.probe)\($1)"
+    }
+    var values = JSONWriter(appendingTo: [UInt8(ascii: "[")])
+    for (place, probe) in zip(places, probes) {
+      do { try RowFiller.write(Array(probe.utf8)[...], for: place, DecimalMark(isPoint: true), into: &values) } catch {
+        return nil
+      }
+    }
+    guard let task = try? filler.task(of: JSONValue(trusted: (values.bytes + [UInt8(ascii: "]")])[...])),
+      FetchKind(task: task) == .http, let url = task["args"]?["url"]?.string,
+      places.contains(where: \.isAddress) ? probes.contains(url) : Self.takesAnyWord(url),
+      // A cell could complete literal braces to a secret's placeholder.
+      task.text.ranges(of: "{{").count == SecretPlaceholder.occurrences(in: task)
+    else { return nil }
+    syntaxes = zip(places, probes).map { place, probe in
+      if place.isAddress { return .url }
+      if place.makesNumber || place.parsesJSON { return .integer }
+      return url.contains(probe) || place.functions.contains { $0 != .trim } ? .word : .text
+    }
+    let pieces = task.text.replacing(Self.probeOrigin, with: "").utf8.split(
+      separator: Self.probe.utf8, omittingEmptySubsequences: false)
+    (start, templateBytes) = (Array(pieces[0]), task.bytes.count)
+    parts = pieces.dropFirst().map {
+      (
+        (Int(String(decoding: $0.prefix(2), as: UTF8.self)) ?? 0) - Self.placeholderNumbers.lowerBound,
+        Array($0.dropFirst(2))
+      )
+    }
+    guard Set(parts.map(\.placeholder)) == Set(places.indices) else { return nil }
+  }
+
+  /// Nil if a cell is not plain.
+  func task(of source: borrowing RowSource) -> JSONValue? {
+    var bytes: [UInt8] = []
+    bytes.reserveCapacity(2 * templateBytes)
+    bytes.append(contentsOf: start)
+    for index in parts.indices {
+      let placeholder = parts[index].placeholder
+      let cell = source.cell(ofPlaceholder: placeholder)
+      guard Self.isPlain(cell, as: syntaxes[placeholder]) else { return nil }
+      bytes.append(contentsOf: cell)
+      bytes.append(contentsOf: parts[index].following)
+    }
+    return JSONValue(trusted: bytes[...])
+  }
+
+  /// False if a cell is in the host or port, or may complete a percent-encoded dot.
+  private static func takesAnyWord(_ url: String) -> Bool {
+    guard let first = url.firstRange(of: probe) else { return !url.contains("@") }
+    return url[..<first.lowerBound].split(separator: "/", omittingEmptySubsequences: false).count > 3
+      && !url.contains("@")
+      && !url.prefix { $0 != "?" }.contains("%")
+  }
+
+  private static func isPlain(_ cell: ArraySlice<UInt8>, as syntax: Syntax) -> Bool {
+    guard (1...cellBytes).contains(cell.count) else { return false }
+    switch syntax {
+    case .url: return RequestURL.isPlain(cell)
+    case .integer:
+      return cell.count <= integerDigits && cell.first != UInt8(ascii: "0") && cell.allSatisfy { $0 &- 0x30 < 10 }
+    case .word:
+      return cell.allSatisfy {
+        ($0 | 0x20) &- 0x61 < 26 || $0 &- 0x30 < 10 || $0 == UInt8(ascii: "-") || $0 == UInt8(ascii: "_")
+      }
+    case .text:
+      return cell.first != 0x20 && cell.last != 0x20
+        && cell.allSatisfy {
+          (0x20..<UInt8(ascii: "{")).contains($0) && $0 != UInt8(ascii: "\"") && $0 != UInt8(ascii: "\\")
+        }
+    }
+  }
+}
