@@ -1,6 +1,8 @@
+import pathlib
 import shutil
 import socket
 import subprocess
+import sys
 
 import pytest
 
@@ -20,7 +22,7 @@ def nginx(tmp_path):
             listener.setblocking(False)
             address = f"127.0.0.1:{listener.getsockname()[1]}"
             (tmp_path / "nginx.conf").write_text(
-                "daemon off; master_process off; pid nginx.pid; events {} http { include /etc/nginx/mime.types; "
+                "daemon off; user root; pid nginx.pid; events {} http { include /etc/nginx/mime.types; "
                 f"access_log access.log; client_body_temp_path body; {http} server {{ listen {address}; {server} }} }}"
             )
             command = [
@@ -39,5 +41,23 @@ def nginx(tmp_path):
 
     yield start
     for process in processes:
-        process.kill()
+        process.terminate()
         process.wait()
+
+
+@pytest.fixture(scope="module")
+def application():
+    """Starts a script of this directory on a SQLite database, and returns the URL that it prints."""
+    processes = []
+
+    def start(script, database):
+        command = [sys.executable, pathlib.Path(__file__).with_name(script), database]
+        processes.append(subprocess.Popen(command, stdout=subprocess.PIPE, text=True))
+        url = processes[-1].stdout.readline().strip()
+        assert url, f"{script} did not start"
+        return url
+
+    yield start
+    for process in processes:
+        process.kill()
+        process.communicate()
