@@ -228,9 +228,10 @@ package final class TCPConnection: @unchecked Sendable {
   /// Whether the owner should wait for `connectionDrained` before it writes more.
   package var isCongested: Bool { queuedBytes > LoopLimits.congestedBytes }
 
-  package func write(_ bytes: [UInt8]) {
-    write { $0.append(contentsOf: bytes) }
-  }
+  /// Has a flush call `connectionDrained` as if the connection had been congested.
+  package func requestDrainNotice() { wasCongested = true }
+
+  package func write(_ bytes: [UInt8]) { write { $0.append(contentsOf: bytes) } }
 
   /// Writes straight into the queue, which is sent when this turn ends. Ignored once the connection closes.
   package func write(_ body: (inout [UInt8]) -> Void) {

@@ -8,6 +8,18 @@ package struct HTTPClientRequest: Sendable {
     case bytes([UInt8])
     /// Bytes that are still being made; they are sent as they come.
     case upload(HTTPUpload)
+
+    @inline(__always) var isReplayable: Bool {
+      if case .upload(let upload) = self { upload.source != nil } else { true }
+    }
+
+    var inlineBytes: [UInt8]? {
+      switch self {
+      case .none: nil
+      case .bytes(let bytes): bytes
+      case .upload(let upload): upload.source?.inlineBytes
+      }
+    }
   }
 
   package enum VersionPolicy: Sendable {
@@ -53,6 +65,8 @@ package struct HTTPClientRequest: Sendable {
   /// The longest silence: neither a byte received nor one sent. For answers that last. Not counted while paused.
   package var idleTimeout: Duration?
   package var followsRedirects = true
+  /// Whether a POST to a URL that has moved (301) fails. Browsers continue with a GET, which performs nothing.
+  package var failsIfPostMoved = false
   package var maxRedirects = 10
   /// Of the decoded body, so that a compressed one cannot swell. nil: `ClientLimits.collectedBytes` for `fetch`, no
   /// limit for a streamed answer.
@@ -98,7 +112,7 @@ package struct HTTPClientRequest: Sendable {
   }
 
   @inline(__always) var mayBeSentTwice: Bool {
-    if case .upload = body { return false }
+    guard body.isReplayable else { return false }
     return isIdempotent ?? HTTPMethod.isIdempotent(method)
   }
 

@@ -21,6 +21,8 @@ final class CurlExchange {
   private var bodyOffset = 0
   private var isReceivingPaused = false
   private var isSendingPaused = false
+  /// Set while the response has ended and the decoder still has a backlog.
+  private var endTiming: HTTPClientTiming?
   private var dialProblem: CurlFailure.DialProblem?
 
   init(_ transfer: HTTPTransfer, _ hop: Hop, relay: CurlRelay? = nil) {
@@ -56,7 +58,11 @@ final class CurlExchange {
     relay?.end()
   }
 
-  func resumeReceiving() { if exchange(&isReceivingPaused, with: false) { updatePause() } }
+  func resumeReceiving() {
+    if let timing = endTiming.take() { return finishBody(timing) }
+    if exchange(&isReceivingPaused, with: false) { updatePause() }
+  }
+
   func resumeSending() { if exchange(&isSendingPaused, with: false) { updatePause() } }
 
   private func updatePause() {
@@ -168,10 +174,14 @@ final class CurlExchange {
     }
   }
 
-  /// Fails for an upload, whose sent bytes are gone.
+  /// Fails for an upload without a source, whose sent bytes are gone.
   func rewindBody(to offset: Int) -> Bool {
     guard offset != bodyOffset else { return true }
-    guard case .bytes(let bytes) = transfer.request.body, offset >= 0, offset <= bytes.count else { return false }
+    switch transfer.request.body {
+    case .none: return false
+    case .bytes(let bytes): guard offset >= 0, offset <= bytes.count else { return false }
+    case .upload(let upload): guard offset == 0, upload.rewind() else { return false }
+    }
     bodyOffset = offset
     return true
   }
@@ -250,9 +260,17 @@ final class CurlExchange {
     guard let body = transfer.body,
       result == CURLE_OK || body.isSatisfied || body.isDropped && CurlFailure.isLoss(result)
     else { return fail(result, handle) }
-    let timing = timing(handle)
-    nesting.inside { body.finishNow() }
-    transfer.responseDidEnd(timing)
+    finishBody(timing(handle))
+  }
+
+  /// A highly compressed body yields to the loop's other work, and to backpressure.
+  private func finishBody(_ timing: HTTPClientTiming) {
+    guard handle != nil, transfer.isActive, let body = transfer.body else { return }
+    if transfer.client.nesting.inside({ body.finish() }) { return transfer.responseDidEnd(timing) }
+    (endTiming, isReceivingPaused, isSendingPaused) = (timing, false, false)
+    transfer.recordActivity()
+    let loop = transfer.client.loop
+    if !transfer.isPaused { _ = loop.schedule(at: loop.now) { [self] in resumeReceiving() } }
   }
 
   private func fail(_ result: CURLcode, _ handle: EasyHandle) {

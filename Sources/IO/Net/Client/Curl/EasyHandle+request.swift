@@ -78,6 +78,7 @@ extension EasyHandle {
     case .none: bytes = []
     case .bytes(let given): bytes = given
     case .upload(let upload):
+      upload.rewind()
       shim_set_offset(easy, CURLOPT_POSTFIELDSIZE_LARGE, upload.byteCount ?? -1)
       shim_set_pointer(easy, CURLOPT_POSTFIELDS, nil)
       return

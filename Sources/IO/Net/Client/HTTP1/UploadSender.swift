@@ -15,14 +15,22 @@ struct UploadSender {
   private var sent = 0
   private(set) var isOver = false
 
-  init(_ upload: HTTPUpload) { self.upload = upload }
+  init(_ upload: HTTPUpload) {
+    self.upload = upload
+    upload.rewind()
+  }
 
   mutating func send(on connection: TCPConnection) -> Progress {
     while !isOver, !connection.isCongested {
       let left = upload.byteCount.map { $0 - sent } ?? .max
       if left == 0 { break }
+      // A source budgets its blocks, so they must not pile up in the connection.
+      if upload.source != nil, connection.queuedBytes > 0 {
+        connection.requestDrainNotice()
+        break
+      }
       var piece = HTTPUpload.Piece.later
-      let count = min(left, upload.queuedBytes, ClientLimits.uploadPiece)
+      let count = min(left, upload.queuedBytes, upload.source == nil ? ClientLimits.uploadPiece : .max)
       connection.write { output in
         if count > 0, upload.byteCount == nil {
           output += String(count, radix: 16).utf8

@@ -58,6 +58,13 @@ struct FollowUps {
         code: .badURL, cause: "the server redirects to \"\(redirect.place)\", which is not a valid URL: \(error.text)")
     }
     switch Redirect.follow(request, status: redirect.status, to: url, masks: masks) {
+    case .postMoved:
+      let address = url.address.prefix { $0 != "?" && $0 != "#" }.prefix(500)
+      throw Failure(
+        code: .badRequest,
+        cause: "the server redirects with status 301, which would turn the POST into a GET without its body; use "
+          + "\(address)\(url.address.contains("?") ? "?…" : "") as the URL. If this server responds so after it has "
+          + "acted, set follow_redirects to false instead")
     case .bodyIsGone:
       throw Failure(
         code: .protocolError,
@@ -78,7 +85,7 @@ struct FollowUps {
     to challenge: DigestChallenge, _ request: HTTPClientRequest
   ) throws(Failure) -> HTTPClientRequest {
     guard let credentials = request.digest else { preconditionFailure("a digest challenge without credentials") }
-    if case .upload = request.body {
+    if !request.body.isReplayable {
       throw Failure(
         code: .protocolError, cause: "the server requires authentication, and the uploaded body cannot be sent again")
     }

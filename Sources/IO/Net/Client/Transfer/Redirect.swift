@@ -42,9 +42,12 @@ enum Redirect {
     case bodyIsGone
     /// The redirect would repeat a body with credentials at another origin.
     case bodyIsConfined
+    /// See `HTTPClientRequest.failsIfPostMoved`.
+    case postMoved
   }
 
   static func follow(_ request: HTTPClientRequest, status: Int, to url: WebURL, masks: [SecretMask]) -> Outcome {
+    if status == 301, request.failsIfPostMoved, isMovedPost(request, to: url) { return .postMoved }
     var next = request
     let becomesGet = (status == 303 && request.method != "HEAD") || (status <= 302 && request.method == "POST")
     if becomesGet {
@@ -53,19 +56,28 @@ enum Redirect {
       for name in ["Content-Type", "Content-Encoding", "Content-Language", "Content-Location", "Expect"] {
         next.headers.remove(name)
       }
-    } else if case .upload = request.body {
+    } else if !request.body.isReplayable {
       return .bodyIsGone
     }
     // It proves a password for the address of before alone.
     if next.digest != nil { next.headers.remove("Authorization") }
     if !keepsCredentials(from: request.url, to: url.address) {
       let scope = CredentialScope(masks: masks, isStrict: request.hasStrictScope)
-      if case .bytes(let body) = next.body, scope.confines(body: body) { return .bodyIsConfined }
+      if let body = next.body.inlineBytes, scope.confines(body: body) { return .bodyIsConfined }
       scope.removeCredentials(from: &next.headers, hasProxy: next.proxy != nil)
       (next.digest, next.clientCertificate, next.authorization) = (nil, nil, nil)
     }
     next.ask(for: url, isSentOn: true)
     return .request(next)
+  }
+
+  /// Without a body, the only evidence is a target with the same path: `https`, `www.` or a final slash was added.
+  private static func isMovedPost(_ request: HTTPClientRequest, to url: WebURL) -> Bool {
+    guard request.method == "POST" else { return false }
+    if case .upload = request.body { return true }
+    if request.body.inlineBytes?.isEmpty == false { return true }
+    let (old, new) = (request.url.prefix { $0 != "?" }, url.address.prefix { $0 != "?" })
+    return old != new && old.split(separator: "/").dropFirst(2) == new.split(separator: "/").dropFirst(2)
   }
 
   static func keepsCredentials(from source: String, to target: String) -> Bool {
