@@ -8,7 +8,7 @@ import Pagination
 struct FeatureRules {
   /// Each request of a crawl inherits the arguments of the first.
   private static let excludedByCrawl: [FetchArgument] = [
-    .query, .body, .bodyBase64, .json, .form, .files, .maxRedirects, .next,
+    .query, .body, .bodyBase64, .bodyFile, .json, .form, .files, .maxRedirects, .next,
   ]
 
   let given: GivenArguments
@@ -58,6 +58,7 @@ struct FeatureRules {
     if let name = plan.selectors?.names.first(where: PageOutcome.fieldNames.contains) {
       throw next.refused("sets \(name) in the value; give the extracted field another name")
     }
+    guard plan.request.fileBody == nil else { throw next.refused("would upload the file again for each page") }
     var request = plan.request
     let first = PageRequest(url: request.url, body: request.body ?? [], contentType: request.headers["content-type"])
     let paginator: Paginator
@@ -80,6 +81,9 @@ struct FeatureRules {
     guard plan.follower == nil || plan.save?.isDirectory == true else {
       throw argument.refused(
         "needs a directory \(given[.next] == nil ? "in a crawl" : "with next"): end the path with /")
+    }
+    guard plan.follower == nil || plan.save?.sha256 == nil else {
+      throw argument.refused("cannot have sha256 with crawl or next, which save many files")
     }
     try plan.selectors?.check(against: SaveArgument.fieldNames)
     // A file has the server's exact bytes, and ranges count those.

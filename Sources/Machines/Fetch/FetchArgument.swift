@@ -2,13 +2,13 @@
 package enum FetchArgument: UInt8, CaseIterable, Sendable {
   case url, method, query, headers, auth, body, bodyBase64, json, form, files, timeout, followRedirects
   case maxRedirects, maxBodyBytes, proxy, verifyTLS, authorities, clientCertificate, httpVersion, expectStatus
-  case want, save, extract, crawl, next
+  case want, save, extract, crawl, next, bodyFile
 
   /// In the order of the cases. As raw values, they would make each comparison of cases one of strings.
   static let names = [
     "url", "method", "query", "headers", "auth", "body", "body_base64", "json", "form", "files", "timeout_s",
     "follow_redirects", "max_redirects", "max_body_bytes", "proxy", "verify_tls", "ca", "client_cert", "http_version",
-    "expect_status", "want", "save", "extract", "crawl", "next",
+    "expect_status", "want", "save", "extract", "crawl", "next", "body_file",
   ]
   /// Those of a flow's request. A flow extracts and follows links in steps of its own.
   package static let namesInFlows = allCases.filter { ![.extract, .crawl, .next].contains($0) }.map(\.text)
@@ -35,6 +35,7 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
       )
     case .body: ("the request body as a string", #""sku=42""#)
     case .bodyBase64: ("the request body as Base64", #""iVBORw0KGgo=""#)
+    case .bodyFile: ("streams the request body from a node's readable store", #"{"store":"scans","path":"a.pdf"}"#)
     case .json: ("a JSON body; sets Content-Type", #"{"sku":"42"}"#)
     case .form: ("a URL-encoded form body", #"{"user":"ann","remember":true}"#)
     case .files:

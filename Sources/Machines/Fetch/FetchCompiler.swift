@@ -59,7 +59,7 @@ package final class FetchCompiler {
     case .query:
       plan.request.target.url = URLTarget.adding(try FormBody.pairs(argument, isQuery: true), to: plan.request.url)
     case .headers: plan.request.headers = try headers.value(of: argument, compile: HTTPFields.headers)
-    case .body, .bodyBase64, .json, .form, .files: try content.take(name, argument)
+    case .body, .bodyBase64, .bodyFile, .json, .form, .files: try content.take(name, argument)
     case .timeout: plan.request.timeout = try argument.seconds(upTo: FetchLimits.longestTimeout)
     case .followRedirects: plan.request.followsRedirects = try argument.bool()
     case .maxRedirects: plan.request.maxRedirects = try argument.integer(in: 0...100)

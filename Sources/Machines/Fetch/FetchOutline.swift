@@ -10,12 +10,13 @@ package struct FetchOutline {
   package private(set) var url: JSONValue?
   /// Whether all its methods are idempotent (RFC 9110, section 9.2.2).
   package private(set) var isRepeatable = true
-  /// A POST or PATCH may be paid for twice, and a download would be made twice.
+  /// A POST or PATCH may be paid for twice, and a download or an upload would be made twice.
   package private(set) var forbidsHedging = false
   /// The lowest `MessageVersion` of a node that can run it.
   package private(set) var version = 1
   /// The stores that its node must have.
   package private(set) var stores: [String] = []
+  package private(set) var readStores: [String] = []
 
   /// Nil for any other type.
   package init?(type: String, args: JSONValue?) {
@@ -37,6 +38,17 @@ package struct FetchOutline {
 
   private mutating func require(_ needed: Int) { version = max(version, needed) }
 
+  private static func add(storeOf argument: JSONValue, to stores: inout [String]) {
+    let store = argument["store"]?.string.map { String($0.prefix(TaskLimits.nameBytes)) }
+    if let store, !stores.contains(store), stores.count < FetchLimits.stores { stores.append(store) }
+  }
+
+  private mutating func read(storedFile: JSONValue) {
+    require(MessageVersion.pipeline)
+    forbidsHedging = forbidsHedging || !storedFile.isNull
+    Self.add(storeOf: storedFile, to: &readStores)
+  }
+
   private mutating func read(request: JSONValue) {
     var (saves, readsBody) = (false, false)
     request.forEachMember { key, value in
@@ -46,10 +58,15 @@ package struct FetchOutline {
         let method = value.string?.uppercased() ?? ""
         isRepeatable = HTTPMethod.isIdempotent(method)
         forbidsHedging = forbidsHedging || method == "POST" || method == "PATCH"
-      case "auth" where value["oauth2"] != nil: require(MessageVersion.jobs)
+      case "auth" where value["oauth2"] != nil:
+        require(value["oauth2"]?["params"] == nil ? MessageVersion.jobs : MessageVersion.pipeline)
+      case "body_file": read(storedFile: value)
+      case "files":
+        value.forEachElement { if UploadedFile.needsPipeline($0) { read(storedFile: $0["file"] ?? .null) } }
       case "extract", "next":
         readsBody = readsBody || !value.isNull
-        require(MessageVersion.scraping)
+        let isExtended = key == "next" && (value["total"] != nil || value["while"]?.string?.hasPrefix("!") == true)
+        require(isExtended ? MessageVersion.pipeline : MessageVersion.scraping)
       case "crawl":
         // An older node would follow action links.
         let isGuarded =
@@ -57,9 +74,9 @@ package struct FetchOutline {
         require(isGuarded && !value.isNull ? MessageVersion.pipeline : MessageVersion.scraping)
       case "save":
         (saves, forbidsHedging) = (!value.isNull, true)
-        require(value["keep_body"] == nil ? MessageVersion.jobs : MessageVersion.pipeline)
-        let store = value["store"]?.string.map { String($0.prefix(TaskLimits.nameBytes)) }
-        if let store, !stores.contains(store), stores.count < FetchLimits.stores { stores.append(store) }
+        let isBasic = (value["keep_body"] ?? value["sha256"] ?? value["job"]) == nil
+        require(isBasic ? MessageVersion.jobs : MessageVersion.pipeline)
+        Self.add(storeOf: value, to: &stores)
       default: break
       }
     }

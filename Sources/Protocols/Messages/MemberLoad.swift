@@ -24,6 +24,8 @@ package struct MemberLoad: Equatable, Sendable {
   package var version = 1
   /// The names of the stores that its tasks may save to.
   package var stores: [String] = []
+  /// Those that they may upload from.
+  package var readStores: [String] = []
   /// Differs for each start of the node; nil for older releases.
   package var process: Int?
   /// The id of its `ShardHistory`; nil for older releases.
@@ -65,6 +67,7 @@ package struct MemberLoad: Equatable, Sendable {
     process = status["process"]?.int
     shardHistory = status["shard_history"]?.string.flatMap { UInt64($0, radix: 16) }
     repeatableTypes = status["repeatable_types"]?.elements?.compactMap(\.string) ?? []
+    readStores = status["read_stores"]?.elements?.compactMap(\.string) ?? []
     stores = status["stores"]?.elements?.compactMap(\.string) ?? []
     connectionsPerHost = status["connections_per_host"]?.int.map { max(1, Self.sane($0)) }
     for worker in status["workers"]?.elements ?? [] {
@@ -82,6 +85,7 @@ package struct MemberLoad: Equatable, Sendable {
     object.member("task_types", taskTypes)
     object.member("repeatable_types", repeatableTypes)
     if !stores.isEmpty { object.member("stores", stores) }
+    if !readStores.isEmpty { object.member("read_stores", readStores) }
     if let connectionsPerHost { object.member("connections_per_host", connectionsPerHost) }
   }
 

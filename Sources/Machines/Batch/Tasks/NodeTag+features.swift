@@ -3,23 +3,30 @@ package import Messages
 /// Features of nodes are reserved tags, so that routing, waiting and the journal treat them like a task's `where`.
 extension NodeTag {
   private static let storePrefix = "@store:"
+  private static let readStorePrefix = "@read-store:"
   private static let versions = [
     (MessageVersion.jobs, "secrets, start times, OAuth 2 or save"),
     (MessageVersion.scraping, "CSS selectors, or branches, loops and links in flows"),
-    (MessageVersion.pipeline, "logged-in crawls, request flags for flows, or save with extract, next or a flow"),
+    (
+      MessageVersion.pipeline,
+      "uploads, checksums, OAuth 2 params, next.total, a negated next.while, "
+        + "logged-in crawls, request flags for flows, or save with extract, next or a flow"
+    ),
   ].map { (number: $0.0, tag: NodeTag(name: "@messages:\($0.0)", value: ""), features: $0.1) }
 
   private static func store(_ name: String) -> NodeTag { NodeTag(name: storePrefix + name, value: "") }
+  private static func readStore(_ name: String) -> NodeTag { NodeTag(name: readStorePrefix + name, value: "") }
 
   /// A task's own tags, and those for the version and the stores that it needs.
-  static func adding(version: Int, stores: [String], to tags: [NodeTag]) -> [NodeTag] {
+  static func adding(version: Int, stores: [String], readStores: [String], to tags: [NodeTag]) -> [NodeTag] {
     guard version > 1, let needed = versions.first(where: { $0.number == version }) else { return tags }
-    return (tags + [needed.tag] + stores.map(store)).sorted { $0.name < $1.name }
+    return (tags + [needed.tag] + stores.map(store) + readStores.map(readStore)).sorted { $0.name < $1.name }
   }
 
   /// The reserved tags of a node.
   package static func features(of load: MemberLoad) -> [String: String] {
-    let tags = load.stores.map(store) + versions.filter { $0.number <= load.version }.map(\.tag)
+    let stores = load.stores.map(store) + load.readStores.map(readStore)
+    let tags = stores + versions.filter { $0.number <= load.version }.map(\.tag)
     return Dictionary(tags.map { ($0.name, $0.value) }) { $1 }
   }
 
@@ -27,6 +34,9 @@ extension NodeTag {
   var remedy: String? {
     if let version = Self.versions.first(where: { $0.tag == self }) {
       return "no node supports \(version.features); upgrade one"
+    }
+    if name.hasPrefix(Self.readStorePrefix), case let store = name.dropFirst(Self.readStorePrefix.count) {
+      return "no node may read the store '\(store)'; start one with --read-store \(store)=DIR"
     }
     guard name.hasPrefix(Self.storePrefix), case let store = name.dropFirst(Self.storePrefix.count) else { return nil }
     return "no node has the store '\(store)'; start one with --store \(store)=DIR"

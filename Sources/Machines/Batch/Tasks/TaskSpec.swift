@@ -90,7 +90,7 @@ package struct TaskSpec: Sendable {
     let usesJobFeatures = startAt != nil || args.map { Secrets.areUsed(in: $0.bytes) } ?? false
     let tags = NodeTag.adding(
       version: max(outline?.version ?? 1, usesJobFeatures ? MessageVersion.jobs : 1), stores: outline?.stores ?? [],
-      to: fields.tags ?? defaults?.tags ?? [])
+      readStores: outline?.readStores ?? [], to: fields.tags ?? defaults?.tags ?? [])
     forbidsHedging = outline?.forbidsHedging ?? false
     traits = TaskTraits(
       NodeConstraint(type: type, tags: tags), priority: priority,

@@ -12,6 +12,8 @@ package struct FetchRequest: Sendable {
   package var method = "GET"
   package var headers = HTTPHeaders()
   package var body: [UInt8]?
+  /// In place of `body`.
+  package var fileBody: FileBody?
   /// A scheme that takes more than a fixed header.
   package var authorization: Authorization?
   package var expected = ExpectedStatus.belowErrors

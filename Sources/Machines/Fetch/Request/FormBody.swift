@@ -28,7 +28,7 @@ package enum FormBody {
     return bytes
   }
 
-  private static func text(_ argument: Argument) throws(ArgumentError) -> String {
+  static func text(_ argument: Argument) throws(ArgumentError) -> String {
     switch argument.value.kind {
     case .string: try argument.string()
     case .number, .bool: argument.value.text

@@ -4,15 +4,31 @@ import Messages
 
 /// `multipart/form-data` (RFC 7578), its names written as browsers do (HTML standard, section 4.10.21.8): UTF-8 as it
 /// is, and of what would end a name its percent code.
-enum MultipartForm {
+package struct MultipartForm: Sendable {
+  private let fields: [(name: String, value: String)]
+  private let files: [UploadedFile]
+  private let type: MediaType
+
   static func write(
     _ fields: [(name: String, value: String)], _ files: [UploadedFile], into request: inout FetchRequest
   ) throws(ArgumentError) {
-    let content = fields.flatMap { $0.value.utf8 } + files.flatMap(\.bytes)
-    let boundary = try boundary(of: &request.headers, for: content)
-    var bytes: [UInt8] = []
+    guard let type = MediaType(request.headers["content-type"] ?? "multipart/form-data"), type.type == "multipart"
+    else {
+      throw ArgumentError("/headers sets a Content-Type that cannot carry /files; remove it", pointer: "/headers")
+    }
+    let form = MultipartForm(fields: fields, files: files, type: type)
+    for case .file in files.map(\.content) { return request.fileBody = .multipart(form) }
+    // The content cannot contain its own hash.
+    let hash = Digest.sha256(fields.flatMap { $0.value.utf8 } + files.flatMap(\.content.inlineBytes))
+    request.body = form.segments(boundary: String(hash.prefix(32)), headers: &request.headers).first?.inlineBytes
+  }
+
+  /// Adjacent bytes are one segment.
+  func segments(boundary proposed: String, headers: inout HTTPHeaders) -> [FileBody.Segment] {
+    let boundary = boundary(proposed, &headers)
+    var (segments, bytes) = ([FileBody.Segment](), [UInt8]())
     func begin(_ name: String) {
-      bytes += "--\(boundary)\r\nContent-Disposition: form-data; name=\"\(quoted(name, lineEnd: "\r\n"))\"".utf8
+      bytes += "--\(boundary)\r\nContent-Disposition: form-data; name=\"\(Self.quoted(name, lineEnd: "\r\n"))\"".utf8
     }
     for (name, value) in fields {
       begin(name)
@@ -20,31 +36,25 @@ enum MultipartForm {
     }
     for file in files {
       begin(file.name)
-      if !file.filename.isEmpty { bytes += "; filename=\"\(quoted(file.filename, lineEnd: nil))\"".utf8 }
-      bytes += "\r\nContent-Type: \(file.type)\r\n\r\n".utf8
-      bytes += file.bytes
+      if !file.filename.isEmpty { bytes += "; filename=\"\(Self.quoted(file.filename, lineEnd: nil))\"".utf8 }
+      if !file.type.isEmpty { bytes += "\r\nContent-Type: \(file.type)".utf8 }
+      bytes += "\r\n\r\n".utf8
+      switch file.content {
+      case .bytes(let content): bytes += content
+      case .file: segments += [.bytes(exchange(&bytes, with: [])), file.content]
+      }
       bytes += "\r\n".utf8
     }
     bytes += "--\(boundary)--\r\n".utf8
-    request.body = bytes
+    return segments + [.bytes(bytes)]
   }
 
-  /// The one in the headers, or else a hash of the content, which the content cannot contain. Users often set the media
-  /// type by hand and leave the boundary out.
-  private static func boundary(of headers: inout HTTPHeaders, for content: [UInt8]) throws(ArgumentError) -> String {
-    let given = headers["content-type"]
-    let type = MediaType(given ?? "multipart/form-data")
-    guard let type, type.type == "multipart" else {
-      throw ArgumentError("/headers sets a Content-Type that cannot carry /files; remove it", pointer: "/headers")
-    }
+  /// One in the headers wins. Users often set the media type by hand and leave the boundary out.
+  private func boundary(_ proposed: String, _ headers: inout HTTPHeaders) -> String {
     if let own = type["boundary"], !own.isEmpty { return own }
-    let hash = String(Digest.sha256(content).prefix(32))
-    headers["content-type"] =
-      MediaType(
-        type: type.type, subtype: type.subtype,
-        parameters: type.parameters.filter { $0.name != "boundary" } + [Query.Item(name: "boundary", value: hash)]
-      ).description
-    return hash
+    let parameters = type.parameters.filter { $0.name != "boundary" } + [Query.Item(name: "boundary", value: proposed)]
+    headers["content-type"] = MediaType(type: type.type, subtype: type.subtype, parameters: parameters).description
+    return proposed
   }
 
   /// - Parameter lineEnd: what every line end in it becomes first; a file's name keeps its own.

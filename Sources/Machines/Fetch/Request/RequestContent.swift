@@ -2,10 +2,10 @@ import HTTP
 import JSON
 import Messages
 
-/// What a request carries, from the arguments that say it: `body`, `body_base64`, `json`, `form`, or `files`, which a
-/// `form` may go with.
+/// What a request carries, from the arguments that say it: `body`, `body_base64`, `body_file`, `json`, `form`, or
+/// `files`, which a `form` may go with.
 struct RequestContent {
-  static let names: [FetchArgument] = [.body, .bodyBase64, .json, .form, .files]
+  static let names: [FetchArgument] = [.body, .bodyBase64, .bodyFile, .json, .form, .files]
 
   static func exclude(_ first: FetchArgument, _ second: FetchArgument) -> Bool {
     first != second && !(first == .form && second == .files) && !(first == .files && second == .form)
@@ -16,6 +16,8 @@ struct RequestContent {
   private var mediaType: String?
   private var fields: [(name: String, value: String)] = []
   private var files: [UploadedFile] = []
+  private var fileBody: FileBody?
+  private var appendsName = false
 
   mutating func take(_ name: FetchArgument, _ argument: Argument) throws(ArgumentError) {
     if let other = given.first(where: { Self.exclude($0, name) }) {
@@ -25,6 +27,9 @@ struct RequestContent {
     switch name {
     case .body: bytes = Array(try argument.string().utf8)
     case .bodyBase64: bytes = try Base64Text.bytes(argument)
+    case .bodyFile:
+      fileBody = .raw(try StoredFile(argument, others: ["append_name"]))
+      appendsName = try argument.members().first { $0.name == "append_name" }?.argument.bool() ?? false
     case .json: (bytes, mediaType) = (Array(argument.value.bytes), "application/json")
     case .form: fields = try FormBody.pairs(argument)
     case .files: for file in try argument.elements() { files.append(try UploadedFile(file)) }
@@ -36,6 +41,10 @@ struct RequestContent {
   func write(into request: inout FetchRequest) throws(ArgumentError) {
     guard !given.isEmpty else { return }
     if given.contains(.files) { return try MultipartForm.write(fields, files, into: &request) }
+    if case .raw(let file) = fileBody {
+      if appendsName { request.target.appendToDirectory(file.name) }
+      return request.fileBody = fileBody
+    }
     let isForm = given == [.form]
     request.body = isForm ? FormBody.bytes(fields) : bytes
     guard let type = isForm ? "application/x-www-form-urlencoded" : mediaType else { return }

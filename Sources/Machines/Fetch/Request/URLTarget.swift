@@ -17,6 +17,14 @@ package struct URLTarget: Sendable {
     return url[..<end] + separator + added + url[end...]
   }
 
+  /// Changes nothing unless the path is empty or ends in a slash.
+  mutating func appendToDirectory(_ name: String) {
+    let base = url.prefix { $0 != "?" && $0 != "#" }
+    let hasPath = base.count { $0 == "/" } > 2
+    guard base.last == "/" || !hasPath else { return }
+    url = "\(base)\(hasPath ? "" : "/")\(PercentEncoding.encoded(name))\(url[base.endIndex...])"
+  }
+
   /// The URL for messages: in front of an `@` may be a password, and a token behind a `?`.
   package static func forPeople(_ url: String) -> String {
     let bare = url.prefix { $0 != "?" && $0 != "#" }

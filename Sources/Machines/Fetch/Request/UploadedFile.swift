@@ -5,13 +5,19 @@ import Messages
 
 /// One of `files`: what a browser would send for a chosen file.
 struct UploadedFile {
-  static let names = ["name", "filename", "type", "text", "base64"]
+  static let names = ["name", "filename", "type", "text", "base64", "file"]
+  /// The extensions that curl knows.
+  private static let types: [Substring: String] = [
+    "gif": "image/gif", "jpg": "image/jpeg", "jpeg": "image/jpeg", "png": "image/png", "svg": "image/svg+xml",
+    "txt": "text/plain", "htm": "text/html", "html": "text/html", "pdf": "application/pdf", "xml": "application/xml",
+  ]
 
   let name: String
   /// Empty for a part that is no file to the server, such as a JSON document among them.
   let filename: String
+  /// Empty for a part without `Content-Type`.
   let type: String
-  let bytes: [UInt8]
+  let content: FileBody.Segment
 
   init(_ argument: Argument) throws(ArgumentError) {
     var given: [String: Argument] = [:]
@@ -21,21 +27,36 @@ struct UploadedFile {
     }
     guard let name = given["name"] else { throw argument.refused("needs name, the form field name") }
     self.name = try name.string()
-    filename = try given["filename"]?.string() ?? self.name
-    switch (given["text"], given["base64"]) {
-    case (let text?, nil): bytes = Array(try text.string().utf8)
-    case (nil, let base64?): bytes = try Base64Text.bytes(base64)
-    default: throw argument.refused("needs either text or base64, the file's content")
+    let filename = try given["filename"]?.string()
+    let defaults: (filename: String, type: String?)
+    switch (given["text"], given["base64"], given["file"]) {
+    case (let text?, nil, nil):
+      (content, defaults) = (.bytes(Array(try FormBody.text(text).utf8)), (self.name, "text/plain; charset=utf-8"))
+    case (nil, let base64?, nil): (content, defaults) = (.bytes(try Base64Text.bytes(base64)), (self.name, nil))
+    case (nil, nil, let stored?):
+      let file = try StoredFile(stored)
+      (content, defaults) = (.file(file), (file.name, filename.flatMap(Self.type) ?? Self.type(of: file.name)))
+    default: throw argument.refused("needs one of text, base64 and file, the file's content")
     }
+    self.filename = filename ?? defaults.filename
     guard let type = given["type"] else {
-      self.type = given["text"] == nil ? "application/octet-stream" : "text/plain; charset=utf-8"
+      self.type = defaults.type ?? "application/octet-stream"
       return
     }
     self.type = try type.string()
     // A line end in it would begin a field of its own.
-    guard MediaType(self.type) != nil, HTTPHeaders.isValue(self.type) else {
+    guard self.type.isEmpty || MediaType(self.type) != nil, HTTPHeaders.isValue(self.type) else {
       throw type.refused("must be a media type such as image/png")
     }
+  }
+
+  static func type(of filename: String) -> String? {
+    filename.lowercased().split(separator: ".", omittingEmptySubsequences: false).dropFirst().last.flatMap { types[$0] }
+  }
+
+  /// Whether a node older than `MessageVersion.pipeline` would refuse this element of `files`.
+  static func needsPipeline(_ part: JSONValue) -> Bool {
+    part["file"] != nil || part["type"]?.string == "" || part["text"]?.kind == .number || part["text"]?.kind == .bool
   }
 }
 

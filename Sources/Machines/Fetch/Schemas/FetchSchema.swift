@@ -46,6 +46,7 @@ package enum FetchSchema {
     case .auth: auth
     case .body: #"{"type":["string","null"]}"#
     case .bodyBase64: #"{"type":["string","null"],"contentEncoding":"base64"}"#
+    case .bodyFile: #"{"type":["object","null"],"properties":{"append_name":{"type":"boolean"},\#(storedFile)}"#
     case .json: "{}"
     case .files: files
     case .timeout: #"{"type":["number","null"],"exclusiveMinimum":0,"maximum":2592000}"#
@@ -63,11 +64,14 @@ package enum FetchSchema {
         + #""default":["status","body"]}"#
     case .save:
       #"{"type":["object","null"],"properties":{"store":{"type":"string"},"path":{"type":["string","null"]},"#
-        + #""keep_body":{"type":["boolean","null"]}},"required":["store"],"additionalProperties":false}"#
+        + #""keep_body":{"type":["boolean","null"]},"sha256":{"type":["string","null"]},"#
+        + #""job":{"type":["object","null"],"properties":{"id":{"type":"string"},"#
+        + #""headers":{"type":"array","items":{"type":"string"}}},"required":["id"],"additionalProperties":false}},"#
+        + #""required":["store"],"additionalProperties":false}"#
     case .crawl: CrawlArgument.schema
     case .next:
       #"{"type":["string","object","null"],"minLength":1,"properties":{"by":{"type":"string"},"#
-        + #""rows":{"type":["string","null"]},"while":{"type":["string","null"]},"#
+        + #""rows":{"type":["string","null"]},"while":{"type":["string","null"]},"total":{"type":["string","null"]},"#
         + #""max_pages":{"type":["integer","null"],"minimum":1,"maximum":100000000},"#
         + #""state":{"type":["object","null"],"readOnly":true}},"required":["by"],"additionalProperties":false}"#
     case .extract:
@@ -92,11 +96,16 @@ package enum FetchSchema {
     + #""additionalProperties":false,"anyOf":[{"type":"null"},{"oneOf":[{"required":["basic"]},"#
     + #"{"required":["digest"]},{"required":["bearer"]},{"required":["oauth2"]}]}]}"#
 
+  /// The last of its `properties`, and the rest of its schema.
+  private static let storedFile =
+    #""store":{"type":"string"},"path":{"type":"string"}},"required":["store","path"],"additionalProperties":false"#
+
   private static let files =
     #"{"type":["array","null"],"items":{"type":"object","properties":{"name":{"type":"string"},"#
-    + #""filename":{"type":["string","null"]},"type":{"type":["string","null"]},"text":{"type":"string"},"#
+    + #""filename":{"type":["string","null"]},"type":{"type":["string","null"]},"#
+    + #""text":{"type":["string","number","boolean"]},"file":{"type":"object","properties":{\#(storedFile)},"#
     + #""base64":{"type":"string","contentEncoding":"base64"}},"required":["name"],"#
-    + #""oneOf":[{"required":["text"]},{"required":["base64"]}],"additionalProperties":false}}"#
+    + #""oneOf":[{"required":["text"]},{"required":["base64"]},{"required":["file"]}],"additionalProperties":false}}"#
 
   /// RFC 9110, section 5.6.2.
   private static let token = "^[!#$%&'*+.^_`|~0-9A-Za-z-]"

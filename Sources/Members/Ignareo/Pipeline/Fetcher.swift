@@ -5,8 +5,8 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// Request in, response out. Every request of a task passes the same layers in this order: cookies, OAuth 2, tracing,
-/// and then, for each hop, the credential scope and the host gate.
+/// Request in, response out. Requests of `http` and `flow` pass these layers in order: cookies, OAuth 2, tracing,
+/// and then, for each hop, the credential scope and the host gate. A `Session` shares only `transfer`.
 struct Fetcher {
   let context: TaskContext
   /// The session's. Without one, a request keeps cookies only across its own redirects.
@@ -29,6 +29,9 @@ struct Fetcher {
     var outgoing = HTTPClientRequest(request)
     outgoing.cookies = cookies ?? CookieJar()
     context.run.shared.pass?.obeysRetryAfter = !request.expected.contains(429) && !request.expected.contains(503)
+    context.run.shared.pass?.willFetch(request)
+    var upload: FileUpload?
+    if let body = request.fileBody { upload = try await FileUpload.attach(body, to: &outgoing, context) }
     let response: HTTPClientResponse
     do {
       if case .oauth2(let credentials) = request.authorization {
@@ -41,9 +44,12 @@ struct Fetcher {
         response = try await send(outgoing, into: sink)
       }
     } catch let error as HTTPClientError {
-      throw FetchFailure.of(error, request, hasTimedOut: context.cancellation == .timeout)
+      throw upload?.cause(of: error) ?? FetchFailure.of(error, request, hasTimedOut: context.cancellation == .timeout)
     }
-    guard request.expected.contains(response.status) else { throw FetchFailure.unexpected(response, request) }
+    guard request.expected.contains(response.status) else {
+      await checkHealth(after: request)
+      throw FetchFailure.unexpected(response, request)
+    }
     return response
   }
 
@@ -75,7 +81,7 @@ extension HTTPClientRequest {
     self.init(
       request.url, method: request.method, headers: request.headers, body: request.body.map(Body.bytes) ?? .none)
     (timeout, idleTimeout, maxBodyBytes) = (request.timeout, request.idleTimeout, request.maxBodyBytes)
-    (followsRedirects, maxRedirects) = (request.followsRedirects, request.maxRedirects)
+    (followsRedirects, maxRedirects, failsIfPostMoved) = (request.followsRedirects, request.maxRedirects, true)
     (proxy, verifiesTLS, hasStrictScope) = (request.proxy, request.verifiesTLS, request.hasStrictScope)
     (authorities, clientCertificate) = (request.authorities, request.clientCertificate)
     if let wanted = request.version { version = wanted == .http1 ? .http1 : .http2 }

@@ -125,6 +125,8 @@ class TaskRun: Carried, @unchecked Sendable {
   final var runner: LoopRunner { shared.runner }
   /// When its attempt is over.
   var deadline: Instant { .distantFuture }
+  /// That of an attempt, which is known before its time begins.
+  var timeout: Duration? { nil }
 
   final func isCarried(by carrier: Carrier) {
     self.carrier = carrier

@@ -1,18 +1,23 @@
 package import Flags
+internal import Glibc
 
-/// The directories and buckets that a node's tasks may write to, by name.
+/// The directories and buckets that a node's tasks may write to, and those that they may read, by name.
 package struct Stores: Sendable {
   package static let flag = Flag(
     "store", .repeated("NAME=DIR"), "where tasks may save files: a directory, or s3://bucket/prefix")
+  package static let readFlag = Flag("read-store", .repeated("NAME=DIR"), "a directory whose files tasks may upload")
 
   private var stores: [String: any Store] = [:]
+  private(set) var readable: [String: ReadableStore] = [:]
 
   package init() {}
 
   /// Creates missing directories and reads S3 credentials, so call it off the event loops or before they are busy.
   ///
   /// - Parameter locations: directories or `s3://bucket/prefix` URLs, by name.
-  package init(_ locations: [(key: String, value: String)]) throws(UsageError) {
+  package init(_ locations: [(key: String, value: String)], readable: [String: ReadableStore] = [:]) throws(UsageError)
+  {
+    self.readable = readable
     for (name, location) in locations {
       do throws(StoreSetupError) { stores[name] = try Self.open(location, as: name) } catch {
         throw UsageError(origin: "store \(name)", why: error.message)
@@ -20,7 +25,20 @@ package struct Stores: Sendable {
     }
   }
 
+  /// Those that `readFlag` declares.
+  package static func readable(_ flags: ScannedFlags) throws(UsageError) -> [String: ReadableStore] {
+    var readable: [String: ReadableStore] = [:]
+    for (name, path) in try flags.pairs(readFlag.name) {
+      do { _ = try OpenFile(path, O_RDONLY | O_DIRECTORY, followsLink: true) } catch {
+        throw flags.error(readFlag.name, "'\(path)' is not a readable directory: \(error.text)")
+      }
+      readable[name] = ReadableStore([.directory(path)])
+    }
+    return readable
+  }
+
   package var names: [String] { stores.keys.sorted() }
+  var readableNames: [String] { readable.keys.sorted() }
 
   subscript(name: String) -> (any Store)? { stores[name] }
 

@@ -1,0 +1,37 @@
+package import JSON
+import Messages
+
+/// A file in one of a node's readable stores: `body_file`, or the `file` of one of `files`.
+package struct StoredFile: Sendable {
+  package let store: String
+  /// Validated by the store.
+  package let path: String
+  /// That of its argument.
+  package let pointer: String
+
+  /// - Parameter others: further members, which the caller reads.
+  init(_ argument: Argument, others: [String] = []) throws(ArgumentError) {
+    var (store, path) = (String?.none, String?.none)
+    for (name, member) in try argument.members() where !others.contains(name) {
+      switch name {
+      case "store": store = try member.string()
+      case "path": path = try member.string()
+      default: throw member.unknown(among: ["store", "path"] + others)
+      }
+    }
+    guard let store, let path else {
+      throw argument.refused("needs path, and store: a name that a node declares with --read-store")
+    }
+    (self.store, self.path, pointer) = (store, path, argument.pointer)
+  }
+
+  /// The well-formed ones in the arguments of a request.
+  package static func all(in request: JSONValue) -> [StoredFile] {
+    let values = [request["body_file"]] + (request["files"]?.elements ?? []).map { $0["file"] }
+    return values.compactMap { $0.flatMap { try? StoredFile(Argument($0), others: ["append_name"]) } }
+  }
+
+  var name: String {
+    String(decoding: path.utf8.split(separator: UInt8(ascii: "/")).last ?? ""[...].utf8, as: UTF8.self)
+  }
+}

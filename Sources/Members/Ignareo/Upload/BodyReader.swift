@@ -1,0 +1,86 @@
+internal import Fetch
+internal import Glibc
+
+/// Reads any range of a `FileBody`, and fails if one of its files has changed. Its methods block.
+///
+/// It opens a file for each block, so that uploads take no descriptors from connections.
+struct BodyReader: Sendable {
+  private struct Version: Equatable {
+    let inode: UInt
+    let size: Int
+    let modified: Duration
+
+    init(of file: OpenFile) throws(FileError) {
+      let status = try file.status()
+      (inode, size, modified) = (status.st_ino, status.st_size, Duration(status.st_mtim))
+    }
+  }
+
+  private let stores: Stores
+  private var parts: [(range: Range<Int>, segment: FileBody.Segment, version: Version?)] = []
+
+  init(_ segments: [FileBody.Segment], in stores: Stores) throws(TaskFailure) {
+    self.stores = stores
+    for segment in segments {
+      var version: Version?
+      if case .file(let file) = segment { version = try withOpen(file, Version.init) }
+      let (end, overflows) = byteCount.addingReportingOverflow(version?.size ?? segment.inlineBytes.count)
+      guard !overflows else { throw TaskFailure(.badArguments, "/files are too large", pointer: "/files") }
+      parts.append((byteCount..<end, segment, version))
+    }
+  }
+
+  var byteCount: Int { parts.last?.range.upperBound ?? 0 }
+  var inlineBytes: [UInt8] { parts.flatMap(\.segment.inlineBytes) }
+
+  func read(_ range: Range<Int>) throws(TaskFailure) -> [UInt8] {
+    var block = [UInt8](repeating: 0, count: range.count)
+    for part in parts where part.range.overlaps(range) {
+      let shared = part.range.clamped(to: range)
+      let offset = shared.lowerBound - part.range.lowerBound
+      let target = shared.lowerBound - range.lowerBound..<shared.upperBound - range.lowerBound
+      switch part.segment {
+      case .bytes(let bytes): block.replaceSubrange(target, with: bytes[offset..<offset + shared.count])
+      case .file(let stored):
+        let isUnchanged = try withOpen(stored) { file throws(FileError) in
+          try Self.fill(&block, target, from: file, at: offset) ? try Version(of: file) == part.version : false
+        }
+        guard isUnchanged else { throw TaskFailure(.internal, "'\(stored.path)' changed during its upload") }
+      }
+    }
+    return block
+  }
+
+  /// False if the file ends first.
+  private static func fill(_ block: inout [UInt8], _ target: Range<Int>, from file: OpenFile, at offset: Int)
+    throws(FileError) -> Bool
+  {
+    var done = 0
+    while done < target.count {
+      let count = block.withUnsafeMutableBytes {
+        pread(
+          file.descriptor, $0.baseAddress?.advanced(by: target.lowerBound + done), target.count - done, offset + done)
+      }
+      if count == 0 { return false }
+      if count > 0 || errno != EINTR { done += try FileError.check(count) }
+    }
+    return true
+  }
+
+  private func withOpen<Value>(_ stored: StoredFile, _ body: (OpenFile) throws(FileError) -> Value) throws(TaskFailure)
+    -> Value
+  {
+    func failure(_ code: TaskFailure.Code, _ cause: String) -> TaskFailure {
+      let message = "\(stored.pointer): cannot upload '\(stored.path.prefix(300))': \(cause)"
+      return TaskFailure(code, message, mayHaveTakenEffect: false, pointer: code == .internal ? nil : stored.pointer)
+    }
+    guard let store = stores.readable[stored.store] else {
+      throw failure(.badArguments, "this node may not read that store; start it with --read-store \(stored.store)=DIR")
+    }
+    let file: OpenFile
+    do { file = try store.open(stored.path) } catch {
+      throw failure(error.isTransient ? .internal : .badArguments, error.cause)
+    }
+    do { return try body(file) } catch { throw failure(.internal, error.text) }
+  }
+}

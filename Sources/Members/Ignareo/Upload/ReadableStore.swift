@@ -1,0 +1,80 @@
+internal import Glibc
+
+/// The files that tasks may upload under one store name. Its methods block.
+///
+/// Only what an operator or a command wrote may contain `..` or a symbolic link. The rest of a path is opened one
+/// component at a time, so no concurrent rename can lead it outside.
+package struct ReadableStore: Sendable {
+  package enum Grant: Sendable {
+    /// All files below it, by relative path.
+    case directory(String)
+    case file(String)
+    /// The paths that begin and end so, below the directory of `prefix`.
+    case pattern(prefix: String, suffix: String)
+  }
+
+  package struct Unreadable: Error {
+    package let cause: String
+    /// Whether the node is at fault, and not the path.
+    var isTransient = false
+  }
+
+  private static let slash = UInt8(ascii: "/")
+  /// Opening a named pipe must not wait for its writer.
+  private static let fileFlags = O_RDONLY | O_NONBLOCK | O_NOCTTY
+
+  private let grants: [Grant]
+
+  package init(_ grants: [Grant]) { self.grants = grants }
+
+  package func check(_ path: String) throws(Unreadable) { _ = try open(path) }
+
+  func open(_ path: String) throws(Unreadable) -> OpenFile {
+    guard !path.isEmpty, !path.utf8.contains(0), path.utf8.count < PATH_MAX else {
+      throw Unreadable(cause: "the path is empty or invalid")
+    }
+    var failure = Unreadable(cause: "the command does not name it")
+    for grant in grants {
+      do {
+        guard let file = try Self.open(Array(path.utf8), by: grant) else { continue }
+        if try file.status().st_mode & S_IFMT == S_IFREG { return file }
+        failure = Unreadable(cause: "it is not a regular file")
+      } catch let error as FileError {
+        failure = Unreadable(
+          cause: error.text, isTransient: [EMFILE, ENFILE, ENOMEM, EIO, ESTALE].contains(error.code))
+      } catch { failure = error as? Unreadable ?? failure }
+    }
+    throw failure
+  }
+
+  /// Nil if the grant is for other paths.
+  private static func open(_ path: [UInt8], by grant: Grant) throws -> OpenFile? {
+    switch grant {
+    case .file(let name): return path.elementsEqual(name.utf8) ? try OpenFile(name, fileFlags, followsLink: true) : nil
+    case .directory(let root):
+      guard path.first != slash else { throw Unreadable(cause: "the path must be relative to the store") }
+      return try open(path[...], below: root)
+    case .pattern(let prefix, let suffix):
+      guard path.starts(with: prefix.utf8), path.reversed().starts(with: suffix.utf8.reversed()) else { return nil }
+      guard !prefix.isEmpty || path.first != slash else {
+        throw Unreadable(cause: "a cell's path must be relative; to allow any file, write a / before the placeholder")
+      }
+      let end = path[..<prefix.utf8.count].lastIndex(of: slash).map { $0 + 1 } ?? 0
+      return try open(path[end...], below: String(decoding: path[..<end], as: UTF8.self) + ".")
+    }
+  }
+
+  private static func open(_ path: ArraySlice<UInt8>, below root: String) throws -> OpenFile {
+    let names = path.split(separator: slash).map { String(decoding: $0, as: UTF8.self) }
+    guard !names.contains("..") else { throw Unreadable(cause: "'..' could leave the readable directory") }
+    var current = try OpenFile(root, O_RDONLY | O_DIRECTORY, followsLink: true)
+    for name in names {
+      do throws(FileError) { current = try OpenFile(name, in: current, fileFlags) } catch {
+        guard error.code == ELOOP else { throw error }
+        throw Unreadable(
+          cause: "'\(name)' is a symbolic link, which could leave the readable directory; use its target")
+      }
+    }
+    return current
+  }
+}
