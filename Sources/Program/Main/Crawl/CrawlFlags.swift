@@ -25,8 +25,9 @@ enum CrawlFlags {
 
   /// Those of `run` that concern input files, or requests other than a page's.
   private static let withheld = Set(
-    SourcePlan.flags.map(\.name).filter { $0 != "dry-run" } + [
+    SourcePlan.flags.map(\.name).filter { $0 != "dry-run" } + CurlFlags.bodyNames + [
       "method", "keep-columns", "skip-invalid", "open", "results-to", "rows", "next", "next-while", "max-pages",
+      "next-total", "curl", "read-store", "sha256",
     ])
 
   static let flags = own + RunPlan.flags.filter { !withheld.contains($0.name) }

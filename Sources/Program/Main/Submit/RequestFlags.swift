@@ -1,6 +1,8 @@
 import Clockwork
+import Fetch
 import Flags
 import HTTP
+import Ignareo
 import JSON
 import Loop
 
@@ -19,31 +21,50 @@ struct RequestFlags: Sendable {
         "at", .value("TIME"), "start no earlier than 12:00:00 (local) or an RFC 3339 time", isFromEnvironment: false),
       Flag("save", .value("PATH"), "stream each body to a file: DIR/, 'img/{{name}}' or s3://bucket/prefix/"),
       Flag(
+        "sha256", .value("'{{COLUMN}}'"), "with --save: the checksum that each file must have", isFromEnvironment: false
+      ),
+      Flag(
         "store", .value("NAME"), "with --save on a cluster: a store that its nodes declare", isFromEnvironment: false),
       Flag(
         "extract", .repeated("'NAME=SELECTOR'"),
         "a field by CSS selector, instead of the body: 'title=h1::text', or a list: 'links[]=a::attr(href)'"),
-    ] + PagingFlags.flags
+      OAuthFlag.flag, ReadableFiles.flag,
+    ] + CurlFlags.flags + PagingFlags.flags
 
   /// A partial task; nil if no flag is given.
   let overrides: JSONValue?
+  /// A partial task for what the template or task does not set.
+  let defaults: JSONValue?
+  /// The task of `--curl`.
+  let template: JSONValue?
   let startAt: Timestamp?
   let save: SavePattern?
   let paginates: Bool
   /// Why these flags do not suit an input that has only flows; nil if they do.
   let flowConflict: String?
+  /// Nil on a cluster.
+  private let files: ReadableFiles?
 
   init(_ flags: ScannedFlags, isEmbedded: Bool) throws(UsageError) {
     let (attempts, timeout) = (try flags.integer("attempts", in: 1...1_000), try flags.seconds("timeout"))
     if timeout == .zero { throw flags.error("timeout", "must be more than 0") }
     let headers = try Self.headers(flags)
+    let curl = try CurlFlags(
+      flags, contentType: headers.first { $0.name.lowercased() == "content-type" }?.values.last,
+      store: ReadableFiles.store(flags, isEmbedded: isEmbedded))
+    files = isEmbedded ? try ReadableFiles(flags, uploads: curl.uploads) : nil
+    (template, defaults) = (curl.template, Self.defaults(flags, curl.request))
+    let oauth = try OAuthFlag.argument(flags)
+    if oauth != nil, flags.has("user") { throw flags.error("user", "cannot be used with --oauth2") }
     let save = try SavePattern(flags, isEmbedded: isEmbedded, keepsBody: PagingFlags.defaults(flags) != nil)
     let (extract, next) = (try ExtractFlag.argument(flags), try PagingFlags.argument(flags))
     paginates = next != nil
     if paginates, save?.isDirectory == false {
       throw flags.error("save", "needs a directory with --next, such as pages/")
     }
-    flowConflict = ["extract", "next", "method"].first(where: flags.isOnCommandLine).map {
+    flowConflict = (["extract", "next", "method", "user", "oauth2"] + CurlFlags.bodyNames).first(
+      where: flags.isOnCommandLine
+    ).map {
       "--\($0) has no meaning for a flow, whose steps choose their methods, extract fields and repeat requests"
     }
     let startAt = try flags.text("at").map { text throws(UsageError) in
@@ -59,12 +80,9 @@ struct RequestFlags: Sendable {
       if let save { args.member("save", save.argument) }
       if let extract { args.member("extract", extract) }
       args.member("next", ifPresent: next)
-      guard !headers.isEmpty else { return }
-      args.object("headers") { object in
-        for (name, values) in headers {
-          if values.count == 1 { object.member(name, values[0]) } else { object.member(name, values) }
-        }
-      }
+      args.member("auth", ifPresent: oauth)
+      curl.request.arguments.forEachMember { args.member($0.string, $1) }
+      args.member("headers", ifPresent: CurlRequest.object(Self.grouped(headers + curl.request.headers)))
     }
     let task = JSONValue.object { task in
       if let attempts { task.member("attempts", attempts) }
@@ -74,6 +92,16 @@ struct RequestFlags: Sendable {
     }
     (overrides, self.startAt, self.save) = (task.members?.isEmpty == false ? task : nil, startAt, save)
   }
+
+  /// Creates the directory of `--save`.
+  func embeddedStores() throws -> Stores {
+    var locations: [(key: String, value: String)] = []
+    if let save, let location = save.location { locations.append((save.store, location)) }
+    return try Stores(locations, readable: files?.stores ?? [:])
+  }
+
+  /// Fails if the embedded node could not read a file that the task uploads.
+  func checkFiles(ofTask task: JSONValue) throws(Failure) { try files?.check(task) }
 
   /// Says when the tasks will start, so that a time on the wrong day is noticed.
   var startNote: String? {
@@ -85,21 +113,30 @@ struct RequestFlags: Sendable {
     }
   }
 
+  private static func defaults(_ flags: ScannedFlags, _ request: CurlRequest) -> JSONValue? {
+    let paging = PagingFlags.defaults(flags)
+    guard let implied = request.implied else { return paging }
+    return (paging ?? .null).setting("args", to: implied.appending(membersOf: paging?["args"] ?? .null))
+  }
+
   /// Errors do not quote a header, which may hold a key.
   private static func headers(_ flags: ScannedFlags) throws(UsageError) -> [(name: String, values: [String])] {
-    var headers: [(name: String, values: [String])] = []
-    for text in flags.texts("header") {
+    try flags.texts("header").map { text throws(UsageError) in
       guard let colon = text.firstIndex(of: ":"), case let name = String(text[..<colon]), HTTPHeaders.isName(name)
       else {
         throw flags.error("header", "must have the form 'Name: value', in quotes")
       }
-      let value = String(text[text.index(after: colon)...].drop { $0 == " " })
-      if let index = headers.firstIndex(where: { $0.name.lowercased() == name.lowercased() }) {
-        headers[index].values.append(value)
+      return (name, [String(text[text.index(after: colon)...].drop { $0 == " " })])
+    }
+  }
+
+  private static func grouped(_ headers: [(name: String, values: [String])]) -> [(name: String, values: [String])] {
+    headers.reduce(into: []) { groups, header in
+      if let index = groups.firstIndex(where: { $0.name.lowercased() == header.name.lowercased() }) {
+        groups[index].values += header.values
       } else {
-        headers.append((name, [value]))
+        groups.append(header)
       }
     }
-    return headers
   }
 }

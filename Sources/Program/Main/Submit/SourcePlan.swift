@@ -6,9 +6,6 @@ import Tables
 
 /// Where tasks come from, and what is to be made of them.
 struct SourcePlan: Sendable {
-  /// The longest task has a megabyte.
-  private static let templateBytes = 1 << 20
-
   /// nil where the command line holds the one task.
   private let file: String?
   private let task: JSONValue?
@@ -22,6 +19,7 @@ struct SourcePlan: Sendable {
     Flag("format", .value("F"), "input format: auto (default), tasks, urls, csv, tsv or rows (JSON)"),
     Flag(
       "no-headings", .toggle, "the table has no header row; its columns are {{1}}, {{2}} and so on"),
+    Flag("sheet", .value("NAME"), "the worksheet of an .xlsx file (default: the first visible one)"),
     EncodingChoice.flag,
     Flag("dry-run", .toggle, "print the first tasks and the plan, and send nothing"),
   ]
@@ -35,32 +33,39 @@ struct SourcePlan: Sendable {
         "arg", .repeated("K=V"), "with --task: an argument; numbers, true, false, {…} and […] are JSON"),
     ] + fileFlags
 
-  /// - Parameter file: the operand, if there is one.
-  init(_ flags: ScannedFlags, file: String?) throws(UsageError) {
+  /// - Parameters:
+  ///   - file: the operand, if there is one.
+  ///   - curl: the task of `--curl`.
+  init(_ flags: ScannedFlags, file: String?, curl: JSONValue? = nil) throws(UsageError) {
     var order = TaskMaker.Order()
     order.format = try flags.choice("format", of: FileFormat.self) ?? .auto
+    order.sheet = flags.text("sheet")
     order.hasNoHeadings = flags.has("no-headings")
-    order.template = try Self.template(flags)
-    guard file != nil || flags.has("task") else { throw UsageError(origin: "FILE", why: "is missing") }
+    order.template = try Self.template(flags, curl: curl)
+    guard file != nil || flags.has("task") || curl != nil else { throw UsageError(origin: "FILE", why: "is missing") }
     if file == nil, order.template?.hasPlaces == true {
-      throw flags.error("arg", "has a {{placeholder}}, but there is no FILE with rows to fill it")
+      throw flags.error(
+        curl == nil ? "arg" : "curl", "has a {{placeholder}}, but there is no FILE with rows to fill it")
     }
     if order.format == .tasks, order.template != nil {
       throw flags.error("format", "tasks cannot be used with --template or --task: they are already complete")
     }
-    task = order.template?.task
+    // Without rows, nothing else removes the escapes of literal braces.
+    task =
+      curl.map { JSONValue(trusted: Array($0.text.replacing(#"\\{{"#, with: "{{").utf8)[...]) } ?? order.template?.task
     if file == nil { order.template = nil }
     (self.file, self.order, isDryRun) = (file, order, flags.has("dry-run"))
     recoding = try EncodingChoice.stream(flags)
   }
 
   /// For `submit` and `run`, whose operands are one file or any number of URLs.
-  init(_ flags: ScannedFlags, overrides: JSONValue?) throws(UsageError) {
+  init(_ flags: ScannedFlags, request: RequestFlags, isEmbedded: Bool) throws(UsageError) {
     let areURLs = !flags.operands.isEmpty && flags.operands.allSatisfy { $0.contains("://") && access($0, F_OK) != 0 }
     if !areURLs { try flags.expectOperands(atMost: 1) }
-    try self.init(flags, file: flags.operands.first.flatMap { $0.isEmpty ? nil : $0 })
-    (order.overrides, order.keepsColumns) = (overrides, flags.has("keep-columns"))
-    (order.skipsInvalid, order.defaults) = (flags.has("skip-invalid"), PagingFlags.defaults(flags))
+    try self.init(flags, file: flags.operands.first.flatMap { $0.isEmpty ? nil : $0 }, curl: request.template)
+    (order.overrides, order.keepsColumns) = (request.overrides, flags.has("keep-columns"))
+    if isEmbedded { order.overrides = SaveJob.marking(request.overrides, template: task, flags) }
+    (order.skipsInvalid, order.defaults) = (flags.has("skip-invalid"), request.defaults)
     if areURLs { (urls, order.format) = (flags.operands, .urls) }
   }
 
@@ -68,6 +73,7 @@ struct SourcePlan: Sendable {
   init(items flags: ScannedFlags, file: String) throws(UsageError) {
     var order = TaskMaker.Order()
     order.format = try flags.choice("format", of: FileFormat.self) ?? .auto
+    order.sheet = flags.text("sheet")
     (order.makesItems, order.hasNoHeadings) = (true, flags.has("no-headings"))
     task = nil
     (self.file, self.order, isDryRun) = (file, order, flags.has("dry-run"))
@@ -80,7 +86,14 @@ struct SourcePlan: Sendable {
     return InputFile(holding: (task?.line ?? "").utf8, name: "the command line")
   }
 
-  private static func template(_ flags: ScannedFlags) throws(UsageError) -> RowTemplate? {
+  private static func template(_ flags: ScannedFlags, curl: JSONValue?) throws(UsageError) -> RowTemplate? {
+    if let curl {
+      for flag in ["template", "task"] where flags.has(flag) {
+        throw flags.error(flag, "cannot be used with --curl, which defines the task")
+      }
+      let arguments = try flags.pairs("arg").reduce(curl["args"]) { $0?.setting($1.key, to: argument($1.value)) }
+      return try template(curl.setting("args", to: arguments), "curl", flags)
+    }
     if let text = flags.text("template") {
       for flag in ["task", "arg"] where flags.has(flag) {
         throw flags.error(flag, "cannot be used with --template, which defines the whole task")
@@ -125,20 +138,8 @@ struct SourcePlan: Sendable {
   }
 
   private static func contents(of path: String, _ flags: ScannedFlags) throws(UsageError) -> [UInt8] {
-    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-    defer { if descriptor >= 0 { close(descriptor) } }
-    var bytes: [UInt8] = []
-    while descriptor >= 0, bytes.count <= templateBytes {
-      var got = 0
-      bytes += [UInt8](unsafeUninitializedCapacity: 64 << 10) { buffer, count in
-        got = read(descriptor, buffer.baseAddress, buffer.count)
-        count = max(0, got)
-      }
-      if got == 0 { return bytes }
-      if got < 0 { break }
+    try TemplateFile.read(path) { cause, _ in
+      flags.error("template", "'\(Table.printable(path))' is neither a JSON object nor a readable file: \(cause)")
     }
-    let cause = bytes.count > templateBytes ? "it exceeds 1 MiB" : String(cString: strerror(errno))
-    throw flags.error(
-      "template", "'\(Table.printable(path))' is neither a JSON object nor a readable file: \(cause)")
   }
 }

@@ -52,7 +52,7 @@ struct SubmitPlan: Sendable {
     throws(UsageError)
   {
     request = try RequestFlags(flags, isEmbedded: isEmbedded)
-    source = try SourcePlan(flags, overrides: request.overrides)
+    source = try SourcePlan(flags, request: request, isEmbedded: isEmbedded)
     if let conflict = request.flowConflict, (source.order.template?.task).flatMap(FetchKind.init) == .flow {
       throw UsageError(conflict)
     }

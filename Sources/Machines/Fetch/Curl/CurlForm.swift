@@ -1,0 +1,90 @@
+import JSON
+
+/// The arguments `form` and `files` that curl's `--form` options make.
+struct CurlForm {
+  private static let attributes = ["type", "filename", "headers", "encoder"]
+
+  private var fields: [(name: String, value: String)] = []
+  private var parts: [JSONValue] = []
+
+  init(_ options: [CurlOption], _ files: inout CurlFiles) throws(CurlError) {
+    for option in options {
+      guard let (name, value) = OptionText(try option.text()).cut(at: "=") else {
+        throw CurlError("-F must have the form NAME=VALUE or NAME=@FILE")
+      }
+      if option.name == "form-string" {
+        add(name, text: value.text, [:])
+      } else if let rest = value.after("@") ?? value.after("<") {
+        var (path, attributes) = try Self.split(rest)
+        if value.after("<") != nil {
+          attributes["filename"] = ""
+          attributes["type"] = attributes["type"] ?? ""
+        }
+        parts.append(Self.part(name, attributes).setting("file", to: try files.upload(path)))
+      } else {
+        let (text, attributes) = try Self.split(value)
+        add(name, text: text.text, attributes)
+      }
+    }
+  }
+
+  var arguments: [(name: String, value: JSONValue)] {
+    [
+      ("form", .object { for (name, value) in fields { $0.member(name, value) } }),
+      ("files", .writing { $0.array { for part in parts { $0.value(part) } } }),
+    ]
+  }
+
+  /// `form` is sent first, so later fields become parts to keep their order.
+  private mutating func add(_ name: OptionText, text: String, _ attributes: [String: String]) {
+    let key = name.text
+    if parts.isEmpty, attributes.isEmpty, !name.hasPlaceholders, !fields.contains(where: { $0.name == key }) {
+      return fields.append((key, text))
+    }
+    let defaults = ["filename": "", "type": attributes["filename"].flatMap(UploadedFile.type) ?? ""]
+    parts.append(Self.part(name, defaults.merging(attributes) { $1 }).setting("text", to: .string(text)))
+  }
+
+  private static func part(_ name: OptionText, _ attributes: [String: String]) -> JSONValue {
+    .object {
+      $0.member("name", name.text)
+      $0.member("filename", ifPresent: attributes["filename"])
+      $0.member("type", ifPresent: attributes["type"])
+    }
+  }
+
+  /// `value;type=…;filename=…`
+  private static func split(_ text: OptionText) throws(CurlError) -> (OptionText, [String: String]) {
+    var rest = text.trimmed.tokens
+    let value = word(&rest)
+    var attributes: [String: String] = [:]
+    while let (name, after) = attribute(at: rest) {
+      guard name == "type" || name == "filename" else { throw CurlError("-F does not support ;\(name)=; remove it") }
+      rest = after.tokens
+      attributes[name] = word(&rest).text
+    }
+    return (value, attributes)
+  }
+
+  private static func attribute(at tokens: ArraySlice<OptionText.Token>) -> (String, OptionText)? {
+    guard let text = OptionText(tokens: tokens).after(";")?.trimmed else { return nil }
+    return attributes.lazy.compactMap { name in text.after(name + "=").map { (name, $0) } }.first
+  }
+
+  /// Up to the next attribute, and without the double quotes around it.
+  private static func word(_ rest: inout ArraySlice<OptionText.Token>) -> OptionText {
+    let (quote, backslash) = (OptionText.Token.scalar("\""), OptionText.Token.scalar("\\"))
+    var (inside, tail) = ([OptionText.Token](), rest.first == quote ? rest.dropFirst() : [])
+    while let token = tail.popFirst() {
+      if token == quote {
+        guard tail.isEmpty || attribute(at: tail) != nil else { break }
+        rest = tail
+        return OptionText(tokens: inside[...])
+      }
+      inside.append(token == backslash && (tail.first == quote || tail.first == backslash) ? tail.removeFirst() : token)
+    }
+    let end = rest.indices.first { attribute(at: rest[$0...]) != nil } ?? rest.endIndex
+    defer { rest = rest[end...] }
+    return OptionText(tokens: rest[..<end])
+  }
+}

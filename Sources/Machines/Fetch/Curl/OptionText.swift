@@ -1,0 +1,78 @@
+/// The value of a curl option, in which each `{{placeholder}}` is one token.
+///
+/// Options are parsed before cells are filled in, so neither a cell nor a heading can act as curl's syntax.
+package struct OptionText {
+  enum Token: Equatable {
+    case scalar(Unicode.Scalar)
+    /// `\{{`
+    case braces
+    /// Without its braces.
+    case placeholder(String)
+
+    var isPlaceholder: Bool { if case .placeholder = self { true } else { false } }
+
+    var text: String {
+      switch self {
+      case .scalar(let scalar): String(scalar)
+      case .braces: "\\{{"
+      case .placeholder(let inside): "{{\(inside)}}"
+      }
+    }
+
+    /// Adds a function to a placeholder that does not end with it or with `alternative`.
+    func applying(_ function: String, unless alternative: String) -> String {
+      guard case .placeholder(let inside) = self else { return text }
+      let last = inside.split(separator: "|").dropFirst().last?.filter { $0 != " " }
+      return last == function || last == alternative ? text : "{{\(inside)|\(function)}}"
+    }
+  }
+
+  private static let longestPlaceholder = 1_000
+
+  let tokens: ArraySlice<Token>
+
+  init(tokens: ArraySlice<Token>) { self.tokens = tokens }
+
+  init(_ text: String) {
+    var (tokens, rest) = ([Token](), Array(text.unicodeScalars)[...])
+    while let scalar = rest.popFirst() {
+      if scalar == "\\", rest.starts(with: ["{", "{"]) {
+        tokens.append(.braces)
+        rest.removeFirst(2)
+      } else if scalar == "{", rest.first == "{", rest.dropFirst().first != "{",
+        let end = rest.prefix(Self.longestPlaceholder).firstRange(of: ["}", "}"])
+      {
+        tokens.append(.placeholder(String(String.UnicodeScalarView(rest[..<end.lowerBound].dropFirst()))))
+        rest = rest[end.upperBound...]
+      } else {
+        tokens.append(.scalar(scalar))
+      }
+    }
+    self.tokens = tokens[...]
+  }
+
+  var text: String { tokens.map(\.text).joined() }
+  package var hasPlaceholders: Bool { tokens.contains(where: \.isPlaceholder) }
+  /// What precedes the first placeholder, and what follows the last, without escapes.
+  package var literalPrefix: String { Self.literal(tokens.prefix { !$0.isPlaceholder }) }
+  package var literalSuffix: String { Self.literal(tokens.reversed().prefix { !$0.isPlaceholder }.reversed()) }
+
+  var trimmed: OptionText { OptionText(tokens: tokens.drop { if case .scalar(..." ") = $0 { true } else { false } }) }
+
+  /// Nil unless it begins with `prefix`.
+  func after(_ prefix: String) -> OptionText? {
+    let prefix = prefix.unicodeScalars.map(Token.scalar)
+    return tokens.starts(with: prefix) ? OptionText(tokens: tokens.dropFirst(prefix.count)) : nil
+  }
+
+  /// At the first separator; nil if there is none.
+  func cut(at separator: Unicode.Scalar) -> (before: OptionText, after: OptionText)? {
+    tokens.firstIndex(of: .scalar(separator)).map {
+      (OptionText(tokens: tokens[..<$0]), OptionText(tokens: tokens[($0 + 1)...]))
+    }
+  }
+
+  private static func literal(_ tokens: some Sequence<Token>) -> String {
+    tokens.map { $0 == .braces ? "{{" : $0.text }.joined()
+  }
+}

@@ -1,0 +1,63 @@
+import Fetch
+import Flags
+import JSON
+
+/// `--curl`, and the options of curl that are also flags.
+struct CurlFlags {
+  static let flags =
+    [
+      Flag(
+        "curl", .value("COMMAND|@FILE"), "a curl command as the template, such as a browser's Copy as cURL",
+        isFromEnvironment: false)
+    ] + options
+  /// Those that give a request a body.
+  static let bodyNames = ["data", "data-binary", "form", "upload-file"]
+
+  // `IGNAREO_DATA` is the coordinator's directory.
+  private static let options = [
+    Flag(
+      "data", .repeated("DATA"), "POST a form or JSON: 'id={{id}}', or @FILE", short: "d", isFromEnvironment: false),
+    Flag("data-binary", .repeated("DATA"), "like --data, but @FILE is streamed unchanged", isFromEnvironment: false),
+    Flag(
+      "form", .repeated("NAME=VALUE"), "POST a multipart field, or a file: 'photo=@img/{{name}}'", short: "F",
+      isFromEnvironment: false),
+    Flag("upload-file", .value("FILE"), "PUT a file: 'img/{{name}}'", short: "T", isFromEnvironment: false),
+    Flag("user", .value("USER:PASSWORD"), "basic authentication", short: "u", isFromEnvironment: false),
+    Flag("cookie", .repeated("NAME=VALUE"), "a cookie to send", short: "b", isFromEnvironment: false),
+  ]
+
+  /// That of `--curl`.
+  let template: JSONValue?
+  /// That of the other flags.
+  let request: CurlRequest
+  let uploads: [OptionText]
+
+  /// - Parameter contentType: from `--header`.
+  init(_ flags: ScannedFlags, contentType: String?, store: String?) throws(UsageError) {
+    var files = CurlFiles(store: store, contents: Self.contents)
+    var command: CurlRequest?
+    if let text = flags.text("curl") {
+      do throws(CurlError) {
+        let bytes = text.hasPrefix("@") ? try Self.contents(of: String(text.dropFirst())) : Array(text.utf8)
+        command = try CurlRequest(CurlOption.parse(command: bytes), contentType: contentType, files: &files)
+      } catch { throw flags.error("curl", Table.printable(error.message)) }
+    }
+    if flags.has("data"), flags.has("data-binary") { throw flags.error("data", "cannot be used with --data-binary") }
+    if command?.implied != nil, let name = Self.bodyNames.first(where: flags.has) {
+      throw flags.error(name, "cannot be used with a --curl command that has a body; edit that one")
+    }
+    let options = Self.options.flatMap { flag in flags.texts(flag.name).map { CurlOption(flag.name, $0.utf8) } }
+    do throws(CurlError) {
+      request = try CurlRequest(options, contentType: contentType ?? command?["content-type"]?.last, files: &files)
+    } catch { throw UsageError(Table.printable(error.message)) }
+    (template, uploads) = (command?.task, files.paths)
+    for text in flags.texts("user") { CommandLineWiper.wipe(text) }
+  }
+
+  private static func contents(of path: String) throws(CurlError) -> [UInt8] {
+    try TemplateFile.read(path == "-" ? "/dev/stdin" : path) { cause, isTooLarge in
+      CurlError(
+        "cannot read '\(path)': \(cause)\(isTooLarge ? "; --data-binary @FILE streams a body of any size" : "")")
+    }
+  }
+}
