@@ -25,6 +25,11 @@ func fuzzDownloads(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     require(S3Document(Array("<A>\(S3Document.escaped(text))</A>".utf8))["A"] == text, "escaping changes a text")
   }
   require(AWSProfile(named: "default", in: bytes)["region"]?.utf8.contains(10) != true, "a setting spans lines")
+  if let words = CommandWords.split(text) {
+    let escaped = words.map { "''" + $0.unicodeScalars.map { "\\\($0)" }.joined() }
+    require(CommandWords.split(escaped.joined(separator: " ")) == words, "escaping changes a command")
+  }
+  _ = FileKind(bytes)
   return 0
 }
 

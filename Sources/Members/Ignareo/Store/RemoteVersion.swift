@@ -6,6 +6,9 @@ struct RemoteVersion: Sendable, Equatable {
   let validator: String?
   /// Of the whole file.
   let length: Int?
+  /// They describe the bytes as they are saved, for a store that keeps such headers.
+  var contentType: String?
+  var contentEncoding: String?
 
   /// Whether a 206 response continues this version at `offset`. Some servers ignore `If-Range`.
   func isContinued(by headers: HTTPHeaders, at offset: Int) -> Bool {

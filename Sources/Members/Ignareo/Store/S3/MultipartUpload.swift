@@ -9,20 +9,32 @@ internal import Net
 final class MultipartUpload: @unchecked Sendable {
   private let client: S3Client
   private let target: SaveTarget
-  private let key: S3Key
+  private let key: String
+  private let metadata: [String: String]
   private let query: String
   private var parts: [(etag: String, md5: [UInt8]?)] = []
   private var sending: Task<Void, any Error>?
 
   /// - Parameter length: of the whole file, if known.
-  init(_ target: SaveTarget, length: Int?, _ client: S3Client) async throws {
-    (self.client, self.target) = (client, target)
-    key = try await S3Key.choose(for: target, client)
-    if case .foreign(let occupant) = key.state, let length, occupant.length != length { throw target.conflict }
-    let request = S3Store.Request(
-      method: "POST", key: key.path, query: "uploads=", headers: [S3Key.ownerHeader: target.owner.id])
+  init(_ target: SaveTarget, length: Int?, metadata: [String: String], _ client: S3Client) async throws {
+    (self.client, self.target, self.metadata) = (client, target, metadata)
+    key = try await Self.chooseKey(for: target, length: length, client)
+    let request = S3Store.Request(method: "POST", key: key, query: "uploads=", headers: metadata)
     let response = try await client.send(request, requiring: "UploadId")
     query = "uploadId=\(PercentEncoding.encoded(S3Document(response.body)["UploadId"] ?? ""))"
+  }
+
+  /// The first derived name that is available, or the explicit path unless another file is surely there.
+  private static func chooseKey(for target: SaveTarget, length: Int?, _ client: S3Client) async throws -> String {
+    for path in try await S3Key.candidates(for: target, client) {
+      let isClaimed = client.store.keys.claim(path, for: target)
+      switch try await S3Key.look(at: path, for: target, client) {
+      case .own: return path
+      case .free, .hidden: if isClaimed { return path }
+      case .foreign(let occupant): if !target.path.isDerived, length == nil || occupant.length == length { return path }
+      }
+    }
+    throw target.conflict
   }
 
   /// Waits for the previous part, and starts this one.
@@ -33,7 +45,7 @@ final class MultipartUpload: @unchecked Sendable {
     }
     sending = client.runner.loop.spawn { [self] in
       let query = "partNumber=\(parts.count + 1)&\(query)"
-      let response = try await client.send(part.request(key: key.path, query: query))
+      let response = try await client.send(part.request(key: key, query: query))
       parts.append((response.headers["etag"] ?? "", part.md5))
       withExtendedLifetime(part) {}
     }
@@ -47,29 +59,21 @@ final class MultipartUpload: @unchecked Sendable {
     }
     let body = Array("<CompleteMultipartUpload>\(list.joined())</CompleteMultipartUpload>".utf8)
     let etag = Digest.md5(parts.flatMap { $0.md5 ?? [] }).map { "\(Digest.hex($0))-\(parts.count)" }
-    var key = key
-    for _ in 0..<StoreLimits.keyRaces {
-      if key.occupant?.has(sha256: sha256, etag: etag) == true {
-        await abort()
-        return key.path
-      }
-      guard let condition = key.condition else {
-        throw target.path.isDerived ? S3Upload.KeyWasTaken() : target.conflict
-      }
-      let request = S3Store.Request(method: "POST", key: key.path, query: query, headers: condition, body: body)
-      // 404 may mean that an earlier try completed the upload and its response was lost.
-      let response = try await client.send(request, tolerating: [404, 409, 412], requiring: "ETag")
-      if response.status / 100 == 2 { return key.path }
-      key = try await S3Key.look(at: key.path, for: target, client)
+    let commit = S3Commit(
+      request: S3Store.Request(method: "POST", key: key, query: query, body: body), sha256: sha256, etag: etag,
+      metadata: metadata, target: target, client: client)
+    switch try await commit.run(onUnneeded: abort) {
+    case .stored: return key
+    case .taken where !target.path.isDerived: throw target.conflict
+    case .taken, .contended: throw S3Upload.KeyWasTaken()
     }
-    throw S3Upload.KeyWasTaken()
   }
 
   /// S3 bills for the parts of an upload until it is completed or aborted.
   func abort() async {
     sending?.cancel()
     _ = await sending.take()?.result
-    await client.sendCleanup(S3Store.Request(method: "DELETE", key: key.path, query: query))
+    await client.sendCleanup(S3Store.Request(method: "DELETE", key: key, query: query))
   }
 
   private func finishSending() async throws {

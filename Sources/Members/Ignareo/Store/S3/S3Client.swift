@@ -17,26 +17,36 @@ struct S3Client: Sendable {
   /// - Parameters:
   ///   - tolerated: error statuses that the caller handles.
   ///   - element: a successful response without this XML element was cut off, and is retried.
+  ///   - beforeRetry: throws if the request must not be sent again.
   func send(
-    _ request: S3Store.Request, tolerating tolerated: Set<Int> = [], requiring element: String? = nil
+    _ request: S3Store.Request, tolerating tolerated: Set<Int> = [], requiring element: String? = nil,
+    beforeRetry: () async throws -> Void = {}
   ) async throws -> HTTPClientResponse {
     var hasReloaded = false
+    var rejected: SignatureV4.Credentials?
     var tries = 0
     while true {
       tries += 1
-      let (signed, region) = store.signed(request)
+      let credentials = try await credentials(replacing: rejected.take())
+      if tries > 1 { try await beforeRetry() }
+      let (signed, region) = store.signed(request, with: credentials)
       let failure: TaskFailure
       do throws(HTTPClientError) {
         let response = try await store.transport.fetch(signed).get()
+        // The body is the object's content, whatever it looks like.
+        if request.method == "GET", response.status / 100 == 2 { return response }
         let document = S3Document(response.body)
         let code = document.errorCode
         if response.status / 100 == 2, code == nil, element.map({ document[$0] != nil }) ?? true { return response }
         let actual = response.headers["x-amz-bucket-region"] ?? document["Region"] ?? region
         if tries < StoreLimits.s3Tries, store.adopt(region: actual, insteadOf: region) { continue }
-        if tolerated.contains(response.status), code != "NoSuchBucket" { return response }
         failure = self.failure(status: response.status, code: code ?? "", request)
-        if failure.pausesBatch, !exchange(&hasReloaded, with: true) {
-          await store.thread.run(on: runner.loop) { store.reloadCredentials() }
+        if tolerated.contains(response.status), !request.isWrite || !failure.isRetryable { return response }
+        // An expired token is a 400, and a response to HEAD has no error code.
+        if failure.pausesBatch || request.method == "HEAD" && response.status == 400,
+          !exchange(&hasReloaded, with: true)
+        {
+          rejected = credentials
           continue
         }
       } catch {
@@ -57,6 +67,12 @@ struct S3Client: Sendable {
     deadline.cancel()
   }
 
+  private func credentials(replacing rejected: SignatureV4.Credentials?) async throws -> SignatureV4.Credentials {
+    do { return try await store.credentials.credentials(replacing: rejected) } catch let error as StoreSetupError {
+      throw TaskFailure.storeFault("cannot write to \(store.location): \(error.message)")
+    }
+  }
+
   private func backOff(after tries: Int, orThrow failure: TaskFailure) async throws {
     guard tries < StoreLimits.s3Tries else { throw failure }
     try await runner.loop.sleep(for: StoreLimits.s3Backoff.pause(afterFailures: tries, using: &runner.generator))
@@ -70,7 +86,7 @@ struct S3Client: Sendable {
     return .storeFault("\(cause); check AWS_ENDPOINT_URL, AWS_REGION and AWS_CA_BUNDLE on the node")
   }
 
-  private func failure(status: Int, code: String, _ request: S3Store.Request) -> TaskFailure {
+  func failure(status: Int, code: String, _ request: S3Store.Request) -> TaskFailure {
     let cause =
       "cannot write '\(request.key)' to \(store.location): S3 responded \(status)\(code.isEmpty ? "" : " ")\(code)"
     let fix: String? =
@@ -78,6 +94,8 @@ struct S3Client: Sendable {
       case (_, "NoSuchBucket"): "create the bucket"
       case (_, "RequestTimeTooSkewed"): "set the node's clock"
       case _ where status == 507 || code.contains("Quota"): "free some space in the bucket"
+      case (403, _) where request.method == "HEAD":
+        "without conditional writes, the node's AWS credentials must be valid and allow s3:GetObject and s3:ListBucket"
       case _ where status == 401 || status == 403 || Self.credentialCodes.contains(code):
         "check the node's AWS credentials, and that they allow s3:PutObject and s3:GetObject"
       case (300..<400, _), (_, "AuthorizationHeaderMalformed"): "check AWS_REGION and AWS_ENDPOINT_URL on the node"

@@ -1,13 +1,20 @@
 internal import HTTP
 internal import Net
 
-/// The key that an upload may write, and the condition that keeps it from replacing another URL's object.
-struct S3Key {
+/// What a HEAD request shows of a key.
+enum S3Key: Equatable {
+  case free
+  /// The request was refused. Without s3:ListBucket, that is how AWS reports a missing key.
+  case hidden
+  case own(Occupant)
+  /// It must stay, so the download succeeds only if its content is identical.
+  case foreign(Occupant)
+
   static let ownerHeader = "x-amz-meta-ignareo-owner"
   static let sha256Header = "x-amz-meta-sha256"
 
   /// An object that already exists.
-  struct Occupant {
+  struct Occupant: Equatable {
     let headers: HTTPHeaders
 
     var etag: String { headers["etag"] ?? "" }
@@ -17,55 +24,30 @@ struct S3Key {
     func has(sha256: String, etag expected: String?) -> Bool {
       headers[S3Key.sha256Header] == sha256 || etag.filter { $0 != "\"" } == expected
     }
+
+    static func == (left: Occupant, right: Occupant) -> Bool { left.etag == right.etag }
   }
 
-  enum State {
-    case free
-    case own(Occupant)
-    /// It must stay, so the download succeeds only if its content is identical.
-    case foreign(Occupant)
+  /// Of the object that a write would replace.
+  var etag: String? { if case .own(let occupant) = self { occupant.etag } else { nil } }
+
+  /// The keys to try, in order. An object that the target saved under its former name keeps that name.
+  static func candidates(for target: SaveTarget, _ client: S3Client) async throws -> [String] {
+    guard let former = target.path.formerName.map(target.path.path(of:)),
+      case .own = try await look(at: former, for: target, client)
+    else { return target.path.candidates }
+    return [former] + target.path.candidates
   }
 
-  let path: String
-  let state: State
-
-  /// Nil if the key must not be written.
-  var condition: [String: String]? {
-    switch state {
-    case .free: ["if-none-match": "*"]
-    case .own(let occupant): ["if-match": occupant.etag]
-    case .foreign: nil
-    }
-  }
-
-  var occupant: Occupant? {
-    switch state {
-    case .free: nil
-    case .own(let occupant), .foreign(let occupant): occupant
-    }
-  }
-
-  /// The first derived name that is available, or the explicit path in whatever state it is.
-  static func choose(for target: SaveTarget, _ client: S3Client) async throws -> S3Key {
-    guard target.path.isDerived else { return try await look(at: target.path.candidates[0], for: target, client) }
-    for path in target.path.candidates {
-      let key = try await look(at: path, for: target, client)
-      switch key.state {
-      case .own: return key
-      case .free where client.store.claim(path, for: target.owner.id): return key
-      case .free, .foreign: continue
-      }
-    }
-    throw target.conflict
-  }
-
-  /// Looking first also protects objects on servers that ignore conditional writes.
-  static func look(at path: String, for target: SaveTarget, _ client: S3Client) async throws -> S3Key {
-    // Without s3:ListBucket, a missing key is a 403. A response to HEAD has no body, so the write explains any error.
-    let response = try await client.send(S3Store.Request(method: "HEAD", key: path), tolerating: [400, 403, 404])
-    guard response.status / 100 == 2 else { return S3Key(path: path, state: .free) }
+  /// - Parameter mayBeHidden: false makes a refusal an error. A response to HEAD has no body, so a write would explain
+  ///   that error better.
+  static func look(at path: String, for target: SaveTarget, mayBeHidden: Bool = true, _ client: S3Client) async throws
+    -> S3Key
+  {
+    let request = S3Store.Request(method: "HEAD", key: path)
+    let response = try await client.send(request, tolerating: mayBeHidden ? [400, 403, 404] : [404])
+    guard response.status / 100 == 2 else { return response.status == 404 ? .free : .hidden }
     let occupant = Occupant(headers: response.headers)
-    let isOwn = target.owner.aliases.contains(response.headers[ownerHeader] ?? "")
-    return S3Key(path: path, state: isOwn ? .own(occupant) : .foreign(occupant))
+    return target.owner.owns(response.headers[ownerHeader] ?? "") ? .own(occupant) : .foreign(occupant)
   }
 }

@@ -8,7 +8,7 @@ internal import Net
 final class S3Transport: @unchecked Sendable {
   static let shared = Result { () throws(StoreSetupError) in try S3Transport() }
 
-  private let loop: EventLoop
+  let loop: EventLoop
   private lazy var client = {
     var configuration = HTTPClientConfiguration()
     configuration.maxConnectionsPerHost = StoreLimits.s3Connections

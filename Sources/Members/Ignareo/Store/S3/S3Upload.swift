@@ -20,6 +20,7 @@ final class S3Upload: Destination, @unchecked Sendable {
   /// Set from `begin` until the first write.
   private var newVersion: RemoteVersion?
   private var length: Int?
+  private var metadata: [String: String] = [:]
   private var size = 0
   private var digest = Digest()
   private var buffer: [UInt8] = []
@@ -59,16 +60,17 @@ final class S3Upload: Destination, @unchecked Sendable {
     if size == 0, tail.count <= partBytes { (buffer, size) = (tail, tail.count) } else { try await write(tail) }
     let last = await takePart()
     let sha256 = digest.finish()
+    try target.verify(sha256: sha256)
     try await multipart?.add(last)
     let path = if let multipart { try await multipart.complete(sha256: sha256) } else { try await put(last, sha256) }
-    client.store.releaseClaims(of: target)
+    client.store.keys.releaseClaims(of: target)
     return SavedFile(path: path, bytes: size, sha256: sha256)
   }
 
   func abandon(keepingPartial: Bool) async {
     (buffer, share) = ([], nil)
     await multipart.take()?.abort()
-    client.store.releaseClaims(of: target)
+    client.store.keys.releaseClaims(of: target)
   }
 
   private func restartIfNeeded() async throws {
@@ -78,6 +80,20 @@ final class S3Upload: Destination, @unchecked Sendable {
     }
     await abandon(keepingPartial: false)
     (length, size, digest) = (version.length, 0, Digest())
+    metadata = Self.contentHeaders(of: version).merging([S3Key.ownerHeader: target.owner.id]) { $1 }
+  }
+
+  /// A header that S3 could refuse is left out. Signatures collapse whitespace, so the value has it collapsed already.
+  private static func contentHeaders(of version: RemoteVersion) -> [String: String] {
+    var headers: [String: String] = [:]
+    let type = version.contentType?.split { $0 == " " || $0 == "\t" }.joined(separator: " ") ?? ""
+    headers["content-type"] = [type, String(type.prefix { $0 != ";" && $0 != " " })].first { text in
+      text.contains("/") && text.utf8.count <= 255 && text.utf8.allSatisfy { $0 >= 0x20 && $0 < 0x7f }
+    }
+    headers["content-encoding"] = ["gzip", "br", "zstd", "deflate"].first {
+      $0 == version.contentEncoding?.lowercased()
+    }
+    return headers
   }
 
   private func takePart() async -> S3Part {
@@ -89,28 +105,30 @@ final class S3Upload: Destination, @unchecked Sendable {
   }
 
   private func sendPart() async throws {
-    if multipart == nil { multipart = try await MultipartUpload(target, length: length, client) }
+    if multipart == nil { multipart = try await MultipartUpload(target, length: length, metadata: metadata, client) }
     try await multipart?.add(await takePart())
   }
 
   /// - Returns: the key of the object.
   private func put(_ part: S3Part, _ sha256: String) async throws -> String {
     defer { withExtendedLifetime(part) {} }
-    for _ in 0..<StoreLimits.keyRaces {
-      let key = try await S3Key.choose(for: target, client)
-      let isCurrent = key.occupant?.has(sha256: sha256, etag: part.md5.map(Digest.hex)) == true
-      // An adopted object is written again, or the next account would adopt it too.
-      let isAdopted = key.condition != nil && key.occupant?.headers[S3Key.ownerHeader] != target.owner.id
-      if isCurrent, !isAdopted { return key.path }
-      guard let condition = key.condition else { throw target.conflict }
-      var request = part.request(key: key.path)
-      request.headers.merge(condition) { $1 }
-      (request.headers[S3Key.ownerHeader], request.headers[S3Key.sha256Header]) = (target.owner.id, sha256)
-      if try await client.send(request, tolerating: [409, 412]).status / 100 == 2 { return key.path }
+    for path in try await S3Key.candidates(for: target, client) {
+      var request = part.request(key: path)
+      request.headers.merge(metadata) { $1 }
+      request.headers[S3Key.sha256Header] = sha256
+      let commit = S3Commit(
+        request: request, sha256: sha256, etag: part.md5.map(Digest.hex), metadata: metadata, target: target,
+        client: client)
+      switch try await commit.run() {
+      case .stored: return path
+      case .taken: continue
+      case .contended:
+        throw TaskFailure(
+          .internal,
+          "cannot determine the owner of '\(path)' in \(client.store.location): another writer keeps changing it, or "
+            + "the node's credentials lack s3:GetObject")
+      }
     }
-    throw TaskFailure(
-      .internal,
-      "cannot determine the owner of '\(target.path.candidates[0])' in \(client.store.location): another writer keeps "
-        + "changing it, or the node's credentials lack s3:GetObject")
+    throw target.conflict
   }
 }

@@ -4,10 +4,11 @@ internal import Net
 
 /// AWS Signature Version 4, in the variant for S3: the path is signed as it is sent, without normalization.
 struct SignatureV4 {
-  struct Credentials: Sendable {
+  struct Credentials: Sendable, Equatable {
     let key: String
     let secret: String
     let token: String?
+    var expiresAt: Timestamp?
   }
 
   let credentials: Credentials

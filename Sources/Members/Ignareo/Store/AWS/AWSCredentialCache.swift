@@ -1,0 +1,96 @@
+internal import Clockwork
+internal import Loop
+
+/// A store's credentials. All uploads share one refresh, which starts before the credentials expire.
+final class AWSCredentialCache: Sendable {
+  private struct State {
+    var latest: Result<SignatureV4.Credentials, StoreSetupError>
+    var refreshAt = Instant.distantFuture
+    var refreshedAt: Instant?
+    /// Set during a refresh. Uploads wait for it at the semaphore, where they can be cancelled.
+    var refresh: (semaphore: FairSemaphore, share: FairSemaphore.Share?)?
+
+    var valid: SignatureV4.Credentials? {
+      (try? latest.get()).flatMap { $0.timeLeft ?? .seconds(1) > .zero ? $0 : nil }
+    }
+  }
+
+  private static let refreshLead = Duration.seconds(900)
+  /// Uploads that keep failing must not start a process each.
+  private static let refreshInterval = Duration.seconds(1)
+
+  private let transport: S3Transport
+  private let thread: SideThread
+  /// Guarded by: its lock.
+  private let state: Lock<State>
+
+  init(_ source: AWSSettings.CredentialSource, _ transport: S3Transport, readingOn thread: SideThread) {
+    (self.transport, self.thread) = (transport, thread)
+    var initial = State(latest: .failure(StoreSetupError("no credentials were requested yet")))
+    if case .keys(let keys) = source { initial.latest = .success(keys) }
+    state = Lock(initial)
+  }
+
+  /// - Parameter rejected: those that S3 has just refused. Their source may have been renewed or fixed.
+  /// - Throws: a `StoreSetupError`, unless the caller was cancelled.
+  func credentials(replacing rejected: SignatureV4.Credentials?) async throws -> SignatureV4.Credentials {
+    let pending: FairSemaphore? = state.withLock { state in
+      guard let valid = state.valid, valid != rejected else { return refresh(&state) }
+      if MonotonicClock.now >= state.refreshAt { _ = refresh(&state) }
+      return nil
+    }
+    _ = try await pending?.acquire(1)
+    return try state.withLock { $0.latest }.get()
+  }
+
+  private func refresh(_ state: inout State) -> FairSemaphore {
+    if let refresh = state.refresh { return refresh.semaphore }
+    let semaphore = FairSemaphore(1)
+    state.refresh = (semaphore, semaphore.acquireNow(1))
+    let pause = state.refreshedAt.map { $0 + Self.refreshInterval - MonotonicClock.now } ?? .zero
+    transport.loop.start { [self] _ in
+      if pause > .zero { try? await transport.loop.sleep(for: pause) }
+      do throws(StoreSetupError) { finish(.success(try await load())) } catch { finish(.failure(error)) }
+    }
+    return semaphore
+  }
+
+  private func load() async throws(StoreSetupError) -> SignatureV4.Credentials {
+    let source = await thread.run(on: transport.loop) {
+      Result { () throws(StoreSetupError) in try AWSSettings().credentialSource() }
+    }
+    let credentials =
+      switch try source.get() {
+      case .keys(let keys): keys
+      case .webIdentity(let identity): try await identity.credentials(transport, readingOn: thread)
+      case .process(let words): try await CredentialProcess(words).credentials(on: transport.loop)
+      }
+    guard let expiry = credentials.expiresAt, expiry <= WallClock.now else { return credentials }
+    throw StoreSetupError("the new AWS credentials expired at \(expiry.rfc3339); log in again, or set the node's clock")
+  }
+
+  private func finish(_ result: Result<SignatureV4.Credentials, StoreSetupError>) {
+    let now = MonotonicClock.now
+    // Dropping the share resumes the waiting uploads.
+    _ = state.withLock { state in
+      // After a failure, the old credentials serve until they expire.
+      if (try? result.get()) != nil || state.valid == nil { state.latest = result }
+      state.refreshedAt = now
+      state.refreshAt = state.valid?.timeLeft.map { now + max($0 / 2, $0 - Self.refreshLead) } ?? .distantFuture
+      return state.refresh.take()
+    }
+  }
+}
+
+extension SignatureV4.Credentials {
+  /// STS and `credential_process` use the same names. If the expiry is unreadable, S3's refusal causes the refresh.
+  init?(fields: (String) -> String?) {
+    guard let key = fields("AccessKeyId"), let secret = fields("SecretAccessKey"), !key.isEmpty, !secret.isEmpty,
+      case let token = fields("SessionToken") ?? "", (key + token).utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
+    else { return nil }
+    let expiry = fields("Expiration").flatMap { Timestamp(rfc3339: $0) }
+    self.init(key: key, secret: secret, token: token.isEmpty ? nil : token, expiresAt: expiry)
+  }
+
+  fileprivate var timeLeft: Duration? { expiresAt.map { WallClock.now.duration(to: $0) } }
+}

@@ -1,0 +1,41 @@
+/// One section of AWS's `credentials` or `config` file.
+struct AWSProfile {
+  private var settings: [String: String] = [:]
+
+  /// A setting that is indented under `s3 =` gets a key such as `s3.addressing_style`.
+  ///
+  /// - Parameter name: a profile's matches both `[name]` and `[profile name]`.
+  init(named name: String, kind: String = "profile", in text: [UInt8]) {
+    var isSelected = false
+    var parent: (key: String, indent: Int)?
+    for line in text.split(whereSeparator: { $0 == UInt8(ascii: "\n") || $0 == UInt8(ascii: "\r") }) {
+      let content = line.drop(while: Self.isSpace)
+      guard let first = content.first, !"#;".utf8.contains(first) else { continue }
+      if first == UInt8(ascii: "[") {
+        let section = Self.trimmed(content.dropFirst().prefix { $0 != UInt8(ascii: "]") })
+        let isPlain = section == "\(kind) \(name)" || kind == "profile" && section == name
+        (isSelected, parent) = (isPlain || CommandWords.split(section) == [kind, name], nil)
+      } else if isSelected, let sign = content.firstIndex(where: "=:".utf8.contains) {
+        let (key, value) = (Self.trimmed(content[..<sign]).lowercased(), Self.trimmed(content[(sign + 1)...]))
+        let indent = line.count - content.count
+        if let parent, indent > parent.indent {
+          settings["\(parent.key).\(key)"] = value
+        } else {
+          (settings[key], parent) = (value, value.isEmpty ? (String(key.prefix(64)), indent) : nil)
+        }
+      }
+    }
+  }
+
+  var isEmpty: Bool { settings.isEmpty }
+
+  subscript(key: String) -> String? { settings[key].flatMap { $0.isEmpty ? nil : $0 } }
+
+  private static func isSpace(_ byte: UInt8) -> Bool { byte == UInt8(ascii: " ") || byte == UInt8(ascii: "\t") }
+
+  private static func trimmed(_ bytes: ArraySlice<UInt8>) -> String {
+    var rest = bytes.drop(while: isSpace)
+    while rest.last.map(isSpace) == true { rest.removeLast() }
+    return String(decoding: rest, as: UTF8.self)
+  }
+}

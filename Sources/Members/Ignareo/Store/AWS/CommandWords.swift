@@ -1,0 +1,29 @@
+/// Splits a line into words by the quoting rules of a POSIX shell. Nothing is expanded.
+enum CommandWords {
+  /// Nil if a quote is not closed, or the line ends with a backslash.
+  static func split(_ line: String) -> [String]? {
+    var words: [String] = []
+    var word: String?
+    var quote: Unicode.Scalar?
+    var rest = line.unicodeScalars[...]
+    while let scalar = rest.popFirst() {
+      if quote == nil, scalar == " " || scalar == "\t" {
+        if let finished = word.take() { words.append(finished) }
+        continue
+      }
+      if word == nil { word = "" }
+      if scalar == quote {
+        quote = nil
+      } else if quote == nil, scalar == "'" || scalar == "\"" {
+        quote = scalar
+      } else if scalar == "\\", quote == nil || quote == "\"" && (rest.first == "\"" || rest.first == "\\") {
+        guard let escaped = rest.popFirst() else { return nil }
+        word?.unicodeScalars.append(escaped)
+      } else {
+        word?.unicodeScalars.append(scalar)
+      }
+    }
+    if let word { words.append(word) }
+    return quote == nil ? words : nil
+  }
+}

@@ -1,0 +1,62 @@
+internal import Glibc
+internal import JSON
+internal import Loop
+
+/// One run of an AWS profile's `credential_process`, which prints credentials as JSON.
+///
+/// Its arguments and output may hold secrets, so errors quote neither. Its standard error is the node's, where the
+/// user sees a request to log in.
+/// Guarded by: the loop's thread.
+final class CredentialProcess: ChildProcessDelegate {
+  private static let timeoutSeconds = 45
+  private static let outputBytes = 64 << 10
+
+  private let words: [String]
+  private var output: [UInt8] = []
+  /// Why it was killed.
+  private var excess: String?
+  private var waiter: UnsafeContinuation<ProcessEnd, Never>?
+
+  init(_ words: [String]) { self.words = words }
+
+  func credentials(on loop: EventLoop) async throws(StoreSetupError) -> SignatureV4.Credentials {
+    // The shell only searches PATH: it does not interpret the words.
+    var command = ProcessCommand(
+      file: "/bin/sh", words: ["sh", "-c", #"exec "$@""#, "credential_process"] + words,
+      environment: ProcessCommand.environment())
+    (command.output, command.signalAtOurEnd) = (.pipe, SIGKILL)
+    let child: ChildProcess
+    do { child = try ChildProcess(command, on: loop) } catch { throw failure("did not start: \(error)") }
+    child.delegate = self
+    let timer = loop.schedule(after: .seconds(Self.timeoutSeconds)) { [self] in
+      kill(child, because: "did not finish within \(Self.timeoutSeconds) s")
+    }
+    let end = await withUnsafeContinuation { waiter = $0 }
+    timer.cancel()
+    guard excess == nil, end == .exited(status: 0) || end == .unknown else { throw failure(excess ?? end.description) }
+    guard let json = try? JSONValue.parse(output), json["Version"]?.int == 1,
+      let credentials = SignatureV4.Credentials(fields: { json[$0]?.string })
+    else { throw failure(#"did not print JSON with "Version": 1, AccessKeyId and SecretAccessKey"#) }
+    return credentials
+  }
+
+  private func failure(_ cause: String) -> StoreSetupError {
+    StoreSetupError("credential_process '\(words[0])' \(cause); run it on the node to see why")
+  }
+
+  private func kill(_ child: ChildProcess, because reason: String) {
+    excess = reason
+    child.send(SIGKILL)
+  }
+
+  func child(_ child: ChildProcess, wrote bytes: Span<UInt8>, to stream: ChildProcess.Stream) {
+    guard output.count + bytes.count <= Self.outputBytes else {
+      return kill(child, because: "printed more than \(Self.outputBytes) bytes")
+    }
+    bytes.withUnsafeBufferPointer { output += $0 }
+  }
+
+  func child(_ child: ChildProcess, closed stream: ChildProcess.Stream) {}
+  func childDrained(_ child: ChildProcess) {}
+  func child(_ child: ChildProcess, ended end: ProcessEnd) { waiter.take()?.resume(returning: end) }
+}

@@ -1,0 +1,56 @@
+internal import Clockwork
+internal import Fetch
+internal import HTTP
+internal import Loop
+internal import Net
+
+/// Exchanges an OpenID Connect token, such as that of a Kubernetes service account, for temporary credentials: the
+/// action `AssumeRoleWithWebIdentity` of STS.
+struct WebIdentity: Sendable {
+  private static let timeout = Duration.seconds(10)
+  private static let transientCodes: Set = ["IDPCommunicationError", "Throttling"]
+
+  let tokenFile: String
+  let role: String
+  let session: String
+  let url: String
+  let authorities: String?
+
+  /// Call it on the transport's loop. The file is read each time, because its issuer rotates it.
+  func credentials(_ transport: S3Transport, readingOn thread: SideThread) async throws(StoreSetupError)
+    -> SignatureV4.Credentials
+  {
+    let token = await thread.run(on: transport.loop) { KernelFile.text(at: tokenFile).filter { !$0.isWhitespace } }
+    guard !token.isEmpty else {
+      throw StoreSetupError("cannot read a web identity token from \(tokenFile); check AWS_WEB_IDENTITY_TOKEN_FILE")
+    }
+    var cause = ""
+    for tries in 0..<StoreLimits.s3Tries {
+      if tries > 0 { try? await transport.loop.sleep(for: StoreLimits.s3Backoff.wholePause(afterFailures: tries)) }
+      switch await transport.fetch(request(token)) {
+      case .failure(let error): cause = "did not respond: \(error.message)"
+      case .success(let response):
+        let (document, status) = (S3Document(response.body), response.status)
+        if status == 200, let found = SignatureV4.Credentials(fields: { document[$0] }) { return found }
+        let code = document.errorCode ?? "without credentials"
+        cause = "responded \(status) \(code)"
+        if status >= 500 || status == 429 || Self.transientCodes.contains(code) { continue }
+        throw StoreSetupError("STS at \(url) \(cause); check that the role \(role) trusts the token in \(tokenFile)")
+      }
+    }
+    throw StoreSetupError("STS at \(url) \(cause); check AWS_REGION and AWS_ENDPOINT_URL_STS")
+  }
+
+  private func request(_ token: String) -> HTTPClientRequest {
+    let form = [
+      (name: "Action", value: "AssumeRoleWithWebIdentity"), ("Version", "2011-06-15"), ("RoleArn", role),
+      ("RoleSessionName", session), ("WebIdentityToken", token),
+    ]
+    var request = HTTPClientRequest(
+      url, method: "POST", headers: ["Content-Type": "application/x-www-form-urlencoded"],
+      body: .bytes(FormBody.bytes(form)))
+    (request.isOfCluster, request.followsRedirects, request.authorities) = (true, false, authorities)
+    (request.timeout, request.maxBodyBytes, request.isIdempotent) = (Self.timeout, 64 << 10, true)
+    return request
+  }
+}
