@@ -10,8 +10,9 @@ package protocol JobBackend {
   func logAttempts(to path: String)
   func lookUp(key: String) async throws -> KeyLookup
   /// - Returns: the batch's id.
-  /// - Throws: `BatchRejection` if the batch certainly does not exist.
+  /// - Throws: `BatchRejection` if the submission was not accepted.
   func submit(_ request: BatchRequest) async throws -> String
+  func exists(_ batch: String) async throws -> Bool
   func state(of batch: String) async throws -> BatchState
   /// Unpauses it with the current secrets.
   func resume(_ batch: String, isRetry: Bool, changesLimit: Bool) async throws
@@ -45,6 +46,8 @@ package struct BatchRequest: Sendable {
   package let key: String?
   /// The batch whose once keys and context it starts with.
   package internal(set) var inherits: String?
+  /// What is wrong with a job's first task is mostly wrong with all. That does not hold for a later round's.
+  package internal(set) var isFirstRound = true
   /// All its tasks have failed before.
   package internal(set) var isRetry = false
   /// Set if the start time meant another day when the job began.
@@ -53,8 +56,10 @@ package struct BatchRequest: Sendable {
 
 package struct BatchRejection: Error {
   package let cause: any Error
+  /// False if the error may be a proxy's, behind which the batch runs.
+  let isExplicit: Bool
 
-  package init(_ cause: any Error) { self.cause = cause }
+  package init(_ cause: any Error, isExplicit: Bool) { (self.cause, self.isExplicit) = (cause, isExplicit) }
 }
 
 package struct BatchState: Sendable {

@@ -15,6 +15,8 @@ package struct RerunSummary: Equatable, Sendable {
   package internal(set) var kept = 0
   /// Kept rows whose request has changed.
   package internal(set) var changed = 0
+  /// Rows that count as sent because only their request is the same as before.
+  package internal(set) var matchedByRequest = 0
   /// Kept rows that did not succeed, but may have taken effect.
   package internal(set) var unsafe = 0
   /// Rows beyond `first` that are still to run.
@@ -31,6 +33,8 @@ package struct JobTotals: Equatable, Sendable {
   package internal(set) var unknown = 0
   /// Failures that are safe to resend, and that may pass with time or with other credentials.
   package internal(set) var worthRetrying = 0
+  /// Failures only because the columns need JSON.
+  package internal(set) var notJSON = 0
   /// Rows without a result.
   package internal(set) var pending = 0
 

@@ -63,10 +63,11 @@ package struct JobRunner {
     if !ledger.rows.isEmpty {
       try await continueJob(&ledger)
     } else if job.resend.isEmpty {
-      ledger.record.isOutputComplete = await discardState() && !output.isEmpty
+      ledger.record.isOutputComplete = await discardState() || output.isEmpty
+      if !ledger.record.isOutputComplete { try store.commit(ledger) }
       _ = try plan(&ledger)
     } else {
-      guard output.isEmpty || !job.resend.ids.isEmpty else { return .nothingToResend }
+      guard output.isEmpty || !job.resend.ids.isEmpty || store.readableRecord() != nil else { return .nothingToResend }
       throw JobError.refusal("no earlier run is recorded for this output, so there is nothing to send again")
     }
     var hasCommitted = false

@@ -10,7 +10,7 @@ import signal
 import uuid
 
 import pytest
-from harness import Site, finish, ignareo, post, results, start, table, write
+from harness import Site, finish, ignareo, post, results, start, table, until, write
 
 
 class Shop(Site):
@@ -302,3 +302,67 @@ def test_edits_kills_and_repeats_lose_no_row_and_send_none_twice(seed, cluster):
     )
     assert max(sent.values()) == 1, sent
     assert all(sent[n] == 1 if state == "ok" else state == "unknown" for n, state in status.items()), said
+
+
+def test_an_edit_that_leaves_the_request_alone_repeats_nothing():
+    shop = Shop(lambda request: 400 if request.body == b"x" else 200)
+    ignareo(*shop.job("ax"))
+    ok(*shop.job(["a,done", "b"], "--retry-failed"))
+    assert "already sent" in ok(*shop.job(["c", "a,paid", "b,done"], "--only-new"))
+    assert shop.counts() == once("axbc")
+
+
+def test_a_keyed_row_may_be_corrected_only_if_it_had_no_effect():
+    shop = Shop(lambda request: {b"a": (303, "", {"Location": "/gone"}), b"x": 400, b"": 404}.get(request.body, 200))
+    for rows in "ax", "ab":
+        assert ignareo(*shop.job(rows, "--idempotency-header", "K")).returncode == 1
+    refused(*shop.job("cb", "--idempotency-header", "K"))
+    assert shop.counts() == once(["", *"axb"])
+
+
+def test_a_resend_without_effect_keeps_the_paid_response():
+    shop = Shop(lambda _: (200, "paid") if len(shop.requests) == 1 else 401)
+    command = shop.job("a", "--id-column", "n")
+    ok(*command)
+    assert ignareo(*command, "--resend", "@" + write("ids", "a")).returncode == 1
+    ok(*command, "-H", "Authorization: new")
+    assert (column("value.body"), len(shop.requests)) == (["paid"], 2)
+
+
+def test_a_rejected_run_does_not_make_an_output_count_as_complete():
+    shop = Shop(lambda _: 200 if len(shop.requests) == 1 else 404)
+    for source in shop.url, shop.url, write("t.ndjson", [post(shop.url, hedaers={})]), shop.url:
+        ignareo("run", source, "-o", "out.csv")
+    assert column("status", "out.previous.csv") == ["ok"]
+
+
+def test_an_invalid_row_does_not_block_a_later_round():
+    shop = Shop()
+    tasks = write("t.ndjson", [post(shop.url, body="a"), post(shop.url, hedaers={}), post(shop.url, body="c")])
+    ok("run", tasks, "--first", 1, "-o", "out.csv")
+    assert (ignareo("run", tasks, "-o", "out.csv").returncode, shop.counts()) == (1, once("ac"))
+
+
+def test_a_proxys_error_does_not_prove_that_a_submission_failed():
+    proxy = Site(lambda request: (200, {"batches": []}) if request.method == "GET" else 524)
+    for _ in range(2):
+        assert ignareo(*Shop().job("a", "--coordinator", proxy.url)).returncode != 0
+    keys = [request.headers["idempotency-key"] for request in proxy.requests if request.method == "POST"]
+    assert (len(keys), len(set(keys))) == (2, 1)
+
+
+def test_a_deleted_batch_costs_only_its_own_results(cluster):
+    shop, members = Shop(), cluster()
+    ok(*shop.job("a", "--coordinator", members.url))
+    shop.allowed = 1
+    process = start(*shop.job("ab", "--coordinator", members.url))
+    shop.wait_for(2)
+    state = pathlib.Path("out.csv.ignareo/job.json")
+    until(lambda: "batch" in json.loads(state.read_text())["round"])
+    process.kill()
+    finish(process)
+    shop.release()
+    batch = json.loads(state.read_text())["round"]["batch"]
+    until(lambda: members.call(f"/batches/{batch}?purge=true", method="DELETE")[0] == 204)
+    ignareo(*shop.job("abc", "--coordinator", members.url))
+    assert (column("status"), shop.counts()) == (["ok", "unknown", "ok"], once("abc"))

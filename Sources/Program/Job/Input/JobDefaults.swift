@@ -15,7 +15,7 @@ struct JobDefaults {
   ]
   /// Without `json`, which is parsed from the body later: the node would discard a response that is not JSON.
   private static let wholeResponse: Wants = [.status, .headers, .body, .bytes, .timing]
-  private static let keptBodyBytes = 16 << 20
+  private static let keptBodyBytes = 32 << 20
   private static let attempts = Array("\"attempts\":\(JobDescription.defaultAttempts),".utf8)
 
   private let job: JobDescription
@@ -56,6 +56,8 @@ struct JobDefaults {
     line += rest[...start]
     if hasSideEffects, job.stateDirectory != nil {
       fetched = Self.wholeResponse.union(summed)
+      // The task's own limit must not fail a response whose body was not asked for.
+      if task.hasBodyLimit, !shown.hasContent, !task.parsesBody { fetched.remove(.body) }
       if !task.hasBodyLimit, !task.mayAddTasks { line += "\"max_body_bytes\":\(Self.keptBodyBytes),".utf8 }
     }
     if fetched != usual { line += members[Int(fetched.rawValue)] }

@@ -98,7 +98,7 @@ package struct JobInput: Sendable {
     row.echo = UInt32(truncatingIfNeeded: task.echo.bits)
     if let column = job.idColumn {
       if let id = task.id, id.bytes.count > 2 {
-        row.id = Digest(id.bytes)
+        row.id = Digest(id.string ?? id.text)
       } else if !task.isStandIn {
         throw .refusal("row \(count) has no \(column); --id-column needs a value in every row")
       }

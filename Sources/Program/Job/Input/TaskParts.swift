@@ -93,7 +93,8 @@ struct TaskParts {
 
   private mutating func classify(_ key: JSONKey) -> (name: ArraySlice<UInt8>, isCredential: Bool) {
     let name = key.string.lowercased()
-    let header = (Self.name("headers.\(name)"), CredentialName(key.raw) != .unrelated && !name.contains("idempoten"))
+    let isData = ["idempoten", "partition", "routing"].contains { name.contains($0) }
+    let header = (Self.name("headers.\(name)"), CredentialName(key.raw) != .unrelated && !isData)
     if headers.count < Self.cachedHeaders { headers[Digest(key.raw)] = header }
     return header
   }

@@ -17,11 +17,14 @@ struct RefusalText {
         "this output belongs to another job, which started at \(ledger.record.startedAt). Choose another --output; "
           + "--fresh discards that job's results and its record of what was sent")
     case .changed(let number, let position, let count):
+      let resend =
+        ledger.rows[number].outcome == .failedAfterSending
+        ? "--resend failed sends the failed rows again, which may repeat their effects; " : ""
       return .refusal(
         """
         the request has changed for \(Self.rows(count)) that succeeded or may have taken effect, so nothing was sent.
         \(try difference(number, position))
-        --only-new keeps the results of such rows and runs the rest; \(fresh)
+        \(resend)--only-new keeps the results of such rows and runs the rest; \(fresh)
         """)
     case .edited(let number, let position, let count):
       return .refusal(

@@ -127,7 +127,8 @@ struct RerunPlan {
 
   /// Puts the input's rows into the ledger, and queues those that are to be sent again.
   func apply(to ledger: inout JobLedger) -> RerunSummary {
-    var summary = RerunSummary(changedSettings: input.settings.changes(since: old.settings))
+    var summary = RerunSummary(
+      matchedByRequest: matching.matchedByRequest, changedSettings: input.settings.changes(since: old.settings))
     for number in ledger.rows.indices {
       update(&ledger.rows[number], number, &summary)
     }

@@ -3,6 +3,8 @@ struct RowMatching {
   /// By position, the stored row's number.
   private var numbers: [Int32]
   private var isTaken: [Bool]
+  /// Rows that may have taken effect, and whose cells have changed.
+  private(set) var matchedByRequest = 0
 
   /// - Parameter idColumn: the current one, as `StoredRow.idColumn` counts.
   init(_ ledger: JobLedger, _ input: JobInput, idColumn: UInt8) {
@@ -18,9 +20,24 @@ struct RowMatching {
         stored: { hasID($0) ? nil : stored[$0].request.appending(Digest(bits: UInt64(stored[$0].echo))) },
         input: { rows[$0].request.appending(Digest(bits: UInt64(rows[$0].echo))) })
     }
-    guard input.requests == ledger.record.requests else { return }
-    // The same requests in the same order: only cells that they do not use have changed.
-    match(stored: { hasID($0) || stored[$0].position < 0 ? nil : stored[$0].request }, input: { rows[$0].request })
+    // What is left differs in cells that the request does not use, or is new. That is the same row if all requests are
+    // the same as before, or if the user asks for what has not succeeded yet.
+    let isUnchanged = input.requests == ledger.record.requests
+    guard isUnchanged || input.job.sendsOnlyNew || input.job.resend.safeFailures else { return }
+    let candidates = stored.indices.filter { !isTaken[$0] && !hasID($0) && stored[$0].position >= 0 }
+    guard !candidates.isEmpty else { return }
+    var ambiguous: Set<Digest> = []
+    if !isUnchanged, !input.settings.sharesCredentials || !ledger.record.settings.sharesCredentials {
+      // Equal requests are those of several accounts.
+      let requests = stored.map(\.request.bits).sorted()
+      ambiguous = Set(zip(requests, requests.dropFirst()).filter(==).map { Digest(bits: $0.0) })
+    }
+    match(
+      stored: {
+        hasID($0) || stored[$0].position < 0 || ambiguous.contains(stored[$0].request) ? nil : stored[$0].request
+      },
+      input: { rows[$0].request })
+    matchedByRequest = candidates.count { isTaken[$0] && stored[$0].flags[.mayHaveActed] }
   }
 
   subscript(position: Int) -> Int? { numbers[position] < 0 ? nil : Int(numbers[position]) }

@@ -4,7 +4,11 @@ import JSON
 extension StoredRow {
   /// Records a result.
   mutating func take(_ result: JSONValue, at offset: Int) {
-    (outcome, resultOffset, flags[.queued]) = (outcome(of: result), offset, false)
+    let new = outcome(of: result)
+    flags[.queued] = false
+    // A resend without effect leaves things as the earlier result says.
+    guard !new.isHarmlessFailure || !flags[.mayHaveActed] else { return }
+    (outcome, resultOffset) = (new, offset)
     if flags[.sideEffects], !outcome.isHarmlessFailure { flags[.mayHaveActed] = true }
   }
 
@@ -14,10 +18,8 @@ extension StoredRow {
     if status.isString("unknown") { return flags[.sideEffects] ? .unknown : .failed }
     let (code, http) = (result["error"]?["code"]?.string, result["error"]?["http"]?["status"]?.int ?? 0)
     if flags[.keyed] {
-      // It ran as a repeatable task, so its error does not say whether it had an effect. 409 is a key in use.
-      let wasRejected = http / 100 == 4 && http != 409 || ["connect", "dns", "tls", "bad_arguments"].contains(code)
-      let attempts = result["attempts"]?.int ?? 0
-      guard !flags[.mayHaveActed], attempts == 0 || wasRejected && attempts == 1 else { return .failedAfterSending }
+      // 409 says that a request with this key is in progress.
+      guard http != 409, ResendSafety.isSafe(result, isRepeatable: false) else { return .failedAfterSending }
     } else if flags[.sideEffects], !ResendSafety.isSafe(result, isRepeatable: flags[.nonRepeatable] ? false : nil) {
       return .failedAfterSending
     }

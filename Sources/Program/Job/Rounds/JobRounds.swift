@@ -33,7 +33,15 @@ struct JobRounds {
   func recover(_ ledger: inout JobLedger, isDryRun: Bool) async throws {
     guard let round = ledger.record.round else { return }
     try await openBackend(for: ledger.record)
-    guard round.batch == nil else { return }
+    if let batch = round.batch {
+      guard job.coordinator != nil, !input.mayGrow, try await !backend.exists(batch) else { return }
+      // Retention has deleted its results, but those of earlier rounds are here.
+      if !isDryRun { try store.commitRecord(of: ledger) }
+      let fold = RoundFold(
+        ledger, round, results: isDryRun ? nil : try store.results(), attemptLog: store.attempts(of: ledger.record))
+      ledger = try fold.finish(BatchState(submitted: 0, added: 0, ok: 0, hasEnded: true))
+      return
+    }
     switch try await backend.lookUp(key: round.key) {
     case .unused: ledger.closeRound()
     case .batch(let id): ledger.record.round?.batch = id
@@ -118,12 +126,23 @@ struct JobRounds {
       let id = try await backend.submit(request)
       ledger.record.round?.batch = id
     } catch let rejection as BatchRejection {
+      guard await isCertain(rejection, of: request) else { throw rejection.cause }
       ledger.closeRound()
-      if isFirst { store.forget() } else { try store.commit(ledger) }
+      if isFirst { (ledger.rows, ledger.record.roundCount) = ([], 0) }
+      // An output without state counts as complete.
+      if isFirst, ledger.record.isOutputComplete { store.forget() } else { try store.commit(ledger) }
       throw rejection.cause
     }
     // Copies have the limit of the batch that they came from.
     if ledger.record.round?.isCopied == true { try await resume(&ledger) } else { try store.commitRecord(of: ledger) }
+  }
+
+  /// An earlier attempt of the same submission may have been accepted. Then the round stays open for the next run.
+  private func isCertain(_ rejection: BatchRejection, of request: BatchRequest) async -> Bool {
+    guard job.coordinator != nil else { return true }
+    guard rejection.isExplicit, let key = request.key, key != job.batchKey else { return rejection.isExplicit }
+    let found = try? await backend.lookUp(key: key)
+    return found == .unused || found == .unsupported
   }
 
   func markDrained(_ ledger: inout JobLedger) throws(JobError) {

@@ -35,7 +35,7 @@ struct ResultExport {
       var outcome = row.outcome
       let shown = row.flags[.added] ? shownByAdded : input.rows[index].shown
       if outcome == .ok, !shown.isEmpty, shown != row.fetched, !Self.project(&result, from: row.fetched, to: shown) {
-        outcome = .failedAfterSending
+        (outcome, totals.notJSON) = (.failedAfterSending, totals.notJSON + 1)
       }
       count(outcome)
       if outcome == .denied || outcome == .failed && result["error"]?["retryable"]?.bool != false {

@@ -47,6 +47,7 @@ struct RoundBuilder {
     }
     for number in due { ledger.rows[number].flags[.inRound] = true }
     if ledger.record.startTime != job.start?.time.rfc3339 { request.earlierStart = ledger.record.startTime }
+    request.isFirstRound = ledger.record.roundCount == 0
     request.isRetry = due.allSatisfy { ledger.rows[$0].outcome != .pending }
     (ledger.record.round, ledger.record.coordinator) = (round, job.coordinator)
     ledger.record.roundCount += 1

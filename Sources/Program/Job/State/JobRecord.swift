@@ -30,7 +30,7 @@ struct JobRecord: Equatable, Sendable {
   var isFinished = false
   /// It has run with `--only-new`, so it is not forgotten when it succeeds.
   var keepsResults = false
-  /// Whether the output file has a successful result for every row of the run that wrote it.
+  /// Whether the output file is empty, or has a successful result for every row of the run that wrote it.
   var isOutputComplete = false
   /// These three are the latest input's.
   var requests = Digest()

@@ -92,7 +92,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     } catch let failure as Failure {
       // Without a response, the batch may be there; its idempotency key finds it on the next run.
       if [.interrupted, .unreachable].contains(failure.status) || failure.code == "key_in_use" { throw failure }
-      throw BatchRejection(Self.explained(failure))
+      throw BatchRejection(Self.explained(failure), isExplicit: failure.code != nil)
     }
     guard let batch = BatchStatus(document) else { throw Failure.notACoordinator(client.base) }
     if plan.node == nil { Terminal.say("batch \(batch.id): \(Quantity.counted(batch.total, "task"))") }
@@ -102,16 +102,11 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     return batch.id
   }
 
-  private func post(_ request: BatchRequest) async throws(Failure) -> Upload.Answer {
+  private func post(_ request: BatchRequest) async throws -> Upload.Answer {
     let submit = plan.submit
     var retry: HTTPClientRequest
     switch request.tasks {
     case .lines(let lines):
-      // Not for the rows that keep their results, whose files may be gone.
-      let reader = LineFile.Reader(lines)
-      while let line = try Failure.wrapping(reader.nextLine) {
-        try submit.request.checkFiles(ofTask: JSONValue(trusted: line))
-      }
       if let time = request.earlierStart {
         Terminal.say("the tasks keep their start time, \(time)")
       } else if let note = submit.request.startNote {
@@ -120,10 +115,16 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       let target = UploadTarget.batches(
         isOpen: submit.isOpen, resultsTo: submit.resultsTo, stopAfter: plan.stopAfter(isRetry: request.isRetry),
         inherit: request.inherits)
-      return try await Upload(
+      let upload = Upload(
         client, InputFile(holding: "".utf8, name: inputName), submit.source.order, name: submit.name,
         idempotencyKey: request.key, sums: submit.summaryBy, secrets: submit.secrets, to: target
-      ).send(lines)
+      )
+      do {
+        // Not for the rows that keep their results, whose files may be gone.
+        let reader = LineFile.Reader(lines)
+        while let line = try reader.nextLine() { try submit.request.checkFiles(ofTask: JSONValue(trusted: line)) }
+        return try await upload.send(lines, checksFirstTask: request.isFirstRound)
+      } catch { throw upload.hasSent ? error : BatchRejection(error, isExplicit: true) }
     case .copies(let batch, let body):
       retry = client.request(
         "/batches/\(batch)/retry?listed=true&inherit=\(request.inherits ?? batch)", method: "POST",
@@ -148,6 +149,14 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     do { document = try await client.ask("/batches/\(id)") } catch { throw Self.explained(error) }
     guard let batch = BatchStatus(document) else { throw .notACoordinator(client.base) }
     return batch
+  }
+
+  func exists(_ id: String) async throws -> Bool {
+    do throws(Failure) { _ = try await client.ask("/batches/\(id)") } catch {
+      guard error.code == "no_batch" else { throw error }
+      return false
+    }
+    return true
   }
 
   func state(of id: String) async throws -> BatchState {

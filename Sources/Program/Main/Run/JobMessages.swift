@@ -38,6 +38,11 @@ struct JobMessages: Sendable {
     if summary.changed > 0 {
       notes.append("--only-new keeps the old results of \(rows(summary.changed)) whose request has changed")
     }
+    if summary.matchedByRequest > 0 {
+      notes.append(
+        "\(rows(summary.matchedByRequest)) with other cells, but a request that was already sent, kept that result; "
+          + "if they are new, send them with --id-column NAME --resend @FILE")
+    }
     if summary.removed > 0 {
       notes.append("\(rows(summary.removed)) left the input and so the output; a row that returns has its result again")
     }
@@ -69,13 +74,17 @@ struct JobMessages: Sendable {
     if repeatsCounts {
       lines.append("\(output) now has \(Quantity.count(totals.ok)) ok of \(Quantity.counted(totals.results, "result"))")
     }
+    if totals.notJSON > 0 {
+      lines.append("the response is not JSON in \(rows(totals.notJSON)); a rerun with --columns value.body shows it")
+    }
     if totals.worthRetrying > 0 {
       lines.append("\(Quantity.counted(totals.worthRetrying, "error")) may be transient: rerun with --retry-failed")
     }
     if totals.unknown > 0 {
       lines.append(
         "\(rows(totals.unknown)) with the status unknown may have taken effect. Check at the server, and list the ids "
-          + "of the missing ones for --resend @FILE; --resend unknown sends all of them, and may repeat their effects")
+          + "of the missing ones for \(job.idColumn == nil ? "--id-column NAME " : "")--resend @FILE; "
+          + "--resend unknown sends all of them, and may repeat their effects")
     }
     if let first = job.first, totals.pending > 0 {
       lines.append("stopped at --first \(first); without it, the command sends the other \(rows(totals.pending))")

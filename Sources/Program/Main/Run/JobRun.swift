@@ -121,7 +121,8 @@ struct JobRun: Sendable {
     var status = last ?? BatchStatus(state: "done")
     status.cancelled = min(status.cancelled, totals.failed)
     (status.total, status.ok) = (totals.results, totals.ok)
-    (status.error, status.unknown) = (totals.failed - status.cancelled, totals.unknown)
+    // A resend that failed without effect is an error, although its row keeps the earlier result.
+    (status.error, status.unknown) = (max(status.error, totals.failed - status.cancelled), totals.unknown)
     (status.warnings, status.outputWarnings) = (output.warnings, output.outputWarnings)
     return (last == nil ? plan.submit.conditions.onCounts : plan.submit.conditions).judge(status)
   }

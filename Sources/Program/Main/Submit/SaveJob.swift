@@ -13,7 +13,9 @@ enum SaveJob {
     else { return overrides }
     let values = credentials(in: template?["args"]).merging(credentials(in: arguments)) { $1 }
     // A credential from a cell differs between rows, and a secret counts by its name.
-    let headers = values.filter { !$0.value.text.contains("{{") }.keys.sorted()
+    var headers = values.filter { !$0.value.text.contains("{{") }.keys.sorted()
+    // Its keys change with `--fresh`.
+    if let name = flags.text("idempotency-header") { headers.append(name.lowercased()) }
     guard !headers.isEmpty || flags.has("secret") else { return overrides }
     let job = JSONValue.object {
       $0.member("id", id)

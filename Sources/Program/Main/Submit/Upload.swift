@@ -23,6 +23,9 @@ final class Upload: @unchecked Sendable {
   private let target: UploadTarget
   private let secrets: Secrets
   private var inputFailure: Failure?
+  private var checksFirstTask = true
+  /// Whether a request was attempted.
+  private(set) var hasSent = false
 
   /// What the coordinator says of the batch or the pool, and whether this call made it; else an earlier one under the
   /// same key had.
@@ -52,8 +55,9 @@ final class Upload: @unchecked Sendable {
   }
 
   /// Sends tasks that were made and checked before.
-  func send(_ lines: LineFile) async throws(Failure) -> Answer {
-    try await send(RepeatablePieces(lines), isGzip: false)
+  func send(_ lines: LineFile, checksFirstTask: Bool) async throws(Failure) -> Answer {
+    self.checksFirstTask = checksFirstTask
+    return try await send(RepeatablePieces(lines), isGzip: false)
   }
 
   private func send(_ tasks: MadeTasks) async throws(Failure) -> Answer {
@@ -96,7 +100,7 @@ final class Upload: @unchecked Sendable {
   private func send(_ pieces: RepeatablePieces, isGzip: Bool) async throws(Failure) -> Answer {
     // What is wrong with the first task is mostly wrong with all.
     let first = try await pieces.next()
-    if !isGzip, let first { try check(first) }
+    if checksFirstTask, !isGzip, let first { try check(first) }
     guard pieces.rewind() else { throw Failure("cannot write a temporary file in \(ScratchDirectory.parent)") }
     let request = request(target.address(name: name), "application/x-ndjson", .none, isGzip: isGzip)
     return try await submit(request, rewind: pieces.rewind) { call throws(Failure) in try await sendOnce(pieces, call) }
@@ -111,6 +115,7 @@ final class Upload: @unchecked Sendable {
     // As long as the coordinator's Retry-After asks for.
     var patience = Patience(client, first: .seconds(1))
     var hasSaidSo = false
+    hasSent = true
     while true {
       var failover = Failover(request, client)
       do throws(Failure) {

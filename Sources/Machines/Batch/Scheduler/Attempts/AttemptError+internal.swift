@@ -51,7 +51,9 @@ extension AttemptError {
   ///
   /// - Parameter task: before this attempt was counted.
   func explained(for task: TaskSlot) -> ArraySlice<UInt8> {
-    var members = task.isRepeatable ? "" : ",\"may_have_executed\":\(mayHaveActed)"
+    // A POST that is repeatable by its idempotency key may be corrected only if no attempt had an effect.
+    let isUntouched = task.forbidsHedging && !task.mayHaveActed && !mayHaveActed
+    var members = task.isRepeatable && !isUntouched ? "" : ",\"may_have_executed\":\(mayHaveActed)"
     if task.attempts + 1 < task.attemptsAllowed, !isRetryable || !task.isRepeatable && mayHaveActed {
       members += ",\"not_retried\":\"\(isRetryable ? "not_repeatable" : "not_retryable")\""
     }
