@@ -5,6 +5,7 @@ enum ErrorPage {
   private static let shownCharacters = 200
   /// A first page with more members and no array is more likely a record that has an `error` field.
   private static let envelopeMembers = 3
+  private static let refusals = ["rate limit", "too many", "quota", "throttl", "unauth", "expired", "try again"]
 
   /// What the response says; nil for a page, even an empty one.
   static func text(of response: PageResponse, _ content: PageContent, _ argument: NextArgument) -> String? {
@@ -16,9 +17,11 @@ enum ErrorPage {
         || lacksRows && argument.rows == nil && argument.pageNumber == 1 && document.fields.count <= envelopeMembers
     else { return nil }
     // A counter may pass the end and get a polite message. A page that the server named has to exist.
+    let message = (document["message"] ?? document["detail"])?.string?.prefix(shownCharacters).lowercased() ?? ""
+    let isRefusal = refusals.contains { message.contains($0) }
     let names =
       ["error", "errors", "error_message"]
-      + (hadRows && lacksRows && !argument.rule.isCounter ? ["message", "detail"] : [])
+      + (hadRows && lacksRows && (isRefusal || !argument.rule.isCounter) ? ["message", "detail"] : [])
     for value in names.compactMap({ document[$0] })
     where value.elements?.isEmpty != true && value.members?.isEmpty != true {
       let text = String((value.string ?? value.text).prefix(shownCharacters))

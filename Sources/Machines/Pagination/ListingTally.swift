@@ -10,6 +10,9 @@ struct ListingTally: Sendable {
     "sinceid",
   ]
 
+  /// Just as often filters, mostly by date.
+  private static let ambiguousNames: Set = ["start", "from", "after", "p"]
+
   /// Both are nil if the listing began in the middle, or a node of an earlier version ran one of its pages.
   private var rows: Int?
   private var pages: Int?
@@ -29,6 +32,8 @@ struct ListingTally: Sendable {
     var isMidway = hasPrevious || position.map { !isStart($0) && $0 != "1" } == true
     for item in Query((ParsedURL(url)?.query ?? "").utf8).items where !isStart(item.value) {
       let name = PageClaims.normalized(item.name)
+      let isDate = item.value.prefix(4).allSatisfy(\.isNumber) && item.value.dropFirst(4).first == "-"
+      if Self.ambiguousNames.contains(name), rule.parameter.map({ $0.name != item.name }) ?? isDate { continue }
       let isOffset = Self.offsetNames.contains(name) && Int(item.value) != nil
       if isOffset || Self.cursorNames.contains(name) || Self.pageNames.contains(name) && item.value != "1" {
         isMidway = true

@@ -26,6 +26,7 @@ INCOMPLETE = {
     "may ignore the parameter 'c'": ("--next c=/token", [page(1, 2, token="a")]),
     "/pageInfo/hasNextPage is true": (CURSOR, [page(1, next="a"), page(2, pageInfo={"hasNextPage": True})]),
     "2 of the 9 rows": (CURSOR, [page(1, next="a", meta={"total": 9}), page(2)]),
+    "2 of the 50 rows": ("?from=2024 " + PAGE, [page(1, 2, total_count=50)]),
     "2 of the 3 pages": (PAGE, [page(1, total_pages=3), page(2), page()]),
     "has status 404": (PAGE, [page(1, 2, has_more=True), 404]),
     "responded 400": (PAGE, [page(1, 2, count=2), 400]),
@@ -61,6 +62,7 @@ COMPLETE = {
     "empty for a moment": (PAGE, [page(1, total=3), page(), page(2, 3), page()]),
     "errors": (CURSOR, [page(1, next="a"), page(errors=["busy"]), page(2, 3, errors=[])]),
     "only a message": (CURSOR, [page(1, next="a"), (200, {"message": "busy"}), page(2, 3)]),
+    "rate limited": (PAGE, [page(1), (200, {"message": "API rate limit exceeded"}), page(2, 3), page()]),
     "no success": (PAGE, [page(1), page(success=False), page(2, 3), page()]),
 }
 
