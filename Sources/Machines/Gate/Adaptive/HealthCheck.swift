@@ -1,3 +1,5 @@
+package import HTTP
+
 /// A URL that has worked and is safe to request again. When all remaining URLs of a host fail, only such a request can
 /// distinguish broken pages from an outage.
 package struct HealthCheck: Equatable, Sendable {
@@ -7,6 +9,10 @@ package struct HealthCheck: Equatable, Sendable {
   package let url: String
   /// Identifies the batch that requested the URL.
   package let group: Int
+  /// A request with other headers may belong to another account, or have its own idempotency key.
+  package let headers: HTTPHeaders
 
-  package init(url: String, group: Int) { (self.url, self.group) = (url, group) }
+  package init(url: String, group: Int, headers: HTTPHeaders = HTTPHeaders()) {
+    (self.url, self.group, self.headers) = (url, group, headers)
+  }
 }

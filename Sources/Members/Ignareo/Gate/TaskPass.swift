@@ -26,7 +26,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   /// False for a flow, whose requests depend on each other.
   private let hasRepeatableRequests: Bool
   /// The URL of the current request, if that is safe to repeat.
-  private var repeatableURL: String?
+  private var repeatable: HealthCheck?
   private var policy: ShardPolicy
   private var ticket: GateTicket?
   private var hops: [ObjectIdentifier: GateTicket] = [:]
@@ -125,15 +125,15 @@ final class TaskPass: RequestGate, @unchecked Sendable {
 
   @inline(__always) func willFetch(_ request: borrowing FetchRequest) {
     guard hasRepeatableRequests, !policy.ignores(task) else { return }
-    repeatableURL = request.method == "GET" ? request.url : nil
+    repeatable = request.method == "GET" ? HealthCheck(url: request.url, group: group, headers: request.headers) : nil
   }
 
   /// The current request as a future health check. Cached pages and robots.txt often survive an outage.
   func healthCheck(status: Int, headers: HTTPHeaders) -> HealthCheck? {
-    guard let url = repeatableURL, status < 300, !headers.contains("age"), !url.hasSuffix("/robots.txt") else {
+    guard let url = repeatable?.url, status < 300, !headers.contains("age"), !url.hasSuffix("/robots.txt") else {
       return nil
     }
-    return HealthCheck(url: url, group: group)
+    return repeatable
   }
 
   func permit(host: String, port: UInt16) -> (any RequestPermit)? {
@@ -160,8 +160,8 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     if let hop { hops[ObjectIdentifier(hop)] = nil }
     guard !isCheckingHealth else { return _ = hop?.leave(outcome, url: HealthCheck.identity) }
     isExcused = hop?.leave(outcome, url: identity) ?? false
-    guard isExcused, let hop, repeatableURL != nil else { return }
+    guard isExcused, let hop, let repeatable else { return }
     let check = policy.gate.read { $0.healthCheck(hop.key, after: identity, at: MonotonicClock.now) }
-    healthCheckURL = check?.group == group ? check?.url : nil
+    healthCheckURL = check?.group == group && check?.headers == repeatable.headers ? check?.url : nil
   }
 }
