@@ -90,7 +90,8 @@ package struct HTTPClientRequest: Sendable {
   /// For servers that want to be told by `Digest` (RFC 7616), which takes a question first; other schemes are a field.
   package var digest: Credentials?
   /// Gives the `Authorization` header when the request is written, because a token may expire while it is queued.
-  package var authorization: (@Sendable () -> String)?
+  /// Nil cancels the request before any of it is sent.
+  package var authorization: (@Sendable () -> String?)?
   /// Whether redirects use the strict `CredentialScope`.
   package var hasStrictScope = false
   /// Asks for a compressed answer and decodes it. When false, a compressed answer comes as it is.
