@@ -61,6 +61,14 @@ struct ListingTally: Sendable {
     expectsMore = claims.more?.value ?? ((meetsRows || meetsPages) && claims.next == nil ? false : nil)
   }
 
+  /// Rows that are added or deleted shift the others across page boundaries.
+  func change(_ content: PageContent, _ claims: PageClaims) -> String? {
+    guard let old = total, let new = claims.total, new != old, !content.isEmpty, new > content.rowCount ?? new else {
+      return nil
+    }
+    return "the total changed from \(old) to \(new) during the listing, so rows may be missing or repeated"
+  }
+
   /// Describes an unmet total.
   var shortfall: String? {
     if let rows, let total, rows < total { return "it has \(rows) of the \(total) rows that the server announced" }

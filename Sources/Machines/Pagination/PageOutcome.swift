@@ -28,6 +28,8 @@ package struct PageOutcome: Sendable {
   package internal(set) var failure: (message: String, isRetryable: Bool)?
   /// Why the listing may be incomplete, although nothing proves it.
   package internal(set) var warning: String?
+  /// A warning that the total differs from an earlier page's.
+  package internal(set) var change: String?
   package internal(set) var child: ChildTask?
   /// Reasons why pages or rows may be missing, for the batch's summary.
   package internal(set) var skipped: [String] = []

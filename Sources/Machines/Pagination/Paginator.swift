@@ -1,4 +1,5 @@
-import JSON
+import HTTP
+package import JSON
 import Messages
 
 /// Makes one page's request from the first page's, and decides from the response whether another page follows.
@@ -83,6 +84,7 @@ package struct Paginator: Sendable {
         outcome.skipped.append("offset_gap")
         state.tally.hasGap = true
       }
+      outcome.change = state.tally.change(content, claims)
       state.tally.add(content, claims, pageNumber: argument.rule.countsPages ? count : nil)
       state.emptyPages = content.isEmpty ? state.emptyPages + 1 : 0
       outcome.end = end(response, content, position, state)
@@ -108,6 +110,15 @@ package struct Paginator: Sendable {
     let once = OnceKey(hash: TaskKey.mix(state.listing) ^ positionHash ^ turn)
     outcome.child = ChildTask(.again(argument.changes(for: state)), once: once)
     return outcome
+  }
+
+  /// For a response that was fetched without `next`: what says that it is not the last page, if anything does.
+  package static func signOfMore(in document: JSONValue, rows: PagePointer) -> String? {
+    guard let argument = try? NextArgument(.string("link")) else { return nil }
+    let response = PageResponse(status: 200, url: "", headers: [:], body: [], document: document)
+    let claims = PageClaims(response, rows: rows, argument)
+    if let more = claims.more { return more.value ? more.source : nil }
+    return claims.next.map { "\($0) names a next page" }
   }
 
   // MARK: The end

@@ -12,6 +12,8 @@ package struct RerunSummary: Equatable, Sendable {
   package internal(set) var toSend = 0
   /// Of those to send, how many have a result already.
   package internal(set) var resent = 0
+  /// Of those, how many had succeeded with side effects.
+  package internal(set) var repeated = 0
   package internal(set) var kept = 0
   /// Kept rows whose request has changed.
   package internal(set) var changed = 0

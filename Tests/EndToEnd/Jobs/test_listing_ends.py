@@ -53,7 +53,6 @@ COMPLETE = {
     "wordpress from page 2": ("?page=2 " + PAGE, [(*page(1, 2, 3), {"X-WP-Total": 13, "X-WP-TotalPages": 2}), 400]),
     "last page repeats": (PAGE, [page(1, 2, total=3), page(3, total=3)]),
     "begun in the middle": ("?offset=6 --next /next", [page(1, 2, 3, total=9, next=None)]),
-    "rows deleted meanwhile": (PAGE, [page(1, 2, total=4), page(3, total=3), page()]),
     "count of one page": (PAGE, [page(1, 2, count=2), page(3, count=1), page()]),
     "unrelated total": (PAGE, [page(1, 2, 3, user={"total": 9}), page()]),
     "waived total": (PAGE + " --next-total none", [page(1, 2, 3, total=9), page()]),
@@ -97,3 +96,18 @@ def test_an_error_page_is_retried_without_rows_too(error):
         [2],
         [],
     ]
+
+
+DOUBTFUL = {
+    "total changed from 4 to 3": (PAGE, [page(1, 2, total=4), page(3, total=3), page()]),
+    "only one page was fetched": ("", [page(1, 2, 3, next="/2")]),
+    "1 row came twice": (PAGE, [page({"id": 1, "value": 1}), page({"id": 1, "value": 1}, {"value": 2}), page()]),
+}
+
+
+@pytest.mark.parametrize("message", DOUBTFUL)
+def test_a_doubtful_export_succeeds_with_a_warning(message):
+    flags, responses = DOUBTFUL[message]
+    status, rows, text = run(flags, responses)
+    assert (status, len(rows), message in text) == (0, 3, True), text
+    assert run(flags + " --fail-if warnings>0", responses)[0] == 1

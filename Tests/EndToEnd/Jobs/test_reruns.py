@@ -366,3 +366,20 @@ def test_a_deleted_batch_costs_only_its_own_results(cluster):
     until(lambda: members.call(f"/batches/{batch}?purge=true", method="DELETE")[0] == 204)
     ignareo(*shop.job("abc", "--coordinator", members.url))
     assert (column("status"), shop.counts()) == (["ok", "unknown", "ok"], once("abc"))
+
+
+@pytest.mark.parametrize(("target", "status"), [("/login/?next=%2F", 1), ("/users/sign_in", 0), ("/thanks", 0)])
+def test_a_post_that_ends_on_a_login_page_is_no_silent_success(target, status):
+    shop = Shop(lambda request: (302, "", {"Location": target}) if request.method == "POST" else 200)
+    done = ignareo(*shop.job("a"))
+    assert (done.returncode, "login page" in done.stdout + done.stderr) == (status, target != "/thanks")
+
+
+def test_two_files_are_not_put_under_one_name():
+    shop = Shop()
+    for name in "ab":
+        os.mkdir(name)
+        write(f"{name}/r.pdf", name)
+    rows = write("in.csv", ["url,name", f"{shop.url}/u/,a/r.pdf", f"{shop.url}/u/,b/r.pdf"])
+    assert "would replace" in refused("run", rows, "--task", "http", "--arg", f"url={shop.url}/u/", "-T", "{{name}}")
+    assert shop.requests == []

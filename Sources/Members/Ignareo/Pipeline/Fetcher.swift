@@ -50,6 +50,10 @@ struct Fetcher {
       await checkHealth(after: request)
       throw FetchFailure.unexpected(response, request)
     }
+    // A flow checks its session in steps of its own.
+    if response.wasRedirected, cookies == nil {
+      try LoginRedirect.check(request, endedAt: response.url, status: response.status, context.run.shared)
+    }
     return response
   }
 

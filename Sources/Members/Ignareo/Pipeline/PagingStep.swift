@@ -18,6 +18,7 @@ struct PagingStep: PageStep {
     }
     if let (message, isRetryable) = outcome.failure { throw TaskFailure(.assertion, message, isRetryable: isRetryable) }
     if let warning = outcome.warning { output.warnings.append((.repeatedPage, warning)) }
+    if let change = outcome.change { output.warnings.append((.listingChanged, change)) }
     if let child = outcome.child { output.children.append(child) }
     output.skipped += outcome.skipped.map { (outcome.skipKey(for: $0), $0) }
     output.hasBody = outcome.hasBody

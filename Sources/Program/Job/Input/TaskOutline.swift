@@ -19,6 +19,7 @@ struct TaskOutline {
   private(set) var scheduling = Digest()
   private(set) var hasKey = false
   private(set) var hasLimit = false
+  private(set) var uploadedPath: String?
   private(set) var hasURL = false
   private(set) var hasBodyLimit = false
   /// It has `want` or `save`.
@@ -75,6 +76,7 @@ struct TaskOutline {
       case "want", "save": choosesValue = true
       case "next": mayAddTasks = true
       case "crawl": (mayAddTasks, parsesBody) = (true, true)
+      case "body_file": uploadedPath = value["path"]?.string
       case "extract": parsesBody = true
       case "max_body_bytes": hasBodyLimit = true
       default: break

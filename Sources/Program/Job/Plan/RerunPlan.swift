@@ -142,6 +142,7 @@ struct RerunPlan {
     for row in ledger.rows where row.isInOutput {
       if row.isDue(first: input.job.first) {
         (summary.toSend, summary.resent) = (summary.toSend + 1, summary.resent + (row.outcome == .pending ? 0 : 1))
+        if row.outcome == .ok, row.flags[.mayHaveActed] { summary.repeated += 1 }
       } else if row.isUnfinished {
         summary.postponed += 1
       } else {

@@ -33,7 +33,7 @@ struct FieldWatch {
     for place in watched.indices {
       guard let parent = watched[place].field.parent, let value = result[parent], !value.isNull else { continue }
       watched[place].lacking += 1
-      if !watched[place].isReported { learn(parent, value) }
+      if !watched[place].isReported { learn(along: watched[place].field, parent, value) }
     }
     return tell { $0.lacking >= Self.enough }
   }
@@ -41,7 +41,13 @@ struct FieldWatch {
   /// - Returns: what is left to be told when no more results come.
   mutating func end() -> [String] { tell { $0.lacking > 0 } }
 
-  private mutating func learn(_ parent: String, _ value: JSONValue) {
+  /// The members of the deepest object on the field's path.
+  private mutating func learn(along field: ResultField, _ parent: String, _ value: JSONValue) {
+    var (parent, value) = (parent, value)
+    for name in field.path.tokens.dropFirst().dropLast() {
+      guard let inner = value[name], inner.kind == .object else { break }
+      (parent, value) = ("\(parent).\(name)", inner)
+    }
     value.forEachMember { key, _ in
       let name = "\(parent).\(key.string)"
       if names.count < Self.mostNames, !names.contains(name) { names.append(name) }

@@ -16,6 +16,7 @@ struct PageReader {
   private static let longestMessage = 500
 
   private let pointer: PagePointer
+  private var doubts = RowDoubts()
   private var failed = 0
   private var failures: [String] = []
   private var lacking = 0
@@ -53,12 +54,16 @@ struct PageReader {
     let rows = JSONValue.writing { writer in
       if found.kind == .array { writer.value(found) } else { writer.array { if !found.isNull { $0.value(found) } } }
     }
+    doubts.add(rows, at: pointer, in: document ?? .null, listing: fields["listing"]?.string)
     return Page(
       rows: rows, meta: members["meta"], listing: fields["listing"]?.string, isLast: fields["page_end"] != nil)
   }
 
   var warnings: [String] {
-    hint.map { [Table.printable("\(Quantity.counted(lacking, "response")) had nothing at \(pointer); \($0)")] } ?? []
+    let mismatch = hint.map {
+      [Table.printable("\(Quantity.counted(lacking, "response")) had nothing at \(pointer); \($0)")]
+    }
+    return (mismatch ?? []) + doubts.warnings
   }
 
   var remarks: [String] {

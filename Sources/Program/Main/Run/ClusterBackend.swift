@@ -266,7 +266,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     } catch { if error.code != "batch_ended" { Terminal.say("\(error)") } }
     guard let cluster, tasks.hasSideEffects else { return running == 0 }
     if running ?? 0 > 0 {
-      Terminal.say("waiting for the requests in flight; after another Ctrl-C their outcome would be unknown")
+      Terminal.say("waiting for the requests in flight; killing the command would leave their outcome unknown")
     }
     await cluster.settle(within: drainTime)
     return (try? await status(of: id)).map { $0.hasEnded || $0.isPaused && $0.running == 0 } ?? false

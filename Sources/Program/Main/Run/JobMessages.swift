@@ -35,6 +35,7 @@ struct JobMessages: Sendable {
       notes.append(
         "changed: \(summary.changedSettings.joined(separator: ", ")); that applies only to what is still to run")
     }
+    if summary.repeated > 0 { notes.append("--resend repeats \(rows(summary.repeated)) that had already succeeded") }
     if summary.changed > 0 {
       notes.append("--only-new keeps the old results of \(rows(summary.changed)) whose request has changed")
     }
@@ -87,7 +88,9 @@ struct JobMessages: Sendable {
           + "--resend unknown sends all of them, and may repeat their effects")
     }
     if let first = job.first, totals.pending > 0 {
-      lines.append("stopped at --first \(first); without it, the command sends the other \(rows(totals.pending))")
+      lines.append(
+        "stopped at --first \(first); without it, and with the same --output, the command sends the other \(rows(totals.pending))"
+      )
     }
     return lines
   }

@@ -46,7 +46,7 @@ final class OutputFile: @unchecked Sendable {
     guard !Self.isInUse(descriptor) else {
       throw UsageError(
         origin: "flag --\(flag)",
-        why: "another command is writing to '\(Table.printable(path))': wait for it to finish, or choose another file")
+        why: "another command is writing to '\(Table.printable(path))': wait for it to finish")
     }
   }
 

@@ -6,6 +6,8 @@ package struct TaskWarnings: Equatable, Sendable {
     case masked, truncated
     case actionLinks = "action_links"
     case headersWithheld = "headers_withheld"
+    case listingChanged = "listing_changed"
+    case loginPage = "login_page"
     case nothingSaved = "nothing_saved"
     case notExtracted = "not_extracted"
     case repeatedPage = "repeated_page"
