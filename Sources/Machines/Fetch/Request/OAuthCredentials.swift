@@ -3,22 +3,39 @@ import Messages
 
 /// `auth.oauth2`: a client that gets tokens with the client credentials grant (RFC 6749, section 4.4).
 package struct OAuthCredentials: Hashable, Sendable {
+  /// A further field of the token request.
+  package struct Parameter: Hashable, Sendable {
+    package let name: String
+    package let value: String
+
+    package var isSecret: Bool { CredentialName(name.utf8) == .certain || name.hasSuffix("assertion") }
+  }
+
   static let schema =
     #"{"type":"object","properties":{"token_url":{"type":"string"},"client_id":{"type":"string"},"#
-    + #""client_secret":{"type":"string"},"scope":{"type":["string","null"]}},"#
+    + #""client_secret":{"type":"string"},"scope":{"type":["string","null"]},"params":{"type":["object","null"],"#
+    + #""additionalProperties":{"type":["string","array"],"items":{"type":"string"}}}},"#
     + #""required":["token_url","client_id","client_secret"],"additionalProperties":false}"#
 
-  private static let fields = ["token_url", "client_id", "client_secret", "scope"]
+  package static let requiredFields = ["token_url", "client_id", "client_secret"]
+  /// All but `params`.
+  package static let textFields = requiredFields + ["scope"]
+  private static let maximumParameters = 64
+  /// Every node sends the grant again for each token, and a provider may revoke one of these when it is reused.
+  private static let singleUseGrants = ["authorization_code", "refresh_token"]
 
   package let url: String
   package let id: String
   package let secret: String
   package let scope: String?
+  /// Sorted by name, so that equal clients share a token. A name may repeat, as `resource` does (RFC 8707).
+  package let parameters: [Parameter]
 
   init(_ argument: Argument, _ urls: URLRules) throws(ArgumentError) {
     let members = try argument.members().filter { !$0.argument.value.isNull }
-    if let other = members.first(where: { !Self.fields.contains($0.name) }) {
-      throw other.argument.unknown(among: Self.fields)
+    if let other = members.first(where: { !Self.textFields.contains($0.name) && $0.name != "params" }) {
+      let error = other.argument.unknown(among: Self.textFields + ["params"])
+      throw ArgumentError("\(error.message). Further parameters go in params", pointer: error.pointer)
     }
     func member(_ name: String) -> Argument? { members.first { $0.name == name }?.argument }
     guard let url = member("token_url"), let id = member("client_id"), let secret = member("client_secret") else {
@@ -26,5 +43,28 @@ package struct OAuthCredentials: Hashable, Sendable {
     }
     (self.url, self.id, self.secret) = (try urls.target(url).url, try id.string(), try secret.string())
     scope = try member("scope")?.string()
+    parameters = try member("params").map(Self.parameters) ?? []
+  }
+
+  /// Whose data the tokens give access to, since a parameter may select a tenant or a user. It survives the rotation
+  /// of a secret.
+  package var account: String { id + parameters.filter { !$0.isSecret }.map { "\n\($0.name)=\($0.value)" }.joined() }
+
+  private static func parameters(_ argument: Argument) throws(ArgumentError) -> [Parameter] {
+    var parameters: [Parameter] = []
+    for (name, member) in try argument.members().sorted(by: { $0.name < $1.name }) {
+      guard !textFields.contains(name) else { throw member.refused("belongs in oauth2 itself, not in params") }
+      for element in member.value.kind == .array ? try member.elements() : [member] {
+        let value = try element.string()
+        guard name != "grant_type" || !singleUseGrants.contains(value) else {
+          throw element.refused("cannot be \(value), which may be valid only once; pass its token as auth.bearer")
+        }
+        guard parameters.count < maximumParameters else {
+          throw argument.refused("must have at most \(maximumParameters) values")
+        }
+        parameters.append(Parameter(name: name, value: value))
+      }
+    }
+    return parameters
   }
 }

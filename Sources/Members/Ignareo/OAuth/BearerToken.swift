@@ -10,9 +10,8 @@ struct BearerToken: Sendable {
   let header: String
   let mask: SecretMask
   let issuedAt: Instant
-  /// From here on it is still used, while its successor is requested.
-  let renewAt: Instant
-  let expiresAt: Instant
+  /// In seconds.
+  let expiresIn: Double?
   let hadCredentialsInBody: Bool
 
   /// Nil unless the response holds a token. Some servers report errors with the status 200.
@@ -23,10 +22,7 @@ struct BearerToken: Sendable {
     else { return nil }
     (header, mask, issuedAt) = ("Bearer \(token)", SecretMask([token]), sentAt)
     self.hadCredentialsInBody = hadCredentialsInBody
-    // Without a lifetime, it is used until the API refuses it.
-    let seconds = fields["expires_in"].flatMap(Double.init).flatMap { $0 > 0 ? min($0, 1e8) : nil } ?? 1e8
-    renewAt = sentAt + Duration(secondsClamped: max(seconds * 0.75, seconds - 60))
-    expiresAt = sentAt + Duration(secondsClamped: seconds)
+    expiresIn = fields["expires_in"].flatMap(Double.init).flatMap { $0.isFinite ? $0 : nil }
   }
 
   /// The members of a JSON or form-encoded body, as text.

@@ -33,13 +33,19 @@ struct OAuthClient: Hashable, Sendable {
       throw failure
     }
     if let token = BearerToken(response, sentAt: sentAt, hadCredentialsInBody: inBody ?? false) { return token }
-    guard inBody == nil, (400...403).contains(response.status) else { throw refusal(response) }
-    return try await requestToken(like: model, inBody: true, with: client)
+    let first = refusal(response)
+    guard inBody == nil, (400...403).contains(response.status), !first.isRetryable else { throw first }
+    do { return try await requestToken(like: model, inBody: true, with: client) } catch {
+      // A server that takes only `Basic` has named the real cause first, such as a missing audience.
+      throw error.isAccessDenied && error.message.contains("invalid_client") ? first : error
+    }
   }
 
   private func request(like model: HTTPClientRequest, inBody: Bool) -> HTTPClientRequest {
     let (url, id, secret, scope) = (credentials.url, credentials.id, credentials.secret, credentials.scope)
-    var form = [(name: "grant_type", value: "client_credentials")] + (scope.map { [(name: "scope", value: $0)] } ?? [])
+    var form = credentials.parameters.map { (name: $0.name, value: $0.value) }
+    if !form.contains(where: { $0.name == "grant_type" }) { form.insert(("grant_type", "client_credentials"), at: 0) }
+    if let scope { form.append(("scope", scope)) }
     var headers: HTTPHeaders = ["Content-Type": "application/x-www-form-urlencoded", "Accept": "application/json"]
     if inBody {
       form += [(name: "client_id", value: id), (name: "client_secret", value: secret)]
@@ -61,12 +67,13 @@ struct OAuthClient: Hashable, Sendable {
     let advice = RetryAdvice(status: response.status, headers: response.headers, now: WallClock.now)
     let fields = BearerToken.fields(of: response.body)
     let reason = ["error", "error_description"].compactMap { fields[$0] }.map { ": \($0.prefix(200))" }.joined()
+    let isRetryable = advice.isRetryable || fields["error"] == "temporarily_unavailable"
     var failure = TaskFailure(
       .httpStatus,
       "the OAuth 2 token endpoint \(URLTarget.forPeople(url)) responded \(response.status) without a token\(reason)",
-      isRetryable: advice.isRetryable, mayHaveTakenEffect: false)
+      isRetryable: isRetryable, mayHaveTakenEffect: false)
     failure.answer = TaskFailure.Answer(url: url, status: response.status)
-    (failure.retryAfter, failure.isAccessDenied) = (advice.delay, !advice.isRetryable)
-    return failure.masked(by: SecretMask([credentials.secret]))
+    (failure.retryAfter, failure.isAccessDenied) = (advice.delay, !isRetryable)
+    return failure.masked(by: SecretMask([credentials.secret] + credentials.parameters.filter(\.isSecret).map(\.value)))
   }
 }

@@ -1,20 +1,31 @@
 internal import Clockwork
 internal import Loop
+internal import Messages
 internal import Net
 internal import Synchronization
 
 /// The token of one OAuth 2 client. At most one request for a new one is in flight.
 final class TokenSource: Sendable {
-  private typealias Renewal = Task<Result<BearerToken, TaskFailure>, Never>
+  private typealias Renewal = Task<BearerToken?, Never>
+
+  private enum Next {
+    case use(BearerToken)
+    case join(Renewal)
+    case wait(Duration)
+    case fail(TaskFailure)
+  }
 
   private struct State {
     var token: BearerToken?
+    /// From here on the token is still used, while its successor is requested.
+    var renewAt = Instant.zero
+    var expiresAt = Instant.zero
     /// The token replaced a refused one, and the API has not accepted it yet.
     var isOnProbation = false
     /// When a token was last discarded because it was refused.
     var discardedAt: Instant?
     var renewal: Renewal?
-    var failure: (cause: TaskFailure, until: Instant)?
+    var schedule = TokenSchedule()
     var sendsCredentialsInBody: Bool?
   }
 
@@ -22,8 +33,6 @@ final class TokenSource: Sendable {
   private static let probation = Duration.seconds(10)
   /// An API may refuse single rows with 401. Those wait, so that they share a renewal.
   private static let discardInterval = Duration.seconds(1)
-  /// How long tasks share the failure of a token request, if it may pass and if it will not.
-  private static let failureRetention = (transient: Duration.milliseconds(250), permanent: Duration.seconds(5))
 
   private let client: OAuthClient
   private let state = Mutex(State())
@@ -34,27 +43,39 @@ final class TokenSource: Sendable {
   func current(renewingLike model: HTTPClientRequest, on runner: LoopRunner) -> BearerToken? {
     let now = MonotonicClock.now
     return state.withLock { state in
-      guard let token = state.token, now < token.expiresAt else { return nil }
-      if now >= token.renewAt, now >= state.failure?.until ?? .zero { _ = renew(&state, like: model, on: runner) }
+      guard let token = state.token, now < state.expiresAt else { return nil }
+      if now >= max(state.renewAt, state.schedule.nextRequestAt) { _ = renew(&state, like: model, on: runner) }
       return token
     }
   }
 
-  /// The wait is bounded by the timeout of the token request, and does not count toward the attempt's.
-  func token(like model: HTTPClientRequest, _ context: TaskContext) async throws(TaskFailure) -> BearerToken {
+  /// The wait is bounded by the `TokenSchedule`, and does not count toward the attempt's timeout.
+  func token(like model: HTTPClientRequest, _ context: TaskContext) async throws -> BearerToken {
     if let token = current(renewingLike: model, on: context.runner) { return token }
-    let now = MonotonicClock.now
-    let next: Result<Renewal, TaskFailure> = state.withLock { state in
-      // Another loop may have got one since.
-      if let token = state.token, now < token.expiresAt {
-        return .success(context.runner.loop.spawn { .success(token) })
-      }
-      if let failure = state.failure, now < failure.until { return .failure(failure.cause) }
-      return .success(renew(&state, like: model, on: context.runner))
-    }
     context.run.shared.noteHeld(true)
     defer { context.run.shared.noteHeld(false) }
-    return try await next.get().value.get()
+    while true {
+      switch next(like: model, on: context.runner) {
+      case .use(let token): return token
+      case .join(let renewal): if let token = await renewal.value { return token }
+      case .wait(let pause):
+        context.run.shared.pass?.noteHold(.backoff)
+        try await context.sleep(pause)
+      case .fail(let failure): throw failure
+      }
+    }
+  }
+
+  private func next(like model: HTTPClientRequest, on runner: LoopRunner) -> Next {
+    state.withLock { state in
+      let now = MonotonicClock.now
+      if let token = state.token, now < state.expiresAt { return .use(token) }
+      switch state.schedule.step(at: now) {
+      case .request: return .join(renew(&state, like: model, on: runner))
+      case .wait(let pause): return .wait(pause)
+      case .fail(let failure): return .fail(failure)
+      }
+    }
   }
 
   /// How long a task whose token was refused waits before it records that.
@@ -76,6 +97,7 @@ final class TokenSource: Sendable {
         state.isOnProbation = false
         return false
       }
+      guard MonotonicClock.now < state.expiresAt else { return true }
       if state.isOnProbation, MonotonicClock.now - used.issuedAt < Self.probation { return false }
       (state.token, state.isOnProbation, state.discardedAt) = (nil, true, MonotonicClock.now)
       return true
@@ -90,22 +112,28 @@ final class TokenSource: Sendable {
       do throws(TaskFailure) {
         result = .success(try await client.requestToken(like: model, inBody: inBody, with: runner.client))
       } catch { result = .failure(error) }
-      store(result)
-      return result
+      return store(result)
     }
     state.renewal = renewal
     return renewal
   }
 
-  private func store(_ result: Result<BearerToken, TaskFailure>) {
+  /// - Returns: the new token, if it may be used.
+  private func store(_ result: Result<BearerToken, TaskFailure>) -> BearerToken? {
     state.withLock { state in
+      let now = MonotonicClock.now
       state.renewal = nil
       switch result {
       case .success(let token):
-        (state.token, state.failure, state.sendsCredentialsInBody) = (token, nil, token.hadCredentialsInBody)
+        state.sendsCredentialsInBody = token.hadCredentialsInBody
+        guard let times = state.schedule.received(expiresIn: token.expiresIn, sentAt: token.issuedAt, at: now) else {
+          return nil
+        }
+        (state.token, state.renewAt, state.expiresAt) = (token, times.renewAt, times.expiresAt)
+        return token
       case .failure(let cause):
-        let retention = cause.isRetryable ? Self.failureRetention.transient : Self.failureRetention.permanent
-        state.failure = (cause, MonotonicClock.now + (cause.retryAfter ?? retention))
+        state.schedule.failed(cause, at: now)
+        return nil
       }
     }
   }

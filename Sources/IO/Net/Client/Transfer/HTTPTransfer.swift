@@ -300,8 +300,11 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   }
 
   private func send(_ hop: Hop) {
+    if let authorization = request.authorization {
+      guard let header = authorization() else { return failSoon(.cancelled, "cancelled") }
+      request.headers["Authorization"] = header
+    }
     if let time = request.notBefore.take() { lateness = MonotonicClock.now - time }
-    if let authorization = request.authorization { request.headers["Authorization"] = authorization() }
     hop.loadCookies(from: request.cookies, for: request.url, adding: request.headers)
     hop.didSend()
     switch hop.holder {
