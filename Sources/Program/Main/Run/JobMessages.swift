@@ -49,7 +49,7 @@ struct JobMessages: Sendable {
     }
     if summary.unsafe > 0 {
       notes.append(
-        "\(Quantity.count(summary.unsafe)) may have taken effect without succeeding; only --resend sends such rows again"
+        "\(Quantity.count(summary.unsafe)) may have taken effect without succeeding; only --resend repeats such rows"
       )
     }
     return notes
@@ -89,7 +89,8 @@ struct JobMessages: Sendable {
     }
     if let first = job.first, totals.pending > 0 {
       lines.append(
-        "stopped at --first \(first); without it, and with the same --output, the command sends the other \(rows(totals.pending))"
+        "stopped at --first \(first); without it, and with the same --output, the command sends the other "
+          + "\(rows(totals.pending))"
       )
     }
     return lines
