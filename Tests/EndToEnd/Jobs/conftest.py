@@ -1,11 +1,17 @@
 import pytest
-from harness import Cluster
+from harness import Cluster, Site
 
 
 @pytest.fixture(autouse=True)
 def directory(tmp_path, monkeypatch):
     monkeypatch.chdir(tmp_path)
     return tmp_path
+
+
+@pytest.fixture(autouse=True)
+def close_sites():
+    yield
+    Site.close_all()
 
 
 @pytest.fixture

@@ -12,6 +12,7 @@ import signal
 import subprocess
 import threading
 import time
+import typing
 import urllib.request
 
 PROGRAM = os.environ.get("IGNAREO", "ignareo")
@@ -35,6 +36,8 @@ class Request:
 class Site:
     """`script(request)`, which may be async, returns a status or (status, body) or (status, body, headers)."""
 
+    running: typing.ClassVar[list] = []
+
     def __init__(self, script=lambda _: (200, "ok"), host="127.0.0.1"):
         self.script, self.requests = script, []
         self.changed = threading.Condition()
@@ -42,7 +45,22 @@ class Site:
         self.gate = asyncio.Event()
         self.server = self.loop.run_until_complete(asyncio.start_server(self.serve, host, 0, backlog=4096))
         self.url = f"http://{host}:{self.server.sockets[0].getsockname()[1]}"
-        threading.Thread(target=self.loop.run_forever, daemon=True).start()
+        self.thread = threading.Thread(target=self.run, daemon=True)
+        self.thread.start()
+        Site.running.append(self)
+
+    def run(self):
+        with asyncio.Runner(loop_factory=lambda: self.loop) as runner:
+            runner.get_loop().run_forever()
+            self.server.close()
+
+    @staticmethod
+    def close_all():
+        """Each site holds descriptors, and `select` fails on those from 1,024 on."""
+        while Site.running:
+            site = Site.running.pop()
+            site.loop.call_soon_threadsafe(site.loop.stop)
+            site.thread.join(TIMEOUT_S)
 
     def open_gate(self):
         """Releases the scripts that await `gate.wait()`."""
@@ -56,7 +74,8 @@ class Site:
         return [request.path for request in self.requests]
 
     async def serve(self, reader, writer):
-        with contextlib.closing(writer), contextlib.suppress(ConnectionError, asyncio.IncompleteReadError):
+        endings = ConnectionError, asyncio.IncompleteReadError, asyncio.CancelledError
+        with contextlib.closing(writer), contextlib.suppress(*endings):
             while True:
                 head, at = await reader.readuntil(b"\r\n\r\n"), time.time()
                 first, *lines = head.decode().strip().split("\r\n")
