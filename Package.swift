@@ -104,7 +104,9 @@ let package = Package(
     machine("Pagination", ["JSON", "HTTP", "Messages"]),
     machine("Gate", ["Clockwork", "HTTP", "Messages"]),
     machine("Crawl", ["JSON", "HTML", "XML", "Pattern", "HTTP", "Messages"]),
-    machine("Fetch", ["Digests", "JSON", "HTML", "Pattern", "HTTP", "Messages", "Crawl", "Flow", "Pagination"]),
+    machine(
+      "Fetch",
+      ["Digests", "JSON", "HTML", "Pattern", "Substitution", "HTTP", "Messages", "Crawl", "Flow", "Pagination"]),
     target("Checksum"),
     machine("Batch", ["Clockwork", "JSON", "Substitution", "Fetch", "Flow", "Messages", "Checksum"]),
     machine(

@@ -79,3 +79,16 @@ extension TextFunction {
     return rows[own.count][other.count]
   }
 }
+
+extension TextFunction {
+  /// Whether a placeholder in the text seems to apply it. The text is not parsed.
+  package func isUsed(in text: ArraySlice<UInt8>) -> Bool {
+    var rest = text
+    while let bar = rest.firstIndex(of: UInt8(ascii: "|")) {
+      rest = rest[(bar + 1)...].drop { $0 == 0x20 }
+      guard rest.starts(with: rawValue.utf8), let next = rest.dropFirst(rawValue.utf8.count).first else { continue }
+      if " |}".utf8.contains(next) { return true }
+    }
+    return false
+  }
+}

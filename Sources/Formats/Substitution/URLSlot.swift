@@ -37,7 +37,14 @@ package struct URLSlot {
     name: @autoclosure () -> String, hasSideEffects: Bool
   ) throws(Ambiguity) -> [UInt8] {
     guard case .reference(let reference) = pieces[index], !reference.functions.contains(.raw) else { return value }
-    if Template.isQueryValue(index, of: pieces, after: written) { return reference.queryValue(value) }
+    if Template.isQueryValue(index, of: pieces, after: written) {
+      let encoded = reference.queryValue(value)
+      // Only a percent-escape shows that an encoder wrote the `+` for a space.
+      if hasSideEffects, encoded.contains(.plus), !value.contains(.percent) || encoded != value {
+        throw Ambiguity(cause: "contains '+', which a server reads as a space")
+      }
+      return encoded
+    }
     guard hasSideEffects || value.contains(where: \.endsPath) else { return value }
     if written.last == .slash, !isNull, !value.isEmpty, value.allSatisfy(\.isAlphanumeric) { return value }
     let slot = URLSlot(written: written, following: pieces[(index + 1)...].prefix(lookahead))
@@ -50,6 +57,10 @@ package struct URLSlot {
     case .authority, .path:
       if isNull { throw Ambiguity(cause: "is null", fix: nil) }
       try slot.check(path: value, isWhole: isPath)
+      // Servlet containers cut a segment at `;`, where its matrix parameters begin.
+      guard !isPath, value.contains(.semicolon) else { break }
+      if value.contains(.equals) { try slot.refuse(";", in: value) }
+      return value.flatMap { $0 == .semicolon ? Array("%3B".utf8) : [$0] }
     case .query: try slot.check(query: value)
     case .fragment: break
     }
@@ -170,6 +181,7 @@ extension UInt8 {
   fileprivate static let (slash, question, hash) = (UInt8(ascii: "/"), UInt8(ascii: "?"), UInt8(ascii: "#"))
   fileprivate static let (ampersand, equals, at) = (UInt8(ascii: "&"), UInt8(ascii: "="), UInt8(ascii: "@"))
   fileprivate static let (dot, colon, letter) = (UInt8(ascii: "."), UInt8(ascii: ":"), UInt8(ascii: "x"))
+  fileprivate static let (plus, percent, semicolon) = (UInt8(ascii: "+"), UInt8(ascii: "%"), UInt8(ascii: ";"))
 
   fileprivate var endsPath: Bool { self == .question || self == .hash }
   var isAlphanumeric: Bool { (self | 0x20) &- 0x61 < 26 || self &- 0x30 < 10 }

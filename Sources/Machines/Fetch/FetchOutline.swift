@@ -3,6 +3,7 @@ import Flow
 import HTTP
 package import JSON
 import Messages
+import Substitution
 
 /// What a coordinator needs to know of an `http` or `flow` task. It takes one pass and validates nothing.
 package struct FetchOutline {
@@ -33,6 +34,7 @@ package struct FetchOutline {
       if flow.hasTimedStep { require(MessageVersion.jobs) }
       if flow.usesScraping { require(MessageVersion.scraping) }
       if overrides != nil || flow.requests.contains(where: { $0["save"] != nil }) { require(MessageVersion.pipeline) }
+      if let args, TextFunction.raw.isUsed(in: args.bytes) { require(MessageVersion.pipeline) }
     }
   }
 

@@ -10,8 +10,8 @@
 /// - 6: a node knows CSS selectors, the flow steps for branches, loops and links, crawls and pagination. A coordinator
 ///   takes the tasks that a result adds.
 /// - 7: a node combines `save` with `extract`, `next` and flows, knows a flow's `overrides`, skips action links, and
-///   reports warnings. It uploads stored files, and knows `save.sha256`, `save.job`, OAuth 2 `params`, `next.total`
-///   and a negated `next.while`.
+///   reports warnings. It uploads stored files, and knows `save.sha256`, `save.job`, OAuth 2 `params`, `next.total`,
+///   a negated `next.while` and `|raw`.
 package enum MessageVersion {
   package static let current = 7
   /// The first version with the fetch pipeline.

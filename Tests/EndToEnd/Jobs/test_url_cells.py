@@ -32,12 +32,12 @@ TEMPLATES = {
 def test_a_cell_addresses_its_own_resource_or_is_refused(kind):
     site = Site()
     template = TEMPLATES[kind](site.url)
-    ambiguous = ["CI/CD", "a\\b", "a#b", "a?b=c", "..", "", "C ", "%43", None]
+    ambiguous = ["CI/CD", "a\\b", "a#b", "a?b=c", "..", "", "C ", "%43", None, "a;v=1"]
     done = run(template, ambiguous)
     assert (done.returncode, site.paths()) == (1, [])
     assert (done.stdout + done.stderr).count("|raw}}") >= len(ambiguous)
-    assert run(template, ["C#", "why?", "a b"]).returncode == 0
-    assert sorted(site.paths()) == ["/tags/C%23", "/tags/a%20b", "/tags/why%3F"]
+    assert run(template, ["C#", "why?", "a b", "a;b"]).returncode == 0
+    assert sorted(site.paths()) == ["/tags/C%23", "/tags/a%20b", "/tags/a%3Bb", "/tags/why%3F"]
 
 
 def test_one_ambiguous_row_stops_the_job_and_the_advice_works():
@@ -55,6 +55,14 @@ def test_a_variable_cannot_add_a_query_parameter():
     site = Site()
     run(flow({"delete": site.url + "/tags?q=name:{{name}}"}, name="{{tag}}"), ["R&D", "C#", "Go"])
     assert site.paths() == ["/tags?q=name:Go"]
+
+
+def test_a_plus_in_a_query_does_not_become_a_space():
+    site = Site()
+    assert run(flow({"delete": site.url + "/?q={{name}}"}, name="{{tag}}"), ["C++", "a%2Cb+c"]).returncode == 1
+    assert run(flow({"delete": site.url + "/?r={{name|url}}"}, name="{{tag}}"), ["C++"]).returncode == 0
+    assert run(http(site.url + "/?s={{tag}}"), ["C++"]).returncode == 0
+    assert site.paths() == ["/?q=a%2Cb+c", "/?r=C%2B%2B", "/?s=C%2B%2B"]
 
 
 def test_pool_items_with_a_default_method(cluster):
