@@ -23,6 +23,9 @@ struct TaskFile: Sendable {
     if let problem = RequestURL.problem(of: task) ?? TaskMaker.fault(of: task.bytes) {
       throw TableError(.content, problem)
     }
+    if layers.overrides?["args"]?["auth"] != nil, FetchKind(task: task) == .flow {
+      throw TableError(.content, "-u or --oauth2 does not apply to a flow; set `auth` in its steps, or use -H")
+    }
     guard FetchKind(task: task) != .http || task["args"]?["url"] != nil else {
       throw TableError(.content, "/args/url: the URL is missing")
     }

@@ -41,6 +41,8 @@ def test_no_credential_follows_a_redirect_to_another_origin(make):
         ({"json": {"pageToken": "abc", "token": "ETH"}}, True),
         ({"form": {"user[password]": "p"}}, False),
         ({"form": {"client_secret": "s"}}, False),
+        ({"body": '--b\r\nContent-Disposition: form-data; name="password"\r\n\r\np\r\n--b--'}, False),
+        ({"body": '--b\r\nContent-Disposition: form-data; name="title"\r\n\r\np\r\n--b--'}, True),
     ],
 )
 def test_a_307_repeats_only_a_body_without_credentials(body, arrives):
@@ -77,6 +79,20 @@ def test_masking_warns_when_it_changes_data(number, status):
     task = get(Site(lambda _: (200, {"id": number})).url + "/?pin={{$secret.KEY}}", want=["json"])
     done = run(task, "--fail-if", "warnings>0", key="1234")
     assert (done.returncode, "masked" in done.stderr) == (status, bool(status))
+
+
+@pytest.mark.parametrize(("path", "want"), [("/9912345", "status"), ("/", "headers")])
+def test_masking_warns_when_it_changes_a_url_or_a_header(path, want):
+    url = Site(lambda _: (201, "", {"Location": "/orders/9912345"})).url + path
+    done = run(get(url, headers={"X-Pin": "{{$secret.KEY}}"}, want=[want]), "--fail-if", "warnings>0", key="12345")
+    assert (done.returncode, "masked" in done.stderr) == (1, True)
+
+
+def test_a_flow_among_other_tasks_does_not_run_without_its_credentials():
+    site = Site()
+    tasks = write("t.ndjson", map(json.dumps, [get(site.url), flow({"get": site.url})]))
+    done = ignareo("run", tasks, "-u", "a:b")
+    assert (done.returncode, "does not apply to a flow" in done.stderr, site.requests) == (1, True, [])
 
 
 def test_failing_on_warnings_lets_no_error_pass():

@@ -26,13 +26,11 @@ package enum TaskOutcome: Sendable {
     }
   }
 
-  /// Whether `masked` differs in more than the request's own URL and headers, where a secret is expected.
-  func hasOtherData(than masked: TaskOutcome) -> Bool {
+  /// - Parameter ignoresURL: the request has a secret in its URL, which the value repeats.
+  func hasOtherData(than masked: TaskOutcome, ignoresURL: Bool) -> Bool {
     guard case .ok(let before) = self, case .ok(let after) = masked, before.bytes != after.bytes else { return false }
-    guard let old = before.members, let new = after.members else { return before != after }
-    return zip(old, new).contains { old, new in
-      !["url", "location", "headers"].contains(old.key.string) && old.value != new.value
-    }
+    guard ignoresURL, let old = before.members, let new = after.members else { return before != after }
+    return zip(old, new).contains { old, new in !(old.key == "url") && old.value != new.value }
   }
 
   var excused: TaskOutcome {

@@ -333,9 +333,9 @@ package final class LoopRunner: @unchecked Sendable {
 
   @inline(never)
   private func masked(_ outcome: TaskOutcome, of attempt: TaskRun.Shared, isLong: Bool) async -> TaskOutcome {
-    let work: @Sendable () -> (TaskOutcome, Bool) = { [masks = attempt.masks] in
+    let work: @Sendable () -> (TaskOutcome, Bool) = { [masks = attempt.masks, ignoresURL = attempt.hasSecretInURL] in
       let masked = masks.reduce(outcome) { $0.masked(by: $1) }
-      return (masked, outcome.hasOtherData(than: masked))
+      return (masked, outcome.hasOtherData(than: masked, ignoresURL: ignoresURL))
     }
     let (masked, isAltered) = if isLong, let reader { await reader.run(on: loop, work) } else { work() }
     if isAltered {

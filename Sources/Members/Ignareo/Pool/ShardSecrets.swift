@@ -18,7 +18,8 @@ struct ShardSecrets: Sendable {
     }
     do {
       var task = try prepare(filled)
-      task.mask(mask)
+      let isInURL = ["url", "query", "next"].contains { arguments[$0].map { Secrets.areUsed(in: $0.bytes) } == true }
+      task.mask(mask, isInURL: isInURL)
       return task
     } catch { throw error.masked(by: mask) }
   }

@@ -61,6 +61,7 @@ class TaskRun: Carried, @unchecked Sendable {
     var attemptsLeft = 0
     /// The secrets and tokens that must not appear in its result or in the log.
     var masks: [SecretMask] = []
+    var hasSecretInURL = false
 
     func warn(_ code: TaskWarnings.Code, _ message: String) {
       var warnings = remarks.warnings ?? TaskWarnings()

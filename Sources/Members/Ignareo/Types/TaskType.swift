@@ -81,9 +81,10 @@ package struct PreparedTask: Sendable {
     self.run = run
   }
 
-  mutating func mask(_ mask: SecretMask) {
+  mutating func mask(_ mask: SecretMask, isInURL: Bool) {
     run = { [run] context in
       context.run.shared.masks.append(mask)
+      context.run.shared.hasSecretInURL = isInURL
       return try await run(context)
     }
   }

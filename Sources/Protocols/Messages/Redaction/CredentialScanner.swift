@@ -43,6 +43,10 @@ package struct CredentialScanner {
 
   private func parameter(at equals: Int) -> Range<Int>? {
     let name = name(before: equals)
+    if needsUnambiguousNames, text[..<equals].suffix(15).elementsEqual("form-data; name".utf8) {
+      // In a multipart body, the field's name is this parameter's value.
+      return quoted(at: equals + 1).flatMap { CredentialName.isUnambiguous(text[$0]) ? $0 : nil }
+    }
     let isInQuery = name.startIndex > 0 && "?&#".utf8.contains(text[name.startIndex - 1])
     guard isCredential(name, orAmbiguous: isRequest || isInQuery) else { return nil }
     let start = equals + 1
