@@ -100,6 +100,13 @@ def test_an_empty_receipt_replaces_nothing_and_another_warns():
         assert (warnings(OUT.run("run", url, "-X", "POST")), OUT.files()) == ([codes], {"f": body})
 
 
+def test_an_empty_body_does_not_silently_replace_a_file(store):
+    responses = [(200, "a,b"), (200, "", HTML), (200, ""), (200, "")]
+    url = Site(lambda _: responses.pop(0)).url + "/r.csv"
+    for codes, body in ([], b"a,b"), (["nothing_saved"], b"a,b"), (["saved_substitute"], b""), ([], b""):
+        assert (warnings(store.run("run", url)), store.files()) == ([codes], {"r.csv": body})
+
+
 def test_a_rotated_cookie_replaces_the_files_of_its_own_job(store):
     site = Site(lambda request: (200, request.headers["cookie"]))
 

@@ -29,6 +29,15 @@ struct SubstituteCheck {
       return false
     }
     try await checkForPage(head, start)
+    if start.isEmpty, try await store.start(ofFileAt: target, context)?.isEmpty == false {
+      let cause = "\(URLTarget.forPeople(head.url)) sent an empty body"
+      // A file may really have been emptied, but then its type is not that of an error page.
+      guard head.mediaType != "text/html" else {
+        context.run.shared.warn(.nothingSaved, "\(cause); the earlier file was kept")
+        return false
+      }
+      context.run.shared.warn(.savedSubstitute, "\(cause), which replaced the earlier file")
+    }
     // The receipt for an accepted POST may be what the user wants to save.
     if head.status == 202, let earlier = try await store.start(ofFileAt: target, context), earlier != start {
       context.run.shared.warn(.savedSubstitute, "\(Self.cause(head)), and its receipt replaced the earlier file")
