@@ -66,7 +66,7 @@ struct FeatureRules {
       throw ArgumentError("/next: \(error.message)", pointer: next.pointer)
     }
     request.target = try urls.target(Argument(.string(paginator.request.url), at: url.pointer))
-    request.maxBodyBytes = NextArgument.defaultBodyBytes
+    (request.maxBodyBytes, request.isPage) = (NextArgument.defaultBodyBytes, true)
     if request.body != nil { request.body = paginator.request.body }
     for status in paginator.extraStatuses { request.expected.insert(status) }
     if paginator.request.isForeign {

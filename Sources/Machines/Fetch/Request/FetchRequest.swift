@@ -32,6 +32,8 @@ package struct FetchRequest: Sendable {
   package var version: Version?
   /// Whether redirects use the strict `CredentialScope`.
   package var hasStrictScope = false
+  /// A page of a listing, which may advance a cursor at the server although it is a GET.
+  package var isPage = false
 
   package var url: String { target.url }
   package var host: String { target.host }

@@ -27,6 +27,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   private let hasRepeatableRequests: Bool
   /// The URL of the current request, if that is safe to repeat.
   private var repeatable: HealthCheck?
+  private var isPage = false
   private var policy: ShardPolicy
   private var ticket: GateTicket?
   private var hops: [ObjectIdentifier: GateTicket] = [:]
@@ -126,13 +127,13 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   @inline(__always) func willFetch(_ request: borrowing FetchRequest) {
     guard hasRepeatableRequests, !policy.ignores(task) else { return }
     repeatable = request.method == "GET" ? HealthCheck(url: request.url, group: group, headers: request.headers) : nil
+    isPage = request.isPage
   }
 
   /// The current request as a future health check. Cached pages and robots.txt often survive an outage.
   func healthCheck(status: Int, headers: HTTPHeaders) -> HealthCheck? {
-    guard let url = repeatable?.url, status < 300, !headers.contains("age"), !url.hasSuffix("/robots.txt") else {
-      return nil
-    }
+    guard let url = repeatable?.url, !isPage, status < 300, !headers.contains("age"), !url.hasSuffix("/robots.txt")
+    else { return nil }
     return repeatable
   }
 
