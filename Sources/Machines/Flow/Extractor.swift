@@ -3,7 +3,7 @@ internal import JSON
 internal import Pattern
 internal import Substitution
 
-/// Performs the extractions of one step, which share a parsed page.
+/// Performs the extractions of consecutive steps, which share a parsed page.
 struct Extractor {
   /// For each match, beside its bytes.
   private static let matchWork = 20

@@ -13,6 +13,7 @@ extension FlowMachine {
   /// Does steps until one needs the world.
   mutating func advance(_ now: Instant) throws(FlowFailure) -> Effect {
     state = .before
+    var extractor = Extractor()
     while place < branch?.step.end ?? plan.steps.count {
       // Others on the loop have a turn before the next step that may be as long.
       if variables.workLeft < FlowLimits.work / 2 { return .sleep(until: now) }
@@ -35,7 +36,6 @@ extension FlowMachine {
         state = .waiting
         return .waitUntil(time)
       case .extract(let extractions):
-        var extractor = Extractor()
         for extraction in extractions { try extractor.extract(extraction, &variables) }
       case .set(let assignments):
         for (name, value) in assignments { try variables.set(name, to: try assigned(value)) }

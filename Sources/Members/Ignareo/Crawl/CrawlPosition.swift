@@ -16,7 +16,7 @@ struct CrawlPosition: Sendable {
       throw TaskFailure(.badArguments, "/crawl continues a crawl that this batch has not started", pointer: "/crawl")
     }
     guard let kind = crawl.kind(of: step, at: url) else { return nil }
-    // In a crawl that an older release began, or that began without credentials, action links become tasks.
+    // In a crawl that an older release began, action links become tasks.
     if crawl.options.followsActions == nil, hasCredentials, kind == .page || kind == .external,
       crawl.site(of: url)?.isStart == true, ActionLink.matches(url)
     {
