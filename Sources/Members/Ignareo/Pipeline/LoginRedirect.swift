@@ -29,7 +29,7 @@ enum LoginRedirect {
   private static func parts(of url: String) -> (path: Substring, query: Substring) {
     let text = url.prefix(examinedBytes).lowercased()
     let base = text.prefix { $0 != "?" }
-    let path = base.firstRange(of: "://").map { base[$0.upperBound...].drop { $0 != "/" } } ?? base
-    return (path, text[base.endIndex...].dropFirst())
+    let path = base.firstRange(of: "://").map { base[$0.upperBound...].drop { $0 != "/" } }
+    return (path?.isEmpty == true ? "/" : path ?? base, text[base.endIndex...].dropFirst())
   }
 }
