@@ -3,7 +3,7 @@ package enum FetchLimits {
   /// The default and the maximum of `max_body_bytes`, for a body in memory.
   static let defaultBodyBytes = 1 << 20
   static let bodyBytes = 64 << 20
-  static let longestTimeout = Duration.seconds(30 * 86_400)
+  package static let longestTimeout = Duration.seconds(30 * 86_400)
   /// Of `extract`: its selectors, and the matches of a list.
   static let extractedFields = 100
   static let extractedValues = 100_000

@@ -4,7 +4,7 @@ import Substitution
 
 /// A task with places for what a row holds: `{"task":"http","args":{"url":"{{url}}"}}`.
 package struct RowTemplate: Sendable {
-  let value: JSONValue
+  package let value: JSONValue
   /// A `flow` has variables of its own: there, names that are no columns are left to it.
   let isFlow: Bool
   /// Each once, in the order in which they stand.

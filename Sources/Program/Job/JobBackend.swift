@@ -58,8 +58,14 @@ package struct BatchRejection: Error {
   package let cause: any Error
   /// False if the error may be a proxy's, behind which the batch runs.
   let isExplicit: Bool
+  let mayHaveArrived: Bool
 
-  package init(_ cause: any Error, isExplicit: Bool) { (self.cause, self.isExplicit) = (cause, isExplicit) }
+  package init(_ cause: any Error, isExplicit: Bool) {
+    (self.cause, self.isExplicit, mayHaveArrived) = (cause, isExplicit, true)
+  }
+
+  /// For a submission that reached no coordinator.
+  package init(unsent cause: any Error) { (self.cause, isExplicit, mayHaveArrived) = (cause, true, false) }
 }
 
 package struct BatchState: Sendable {

@@ -13,6 +13,8 @@ package struct JobDescription: Sendable {
 
     package var isEmpty: Bool { self == Resend() }
 
+    package var repeatsEffects: Bool { failed || unknown || !ids.isEmpty }
+
     var digest: Digest { Digest("\(safeFailures) \(failed) \(unknown) \(ids.sorted().joined(separator: "\n"))") }
   }
 
@@ -43,6 +45,10 @@ package struct JobDescription: Sendable {
   /// The fields of a result that the output has; nil for all.
   package var columns: [String]?
   package var isTable = false
+  /// The output has one line for each element of a JSON response.
+  package var splitsResponses = false
+  /// In lower case, the headers that the template fills from cells.
+  package var cellHeaders: Set<String> = []
   package var summaryField: String?
 
   package init() {}

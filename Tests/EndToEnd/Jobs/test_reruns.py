@@ -304,6 +304,45 @@ def test_edits_kills_and_repeats_lose_no_row_and_send_none_twice(seed, cluster):
     assert all(sent[n] == 1 if state == "ok" else state == "unknown" for n, state in status.items()), said
 
 
+@pytest.mark.parametrize("seed", range(int(os.environ.get("RERUN_SEEDS", "3"))))
+def test_with_edited_cells_and_failures_only_a_resend_repeats_an_effect(seed):
+    chance, effects, kill = random.Random(seed), [], []
+
+    def respond(request):
+        status = random.Random(f"{seed} {len(shop.requests)}").choice([200] * 6 + [400, 401, 500])
+        if status in (200, 500):
+            effects.append(request.body.decode())
+        if kill and len(shop.requests) >= kill[0]:
+            kill.pop().kill()
+            kill.clear()
+        return status
+
+    shop, cells = Shop(respond), {}
+    for _ in range(10):
+        cells |= {f"r{len(cells) + n}": 0 for n in range(3)}
+        if chance.random() < 0.4:
+            cells[chance.choice(list(cells))] += 1
+        chosen = chance.sample(list(cells), 2)
+        resend = ["--resend", "@" + write("ids", chosen)]
+        flags = chance.choice([[], ["--only-new"], ["--retry-failed"], [*resend, "--only-new"], resend])
+        rows, before = [f"{n},{version}" for n, version in cells.items()], len(effects)
+        process = start(*shop.job(rows, "--id-column", "n", "--limit", 1, *flags, body="{{n}},{{note}}"))
+        kill[:] = [len(shop.requests) + 2, process] if chance.random() < 0.3 else []
+        done = finish(process)
+        kill.clear()
+        earlier = {effect.split(",")[0] for effect in effects[:before]}
+        new = [effect.split(",")[0] for effect in effects[before:]]
+        assert len(set(new)) == len(new)
+        assert earlier & set(new) <= set(chosen if "--resend" in flags else []), done.stderr
+        if done.returncode == 2:
+            assert not new
+        elif done.returncode >= 0:
+            assert column("n") == list(cells)
+            succeeded = [f"{row['n']},{row['note']}" for row in table("out.csv") if row["status"] == "ok"]
+            assert "--only-new" in flags or set(succeeded) <= set(effects), done.stderr
+            assert done.returncode == 1 or len(succeeded) == len(cells)
+
+
 def test_an_edit_that_leaves_the_request_alone_repeats_nothing():
     shop = Shop(lambda request: 400 if request.body == b"x" else 200)
     ignareo(*shop.job("ax"))
@@ -329,6 +368,72 @@ def test_a_resend_without_effect_keeps_the_paid_response():
     assert (column("value.body"), len(shop.requests)) == (["paid"], 2)
 
 
+def test_a_changed_resend_without_effect_does_not_count_as_done():
+    shop = Shop(lambda _: 400 if len(shop.requests) == 2 else 200)
+    ok(*shop.job("a", "--id-column", "n"))
+    changed, resend = shop.job("a", "--id-column", "n", body="{{n}}!"), ["--resend", "@" + write("ids", "a")]
+    assert ignareo(*changed, *resend).returncode == 1
+    assert "has changed" in refused(*changed)
+    ok(*changed, *resend)
+    ok(*changed)
+    assert shop.counts() == {"a": 1, "a!": 2}
+
+
+def test_advice_after_a_resend_does_not_repeat_it():
+    shop = Shop(lambda request: 401 if request.body == b"b" else 200)
+    command = shop.job("ab", "--id-column", "n")
+    ignareo(*command)
+    assert "--retry-failed (and without --resend)" in ignareo(*command, "--resend", "@" + write("ids", "ab")).stderr
+
+
+def test_a_new_row_with_an_old_request_is_a_warning():
+    shop = Shop()
+    ok(*shop.job(["a,Monday"]))
+    assert ignareo(*shop.job(["a,Tuesday", "b,Tuesday"], "--only-new", "--fail-if", "warnings>0")).returncode == 1
+
+
+def test_a_header_from_a_cell_is_part_of_the_request():
+    shop, flags = Shop(), ["--id-column", "n", "-H", "X-Object-Key: {{note}}"]
+    ok(*shop.job(["a,1"], *flags))
+    assert "x-object-key" in refused(*shop.job(["a,2"], *flags))
+
+
+def test_a_listing_does_not_lose_its_first_page():
+    site = Site(lambda request: (200, {"data": [{}], "next": None if "+" in request.path else request.path + "+"}))
+    flags = "--next", "/next", "--rows", "/data", "--only-new", "-o", "out.csv"
+    ok("run", site.url + "/monday", *flags)
+    assert "later pages" in refused("run", site.url + "/tuesday", *flags)
+
+
+@pytest.mark.parametrize("method", ["GET", "POST"])
+def test_rows_can_be_chosen_later(method):
+    site = Site(lambda _: (200, {"data": [{"id": 1}, {"id": 2}]}))
+    command = "run", site.url, "-X", method, "--only-new", "-o", "out.csv"
+    ok(*command)
+    ok(*command, "--rows", "/data")
+    assert (column("id"), len(site.requests)) == (["1", "2"], 2 if method == "GET" else 1)
+
+
+def test_rows_keeps_a_paid_response_that_is_not_json():
+    shop = Shop(lambda _: (200, "paid"))
+    command = "run", shop.url, "-X", "POST", "-o", "out.csv"
+    assert ignareo(*command, "--rows", "/data").returncode == 1
+    ok(*command, "--columns", "value.body")
+    assert (column("value.body"), len(shop.requests)) == (["paid"], 1)
+
+
+def test_an_old_submission_that_the_cluster_lacks_may_have_run(cluster):
+    shop, flags = Shop(allowed=0), ["--coordinator", cluster().url]
+    shop.cut(shop.job("ab", *flags), 2)
+    path = pathlib.Path("out.csv.ignareo/job.json")
+    record = json.loads(path.read_text())
+    record["round"].pop("batch", None)
+    record["round"]["key"] = "run-01900000-0000-7000-8000-000000000000"
+    path.write_text(json.dumps(record))
+    assert ignareo(*shop.job("ab", *flags)).returncode == 1
+    assert (column("status"), shop.counts()) == (["unknown"] * 2, once("ab"))
+
+
 def test_a_rejected_run_does_not_make_an_output_count_as_complete():
     shop = Shop(lambda _: 200 if len(shop.requests) == 1 else 404)
     for source in shop.url, shop.url, write("t.ndjson", [post(shop.url, hedaers={})]), shop.url:
@@ -345,8 +450,9 @@ def test_an_invalid_row_does_not_block_a_later_round():
 
 def test_a_proxys_error_does_not_prove_that_a_submission_failed():
     proxy = Site(lambda request: (200, {"batches": []}) if request.method == "GET" else 524)
+    command = Shop().job("a", "--coordinator", proxy.url)
     for _ in range(2):
-        assert ignareo(*Shop().job("a", "--coordinator", proxy.url)).returncode != 0
+        assert ignareo(*command).returncode != 0
     keys = [request.headers["idempotency-key"] for request in proxy.requests if request.method == "POST"]
     assert (len(keys), len(set(keys))) == (2, 1)
 

@@ -59,7 +59,9 @@ def test_a_node_reads_only_inside_a_readable_store(cluster):
     task = {"url": site.url, "method": "PUT", "body_file": {"store": "in", "path": "deep/a"}}
     _, refusal = members.call("/tasks?wait=60", {"task": "http", "args": task}, base=f"http://{members.nodes[0]}")
     assert "--read-store in=DIR" in refusal
-    names = rows(site, "deep/a", os.path.abspath("private"), *UNREADABLE)
+    # Each has its own URL, because files of one name must not replace each other.
+    paths = ["deep/a", os.path.abspath("private"), *UNREADABLE]
+    names = write("in.csv", ["url,name", *(f"{site.url}/{n}/,{path}" for n, path in enumerate(paths))])
     process = start("run", names, "-T", "{{name}}", "--coordinator", members.url, "--read-store", "in")
     until(lambda: json.loads(members.call("/batches")[1])["batches"])
     members.member("node", "--join", members.gossip, "--read-store", "in=files")

@@ -11,7 +11,7 @@ func fuzzJobState(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   if let record = JobRecord(json) {
     precondition(JobRecord(.object { record.write(into: &$0) }) == record, "a record changed")
   }
-  var parts = TaskParts(saveLocation: nil)
+  var parts = TaskParts(JobDescription())
   _ = parts.object(.request, of: TaskOutline(json))
   guard let amended = json["amend"].flatMap(TaskAmendment.init)?.applied(to: json) else { return 0 }
   precondition((try? JSONValue.parse(amended.bytes, depthLimit: 2 * JSONLimits.depth)) != nil, "not JSON")

@@ -15,6 +15,8 @@ struct JobDefaults {
   ]
   /// Without `json`, which is parsed from the body later: the node would discard a response that is not JSON.
   private static let wholeResponse: Wants = [.status, .headers, .body, .bytes, .timing]
+  /// What `--rows` asks of a task.
+  private static let splitWant = JSONValue(trusted: ArraySlice(#"["status","json"]"#.utf8))
   private static let keptBodyBytes = 32 << 20
   private static let attempts = Array("\"attempts\":\(JobDescription.defaultAttempts),".utf8)
 
@@ -42,19 +44,26 @@ struct JobDefaults {
   /// - Returns: the parts of the response that the output shows, and those that the task fetches. Both are empty if the
   ///   task decides that itself.
   func apply(to task: TaskOutline, hasSideEffects: Bool, into line: inout [UInt8]) -> (shown: Wants, fetched: Wants) {
+    let isSplit = job.splitsResponses && task.args?["want"] == Self.splitWant && task.args?["save"] == nil
+    let keepsAll = hasSideEffects && job.stateDirectory != nil
+    var task = task
+    if isSplit, keepsAll, !task.mayAddTasks, let args = task.args {
+      task = TaskOutline(JSONValue(trusted: task.bytes).setting("args", to: args.setting("want", to: nil)))
+    }
     line.append(UInt8(ascii: "{"))
     if task.attempts == nil { line += Self.attempts }
     appendLimit(of: task, to: &line)
     let rest = task.bytes.dropFirst()
     guard task.hasURL, !task.choosesValue, let start = task.args?.bytes.startIndex else {
       line += rest
-      return ([], [])
+      return isSplit ? ([.status, .json], [.status, .json]) : ([], [])
     }
     let usual: Wants = task.parsesBody ? .status : [.status, .body]
-    let shown = named?.union(summed) ?? (job.isTable && task.isRead ? summed.union(.bytes) : usual)
+    let shown =
+      isSplit ? [.status, .json] : named?.union(summed) ?? (job.isTable && task.isRead ? summed.union(.bytes) : usual)
     var fetched = shown
     line += rest[...start]
-    if hasSideEffects, job.stateDirectory != nil {
+    if keepsAll {
       fetched = Self.wholeResponse.union(summed)
       // The task's own limit must not fail a response whose body was not asked for.
       if task.hasBodyLimit, !shown.hasContent, !task.parsesBody { fetched.remove(.body) }

@@ -20,6 +20,8 @@ package struct JobInput: Sendable {
   /// For each role in which all tasks agree, their parts.
   private(set) var sharedParts: [Role: JSONValue] = [:]
   private(set) var isTaskFile = false
+  /// A task starts a listing or a crawl.
+  private(set) var hasPages = false
   /// The ids to resend that no row has.
   private(set) var unmatchedIDs: Set<String>
 
@@ -47,7 +49,7 @@ package struct JobInput: Sendable {
 
   package init(_ job: JobDescription) {
     (self.job, defaults, unmatchedIDs) = (job, JobDefaults(job), job.resend.ids)
-    parts = TaskParts(saveLocation: job.saveLocation)
+    parts = TaskParts(job)
   }
 
   var settings: JobSettings { JobSettings(values: sharedParts) }
@@ -77,7 +79,8 @@ package struct JobInput: Sendable {
     try lines.append(line[...])
     (hasSideEffects, mayGrow) = (hasSideEffects || task.hasSideEffects || isKeyed, mayGrow || task.mayAddTasks)
     (hasTimedFlows, hasOnlyFlows) = (hasTimedFlows || task.hasTimedStep, hasOnlyFlows && task.kind == .flow)
-    if let seconds = task.timeout?.double {
+    hasPages = hasPages || task.kind == .http && task.mayAddTasks
+    if let seconds = task.timeout?.double ?? (task.transfersFile ? FetchLimits.longestTimeout.inSeconds : nil) {
       longestTimeout = max(longestTimeout ?? .zero, .init(secondsClamped: seconds))
     }
     guard job.stateDirectory != nil else { return }

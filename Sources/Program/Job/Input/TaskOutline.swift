@@ -20,6 +20,7 @@ struct TaskOutline {
   private(set) var hasKey = false
   private(set) var hasLimit = false
   private(set) var uploadedPath: String?
+  private(set) var hasFiles = false
   private(set) var hasURL = false
   private(set) var hasBodyLimit = false
   /// It has `want` or `save`.
@@ -35,6 +36,8 @@ struct TaskOutline {
   private var addsSideEffects = false
 
   var hasSideEffects: Bool { isRepeatable != true || addsSideEffects }
+  /// Without a `timeout`, only an idle connection ends such a transfer.
+  var transfersFile: Bool { uploadedPath != nil || hasFiles || choosesValue && args?["save"] != nil }
   /// It stands in for an invalid row.
   var isStandIn: Bool { kind == nil && type.isString("fail") }
 
@@ -74,6 +77,7 @@ struct TaskOutline {
       case "url": hasURL = true
       case "method": isRead = ["GET", "HEAD"].contains(value.string?.uppercased() ?? "GET")
       case "want", "save": choosesValue = true
+      case "files": hasFiles = true
       case "next": mayAddTasks = true
       case "crawl": (mayAddTasks, parsesBody) = (true, true)
       case "body_file": uploadedPath = value["path"]?.string

@@ -20,10 +20,11 @@ struct TaskParts {
   private static let attemptsName = name("attempts")
 
   private let saveLocation: String?
+  private let cellHeaders: Set<String>
   /// By spelling. Classifying a name costs more than the rest of a row.
   private var headers: [Digest: (name: ArraySlice<UInt8>, isCredential: Bool)] = [:]
 
-  init(saveLocation: String?) { self.saveLocation = saveLocation }
+  init(_ job: JobDescription) { (saveLocation, cellHeaders) = (job.saveLocation, job.cellHeaders) }
 
   private static func name(_ text: String) -> ArraySlice<UInt8> { ArraySlice(text.utf8) }
 
@@ -71,9 +72,8 @@ struct TaskParts {
         visit(.request, key.raw, .string((saveLocation ?? "") + (value["path"]?.string ?? "")))
         if let sum = value["sha256"] { visit(.request, Self.name("sha256"), sum) }
         visit(saveLocation == nil ? .request : .other, Self.name("store"), value["store"] ?? .null)
-      // `rows` comes from `--rows`, which is a choice of columns, and `total` only checks the result.
-      case "next" where value.kind == .object:
-        visit(.request, key.raw, value.setting("rows", to: nil).setting("total", to: nil))
+      // `rows` comes from `--rows`, which is a choice of columns.
+      case "next" where value.kind == .object: visit(.request, key.raw, value.setting("rows", to: nil))
       case "crawl":
         let crawl = CrawlFilters(args)
         visit(.request, key.raw, crawl?.rest ?? value)
@@ -93,8 +93,15 @@ struct TaskParts {
 
   private mutating func classify(_ key: JSONKey) -> (name: ArraySlice<UInt8>, isCredential: Bool) {
     let name = key.string.lowercased()
+    let isCredential =
+      switch CredentialName(key.raw) {
+      case .unrelated: false
+      // A name such as `X-Object-Key` is data if each row has its own value.
+      case .ambiguous: !cellHeaders.contains(name)
+      case .certain: true
+      }
     let isData = ["idempoten", "partition", "routing"].contains { name.contains($0) }
-    let header = (Self.name("headers.\(name)"), CredentialName(key.raw) != .unrelated && !isData)
+    let header = (Self.name("headers.\(name)"), isCredential && !isData)
     if headers.count < Self.cachedHeaders { headers[Digest(key.raw)] = header }
     return header
   }

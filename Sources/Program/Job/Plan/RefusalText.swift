@@ -32,11 +32,15 @@ struct RefusalText {
         \(Self.rows(count)) that may have taken effect left the input, and others are new. That may be an edit, so \
         nothing was sent.
         \(try difference(number, position))
-        --only-new sends the new rows, and so sends an edited row again. To tell edits from new rows, undo the change \
-        and run once with --id-column NAME
+        --only-new sends the rows whose request is new, and so sends an edited row again. To tell edits from new rows, \
+        undo the change and run once with --id-column NAME
         """)
     case .hasAddedTasks(let position):
       return .refusal("--resend: row \(position + 1) has added tasks, which would run again; use another --output")
+    case .lostFirstPage(let count):
+      return .refusal(
+        "\(Self.rows(count)) left the input, and the output would have their later pages without the first. Put them "
+          + "back, or use another --output; \(fresh)")
     case .tooManyIDColumns: return .refusal("--id-column has had 255 different values in this job; use one of them")
     }
   }
@@ -44,7 +48,7 @@ struct RefusalText {
   private static func rows(_ count: Int) -> String { count == 1 ? "1 row" : "\(count) rows" }
 
   private func difference(_ number: Int, _ position: Int) throws(JobError) -> String {
-    var parts = TaskParts(saveLocation: input.job.saveLocation)
+    var parts = TaskParts(input.job)
     let task = TaskOutline(try input.task(at: position))
     let (new, stored) = (parts.object(.request, of: task), ledger.rows[number])
     guard stored.requestOffset >= 0,

@@ -10,6 +10,8 @@ struct RerunPlan {
     case edited(number: Int, position: Int, count: Int)
     /// Resending it would repeat the tasks that it added.
     case hasAddedTasks(position: Int)
+    /// Rows whose later pages the job has are no longer in the input.
+    case lostFirstPage(count: Int)
     case tooManyIDColumns
   }
 
@@ -75,9 +77,14 @@ struct RerunPlan {
       guard conflicts(rows[number], row) else { continue }
       changed = (changed?.number ?? number, changed?.position ?? position, (changed?.count ?? 0) + 1)
     }
-    guard !input.job.sendsOnlyNew else { return }
-    if let changed { throw .changed(number: changed.number, position: changed.position, count: changed.count) }
-    guard let position = matching.firstNewPosition else { return }
+    if let changed, !input.job.sendsOnlyNew {
+      throw .changed(number: changed.number, position: changed.position, count: changed.count)
+    }
+    if hasGrown, input.hasPages {
+      let count = rows.indices.count { !matching.isMatched($0) && rows[$0].position >= 0 && rows[$0].outcome == .ok }
+      guard count == 0 else { throw .lostFirstPage(count: count) }
+    }
+    guard !input.job.sendsOnlyNew, let position = matching.firstNewPosition else { return }
     let vanished = rows.indices.filter {
       !matching.isMatched($0) && rows[$0].position >= 0 && rows[$0].flags[.mayHaveActed]
         && (idColumn == 0 || rows[$0].idColumn != idColumn)
@@ -193,7 +200,7 @@ struct RerunPlan {
     let job = input.job
     (record.requests, record.target, record.settings) = (input.requests, input.target, input.settings)
     (record.idColumns, record.idempotencyHeader) = (idColumns, job.idempotencyHeader?.lowercased())
-    record.resend = job.resend.failed || job.resend.unknown || !job.resend.ids.isEmpty ? job.resend.digest : nil
+    record.resend = job.resend.repeatsEffects ? job.resend.digest : nil
     if record.isFinished || job.start?.text != record.startText {
       (record.startText, record.startTime) = (job.start?.text, job.start?.time.rfc3339)
     }

@@ -3,12 +3,15 @@ import JSON
 
 extension StoredRow {
   /// Records a result.
-  mutating func take(_ result: JSONValue, at offset: Int) {
+  ///
+  /// - Parameter changed: the request that has this result, if it is not the stored one.
+  mutating func take(_ result: JSONValue, at offset: Int, of changed: Digest? = nil) {
     let new = outcome(of: result)
     flags[.queued] = false
     // A resend without effect leaves things as the earlier result says.
     guard !new.isHarmlessFailure || !flags[.mayHaveActed] else { return }
     (outcome, resultOffset) = (new, offset)
+    if let changed { (request, requestOffset) = (changed, Self.absent) }
     if flags[.sideEffects], !outcome.isHarmlessFailure { flags[.mayHaveActed] = true }
   }
 

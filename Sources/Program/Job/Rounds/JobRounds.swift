@@ -5,6 +5,8 @@ import Loop
 /// Takes a job's batches from submission to stored results. Each step is committed before it has an effect, so a crash
 /// at any point is recovered by the next run.
 struct JobRounds {
+  private static let keyTrust = Duration.seconds(86_400)
+
   let input: JobInput
   let store: JobStore
   let backend: any JobBackend
@@ -35,14 +37,11 @@ struct JobRounds {
     try await openBackend(for: ledger.record)
     if let batch = round.batch {
       guard job.coordinator != nil, !input.mayGrow, try await !backend.exists(batch) else { return }
-      // Retention has deleted its results, but those of earlier rounds are here.
-      if !isDryRun { try store.commitRecord(of: ledger) }
-      let fold = RoundFold(
-        ledger, round, results: isDryRun ? nil : try store.results(), attemptLog: store.attempts(of: ledger.record))
-      ledger = try fold.finish(BatchState(submitted: 0, added: 0, ok: 0, hasEnded: true))
-      return
+      return try foldDeleted(round, into: &ledger, isDryRun: isDryRun)
     }
     switch try await backend.lookUp(key: round.key) {
+    case .unused where job.coordinator != nil && Self.mayBeForgotten(round):
+      try foldDeleted(round, into: &ledger, isDryRun: isDryRun)
     case .unused: ledger.closeRound()
     case .batch(let id): ledger.record.round?.batch = id
     case .unsupported:
@@ -59,6 +58,19 @@ struct JobRounds {
         ledger.record.round?.batch = id
       } catch let rejection as BatchRejection { throw rejection.cause }
     }
+  }
+
+  /// A coordinator deletes an idempotency key with its batch, so an old key that it lacks proves nothing.
+  private static func mayBeForgotten(_ round: JobRecord.Round) -> Bool {
+    UUIDv7(round.key.suffix(36)).map { $0.time.duration(to: WallClock.now) > keyTrust } ?? false
+  }
+
+  /// Retention has deleted the round's results, but those of earlier rounds are here.
+  private func foldDeleted(_ round: JobRecord.Round, into ledger: inout JobLedger, isDryRun: Bool) throws {
+    if !isDryRun { try store.commitRecord(of: ledger) }
+    let fold = RoundFold(
+      ledger, round, results: isDryRun ? nil : try store.results(), attemptLog: store.attempts(of: ledger.record))
+    ledger = try fold.finish(BatchState(submitted: 0, added: 0, ok: 0, hasEnded: true))
   }
 
   private static func isRetry(_ ledger: JobLedger) -> Bool {
@@ -139,7 +151,7 @@ struct JobRounds {
 
   /// An earlier attempt of the same submission may have been accepted. Then the round stays open for the next run.
   private func isCertain(_ rejection: BatchRejection, of request: BatchRequest) async -> Bool {
-    guard job.coordinator != nil else { return true }
+    guard job.coordinator != nil, rejection.mayHaveArrived else { return true }
     guard rejection.isExplicit, let key = request.key, key != job.batchKey else { return rejection.isExplicit }
     let found = try? await backend.lookUp(key: key)
     return found == .unused || found == .unsupported

@@ -41,7 +41,7 @@ struct RoundBuilder {
       request = BatchRequest(tasks: .copies(from: origin.batch ?? "", body), key: key, inherits: origins.last?.batch)
     } else {
       due.removeAll { ledger.rows[$0].flags[.added] }
-      for number in due { prepare(&ledger.rows[number]) }
+      for number in due { round.changedRequests[number] = prepare(&ledger.rows[number]) }
       try describe(&ledger, in: results)
       request = BatchRequest(tasks: .lines(try lines(of: ledger)), key: key, inherits: origins.last?.batch)
     }
@@ -78,24 +78,29 @@ struct RoundBuilder {
     }
   }
 
-  private func prepare(_ stored: inout StoredRow) {
+  /// - Returns: the new request, if the row keeps its old one for now.
+  private func prepare(_ stored: inout StoredRow) -> Digest? {
     let row = input.rows[Int(stored.position)]
     if !stored.flags[.keyed] || !stored.flags[.mayHaveActed] {
       stored.keyedAt = UInt32(clamping: now.milliseconds / 1_000)
     }
-    if stored.request != row.request || stored.outcome == .pending { stored.requestOffset = StoredRow.absent }
-    (stored.request, stored.fetched) = (row.request, row.fetched)
+    stored.fetched = row.fetched
     stored.flags[.inRound] = true
     stored.flags[.sideEffects] = row.hasSideEffects || stored.flags[.mayHaveActed]
     stored.flags[.nonRepeatable] = row.isNonRepeatable
     stored.flags[.keyed] = job.idempotencyHeader != nil && row.hasSideEffects
+    if stored.request != row.request, stored.flags[.mayHaveActed] { return row.request }
+    if stored.request != row.request || stored.outcome == .pending { stored.requestOffset = StoredRow.absent }
+    stored.request = row.request
+    return nil
   }
 
   private func describe(_ ledger: inout JobLedger, in results: LineFile) throws(JobError) {
-    var parts = TaskParts(saveLocation: job.saveLocation)
+    var parts = TaskParts(job)
     let tasks = LineFile.Reader(input.lines)
     for number in ledger.inputOrder.prefix(input.hasSideEffects ? .max : Self.describedRepeatableRows) {
       guard let line = try tasks.nextLine(), ledger.rows[number].flags[.inRound], ledger.rows[number].requestOffset < 0,
+        ledger.rows[number].request == input.rows[Int(ledger.rows[number].position)].request,
         line.count <= Self.describedBytes
       else { continue }
       ledger.rows[number].requestOffset = results.byteCount
@@ -110,7 +115,7 @@ struct RoundBuilder {
     let (order, record) = (ledger.inputOrder, ledger.record)
     return try lines(startTime: record.startTime, includes: { ledger.rows[order[$0]].flags[.inRound] }) {
       // A provider rejects a known key with other parameters, so a corrected row needs a new one.
-      "\(record.id) \(order[$0]) \(ledger.rows[order[$0]].request.text)"
+      "\(record.id) \(order[$0]) \(input.rows[$0].request.text)"
     }
   }
 

@@ -51,7 +51,10 @@ final class RoundFold {
       for (index, number) in members.enumerated() {
         (ledger.rows[number].index, ledger.rows[number].origin) = (Int32(index), UInt32(ledger.record.origins.count))
       }
-      if ledger.rows.contains(where: { $0.flags[.added] }) { ledger.record.origins.append(round) }
+      if ledger.rows.contains(where: { $0.flags[.added] }) {
+        ledger.record.origins.append(round)
+        ledger.record.origins[ledger.record.origins.count - 1].changedRequests = [:]
+      }
       ledger.closeRound()
     }
     let empty = JobLedger(record: ledger.record)
@@ -67,7 +70,8 @@ final class RoundFold {
   }
 
   private func record(_ result: JSONValue, at index: Int) throws(JobError) {
-    ledger.rows[members[index]].take(result, at: results?.byteCount ?? StoredRow.absent)
+    let (number, offset) = (members[index], results?.byteCount ?? StoredRow.absent)
+    ledger.rows[number].take(result, at: offset, of: round.changedRequests[number])
     try results?.append(result.bytes)
   }
 

@@ -20,6 +20,9 @@ struct JobRecord: Equatable, Sendable {
     var isDrained = false
     /// The job has cancelled it, to send the rest with other settings.
     var isSuperseded = false
+    /// By row number, the changed requests of rows that may have taken effect. A row keeps its old request as long as
+    /// it keeps that request's result.
+    var changedRequests: [Int: Digest] = [:]
   }
 
   var id: String
@@ -97,6 +100,9 @@ extension JobRecord.Round {
       key: key, batch: json["batch"]?.string, fingerprint: Digest(json: json["fingerprint"]), limit: limit,
       settings: JobSettings(json: json["settings"]), isCopied: json["copied"]?.bool == true, boot: json["boot"]?.string,
       isDrained: json["drained"]?.bool == true, isSuperseded: json["superseded"]?.bool == true)
+    json["changed"]?.forEachMember { key, value in
+      if let number = Int(key.string) { changedRequests[number] = Digest(json: value) }
+    }
   }
 
   fileprivate var json: JSONValue {
@@ -110,6 +116,7 @@ extension JobRecord.Round {
       $0.member("boot", ifPresent: boot)
       $0.member("drained", isDrained)
       $0.member("superseded", isSuperseded)
+      $0.object("changed") { for (number, request) in changedRequests { $0.member(String(number), request.text) } }
     }
   }
 }

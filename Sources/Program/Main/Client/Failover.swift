@@ -27,6 +27,8 @@ struct Failover {
   private var isWorthWaiting: Bool
   /// Whether an attempt without a response may have reached a coordinator.
   private(set) var mayHaveArrived = false
+  /// False as long as every connection for the request was refused.
+  private(set) var hasConnected = false
 
   init(_ request: HTTPClientRequest, _ client: ClusterClient) {
     (self.client, self.request, isWorthWaiting) = (client, request, client.group.exists)
@@ -43,8 +45,11 @@ struct Failover {
       while let url = round.next() {
         guard try await maySend(to: url) else { continue }
         switch try await attempt(CoordinatorCall(request, at: url, client)) {
-        case .success(let response): if try isFinal(response, from: url) { return response }
+        case .success(let response):
+          hasConnected = true
+          if try isFinal(response, from: url) { return response }
         case .failure(let error):
+          hasConnected = hasConnected || !error.isRefused
           if !error.isRefused { resends.recordLostResponse(from: url, journal: client.group.journals[url]) }
           if error.code == .timeout || error.code == .closed {
             mayHaveArrived = mayHaveArrived || !error.surelyNoEffect

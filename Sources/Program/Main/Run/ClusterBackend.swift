@@ -124,7 +124,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
         let reader = LineFile.Reader(lines)
         while let line = try reader.nextLine() { try submit.request.checkFiles(ofTask: JSONValue(trusted: line)) }
         return try await upload.send(lines, checksFirstTask: request.isFirstRound)
-      } catch { throw upload.hasSent ? error : BatchRejection(error, isExplicit: true) }
+      } catch { throw upload.hasSent ? error : BatchRejection(unsent: error) }
     case .copies(let batch, let body):
       retry = client.request(
         "/batches/\(batch)/retry?listed=true&inherit=\(request.inherits ?? batch)", method: "POST",

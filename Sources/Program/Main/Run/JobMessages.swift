@@ -29,6 +29,12 @@ struct JobMessages: Sendable {
     }
   }
 
+  func warning(about summary: RerunSummary) -> String? {
+    guard summary.matchedByRequest > 0 else { return nil }
+    return "\(rows(summary.matchedByRequest)) with other cells, but a request that was already sent, kept that result; "
+      + "if they are new, send them with --id-column NAME --resend @FILE"
+  }
+
   private func notes(_ summary: RerunSummary) -> [String] {
     var notes: [String] = []
     if !summary.changedSettings.isEmpty {
@@ -39,11 +45,7 @@ struct JobMessages: Sendable {
     if summary.changed > 0 {
       notes.append("--only-new keeps the old results of \(rows(summary.changed)) whose request has changed")
     }
-    if summary.matchedByRequest > 0 {
-      notes.append(
-        "\(rows(summary.matchedByRequest)) with other cells, but a request that was already sent, kept that result; "
-          + "if they are new, send them with --id-column NAME --resend @FILE")
-    }
+    if let warning = warning(about: summary) { notes.append("warning: \(warning)") }
     if summary.removed > 0 {
       notes.append("\(rows(summary.removed)) left the input and so the output; a row that returns has its result again")
     }
@@ -72,14 +74,18 @@ struct JobMessages: Sendable {
   /// - Parameter repeatsCounts: the summary has covered only a part of the job.
   func ending(_ totals: JobTotals, repeatsCounts: Bool) -> [String] {
     var lines: [String] = []
+    // Repeating a finished command with the same choice would repeat its requests.
+    let safely = job.resend.repeatsEffects ? " (and without --resend)" : ""
     if repeatsCounts {
       lines.append("\(output) now has \(Quantity.count(totals.ok)) ok of \(Quantity.counted(totals.results, "result"))")
     }
     if totals.notJSON > 0 {
-      lines.append("the response is not JSON in \(rows(totals.notJSON)); a rerun with --columns value.body shows it")
+      lines.append(
+        "the response is not JSON in \(rows(totals.notJSON)); a rerun with --columns value.body\(safely) shows it")
     }
     if totals.worthRetrying > 0 {
-      lines.append("\(Quantity.counted(totals.worthRetrying, "error")) may be transient: rerun with --retry-failed")
+      lines.append(
+        "\(Quantity.counted(totals.worthRetrying, "error")) may be transient: rerun with --retry-failed\(safely)")
     }
     if totals.unknown > 0 {
       lines.append(
@@ -89,7 +95,7 @@ struct JobMessages: Sendable {
     }
     if let first = job.first, totals.pending > 0 {
       lines.append(
-        "stopped at --first \(first); without it, and with the same --output, the command sends the other "
+        "stopped at --first \(first); without it\(safely), and with the same --output, the command sends the other "
           + "\(rows(totals.pending))"
       )
     }

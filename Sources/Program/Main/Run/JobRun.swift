@@ -24,14 +24,19 @@ struct JobRun: Sendable {
   func run(to output: OutputFile?) async throws -> ExitCode {
     plan.submit.conditions.doubts.forEach(Terminal.say)
     return try await interruption.deferred {
-      let runner = JobRunner(tasks, on: backend) { messages.lines(for: $0).forEach(Terminal.say) }
+      var warnings = WarningCounts()
+      let runner = JobRunner(tasks, on: backend) { event in
+        messages.lines(for: event).forEach(Terminal.say)
+        guard case .planned(let summary) = event, let warning = messages.warning(about: summary) else { return }
+        warnings.add(code: "same_request", warning)
+      }
       let outcome: Result<ExitCode, any Error>
       do {
         switch (output, runner) {
         case (nil, _): outcome = .success(try await preview(runner))
         case (let output?, nil): outcome = .success(try await stream(to: output))
         case (let output?, let runner?):
-          outcome = .success(try await run(runner, to: AtomicOutput(plan.submit.output, output)))
+          outcome = .success(try await run(runner, to: AtomicOutput(plan.submit.output, output)) { warnings })
         }
       } catch let error as JobError { outcome = .failure(Failure(error)) } catch {
         outcome = .failure((error as? BatchRejection)?.cause ?? error)
@@ -67,7 +72,9 @@ struct JobRun: Sendable {
     return plan.submit.conditions.judge(status)
   }
 
-  private func run(_ runner: JobRunner, to output: AtomicOutput) async throws -> ExitCode {
+  private func run(_ runner: JobRunner, to output: AtomicOutput, planWarnings: () -> WarningCounts) async throws
+    -> ExitCode
+  {
     switch try await runner.run(to: output) {
     case .detached: return .well
     case .nothingToResend:
@@ -80,10 +87,12 @@ struct JobRun: Sendable {
       throw Self.failure(cause, "\(progress) \(fix) the command \(how).")
     case .done(let all):
       let totals = all.omitting(output.written.omittedResults)
-      let last = try await conclude(output.written, totals: all, output.outputWarnings)
+      var warnings = output.outputWarnings
+      warnings.add(planWarnings())
+      let last = try await conclude(output.written, totals: all, warnings)
       messages.ending(totals, repeatsCounts: last?.ok != totals.ok || last?.total != totals.results).forEach(
         Terminal.say)
-      return judge(totals, last, output)
+      return judge(totals, last, warnings: (output.warnings, warnings))
     }
   }
 
@@ -117,13 +126,15 @@ struct JobRun: Sendable {
   }
 
   /// Counts are the whole job's, and times the last batch's.
-  private func judge(_ totals: JobTotals, _ last: BatchStatus?, _ output: AtomicOutput) -> ExitCode {
+  private func judge(_ totals: JobTotals, _ last: BatchStatus?, warnings: (results: WarningCounts, job: WarningCounts))
+    -> ExitCode
+  {
     var status = last ?? BatchStatus(state: "done")
     status.cancelled = min(status.cancelled, totals.failed)
     (status.total, status.ok) = (totals.results, totals.ok)
     // A resend that failed without effect is an error, although its row keeps the earlier result.
     (status.error, status.unknown) = (max(status.error, totals.failed - status.cancelled), totals.unknown)
-    (status.warnings, status.outputWarnings) = (output.warnings, output.outputWarnings)
+    (status.warnings, status.outputWarnings) = warnings
     return (last == nil ? plan.submit.conditions.onCounts : plan.submit.conditions).judge(status)
   }
 

@@ -3,6 +3,7 @@ import Glibc
 import Ignareo
 import JSON
 import Job
+import Tables
 
 /// The flags of `run`.
 struct RunPlan: Sendable {
@@ -31,6 +32,12 @@ struct RunPlan: Sendable {
     (job.columns, job.isTable, job.summaryField) = (
       submit.output.columns, submit.output.format != .lines, submit.summaryBy
     )
+    job.splitsResponses = flags.has("rows")
+    for task in [submit.source.order.template?.value, submit.request.overrides] {
+      task?["args"]?["headers"]?.forEachMember { name, value in
+        if value.text.contains("{{") { job.cellHeaders.insert(name.string.lowercased()) }
+      }
+    }
     job.start = submit.request.startAt.map { (flags.text("at") ?? "", $0) }
     var facts = stat()
     if let path = submit.output.path, path != "-", stat(path, &facts) != 0 || facts.st_mode & S_IFMT == S_IFREG {

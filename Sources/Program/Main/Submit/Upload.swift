@@ -115,14 +115,15 @@ final class Upload: @unchecked Sendable {
     // As long as the coordinator's Retry-After asks for.
     var patience = Patience(client, first: .seconds(1))
     var hasSaidSo = false
-    hasSent = true
     while true {
       var failover = Failover(request, client)
+      let hadSent = exchange(&hasSent, with: true)
       do throws(Failure) {
         let response = try await failover.run(rewind: rewind, attempt)
         // Only an earlier attempt of this command can have used a key of its own.
         return (try client.json(response), response.status == 202 || idempotencyKey == nil)
       } catch {
+        if error.status == .unreachable, !failover.hasConnected { hasSent = hadSent }
         if "\(error)".contains("?stop_after=") {
           throw Failure("\(client.base) runs an older release; upgrade it to use run, --secret and --stop-after")
         }
