@@ -29,7 +29,8 @@ struct SubstituteCheck {
       return false
     }
     try await checkForPage(head, start)
-    if start.isEmpty, try await store.start(ofFileAt: target, context)?.isEmpty == false {
+    // An empty file is valid, so a store that cannot be read must not fail it.
+    if start.isEmpty, let earlier = try? await store.start(ofFileAt: target, context), !earlier.isEmpty {
       let cause = "\(URLTarget.forPeople(head.url)) sent an empty body"
       // A file may really have been emptied, but then its type is not that of an error page.
       guard head.mediaType != "text/html" else {
