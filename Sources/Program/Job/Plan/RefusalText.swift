@@ -40,7 +40,7 @@ struct RefusalText {
     case .lostFirstPage(let count):
       return .refusal(
         "\(Self.rows(count)) left the input, and the output would have their later pages without the first. Put them "
-          + "back, or use another --output; \(fresh)")
+          + "back; \(fresh)")
     case .tooManyIDColumns: return .refusal("--id-column has had 255 different values in this job; use one of them")
     }
   }
