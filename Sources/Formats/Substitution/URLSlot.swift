@@ -13,6 +13,7 @@ package struct URLSlot {
       let advice = fix.map { "Write {{\(placeholder)|\($0)}} to \($0 == .trim ? "remove it" : "send it as one name")" }
       return "{{\(placeholder)}} \(cause), so a request with side effects could reach the wrong resource. "
         + "\(advice ?? "Correct the value"), or use {{\(placeholder)|raw}} to insert it unchanged"
+        + (cause.contains("#") ? ", in which case nothing from the '#' on is sent" : "")
     }
   }
 
@@ -152,6 +153,8 @@ package struct URLSlot {
     if after.isEmpty, let last = scalars.last?.properties, last.isWhitespace || last.generalCategory == .format {
       throw Ambiguity(cause: "ends with whitespace", fix: .trim)
     }
+    let path = Array(value.prefix { !$0.endsPath })
+    if hasDotSegment(with: path) { throw Ambiguity(cause: "makes a '.' or '..' segment", fix: nil) }
     if !isWhole {
       try refuse("/\\?#", in: value)
     } else if value.last?.endsPath == true {
@@ -160,13 +163,19 @@ package struct URLSlot {
       try refuse(value.contains(.equals) ? "#" : "?#", in: value, fix: value.contains(.slash) ? nil : .url)
     }
     try check(base: value)
-    let path = Array(value.prefix { !$0.endsPath })
-    let start = before.lastIndex(of: .slash) ?? before.startIndex
-    let segments = (before[start...] + path + after.prefix { $0 != .slash && $0 != .question })
-      .split { $0 == .slash || $0 == UInt8(ascii: "\\") }
-    let hasDots = segments.map { PercentCode.decoded(Array($0)) }.contains { $0 == [.dot, .dot] || $0 == [.dot] }
-    if hasDots { throw Ambiguity(cause: "makes a '.' or '..' segment", fix: nil) }
     if !isWhole, PercentCode.hasAccidentalEscape(path) { try refuse("%", in: path) }
+  }
+
+  /// nginx decodes `%2F` before it resolves `..`, so encoding the slash does not keep a value in its directory.
+  private func hasDotSegment(with path: [UInt8]) -> Bool {
+    func segments(of text: [UInt8]) -> [[UInt8]] {
+      text.split { $0 == .slash || $0 == UInt8(ascii: "\\") }.map(Array.init)
+    }
+    let start = before.lastIndex(of: .slash) ?? before.startIndex
+    let written = Array(before[start...] + path + after.prefix { $0 != .slash && $0 != .question })
+    return segments(of: written).map(PercentCode.decoded).contains {
+      $0 == [.dot] || segments(of: $0).contains([.dot, .dot])
+    }
   }
 
   /// The value is a part of a parameter, or holds whole parameters.

@@ -1,6 +1,7 @@
 """Cells, variables and pool items in a URL, checked at the receiving server."""
 
 import json
+import urllib.parse
 
 import pytest
 from harness import Site, ignareo, results, write
@@ -32,7 +33,7 @@ TEMPLATES = {
 def test_a_cell_addresses_its_own_resource_or_is_refused(kind):
     site = Site()
     template = TEMPLATES[kind](site.url)
-    ambiguous = ["CI/CD", "a\\b", "a#b", "a?b=c", "..", "", "C ", "%43", None, "a;v=1"]
+    ambiguous = ["CI/CD", "a\\b", "a#b", "a?b=c", "..", "", "C ", "%43", None, "a;v=1", "..%2Fb"]
     done = run(template, ambiguous)
     assert (done.returncode, site.paths()) == (1, [])
     assert (done.stdout + done.stderr).count("|raw}}") >= len(ambiguous)
@@ -55,6 +56,25 @@ def test_a_variable_cannot_add_a_query_parameter():
     site = Site()
     run(flow({"delete": site.url + "/tags?q=name:{{name}}"}, name="{{tag}}"), ["R&D", "C#", "Go"])
     assert site.paths() == ["/tags?q=name:Go"]
+
+
+def test_encoding_does_not_let_a_cell_leave_its_directory():
+    site = Site()
+    for placeholder in "{{tag}}", "{{tag|url}}":
+        done = run(http(f"{site.url}/d/{placeholder}"), ["../a"])
+        assert (done.returncode, "as one name" in done.stdout + done.stderr, site.paths()) == (1, False, [])
+
+
+@pytest.mark.parametrize("kind", ["http", "flow"])
+def test_a_plus_in_a_secret_reaches_the_server_and_is_masked(kind):
+    site = Site(lambda request: (200, urllib.parse.parse_qs(request.path)["/?key"][0] + request.path))
+    url = site.url + "/?key={{$secret.K}}"
+    task = http(url, "POST") if kind == "http" else flow({"post": url, "as": "r"})
+    if kind == "flow":
+        task["args"]["return"] = "{{r.body}}"
+    done = ignareo("run", write("t.ndjson", [json.dumps(task)]), "--secret", "K", env={"K": "abcd+efgh/ijkl=="})
+    assert urllib.parse.parse_qs(site.paths()[0]) == {"/?key": ["abcd+efgh/ijkl=="]}
+    assert (done.returncode, "efgh" in done.stdout) == (0, False)
 
 
 def test_a_plus_in_a_query_does_not_become_a_space():

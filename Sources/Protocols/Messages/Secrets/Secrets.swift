@@ -97,14 +97,23 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
         throw Invalid(message: "a secret is written {{$secret.NAME}} or {{$secret.NAME|url}}")
       }
       filled += rest[..<start]
-      filled += JSONValue.string(try value(String(decoding: name, as: UTF8.self), isEncoded)).bytes.dropFirst()
-        .dropLast()
+      var text = try value(String(decoding: name, as: UTF8.self), isEncoded)
+      // A server reads `+` as a space, and a Base64 key has none. A percent-escape shows that it is encoded already.
+      if endsAtQueryValue(filled), !text.contains("%") { text = text.replacing("+", with: "%2B") }
+      filled += JSONValue.string(text).bytes.dropFirst().dropLast()
       guard filled.count <= json.count + 16 * maximumBytes else {
         throw Invalid(message: "the secrets add more than 1 MiB to the task")
       }
       rest = rest[(inside.endIndex + 2)...]
     }
     return JSONValue(trusted: (filled + rest)[...])
+  }
+
+  /// Whether the JSON text ends inside a URL, where the value of a query parameter begins.
+  private static func endsAtQueryValue(_ json: [UInt8]) -> Bool {
+    guard json.last == UInt8(ascii: "="), let quote = json.lastIndex(of: UInt8(ascii: "\"")) else { return false }
+    let url = json[(quote + 1)...]
+    return url.contains(UInt8(ascii: "?")) && ["http", "/", "{{"].contains { url.starts(with: $0.utf8) }
   }
 
   private static func isName(_ name: some Collection<UInt8>) -> Bool {
