@@ -9,6 +9,7 @@ struct CrawlPosition: Sendable {
   let step: CrawlStep
   let url: CrawlURL
   let crawl: CrawlPlan
+  private let hasCredentials: Bool
 
   /// Nil if the rules have changed since the task was added, and now forbid its URL.
   init?(_ step: CrawlStep, at url: CrawlURL, hasCredentials: Bool, _ context: TaskContext) throws(TaskFailure) {
@@ -25,7 +26,7 @@ struct CrawlPosition: Sendable {
     }
     var step = step
     step.kind = kind
-    (self.step, self.url, self.crawl) = (step, url, crawl)
+    (self.step, self.url, self.crawl, self.hasCredentials) = (step, url, crawl, hasCredentials)
   }
 
   func checkRobots() throws(TaskFailure) {
@@ -75,6 +76,12 @@ struct CrawlPosition: Sendable {
     var filter = filter(for: page, steps: .max)
     let reason = target.map { filter.redirect(to: $0) } ?? .scope
     let text = target?.text ?? head.headers.texts("location")[0]
+    if hasCredentials || step.kind == .start, step.kind != .external,
+      let login = LoginRedirect(page.request, endedAt: text, status: head.status), login.leadsBack
+    {
+      if hasCredentials, step.kind == .start { throw login.failure() }
+      output.warnings.append((.loginPage, "\(login.cause), so the crawl lacks that page; it needs a valid session"))
+    }
     // A loop is a dead link, whereas a long chain is a trap.
     let isLoop = reason == .redirects && step.redirects < CrawlLimits.redirects
     if let reason, step.kind == .start || step.kind == .sitemap || isLoop {

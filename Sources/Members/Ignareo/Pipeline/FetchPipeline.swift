@@ -14,7 +14,7 @@ struct FetchPipeline {
   private var steps: [any PageStep] = []
 
   init(_ plan: FetchPlan, _ context: TaskContext) {
-    (self.plan, fetcher) = (plan, Fetcher(context: context))
+    (self.plan, fetcher) = (plan, Fetcher(context: context, isSaved: plan.save != nil))
     guard let selectors = plan.selectors else { return }
     add(ExtractStep(selectors: selectors), reading: plan.save == nil ? .everything : .markup)
   }
@@ -32,6 +32,9 @@ struct FetchPipeline {
   func value() async throws -> JSONValue {
     guard plan.save == nil else { return try await retaining(run()) }
     let response = try await fetcher.response(to: plan.request, into: buffer)
+    if plan.request.method != "GET", plan.follower == nil {
+      ErrorInBody.check(response.body, of: plan.request, context.run.shared)
+    }
     if let share = response.share {
       // JSON writes a control character as six, and the body is still in memory.
       try await reserve(7 * response.body.count, in: share)

@@ -11,6 +11,8 @@ struct Fetcher {
   let context: TaskContext
   /// The session's. Without one, a request keeps cookies only across its own redirects.
   var cookies: CookieJar?
+  /// The response becomes a file, which a login page must not replace.
+  var isSaved = false
 
   /// The layers that a `Session` shares with tasks. The attempt observes the transfer, which gives it the secrets.
   @inline(__always)
@@ -50,9 +52,10 @@ struct Fetcher {
       await checkHealth(after: request)
       throw FetchFailure.unexpected(response, request)
     }
-    // A flow checks its session in steps of its own.
-    if response.wasRedirected, cookies == nil {
-      try LoginRedirect.check(request, endedAt: response.url, status: response.status, context.run.shared)
+    // A flow may follow that redirect in order to log in.
+    if response.wasRedirected, cookies == nil || isSaved {
+      try LoginRedirect(request, endedAt: response.url, status: response.status)?
+        .report(isSaved: isSaved, to: context.run.shared)
     }
     return response
   }

@@ -32,7 +32,7 @@ struct FlowRun {
   mutating func value() async throws -> JSONValue {
     switch try await end() {
     case .success(let value):
-      try session.checkSaved(mayHaveActed: machine.mayHaveActed, context)
+      try session.checkOutcome(mayHaveActed: machine.mayHaveActed, context)
       try await context.waitForStartTime()
       return value
     case .failure(let failure): throw TaskFailure(failure).withDetails(of: lastFailure)

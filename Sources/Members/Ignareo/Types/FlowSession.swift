@@ -29,13 +29,20 @@ final class FlowSession {
   private var files: FlowFiles?
   /// An added flow inherits `save`, and may be the one that saves the file.
   private var hasAddedFlow = false
+  /// Set if the latest request was refused. Only the end of the flow shows that no later step logs in.
+  private var loginRedirect: LoginRedirect?
 
   init(flow: JSONValue, overrides: FlowOverrides?) { (self.flow, self.overrides) = (flow, overrides) }
 
   /// - Parameter file: identifies the file, if the request is saved. Pass it again to repeat the request.
   func send(_ request: FlowRequest, file: inout String?, _ context: TaskContext) async throws -> FlowResponse {
-    let fetched = try await pipeline(for: request, &file, context).run()
+    let pipeline = try pipeline(for: request, &file, context)
+    loginRedirect = nil
+    let fetched = try await pipeline.run()
     let (response, json) = (fetched.response, fetched.output.jsonText)
+    if response.wasRedirected {
+      loginRedirect = LoginRedirect(pipeline.plan.request, endedAt: response.url, status: response.status)
+    }
     let body = fetched.output.text ?? json ?? response.body
     return FlowResponse(
       members: fetched.value, body: body, json: json == body ? nil : json, status: response.status,
@@ -50,7 +57,10 @@ final class FlowSession {
   }
 
   /// Call it when the flow has succeeded.
-  func checkSaved(mayHaveActed: Bool, _ context: TaskContext) throws(TaskFailure) {
+  func checkOutcome(mayHaveActed: Bool, _ context: TaskContext) throws(TaskFailure) {
+    if let loginRedirect, loginRedirect.leadsBack {
+      try loginRedirect.report(isSaved: false, mayHaveActed: mayHaveActed, to: context.run.shared)
+    }
     guard files == nil, !hasAddedFlow, overrides?.expectsFile == true, let save = overrides?.save else { return }
     let cause = "the flow's last request step did not run, or was a HEAD"
     guard !save.isDirectory else { return context.run.shared.warn(.nothingSaved, "nothing was saved: \(cause)") }

@@ -5,6 +5,7 @@ package struct TaskWarnings: Equatable, Sendable {
   package enum Code: String, Sendable {
     case masked, truncated
     case actionLinks = "action_links"
+    case errorInBody = "error_in_body"
     case headersWithheld = "headers_withheld"
     case listingChanged = "listing_changed"
     case loginPage = "login_page"
@@ -13,6 +14,7 @@ package struct TaskWarnings: Equatable, Sendable {
     case repeatedPage = "repeated_page"
     case savedCompressed = "saved_compressed"
     case savedSubstitute = "saved_substitute"
+    case unfollowedPage = "unfollowed_page"
   }
 
   package struct Warning: Equatable, Sendable {
