@@ -30,6 +30,10 @@ struct ListingEnd {
     let announcement = flag ?? nextPage
     if isUsersBound { return (shortfall ?? announcement ?? claims.next) == nil ? .complete : .bounded }
     if let evidence = shortfall ?? announcement {
+      if let rows = argument.rows, !hasFoundRows {
+        let other = note.map { ". Also, \($0)" } ?? ""
+        return .incomplete("\(evidence), but no page has anything at \(rows); check --rows\(other)")
+      }
       let waiver = announcement == nil ? ". If that total is not exact, pass --next-total none" : ""
       return .incomplete("\(evidence), but \(cause)\(waiver)")
     }
@@ -37,8 +41,16 @@ struct ListingEnd {
     switch end {
     case .maxPages, .emptyPages: return .incomplete(cause)
     case .repeated, .cycle: return .suspect("rows may be missing: \(cause)")
-    case .last, .empty, .pastEnd: return .complete
+    case .empty, .pastEnd:
+      // Not evidence, because many last pages name a next one too.
+      guard argument.pageNumber == 2, let next = tally.unfollowed else { return .complete }
+      return .suspect("rows may be missing: page 2 has none, but \(next) of page 1 names another page; check --next")
+    case .last: return .complete
     }
+  }
+
+  private var hasFoundRows: Bool {
+    argument.state.rowCount != nil || !content.isEmpty || content.rowCount != nil || !tally.isEmpty
   }
 
   private var isUsersBound: Bool {

@@ -23,6 +23,8 @@ struct ListingTally: Sendable {
   private(set) var expectsMore: Bool?
   /// A counter's step passed over rows.
   var hasGap = false
+  /// Where the first page named a next one that the counter does not reach.
+  private(set) var unfollowed: String?
 
   init() {}
 
@@ -61,6 +63,12 @@ struct ListingTally: Sendable {
     expectsMore = claims.more?.value ?? ((meetsRows || meetsPages) && claims.next == nil ? false : nil)
   }
 
+  mutating func noteFirstPage(_ claims: PageClaims, rule: NextRule) {
+    guard case .counter(let parameter, _) = rule, Int(claims.nextText) == nil else { return }
+    let query = Query(claims.nextText.drop { $0 != "?" }.dropFirst().utf8)
+    if !query.items.contains(where: { $0.name == parameter.name }) { unfollowed = claims.next }
+  }
+
   /// Rows that are added or deleted shift the others across page boundaries.
   func change(_ content: PageContent, _ claims: PageClaims) -> String? {
     guard let old = total, let new = claims.total, new != old, !content.isEmpty, new > content.rowCount ?? new else {
@@ -68,6 +76,9 @@ struct ListingTally: Sendable {
     }
     return "the total changed from \(old) to \(new) during the listing, so rows may be missing or repeated"
   }
+
+  /// Whether it is known that no page had rows.
+  var isEmpty: Bool { pages == 0 }
 
   /// Describes an unmet total.
   var shortfall: String? {
@@ -82,6 +93,7 @@ extension ListingTally {
     func count(_ name: String) -> Int? { json[name]?.int.flatMap { PageState.counts.contains($0) ? $0 : nil } }
     (rows, pages, total, totalPages) = (count("rows"), count("pages"), count("total"), count("total_pages"))
     (expectsMore, hasGap) = (json["more"]?.bool, json["gap"]?.bool == true)
+    unfollowed = json["unfollowed"]?.string
   }
 
   var json: JSONValue {
@@ -92,6 +104,7 @@ extension ListingTally {
       $0.member("total_pages", ifPresent: totalPages)
       if let expectsMore { $0.member("more", expectsMore) }
       $0.member("gap", hasGap)
+      $0.member("unfollowed", ifPresent: unfollowed)
     }
   }
 }

@@ -32,6 +32,8 @@ struct PageClaims {
   private(set) var more: (value: Bool, source: String)?
   /// Where the response has a next URL or cursor.
   private(set) var next: String?
+  /// That URL or cursor.
+  private(set) var nextText = ""
   private(set) var hasPrevious = false
   private(set) var total: Int?
   private(set) var isTotalVague = false
@@ -61,14 +63,16 @@ struct PageClaims {
   }
 
   private mutating func readDirections(_ fields: [Field], _ links: String) {
-    if LinkHeader.target(of: "next", in: links) != nil { next = "the Link header" }
+    if let target = LinkHeader.target(of: "next", in: links) { (next, nextText) = ("the Link header", target) }
     hasPrevious = LinkHeader.target(of: "prev", in: links) != nil
     for (name, path, value) in fields {
       if let flag = value.bool {
-        guard more == nil, Self.moreNames.contains(name) || Self.endNames.contains(name) else { continue }
-        more = (value: flag == Self.moreNames.contains(name), source: "\(JSONPointer(tokens: path)) is \(flag)")
-      } else if Self.nextNames.contains(name), Self.isPosition(value) {
-        next = next ?? "\(JSONPointer(tokens: path))"
+        // Datasette has `"truncated":false` on every page of a table, so only true says anything.
+        let meansMore = Self.moreNames.contains(name) || name == "truncated" && flag
+        guard more == nil, meansMore || Self.endNames.contains(name) else { continue }
+        more = (value: flag == meansMore, source: "\(JSONPointer(tokens: path)) is \(flag)")
+      } else if Self.nextNames.contains(name), Self.isPosition(value), next == nil {
+        (next, nextText) = ("\(JSONPointer(tokens: path))", (value["href"] ?? value).string ?? value.text)
       } else if name == "prev" || name == "previous", Self.isPosition(value) {
         hasPrevious = true
       }

@@ -34,6 +34,7 @@ INCOMPLETE = {
     "try --next /links/next": ("--next /next", [page(1, 2, links={"next": "/2"})]),
     "nothing at /hasmore": (CURSOR + " --next-while /hasmore", [page(1, 2, next="a", has_more=True)]),
     "negates": (PAGE + " --next-while /is_last", [page(1, 2, is_last=False)]),
+    "/truncated is true": (CURSOR, [page(1, 2, truncated=True)]),
     "2 of the 7 rows": (PAGE + " --next-total /n", [page(1, 2, n=7), page()]),
     "leads back": (CURSOR, [page(1, next="a"), page(next="b"), page(2, next="a", has_more=True)]),
 }
@@ -53,6 +54,8 @@ COMPLETE = {
     "wordpress from page 2": ("?page=2 " + PAGE, [(*page(1, 2, 3), {"X-WP-Total": 13, "X-WP-TotalPages": 2}), 400]),
     "last page repeats": (PAGE, [page(1, 2, total=3), page(3, total=3)]),
     "begun in the middle": ("?offset=6 --next /next", [page(1, 2, 3, total=9, next=None)]),
+    "never truncated": (CURSOR, [page(1, next="a", truncated=False), page(2, 3, truncated=False)]),
+    "link to the counter's page": (PAGE, [(*page(1, 2, 3), {"Link": '</?page=2>; rel="next"'}), page()]),
     "count of one page": (PAGE, [page(1, 2, count=2), page(3, count=1), page()]),
     "unrelated total": (PAGE, [page(1, 2, 3, user={"total": 9}), page()]),
     "waived total": (PAGE + " --next-total none", [page(1, 2, 3, total=9), page()]),
@@ -78,6 +81,30 @@ def test_a_bound_of_the_user_succeeds_and_says_so(bound):
     status, rows, text = run(f"{PAGE} {bound}", [page(n, total=9, has_more=True, recent=n < 2) for n in (1, 2, 3)])
     assert (status, rows) == (0, [1, 2])
     assert "1 listing stopped at" in text
+
+
+def test_a_link_that_the_counter_misses_is_a_warning():
+    status, rows, text = run(PAGE + " --fail-if warnings>0", [(*page(1), {"Link": '</?c=a>; rel="next"'}), page()])
+    assert (status, rows, "the Link header of page 1" in text) == (1, [1], True), text
+
+
+def test_a_typo_in_rows_is_named_and_keeps_the_previous_export():
+    url = Site(lambda _: page(1, 2, total_count=2, next=None)).url
+    assert ignareo("run", url, "--rows", "/data", "-o", "out.csv").returncode == 0
+    for _ in range(2):
+        ignareo("run", url, "--rows", "/dta", "--columns", "value", "-o", "out.csv")
+        assert len(table("out.previous.csv")) == 2
+    done = ignareo("run", url, "--rows", "/dta", "--next", "/next", "-o", "other.csv")
+    assert (done.returncode, "check --rows" in done.stderr, "--next-total" in done.stderr) == (1, True, False)
+
+
+def test_a_corrected_total_applies_to_a_rerun():
+    site = Site(lambda request: page(n=7) if "page=2" in request.path else page(1, 2, n=7))
+    command = "run", site.url, *PAGE.split(), "--rows", "/data", "--only-new", "-o", "out.csv"
+    assert ignareo(*command, "--next-total", "/n").returncode == 1
+    assert "--fresh" in ignareo(*command, "--next-total", "none").stderr
+    done = ignareo(*command, "--next-total", "none", "--fresh")
+    assert (done.returncode, len(table("out.csv"))) == (0, 2), done.stderr
 
 
 def test_a_repeated_page_without_evidence_is_a_warning():

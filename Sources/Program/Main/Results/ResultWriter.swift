@@ -33,6 +33,8 @@ final class ResultWriter: @unchecked Sendable {
   /// Whether it looks into the lines, which must then be valid JSON.
   var parsesLines: Bool { rows?.isVerbatim != true }
 
+  var hasMissedRows: Bool { pages?.hasMissedRows ?? false }
+
   /// What the output lacks. Read it after `end()`.
   var warnings: WarningCounts {
     var counts = WarningCounts()

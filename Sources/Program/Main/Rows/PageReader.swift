@@ -59,6 +59,8 @@ struct PageReader {
       rows: rows, meta: members["meta"], listing: fields["listing"]?.string, isLast: fields["page_end"] != nil)
   }
 
+  var hasMismatch: Bool { lacking > 0 }
+
   var warnings: [String] {
     let mismatch = hint.map {
       [Table.printable("\(Quantity.counted(lacking, "response")) had nothing at \(pointer); \($0)")]

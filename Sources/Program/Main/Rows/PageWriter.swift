@@ -48,6 +48,9 @@ final class PageWriter {
     return [counts] + reader.remarks + columns.remarks(isTable: choice.format != .lines)
   }
 
+  /// No response had rows at the pointer, which is probably misspelled.
+  var hasMissedRows: Bool { rowCount == 0 && reader.hasMismatch }
+
   /// The remarks that count as warnings.
   var warnings: [String] { reader.warnings + columns.remarks(isTable: choice.format != .lines) }
 

@@ -13,6 +13,7 @@ final class AtomicOutput: JobOutput {
   private let current: OutputFile
   private var replacement: OutputFile?
   private var writer: ResultWriter?
+  private var hasKeptPrevious = false
   /// Without symbolic links, which a rename would replace.
   private let directory: Substring
   private let name: Substring
@@ -52,7 +53,7 @@ final class AtomicOutput: JobOutput {
   }
 
   func keepPrevious() throws {
-    guard !current.isEmpty else { return }
+    guard !current.isEmpty, !exchange(&hasKeptPrevious, with: true) else { return }
     let dot = name.dropFirst().lastIndex(of: ".") ?? name.endIndex
     let previous = "\(name[..<dot]).previous\(name[dot...])"
     unlink(directory + previous)
@@ -67,6 +68,8 @@ final class AtomicOutput: JobOutput {
   func publish() throws {
     writer?.end()
     try replacement?.sync()
+    // Only the writer knows that. A file that is no larger has no rows either.
+    if writer?.hasMissedRows == true, current.byteCount > written.byteCount { try keepPrevious() }
     current.keep()
     guard rename(temporary, path) != 0 else { return _ = FileReplacement.syncFolder(of: path) }
     // A file that is mounted into a container cannot be replaced.
