@@ -481,6 +481,28 @@ def test_a_post_that_ends_on_a_login_page_is_no_silent_success(target, status):
     assert (done.returncode, "login page" in done.stdout + done.stderr) == (status, target != "/thanks")
 
 
+def test_a_json_post_that_ends_on_a_login_page_can_be_resent():
+    shop = Shop(lambda request: (302, "", {"Location": "/login/"}) if request.method == "POST" else 200)
+    command = shop.job("a", "-H", "Content-Type: application/json")
+    assert ignareo(*command).returncode == 1
+    shop.respond = lambda _: 200
+    ok(*command, "--resend", "failed")
+    assert shop.counts()["a"] == 2
+
+
+def test_a_refusal_with_status_200_is_a_warning_in_every_run():
+    command = Shop(lambda _: (200, {"ok": False, "error": "invalid_auth"})).job("a")
+    for _ in range(2):
+        done = ignareo(*command)
+        assert (done.returncode, '"ok":false' in done.stdout + done.stderr) == (0, True)
+
+
+def test_advice_after_fresh_does_not_start_over_again():
+    shop = Shop(lambda _: 401)
+    assert "repeat the command without --fresh" in ignareo(*shop.job(range(40), "--fresh", "--stop-after", 2)).stderr
+    assert "without it (and without --fresh)" in ok(*Shop().job("ab", "--fresh", "--first", 1))
+
+
 def test_two_files_are_not_put_under_one_name():
     shop = Shop()
     for name in "ab":

@@ -21,7 +21,7 @@ package struct JobInput: Sendable {
   private(set) var sharedParts: [Role: JSONValue] = [:]
   private(set) var isTaskFile = false
   /// A task starts a listing or a crawl.
-  private(set) var hasPages = false
+  package private(set) var hasPages = false
   /// The ids to resend that no row has.
   private(set) var unmatchedIDs: Set<String>
 

@@ -5,6 +5,8 @@ struct JobMessages: Sendable {
   let job: JobDescription
   let output: String
   let mayGrow: Bool
+  /// The job has listings or crawls, and starting over repeats no side effect.
+  let rereadsPages: Bool
 
   private func rows(_ count: Int) -> String { Quantity.counted(count, mayGrow ? "task" : "row") }
 
@@ -43,7 +45,8 @@ struct JobMessages: Sendable {
     }
     if summary.repeated > 0 { notes.append("--resend repeats \(rows(summary.repeated)) that had already succeeded") }
     if summary.changed > 0 {
-      notes.append("--only-new keeps the old results of \(rows(summary.changed)) whose request has changed")
+      let pages = rereadsPages ? ", and its later pages keep the old request; --fresh reads all pages again" : ""
+      notes.append("--only-new keeps the old results of \(rows(summary.changed)) whose request has changed\(pages)")
     }
     if let warning = warning(about: summary) { notes.append("warning: \(warning)") }
     if summary.removed > 0 {
@@ -75,7 +78,7 @@ struct JobMessages: Sendable {
   func ending(_ totals: JobTotals, repeatsCounts: Bool) -> [String] {
     var lines: [String] = []
     // Repeating a finished command with the same choice would repeat its requests.
-    let safely = job.resend.repeatsEffects ? " (and without --resend)" : ""
+    let safely = job.isFresh ? " (and without --fresh)" : job.resend.repeatsEffects ? " (and without --resend)" : ""
     if repeatsCounts {
       lines.append("\(output) now has \(Quantity.count(totals.ok)) ok of \(Quantity.counted(totals.results, "result"))")
     }
@@ -91,7 +94,8 @@ struct JobMessages: Sendable {
       lines.append(
         "\(rows(totals.unknown)) with the status unknown may have taken effect. Check at the server, and list the ids "
           + "of the missing ones for \(job.idColumn == nil ? "--id-column NAME " : "")--resend @FILE; "
-          + "--resend unknown sends all of them, and may repeat their effects")
+          + "--resend unknown sends all of them, and may repeat their effects. "
+          + "A rerun with --keep-columns\(safely) writes each row's cells next to its status")
     }
     if let first = job.first, totals.pending > 0 {
       lines.append(

@@ -17,7 +17,8 @@ struct JobRun: Sendable {
     (self.plan, self.tasks, self.client, interruption) = (plan, tasks, client, Interruption(on: client.loop))
     backend = ClusterBackend(plan, tasks, inputName: inputName, client, interruption)
     messages = JobMessages(
-      job: plan.job, output: Table.printable(plan.submit.output.path ?? "-"), mayGrow: tasks.mayGrow)
+      job: plan.job, output: Table.printable(plan.submit.output.path ?? "-"), mayGrow: tasks.mayGrow,
+      rereadsPages: tasks.hasPages && !tasks.hasSideEffects)
   }
 
   /// - Parameter output: nil for a dry run.
@@ -82,7 +83,8 @@ struct JobRun: Sendable {
       return .well
     case .suspended(let totals, let cause):
       let fix = (cause as? Failure)?.status == .interrupted ? "Repeat" : "Fix the cause, then repeat"
-      let how = tasks.hasTimedFlows ? "with --fresh to start over, which sends every request again" : "to resume"
+      let resume = plan.job.isFresh ? "without --fresh to resume" : "to resume"
+      let how = tasks.hasTimedFlows ? "with --fresh to start over, which sends every request again" : resume
       let progress = messages.progress(totals.omitting(output.written.omittedResults))
       throw Self.failure(cause, "\(progress) \(fix) the command \(how).")
     case .done(let all):
@@ -90,6 +92,11 @@ struct JobRun: Sendable {
       var warnings = output.outputWarnings
       warnings.add(planWarnings())
       let last = try await conclude(output.written, totals: all, warnings)
+      if last == nil {
+        for entry in output.warnings.entries {
+          Terminal.say(Table.printable("warning: \(Quantity.counted(entry.count, "stored result")): \(entry.example)"))
+        }
+      }
       messages.ending(totals, repeatsCounts: last?.ok != totals.ok || last?.total != totals.results).forEach(
         Terminal.say)
       return judge(totals, last, warnings: (output.warnings, warnings))

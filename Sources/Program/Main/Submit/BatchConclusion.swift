@@ -44,6 +44,7 @@ struct BatchConclusion {
     guard counts.notRepeatable > 0 else { return }
     Terminal.say(
       "\(Quantity.counted(counts.notRepeatable, "task")) had attempts left, but the server may have executed the "
-        + "request; if sending it twice does no harm, set \"repeatable\":true in the template")
+        + "request; if sending it twice does no harm, `run --resend failed` repeats it, and \"repeatable\":true in the "
+        + "template allows retries")
   }
 }

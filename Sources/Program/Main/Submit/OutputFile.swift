@@ -75,7 +75,8 @@ final class OutputFile: @unchecked Sendable {
 
   /// Whether it is a file on a disk, which can be written again.
   var isRegular: Bool { !isStandardOutput && facts.st_mode & S_IFMT == S_IFREG }
-  var isEmpty: Bool { facts.st_size == 0 }
+  var byteCount: Int { facts.st_size }
+  var isEmpty: Bool { byteCount == 0 }
 
   private var facts: stat {
     var facts = stat()

@@ -63,8 +63,8 @@ struct FollowUps {
       throw Failure(
         code: .badRequest,
         cause: "the server redirects with status 301, which would turn the POST into a GET without its body; use "
-          + "\(address)\(url.address.contains("?") ? "?…" : "") as the URL. If this server responds so after it has "
-          + "acted, set follow_redirects to false instead")
+          + "\(address)\(url.address.contains("?") ? "?…" : "") as the URL. Only if you have checked that this "
+          + "server acts before it responds so, set follow_redirects to false instead")
     case .bodyIsGone:
       throw Failure(
         code: .protocolError,
