@@ -122,6 +122,16 @@ import Testing
     #expect(missing.failure?.message.contains("the selector for 't' finds nothing") == true)
   }
 
+  @Test("consecutive extract steps parse a page once, so they need no pause for other tasks")
+  func sharedParse() throws {
+    let step = #",{"extract":{"t":{"from":"page.body","css":"h1::text"}}}"#
+    let page = "<h1>a</h1><!--" + String(repeating: "x", count: FlowLimits.work / 20) + "-->"
+    let run = try run(
+      #"{"get":"http://h/","as":"page"}"# + String(repeating: step, count: 12), returning: #""{{t}}""#,
+      pages: ["http://h/": page])
+    #expect(run.value?.string == "a" && run.sleeps.isEmpty)
+  }
+
   @Test(
     "errors in blocks are found before the first request",
     arguments: [

@@ -34,6 +34,19 @@ import Testing
     }
   }
 
+  @Test(
+    "a drain waits for a file transfer, which has no timeout by default",
+    arguments: [#""body_file":{"store":"s","path":"a"}"#, #""save":{"store":"s","path":"a"}"#])
+  func drainOfTransfers(argument: String) throws {
+    func longestTimeout(_ arguments: String) throws -> Duration? {
+      var input = JobInput(JobDescription())
+      try input.add(try JSONValue.parse(#"{"task":"http","args":{"url":"http://a/",\#(arguments)}}"#), content: nil)
+      return input.longestTimeout
+    }
+    #expect(try #require(try longestTimeout(argument)) >= .seconds(86_400))
+    #expect(try longestTimeout(argument + #","timeout_s":5"#) == .seconds(5))
+  }
+
   @Test("only rows without a result are sent, whatever their order and credentials")
   func additions() throws {
     var job = Model()

@@ -2,7 +2,7 @@ import Batch
 import Messages
 import Testing
 
-@Suite struct TaskNeedsTests {
+@Suite struct FeatureRoutingTests {
   private func isOffered(_ task: String, toVersion version: Int) throws -> Bool {
     var load = MemberLoad(capacity: 1, running: 0)
     load.version = version
@@ -18,5 +18,14 @@ import Testing
     #expect(try isOffered(http, toVersion: version) == (version >= 6))
     let flow = #"{"task":"flow","args":{"steps":[{"extract":{"id":{"from":"page.body","regex":"(.)"}}}]}}"#
     #expect(try isOffered(flow, toVersion: version))
+  }
+
+  @Test(arguments: ["{{p|raw}}", "{{ p | raw }}", "{{p|raw|url}}"], [6, 7])
+  func onlyNodesThatKnowRawGetIt(placeholder: String, version: Int) throws {
+    func flow(_ path: String) -> String {
+      #"{"task":"flow","args":{"vars":{"p":"a/b"},"steps":[{"delete":"http://h/\#(path)"}]}}"#
+    }
+    #expect(try isOffered(flow(placeholder), toVersion: version) == (version >= 7))
+    #expect(try isOffered(flow("{{p}}?q=cooked|rawhide"), toVersion: version))
   }
 }
