@@ -38,13 +38,14 @@ import Testing
     "a drain waits for a file transfer, which has no timeout by default",
     arguments: [#""body_file":{"store":"s","path":"a"}"#, #""save":{"store":"s","path":"a"}"#])
   func drainOfTransfers(argument: String) throws {
-    func longestTimeout(_ arguments: String) throws -> Duration? {
+    func longestTimeout(_ members: String) throws -> Duration? {
       var input = JobInput(JobDescription())
-      try input.add(try JSONValue.parse(#"{"task":"http","args":{"url":"http://a/",\#(arguments)}}"#), content: nil)
+      let task = #"{"task":"http",\#(members)"args":{"url":"http://a/",\#(argument)}}"#
+      try input.add(try JSONValue.parse(task), content: nil)
       return input.longestTimeout
     }
-    #expect(try #require(try longestTimeout(argument)) >= .seconds(86_400))
-    #expect(try longestTimeout(argument + #","timeout_s":5"#) == .seconds(5))
+    #expect(try #require(try longestTimeout("")) >= .seconds(86_400))
+    #expect(try longestTimeout(#""timeout_s":5,"#) == .seconds(5))
   }
 
   @Test("only rows without a result are sent, whatever their order and credentials")
