@@ -1,7 +1,7 @@
-import JSON
+package import JSON
 
 /// Recognizes a response that has a successful status, but an error in place of its rows.
-enum ErrorPage {
+package enum ErrorPage {
   private static let shownCharacters = 200
   /// A first page with more members and no array is more likely a record that has an `error` field.
   private static let envelopeMembers = 3
@@ -27,8 +27,13 @@ enum ErrorPage {
       let text = String((value.string ?? value.text).prefix(shownCharacters))
       if !["", "null", "false", "0", "ok", "success"].contains(text.lowercased()) { return text }
     }
-    let hasFailed =
-      (document["ok"] ?? document["success"])?.bool == false || document["status"]?.isString("error") == true
-    return hasFailed ? String(document.text.prefix(shownCharacters)) : nil
+    return failureFlag(in: document) == nil ? nil : String(document.text.prefix(shownCharacters))
+  }
+
+  /// The member by which a document says that its request has failed, as JSON text.
+  package static func failureFlag(in document: JSONValue) -> String? {
+    let name = document["ok"] == nil ? "success" : "ok"
+    if document[name]?.bool == false { return "\"\(name)\":false" }
+    return document["status"]?.isString("error") == true ? #""status":"error""# : nil
   }
 }

@@ -50,7 +50,7 @@ struct ListingEnd {
   }
 
   private var hasFoundRows: Bool {
-    argument.state.rowCount != nil || !content.isEmpty || content.rowCount != nil || !tally.isEmpty
+    argument.state.rowCount != nil || !content.isEmpty || content.rowCount != nil || !tally.hasNoRows
   }
 
   private var isUsersBound: Bool {

@@ -63,7 +63,7 @@ struct ListingTally: Sendable {
     expectsMore = claims.more?.value ?? ((meetsRows || meetsPages) && claims.next == nil ? false : nil)
   }
 
-  mutating func noteFirstPage(_ claims: PageClaims, rule: NextRule) {
+  mutating func recordFirstPage(_ claims: PageClaims, rule: NextRule) {
     guard case .counter(let parameter, _) = rule, Int(claims.nextText) == nil else { return }
     let query = Query(claims.nextText.drop { $0 != "?" }.dropFirst().utf8)
     if !query.items.contains(where: { $0.name == parameter.name }) { unfollowed = claims.next }
@@ -78,7 +78,7 @@ struct ListingTally: Sendable {
   }
 
   /// Whether it is known that no page had rows.
-  var isEmpty: Bool { pages == 0 }
+  var hasNoRows: Bool { pages == 0 }
 
   /// Describes an unmet total.
   var shortfall: String? {

@@ -62,7 +62,7 @@ package struct Paginator: Sendable {
       (state.listing, state.visited) = (listing, firstPositions(response, isSecret))
       state.tally = ListingTally(
         startingAt: current.map(Self.text), of: first.url, rule: argument.rule, hasPrevious: claims.hasPrevious)
-      state.tally.noteFirstPage(claims, rule: argument.rule)
+      state.tally.recordFirstPage(claims, rule: argument.rule)
     }
     var outcome = PageOutcome(number: state.number, listing: state.listing)
     let position = Result { () throws(PagingError) in try nextPosition(response, content, isSecret) }

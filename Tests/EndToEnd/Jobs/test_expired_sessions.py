@@ -4,7 +4,7 @@ import json
 import pathlib
 
 import pytest
-from harness import Site, ignareo, results, write
+from harness import Site, ignareo, post, results, write
 
 HTML = {"Content-Type": "text/html"}
 STRICT = "--fail-if", "warnings>0"
@@ -60,3 +60,11 @@ def test_a_flow_may_follow_the_redirect_to_log_in():
     steps = {"get": url + "/orders"}, {"post": url + "/login", "body": "right"}, {"post": url + "/orders"}
     done = ignareo("run", flow(*steps), *STRICT)
     assert (done.returncode, results(done.stdout)[0]["status"]) == (0, "ok")
+
+
+@pytest.mark.parametrize("is_flow", [False, True])
+@pytest.mark.parametrize(("path", "status"), [("/orders", 1), ("/api/logout", 0)])
+def test_a_json_write_that_ends_on_a_login_page_fails_unless_it_logs_out(path, status, is_flow):
+    url = Site(lambda request: (302, "", {"Location": "/login"}) if request.method == "POST" else 200).url + path
+    source = flow({"post": url, "json": {}}) if is_flow else write("t.ndjson", [post(url, json={})])
+    assert ignareo("run", source).returncode == status

@@ -503,6 +503,16 @@ def test_advice_after_fresh_does_not_start_over_again():
     assert "without it (and without --fresh)" in ok(*Shop().job("ab", "--fresh", "--first", 1))
 
 
+def test_advice_after_a_failed_export_does_not_start_over():
+    os.mkdir(".out.csv.part")
+    shop = Shop()
+    done = ignareo(*shop.job("ab", "--fresh"))
+    assert (done.returncode != 0, "without --fresh" in done.stderr) == (True, True), done.stderr
+    os.rmdir(".out.csv.part")
+    ok(*shop.job("ab"))
+    assert (column("status"), shop.counts()) == (["ok"] * 2, once("ab"))
+
+
 def test_two_files_are_not_put_under_one_name():
     shop = Shop()
     for name in "ab":

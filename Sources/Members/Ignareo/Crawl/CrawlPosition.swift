@@ -77,7 +77,7 @@ struct CrawlPosition: Sendable {
     let reason = target.map { filter.redirect(to: $0) } ?? .scope
     let text = target?.text ?? head.headers.texts("location")[0]
     if hasCredentials || step.kind == .start, step.kind != .external,
-      let login = LoginRedirect(page.request, endedAt: text, status: head.status), login.leadsBack
+      let login = LoginRedirect(page.request, endedAt: text, status: head.status), login.isRefusal
     {
       if hasCredentials, step.kind == .start { throw login.failure() }
       output.warnings.append((.loginPage, "\(login.cause), so the crawl lacks that page; it needs a valid session"))

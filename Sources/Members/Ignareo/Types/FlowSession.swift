@@ -58,7 +58,7 @@ final class FlowSession {
 
   /// Call it when the flow has succeeded.
   func checkOutcome(mayHaveActed: Bool, _ context: TaskContext) throws(TaskFailure) {
-    if let loginRedirect, loginRedirect.leadsBack {
+    if let loginRedirect, loginRedirect.isRefusal {
       try loginRedirect.report(isSaved: false, mayHaveActed: mayHaveActed, to: context.run.shared)
     }
     guard files == nil, !hasAddedFlow, overrides?.expectsFile == true, let save = overrides?.save else { return }

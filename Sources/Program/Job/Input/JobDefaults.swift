@@ -15,7 +15,7 @@ struct JobDefaults {
   ]
   /// Without `json`, which is parsed from the body later: the node would discard a response that is not JSON.
   private static let wholeResponse: Wants = [.status, .headers, .body, .bytes, .timing]
-  /// What `--rows` asks of a task.
+  /// The `want` that `--rows` gives a task.
   private static let splitWant = JSONValue(trusted: ArraySlice(#"["status","json"]"#.utf8))
   private static let keptBodyBytes = 32 << 20
   private static let attempts = Array("\"attempts\":\(JobDescription.defaultAttempts),".utf8)

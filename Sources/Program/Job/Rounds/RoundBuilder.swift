@@ -78,7 +78,7 @@ struct RoundBuilder {
     }
   }
 
-  /// - Returns: the new request, if the row keeps its old one for now.
+  /// - Returns: the changed request of a row that may have taken effect. It is stored only with its own result.
   private func prepare(_ stored: inout StoredRow) -> Digest? {
     let row = input.rows[Int(stored.position)]
     if !stored.flags[.keyed] || !stored.flags[.mayHaveActed] {

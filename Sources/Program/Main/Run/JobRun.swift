@@ -1,3 +1,4 @@
+import Flags
 import JSON
 import Job
 import Messages
@@ -76,7 +77,7 @@ struct JobRun: Sendable {
   private func run(_ runner: JobRunner, to output: AtomicOutput, planWarnings: () -> WarningCounts) async throws
     -> ExitCode
   {
-    switch try await runner.run(to: output) {
+    switch try await outcome(of: runner, to: output) {
     case .detached: return .well
     case .nothingToResend:
       Terminal.say(messages.nothingToResend)
@@ -100,6 +101,14 @@ struct JobRun: Sendable {
       messages.ending(totals, repeatsCounts: last?.ok != totals.ok || last?.total != totals.results).forEach(
         Terminal.say)
       return judge(totals, last, warnings: (output.warnings, warnings))
+    }
+  }
+
+  /// Errors such as a full disk advise repeating the command, which with `--fresh` would send every row again.
+  private func outcome(of runner: JobRunner, to output: AtomicOutput) async throws -> JobRunner.Ending {
+    do { return try await runner.run(to: output) } catch  where plan.job.isFresh && tasks.hasSideEffects {
+      let cause = (error as? JobError).map(Failure.init) ?? (error as? BatchRejection)?.cause ?? error
+      throw Self.failure(cause, "If any row was sent, repeat the command without --fresh, which would send it again.")
     }
   }
 
@@ -146,7 +155,7 @@ struct JobRun: Sendable {
   }
 
   private static func failure(_ cause: any Error, _ advice: String) -> Failure {
-    Failure("\(cause)\n\(advice)", status: (cause as? Failure)?.status ?? .failed)
+    Failure("\(cause)\n\(advice)", status: (cause as? Failure)?.status ?? (cause is UsageError ? .usage : .failed))
   }
 }
 
