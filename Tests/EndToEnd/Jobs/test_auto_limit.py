@@ -42,6 +42,12 @@ def test_a_health_check_repeats_nothing_with_side_effects():
     assert [site.paths().count(f"/{n}") for n in range(4)] == [1] * 4, done.stderr
 
 
+def test_a_health_check_repeats_no_task_that_has_one_attempt():
+    site = Site(lambda request: 200 if int(request.path[1:]) < 4 else 503)
+    done = ignareo("run", urls(site, 10), "--attempts", 1, "--limit", "auto,1", "--outage-timeout", "2s")
+    assert [site.paths().count(f"/{n}") for n in range(4)] == [1] * 4, done.stderr
+
+
 def test_a_health_check_does_not_advance_a_listing():
     site = Site(lambda request: 502 if "+" in request.path else (200, {"data": [1], "next": request.path + "+"}))
     done = ignareo("run", urls(site, 4), "--next", "/next", "--limit", "auto,1", "--outage-timeout", "2s")

@@ -25,6 +25,8 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   private let timeoutSeconds: Float
   /// False for a flow, whose requests depend on each other.
   private let hasRepeatableRequests: Bool
+  /// A task with one attempt must not be delivered twice, even if it is a GET.
+  private let allowsRetries: Bool
   /// The URL of the current request, if that is safe to repeat.
   private var repeatable: HealthCheck?
   private var isPage = false
@@ -52,6 +54,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     (self.task, self.policy, self.group, self.order, self.loop) = (task.policy, policy, group, order, loop)
     timeoutSeconds = Float(task.timeout.inSeconds)
     hasRepeatableRequests = task.isRepeatable && task.type.name != FlowTask.type.name
+    allowsRetries = task.attempts > 1
     identity = UInt64(truncatingIfNeeded: group &+ index)
   }
 
@@ -132,7 +135,8 @@ final class TaskPass: RequestGate, @unchecked Sendable {
 
   /// The current request as a future health check. Cached pages and robots.txt often survive an outage.
   func healthCheck(status: Int, headers: HTTPHeaders) -> HealthCheck? {
-    guard let url = repeatable?.url, !isPage, status < 300, !headers.contains("age"), !url.hasSuffix("/robots.txt")
+    guard allowsRetries, let url = repeatable?.url, !isPage, status < 300, !headers.contains("age"),
+      !url.hasSuffix("/robots.txt")
     else { return nil }
     return repeatable
   }
