@@ -4,10 +4,12 @@ struct QuotaFields {
     let name: String
     var remaining: Double?
     var reset: Substring?
+    var isInMilliseconds = false
   }
 
   private static let maximumFieldBytes = 512
   private static let marker = Array("limit".utf8)
+  private static let milliseconds: Set<Substring> = ["ms", "msec", "millis", "milliseconds"]
 
   private var groups: [Group] = []
 
@@ -32,7 +34,7 @@ struct QuotaFields {
       guard let remaining = group.remaining ?? defaultRemaining else { return nil }
       return Quota(
         name: group.name, remaining: remaining,
-        reset: group.reset.flatMap { ResetTime.delay($0, unixSeconds: now) })
+        reset: group.reset.flatMap { ResetTime.delay($0, isInMilliseconds: group.isInMilliseconds, unixSeconds: now) })
     }
   }
 
@@ -52,9 +54,12 @@ struct QuotaFields {
     let words = name.split(separator: "-")
     let start = words.indices.first { words[$0] == "ratelimit" || words[...$0].suffix(2) == ["rate", "limit"] }
     guard let start else { return }
-    var suffix = words[(start + 1)...].filter { $0 != "after" }
+    // A unit is not part of the quota's name, which pairs a reset with its balance.
+    var suffix = words[(start + 1)...].filter { $0 != "after" && $0 != "in" }
+    let isInMilliseconds = suffix.last.map(Self.milliseconds.contains) == true && suffix.contains("reset")
+    if isInMilliseconds { suffix.removeLast() }
     guard let role = suffix.firstIndex(where: { $0 == "remaining" || $0 == "reset" }) else { return }
-    set(suffix.remove(at: role), to: value, in: suffix.joined(separator: "-"))
+    set(suffix.remove(at: role), to: value, in: suffix.joined(separator: "-"), isInMilliseconds: isInMilliseconds)
   }
 
   /// `"minute";r=50;t=30, "day";r=900`, or `limit=100, remaining=50, reset=30` of earlier drafts.
@@ -68,12 +73,12 @@ struct QuotaFields {
     }
   }
 
-  private mutating func set(_ role: Substring, to value: Substring, in name: String) {
+  private mutating func set(_ role: Substring, to value: Substring, in name: String, isInMilliseconds: Bool = false) {
     // Some servers append the policy: `100, 100;w=60`.
     let number = Self.number(value.prefix { $0 != "," && $0 != ";" })
     switch role {
     case "remaining", "r": update(name) { $0.remaining = number }
-    case "reset", "t": update(name) { $0.reset = value }
+    case "reset", "t": update(name) { ($0.reset, $0.isInMilliseconds) = (value, isInMilliseconds) }
     default: break
     }
   }

@@ -7,8 +7,10 @@ enum ResetTime {
   static let maximumSeconds = 3_600.0
 
   /// Reads seconds from now, Unix seconds or milliseconds, `6m0s`, RFC 3339 and HTTP dates.
-  static func delay(_ text: Substring, unixSeconds now: Double?) -> Duration? {
-    let number = QuotaFields.number(text)
+  ///
+  /// - Parameter isInMilliseconds: the header's name states that unit for a plain number.
+  static func delay(_ text: Substring, isInMilliseconds: Bool, unixSeconds now: Double?) -> Duration? {
+    let number = QuotaFields.number(text).map { isInMilliseconds ? $0 / 1e3 : $0 }
     var seconds = number.flatMap { $0 < 1e9 ? $0 : nil } ?? withUnits(text)
     if seconds == nil, let now {
       let epoch = number.map { $0 < 1e12 ? $0 : $0 / 1e3 }
