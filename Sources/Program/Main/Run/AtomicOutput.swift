@@ -54,15 +54,15 @@ final class AtomicOutput: JobOutput {
 
   func keepPrevious() throws {
     guard !current.isEmpty, !exchange(&hasKeptPrevious, with: true) else { return }
-    let dot = name.dropFirst().lastIndex(of: ".") ?? name.endIndex
-    let previous = "\(name[..<dot]).previous\(name[dot...])"
-    unlink(directory + previous)
-    if link(path, directory + previous) != 0 {
-      let copy = try OutputFile(directory + previous)
+    let previous = PreviousOutput(of: name, in: directory)
+    unlink(previous.path)
+    if link(path, previous.path) != 0 {
+      let copy = try OutputFile(previous.path)
       copy.copyAccess(of: current)
       try Self.copy(path, to: copy)
     }
-    Terminal.say("this output is incomplete, so the last complete one is kept as \(Table.printable(previous))")
+    previous.mark()
+    Terminal.say("this output is incomplete, so the last complete one is kept as \(Table.printable(previous.name))")
   }
 
   func publish() throws {

@@ -1,0 +1,17 @@
+import CLinux
+
+/// An extended attribute of a file. Both calls block, and neither follows a symbolic link.
+package struct ExtendedAttribute {
+  private let name: String
+  private let path: String
+
+  package init(_ name: String, of path: String) { (self.name, self.path) = (name, path) }
+
+  /// Does nothing on a file system that has none.
+  package func set(to value: [UInt8]) { lsetxattr(path, name, value, value.count, 0) }
+
+  package func equals(_ value: [UInt8]) -> Bool {
+    var stored = [UInt8](repeating: 0, count: value.count)
+    return lgetxattr(path, name, &stored, stored.count) == value.count && stored == value
+  }
+}

@@ -1,0 +1,41 @@
+import Glibc
+import Loop
+
+/// The file that keeps a job's last complete output, under a name that none of the user's files has.
+///
+/// A job that succeeds leaves no state, so an extended attribute marks the copy. Editing or renaming the copy
+/// invalidates the mark, and so makes it the user's.
+struct PreviousOutput {
+  private static let infixes = ["previous"] + (2...9).map { "previous-\($0)" }
+  /// Always replaced, which bounds the copies on a file system without extended attributes.
+  private static let reservedInfix = "ignareo-previous"
+
+  let name: String
+  let path: String
+
+  init(of output: Substring, in directory: Substring) {
+    let candidates = Self.infixes.map { PreviousOutput(output, directory, infix: $0) }
+    self =
+      candidates.first(where: \.isMarked) ?? candidates.first { $0.version == nil }
+      ?? PreviousOutput(output, directory, infix: Self.reservedInfix)
+  }
+
+  private init(_ output: Substring, _ directory: Substring, infix: String) {
+    let dot = output.dropFirst().lastIndex(of: ".") ?? output.endIndex
+    name = "\(output[..<dot]).\(infix)\(output[dot...])"
+    path = directory + name
+  }
+
+  /// Allows a later run to replace the file. If this fails, that run takes another name.
+  func mark() { version.map(attribute.set) }
+
+  private var attribute: ExtendedAttribute { ExtendedAttribute("user.ignareo.previous", of: path) }
+  private var isMarked: Bool { version.map(attribute.equals) == true }
+
+  /// Nil if the file does not exist.
+  private var version: [UInt8]? {
+    var status = stat()
+    guard lstat(path, &status) == 0 else { return nil }
+    return Array("\(name) \(status.st_size) \(status.st_mtim.tv_sec).\(status.st_mtim.tv_nsec)".utf8)
+  }
+}
