@@ -91,9 +91,17 @@ struct FollowedBatch: Sendable {
       lines.feed(chunk) { line in
         guard let result = try? JSONValue.parse(line) else { return }
         budget -= 1
-        (columns.take(result) + selectors.observe(result)).forEach(progress.say)
+        (columns.take(Self.withParsedBody(result)) + selectors.observe(result)).forEach(progress.say)
       }
       return budget > 0 && (columns.isWatching || selectors.isWatching)
     }
+  }
+
+  /// A job stores the response to a write as text, and derives `value.json` only when it writes its output.
+  private static func withParsedBody(_ result: JSONValue) -> JSONValue {
+    guard let value = result["value"], value["json"] == nil,
+      let json = value["body"]?.string.flatMap({ try? JSONValue.parse($0) })
+    else { return result }
+    return result.setting("value", to: value.setting("json", to: json))
   }
 }
