@@ -33,9 +33,10 @@ package struct URLSlot {
   /// - Parameters:
   ///   - written: the URL so far.
   ///   - name: of the column or variable. One that ends in `path` declares its slashes to be separators.
+  ///   - isFromServer: the server that gets the request chose the value, so its slashes are separators too.
   package static func fill(
     _ index: Int, of pieces: [Template.Piece], after written: [UInt8], with value: [UInt8], isNull: Bool,
-    name: @autoclosure () -> String, hasSideEffects: Bool
+    name: @autoclosure () -> String, hasSideEffects: Bool, isFromServer: @autoclosure () -> Bool = false
   ) throws(Ambiguity) -> [UInt8] {
     guard case .reference(let reference) = pieces[index], !reference.functions.contains(.raw) else { return value }
     if Template.isQueryValue(index, of: pieces, after: written) {
@@ -57,7 +58,7 @@ package struct URLSlot {
     case .authority where !isPath: try slot.check(authority: isNull ? [] : value)
     case .authority, .path:
       if isNull { throw Ambiguity(cause: "is null", fix: nil) }
-      try slot.check(path: value, isWhole: isPath)
+      try slot.check(path: value, isWhole: isPath, allowsSlashes: value.contains { $0 != .slash } && isFromServer())
       // Servlet containers cut a segment at `;`, where its matrix parameters begin.
       guard !isPath, value.contains(.semicolon) else { break }
       if value.contains(.equals) { try slot.refuse(";", in: value) }
@@ -145,7 +146,7 @@ package struct URLSlot {
     if isBase { try check(base: value) } else { try refuse("/\\?#@", in: value, fix: nil) }
   }
 
-  private func check(path value: [UInt8], isWhole: Bool) throws(Ambiguity) {
+  private func check(path value: [UInt8], isWhole: Bool, allowsSlashes: Bool) throws(Ambiguity) {
     // After a word, an empty value is an optional suffix.
     if value.isEmpty, !followsWord { throw Ambiguity(cause: "is empty", fix: nil) }
     let scalars = String(decoding: value, as: UTF8.self).unicodeScalars
@@ -156,7 +157,7 @@ package struct URLSlot {
     let path = Array(value.prefix { !$0.endsPath })
     if hasDotSegment(with: path) { throw Ambiguity(cause: "makes a '.' or '..' segment", fix: nil) }
     if !isWhole {
-      try refuse("/\\?#", in: value)
+      try refuse(allowsSlashes ? "\\?#" : "/\\?#", in: value)
     } else if value.last?.endsPath == true {
       try refuse("?#", in: value, fix: value.contains(.slash) ? nil : .url)
     } else if value.first != .slash, value.first != .question {

@@ -16,7 +16,10 @@ struct Extractor {
       throw FlowFailure(
         .assertion, "no value at \(reference.text) for '\(name)': \(variables.absence(of: reference))")
     }
-    guard let search = extraction.search else { return try variables.set(name, to: try variables.copy(of: found)) }
+    let source = variables.provenance(of: reference.name)
+    guard let search = extraction.search else {
+      return try variables.set(name, to: try variables.copy(of: found), from: source)
+    }
     let (text, limit) = (try variables.text(of: found), extraction.takesAll ? FlowLimits.elements + 1 : 1)
     let matches: [String]
     let description: (kind: String, text: String)
@@ -29,14 +32,14 @@ struct Extractor {
     guard matches.count <= FlowLimits.elements else {
       throw FlowFailure(.tooLarge, "'\(name)' has more than \(FlowLimits.elements) matches")
     }
-    if extraction.takesAll { return try variables.set(name, to: .strings(matches)) }
+    if extraction.takesAll { return try variables.set(name, to: .strings(matches), from: source) }
     guard let first = matches.first else {
       throw FlowFailure(
         .assertion,
         "the \(description.kind) for '\(name)' finds nothing in \(reference.text), "
           + "\(variables.kind(of: reference, text)): \(description.text)")
     }
-    try variables.set(name, to: .string(first))
+    try variables.set(name, to: .string(first), from: source)
   }
 
   private static func matches(

@@ -38,11 +38,14 @@ extension FlowMachine {
       case .extract(let extractions):
         for extraction in extractions { try extractor.extract(extraction, &variables) }
       case .set(let assignments):
-        for (name, value) in assignments { try variables.set(name, to: try assigned(value)) }
+        for (name, value) in assignments {
+          try variables.set(name, to: try assigned(value), from: variables.provenance(of: value))
+        }
       case .assert(let condition, let message): try check(condition, message)
-      case .links(let step): try variables.set(step.name, to: try step.resolve(&variables))
+      case .links(let step):
+        try variables.set(step.name, to: try step.resolve(&variables), from: variables.provenance(of: step.body.name))
       case .collect(let additions):
-        for (name, value) in additions { try collect(try assigned(value), into: name) }
+        for (name, value) in additions { try collect(value, into: name) }
       case .add(let step):
         let child = try step.child(&variables)
         state = .waiting
@@ -90,15 +93,18 @@ extension FlowMachine {
 
   mutating func join(_ rounds: FlowRounds, end: Int, _ now: Instant) throws(FlowFailure) -> Effect {
     if let failure = rounds.failure { throw failure }
-    for (name, elements) in rounds.collected.lists.sorted(by: { $0.key < $1.key }) {
-      try variables.append(elements[...], to: name)
+    for (name, list) in rounds.collected.lists.sorted(by: { $0.key < $1.key }) {
+      try variables.append(list.elements[...], to: name, from: list.source)
     }
     return try advance(past: end - 1, now)
   }
 
-  private mutating func collect(_ value: JSONValue, into name: String) throws(FlowFailure) {
-    guard branch?.step.locals.contains(name) == false else { return try variables.append(value.bytes, to: name) }
-    branch?.collected.append(value.bytes, to: name)
+  private mutating func collect(_ template: Template, into name: String) throws(FlowFailure) {
+    let (value, source) = (try assigned(template), variables.provenance(of: template))
+    guard branch?.step.locals.contains(name) == false else {
+      return try variables.append(value.bytes, to: name, from: source)
+    }
+    branch?.collected.append(value.bytes, to: name, from: source)
     guard branch?.collected.byteCount ?? 0 <= FlowLimits.variableBytes else { throw CollectedLists.tooLarge }
   }
 

@@ -15,6 +15,7 @@ package struct FlowRounds: Sendable {
   private let template: FlowMachine
   private let name: String
   private let elements: [JSONValue]
+  private let source: Provenance
   private var generator: SplitMix64
   private var started = 0
   /// So many rounds are in `collected`, which keeps the order of the list.
@@ -30,6 +31,7 @@ package struct FlowRounds: Sendable {
   /// - Parameter template: the machine at the first step of a round.
   init(_ step: RoundsStep, over elements: [JSONValue], template: FlowMachine, seed: UInt64) {
     (self.template, self.elements, name) = (template, elements, step.name)
+    source = template.variables.provenance(of: step.list)
     (concurrency, generator) = (min(step.atOnce, elements.count), SplitMix64(seed: seed))
   }
 
@@ -37,7 +39,7 @@ package struct FlowRounds: Sendable {
     guard failure == nil, started < elements.count else { return nil }
     var machine = template
     machine.variables.generator = SplitMix64(seed: generator.next())
-    do throws(FlowFailure) { try machine.variables.set(name, to: elements[started]) } catch {
+    do throws(FlowFailure) { try machine.variables.set(name, to: elements[started], from: source) } catch {
       failure = error
       return nil
     }
@@ -57,7 +59,7 @@ package struct FlowRounds: Sendable {
     }
     unmerged[round.index] = lists
     while let next = unmerged.removeValue(forKey: merged) {
-      for (name, elements) in next.lists { collected.append(elements[...], to: name) }
+      for (name, list) in next.lists { collected.append(list.elements[...], to: name, from: list.source) }
       merged += 1
     }
   }
@@ -67,13 +69,15 @@ package struct FlowRounds: Sendable {
 struct CollectedLists: Sendable {
   static let tooLarge = FlowFailure(.tooLarge, "the rounds collect more than \(FlowLimits.variableBytes) bytes")
 
-  /// JSON values with commas between them.
-  private(set) var lists: [String: [UInt8]] = [:]
+  /// The elements are JSON values with commas between them.
+  private(set) var lists: [String: (elements: [UInt8], source: Provenance)] = [:]
   private(set) var byteCount = 0
 
-  mutating func append(_ elements: ArraySlice<UInt8>, to name: String) {
-    if lists[name] != nil { lists[name]?.append(UInt8(ascii: ",")) }
-    lists[name, default: []] += elements
+  mutating func append(_ elements: ArraySlice<UInt8>, to name: String, from source: Provenance) {
+    var list = lists.removeValue(forKey: name) ?? ([], source)
+    if !list.elements.isEmpty { list.elements.append(UInt8(ascii: ",")) }
+    list.elements += elements
+    lists[name] = (list.elements, source.merged(with: list.source))
     byteCount += elements.count + 1
   }
 }

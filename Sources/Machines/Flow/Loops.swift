@@ -5,6 +5,7 @@ internal import Substitution
 struct Loops: Sendable {
   private struct Loop {
     var elements: [JSONValue] = []
+    var source = Provenance.other
     var bytes = 0
     var rounds = 0
   }
@@ -25,11 +26,12 @@ struct Loops: Sendable {
     case .enter(let template?):
       let list = try variables.render(template)
       let elements = try Self.elements(of: list)
-      open.append(Loop(elements: elements, bytes: list.bytes.count + elements.count * MemoryLayout<JSONValue>.stride))
+      let bytes = list.bytes.count + elements.count * MemoryLayout<JSONValue>.stride
+      open.append(Loop(elements: elements, source: variables.provenance(of: template), bytes: bytes))
       try variables.checkRendered(open.reduce(0) { $0 + $1.bytes })
     case .nextElement(let name, let exit):
       guard var loop = open.popLast(), loop.rounds < loop.elements.count else { return exit }
-      try variables.set(name, to: try variables.copy(of: .value(loop.elements[loop.rounds])))
+      try variables.set(name, to: try variables.copy(of: .value(loop.elements[loop.rounds])), from: loop.source)
       loop.rounds += 1
       open.append(loop)
     case .repeatUnless(let condition, let most, let start):

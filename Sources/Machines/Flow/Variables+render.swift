@@ -57,7 +57,7 @@ extension Variables {
           do throws(URLSlot.Ambiguity) {
             value = try URLSlot.fill(
               place, of: pieces, after: text, with: value, isNull: isNull, name: reference.text,
-              hasSideEffects: hasSideEffects)
+              hasSideEffects: hasSideEffects, isFromServer: provenance(of: reference.name).isOrigin(of: text))
           } catch { throw FlowFailure(.assertion, error.message(about: reference.text)) }
         }
         text += value

@@ -56,6 +56,8 @@ struct Variables: Sendable {
   }
 
   private(set) var variables: [String: Variable] = [:]
+  /// Of the values that were derived from responses.
+  private var provenances: [String: Provenance] = [:]
   private var size = 0
   /// Everything that walks over bytes takes from it.
   var workLeft: Int
@@ -71,10 +73,22 @@ struct Variables: Sendable {
 
   func knows(_ name: String) -> Bool { variables[name] != nil }
 
+  func provenance(of name: String) -> Provenance {
+    guard case .answer(let answer) = variables[name] else { return provenances[name] ?? .other }
+    return Provenance(url: (answer.members[ResponseMember.url.rawValue]?.string ?? "").utf8)
+  }
+
+  func provenance(of template: Template) -> Provenance {
+    var names: Set<String> = []
+    template.forEachReference { names.insert($0.name) }
+    return names.reduce(nil) { provenance(of: $1).merged(with: $0) } ?? .other
+  }
+
   mutating func forget(_ name: String) { put(nil, as: name) }
 
-  mutating func set(_ name: String, to value: JSONValue) throws(FlowFailure) {
+  mutating func set(_ name: String, to value: JSONValue, from source: Provenance = .other) throws(FlowFailure) {
     put(.value(value), as: name)
+    provenances[name] = source == .other ? nil : source
     try checkSize(name)
   }
 
@@ -86,13 +100,15 @@ struct Variables: Sendable {
   /// In place, so that a list of n elements takes time in proportion to n.
   ///
   /// - Parameter elements: one or more JSON values, with commas between them.
-  mutating func append(_ elements: ArraySlice<UInt8>, to name: String) throws(FlowFailure) {
+  mutating func append(_ elements: ArraySlice<UInt8>, to name: String, from source: Provenance) throws(FlowFailure) {
+    let earlier = provenance(of: name)
     var list = try takeList(name)
     list.removeLast()
-    if list.dropFirst().contains(where: { $0 > UInt8(ascii: " ") }) { list.append(UInt8(ascii: ",")) }
+    let hasElements = list.dropFirst().contains { $0 > UInt8(ascii: " ") }
+    if hasElements { list.append(UInt8(ascii: ",")) }
     list += elements
     list.append(UInt8(ascii: "]"))
-    try set(name, to: JSONValue(trusted: list))
+    try set(name, to: JSONValue(trusted: list), from: source.merged(with: hasElements ? earlier : nil))
   }
 
   private mutating func takeList(_ name: String) throws(FlowFailure) -> ArraySlice<UInt8> {
