@@ -7,6 +7,7 @@ package struct CrawlChildren: Sendable {
   package private(set) var skipped: [(key: OnceKey, reason: SkipReason)] = []
   /// The first few of the skipped action links.
   private var actions: [String] = []
+  private var actionCount = 0
 
   private let plan: CrawlPlan
   /// The children inherit the parent's limit.
@@ -25,12 +26,13 @@ package struct CrawlChildren: Sendable {
   }
 
   mutating func recordAction(_ url: CrawlURL) {
+    actionCount += 1
     guard actions.count < CrawlLimits.namedActions, case let name = ActionLink.name(of: url) else { return }
     if !actions.contains(name) { actions.append(name) }
   }
 
   /// Nil if no action link was skipped.
-  package var actionWarning: String? { actions.isEmpty ? nil : ActionLink.warning(naming: actions) }
+  package var actionWarning: String? { actions.isEmpty ? nil : ActionLink.warning(count: actionCount, naming: actions) }
 
   /// - Parameter meta: nil keeps the parent's.
   mutating func add(_ url: CrawlURL, _ step: CrawlStep, once key: OnceKey, meta: JSONValue?) {

@@ -10,7 +10,7 @@ package enum CrawlCredentials {
     arguments.forEachMember { key, value in
       switch key {
       case "auth", "client_cert": found = found || !value.isNull
-      case "headers": value.forEachMember { name, _ in found = found || !CredentialName.isPublicHeader(name.string) }
+      case "headers": value.forEachMember { name, _ in found = found || Sensitivity(header: name.string) != .public }
       case "crawl" where value.kind == .object: found = found || hasKey(arguments["url"]?.string)
       default: break
       }
@@ -20,6 +20,6 @@ package enum CrawlCredentials {
 
   private static func hasKey(_ url: String?) -> Bool {
     guard let query = url.flatMap({ ParsedURL($0) })?.query else { return false }
-    return Query(query.utf8).items.contains { CredentialName($0.name.utf8) != .unrelated }
+    return Query(query.utf8).items.contains { Sensitivity(parameter: $0.name, value: $0.value) != .public }
   }
 }

@@ -105,7 +105,7 @@ package final class FlowOverrides: Sendable {
       let name = key.string
       guard !own.contains(name.lowercased()) else { return }
       let isForProxy = name.lowercased() == "proxy-authorization" && arguments["proxy"] != nil
-      let scope = CredentialScope(masks: masks, isStrict: !CredentialName.isPublicHeader(name))
+      let scope = CredentialScope(masks: masks, isStrict: Sensitivity(header: name) != .public)
       guard isInScope || isForProxy || !scope.confines(header: name, value: value.text) else {
         withheld.origin = target?.origin ?? "an invalid URL"
         return withheld.names.append(name)
@@ -119,6 +119,6 @@ package final class FlowOverrides: Sendable {
   /// The headers, in lower case, with which a request may address another account or service than the flags do.
   private static func credentials(in arguments: JSONValue) -> [String] {
     let names = (arguments["headers"]?.members ?? []).map { $0.key.string.lowercased() }
-    return names.filter { !CredentialName.isPublicHeader($0) } + (arguments["auth"] == nil ? [] : ["authorization"])
+    return names.filter { Sensitivity(header: $0) != .public } + (arguments["auth"] == nil ? [] : ["authorization"])
   }
 }

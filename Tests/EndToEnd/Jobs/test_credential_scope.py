@@ -106,6 +106,8 @@ def test_failing_on_warnings_lets_no_error_pass():
         (["--arg", 'auth={"basic":["a","b"]}'], False),
         (["-H", "Cookie: s=1", "--follow-actions"], True),
         ([], True),
+        (["-H", "From: crawler@example.org", "-H", "Connection: keep-alive"], True),
+        (["-H", "X-Acme: 1"], False),
     ],
 )
 def test_a_crawl_with_credentials_skips_and_names_action_links(flags, acts):
@@ -116,3 +118,11 @@ def test_a_crawl_with_credentials_skips_and_names_action_links(flags, acts):
     assert (done.returncode, set(site.paths())) == (0, {"/", "/leave", "/post"} | actions)
     assert ("/post.php?action=trash" in done.stderr, "heuristic" in done.stderr) == (not acts, not acts)
     assert "90c1d2" not in done.stderr
+
+
+@pytest.mark.parametrize(("query", "skips"), [("key=shoes", False), ("key=a81fb3", True), ("api_key=shoes", True)])
+def test_a_plain_word_as_key_leaves_a_crawl_anonymous(query, skips):
+    site = Site(lambda _: (200, "<a href=/brands/ray-ban/>x</a><a href=/logout>x</a>", HTML))
+    done = ignareo("crawl", f"{site.url}/?{query}", "--ignore-robots")
+    assert (done.returncode, len(site.requests)) == (0, 1 if skips else 3)
+    assert ("skipped 2 links" in done.stderr, "--follow-actions" in done.stderr) == (skips, skips)

@@ -104,7 +104,7 @@ package struct RedactedTask: Sendable {
 
   private mutating func header(_ name: String, _ value: JSONValue) -> JSONValue {
     if CredentialName(name.utf8) != .unrelated { return mask(value) }
-    if CredentialName.isPublicHeader(name) { return data(value) }
+    if Sensitivity(header: name) == .public { return data(value) }
     return Redactor.masked(value) { if $0.utf8.count >= Self.shortestUnnamedKey || $0.contains("{{") { learn($0) } }
   }
 

@@ -38,8 +38,9 @@ package enum ActionLink {
     return text(path) + (shown.isEmpty ? "" : "?" + shown.prefix(2).joined(separator: "&"))
   }
 
-  package static func warning(naming names: [String]) -> String {
-    "a heuristic skipped links that may log out or change data: \(names.joined(separator: ", "))"
+  package static func warning(count: Int, naming names: [String]) -> String {
+    "a heuristic skipped \(count == 1 ? "1 link" : "\(count) links") of a page that may log out or change data "
+      + "(--follow-actions requests them): \(names.joined(separator: ", "))"
   }
 
   private static func isAction(segment: ArraySlice<UInt8>) -> Bool {

@@ -21,7 +21,7 @@ struct CrawlPosition: Sendable {
     if crawl.options.followsActions == nil, hasCredentials, kind == .page || kind == .external,
       crawl.site(of: url)?.isStart == true, ActionLink.matches(url)
     {
-      context.run.shared.warn(.actionLinks, ActionLink.warning(naming: [ActionLink.name(of: url)]))
+      context.run.shared.warn(.actionLinks, ActionLink.warning(count: 1, naming: [ActionLink.name(of: url)]))
       return nil
     }
     var step = step

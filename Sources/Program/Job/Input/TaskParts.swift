@@ -10,10 +10,6 @@ struct TaskParts {
 
   typealias Visitor = (Role, _ name: ArraySlice<UInt8>, JSONValue) -> Void
 
-  /// Not `key` or `token`, which often name the thing that a request is about.
-  private static let credentialParameters: Set<String> = [
-    "access_token", "api-key", "api_key", "api_token", "apikey", "auth_token", "private_token",
-  ]
   private static let cachedHeaders = 256
   private static let typeName = name("task")
   private static let timeoutName = name("timeout_s")
@@ -61,7 +57,7 @@ struct TaskParts {
       case "headers" where value.kind == .object: forEach(ofHeaders: value, task, visit)
       case "query" where value.kind == .object && !task.mayAddTasks:
         value.forEachMember {
-          let isCredential = Self.credentialParameters.contains($0.string.lowercased())
+          let isCredential = Sensitivity.isCredential(parameter: $0.string)
           visit(isCredential ? .credentials : .request, Self.name("query.\($0.string)"), $1)
         }
       case "auth", "client_cert": Self.credential(key.raw, value, of: task, visit)
@@ -93,15 +89,8 @@ struct TaskParts {
 
   private mutating func classify(_ key: JSONKey) -> (name: ArraySlice<UInt8>, isCredential: Bool) {
     let name = key.string.lowercased()
-    let isCredential =
-      switch CredentialName(key.raw) {
-      case .unrelated: false
-      // A name such as `X-Object-Key` is data if each row has its own value.
-      case .ambiguous: !cellHeaders.contains(name)
-      case .certain: true
-      }
-    let isData = ["idempoten", "partition", "routing"].contains { name.contains($0) }
-    let header = (Self.name("headers.\(name)"), isCredential && !isData)
+    let sensitivity = Sensitivity(header: key.string, variesByRow: cellHeaders.contains(name))
+    let header = (Self.name("headers.\(name)"), sensitivity == .credential)
     if headers.count < Self.cachedHeaders { headers[Digest(key.raw)] = header }
     return header
   }
@@ -118,7 +107,7 @@ struct TaskParts {
     var (base, query) = (text.prefix { $0 != "?" }, [Substring]())
     for pair in text[base.endIndex...].dropFirst().split(separator: "&", omittingEmptySubsequences: false) {
       let key = pair.prefix { $0 != "=" }
-      let isCredential = credentialParameters.contains(key.lowercased())
+      let isCredential = Sensitivity.isCredential(parameter: key)
       if isCredential { visit(.credentials, name("query.\(key)"), .string(String(pair))) }
       query.append(isCredential ? key : pair)
     }

@@ -51,17 +51,4 @@ package enum CredentialName {
     }
     return spaced.split(separator: 0x20).map(Array.init)
   }
-
-  /// APIs put keys into headers of any name, so request headers are shown by an allowlist.
-  package static func isPublicHeader(_ name: String) -> Bool {
-    let name = name.lowercased()
-    return publicHeaders.contains(name)
-      || ["accept", "content-", "if-", "sec-fetch-", "sec-ch-"].contains(where: name.hasPrefix)
-  }
-
-  private static let publicHeaders: Set = [
-    "cache-control", "date", "dnt", "expect", "host", "origin", "pragma", "prefer", "priority", "range", "referer",
-    "te",
-    "traceparent", "upgrade-insecure-requests", "user-agent", "x-request-id", "x-requested-with",
-  ]
 }
