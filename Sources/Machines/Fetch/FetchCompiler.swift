@@ -72,6 +72,7 @@ package final class FetchCompiler {
       plan.request.version = argument.value.string.flatMap(FetchRequest.Version.init)
       if plan.request.version == nil { throw argument.refused("must be \"1.1\" or \"2\"") }
     case .expectStatus: plan.request.expected = try statuses.value(of: argument, compile: ExpectedStatus.init)
+    case .ignoreChecks: plan.request.ignoredChecks = try CheckSet(parsing: argument)
     case .want: plan.wants = try wants.value(of: argument, compile: Self.wants)
     case .extract: plan.selectors = try fields.value(of: argument, compile: FieldSelectors.init)
     case .save: plan.save = try SaveArgument(argument)

@@ -3,16 +3,17 @@ package import HTTP
 package import JSON
 package import Messages
 
-/// A flow's `overrides`: what `-H`, `--proxy` and `--save` do to its requests, and to the tasks that it adds.
+/// A flow's `overrides`: what `-H`, `--proxy`, `--save` and `--ignore-check` do to its requests and added tasks.
 ///
 /// Credentials among the headers go only to the origins that the submitted flow requests. Added flows inherit those
 /// as `origins`, because their own variables may come from a response.
 package final class FlowOverrides: Sendable {
   package static let name = "overrides"
   /// The arguments of `http` that can be overridden.
-  package static let arguments = ["headers", "proxy", "save"]
+  package static let arguments = ["headers", "proxy", "save", CheckSet.argument]
   static let schema =
     #"{"type":"object","properties":{"headers":{"type":"object"},"proxy":{"type":"string"},"save":{"type":"object"},"#
+    + #""ignore_checks":\#(CheckSet.schema),"#
     + #""origins":{"type":"array","items":{"type":"string"}}},"additionalProperties":false}"#
 
   /// Headers that a request did not get, because its origin is outside the `CredentialScope`.
@@ -27,6 +28,7 @@ package final class FlowOverrides: Sendable {
   package let save: SaveArgument?
   /// Whether one of the flow's own requests is meant to be saved.
   package let expectsFile: Bool
+  private let ignoredChecks: CheckSet
   /// As written, with `origins`.
   private let inherited: JSONValue
   /// Without the flow's escapes.
@@ -51,7 +53,7 @@ package final class FlowOverrides: Sendable {
     do { compiled = try compiler.plan(sample) } catch {
       throw ArgumentError("/\(Self.name)\(error.message)", pointer: "/\(Self.name)\(error.pointer)")
     }
-    (headers, save) = (compiled.request.headers, compiled.save)
+    (headers, save, ignoredChecks) = (compiled.request.headers, compiled.save, compiled.request.ignoredChecks)
     let urls =
       written["origins"]?.elements?.compactMap(\.string)
       ?? (written["headers"] == nil ? [] : WrittenURLs.of(flow: flow))
@@ -93,6 +95,9 @@ package final class FlowOverrides: Sendable {
     var arguments = original
     let own = Self.credentials(in: original)
     if let proxy = literal["proxy"] { arguments = arguments.setting("proxy", to: proxy) }
+    if !ignoredChecks.isEmpty {
+      arguments = arguments.setting(CheckSet.argument, to: ignoredChecks.adding(to: original[CheckSet.argument]))
+    }
     if let save {
       let isOtherAccount = self.save?.job?.headers.contains(where: own.contains) == true
       arguments = arguments.setting("save", to: isOtherAccount ? save.setting("job", to: nil) : save)

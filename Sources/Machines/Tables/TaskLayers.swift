@@ -1,5 +1,6 @@
 import Fetch
 import JSON
+import Messages
 
 /// Partial tasks from the command line: overrides win over a task or template, which wins over defaults.
 struct TaskLayers: Sendable {
@@ -77,6 +78,10 @@ struct TaskLayers: Sendable {
       var own = Self.members(of: members[index].value, inner)
       for member in Self.members(of: new.value, inner) { merge(member, into: &own, wins: wins, inner, deepest) }
       members[index].value = object(own)
+    } else if wins, level == .arguments, new.name == CheckSet.argument,
+      let checks = try? CheckSet(parsing: Argument(new.value))
+    {
+      members[index].value = checks.adding(to: members[index].value)
     } else if wins {
       members.removeAll(where: matches)
       members.insert(new, at: index)

@@ -12,8 +12,11 @@
 /// - 7: a node combines `save` with `extract`, `next` and flows, knows a flow's `overrides`, skips action links, and
 ///   reports warnings. It uploads stored files, and knows `save.sha256`, `save.job`, OAuth 2 `params`, `next.total`,
 ///   a negated `next.while` and `|raw`.
+/// - 8: a node knows `ignore_checks`.
 package enum MessageVersion {
-  package static let current = 7
+  package static let current = 8
+  /// The first version with named checks.
+  package static let checks = 8
   /// The first version with the fetch pipeline.
   package static let pipeline = 7
   /// The first version with CSS selectors, with branches, loops and links in flows, and with `TaskAdditions`.

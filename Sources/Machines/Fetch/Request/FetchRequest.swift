@@ -1,5 +1,5 @@
 package import HTTP
-import Messages
+package import Messages
 
 /// What to send, how to connect, and which statuses count as success.
 package struct FetchRequest: Sendable {
@@ -34,6 +34,7 @@ package struct FetchRequest: Sendable {
   package var hasStrictScope = false
   /// A page of a listing, which may advance a cursor at the server although it is a GET.
   package var isPage = false
+  package var ignoredChecks = CheckSet()
 
   package var url: String { target.url }
   package var host: String { target.host }

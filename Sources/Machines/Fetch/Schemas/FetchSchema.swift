@@ -68,6 +68,7 @@ package enum FetchSchema {
         + #""job":{"type":["object","null"],"properties":{"id":{"type":"string"},"#
         + #""headers":{"type":"array","items":{"type":"string"}}},"required":["id"],"additionalProperties":false}},"#
         + #""required":["store"],"additionalProperties":false}"#
+    case .ignoreChecks: CheckSet.schema
     case .crawl: CrawlArgument.schema
     case .next:
       #"{"type":["string","object","null"],"minLength":1,"properties":{"by":{"type":"string"},"#

@@ -79,8 +79,9 @@ struct CrawlPosition: Sendable {
     if hasCredentials || step.kind == .start, step.kind != .external,
       let login = LoginRedirect(page.request, endedAt: text, status: head.status), login.isRefusal
     {
-      if hasCredentials, step.kind == .start { throw login.failure() }
-      output.warnings.append((.loginPage, "\(login.cause), so the crawl lacks that page; it needs a valid session"))
+      if hasCredentials, step.kind == .start { try login.check(needsContent: true) }
+      output.warnings.append(
+        (.check(.loginPage), "\(login.cause), so the crawl lacks that page; it needs a valid session"))
     }
     // A loop is a dead link, whereas a long chain is a trap.
     let isLoop = reason == .redirects && step.redirects < CrawlLimits.redirects

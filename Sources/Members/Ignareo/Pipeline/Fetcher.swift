@@ -54,7 +54,7 @@ struct Fetcher {
     }
     // A flow may follow that redirect in order to log in.
     if response.wasRedirected, cookies == nil || isSaved {
-      try LoginRedirect(request, endedAt: response.url, status: response.status)?
+      try LoginRedirect(request, endedAt: response.url, status: response.status, masks: context.run.shared.masks)?
         .report(isSaved: isSaved, to: context.run.shared)
     }
     return response

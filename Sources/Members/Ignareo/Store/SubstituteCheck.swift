@@ -81,8 +81,10 @@ struct SubstituteCheck {
       }
       return
     }
+    guard !request.ignoredChecks.has(.htmlForFile) else { return context.run.shared.warn(.check(.htmlForFile), cause) }
     let outcome = earlier == nil ? "nothing was saved" : "the earlier file was kept"
-    var failure = TaskFailure(.assertion, "\(cause); \(outcome). Renew the credentials, or save the page as .html")
+    let check = CheckFailure([.htmlForFile], "\(cause); \(outcome). Renew the credentials, or save the page as .html")
+    var failure = TaskFailure(.assertion, check.message + (earlier == nil ? "" : " (which replaces that file)"))
     failure.answer = TaskFailure.Answer(url: head.url, status: head.status)
     throw failure
   }

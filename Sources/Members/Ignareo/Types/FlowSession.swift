@@ -41,7 +41,8 @@ final class FlowSession {
     let fetched = try await pipeline.run()
     let (response, json) = (fetched.response, fetched.output.jsonText)
     if response.wasRedirected {
-      loginRedirect = LoginRedirect(pipeline.plan.request, endedAt: response.url, status: response.status)
+      loginRedirect = LoginRedirect(
+        pipeline.plan.request, endedAt: response.url, status: response.status, masks: context.run.shared.masks)
     }
     let body = fetched.output.text ?? json ?? response.body
     return FlowResponse(

@@ -81,7 +81,7 @@ struct PageReader {
     failed += 1
     guard failures.count < Self.shownFailures else { return }
     let message = result["error"]?["message"]?.string ?? result["status"]?.string ?? ""
-    failures.append("  \(Self.name(result)): \(message.prefix(Self.longestMessage))")
+    failures.append("  \(Self.name(result)): \(SummaryReport.shortened(message, to: Self.longestMessage))")
   }
 
   private static func name(_ result: [String: JSONValue]) -> String {

@@ -5,6 +5,7 @@ import HTTP
 import Ignareo
 import JSON
 import Loop
+import Messages
 
 /// The flags that change every task, so that common jobs need no template.
 struct RequestFlags: Sendable {
@@ -28,6 +29,9 @@ struct RequestFlags: Sendable {
       Flag(
         "extract", .repeated("'NAME=SELECTOR'"),
         "a field by CSS selector, instead of the body: 'title=h1::text', or a list: 'links[]=a::attr(href)'"),
+      Flag(
+        "ignore-check", .repeated("NAME"), "only warn if this check fails: \(Check.names.joined(separator: ", "))",
+        isFromEnvironment: false),
       OAuthFlag.flag, ReadableFiles.flag,
     ] + CurlFlags.flags + PagingFlags.flags
 
@@ -48,7 +52,7 @@ struct RequestFlags: Sendable {
   init(_ flags: ScannedFlags, isEmbedded: Bool) throws(UsageError) {
     let (attempts, timeout) = (try flags.integer("attempts", in: 1...1_000), try flags.seconds("timeout"))
     if timeout == .zero { throw flags.error("timeout", "must be more than 0") }
-    let headers = try Self.headers(flags)
+    let (headers, ignored) = (try Self.headers(flags), try Self.ignoredChecks(flags))
     let curl = try CurlFlags(
       flags, contentType: headers.first { $0.name.lowercased() == "content-type" }?.values.last,
       store: ReadableFiles.store(flags, isEmbedded: isEmbedded))
@@ -80,6 +84,7 @@ struct RequestFlags: Sendable {
       if let save { args.member("save", save.argument) }
       if let extract { args.member("extract", extract) }
       args.member("next", ifPresent: next)
+      if !ignored.isEmpty { args.member(CheckSet.argument, ignored.json) }
       args.member("auth", ifPresent: oauth)
       curl.request.arguments.forEachMember { args.member($0.string, $1) }
       args.member("headers", ifPresent: CurlRequest.object(Self.grouped(headers + curl.request.headers)))
@@ -117,6 +122,16 @@ struct RequestFlags: Sendable {
     let paging = PagingFlags.defaults(flags)
     guard let implied = request.implied else { return paging }
     return (paging ?? .null).setting("args", to: implied.appending(membersOf: paging?["args"] ?? .null))
+  }
+
+  private static func ignoredChecks(_ flags: ScannedFlags) throws(UsageError) -> CheckSet {
+    let names = flags.texts("ignore-check").flatMap { $0.split(separator: ",", omittingEmptySubsequences: false) }
+    return CheckSet(
+      of: try names.map(String.init).map { name throws(UsageError) in
+        if let check = Check(rawValue: name) { return check }
+        throw flags.error(
+          "ignore-check", "'\(Table.printable(name))' is not a check; known: \(Check.names.joined(separator: ", "))")
+      })
   }
 
   /// Errors do not quote a header, which may hold a key.

@@ -81,6 +81,14 @@ struct SummaryReport {
       + (more > 0 ? "  and \(Quantity.counted(more, "more value"))\n" : "")
   }
 
+  /// Keeps the names of failed checks, which end the message.
+  static func shortened(_ message: String, to width: Int) -> String {
+    guard message.count > width, let failure = CheckFailure(message: message) else {
+      return TextWidth.cut(Table.printable(message), to: width)
+    }
+    return TextWidth.cut(Table.printable(failure.cause), to: width) + failure.advice
+  }
+
   /// Codes with their counts, and an example of each.
   private func section(_ title: String, _ kinds: [SummaryCounts.Kind], _ width: Int) -> String {
     guard !kinds.isEmpty else { return "" }
@@ -89,7 +97,7 @@ struct SummaryReport {
     var lines = Explained()
     for kind in kinds {
       let count = Table.pad(Quantity.count(kind.count), widest, .right)
-      let example = TextWidth.cut(Table.printable(kind.example), to: Self.longestExample)
+      let example = Self.shortened(kind.example, to: Self.longestExample)
       lines.add("\(Table.pad(Table.printable(kind.code), codes, .left))  \(count)", example)
     }
     return "\(title)\n" + lines.text(indent: 2, width: width)

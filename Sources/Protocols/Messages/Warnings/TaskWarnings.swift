@@ -2,19 +2,24 @@ package import JSON
 
 /// Reasons to suspect that a result is not what the user wanted. A result has at most one warning of each code.
 package struct TaskWarnings: Equatable, Sendable {
-  package enum Code: String, Sendable {
-    case masked, truncated
-    case actionLinks = "action_links"
-    case errorInBody = "error_in_body"
-    case headersWithheld = "headers_withheld"
-    case listingChanged = "listing_changed"
-    case loginPage = "login_page"
-    case nothingSaved = "nothing_saved"
-    case notExtracted = "not_extracted"
-    case repeatedPage = "repeated_page"
-    case savedCompressed = "saved_compressed"
-    case savedSubstitute = "saved_substitute"
-    case unfollowedPage = "unfollowed_page"
+  package struct Code: Equatable, Sendable {
+    package static let masked = Code(rawValue: "masked")
+    package static let truncated = Code(rawValue: "truncated")
+    package static let actionLinks = Code(rawValue: "action_links")
+    package static let errorInBody = Code(rawValue: "error_in_body")
+    package static let headersWithheld = Code(rawValue: "headers_withheld")
+    package static let listingChanged = Code(rawValue: "listing_changed")
+    package static let nothingSaved = Code(rawValue: "nothing_saved")
+    package static let notExtracted = Code(rawValue: "not_extracted")
+    package static let repeatedPage = Code(rawValue: "repeated_page")
+    package static let savedCompressed = Code(rawValue: "saved_compressed")
+    package static let savedSubstitute = Code(rawValue: "saved_substitute")
+    package static let unfollowedPage = Code(rawValue: "unfollowed_page")
+
+    /// For a check that is ignored, overruled or unsure.
+    package static func check(_ check: Check) -> Code { Code(rawValue: check.rawValue) }
+
+    fileprivate let rawValue: String
   }
 
   package struct Warning: Equatable, Sendable {

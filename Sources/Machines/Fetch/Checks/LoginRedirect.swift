@@ -1,0 +1,102 @@
+import HTTP
+package import Messages
+
+/// A request that a server has redirected to its login page, which is how an expired session looks.
+package struct LoginRedirect: Sendable {
+  private static let logins = ["login", "logon", "signin", "wplogin"]
+  private static let sessionEndpoints = logins + ["logout", "logoff", "signout"]
+  /// Any other dot is part of a name, as in `/sites/login.gov`.
+  private static let pageExtensions: Set<Substring> = [
+    "action", "asp", "aspx", "cfm", "cgi", "do", "htm", "html", "jsf", "json", "jsp", "php", "pl", "xhtml",
+  ]
+  /// How the name of a parameter begins that says where to go, and not where the client came from.
+  private static let destinations = [
+    "next", "return", "redir", "continue", "goto", "dest", "callback", "service", "rd",
+  ]
+  private static let examinedBytes = 2_048
+
+  /// The login page would return to the request's URL, or the request had a JSON body. Otherwise it may have succeeded:
+  /// a sign-up form ends on a login page too.
+  package let isRefusal: Bool
+  package let isRead: Bool
+  package let url: String
+  package let status: Int
+  package let cause: String
+  private let hasCredentials: Bool
+  private let isIgnored: Bool
+
+  /// Nil if `url` is not a login page.
+  @inline(never)
+  package init?(_ request: FetchRequest, endedAt url: String, status: Int, masks: [SecretMask] = []) {
+    guard let source = ParsedURL(request.url.utf8.prefix(Self.examinedBytes)),
+      let target = ParsedURL(url.utf8.prefix(Self.examinedBytes))
+    else { return nil }
+    let (isNamed, returns) = (Self.hasSegment(Self.logins, target), Self.parameters(of: target, naming: source))
+    let leadsBack = isNamed ? !returns.isEmpty : returns.contains(where: Self.isDestination)
+    guard isNamed || leadsBack, !Self.hasSegment(Self.sessionEndpoints, source),
+      leadsBack || !Self.mayChangeSession(source)
+    else { return nil }
+    isRead = request.method == "GET" || request.method == "HEAD"
+    hasCredentials = Self.hasCredentials(request, source, masks)
+    isRefusal = leadsBack || !isRead && request.headers["content-type"]?.contains("json") == true
+    guard isRefusal || !isRead || hasCredentials else { return nil }
+    cause = "\(request.summary) was redirected to the login page \(URLTarget.forPeople(url))"
+    (self.url, self.status, isIgnored) = (url, status, request.ignoredChecks.has(.loginPage))
+  }
+
+  /// Nil if it only warns.
+  ///
+  /// - Parameter needsContent: otherwise, an anonymous read may only be checking the URL.
+  package func failure(needsContent: Bool) -> CheckFailure? {
+    guard isRefusal, !isIgnored, !isRead || hasCredentials || needsContent else { return nil }
+    return CheckFailure([.loginPage], "\(cause); check or renew the credentials")
+  }
+
+  private static func hasSegment(_ names: [String], _ url: ParsedURL) -> Bool {
+    url.path.lowercased().split(separator: "/").contains { segment in
+      let parts = segment.prefix { $0 != ";" }.split(separator: ".", maxSplits: 1)
+      guard let stem = parts.first, parts.dropFirst().allSatisfy(pageExtensions.contains) else { return false }
+      return names.contains(stem.filter { $0 != "-" && $0 != "_" })
+    }
+  }
+
+  /// `/api/logoutAll` ends on a login page when it works. This guess can only spare a task.
+  private static func mayChangeSession(_ url: ParsedURL) -> Bool {
+    var text = ""
+    return CredentialName.words(of: url.pathBytes).contains { bytes in
+      let word = String(decoding: bytes, as: UTF8.self)
+      text += word
+      return sessionEndpoints.contains { text.hasSuffix($0) || word.hasPrefix($0) }
+    }
+  }
+
+  /// The names of the parameters that the server added, and whose value is the source's path or URL.
+  private static func parameters(of target: ParsedURL, naming source: ParsedURL) -> [String] {
+    func path(_ url: ParsedURL) -> String {
+      String(decoding: PercentEncoding.decoded(url.pathBytes, plusIsSpace: false), as: UTF8.self).lowercased()
+    }
+    guard let query = target.query, case let wanted = path(source), path(target) != wanted || target.host != source.host
+    else { return [] }
+    let own = Query((source.query ?? "").utf8).items
+    return Query(query.utf8).items.filter { item in
+      (item.value.hasPrefix("/") || item.value.contains("://"))
+        && ParsedURL(item.value, base: source).map(path) == wanted
+        && !own.contains { $0.name == item.name && $0.value == item.value }
+    }.map(\.name)
+  }
+
+  private static func isDestination(_ parameter: String) -> Bool {
+    let name = parameter.lowercased().drop { !$0.isLetter }
+    return destinations.contains { name.hasPrefix($0) } && !name.hasSuffix("from")
+  }
+
+  private static func hasCredentials(_ request: FetchRequest, _ url: ParsedURL, _ masks: [SecretMask]) -> Bool {
+    func isSecret(_ text: String) -> Bool { masks.contains { $0.matches(text) } }
+    if request.authorization != nil || request.clientCertificate != nil || url.hasCredentials { return true }
+    let headers = request.headers.all.filter { $0.name.lowercased() != "proxy-authorization" }
+    return headers.contains { Sensitivity(header: $0.name) == .credential || isSecret($0.value) }
+      || Query((url.query ?? "").utf8).items.contains {
+        Sensitivity.isCredential(parameter: $0.name) || isSecret($0.value)
+      }
+  }
+}

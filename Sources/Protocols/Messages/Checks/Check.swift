@@ -1,0 +1,13 @@
+/// A convention by which a task fails although its response has an expected status. Some servers break each of them,
+/// so the user can turn the failure into a warning, whose code is the check's name.
+package enum Check: String, CaseIterable, Sendable {
+  case loginPage = "login_page"
+  case redirectedWrite = "redirected_write"
+  case htmlForFile = "html_for_file"
+  case errorPage = "error_page"
+  case morePages = "more_pages"
+  case unmetTotal = "unmet_total"
+  case shortPage = "short_page"
+
+  package static let names = allCases.map(\.rawValue)
+}

@@ -1,0 +1,38 @@
+package import JSON
+
+/// Some checks, as bits: every request and every row of a job has one.
+package struct CheckSet: OptionSet, Sendable {
+  /// The argument of `http`, and of a flow's `overrides`, that lists the checks to ignore.
+  package static let argument = "ignore_checks"
+  package static let schema =
+    #"{"type":["array","null"],"items":{"enum":["\#(Check.names.joined(separator: "\",\""))"]}}"#
+
+  package let rawValue: UInt16
+
+  package init(rawValue: UInt16) { self.rawValue = rawValue }
+
+  package init(of checks: some Sequence<Check>) { rawValue = checks.reduce(0) { $0 | Self.bit(of: $1) } }
+
+  package init(parsing argument: Argument) throws(ArgumentError) {
+    self.init(
+      of: try argument.elements().map { element throws(ArgumentError) in
+        guard let check = Check(rawValue: try element.string()) else {
+          throw element.refused("must be one of \(Check.names.joined(separator: ", "))")
+        }
+        return check
+      })
+  }
+
+  package var checks: [Check] { Check.allCases.filter(has) }
+  package var json: JSONValue { .writing { $0.array { list in for check in checks { list.string(check.rawValue) } } } }
+
+  /// The argument with these checks too. An invalid one stays as it is, for the compiler to report.
+  package func adding(to argument: JSONValue?) -> JSONValue {
+    guard let argument, !argument.isNull else { return json }
+    return (try? CheckSet(parsing: Argument(argument)))?.union(self).json ?? argument
+  }
+
+  package func has(_ check: Check) -> Bool { rawValue & Self.bit(of: check) != 0 }
+
+  private static func bit(of check: Check) -> UInt16 { 1 << Check.allCases.prefix { $0 != check }.count }
+}
