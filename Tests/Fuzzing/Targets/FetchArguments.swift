@@ -9,12 +9,17 @@ func fuzzFetchArguments(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   guard let arguments = try? JSONValue.parse(input(start, count)) else { return 0 }
   let compiler = FetchCompiler(urls: URLRules(target: { URLTarget(url: $0, host: "h:80") }, proxy: { $0 }))
   _ = (FetchOutline(type: "flow", args: arguments), TaskWarnings(json: arguments))
+  _ = CheckFailure(message: arguments.string ?? "")
   if let flow = try? compiler.flow(arguments) { _ = try? FlowOverrides(flow: arguments, flow, compiler) }
   let (cold, warm) = (try? compiler.plan(arguments), try? compiler.plan(arguments))
   precondition(cold?.request.headers == warm?.request.headers, "the cache changed a request")
   let outline = FetchOutline(type: "http", args: arguments)
   guard let cold else { return 0 }
   precondition(outline?.isRepeatable == cold.isRepeatable, "the coordinator and the node disagree on resending")
+  if let target = cold.request.headers["location"] {
+    _ = LoginRedirect(cold.request, endedAt: target, status: 200)
+    _ = WriteRedirect(cold.request, status: 301, from: cold.request.url, to: target)
+  }
   if let url = CrawlURL(cold.request.url), ActionLink.matches(url) { _ = ActionLink.name(of: url) }
   return 0
 }

@@ -65,8 +65,8 @@ package struct HTTPClientRequest: Sendable {
   /// The longest silence: neither a byte received nor one sent. For answers that last. Not counted while paused.
   package var idleTimeout: Duration?
   package var followsRedirects = true
-  /// Whether a POST to a URL that has moved (301) fails. Browsers continue with a GET, which performs nothing.
-  package var failsIfPostMoved = false
+  /// Called on the loop before a redirect turns the request into a GET. A returned cause fails the transfer instead.
+  package var objectionToGet: (@Sendable (_ status: Int, _ source: String, _ target: String) -> String?)?
   package var maxRedirects = 10
   /// Of the decoded body, so that a compressed one cannot swell. nil: `ClientLimits.collectedBytes` for `fetch`, no
   /// limit for a streamed answer.

@@ -32,6 +32,7 @@ struct Fetcher {
     outgoing.cookies = cookies ?? CookieJar()
     context.run.shared.pass?.obeysRetryAfter = !request.expected.contains(429) && !request.expected.contains(503)
     context.run.shared.pass?.willFetch(request)
+    if request.method == "POST" { checkRedirects(of: request, in: &outgoing) }
     var upload: FileUpload?
     if let body = request.fileBody { upload = try await FileUpload.attach(body, to: &outgoing, context) }
     let response: HTTPClientResponse
@@ -58,6 +59,18 @@ struct Fetcher {
         .report(isSaved: isSaved, to: context.run.shared)
     }
     return response
+  }
+
+  @inline(never)
+  private func checkRedirects(of write: FetchRequest, in outgoing: inout HTTPClientRequest) {
+    outgoing.objectionToGet = { [attempt = context.run.shared] status, source, target in
+      switch WriteRedirect(write, status: status, from: source, to: target) {
+      case .performed: break
+      case .doubtful(let warning): attempt.warn(.check(.redirectedWrite), warning)
+      case .notPerformed(let failure): return failure.message
+      }
+      return nil
+    }
   }
 
   private func send(_ request: consuming HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse
@@ -88,7 +101,7 @@ extension HTTPClientRequest {
     self.init(
       request.url, method: request.method, headers: request.headers, body: request.body.map(Body.bytes) ?? .none)
     (timeout, idleTimeout, maxBodyBytes) = (request.timeout, request.idleTimeout, request.maxBodyBytes)
-    (followsRedirects, maxRedirects, failsIfPostMoved) = (request.followsRedirects, request.maxRedirects, true)
+    (followsRedirects, maxRedirects) = (request.followsRedirects, request.maxRedirects)
     (proxy, verifiesTLS, hasStrictScope) = (request.proxy, request.verifiesTLS, request.hasStrictScope)
     (authorities, clientCertificate) = (request.authorities, request.clientCertificate)
     if let wanted = request.version { version = wanted == .http1 ? .http1 : .http2 }

@@ -58,13 +58,7 @@ struct FollowUps {
         code: .badURL, cause: "the server redirects to \"\(redirect.place)\", which is not a valid URL: \(error.text)")
     }
     switch Redirect.follow(request, status: redirect.status, to: url, masks: masks) {
-    case .postMoved:
-      let address = url.address.prefix { $0 != "?" && $0 != "#" }.prefix(500)
-      throw Failure(
-        code: .badRequest,
-        cause: "the server redirects with status 301, which would turn the POST into a GET without its body; use "
-          + "\(address)\(url.address.contains("?") ? "?…" : "") as the URL. Only if you have checked that this "
-          + "server acts before it responds so, set follow_redirects to false instead")
+    case .objection(let cause): throw Failure(code: .badRequest, cause: cause)
     case .bodyIsGone:
       throw Failure(
         code: .protocolError,

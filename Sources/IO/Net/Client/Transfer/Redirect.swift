@@ -42,15 +42,15 @@ enum Redirect {
     case bodyIsGone
     /// The redirect would repeat a body with credentials at another origin.
     case bodyIsConfined
-    /// See `HTTPClientRequest.failsIfPostMoved`.
-    case postMoved
+    /// See `HTTPClientRequest.objectionToGet`.
+    case objection(String)
   }
 
   static func follow(_ request: HTTPClientRequest, status: Int, to url: WebURL, masks: [SecretMask]) -> Outcome {
-    if status == 301, request.failsIfPostMoved, isMovedPost(request, to: url) { return .postMoved }
     var next = request
     let becomesGet = (status == 303 && request.method != "HEAD") || (status <= 302 && request.method == "POST")
     if becomesGet {
+      if let cause = next.objectionToGet.take()?(status, request.url, url.address) { return .objection(cause) }
       next.method = "GET"
       next.body = .none
       for name in ["Content-Type", "Content-Encoding", "Content-Language", "Content-Location", "Expect"] {
@@ -69,15 +69,6 @@ enum Redirect {
     }
     next.ask(for: url, isSentOn: true)
     return .request(next)
-  }
-
-  /// Without a body, the only evidence is a target with the same path: `https`, `www.` or a final slash was added.
-  private static func isMovedPost(_ request: HTTPClientRequest, to url: WebURL) -> Bool {
-    guard request.method == "POST" else { return false }
-    if case .upload = request.body { return true }
-    if request.body.inlineBytes?.isEmpty == false { return true }
-    let (old, new) = (request.url.prefix { $0 != "?" }, url.address.prefix { $0 != "?" })
-    return old != new && old.split(separator: "/").dropFirst(2) == new.split(separator: "/").dropFirst(2)
   }
 
   static func keepsCredentials(from source: String, to target: String) -> Bool {

@@ -1,0 +1,47 @@
+import HTTP
+package import Messages
+
+/// A 301 or 302 that turns a POST into a GET. It leads either to the result of the write, or to the address at which
+/// the write should have been made.
+package enum WriteRedirect: Equatable, Sendable {
+  case performed
+  case doubtful(warning: String)
+  case notPerformed(CheckFailure)
+
+  private static let examinedBytes = 64 << 10
+
+  /// - Parameter source: the URL that responded, which a 307 or 308 may have led to.
+  package init(_ request: FetchRequest, status: Int, from source: String, to target: String) {
+    self = .performed
+    guard status <= 302, let old = ParsedURL(source), let new = ParsedURL(target) else { return }
+    let hasSamePath = old.path.split(separator: "/") == new.path.split(separator: "/")
+    let isUpgrade = (old.scheme, new.scheme) == ("http", "https")
+    let hasMoved =
+      status == 301
+      ? hasSamePath || !Self.isForm(request)
+      : hasSamePath && (isUpgrade || !new.hasSameOrigin(as: old) && !Self.isForm(request))
+    guard hasMoved || status == 301 || new.path == old.path + "/" else { return }
+    let address = (new.origin + new.path).prefix(500) + (new.query == nil ? "" : "?…")
+    if hasMoved, !request.ignoredChecks.has(.redirectedWrite) {
+      let cause = "the server redirects with status \(status), which would turn the POST into a GET without its body"
+      self = .notPerformed(CheckFailure([.redirectedWrite], "\(cause); use \(address) as the URL"))
+    } else {
+      self = .doubtful(
+        warning: "\(request.summary) was redirected with status \(status) to \(address), and became a GET; check at "
+          + "the server that it was performed")
+    }
+  }
+
+  /// Whether an HTML form without files could have sent it. Their handlers often respond 301 where they mean 303.
+  private static func isForm(_ request: FetchRequest) -> Bool {
+    guard request.fileBody == nil else { return false }
+    guard let body = request.body, !body.isEmpty else { return true }
+    let type = request.headers["content-type"]?.lowercased() ?? "text/plain"
+    if type.hasPrefix("multipart/form-data") {
+      return body.count <= examinedBytes && body.firstRange(of: "; filename=".utf8) == nil
+    }
+    // `-d` labels JSON as a form.
+    return ["application/x-www-form-urlencoded", "text/plain"].contains(where: type.hasPrefix)
+      && !"{[".utf8.contains(body[0])
+  }
+}
