@@ -62,7 +62,7 @@ struct FeatureRules {
     var request = plan.request
     let first = PageRequest(url: request.url, body: request.body ?? [], contentType: request.headers["content-type"])
     let paginator: Paginator
-    do { paginator = try Paginator(NextArgument(next.value), first: first) } catch {
+    do { paginator = try Paginator(NextArgument(next.value), first: first, ignoring: request.ignoredChecks) } catch {
       throw ArgumentError("/next: \(error.message)", pointer: next.pointer)
     }
     request.target = try urls.target(Argument(.string(paginator.request.url), at: url.pointer))

@@ -1,13 +1,21 @@
 import JSON
+import Messages
 
 /// Decides whether a listing that cannot continue is complete.
 struct ListingEnd {
+  /// A check's evidence that rows are missing, with the fix.
+  struct Finding {
+    let check: Check
+    let text: String
+    /// Stronger evidence says that the listing is complete.
+    var isOverruled = false
+  }
+
   enum Verdict {
     case complete
     /// The user's own condition ended it before the server did.
     case bounded
-    /// With the evidence and the fix.
-    case incomplete(String)
+    case incomplete([Finding])
     case suspect(String)
   }
 
@@ -20,33 +28,57 @@ struct ListingEnd {
   let tally: ListingTally
   /// What the first page lacks.
   let note: String?
+  /// That has a check of its own, and explains why a page that was announced has no rows.
+  let isErrorPage: Bool
 
   var verdict: Verdict {
-    if tally.hasGap {
-      return .incomplete("a page had fewer rows than the counter's step, so rows were skipped; use the step +rows")
-    }
+    guard tally.hasGap else { return verdictOnEnd }
+    let gap = Finding(
+      check: .shortPage, text: "a page had fewer rows than the counter's step, so rows were skipped; use the step +rows"
+    )
+    guard case .incomplete(let others) = verdictOnEnd else { return .incomplete([gap]) }
+    return .incomplete([gap] + others)
+  }
+
+  private var verdictOnEnd: Verdict {
     if end == .maxPages, argument.maxPages != nil { return .complete }
     let shortfall = argument.total == .ignored ? nil : tally.shortfall
     let announcement = flag ?? nextPage
     if isUsersBound { return (shortfall ?? announcement ?? claims.next) == nil ? .complete : .bounded }
-    if let evidence = shortfall ?? announcement {
-      if let rows = argument.rows, !hasFoundRows {
-        let other = note.map { ". Also, \($0)" } ?? ""
-        return .incomplete("\(evidence), but no page has anything at \(rows); check --rows\(other)")
-      }
-      let waiver = announcement == nil ? ". If that total is not exact, pass --next-total none" : ""
-      return .incomplete("\(evidence), but \(cause)\(waiver)")
+    var findings = shortfall.map { [finding(shortfall: $0, isAlone: announcement == nil)] } ?? []
+    if let announcement { findings.append(Finding(check: .morePages, text: explained(announcement))) }
+    if announcement == nil, tally.expectsMore != false, end == .maxPages || end == .emptyPages {
+      findings.append(Finding(check: .morePages, text: cause))
     }
+    guard findings.isEmpty else { return .incomplete(findings) }
     if tally.expectsMore == false { return .complete }
     switch end {
-    case .maxPages, .emptyPages: return .incomplete(cause)
     case .repeated, .cycle: return .suspect("rows may be missing: \(cause)")
     case .empty, .pastEnd:
       // Not evidence, because many last pages name a next one too.
       guard argument.pageNumber == 2, let next = tally.unfollowed else { return .complete }
       return .suspect("rows may be missing: page 2 has none, but \(next) of page 1 names another page; check --next")
-    case .last: return .complete
+    case .last, .maxPages, .emptyPages: return .complete
     }
+  }
+
+  private func finding(shortfall: String, isAlone: Bool) -> Finding {
+    guard isAlone, hasFoundRows else { return Finding(check: .unmetTotal, text: explained(shortfall)) }
+    let text = endOverrulesTotal ? "\(shortfall), but its last page says that it is complete" : explained(shortfall)
+    return Finding(
+      check: .unmetTotal, text: "\(text); --next-total none ignores an inexact total", isOverruled: endOverrulesTotal)
+  }
+
+  /// The user's total outranks the user's condition, then come a header, the server's flag, and a total in the body.
+  private var endOverrulesTotal: Bool {
+    guard argument.total == .detected else { return false }
+    if argument.condition?.isDenied(in: response) == true { return true }
+    return !tally.hasTotalHeader && (tally.hasExplicitEnd || claims.more?.value == false && !isErrorPage)
+  }
+
+  private func explained(_ evidence: String) -> String {
+    guard let rows = argument.rows, !hasFoundRows else { return "\(evidence), but \(cause)" }
+    return "\(evidence), but no page has anything at \(rows); check --rows\(note.map { ". Also, \($0)" } ?? "")"
   }
 
   private var hasFoundRows: Bool {
@@ -60,7 +92,7 @@ struct ListingEnd {
 
   private var flag: String? {
     // Beyond the end, a flag that is computed as `page != last` is true again.
-    guard tally.expectsMore != false else { return nil }
+    guard tally.expectsMore != false, !isErrorPage else { return nil }
     if let condition = argument.condition, condition.holds(in: response) == true,
       response.value(at: .body(condition.pointer))?.kind == .bool, !condition.pointer.isInsideArray
     {
@@ -85,6 +117,7 @@ struct ListingEnd {
   private var cause: String {
     if let note { return note }
     let page = "page \(argument.pageNumber)"
+    if isErrorPage { return "\(page) has an error instead of rows" }
     switch end {
     case .repeated:
       let name = argument.rule.parameter.map { "the parameter '\($0.name)'" } ?? "its next URL"

@@ -21,6 +21,11 @@ struct ListingTally: Sendable {
   private var totalPages: Int?
   /// Whether the latest page said that more follows, by a flag or by meeting its total.
   private(set) var expectsMore: Bool?
+  /// A flag of the latest page with rows said that it was the last.
+  private(set) var hasExplicitEnd = false
+  private(set) var hasTotalHeader = false
+  /// The rows so far are exactly as many as the server announced.
+  private(set) var meetsTotal = false
   /// A counter's step passed over rows.
   var hasGap = false
   /// Where the first page named a next one that the counter does not reach.
@@ -53,13 +58,17 @@ struct ListingTally: Sendable {
     // Beyond the end, some servers report a total of 0.
     guard !content.isEmpty || pages == 0 else { return }
     total = [total, claims.total].compactMap(\.self).min()
+    hasTotalHeader = hasTotalHeader || claims.hasTotalHeader
     guard !content.isEmpty else { return }
     totalPages = [totalPages, claims.pageCount].compactMap(\.self).min()
     rows = content.isCountExact ? rows.map { $0 + (content.rowCount ?? 0) } : nil
     pages = pages.map { $0 + 1 }
     let meetsRows = rows != nil && rows == claims.total && !(claims.isTotalVague && pages == 1)
     let meetsPages = claims.pageCount != nil && claims.pageCount == pages ?? pageNumber
-    if meetsRows { hasGap = false }
+    // On the first page, a total may count only that page. Later pages need not repeat it.
+    meetsTotal = pages == 1 ? meetsRows && claims.more?.value != true : rows != nil && rows == claims.total ?? total
+    hasExplicitEnd = claims.more?.value == false
+    if meetsTotal { hasGap = false }
     expectsMore = claims.more?.value ?? ((meetsRows || meetsPages) && claims.next == nil ? false : nil)
   }
 
@@ -93,6 +102,8 @@ extension ListingTally {
     func count(_ name: String) -> Int? { json[name]?.int.flatMap { PageState.counts.contains($0) ? $0 : nil } }
     (rows, pages, total, totalPages) = (count("rows"), count("pages"), count("total"), count("total_pages"))
     (expectsMore, hasGap) = (json["more"]?.bool, json["gap"]?.bool == true)
+    (hasExplicitEnd, meetsTotal) = (json["ended"]?.bool == true, json["met"]?.bool == true)
+    hasTotalHeader = json["total_header"]?.bool == true
     unfollowed = json["unfollowed"]?.string
   }
 
@@ -104,6 +115,9 @@ extension ListingTally {
       $0.member("total_pages", ifPresent: totalPages)
       if let expectsMore { $0.member("more", expectsMore) }
       $0.member("gap", hasGap)
+      $0.member("ended", hasExplicitEnd)
+      $0.member("met", meetsTotal)
+      $0.member("total_header", hasTotalHeader)
       $0.member("unfollowed", ifPresent: unfollowed)
     }
   }

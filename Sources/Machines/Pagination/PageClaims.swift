@@ -38,6 +38,8 @@ struct PageClaims {
   private(set) var total: Int?
   private(set) var isTotalVague = false
   private(set) var pageCount: Int?
+  /// A header has the total or the page count, which therefore is not a field of the data, such as an invoice's total.
+  private(set) var hasTotalHeader = false
 
   init(_ response: PageResponse, rows: PagePointer?, _ argument: NextArgument) {
     let fields = Self.fields(around: rows?.tokens ?? [], in: response.document)
@@ -82,7 +84,10 @@ struct PageClaims {
   private mutating func readTotals(_ fields: [Field], _ headers: HTTPHeaders) {
     func find(headers names: [String] = [], _ members: [String]) -> Int? {
       for name in names {
-        if let count = headers[name].flatMap({ Self.count(.string($0)) }) { return count }
+        if let count = headers[name].flatMap({ Self.count(.string($0)) }) {
+          hasTotalHeader = true
+          return count
+        }
       }
       for name in members {
         for field in fields where field.name == name {

@@ -12,6 +12,12 @@ package struct PageCondition: Sendable, CustomStringConvertible {
 
   package var description: String { (isNegated ? "!" : "") + pointer.description }
 
+  /// Whether the response itself says that the condition is false, as opposed to lacking the value.
+  func isDenied(in response: PageResponse) -> Bool {
+    guard let value = response.value(at: .body(pointer)), !value.isNull, !value.isString("") else { return false }
+    return holds(in: response) == false
+  }
+
   /// Nil if a negated value is absent: only the last page may have it, or the pointer may be wrong.
   func holds(in response: PageResponse) -> Bool? {
     guard let value = response.value(at: .body(pointer)), !value.isNull else { return isNegated ? nil : false }

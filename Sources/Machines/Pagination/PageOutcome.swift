@@ -27,9 +27,7 @@ package struct PageOutcome: Sendable {
   /// Set for a response that has no new rows and is not the end either.
   package internal(set) var failure: (message: String, isRetryable: Bool)?
   /// Why the listing may be incomplete, although nothing proves it.
-  package internal(set) var warning: String?
-  /// A warning that the total differs from an earlier page's.
-  package internal(set) var change: String?
+  package internal(set) var warnings: [(code: TaskWarnings.Code, message: String)] = []
   package internal(set) var child: ChildTask?
   /// Reasons why pages or rows may be missing, for the batch's summary.
   package internal(set) var skipped: [String] = []

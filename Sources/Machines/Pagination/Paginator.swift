@@ -1,6 +1,6 @@
 import HTTP
 package import JSON
-import Messages
+package import Messages
 
 /// Makes one page's request from the first page's, and decides from the response whether another page follows.
 ///
@@ -20,10 +20,12 @@ package struct Paginator: Sendable {
   /// This page's.
   package private(set) var request: PageRequest
   private let first: PageRequest
+  private let ignored: CheckSet
   /// The cursor or count of this page, if it has one.
   private var current: JSONValue?
 
-  package init(_ argument: NextArgument, first: PageRequest) throws(PagingError) {
+  package init(_ argument: NextArgument, first: PageRequest, ignoring ignored: CheckSet = []) throws(PagingError) {
+    self.ignored = ignored
     (self.argument, self.first, request, current) = (argument, first, first, argument.state.position)
     if let problem = argument.state.problem { throw PagingError(problem) }
     switch argument.rule {
@@ -70,13 +72,15 @@ package struct Paginator: Sendable {
     // Where the server names the next page, equal rows are a repetition only if they lead to the same one.
     let contentHash = content.hash ^ (argument.rule.isCounter ? 0 : positionHash)
 
-    if isPastEnd(status: response.status) {
-      outcome.end = .pastEnd
-    } else if let error = ErrorPage.text(of: response, content, argument) {
-      guard followsLastPage else {
-        outcome.failure = ("the response has an error instead of rows: \(error)", isRetryable: true)
-        return outcome
-      }
+    let error = isPastEnd(status: response.status) ? nil : ErrorPage(response, content, argument)
+    if let error, !followsLastPage {
+      judge(error, response, &outcome)
+      guard outcome.failure == nil else { return outcome }
+    }
+    // Any other error page counts as an empty one, which may name a next page.
+    if isPastEnd(status: response.status)
+      || error != nil && (followsLastPage || state.tally.meetsTotal || response.document == nil)
+    {
       outcome.end = .pastEnd
     } else if !content.isEmpty, state.contents.contains(contentHash) {
       outcome.end = .repeated
@@ -85,7 +89,7 @@ package struct Paginator: Sendable {
         outcome.skipped.append("offset_gap")
         state.tally.hasGap = true
       }
-      outcome.change = state.tally.change(content, claims)
+      if let change = state.tally.change(content, claims) { outcome.warnings.append((.listingChanged, change)) }
       state.tally.add(content, claims, pageNumber: argument.rule.countsPages ? count : nil)
       state.emptyPages = content.isEmpty ? state.emptyPages + 1 : 0
       outcome.end = end(response, content, position, state)
@@ -96,21 +100,30 @@ package struct Paginator: Sendable {
       if state.number == 1 { outcome.note = note(response) }
       let ending = ListingEnd(
         end: end, argument: argument, response: response, content: content, claims: claims, tally: state.tally,
-        note: outcome.note)
+        note: outcome.note, isErrorPage: error != nil)
       conclude(&outcome, ending)
       return outcome
     }
+    outcome.child = child(at: position, after: state, content, hashes: (contentHash, positionHash))
+    return outcome
+  }
+
+  private func child(
+    at position: Result<JSONValue?, PagingError>, after state: PageState, _ content: PageContent,
+    hashes: (content: UInt64, position: UInt64)
+  ) -> ChildTask {
+    var state = state
     (state.number, state.rowCount) = (state.number + 1, content.rowCount ?? state.rowCount)
-    state.contents = state.contents.prefix(1) + [contentHash]
-    state.visited = state.visited.prefix(2) + state.visited.dropFirst(2).suffix(Self.recentPositions) + [positionHash]
+    state.contents = state.contents.prefix(1) + [hashes.content]
+    state.visited =
+      state.visited.prefix(2) + state.visited.dropFirst(2).suffix(Self.recentPositions) + [hashes.position]
     switch position {
     case .success(let position): state.position = position
     case .failure(let error): (state.position, state.problem) = (nil, error.message)
     }
-    let turn = positionHash == current.map(Self.hash) ? TaskKey.mix(UInt64(state.number)) : 0
-    let once = OnceKey(hash: TaskKey.mix(state.listing) ^ positionHash ^ turn)
-    outcome.child = ChildTask(.again(argument.changes(for: state)), once: once)
-    return outcome
+    let turn = hashes.position == current.map(Self.hash) ? TaskKey.mix(UInt64(state.number)) : 0
+    let once = OnceKey(hash: TaskKey.mix(state.listing) ^ hashes.position ^ turn)
+    return ChildTask(.again(argument.changes(for: state)), once: once)
   }
 
   /// For a response that was fetched without `next`: what says that it is not the last page, if anything does.
@@ -124,13 +137,37 @@ package struct Paginator: Sendable {
 
   // MARK: The end
 
+  /// Fails the attempt, unless the user's condition or a met total shows that the listing is over.
+  private func judge(_ error: ErrorPage, _ response: PageResponse, _ outcome: inout PageOutcome) {
+    let reason: String? =
+      if error.isOnlyFlagged, argument.condition?.isDenied(in: response) == true {
+        "--next-while ends the listing there"
+      } else if argument.state.tally.meetsTotal, argument.total != .ignored {
+        "the listing has all rows that the server announced"
+      } else {
+        ignored.has(.errorPage) ? "rows may be missing" : nil
+      }
+    guard let reason else {
+      return outcome.failure = (CheckFailure([.errorPage], error.cause).message, isRetryable: true)
+    }
+    // The response may hold credentials, and every reader of the batch sees a warning.
+    outcome.warnings.append((.check(.errorPage), "page \(outcome.number) looks like an error; \(reason)"))
+  }
+
   private func conclude(_ outcome: inout PageOutcome, _ ending: ListingEnd) {
     switch ending.verdict {
     case .complete: break
     case .bounded: outcome.skipped.append("while")
-    case .suspect(let warning): outcome.warning = warning
-    case .incomplete(let reason):
-      let message = "the listing is incomplete: \(reason)"
+    case .suspect(let warning):
+      outcome.warnings.append(([.repeated, .cycle].contains(ending.end) ? .repeatedPage : .unfollowedPage, warning))
+    case .incomplete(let findings):
+      func fails(_ finding: ListingEnd.Finding) -> Bool { !finding.isOverruled && !ignored.has(finding.check) }
+      outcome.warnings += findings.filter { !fails($0) }.map {
+        (.check($0.check), "the listing may be incomplete: \($0.text)")
+      }
+      guard let first = findings.first(where: fails) else { return }
+      let message = CheckFailure(findings.filter(fails).map(\.check), "the listing is incomplete: \(first.text)")
+        .message
       let isVoid = ending.content.isEmpty && outcome.note == nil && outcome.skipped.isEmpty
       if isVoid || ending.end.isBeyondLastPage {
         outcome.failure = (message, isRetryable: ending.end != .repeated && !ending.tally.hasGap)

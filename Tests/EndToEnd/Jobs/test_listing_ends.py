@@ -138,3 +138,48 @@ def test_a_doubtful_export_succeeds_with_a_warning(message):
     status, rows, text = run(flags, responses)
     assert (status, len(rows), message in text) == (0, 3, True), text
     assert run(flags + " --fail-if warnings>0", responses)[0] == 1
+
+
+SUCCESS = PAGE + " --next-while /success"
+OVERRULED = [
+    ("error_page", SUCCESS, [page(1, 2, success=True), page(success=False)]),
+    ("error_page", CURSOR, [page(1, total=2, next="a"), page(2, next="b"), page(error="bad cursor")]),
+    ("unmet_total", CURSOR, [page(1, total=4200, next="a"), page(2, total=4200, has_more=False)]),
+    ("unmet_total", PAGE, [page(1, 2, total=4200, has_more=False), page()]),
+    ("unmet_total", PAGE + " --next-while /has_more", [(*page(1, 2, has_more=False), {"X-Total-Count": 9})]),
+]
+
+
+@pytest.mark.parametrize(("check", "flags", "responses"), OVERRULED)
+def test_an_overruled_check_warns(check, flags, responses):
+    status, rows, text = run(flags, responses)
+    assert (status, rows, check in text) == (0, [1, 2], True), text
+
+
+CHECKED = [
+    ("error_page", SUCCESS, [page(1, 2, success=True), page(success=False, error="down")]),
+    ("error_page", SUCCESS, [page(1, 2, success=True), page(success=False, message="Rate limit exceeded")]),
+    ("error_page", PAGE + " --next-while /has_more", [page(1, 2, has_more=True), (200, {"success": False})]),
+    ("unmet_total", CURSOR, [(*page(1, 2, has_more=False), {"X-Total-Count": 9})]),
+    ("unmet_total", CURSOR + " --next-total /total", [page(1, 2, total=9, has_more=False)]),
+    ("unmet_total", CURSOR + " --next-while /next", [page(1, 2, total=9, next=None)]),
+    ("more_pages", CURSOR, [page(1, 2, has_more=True)]),
+    ("short_page", "--next offset=+5", [page(1), page(2), page(has_more=False)]),
+]
+
+
+@pytest.mark.parametrize(("check", "flags", "responses"), CHECKED)
+def test_a_check_fails_a_listing_until_it_is_ignored(check, flags, responses):
+    status, rows, text = run(flags, responses)
+    assert (status, rows, f"--ignore-check {check}" in text) == (1, [1, 2], True), text
+    status, rows, text = run(f"{flags} --ignore-check {check}", responses)
+    assert (status, rows, check in text) == (0, [1, 2], True), text
+
+
+def test_ignoring_one_check_leaves_the_others():
+    status, _, text = run("--next offset=+5 --ignore-check short_page", [page(1, total=9), page(2), page()])
+    assert (status, "--ignore-check unmet_total" in text) == (1, True), text
+
+
+def test_a_met_total_settles_a_short_page():
+    assert run("--next offset=+5", [page(1, total=2), page(2), page()])[:2] == (0, [1, 2])

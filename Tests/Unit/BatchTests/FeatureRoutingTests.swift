@@ -20,6 +20,17 @@ import Testing
     #expect(try isOffered(flow, toVersion: version))
   }
 
+  @Test(arguments: [7, 8])
+  func onlyNodesThatKnowChecksGetThem(version: Int) throws {
+    for task in [
+      #"{"task":"http","args":{"url":"http://h/","ignore_checks":["login_page"]}}"#,
+      #"{"task":"flow","args":{"steps":[{"get":"http://h/","ignore_checks":[]}]}}"#,
+      #"{"task":"flow","args":{"steps":[{"get":"http://h/"}],"overrides":{"ignore_checks":["login_page"]}}}"#,
+    ] {
+      #expect(try isOffered(task, toVersion: version) == (version >= 8))
+    }
+  }
+
   @Test(arguments: ["{{p|raw}}", "{{ p | raw }}", "{{p|raw|url}}"], [6, 7])
   func onlyNodesThatKnowRawGetIt(placeholder: String, version: Int) throws {
     func flow(_ path: String) -> String {

@@ -106,7 +106,9 @@ private func link(_ target: String) -> String { "<\(target)>; rel=next" }
 
   @Test func aConstantCursorContinuesWhileItsRowsAreNew() throws {
     let walk = try Walk("c=/next", ["1", "2", "3", "3"].map { page($0, "7") })
-    #expect(walk.outcomes.map(\.hasBody) == [true, true, true, false] && walk.outcomes.last?.warning != nil)
+    #expect(
+      walk.outcomes.map(\.hasBody) == [true, true, true, false]
+        && walk.outcomes.last?.warnings.map(\.code) == [.repeatedPage])
   }
 
   @Test func equalRowsWithANewCursorAreAPage() throws {

@@ -17,11 +17,7 @@ struct PagingStep: PageStep {
       page.masks.contains { $0.matches(text) }
     }
     if let (message, isRetryable) = outcome.failure { throw TaskFailure(.assertion, message, isRetryable: isRetryable) }
-    if let warning = outcome.warning {
-      let isRepeated = outcome.end == .repeated || outcome.end == .cycle
-      output.warnings.append((isRepeated ? .repeatedPage : .unfollowedPage, warning))
-    }
-    if let change = outcome.change { output.warnings.append((.listingChanged, change)) }
+    output.warnings += outcome.warnings
     if let child = outcome.child { output.children.append(child) }
     output.skipped += outcome.skipped.map { (outcome.skipKey(for: $0), $0) }
     output.hasBody = outcome.hasBody
