@@ -1,5 +1,6 @@
 """A shop of Django REST framework and django-oauth-toolkit, on the database in the first argument."""
 
+import json
 import sys
 
 import django
@@ -8,6 +9,8 @@ from django.core.management import call_command
 from django.core.servers.basehttp import ThreadedWSGIServer, WSGIRequestHandler
 from django.core.wsgi import get_wsgi_application
 from django.db import connection, models
+from django.http import HttpResponse
+from django.shortcuts import redirect
 from django.urls import include, path
 
 SQLITE = {"timeout": 60, "transaction_mode": "IMMEDIATE", "init_command": "PRAGMA synchronous=OFF"}
@@ -38,6 +41,12 @@ class Item(models.Model):
         app_label, db_table, ordering = "shop", "items", ["id"]
 
 
+def create(request):
+    """Acts, and then redirects to the new page: a form with 301, and JSON with 302."""
+    item = Item.objects.create(name=(request.POST or json.loads(request.body))["name"])
+    return redirect("page", item.name, permanent=bool(request.POST))
+
+
 def routes():
     # These modules read the settings when they are imported.
     from rest_framework import generics, pagination, serializers
@@ -52,6 +61,8 @@ def routes():
     class Offset(pagination.LimitOffsetPagination):
         max_limit = 20
 
+    yield path("pages/", create)
+    yield path("pages/<name>", lambda _, name: HttpResponse(name), name="page")
     yield path("o/", include("oauth2_provider.urls"))
     for name, style in {"items": pagination.PageNumberPagination, "offset": Offset, "cursor": Cursor}.items():
         options = {"queryset": Item.objects.all(), "serializer_class": Serializer, "pagination_class": style}

@@ -128,3 +128,21 @@ def test_a_new_token_continues_after_a_revoked_one(shop, count):
 def test_client_credentials_replace_a_revoked_token(shop):
     shop.revoke_tokens_after(20)
     shop.check(shop.send(items(40), *shop.oauth), items(40))
+
+
+def create_pages(shop, body, names, *flags):
+    rows = write("in.csv", ["name,author", *(f"{name},ann" for name in names)])
+    template = post(shop.url + "/pages/", **{body: {"name": "{{name}}"}})
+    done = ignareo("run", rows, "--template", template, "-o", "out.csv", *flags)
+    assert [name for name, _ in shop.stored()] == names
+    return done.returncode, [row["status"] for row in table("out.csv")]
+
+
+@pytest.mark.parametrize("body", ["form", "json"])
+def test_a_redirect_to_the_created_page_succeeds(shop, body):
+    assert create_pages(shop, body, ["cataloging", "designing-apis", "how-to-login"]) == (0, ["ok"] * 3)
+
+
+def test_a_false_alarm_is_settled_without_a_duplicate(shop):
+    assert create_pages(shop, "json", ["login", "tea"]) == (1, ["error", "ok"])
+    assert create_pages(shop, "json", ["login", "tea"], "--ignore-check", "login_page") == (0, ["ok", "ok"])

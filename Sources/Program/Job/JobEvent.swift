@@ -1,6 +1,8 @@
 /// What a job tells its user while it runs.
 package enum JobEvent: Sendable {
   case resuming(startedAt: String)
+  /// See `TraversalChange`.
+  case rereadingPages
   /// Only for a job that has run before.
   case planned(RerunSummary)
   /// A released coordinator cannot change the tasks that results have added.
@@ -21,6 +23,8 @@ package struct RerunSummary: Equatable, Sendable {
   package internal(set) var matchedByRequest = 0
   /// Kept rows that did not succeed, but may have taken effect.
   package internal(set) var unsafe = 0
+  /// Stored failures that an ignored check turns into warnings.
+  package internal(set) var waived = 0
   /// Rows beyond `first` that are still to run.
   package internal(set) var postponed = 0
   /// Rows with a result that have left the input since the last run.

@@ -3,7 +3,9 @@ package import JSON
 import Loop
 
 /// One run of a job that is remembered: from its state on disk to its output.
-package struct JobRunner {
+///
+/// Guarded by: the task that runs the job.
+package final class JobRunner {
   package enum Ending {
     /// All that this run was to send has a result.
     case done(JobTotals)
@@ -13,20 +15,21 @@ package struct JobRunner {
     case nothingToResend
   }
 
-  private let input: JobInput
+  private var input: JobInput
   private let store: JobStore
   private let backend: any JobBackend
-  private let rounds: JobRounds
   private let emit: (JobEvent) -> Void
+  private var rereadsPages = false
 
   /// Nil for a job without a state directory.
   package init?(_ input: JobInput, on backend: any JobBackend, emit: @escaping (JobEvent) -> Void) {
     guard let path = input.job.stateDirectory else { return nil }
     (self.input, store, self.backend, self.emit) = (input, JobStore(path: path), backend, emit)
-    rounds = JobRounds(input: input, store: store, backend: backend, emit: emit)
   }
 
   private var job: JobDescription { input.job }
+  private var rounds: JobRounds { JobRounds(input: input, store: store, backend: backend, emit: emit) }
+  private var mayStartFromNothing: Bool { job.resend.isEmpty || rereadsPages }
 
   private static func newLedger() -> JobLedger {
     JobLedger(record: JobRecord(id: JobRounds.uniqueID(), startedAt: WallClock.now.rfc3339))
@@ -34,8 +37,11 @@ package struct JobRunner {
 
   /// Nil if this run starts from nothing.
   private func storedLedger() throws(JobError) -> JobLedger? {
-    guard !job.isFresh, let ledger = try store.load(for: input), !RerunPlan.startsOver(ledger, job) else { return nil }
-    return ledger
+    guard !job.isFresh, var ledger = try store.load(for: input), !RerunPlan.startsOver(ledger, job) else { return nil }
+    try ReleasedIdentity.adopt(&ledger, by: &input, results: store.results)
+    rereadsPages = try TraversalChange.restarts(ledger, input, results: store.results)
+    if rereadsPages { emit(.rereadingPages) }
+    return rereadsPages ? nil : ledger
   }
 
   private func plan(_ ledger: inout JobLedger) throws(JobError) -> RerunSummary {
@@ -50,7 +56,7 @@ package struct JobRunner {
   /// What `run` would do, with the first tasks that it would send.
   package func preview(tasks count: Int) async throws -> (RerunSummary, [JSONValue]) {
     var ledger = try storedLedger() ?? Self.newLedger()
-    guard ledger.record.roundCount > 0 || job.resend.isEmpty else { return (RerunSummary(), []) }
+    guard ledger.record.roundCount > 0 || mayStartFromNothing else { return (RerunSummary(), []) }
     try await rounds.recover(&ledger, isDryRun: true)
     try await rounds.fold(into: &ledger, storesResults: false)
     let summary = try plan(&ledger)
@@ -62,7 +68,7 @@ package struct JobRunner {
     var ledger = try storedLedger() ?? Self.newLedger()
     if !ledger.rows.isEmpty {
       try await continueJob(&ledger)
-    } else if job.resend.isEmpty {
+    } else if mayStartFromNothing {
       ledger.record.isOutputComplete = await discardState() || output.isEmpty
       if !ledger.record.isOutputComplete { try store.commit(ledger) }
       _ = try plan(&ledger)

@@ -102,8 +102,7 @@ def test_a_corrected_total_applies_to_a_rerun():
     site = Site(lambda request: page(n=7) if "page=2" in request.path else page(1, 2, n=7))
     command = "run", site.url, *PAGE.split(), "--rows", "/data", "--only-new", "-o", "out.csv"
     assert ignareo(*command, "--next-total", "/n").returncode == 1
-    assert "--fresh" in ignareo(*command, "--next-total", "none").stderr
-    done = ignareo(*command, "--next-total", "none", "--fresh")
+    done = ignareo(*command, "--next-total", "none")
     assert (done.returncode, len(table("out.csv"))) == (0, 2), done.stderr
 
 

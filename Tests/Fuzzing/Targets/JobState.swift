@@ -13,7 +13,9 @@ func fuzzJobState(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   }
   var parts = TaskParts(JobDescription())
   _ = parts.object(.request, of: TaskOutline(json))
-  guard let amended = json["amend"].flatMap(TaskAmendment.init)?.applied(to: json) else { return 0 }
+  guard let amended = TaskAmendment(json: json["amend"] ?? .null, args: json["amend_args"])?.applied(to: json) else {
+    return 0
+  }
   precondition((try? JSONValue.parse(amended.bytes, depthLimit: 2 * JSONLimits.depth)) != nil, "not JSON")
   return 0
 }

@@ -5,7 +5,15 @@ import Messages
 /// Changes how retried tasks run, and nothing of what they do. A null removes a setting.
 package struct TaskAmendment: Sendable {
   private static let mostMembers = 64
+  /// The arguments of `http` that `args` may set.
+  package static let argumentNames = [
+    "follow_redirects", "max_redirects", "max_body_bytes", "verify_tls", "ca", "http_version", CheckSet.argument,
+    totalName,
+  ]
+  package static let totalName = "next.total"
 
+  /// An object. It is not part of `json`, because a released coordinator refuses an unknown member there.
+  package private(set) var args: JSONValue?
   package var timeout: JSONValue?
   package var attempts: JSONValue?
   package var proxy: JSONValue?
@@ -17,7 +25,13 @@ package struct TaskAmendment: Sendable {
   package init() {}
 
   /// Nil if it is invalid. The values are validated with the amended tasks.
-  package init?(json: JSONValue) {
+  package init?(json: JSONValue, args: JSONValue? = nil) {
+    if let args {
+      guard args.bytes.count <= TaskLimits.bytes, let members = args.members, members.count <= Self.argumentNames.count,
+        members.allSatisfy({ Self.argumentNames.contains($0.key.string) })
+      else { return nil }
+      self.args = args
+    }
     guard json.bytes.count <= TaskLimits.bytes, let members = json.members else { return nil }
     for (key, value) in members {
       let isSmallObject = value.members.map { $0.count <= Self.mostMembers } == true
@@ -49,9 +63,15 @@ package struct TaskAmendment: Sendable {
     credentials[Self.key(name, hash)] = value
   }
 
+  package mutating func setArgument(_ name: String, to value: JSONValue) {
+    args = (args ?? .null).setting(name, to: value)
+  }
+
   package func applied(to original: JSONValue) -> JSONValue {
     let task = Self.setting("attempts", attempts, in: Self.setting("timeout_s", timeout, in: original))
-    guard proxy != nil || !credentials.isEmpty, let args = task["args"], args.kind == .object else { return task }
+    guard proxy != nil || self.args != nil || !credentials.isEmpty, let args = task["args"], args.kind == .object else {
+      return task
+    }
     switch FetchKind(task: task) {
     case nil: return task
     case .http: return task.setting("args", to: applied(toRequest: args))
@@ -70,7 +90,7 @@ package struct TaskAmendment: Sendable {
       credentials[Self.key(name, TaskKey(value.bytes).hash)] ?? value
     }
     return .object { object in
-      Self.setting("proxy", proxy, in: args).forEachMember { key, value in
+      Self.setting("proxy", proxy, in: settingArguments(in: args)).forEachMember { key, value in
         switch key {
         case "auth", "client_cert": object.member(key.string, replaced(key.string, value))
         case "headers" where value.kind == .object:
@@ -80,6 +100,14 @@ package struct TaskAmendment: Sendable {
         default: object.member(key.string, value)
         }
       }
+    }
+  }
+
+  private func settingArguments(in request: JSONValue) -> JSONValue {
+    (args?.members ?? []).reduce(request) { request, member in
+      guard member.key == Self.totalName else { return Self.setting(member.key.string, member.value, in: request) }
+      guard let next = request["next"], next.kind == .object else { return request }
+      return request.setting("next", to: Self.setting("total", member.value, in: next))
     }
   }
 

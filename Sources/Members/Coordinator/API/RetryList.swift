@@ -24,9 +24,13 @@ struct RetryList {
       indexes.append(index)
     }
     guard !indexes.isEmpty else { throw .badRequest(rule, pointer: "/indexes") }
-    (self.indexes, amendment) = (indexes, body?["amend"].flatMap(TaskAmendment.init))
-    guard amendment != nil || body?["amend"] == nil else {
-      throw .badRequest("amend takes timeout_s, attempts, proxy, credentials and context.", pointer: "/amend")
+    let (amend, args) = (body?["amend"], body?["amend_args"])
+    let isAmended = amend != nil || args != nil
+    (self.indexes, amendment) = (indexes, isAmended ? TaskAmendment(json: amend ?? .object { _ in }, args: args) : nil)
+    guard amendment != nil || !isAmended else {
+      throw .badRequest(
+        "amend takes timeout_s, attempts, proxy, credentials and context; amend_args takes "
+          + "\(TaskAmendment.argumentNames.joined(separator: ", ")).", pointer: amend == nil ? "/amend_args" : "/amend")
     }
   }
 }

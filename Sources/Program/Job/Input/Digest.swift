@@ -23,4 +23,9 @@ struct Digest: Hashable, Sendable {
   mutating func insert(_ name: ArraySlice<UInt8>, _ value: JSONValue) {
     bits &+= Digest(name).appending(Digest(value.bytes)).bits
   }
+
+  /// Undoes `insert`.
+  mutating func remove(_ name: ArraySlice<UInt8>, _ value: JSONValue) {
+    bits &-= Digest(name).appending(Digest(value.bytes)).bits
+  }
 }

@@ -1,4 +1,5 @@
 import Fetch
+import Messages
 
 /// One row of the current input, as far as a rerun compares it.
 struct InputRow: Sendable {
@@ -12,8 +13,11 @@ struct InputRow: Sendable {
   var hasSideEffects = false
   /// Known to be, as opposed to a type that only the nodes know.
   var isNonRepeatable = false
+  /// An `http` task with GET or HEAD.
   var isRead = false
   var mayAddTasks = false
   /// Its id is among those to resend.
   var isChosen = false
+  /// The ignored checks whose stored failures become warnings.
+  var waived = CheckSet()
 }

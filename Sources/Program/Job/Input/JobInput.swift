@@ -112,7 +112,10 @@ package struct JobInput: Sendable {
     // Two tasks that differ only in their accounts are different rows.
     let authorized = request.appending(digests[Role.credentials.rawValue])
     var row = InputRow(content: content.map(Digest.init(bits:)) ?? authorized.appending(task.echo), request: request)
-    (row.isNonRepeatable, row.isRead, row.mayAddTasks) = (task.isRepeatable == false, task.isRead, task.mayAddTasks)
+    (row.isNonRepeatable, row.isRead, row.mayAddTasks) = (
+      task.isRepeatable == false, task.isRead && task.kind == .http, task.mayAddTasks
+    )
+    if digests[Role.remedies.rawValue] != Digest() { row.waived = Waiver.checks(of: task) }
     row.echo = UInt32(truncatingIfNeeded: task.echo.bits)
     if let column = job.idColumn {
       if let id = task.id, id.bytes.count > 2 {
@@ -128,19 +131,18 @@ package struct JobInput: Sendable {
       row.isChosen = true
     }
     (isTaskFile, requests) = (content == nil, requests.appending(authorized))
-    everything = digests.reduce(everything) { $0.appending($1) }
+    everything = digests[...Role.other.rawValue].reduce(everything) { $0.appending($1) }
       .appending(row.content).appending(row.id).appending(task.echo).appending(task.scheduling)
     return row
   }
 
   private mutating func compareSettings(of task: TaskOutline, _ digests: [Digest]) {
-    let roles = Role.credentials.rawValue...Role.filters.rawValue
     guard firstDigests.isEmpty else {
-      for index in roles where digests[index] != firstDigests[index] { sharedParts[Role.allCases[index]] = nil }
+      for role in Role.settings where digests[role.rawValue] != firstDigests[role.rawValue] { sharedParts[role] = nil }
       return
     }
     firstDigests = digests
-    for role in Role.allCases[roles] { sharedParts[role] = parts.object(role, of: task) }
+    for role in Role.settings { sharedParts[role] = parts.object(role, of: task) }
     let url = task.kind == .flow ? FlowOutline(task.args).firstURL : task.args?["url"]?.string
     let method = task.args?["method"]?.string?.uppercased() ?? "GET"
     target = Digest("\(task.type.text) \(method) \(url.flatMap { ParsedURL($0)?.origin } ?? "")")
@@ -155,6 +157,22 @@ package struct JobInput: Sendable {
     let positions = rows.indices.filter { rows[$0].id.bits == twice }
     let id = try task(at: positions[0])["id"]?.text ?? ""
     throw .refusal("rows \(positions[0] + 1) and \(positions[1] + 1) both have the \(column) \(id); ids must be unique")
+  }
+
+  /// Gives each row the digest under which a stored job knows its request.
+  mutating func replaceRequests(with stored: (TaskOutline, Digest) -> Digest) throws(JobError) {
+    let reader = LineFile.Reader(lines)
+    requests = Digest()
+    for position in rows.indices {
+      guard let line = try reader.nextLine() else { return }
+      let task = TaskOutline(JSONValue(trusted: line))
+      var credentials = Digest()
+      parts.forEach(of: task) { if $0 == .credentials { credentials.insert($1, $2) } }
+      rows[position].request = stored(task, rows[position].request)
+      let authorized = rows[position].request.appending(credentials)
+      if isTaskFile { rows[position].content = authorized.appending(task.echo) }
+      requests = requests.appending(authorized)
+    }
   }
 
   /// Reads all tasks before it.

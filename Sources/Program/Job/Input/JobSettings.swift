@@ -1,13 +1,14 @@
 import Batch
 import JSON
 
-/// Digests of the credentials, timeout, attempts, proxy and filters that all tasks of an input share.
+/// Digests of the credentials, timeout, attempts, proxy, filters and remedies that all tasks of an input share.
 struct JobSettings: Equatable, Sendable {
   typealias Role = TaskParts.Role
 
-  private static let roles: [(role: Role, key: String, label: String)] = [
+  private static let roles: [(role: Role, key: String, label: String?)] = [
     (.credentials, "credentials", "the credentials"), (.timeout, "timeout_s", "--timeout"),
     (.attempts, "attempts", "--attempts"), (.proxy, "proxy", "--proxy"), (.filters, "context", "the crawl's filters"),
+    (.remedies, "args", nil),
   ]
 
   /// A role is absent if it is unknown, or differs between tasks.
@@ -39,7 +40,13 @@ struct JobSettings: Equatable, Sendable {
   }
 
   func changes(since old: JobSettings) -> [String] {
-    Self.roles.filter { differs(in: $0.role, from: old) }.map(\.label)
+    Self.roles.filter { differs(in: $0.role, from: old) }.compactMap(\.label) + changedRemedies(since: old)
+  }
+
+  /// Their names; none if either side is unknown.
+  private func changedRemedies(since old: JobSettings) -> [String] {
+    guard let own = digests[.remedies], let others = old.digests[.remedies] else { return [] }
+    return TaskAmendment.argumentNames.filter { own[$0] != others[$0] }
   }
 
   /// Turns tasks that have these settings into tasks with those `values`.
@@ -52,6 +59,10 @@ struct JobSettings: Equatable, Sendable {
     var amendment = TaskAmendment()
     (amendment.timeout, amendment.proxy, amendment.context) = (changed(.timeout), changed(.proxy), changed(.filters))
     amendment.attempts = changed(.attempts).map { $0.isNull ? .int(JobDescription.defaultAttempts) : $0 }
+    let remedies = values[.remedies]?.fields ?? [:]
+    for name in digests[.remedies] == nil ? remedies.keys.sorted() : new.changedRemedies(since: self) {
+      amendment.setArgument(name, to: remedies[name] ?? .null)
+    }
     values[.credentials]?.forEachMember { key, value in
       guard let old = digests[.credentials]?[key.string], old != Digest(value.bytes) else { return }
       amendment.replaceCredential(key.string, hash: old.bits, with: value)

@@ -1,3 +1,4 @@
+import Batch
 import Fetch
 import JSON
 import Messages
@@ -6,6 +7,11 @@ import Messages
 struct TaskParts {
   enum Role: Int, CaseIterable {
     case request, credentials, timeout, attempts, proxy, filters, other
+    /// Those of `other` that error messages advise, and that a rerun passes on to added tasks.
+    case remedies
+
+    /// The roles that `JobSettings` compares.
+    static let settings: [Role] = [.credentials, .timeout, .attempts, .proxy, .filters, .remedies]
   }
 
   typealias Visitor = (Role, _ name: ArraySlice<UInt8>, JSONValue) -> Void
@@ -62,14 +68,17 @@ struct TaskParts {
         }
       case "auth", "client_cert": Self.credential(key.raw, value, of: task, visit)
       case "proxy": visit(.proxy, key.raw, value)
-      case "want", "timeout_s", "max_body_bytes", "verify_tls", "ca", "http_version", "expect_status":
-        visit(.other, key.raw, value)
+      case "want", "timeout_s", "expect_status": visit(.other, key.raw, value)
+      case "follow_redirects", "max_redirects", "max_body_bytes", "verify_tls", "ca", "http_version", "ignore_checks":
+        Self.remedy(key.raw, value, visit)
       case "save" where value.kind == .object:
         visit(.request, key.raw, .string((saveLocation ?? "") + (value["path"]?.string ?? "")))
         if let sum = value["sha256"] { visit(.request, Self.name("sha256"), sum) }
         visit(saveLocation == nil ? .request : .other, Self.name("store"), value["store"] ?? .null)
       // `rows` comes from `--rows`, which is a choice of columns.
-      case "next" where value.kind == .object: visit(.request, key.raw, value.setting("rows", to: nil))
+      case "next" where value.kind == .object:
+        visit(.request, key.raw, value.setting("rows", to: nil).setting("total", to: nil))
+        if let total = value["total"] { Self.remedy(Self.name(TaskAmendment.totalName), total, visit) }
       case "crawl":
         let crawl = CrawlFilters(args)
         visit(.request, key.raw, crawl?.rest ?? value)
@@ -93,6 +102,11 @@ struct TaskParts {
     let header = (Self.name("headers.\(name)"), sensitivity == .credential)
     if headers.count < Self.cachedHeaders { headers[Digest(key.raw)] = header }
     return header
+  }
+
+  private static func remedy(_ name: ArraySlice<UInt8>, _ value: JSONValue, _ visit: Visitor) {
+    visit(.other, name, value)
+    visit(.remedies, name, value)
   }
 
   /// A credential of added tasks can be replaced, but not introduced: a crawl would have queued its action links.

@@ -1,10 +1,17 @@
 import Glibc
 import JSON
+import Messages
 
 extension RerunPlan.Findings {
   /// Reads the stored results only if the flags need them.
   init(_ ledger: JobLedger, _ input: JobInput, results: () throws(JobError) -> LineFile) throws(JobError) {
     self.init()
+    if !ledger.rows.isEmpty, input.rows.contains(where: { !$0.waived.isEmpty }) {
+      let reader = LineFile.Reader(try results())
+      for (number, row) in ledger.rows.enumerated() where row.resultOffset >= 0 && row.outcome != .ok {
+        failedChecks[number] = (try? JSONValue.parse(reader.line(at: row.resultOffset))).flatMap(Waiver.failure)?.checks
+      }
+    }
     var unmatched = input.unmatchedIDs
     let directory = input.job.saveLocation.flatMap { input.job.sendsOnlyNew && !$0.contains("://") ? $0 : nil }
     guard !ledger.rows.isEmpty, directory != nil || !unmatched.isEmpty else { return }

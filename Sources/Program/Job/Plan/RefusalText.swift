@@ -51,9 +51,9 @@ struct RefusalText {
     var parts = TaskParts(input.job)
     let task = TaskOutline(try input.task(at: position))
     let (new, stored) = (parts.object(.request, of: task), ledger.rows[number])
-    guard stored.requestOffset >= 0,
-      let old = try? JSONValue.parse(LineFile.Reader(results).line(at: stored.requestOffset))
-    else { return "  row \(position + 1) is now \(Self.excerpt(Self.redacted(new).text, from: 0))" }
+    guard let old = stored.describedRequest(in: results) else {
+      return "  row \(position + 1) is now \(Self.excerpt(Self.redacted(new).text, from: 0))"
+    }
     let names = Set(old.fields.keys).union(new.fields.keys).sorted()
     guard let name = names.first(where: { old[$0]?.bytes != new[$0]?.bytes }) else {
       return "  row \(position + 1) has the same request as before, but other cells or credentials"

@@ -1,5 +1,6 @@
 import Clockwork
 import Fetch
+import Messages
 
 /// Compares a job's stored rows with its input, and decides what to send. It does no I/O.
 struct RerunPlan {
@@ -19,6 +20,7 @@ struct RerunPlan {
   struct Findings {
     var missingFiles: Set<Int> = []
     var chosenAddedTasks: Set<Int> = []
+    var failedChecks: [Int: CheckSet] = [:]
   }
 
   private let input: JobInput
@@ -29,6 +31,9 @@ struct RerunPlan {
   private let resend: JobDescription.Resend
   private let continuesResend: Bool
   private let hasNewCredentials: Bool
+  private let hasNewRemedies: Bool
+  /// What holds for every row that may add tasks, because an added task does not know its row.
+  private let parents: (areReads: Bool, waived: CheckSet)
   private let keepsKeys: Bool
   private let idColumns: [String]
   private let idColumn: UInt8
@@ -45,6 +50,9 @@ struct RerunPlan {
     continuesResend = old.resend == job.resend.digest
     resend = continuesResend ? JobDescription.Resend(safeFailures: job.resend.safeFailures) : job.resend
     hasNewCredentials = input.settings.differs(in: .credentials, from: old.settings)
+    hasNewRemedies = input.settings.differs(in: .remedies, from: old.settings)
+    let adding = input.rows.lazy.filter(\.mayAddTasks)
+    parents = (adding.allSatisfy(\.isRead), adding.reduce(adding.first?.waived ?? []) { $0.intersection($1.waived) })
     keepsKeys = job.idempotencyHeader != nil && job.idempotencyHeader?.lowercased() == old.idempotencyHeader
     var columns = old.idColumns
     let name = job.idColumn?.lowercased()
@@ -109,10 +117,11 @@ struct RerunPlan {
     }
   }
 
-  private func isSafelyResent(_ stored: StoredRow, _ number: Int) -> Bool {
+  private func isSafelyResent(_ stored: StoredRow, _ number: Int, isRead: Bool) -> Bool {
     switch stored.outcome {
     case .pending: false
     case .ok: !stored.flags[.sideEffects] && findings.missingFiles.contains(number)
+    case .failed where hasNewRemedies && isRead && !stored.flags[.sideEffects]: true
     case .denied where hasNewCredentials: true
     case .failed, .denied, .invalid: resend.safeFailures || input.job.sendsOnlyNew && !stored.flags[.sideEffects]
     case .failedAfterSending: resend.safeFailures && hasLiveKey(stored)
@@ -130,6 +139,13 @@ struct RerunPlan {
     let available = stored.fetched.contains(.body) ? stored.fetched.union(.json) : stored.fetched
     return stored.outcome == .ok && !stored.flags[.sideEffects] && row.isRead && !row.mayAddTasks
       && !stored.fetched.isEmpty && !row.shown.isSubset(of: available)
+  }
+
+  /// Turns a failure into a success if all checks that caused it are waived.
+  private func waive(_ checks: CheckSet, for stored: inout StoredRow, _ number: Int, _ summary: inout RerunSummary) {
+    guard findings.failedChecks[number]?.isSubset(of: checks) == true else { return }
+    (stored.outcome, stored.flags[.queued]) = (.ok, false)
+    summary.waived += 1
   }
 
   /// Puts the input's rows into the ledger, and queues those that are to be sent again.
@@ -164,9 +180,11 @@ struct RerunPlan {
     // A choice to repeat an effect holds only for the command that made it.
     if stored.flags[.mayHaveActed], !continuesResend { stored.flags[.queued] = false }
     if !keepsKeys { stored.flags[.keyed] = false }
-    if stored.flags[.added], stored.outcome != .invalid {
+    if stored.flags[.added] {
+      waive(parents.waived, for: &stored, number, &summary)
+      guard stored.outcome != .invalid else { return }
       let isChosen = findings.chosenAddedTasks.contains(number)
-      if isExplicitlyResent(stored, isChosen: isChosen) || isSafelyResent(stored, number) {
+      if isExplicitlyResent(stored, isChosen: isChosen) || isSafelyResent(stored, number, isRead: parents.areReads) {
         stored.flags[.queued] = true
       }
     } else if stored.position >= 0, !matching.isMatched(number) {
@@ -185,12 +203,15 @@ struct RerunPlan {
     }
     (stored.content, stored.echo, stored.position) = (row.content, row.echo, Int32(position))
     if row.id != Digest() { (stored.id, stored.idColumn) = (row.id, idColumn) }
+    if stored.request == row.request, !isExplicitlyResent(stored, isChosen: row.isChosen) {
+      waive(row.waived, for: &stored, number, &summary)
+    }
     if conflicts(stored, row) {
       stored.flags[.queued] = false
       summary.changed += 1
     } else if stored.outcome != .pending, position < input.job.first ?? .max,
       stored.request != row.request || isExplicitlyResent(stored, isChosen: row.isChosen)
-        || isSafelyResent(stored, number) || lacksColumns(stored, row)
+        || isSafelyResent(stored, number, isRead: row.isRead) || lacksColumns(stored, row)
     {
       stored.flags[.queued] = true
     }

@@ -32,6 +32,7 @@ struct ResultExport {
       }
       result = Self.renumbered(result, index)
       if row.flags[.staleEcho], !row.flags[.added] { result = Self.echoing(try task(at: index), in: result) }
+      if row.outcome == .ok { result = Waiver.applied(to: result) }
       var outcome = row.outcome
       let shown = row.flags[.added] ? shownByAdded : input.rows[index].shown
       if outcome == .ok, !shown.isEmpty, shown != row.fetched, !Self.project(&result, from: row.fetched, to: shown) {

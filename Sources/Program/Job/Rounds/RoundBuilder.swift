@@ -75,6 +75,7 @@ struct RoundBuilder {
     return .object {
       $0.array("indexes") { for index in indexes.sorted() { $0.int(index) } }
       $0.member("amend", amendment.json)
+      $0.member("amend_args", ifPresent: amendment.args)
     }
   }
 

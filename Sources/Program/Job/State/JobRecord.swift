@@ -50,6 +50,8 @@ struct JobRecord: Equatable, Sendable {
   var round: Round?
   /// The ended rounds since results first added tasks. Only their batches have those tasks.
   var origins: [Round] = []
+  /// The settings that the digests of some rows include; nil until `ReleasedIdentity` has looked for them.
+  var digestedSettings: [JSONValue]? = []
 }
 
 extension JobRecord {
@@ -67,7 +69,8 @@ extension JobRecord {
       idColumns: json["id_columns"]?.elements?.compactMap(\.string) ?? [],
       idempotencyHeader: json["idempotency_header"]?.string, startText: json["at"]?.string,
       startTime: json["start_at"]?.string, resend: Digest(json: json["resend"]), roundCount: Int(rounds),
-      round: json["round"].flatMap(Round.init), origins: origins.compactMap(Round.init))
+      round: json["round"].flatMap(Round.init), origins: origins.compactMap(Round.init),
+      digestedSettings: json["digested_settings"]?.elements)
     guard self.origins.count == origins.count, (round == nil) == (json["round"] == nil) else { return nil }
   }
 
@@ -90,6 +93,7 @@ extension JobRecord {
     object.member("rounds", roundCount)
     object.member("round", ifPresent: round?.json)
     object.array("origins") { for origin in origins { $0.value(origin.json) } }
+    if let digestedSettings { object.array("digested_settings") { for each in digestedSettings { $0.value(each) } } }
   }
 }
 

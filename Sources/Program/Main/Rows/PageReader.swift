@@ -33,6 +33,8 @@ struct PageReader {
       return nil
     }
     let value = members["value"] ?? .null
+    // A stored failure that a rerun has turned into a warning.
+    if value.isNull, members["warnings"] != nil { return nil }
     let fields = value.fields
     let isResponse = fields["http_version"] != nil
     let hasBody = fields["json"] != nil || fields["body"] != nil

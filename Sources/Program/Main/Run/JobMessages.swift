@@ -17,6 +17,7 @@ struct JobMessages: Sendable {
   func lines(for event: JobEvent) -> [String] {
     switch event {
     case .resuming(let startedAt): return ["resuming the job that started at \(startedAt)"]
+    case .rereadingPages: return ["the rules for following pages have changed, so the job starts over"]
     case .addedTasksKeepSettings:
       return ["an older version has these tasks, so only new secrets, --limit and --stop-after apply"]
     case .planned(let summary) where summary.toSend == 0:
@@ -42,6 +43,10 @@ struct JobMessages: Sendable {
     if !summary.changedSettings.isEmpty {
       notes.append(
         "changed: \(summary.changedSettings.joined(separator: ", ")); that applies only to what is still to run")
+    }
+    if summary.waived > 0 {
+      notes.append(
+        "now ok, with a warning and without a value: \(rows(summary.waived)) that only an ignored check had failed")
     }
     if summary.repeated > 0 { notes.append("--resend repeats \(rows(summary.repeated)) that had already succeeded") }
     if summary.changed > 0 {

@@ -100,6 +100,9 @@ struct JobRun: Sendable {
       }
       messages.ending(totals, repeatsCounts: last?.ok != totals.ok || last?.total != totals.results).forEach(
         Terminal.say)
+      if tasks.hasPages, tasks.hasSideEffects, totals.failed > 0 || last?.skipped.isEmpty == false {
+        Terminal.say("to change --next, --next-while or --max-pages, add --fresh, which sends every request again")
+      }
       return judge(totals, last, warnings: (output.warnings, warnings))
     }
   }

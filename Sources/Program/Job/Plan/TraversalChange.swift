@@ -1,0 +1,27 @@
+import JSON
+
+/// A new option of a listing or a crawl, such as `--max-pages` or `--follow-actions`. Stored results lack the links that
+/// were not followed, so the option takes effect only if the job reads its pages again.
+enum TraversalChange {
+  private static let names = ["next", "crawl"]
+
+  /// Whether nothing else has changed, and starting over repeats only reads.
+  static func restarts(_ ledger: JobLedger, _ input: JobInput, results: () throws(JobError) -> LineFile)
+    throws(JobError) -> Bool
+  {
+    guard input.hasPages, !input.job.sendsOnlyNew, !ledger.hasSideEffects, input.rows.allSatisfy(\.isRead),
+      Set(input.rows.map(\.request)).isDisjoint(with: ledger.rows.lazy.map(\.request)),
+      let old = try ledger.rows.first(where: { $0.position == 0 })?.describedRequest(in: results())
+    else { return false }
+    var parts = TaskParts(input.job)
+    let new = parts.object(.request, of: TaskOutline(try input.task(at: 0)))
+    func rest(_ request: JSONValue) -> JSONValue { names.reduce(request) { $0.setting($1, to: nil) } }
+    guard old != new, rest(old) == rest(new) else { return false }
+    // A flag that the user forgot to repeat must not discard a job, nor a typo an unfinished one.
+    return names.allSatisfy { name in
+      (old[name]?.fields ?? [:]).allSatisfy { option, value in
+        new[name]?[option].map { $0 == value || ledger.record.isFinished } ?? false
+      }
+    }
+  }
+}

@@ -1,0 +1,74 @@
+import Fetch
+import JSON
+
+/// Matches rows of commit 6bb1acf2, whose request digests include `follow_redirects`, `max_redirects` and `next.total`.
+///
+/// The stored digests stay as they are, because idempotency keys derive from them. The input's rows adopt them instead.
+enum ReleasedIdentity {
+  private static let names = ["follow_redirects", "max_redirects"]
+  /// Each is tried on every new row. Rows with further combinations match as long as their settings are unchanged.
+  private static let mostCombinations = 16
+
+  static func adopt(_ ledger: inout JobLedger, by input: inout JobInput, results: () throws(JobError) -> LineFile)
+    throws(JobError)
+  {
+    guard ledger.record.digestedSettings?.isEmpty != true else { return }
+    var combinations =
+      if let known = ledger.record.digestedSettings { known } else { try described(in: ledger, results: results()) }
+    let stored = Set(ledger.rows.map(\.request) + (ledger.record.round?.changedRequests.map(\.value) ?? []))
+    try input.replaceRequests { task, request in
+      guard task.kind == .http, let args = task.args else { return request }
+      // Not every request is described, and two tasks may differ in nothing but these settings.
+      if let own = settings(in: args), let digest = digest(request, of: args, with: own), stored.contains(digest) {
+        add(own, to: &combinations)
+        return digest
+      }
+      if stored.contains(request) { return request }
+      return combinations.compactMap { digest(request, of: args, with: $0) }.first(where: stored.contains) ?? request
+    }
+    ledger.record.digestedSettings = combinations
+  }
+
+  /// A stored request as `TaskParts` describes it.
+  static func withoutSettings(_ request: JSONValue) -> JSONValue {
+    let next = request["next"].map { $0.kind == .object ? $0.setting("total", to: nil) : $0 }
+    return names.reduce(request.setting("next", to: next)) { $0.setting($1, to: nil) }
+  }
+
+  private static func described(in ledger: JobLedger, results: LineFile) throws(JobError) -> [JSONValue] {
+    let reader = LineFile.Reader(results)
+    var combinations: [JSONValue] = []
+    for row in ledger.rows where row.requestOffset >= 0 {
+      let line = try reader.line(at: row.requestOffset)
+      if let found = (try? JSONValue.parse(line)).flatMap(settings) { add(found, to: &combinations) }
+    }
+    return combinations
+  }
+
+  private static func add(_ settings: JSONValue, to combinations: inout [JSONValue]) {
+    guard combinations.count < mostCombinations, !combinations.contains(where: { $0.bytes == settings.bytes }) else {
+      return
+    }
+    combinations.append(settings)
+  }
+
+  /// Nil if there are none. It has all of `next`, whose digest depends on the order of its members.
+  private static func settings(in args: JSONValue) -> JSONValue? {
+    let settings = JSONValue.object { object in
+      for name in names { object.member(name, ifPresent: args[name]) }
+      if let next = args["next"], next["total"] != nil { object.member("next", next.setting("rows", to: nil)) }
+    }
+    return settings.members?.isEmpty == false ? settings : nil
+  }
+
+  /// Nil if the settings belong to another pagination rule.
+  private static func digest(_ request: Digest, of args: JSONValue, with settings: JSONValue) -> Digest? {
+    var digest = request
+    if let rule = settings["next"]?.setting("total", to: nil) {
+      guard rule.bytes == args["next"]?.setting("rows", to: nil).setting("total", to: nil).bytes else { return nil }
+      digest.remove(ArraySlice("next".utf8), rule)
+    }
+    settings.forEachMember { digest.insert($0.raw, $1) }
+    return digest
+  }
+}
