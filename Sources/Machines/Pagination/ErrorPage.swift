@@ -6,6 +6,8 @@ package struct ErrorPage {
   /// A first page with more members and no array is more likely a record that has an `error` field.
   private static let envelopeMembers = 3
   private static let refusals = ["rate limit", "too many", "quota", "throttl", "unauth", "expired", "try again"]
+  /// Next to a failure flag, any message is an error message, unless it announces the end.
+  private static let endings = ["no more", "no data ", "no record", "no result", "end of"]
 
   /// The evidence, with what the response says.
   let cause: String
@@ -34,7 +36,8 @@ package struct ErrorPage {
     {
       self.init(saying: text)
     } else if Self.failureFlag(in: document) != nil {
-      self.init(saying: String(document.text.prefix(Self.shownCharacters)), isOnlyFlagged: !isRefusal)
+      let isEnding = message.map { text in Self.endings.contains { (text.lowercased() + " ").hasPrefix($0) } } ?? true
+      self.init(saying: String(document.text.prefix(Self.shownCharacters)), isOnlyFlagged: isEnding && !isRefusal)
     } else {
       return nil
     }

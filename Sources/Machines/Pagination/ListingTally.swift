@@ -66,7 +66,7 @@ struct ListingTally: Sendable {
     let meetsRows = rows != nil && rows == claims.total && !(claims.isTotalVague && pages == 1)
     let meetsPages = claims.pageCount != nil && claims.pageCount == pages ?? pageNumber
     // On the first page, a total may count only that page. Later pages need not repeat it.
-    meetsTotal = pages == 1 ? meetsRows && claims.more?.value != true : rows != nil && rows == claims.total ?? total
+    meetsTotal = pages == 1 ? meetsRows : rows != nil && rows == claims.total ?? total
     hasExplicitEnd = claims.more?.value == false
     if meetsTotal { hasGap = false }
     expectsMore = claims.more?.value ?? ((meetsRows || meetsPages) && claims.next == nil ? false : nil)

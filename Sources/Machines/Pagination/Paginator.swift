@@ -50,6 +50,11 @@ package struct Paginator: Sendable {
 
   private var followsLastPage: Bool { argument.rule.isCounter && argument.state.tally.expectsMore == false }
 
+  /// A total may be capped, so a flag that announces more outweighs it.
+  private var followsAllRows: Bool {
+    argument.total != .ignored && argument.state.tally.meetsTotal && argument.state.tally.expectsMore != true
+  }
+
   package func isPastEnd(status: Int) -> Bool { argument.rule.isCounter && argument.pageNumber > 1 && status >= 300 }
 
   /// - Parameters:
@@ -79,7 +84,7 @@ package struct Paginator: Sendable {
     }
     // Any other error page counts as an empty one, which may name a next page.
     if isPastEnd(status: response.status)
-      || error != nil && (followsLastPage || state.tally.meetsTotal || response.document == nil)
+      || error != nil && (followsLastPage || followsAllRows || response.document == nil)
     {
       outcome.end = .pastEnd
     } else if !content.isEmpty, state.contents.contains(contentHash) {
@@ -139,10 +144,11 @@ package struct Paginator: Sendable {
 
   /// Fails the attempt, unless the user's condition or a met total shows that the listing is over.
   private func judge(_ error: ErrorPage, _ response: PageResponse, _ outcome: inout PageOutcome) {
+    let missesUsersTotal = if case .at = argument.total { argument.state.tally.shortfall != nil } else { false }
     let reason: String? =
-      if error.isOnlyFlagged, argument.condition?.isDenied(in: response) == true {
+      if error.isOnlyFlagged, !missesUsersTotal, argument.condition?.isDenied(in: response) == true {
         "--next-while ends the listing there"
-      } else if argument.state.tally.meetsTotal, argument.total != .ignored {
+      } else if followsAllRows {
         "the listing has all rows that the server announced"
       } else {
         ignored.has(.errorPage) ? "rows may be missing" : nil

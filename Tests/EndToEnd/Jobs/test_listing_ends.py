@@ -141,6 +141,7 @@ def test_a_doubtful_export_succeeds_with_a_warning(message):
 
 SUCCESS = PAGE + " --next-while /success"
 OVERRULED = [
+    ("error_page", SUCCESS, [page(1, 2, success=True), page(success=False, message="No more orders")]),
     ("error_page", SUCCESS, [page(1, 2, success=True), page(success=False)]),
     ("error_page", CURSOR, [page(1, total=2, next="a"), page(2, next="b"), page(error="bad cursor")]),
     ("unmet_total", CURSOR, [page(1, total=4200, next="a"), page(2, total=4200, has_more=False)]),
@@ -156,6 +157,9 @@ def test_an_overruled_check_warns(check, flags, responses):
 
 
 CHECKED = [
+    ("error_page", SUCCESS, [page(1, 2, success=True), page(success=False, message="No database connection")]),
+    ("error_page", SUCCESS + " --next-total /n", [page(1, 2, success=True, n=9), page(success=False)]),
+    ("error_page", PAGE, [page(1, total=2), page(2, total=2, has_more=True), page(error="down")]),
     ("error_page", SUCCESS, [page(1, 2, success=True), page(success=False, error="down")]),
     ("error_page", SUCCESS, [page(1, 2, success=True), page(success=False, message="Rate limit exceeded")]),
     ("error_page", PAGE + " --next-while /has_more", [page(1, 2, has_more=True), (200, {"success": False})]),
