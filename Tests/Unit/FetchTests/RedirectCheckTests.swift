@@ -21,15 +21,24 @@ import Testing
 
   @Test(arguments: [
     "/login", "/users/sign_in", "/wp-login.php", "/Account/LogOn.aspx", "/login;jsessionid=1", "/login/index.php",
-    "/sso?next=/posts", "/?ReturnUrl=http%3A%2F%2Fh%2Fposts%3Fa",
+    "/sso?next=/posts", "/login_form?came_from=/posts", "/?ReturnUrl=http%3A%2F%2Fh%2Fposts%3Fa",
   ])
   func loginPages(_ target: String) throws { #expect(try login(to: target) == "fails") }
 
   @Test(arguments: [
     "/posts/designing-apis", "/posts/cataloging", "/posts/how-to-login", "/posts/login-tips.html", "/sites/login.gov",
     "/logins/7", "/posts/7?title=login", "/thanks?from=/posts", "/thanks?redirected_from=/posts", "/thanks?next=",
+    "/posts/7?return_to=/posts", "/designing-apis",
   ])
   func otherPages(_ target: String) throws { #expect(try login(to: target) == "ok") }
+
+  @Test func aGuessOnlyWarns() throws { #expect(try login(to: "/user-login") == "warns") }
+
+  @Test func aPostWithoutABodyMayReturnToItsOwnURL() throws {
+    let redirect = WriteRedirect(
+      try request("/a", #""method":"POST""#), status: 301, from: "http://h/a", to: "http://h/a")
+    #expect(redirect == .performed)
+  }
 
   @Test func onlyRequestsThatLogInOrOutAreExempt() throws {
     #expect(try login(from: "/api/signOutAll", to: "/login") == "ok")

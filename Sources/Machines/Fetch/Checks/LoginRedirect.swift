@@ -32,13 +32,22 @@ package struct LoginRedirect: Sendable {
       let target = ParsedURL(url.utf8.prefix(Self.examinedBytes))
     else { return nil }
     let (isNamed, returns) = (Self.hasSegment(Self.logins, target), Self.parameters(of: target, naming: source))
-    let leadsBack = isNamed ? !returns.isEmpty : returns.contains(where: Self.isDestination)
-    guard isNamed || leadsBack, !Self.hasSegment(Self.sessionEndpoints, source),
-      leadsBack || !Self.mayChangeSession(source)
+    // What a write has created is below its collection, and may well link back to that.
+    let (parent, segments) = (source.path.split(separator: "/"), target.path.split(separator: "/"))
+    let isChild = !parent.isEmpty && segments.starts(with: parent) && target.hasSameOrigin(as: source)
+    let leadsBack =
+      !returns.isEmpty
+      && (isNamed
+        || !isChild && (returns.contains(where: Self.isDestination) || Self.mentions(Self.logins, target.path)))
+    // `/user-login` may be a title, so it only warns.
+    let isSuspect = segments.count == 1 && Self.mentions(Self.logins, target.path)
+    // `/api/logoutAll` ends on a login page when it works.
+    guard isNamed || leadsBack || isSuspect, !Self.hasSegment(Self.sessionEndpoints, source),
+      leadsBack || !Self.mentions(Self.sessionEndpoints, source.path)
     else { return nil }
     isRead = request.method == "GET" || request.method == "HEAD"
     hasCredentials = Self.hasCredentials(request, source, masks)
-    isRefusal = leadsBack || !isRead && request.headers["content-type"]?.contains("json") == true
+    isRefusal = leadsBack || isNamed && !isRead && request.headers["content-type"]?.contains("json") == true
     guard isRefusal || !isRead || hasCredentials else { return nil }
     cause = "\(request.summary) was redirected to the login page \(URLTarget.forPeople(url))"
     (self.url, self.status, isIgnored) = (url, status, request.ignoredChecks.has(.loginPage))
@@ -60,13 +69,13 @@ package struct LoginRedirect: Sendable {
     }
   }
 
-  /// `/api/logoutAll` ends on a login page when it works. This guess can only spare a task.
-  private static func mayChangeSession(_ url: ParsedURL) -> Bool {
+  /// A guess from the words of a path, which alone fails no task.
+  private static func mentions(_ names: [String], _ path: String) -> Bool {
     var text = ""
-    return CredentialName.words(of: url.pathBytes).contains { bytes in
+    return CredentialName.words(of: path.utf8).contains { bytes in
       let word = String(decoding: bytes, as: UTF8.self)
       text += word
-      return sessionEndpoints.contains { text.hasSuffix($0) || word.hasPrefix($0) }
+      return names.contains { text.hasSuffix($0) || word.hasPrefix($0) }
     }
   }
 

@@ -14,6 +14,10 @@ package enum WriteRedirect: Equatable, Sendable {
   package init(_ request: FetchRequest, status: Int, from source: String, to target: String) {
     self = .performed
     guard status <= 302, let old = ParsedURL(source), let new = ParsedURL(target) else { return }
+    // No body is lost, and there is no other address to use.
+    if request.body?.isEmpty != false, request.fileBody == nil, new.hasSameOrigin(as: old), new.path == old.path {
+      return
+    }
     let hasSamePath = old.path.split(separator: "/") == new.path.split(separator: "/")
     let isUpgrade = (old.scheme, new.scheme) == ("http", "https")
     let hasMoved =
