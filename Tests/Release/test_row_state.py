@@ -5,7 +5,7 @@ import os
 
 import harness
 import pytest
-from harness import Cluster, Site, ignareo
+from harness import Cluster, Site, ignareo, post, write
 from test_advice import job, listing, moved, posts
 from test_reruns import column, ok
 
@@ -47,6 +47,7 @@ def test_a_false_alarm_is_settled():
     site = moved()
     with released():
         assert ignareo(*job(site, "ab")).returncode == 1
+    assert "--ignore-check redirected_write" in ignareo(*job(site, "ab")).stderr
     ok(*job(site, "ab"), "--ignore-check", "redirected_write")
     assert posts(site) == list("ab")
 
@@ -69,3 +70,13 @@ def test_a_listing_continues_on_a_released_cluster():
             assert ignareo(*command).returncode == 1
         ok(*command, "--retry-failed")
     assert (column("value"), len(site.requests)) == (list("123"), 4)
+
+
+def test_a_large_row_returns_after_the_upgrade():
+    site = Site()
+    small, large = post(site.url, json="a"), post(site.url, json="b" * 70_000, follow_redirects=False)
+    with released():
+        ok("run", write("t.ndjson", [small, large]), "-o", "out.csv")
+    for tasks in [small], [small, large]:
+        ok("run", write("t.ndjson", tasks), "-o", "out.csv")
+    assert len(site.requests) == 2

@@ -1,3 +1,5 @@
+package import Messages
+
 /// What a job tells its user while it runs.
 package enum JobEvent: Sendable {
   case resuming(startedAt: String)
@@ -41,6 +43,8 @@ package struct JobTotals: Equatable, Sendable {
   package internal(set) var worthRetrying = 0
   /// Failures only because the columns need JSON.
   package internal(set) var notJSON = 0
+  /// Those that the failures name.
+  package internal(set) var failedChecks = CheckSet()
   /// Rows without a result.
   package internal(set) var pending = 0
 

@@ -37,7 +37,9 @@ package final class JobRunner {
 
   /// Nil if this run starts from nothing.
   private func storedLedger() throws(JobError) -> JobLedger? {
-    guard !job.isFresh, var ledger = try store.load(for: input), !RerunPlan.startsOver(ledger, job) else { return nil }
+    guard !job.isFresh, var ledger = try store.load(for: input),
+      !RerunPlan.startsOver(ledger, job) || RerunPlan.onlyWaivesWrites(ledger, input)
+    else { return nil }
     try ReleasedIdentity.adopt(&ledger, by: &input, results: store.results)
     rereadsPages = try TraversalChange.restarts(ledger, input, results: store.results)
     if rereadsPages { emit(.rereadingPages) }

@@ -54,6 +54,13 @@ def test_an_ignored_check_settles_stored_writes(form):
     assert ignareo(*job(site, "ab", form), "--fail-if", "warnings>0").returncode == 1
 
 
+def test_an_ignored_check_does_not_start_a_job_of_puts_over():
+    site = Site(lambda request: (303, "", {"Location": "/login"}) if request.body == b'"b"' else 200)
+    assert ignareo(*job(site, "ab", method="PUT")).returncode == 1
+    ok(*job(site, "ab", method="PUT"), "--ignore-check", "login_page")
+    assert ([request.method for request in site.requests].count("PUT"), column("status")) == (2, ["ok", "ok"])
+
+
 def test_a_write_whose_response_was_to_be_saved_stays_failed():
     site = moved()
     for flags in (), ("--ignore-check", "redirected_write"):

@@ -1,5 +1,6 @@
 import Batch
 import JSON
+import Messages
 
 /// Digests of the credentials, timeout, attempts, proxy, filters and remedies that all tasks of an input share.
 struct JobSettings: Equatable, Sendable {
@@ -33,6 +34,8 @@ struct JobSettings: Equatable, Sendable {
   }
 
   var sharesCredentials: Bool { digests[.credentials] != nil }
+
+  var ignoredChecks: Digest? { digests[.remedies]?[CheckSet.argument] }
 
   func differs(in role: Role, from other: JobSettings) -> Bool {
     guard let own = digests[role], let others = other.digests[role] else { return false }

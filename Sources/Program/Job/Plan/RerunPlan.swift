@@ -44,6 +44,12 @@ struct RerunPlan {
     ledger.record.isFinished && !ledger.hasSideEffects && !job.continuesFinishedJob
   }
 
+  /// Whether the command only adds `--ignore-check` to a job with PUTs or DELETEs, which starting over would resend.
+  static func onlyWaivesWrites(_ ledger: JobLedger, _ input: JobInput) -> Bool {
+    input.requests == ledger.record.requests && input.settings.ignoredChecks != ledger.record.settings.ignoredChecks
+      && input.rows.contains { !$0.isRead && !$0.waived.isEmpty }
+  }
+
   init(_ ledger: JobLedger, _ input: JobInput, _ findings: Findings, now: Timestamp) throws(Refusal) {
     let job = input.job
     (self.input, old, self.findings, self.now) = (input, ledger.record, findings, now)

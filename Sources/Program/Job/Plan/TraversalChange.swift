@@ -1,7 +1,7 @@
 import JSON
 
-/// A new option of a listing or a crawl, such as `--max-pages` or `--follow-actions`. Stored results lack the links that
-/// were not followed, so the option takes effect only if the job reads its pages again.
+/// A new option of a listing or a crawl, such as `--max-pages` or `--follow-actions`. Stored results lack the links
+/// that were not followed, so the option takes effect only if the job reads its pages again.
 enum TraversalChange {
   private static let names = ["next", "crawl"]
 

@@ -1,5 +1,6 @@
 import Fetch
 import JSON
+import Messages
 
 /// Writes a job's stored results as the current input and columns need them: the input's rows in order, and then the
 /// tasks that results added.
@@ -32,7 +33,11 @@ struct ResultExport {
       }
       result = Self.renumbered(result, index)
       if row.flags[.staleEcho], !row.flags[.added] { result = Self.echoing(try task(at: index), in: result) }
-      if row.outcome == .ok { result = Waiver.applied(to: result) }
+      if row.outcome == .ok {
+        result = Waiver.applied(to: result)
+      } else if let failure = Waiver.failure(in: result) {
+        totals.failedChecks.formUnion(failure.checks)
+      }
       var outcome = row.outcome
       let shown = row.flags[.added] ? shownByAdded : input.rows[index].shown
       if outcome == .ok, !shown.isEmpty, shown != row.fetched, !Self.project(&result, from: row.fetched, to: shown) {

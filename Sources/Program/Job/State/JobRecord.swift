@@ -50,7 +50,7 @@ struct JobRecord: Equatable, Sendable {
   var round: Round?
   /// The ended rounds since results first added tasks. Only their batches have those tasks.
   var origins: [Round] = []
-  /// The settings that the digests of some rows include; nil until `ReleasedIdentity` has looked for them.
+  /// The settings that the digests of some rows may include; nil until `ReleasedIdentity` has looked for them.
   var digestedSettings: [JSONValue]? = []
 }
 

@@ -37,7 +37,8 @@ enum ReleasedIdentity {
 
   private static func described(in ledger: JobLedger, results: LineFile) throws(JobError) -> [JSONValue] {
     let reader = LineFile.Reader(results)
-    var combinations: [JSONValue] = []
+    // Never empty: a row without a description may be absent now, and return with its settings in a later run.
+    var combinations: [JSONValue] = [.object { _ in }]
     for row in ledger.rows where row.requestOffset >= 0 {
       let line = try reader.line(at: row.requestOffset)
       if let found = (try? JSONValue.parse(line)).flatMap(settings) { add(found, to: &combinations) }

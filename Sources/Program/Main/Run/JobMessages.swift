@@ -1,4 +1,5 @@
 import Job
+import Messages
 
 /// What `run` prints about a job's events.
 struct JobMessages: Sendable {
@@ -46,7 +47,8 @@ struct JobMessages: Sendable {
     }
     if summary.waived > 0 {
       notes.append(
-        "now ok, with a warning and without a value: \(rows(summary.waived)) that only an ignored check had failed")
+        "now ok, with a warning and without a value: \(rows(summary.waived)) that only an ignored check had failed; "
+          + "only --resend @FILE sends such a row again")
     }
     if summary.repeated > 0 { notes.append("--resend repeats \(rows(summary.repeated)) that had already succeeded") }
     if summary.changed > 0 {
@@ -86,6 +88,9 @@ struct JobMessages: Sendable {
     let safely = job.isFresh ? " (and without --fresh)" : job.resend.repeatsEffects ? " (and without --resend)" : ""
     if repeatsCounts {
       lines.append("\(output) now has \(Quantity.count(totals.ok)) ok of \(Quantity.counted(totals.results, "result"))")
+    }
+    if repeatsCounts, !totals.failedChecks.isEmpty {
+      lines.append(CheckFailure(totals.failedChecks.checks, "a check has failed some of the others").message + safely)
     }
     if totals.notJSON > 0 {
       lines.append(
