@@ -56,7 +56,7 @@ struct Variables: Sendable {
   }
 
   private(set) var variables: [String: Variable] = [:]
-  /// Of the values that were derived from responses.
+  /// By name, the origin of each variable that was derived from a response.
   private var provenances: [String: Provenance] = [:]
   private var size = 0
   /// Everything that walks over bytes takes from it.

@@ -43,7 +43,7 @@ package struct JobTotals: Equatable, Sendable {
   package internal(set) var worthRetrying = 0
   /// Failures only because the columns need JSON.
   package internal(set) var notJSON = 0
-  /// Those that the failures name.
+  /// The checks that the failed results name.
   package internal(set) var failedChecks = CheckSet()
   /// Rows without a result.
   package internal(set) var pending = 0

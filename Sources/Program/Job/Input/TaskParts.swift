@@ -7,7 +7,7 @@ import Messages
 struct TaskParts {
   enum Role: Int, CaseIterable {
     case request, credentials, timeout, attempts, proxy, filters, other
-    /// Those of `other` that error messages advise, and that a rerun passes on to added tasks.
+    /// Settings that error messages advise, and that a rerun passes on to added tasks. Each is also in `other`.
     case remedies
 
     /// The roles that `JobSettings` compares.

@@ -32,7 +32,7 @@ struct RerunPlan {
   private let continuesResend: Bool
   private let hasNewCredentials: Bool
   private let hasNewRemedies: Bool
-  /// What holds for every row that may add tasks, because an added task does not know its row.
+  /// The traits shared by all rows that may add tasks, because an added task does not know its row.
   private let parents: (areReads: Bool, waived: CheckSet)
   private let keepsKeys: Bool
   private let idColumns: [String]

@@ -14,7 +14,7 @@ enum Waiver {
     (.unmetTotal, "pass --next-total none"),
   ]
 
-  /// Those that are waived for this task, and for the pages that it adds.
+  /// The checks that are waived for this task, and for the pages that it adds.
   static func checks(of task: TaskOutline) -> CheckSet {
     guard let args = task.kind == .flow ? task.args?[FlowOverrides.name] : task.args else { return [] }
     var ignored = args[CheckSet.argument].flatMap { try? CheckSet(parsing: Argument($0)) } ?? []

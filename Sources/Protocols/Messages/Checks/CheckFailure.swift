@@ -8,7 +8,7 @@ package struct CheckFailure: Equatable, Sendable {
   package let checks: CheckSet
   /// The evidence, and the fix if the checks are right.
   package let cause: String
-  /// What follows the cause.
+  /// The end of the message, with the `--ignore-check` flags.
   package private(set) var advice: String
 
   package init(_ checks: [Check], _ cause: String) {
