@@ -13,6 +13,8 @@ struct Driver {
   var ended: [UUIDv7: BatchProgress] = [:]
   var failed: [FailedAttempt] = []
   var losses: [NodeLossReport] = []
+  /// The node of every ejection, including those that have ended.
+  var ejections: [String] = []
   var pauses: [KeyPause] = []
   var stopped: [UUIDv7] = []
   var ignored: [Scheduler.Ignored] = []
@@ -48,6 +50,8 @@ struct Driver {
       case .taskEnded(let end): ends[end.batch, default: [:]][end.index, default: []].append(end)
       case .attemptFailed(let attempt): failed.append(attempt)
       case .nodeLost(let loss): losses.append(loss)
+      case .nodeEjected(let node): ejections.append(node.name)
+      case .nodeRestored: break
       case .paused(let pause): pauses.append(pause)
       case .batchEnded(let id, let progress): ended[id] = progress
       case .stopped(let id, _): stopped.append(id)

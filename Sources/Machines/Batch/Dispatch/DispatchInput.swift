@@ -115,6 +115,8 @@ extension DispatchMachine {
     /// The batch's tasks cannot be read now.
     case withheld(Shard)
     case notAsked(String, why: String)
+    case ejected(EjectedNode)
+    case restored(node: String)
     case ignored(Scheduler.Ignored)
   }
 }

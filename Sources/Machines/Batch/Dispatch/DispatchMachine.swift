@@ -53,7 +53,7 @@ package struct DispatchMachine: Sendable {
   private var asked: [Scheduler.Effect] = []
   private var schedulerWakesAt: Instant?
 
-  package init(seed: UInt64) { scheduler = Scheduler(seed: seed) }
+  package init(seed: UInt64, ejectsNodes: Bool = true) { scheduler = Scheduler(seed: seed, ejectsNodes: ejectsNodes) }
 
   /// Takes one input. Effects are appended in the order in which they are to be done.
   package mutating func handle(_ input: consuming Input, at now: Instant, into effects: inout [Effect]) {
@@ -186,6 +186,8 @@ package struct DispatchMachine: Sendable {
     case .attemptFailed(let attempt): effects.append(.attemptFailed(attempt, toldBy: ways[attempt.shard]?.wireID))
     case .stopped(let id, let reason): effects.append(.stopped(id, reason: reason))
     case .nodeLost(let loss): effects.append(.nodeLost(loss))
+    case .nodeEjected(let node): effects.append(.tell(.ejected(node)))
+    case .nodeRestored(let name): effects.append(.tell(.restored(node: name)))
     case .paused(let pause): effects.append(.paused(pause))
     case .batchEnded(let id, let progress):
       intents.remove(id)

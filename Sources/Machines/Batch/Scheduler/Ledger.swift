@@ -7,13 +7,16 @@ struct Ledger: Sendable {
   var nodes: NodeTable
   var keys = KeyTable()
   var shards = ShardTable(vacant: ShardState(batch: .none, node: .none, hasGate: false, at: .zero))
+  var outliers: OutlierDetector
   var agenda = Agenda()
   var timers = Timers<SchedulerTimer>()
   /// The time and the effects of the current input.
   var now = Instant.zero
   var effects: [Scheduler.Effect] = []
 
-  init(seed: UInt64) { nodes = NodeTable(seed: seed) }
+  init(seed: UInt64, ejectsNodes: Bool) {
+    (nodes, outliers) = (NodeTable(seed: seed), OutlierDetector(ejectsNodes: ejectsNodes))
+  }
 
   // MARK: Reading
 
@@ -42,6 +45,19 @@ struct Ledger: Sendable {
 
   /// The shard of a running task's first copy.
   func shard(of task: TaskSlot) -> ShardID { shards.id(at: Int(task.shardSlot))! }
+
+  // MARK: Nodes
+
+  mutating func addNode(_ report: NodeReport) -> NodeID {
+    let node = nodes.add(report)
+    outliers.add(node)
+    return node
+  }
+
+  mutating func removeNode(_ node: NodeID) {
+    nodes.remove(node)
+    outliers.remove(node, at: now)
+  }
 
   // MARK: Queueing
 

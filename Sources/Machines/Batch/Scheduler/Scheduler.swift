@@ -9,6 +9,7 @@ import Messages
 /// - `StartTracker` applies the nodes' start reports, and `Recaller` asks for held tasks back.
 /// - `Settlement` turns the ends of attempts and shards into results and retries.
 /// - `Hedger` duplicates stragglers, and `Quarantine` finds tasks that take nodes down.
+/// - `OutlierDetector` ejects nodes that cannot reach hosts, and `Prober` tests them.
 ///
 /// Limits are enforced by the nodes' gates. The scheduler only bounds how many tasks wait there, and paces tasks itself
 /// for nodes of older releases.
@@ -24,7 +25,10 @@ package struct Scheduler: Sendable {
   private var isFull = false
   private var isReviewDue = false
 
-  package init(seed: UInt64) { (ledger, settlement) = (Ledger(seed: seed), Settlement(seed: seed)) }
+  /// - Parameter ejectsNodes: false only to show that a simulation's checker notices.
+  package init(seed: UInt64, ejectsNodes: Bool = true) {
+    (ledger, settlement) = (Ledger(seed: seed, ejectsNodes: ejectsNodes), Settlement(seed: seed))
+  }
 
   /// Copies of stragglers that were ever sent.
   package var hedgedTotal: Int { hedger.total }
@@ -36,6 +40,7 @@ package struct Scheduler: Sendable {
     ledger.now = now
     fireTimers()
     apply(input)
+    applyOutlierChanges()
     for (shard, indexes) in ledger.agenda.drainCancellations() where ledger.shards.contains(shard) {
       ledger.effects.append(.cancelTasks(shard, node: ledger.nodes[ledger.shards[shard].node].name, indexes))
     }
@@ -185,8 +190,14 @@ package struct Scheduler: Sendable {
   private mutating func update(_ report: NodeReport) {
     if let process = report.process { quarantine.clear(report.name, ProcessTag(process: process), &ledger) }
     hedger.unblock(&ledger)
-    if let node = ledger.nodes.id(of: report.name), !ledger.nodes.update(node, report) { return ledger.recheck(node) }
-    if ledger.nodes.id(of: report.name) == nil { _ = ledger.nodes.add(report) }
+    if let node = ledger.nodes.id(of: report.name) {
+      let process = ledger.nodes[node].process
+      let affectsRouting = ledger.nodes.update(node, report)
+      if process != nil, process != ledger.nodes[node].process { ledger.outliers.restarted(node, at: ledger.now) }
+      guard affectsRouting else { return ledger.recheck(node) }
+    } else {
+      _ = ledger.addNode(report)
+    }
     ledger.agenda.add(.nodesChanged(opened: report.availability == .open))
     recaller.scheduleReview(&ledger)
   }
@@ -198,8 +209,27 @@ package struct Scheduler: Sendable {
       ledger.effects.append(.dropShard(shard))
       settlement.close(shard, .died, &ledger)
     }
-    ledger.nodes.remove(node)
+    ledger.removeNode(node)
     ledger.agenda.add(.nodesChanged(opened: false))
+  }
+
+  private mutating func applyOutlierChanges() {
+    var vacated: Set<NodeID> = []
+    for change in ledger.outliers.drainChanges() {
+      switch change {
+      case .moved(let host, let node):
+        let backlog = ledger.keys.id(of: host.key).map { ledger.keys[$0].backlog(on: node, port: host.port) }
+        if backlog?.occupancy.held ?? 0 > 0 { vacated.insert(node) }
+      case .ejected(let node):
+        vacated.insert(node)
+        ledger.agenda.add(.nodesChanged(opened: false))
+        ledger.effects.append(.nodeEjected(EjectedNode(node, ledger)))
+      case .restored(let node):
+        ledger.agenda.add(.nodesChanged(opened: true))
+        ledger.effects.append(.nodeRestored(ledger.nodes[node].name))
+      }
+    }
+    if !vacated.isEmpty { recaller.evacuate(vacated, &ledger) }
   }
 
   // MARK: Shards

@@ -24,6 +24,9 @@ extension Scheduler {
     case paused(KeyPause)
     /// A node went down under tasks: a restarted coordinator must still count that.
     case nodeLost(NodeLossReport)
+    case nodeEjected(EjectedNode)
+    /// The ejection of this node has ended.
+    case nodeRestored(String)
     /// The scheduler has paused a batch by itself, for this reason.
     case stopped(UUIDv7, reason: String)
     /// Every task has its result; the scheduler has forgotten the batch.

@@ -17,6 +17,8 @@ struct ShardState: Sendable {
   private(set) var adoptedFrom: Instant?
   /// Whether the node may have it.
   private(set) var isTransmitted = false
+  /// Whether it tests an ejected node.
+  private(set) var isProbe = false
   private(set) var entries: [Shard.Entry] = []
   /// Entries that have not ended.
   private(set) var remaining = 0
@@ -43,6 +45,8 @@ struct ShardState: Sendable {
 
   /// The time for reading its tasks and committing their intent says nothing about the node.
   mutating func transmitted(at now: Instant) { (sentAt, isTransmitted) = (now, true) }
+
+  mutating func markAsProbe() { isProbe = true }
 
   mutating func strand() { isStranded = true }
 

@@ -291,6 +291,9 @@ final class Dispatcher: @unchecked Sendable {
       book[shard.batch]?.refusal = "the coordinator cannot read the batch's tasks from its journal and is retrying"
     case .notAsked(let node, let why):
       log.warning("node_not_asked", ["node": node, "cause": why, "effect": "it is asked again"])
+    case .ejected(let node):
+      log.warning("node_ejected", ["node": node.name, "cause": node.cause, "effect": "its tasks run on other nodes"])
+    case .restored(let node): log.info("node_restored", ["node": node])
     case .ignored(let why): log.debug("input_ignored", ["why": "\(why)"])
     }
   }

@@ -3,10 +3,11 @@ import Messages
 
 /// Asks nodes to hand back tasks that they hold:
 /// - at once, if they are to be cancelled, their batch is paused, or their key is and the node's gate does not know it;
+/// - at once, if their host has moved from the node, or the node is ejected;
 /// - if far more wait for a worker or a connection than will start soon, because tasks turned out slower than before;
 /// - if they wait for a worker that is idle on another node, unless they have a key.
 ///
-/// Tasks that wait for DNS or for their limit stay, because they would wait just as long elsewhere.
+/// Other tasks that wait for DNS or for their limit stay, because they would wait just as long elsewhere.
 struct Recaller: Sendable {
   /// Shards with tasks that wait for a worker or a connection.
   private var queued: Set<ShardID> = []
@@ -22,7 +23,9 @@ struct Recaller: Sendable {
     for task in held where ledger.isOutstanding(task.index, in: shard) {
       let isPaused = task.reason != .backoff && ledger.isPaused(ledger.target(of: task.index, in: batch))
       let isCancelled = ledger.batches[batch].cancellation(of: task.index) == .ifQueued
-      if isPaused || isCancelled || ledger.batches[batch].isPaused { tasks.append(task.index) }
+      if isPaused || isCancelled || ledger.batches[batch].isPaused || mustLeave(task.index, shard, ledger) {
+        tasks.append(task.index)
+      }
     }
     recall(tasks, from: shard, &ledger)
     guard held.contains(where: { $0.reason == .capacity || $0.reason == .connection }) else { return }
@@ -49,6 +52,28 @@ struct Recaller: Sendable {
       }
       recall(tasks, from: shard, &ledger)
     }
+  }
+
+  // MARK: Broken nodes
+
+  /// Tasks that wait at a node's gate also use up the credit that their next node needs.
+  func evacuate(_ nodes: Set<NodeID>, _ ledger: inout Ledger) {
+    for shard in ledger.shards.ids where ledger.shards[shard].unstarted > 0 && nodes.contains(ledger.shards[shard].node)
+    {
+      recall(ledger.outstanding(in: shard).filter { mustLeave($0, shard, ledger) }, from: shard, &ledger)
+    }
+  }
+
+  /// A DNS lookup stays unless its node is ejected, or a silent name would time out on one node after another.
+  private func mustLeave(_ index: Int, _ shard: ShardID, _ ledger: borrowing Ledger) -> Bool {
+    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    let task = ledger.batches[batch].tasks[index]
+    guard let reason = task.stage.holdReason, !ledger.shards[shard].isProbe else { return false }
+    let host = reason == .dns ? nil : ledger.batches[batch].lanes[task.lane.offset].host
+    guard
+      ledger.outliers.isEjected(node) || host.flatMap({ ledger.outliers.avoidedNode(for: $0, at: ledger.now) }) == node
+    else { return false }
+    return !Admission(index, in: batch, waiting: 1, ledger).preference.permits(node, ledger)
   }
 
   // MARK: Queues on nodes
@@ -128,7 +153,9 @@ struct Recaller: Sendable {
       guard profile.target.key == nil, ledger.nodes[node].freeWorkerSlots(for: name) < 0 else { return false }
       let left =
         free[profile.type]
-        ?? ledger.nodes[profile.type].nodes.filter { ledger.nodes[$0].acceptsShards(at: ledger.now) }
+        ?? ledger.nodes[profile.type].nodes.filter {
+          ledger.nodes[$0].acceptsShards(at: ledger.now) && NodePreference(profile.type, ledger).permits($0, ledger)
+        }
         .reduce(0) { $0 + max(0, min(ledger.nodes[$1].credit, ledger.nodes[$1].freeWorkerSlots(for: name))) }
       free[profile.type] = left - 1
       if left > 0 { ledger.nodes[node].refuseQueue(ofWorker: name) }

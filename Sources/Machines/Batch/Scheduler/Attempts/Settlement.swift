@@ -5,6 +5,8 @@ import Messages
 ///
 /// A lost attempt is repeated at once if the task is repeatable or certainly did not act. Otherwise it ends `unknown`.
 struct Settlement: Sendable {
+  private typealias Excuse = OutlierDetector.Excuse
+
   private enum Loss {
     case connection, inherited, cancelledByNode, nodeLeft
 
@@ -45,13 +47,15 @@ struct Settlement: Sendable {
       let isComplete = end.isComplete
       ledger.release(end.index, from: shard, milliseconds: isComplete ? end.durationMilliseconds : nil)
       if isComplete {
+        if ledger.shards[shard].isProbe { ledger.outliers.probeEnded(on: node, hasRun: true, at: ledger.now) }
         ledger.batches[batch].stragglers.record(end)
         lastMilliseconds = end.startedMilliseconds + end.durationMilliseconds
       }
       if isComplete || end.isCancelled { attempts += 1 }
       if end.mayHaveActed { ledger.batches[batch].markActed(end.index) }
+      let excuse = RequestAttempt(end, of: shard, ledger).flatMap { ledger.outliers.record($0, at: ledger.now) }
       if ledger.batches[batch].tasks[end.index].isHedged, !settleCopy(end, of: shard, &ledger) { continue }
-      settle(end, of: shard, &ledger)
+      settle(end, excuse, of: shard, &ledger)
     }
     if attempts > 0 {
       let age = ledger.shards[shard].adoptedFrom == nil ? ledger.now - ledger.shards[shard].sentAt : nil
@@ -62,7 +66,7 @@ struct Settlement: Sendable {
     return stopReason.take()
   }
 
-  private mutating func settle(_ end: AttemptEnd, of shard: ShardID, _ ledger: inout Ledger) {
+  private mutating func settle(_ end: AttemptEnd, _ excuse: Excuse?, of shard: ShardID, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     switch end.outcome {
     case .ok(let value):
@@ -72,7 +76,7 @@ struct Settlement: Sendable {
       ledger.finish(end.index, of: shard, .ok, .value(value), end)
     case .error(let error) where !error.hasBegun: refuse(end, error, of: shard, &ledger)
     case .error(let error) where error.isOfWorkerAlone && detour(end, error, of: shard, &ledger): break
-    case .error(let error): fail(end, error, of: shard, &ledger)
+    case .error(let error): fail(end, error, excuse, of: shard, &ledger)
     case .notBegun: giveBack(end.index, of: shard, nil, &ledger)
     case .lostTask(let error): ledger.finish(end.index, of: shard, .error, .error(error), end)
     case .cancelled(let mayHaveActed):
@@ -90,7 +94,9 @@ struct Settlement: Sendable {
     }
   }
 
-  private mutating func fail(_ end: AttemptEnd, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) {
+  private mutating func fail(
+    _ end: AttemptEnd, _ error: AttemptError, _ excuse: Excuse?, of shard: ShardID, _ ledger: inout Ledger
+  ) {
     let (batch, index) = (ledger.shards[shard].batch, end.index)
     obey(error.retryAfter, of: index, in: shard, &ledger)
     if error.isAccessDenied || error.pausesBatch, holdBack(end, error, of: shard, &ledger) { return }
@@ -101,7 +107,8 @@ struct Settlement: Sendable {
       (error.isRetryable || error.isExcused) && (task.isRepeatable || !error.mayHaveActed && !task.isOverdue)
       && !ledger.batches[batch].isCancelled
     // While its host is down under an adaptive limit, a task uses no attempts.
-    let isExcused = error.isExcused && mayRepeat
+    let isOutage = error.isExcused || excuse == .hostOutage
+    let isExcused = mayRepeat && (isOutage || excuse == .ejectedNode && ledger.batches[batch].claimRefund(for: index))
     if !isExcused { ledger.batches[batch].countAttempt(of: index) }
     guard isExcused || mayRepeat && task.attempts + 1 < task.attemptsAllowed else {
       let status = error.leavesUnknown && !task.isRepeatable ? TaskState.unknown : .error
@@ -286,6 +293,7 @@ struct Settlement: Sendable {
   mutating func close(_ shard: ShardID, _ end: ShardEnd, _ ledger: inout Ledger) {
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
     if ledger.shards[shard].remaining > 0 { release(ledger.outstanding(in: shard), from: shard, end, &ledger) }
+    if ledger.shards[shard].isProbe { ledger.outliers.probeEnded(on: node, hasRun: false, at: ledger.now) }
     ledger.nodes[node].shardClosed()
     ledger.shards.remove(shard)
     ledger.endIfDone(batch)

@@ -29,7 +29,7 @@ enum BatchControl {
   /// Resumes a shard that an earlier coordinator sent. A node that has not been seen yet gets a placeholder.
   private static func adopt(_ adopted: AdoptedShard, of batch: BatchID, _ ledger: inout Ledger) {
     let unseen = NodeReport(name: adopted.node, availability: .suspect, capacity: 0, taskTypes: [])
-    let shard = ledger.openShard(of: batch, on: ledger.nodes.id(of: adopted.node) ?? ledger.nodes.add(unseen))
+    let shard = ledger.openShard(of: batch, on: ledger.nodes.id(of: adopted.node) ?? ledger.addNode(unseen))
     // Both ids contain the time at which they were made.
     let age = Duration.milliseconds(adopted.wireID.time.milliseconds - ledger.batches[batch].id.time.milliseconds)
     ledger.shards[shard].adopt(sentAt: min(ledger.now, ledger.batches[batch].addedAt + max(.zero, age)))

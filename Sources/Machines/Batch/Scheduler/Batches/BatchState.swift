@@ -42,6 +42,8 @@ struct BatchState: Sendable {
   private var cancelCursor: Int?
   /// Running tasks that a client has asked to cancel.
   private var cancellations: [Int: TaskCancellation.Condition] = [:]
+  /// Unfinished tasks that got an attempt back from an ejected node.
+  private var refunded: Set<Int> = []
   private var changedPriority: Int8?
   private var changedLimits: [TaskKey: TaskLimit] = [:]
 
@@ -220,6 +222,7 @@ struct BatchState: Sendable {
     if task.state == .running, let reason = task.stage.holdReason { held[reason] -= 1 }
     tasks[index].state = state
     if !cancellations.isEmpty { cancellations[index] = nil }
+    if state.hasEnded, !refunded.isEmpty { refunded.remove(index) }
     counts.add(task.state, -1)
     counts.add(state)
     countByType(-1, task.state, in: task.lane)
@@ -267,6 +270,9 @@ struct BatchState: Sendable {
   mutating func forbidHedging(_ index: Int) { tasks[index].forbidsHedging = true }
   mutating func markOverdue(_ index: Int) { tasks[index].isOverdue = true }
   mutating func allowCopy(of index: Int) { tasks[index].wasCopied = false }
+
+  /// - Returns: false if the task has had its one refund.
+  mutating func claimRefund(for index: Int) -> Bool { refunded.insert(index).inserted }
 
   mutating func setCancellation(_ condition: TaskCancellation.Condition, of index: Int) {
     cancellations[index] = condition

@@ -61,6 +61,7 @@ struct Lane: Sendable {
   init(_ identity: Identity) { (target, kind, port) = (identity.target, identity.kind, identity.port) }
 
   var identity: Identity { Identity(target: target, port: port, kind: kind) }
+  var host: HostAddress? { target.host.map { HostAddress(key: $0, port: port) } }
 }
 
 /// Everything that decides where and when the tasks of a lane may be sent.

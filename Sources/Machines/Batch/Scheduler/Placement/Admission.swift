@@ -21,6 +21,7 @@ struct Admission {
   }
 
   let profile: LaneProfile
+  let preference: NodePreference
   private let waiting: Int
   private let isRepeatable: Bool
   private let isFlow: Bool
@@ -35,6 +36,8 @@ struct Admission {
     (self.profile, self.waiting, self.subjectID) = (profile, waiting, subjectID)
     isRepeatable = task.followsType ? ledger.nodes[profile.type].isRepeatable : task.isRepeatable
     isFlow = ledger.nodes[profile.type].isFlow
+    let host = ledger.batches[batch].lanes[task.lane.offset].host
+    preference = NodePreference(profile.type, host: host, needsGate: profile.needsGate, ledger)
     hostID = profile.target.host.flatMap { $0 == profile.target.subject ? subjectID : ledger.keys.id(of: $0) }
   }
 
@@ -47,6 +50,7 @@ struct Admission {
   /// Whether nothing ties the tasks to a node. Repeatable flows mostly wait, so they are spread like other tasks.
   var runsAnywhere: Bool {
     profile.target.key == nil && profile.limit == nil && (profile.target.host == nil || isFlow && isRepeatable)
+      && !preference.hasMoved
   }
 
   /// The node that has the key's lease and some of its tasks.
@@ -58,12 +62,27 @@ struct Admission {
   }
 
   func permits(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
+    supportsLimit(node, ledger) && preference.permits(node, ledger)
+  }
+
+  func supportsLimit(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
     !profile.needsGate || ledger.nodes[node].report.enforcesLimits
   }
 
   /// For a task that is sent outside the run queues, which check the type and the worker themselves.
   func admitsOne(on node: NodeID, sendsAhead: Bool, _ ledger: borrowing Ledger) -> Bool {
-    ledger.nodes.node(node, runs: profile.type) && permits(node, ledger)
+    preference.permits(node, ledger) && canStart(on: node, sendsAhead: sendsAhead, ledger)
+  }
+
+  /// A custom key keeps its tasks on one node, so it probes only a node that it will return to.
+  func admitsProbe(on node: NodeID, home: NodeID, _ ledger: borrowing Ledger) -> Bool {
+    guard preference.canProbe, canStart(on: node, sendsAhead: true, ledger) else { return false }
+    guard profile.target.hasCustomKey, let key = profile.target.key else { return true }
+    return key.rank(ofNodeWithSeed: ledger.nodes[node].seed) >= key.rank(ofNodeWithSeed: ledger.nodes[home].seed)
+  }
+
+  private func canStart(on node: NodeID, sendsAhead: Bool, _ ledger: borrowing Ledger) -> Bool {
+    ledger.nodes.node(node, runs: profile.type) && supportsLimit(node, ledger)
       && ledger.nodes[node].workerCredit(for: ledger.nodes[profile.type].name) > 0
       && verdict(on: node, sendsAhead: sendsAhead, ledger).credit > 0
   }

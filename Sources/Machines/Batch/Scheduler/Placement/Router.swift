@@ -5,6 +5,7 @@ import Messages
 ///
 /// A lane with a host or key goes to its home, the node that ranks highest for it in rendezvous hashing, so that DNS
 /// results, connections and the lease are reused. It spills to the next node when the home's connections are in use.
+/// Both choices skip the nodes that its `NodePreference` excludes.
 struct Router: Sendable {
   private enum Route {
     case queue(QueueID, credit: Int)
@@ -82,7 +83,7 @@ struct Router: Sendable {
     let holder = admission.leaseHolder(ledger).flatMap {
       isEligible($0) && ledger.nodes.node($0, runs: type) ? $0 : nil
     }
-    guard let home = holder ?? best(where: { _ in true }) else { return .unroutable }
+    guard let home = holder ?? best(where: { _ in true }) else { return routeWithoutOpenNode(admission, ledger) }
     switch admission.verdict(on: home, ledger) {
     case .send(let credit): return .queue(QueueID(type: type, home: home), credit: credit)
     case .wait(let obstacle):
@@ -90,6 +91,18 @@ struct Router: Sendable {
       guard let other else { return .park(obstacle) }
       return .queue(QueueID(type: type, home: other), credit: admission.verdict(on: other, ledger).credit)
     }
+  }
+
+  /// A lane that an ejected node could run waits in the queue of an unavailable peer, where `Prober` finds it.
+  private func routeWithoutOpenNode(_ admission: Admission, _ ledger: borrowing Ledger) -> Route {
+    let type = admission.profile.type
+    let nodes = ledger.nodes[type].nodes.filter {
+      ledger.nodes[$0].report.availability != .draining && admission.supportsLimit($0, ledger)
+    }
+    guard nodes.contains(where: { ledger.nodes[$0].report.availability == .open }),
+      let peer = nodes.first(where: { admission.permits($0, ledger) })
+    else { return .unroutable }
+    return .queue(QueueID(type: type, home: peer), credit: .max)
   }
 
   private mutating func follow(_ route: Route?, _ ref: LaneRef, _ ledger: inout Ledger) {
@@ -162,7 +175,10 @@ struct Router: Sendable {
       let hasAlternative = ledger.nodes[queue.type].nodes.contains {
         $0 != queue.home && ledger.nodes[$0].report.availability == .open
       }
-      let mustMove = isOrphaned || hasAlternative && ledger.nodes[queue.home].report.availability != .open
+      let mustMove =
+        isOrphaned
+        || hasAlternative
+          && (ledger.nodes[queue.home].report.availability != .open || ledger.outliers.isEjected(queue.home))
       guard mustMove || hasAlternative && opened else { continue }
       for ref in queues.drain(queue, keysOnly: !mustMove) { ledger.reroute(ref) }
     }

@@ -31,6 +31,7 @@ struct ShardPlanner: Sendable {
   /// - Returns: the batches that were sent a shard.
   mutating func dispatch(_ ledger: inout Ledger) -> [BatchID] {
     if !shares.isEmpty { shares = [:] }
+    Prober.sendProbes(from: &router.queues, &ledger)
     while case let touched = ledger.agenda.drainTouched(), touched.all || !touched.nodes.isEmpty {
       guard !router.queues.isEmpty else { break }
       var isAnyStuck = touched.all
@@ -92,6 +93,7 @@ struct ShardPlanner: Sendable {
 
   private func canRun(_ queue: QueueID, _ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
     ledger.nodes.node(node, runs: queue.type) && ledger.nodes[node].workerCredit(for: ledger.nodes[queue.type].name) > 0
+      && (queue.home != .none || NodePreference(queue.type, ledger).permits(node, ledger))
   }
 
   private func mayServe(_ turn: Turn, _ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
@@ -114,7 +116,10 @@ struct ShardPlanner: Sendable {
       return ready
     }
     if shares[turn.batch] == nil {
-      let open = ledger.nodes[turn.queue.type].nodes.filter { ledger.nodes[$0].isOpen(at: ledger.now) }
+      let preference = NodePreference(turn.queue.type, ledger)
+      let open = ledger.nodes[turn.queue.type].nodes.filter {
+        ledger.nodes[$0].isOpen(at: ledger.now) && preference.permits($0, ledger)
+      }
       shares[turn.batch] = BatchShares(ready: ready, capacities: open.map { max(1, ledger.nodes[$0].report.capacity) })
     }
     return max(
@@ -156,13 +161,14 @@ struct ShardPlanner: Sendable {
 
   /// A custom key exists to keep its tasks on one node, and a lease should not rotate without need.
   private func mayLeave(_ home: NodeID, _ admission: Admission, _ ledger: borrowing Ledger) -> Bool {
-    guard ledger.nodes[home].isOpen(at: ledger.now) else { return true }
+    guard ledger.nodes[home].isOpen(at: ledger.now), admission.permits(home, ledger) else { return true }
     if admission.leaseHolder(ledger) == home, ledger.nodes[home].freeCapacity > ledger.nodes[home].reserve {
       return false
     }
     guard admission.profile.target.hasCustomKey else { return true }
     var (load, limit) = (0, 0)
-    for node in ledger.nodes.ids where ledger.nodes[node].report.availability == .open {
+    for node in ledger.nodes.ids
+    where ledger.nodes[node].report.availability == .open && !ledger.outliers.isEjected(node) {
       load += ledger.nodes[node].load
       limit += ledger.nodes[node].load + max(0, ledger.nodes[node].credit)
     }

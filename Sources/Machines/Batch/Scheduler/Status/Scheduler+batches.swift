@@ -114,6 +114,8 @@ extension Scheduler {
     }
   }
 
+  package var ejectedNodes: [EjectedNode] { ledger.outliers.ejections.map { EjectedNode($0.node, ledger) } }
+
   /// Whether the task is in this shard and has not ended.
   package func isOut(_ index: Int, in shard: ShardID) -> Bool {
     ledger.shards.contains(shard) && ledger.isOutstanding(index, in: shard)

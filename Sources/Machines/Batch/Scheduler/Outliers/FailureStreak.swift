@@ -1,0 +1,58 @@
+import Clockwork
+import Messages
+
+/// A node's connect failures since its last response, and how its peers fared meanwhile.
+struct FailureStreak: Sendable {
+  /// The latest outcome of other nodes on a host.
+  enum PeerOutcome { case unknown, failed, succeeded }
+
+  private struct Entry {
+    let host: HostAddress
+    var failures: Int
+    var peers: PeerOutcome
+  }
+
+  /// The most recent failure is last.
+  private var entries: [Entry] = []
+  private var since = Instant.distantFuture
+  private var hasPeerSuccess = false
+
+  var isEmpty: Bool { entries.isEmpty }
+
+  /// Whether a peer has reached a host that this node could not.
+  var hasWitness: Bool { entries.contains { $0.peers == .succeeded } }
+
+  /// Whether peers have failed on every one of these hosts too.
+  var blamesOnlyHosts: Bool { entries.allSatisfy { $0.peers == .failed } }
+
+  var justifiesEjection: Bool {
+    guard hasWitness else { return hasPeerSuccess && spansManyHosts }
+    return entries.reduce(0) { $0 + ($1.peers == .failed ? 0 : $1.failures) } >= OutlierLimits.failuresToEject
+  }
+
+  /// Whether a peer's success on any host would justify an ejection.
+  var awaitsPeerSuccess: Bool { !hasPeerSuccess && spansManyHosts }
+
+  private var spansManyHosts: Bool {
+    entries.count >= OutlierLimits.hostsToEject
+      && Set(entries.lazy.filter { $0.peers != .failed }.map(\.host.key)).count >= OutlierLimits.hostsToEject
+  }
+
+  mutating func recordFailure(on host: HostAddress, beganAt: Instant, peers: PeerOutcome) {
+    let earlier = entries.firstIndex { $0.host == host }.map { entries.remove(at: $0).failures } ?? 0
+    if entries.count == OutlierLimits.hostsPerStreak { entries.removeFirst() }
+    entries.append(Entry(host: host, failures: earlier + 1, peers: peers))
+    since = min(since, beganAt)
+  }
+
+  mutating func record(_ peers: PeerOutcome, on host: HostAddress) {
+    if let index = entries.firstIndex(where: { $0.host == host }) { entries[index].peers = peers }
+  }
+
+  mutating func recordPeerSuccess(at time: Instant) { if time >= since { hasPeerSuccess = true } }
+
+  mutating func forget(_ host: HostAddress) {
+    entries.removeAll { $0.host == host }
+    if entries.isEmpty { self = FailureStreak() }
+  }
+}

@@ -1,0 +1,75 @@
+import Clockwork
+
+/// The recent connect failures on one host, over all nodes.
+struct HostIncident: Sendable {
+  /// How a response bears on the nodes that have failed.
+  enum Testimony {
+    case inconclusive
+    /// The host was reachable while these nodes failed.
+    case accuses([NodeID])
+    /// The host was down, which explains the failures of these nodes.
+    case clears([NodeID])
+  }
+
+  var move: HostMove?
+  private(set) var failedNodes: [NodeID] = []
+  /// Whether a node has reached the host since the last of `failedNodes` began to fail.
+  private(set) var hasWitness = false
+  /// The start of the first failed attempt on the last of `failedNodes`.
+  private var firstFailure = Instant.zero
+  private var lastFailure = Instant.zero
+  private var recoveredAt = Instant.zero
+  private let openedAt: Instant
+
+  init(at now: Instant) { openedAt = now }
+
+  var expiry: Instant { move?.expiry ?? openedAt + OutlierLimits.move }
+
+  /// Whether the attempt belongs to an outage of the host that is over.
+  func isStale(_ attempt: RequestAttempt) -> Bool { attempt.beganAt < recoveredAt }
+
+  /// A gate excuses failures only on a host that it has seen working, so the move would cost these attempts.
+  func excuses(_ attempt: RequestAttempt) -> Bool {
+    guard let move, move.isOutage, attempt.node != move.origin else { return false }
+    return !move.hasSucceeded || isStale(attempt)
+  }
+
+  mutating func recordFailure(_ attempt: RequestAttempt, at now: Instant) {
+    lastFailure = now
+    guard !failedNodes.contains(attempt.node) else { return }
+    failedNodes.append(attempt.node)
+    (firstFailure, hasWitness) = (attempt.beganAt, false)
+  }
+
+  mutating func recordResponse(_ attempt: RequestAttempt, at now: Instant) -> Testimony {
+    let hasFailed = failedNodes.contains(attempt.node)
+    // A server that shuts down still completes the requests that it has.
+    guard (hasFailed ? attempt.beganAt : attempt.dispatchedAt) >= firstFailure else { return .inconclusive }
+    if move?.avoided == attempt.node { move = nil } else { move?.recordSuccess(at: now) }
+    guard !failedNodes.isEmpty else { return .inconclusive }
+    let isTimely = hasWitness || attempt.isRetry || attempt.dispatchedAt - lastFailure <= OutlierLimits.witnessWindow
+    hasWitness = isTimely && !hasFailed
+    if hasWitness { return .accuses(failedNodes) }
+    recoveredAt = attempt.beganAt
+    return .clears(exchange(&failedNodes, with: []))
+  }
+}
+
+/// The incidents that have not expired. A batch may have millions of dead hosts, so the older of two generations is
+/// dropped when the newer one is full.
+struct HostIncidents: Sendable {
+  private var newer: [HostAddress: HostIncident] = [:]
+  private var older: [HostAddress: HostIncident] = [:]
+  private var lastExpiry = Instant.zero
+
+  func incident(of host: HostAddress, at now: Instant) -> HostIncident? {
+    guard now < lastExpiry, let incident = newer[host] ?? older[host], now < incident.expiry else { return nil }
+    return incident
+  }
+
+  mutating func store(_ incident: HostIncident, of host: HostAddress) {
+    if newer.count >= OutlierLimits.incidentsPerGeneration { older = exchange(&newer, with: [:]) }
+    newer[host] = incident
+    lastExpiry = max(lastExpiry, incident.expiry)
+  }
+}

@@ -1,0 +1,53 @@
+import Clockwork
+import Messages
+
+/// An attempt that shows whether its node can reach a host.
+struct RequestAttempt: Sendable {
+  let node: NodeID
+  /// Nil for a flow that computes its first URL.
+  let host: HostAddress?
+  /// A DNS, connect or TLS failure. Nil if the host responded, with any status.
+  let failure: AttemptError?
+  let isRetry: Bool
+  let dispatchedAt: Instant
+  let beganAt: Instant
+  let endedAt: Instant
+
+  var isExcused: Bool { failure?.isExcused == true }
+  /// Whether it failed before any request was sent, including earlier redirect hops and flow steps.
+  var isUnsent: Bool { failure?.mayHaveActed == false }
+
+  /// Nil for an attempt that is no evidence, and for a lone node, which has no peer to be compared with.
+  init?(_ end: AttemptEnd, of shard: ShardID, _ ledger: borrowing Ledger) {
+    guard ledger.nodes.ids.count > 1 else { return nil }
+    let batch = ledger.shards[shard].batch
+    let task = ledger.batches[batch].tasks[end.index]
+    host = ledger.batches[batch].lanes[task.lane.offset].host
+    guard host != nil || ledger.nodes[ledger.batches[batch].type(of: task.lane)].isFlow else { return nil }
+    switch end.outcome {
+    case .ok: failure = nil
+    case .error(let error) where error.followsResponse: failure = nil
+    case .error(let error) where error.isConnectFailure: failure = error
+    case .error, .cancelled, .notBegun, .lostTask: return nil
+    }
+    let (origin, now) = (ledger.shards[shard].origin, ledger.now)
+    func moment(_ milliseconds: Double) -> Instant {
+      min(now, Instant(nanoseconds: origin.nanoseconds + Int64(min(max(0, milliseconds), 1e12) * 1e6)))
+    }
+    // A node reports the time of a DNS lookup as a wait before the attempt.
+    beganAt = moment(end.startedMilliseconds - (failure?.code == .dns ? end.heldMilliseconds : 0))
+    endedAt = moment(end.startedMilliseconds + end.durationMilliseconds)
+    (node, isRetry, dispatchedAt) = (ledger.shards[shard].node, task.hasFailed, origin)
+  }
+}
+
+extension AttemptError {
+  fileprivate var followsResponse: Bool {
+    hasBegun && (code == .httpStatus || mayHaveActed && (code == .assertion || code == .tooLarge))
+  }
+
+  /// A timeout without a sent request expired while connecting.
+  fileprivate var isConnectFailure: Bool {
+    hasBegun && !pausesBatch && (code == .dns || code == .connect || code == .tls || code == .timeout && !mayHaveActed)
+  }
+}

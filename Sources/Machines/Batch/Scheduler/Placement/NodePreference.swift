@@ -1,0 +1,46 @@
+import Clockwork
+import Messages
+
+/// Keeps tasks off ejected nodes, and off the node that their host has moved from, unless no better node can run them.
+struct NodePreference {
+  private enum Rank: Comparable {
+    case preferred
+    /// The host has moved from it, or it takes no shards for now. A short wait is better than an ejected node.
+    case fallback
+    case ejected
+  }
+
+  private let avoided: NodeID?
+  /// Whether the outcome of these tasks would show that a node has recovered.
+  let canProbe: Bool
+  /// The best rank among the nodes that can run the tasks; nil if there is none, or nothing to avoid.
+  private var best: Rank?
+
+  /// Without a host, this is the preference of the type's shared run queue.
+  init(_ type: TypeID, host: HostAddress? = nil, needsGate: Bool = false, _ ledger: borrowing Ledger) {
+    let avoided = host.flatMap { ledger.outliers.avoidedNode(for: $0, at: ledger.now) }
+    self.avoided = avoided.flatMap { ledger.outliers.isEjected($0) ? nil : $0 }
+    canProbe = host != nil || ledger.nodes[type].isFlow
+    guard avoided != nil || !ledger.outliers.ejections.isEmpty else { return }
+    for node in ledger.nodes[type].nodes {
+      guard ledger.nodes[node].report.availability != .draining, !needsGate || ledger.nodes[node].report.enforcesLimits
+      else { continue }
+      let isOpen = ledger.nodes[node].report.availability == .open
+      best = min(best ?? .ejected, max(rank(node, ledger), isOpen ? .preferred : .fallback))
+      if best == .preferred { break }
+    }
+  }
+
+  /// Whether the host avoids a node that other tasks of its type may use.
+  var hasMoved: Bool { avoided != nil }
+
+  func permits(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
+    guard let best else { return true }
+    return rank(node, ledger) <= best
+  }
+
+  private func rank(_ node: NodeID, _ ledger: borrowing Ledger) -> Rank {
+    if ledger.outliers.withholds(from: node, canProbe: canProbe, at: ledger.now) { return .ejected }
+    return node == avoided ? .fallback : .preferred
+  }
+}

@@ -1,0 +1,92 @@
+import Batch
+import Clockwork
+import Messages
+
+/// Nodes that end each attempt after one step of virtual time, as `outcome` says.
+struct Fleet {
+  var driver = Driver()
+  /// Nil for success.
+  var outcome: (_ node: String, _ host: HostAddress?) -> AttemptError? = { _, _ in nil }
+  private(set) var attempts: [(node: String, batch: UUIDv7, index: Int, at: Instant)] = []
+  private var hosts: [UUIDv7: [HostAddress?]] = [:]
+
+  init(_ names: [String] = ["a", "b", "c"], capacity: Int = 10_000) {
+    for name in names { driver.gatedNode(name, capacity: capacity) }
+  }
+
+  /// Three nodes, of which `c` is ejected.
+  static func withEjectedNode() -> Fleet {
+    var fleet = Fleet()
+    fleet.breakNodes("c")
+    fleet.run(hosts(0..<40))
+    return fleet
+  }
+
+  static func hosts(_ numbers: Range<Int>) -> [HostAddress?] { numbers.map { HostAddress(integerLiteral: $0) } }
+
+  /// So many tasks for one host whose home among `a`, `b` and `c` is the node.
+  static func host(at node: String, tasks: Int) -> [HostAddress?] {
+    var fleet = Fleet()
+    let candidates = hosts(1_000..<1_040)
+    fleet.run(candidates)
+    return Array(repeating: fleet.attempts.first { $0.node == node }.flatMap { candidates[$0.index] }, count: tasks)
+  }
+
+  static func failure(_ code: ErrorCode = .connect, acted: Bool = false, excused: Bool = false) -> AttemptError {
+    let json = #"{"message":"shop.test: no route; try harder (GET http://shop.test/private)"}"#
+    return AttemptError(
+      code: code, json: Array(json.utf8)[...], isRetryable: true, mayHaveActed: acted, isExcused: excused)
+  }
+
+  var ejected: [String] { driver.scheduler.ejectedNodes.map(\.name) }
+
+  func ok(_ batch: UUIDv7) -> Int? { driver.ended[batch]?.counts.ok }
+
+  /// The node of each attempt, in order.
+  func nodes(of batch: UUIDv7) -> [String] { attempts.filter { $0.batch == batch }.map(\.node) }
+
+  mutating func breakNodes(_ names: String..., with error: AttemptError = failure()) {
+    outcome = { node, _ in names.contains(node) ? error : nil }
+  }
+
+  /// One task for each element.
+  mutating func submit(
+    _ hosts: [HostAddress?], type: String = "http", attempts: Int = 3, limit: TaskLimit? = nil, repeatable: Bool = true
+  ) -> UUIDv7 {
+    let batch = driver.batch { table in
+      for host in hosts {
+        let traits = TaskTraits(
+          NodeConstraint(type: type), key: limit == nil ? nil : host?.key, limit: limit, host: host)
+        table.append(traits, attempts: attempts, repeatable: repeatable)
+      }
+    }
+    self.hosts[batch] = hosts
+    return batch
+  }
+
+  @discardableResult
+  mutating func run(
+    _ hosts: [HostAddress?], type: String = "http", attempts: Int = 3, limit: TaskLimit? = nil, repeatable: Bool = true
+  ) -> UUIDv7 {
+    let batch = submit(hosts, type: type, attempts: attempts, limit: limit, repeatable: repeatable)
+    finish(batch)
+    return batch
+  }
+
+  mutating func finish(_ batch: UUIDv7) { for _ in 0..<10_000 where driver.ended[batch] == nil { step() } }
+
+  mutating func step() {
+    let shards = driver.open
+    driver.pass(.milliseconds(20))
+    for shard in shards {
+      let ends = shard.entries.map { entry in
+        let error = outcome(shard.node, hosts[shard.batch]?[Int(entry.index)])
+        return AttemptEnd(
+          index: Int(entry.index), outcome: error.map { .error($0) } ?? .ok([]), durationMilliseconds: 20)
+      }
+      attempts += ends.map { (shard.node, shard.batch, $0.index, driver.now) }
+      driver.take(.attempts(shard.id, ends))
+      driver.end(shard, .finished)
+    }
+  }
+}
