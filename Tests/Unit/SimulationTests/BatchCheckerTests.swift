@@ -114,6 +114,9 @@ struct BatchCheckerTests {
   @Test("pools: a coordinator that starts does not read what running batches took")
   func pools() throws { try expect("pools", .forgetsTakes, in: "pools") }
 
+  @Test("ejection: a broken node is never ejected")
+  func ejection() throws { try expect("ejection", .ejectsNobody, in: "broken-node", nodes: 3, seeds: 1...3) }
+
   @Test("pauses: the machine hears of none")
   func pauses() throws {
     let text = "at 0.1s submit 900\nat 0.15s pause 0\nat 5s resume 0\nuntil 9s"

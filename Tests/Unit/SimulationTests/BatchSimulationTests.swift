@@ -9,6 +9,9 @@ struct BatchSimulationTests {
   @Test("so do chaos with a hundred nodes and a loss of power with forty", arguments: [("chaos", 100), ("power", 40)])
   func many(_ name: String, _ nodes: Int) throws { try expectSuccess(name, [(9, nodes)]) }
 
+  @Test("work leaves a broken node and returns after its repair, on 200 seeds")
+  func brokenNode() throws { try expectSuccess("broken-node", (1...200).map { ($0, 3) }) }
+
   private func expectSuccess(_ name: String, _ runs: [(seed: Int, nodes: Int)]) throws {
     for (seed, nodes) in runs {
       let scenario = try #require(BatchScenario.named(name, seed: UInt64(seed)))

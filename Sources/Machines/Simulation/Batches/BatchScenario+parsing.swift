@@ -53,6 +53,10 @@ extension BatchScenario {
     case ("fetch", 3):
       guard let tasks = Int(words[1]), 1...BatchSimulation.tasksInBatch ~= tasks else { return nil }
       return limit(words[2]).map { .fetch(tasks: tasks, $0) }
+    case ("sweep", 3):
+      let sizes = 1...BatchSimulation.tasksInBatch
+      guard let tasks = Int(words[1]), let hosts = Int(words[2]), sizes ~= tasks, sizes ~= hosts else { return nil }
+      return .sweep(tasks: tasks, hosts: hosts)
     case ("stall", 3):
       guard let length = Scenario.duration(words[2]) else { return nil }
       return Scenario.reference(words[1]).map { .stall($0, length) }
@@ -101,6 +105,8 @@ extension BatchScenario {
     case "fast": .slow(node, false)
     case "refuse": .refuse(node, true)
     case "accept": .refuse(node, false)
+    case "break": .egress(node, works: false)
+    case "repair": .egress(node, works: true)
     case "suspect": .suspect(node)
     case "drain": .drain(node)
     default: nil

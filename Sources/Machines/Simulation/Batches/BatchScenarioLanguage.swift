@@ -22,6 +22,7 @@ extension BatchScenario {
       at 2s submit 60          submits a batch of up to 60 tasks; `cancel 0` cancels the first batch
       at 2s fetch 200 5/s,2    submits 200 HTTP tasks with this limit per host; some have redirects or
                                several steps
+      at 2s sweep 60 20        submits 60 GETs and POSTs for 20 new hosts, with the defaults of `run`
       at 2s pause 0            pauses the first batch, until `resume 0`
       at 2s join 60            submits a batch that takes its input from pools of up to 60 items
       at 2s crawl 60           submits a crawl of up to 60 pages that link to each other
@@ -31,6 +32,7 @@ extension BatchScenario {
       at 5s slow a             makes a node 20 times slower, until `fast a`
       at 5s stall a 3s         a node runs no tasks for 3 s, and may not renew its leases
       at 5s refuse a           a node responds with 503, until `accept a`
+      at 5s break a            a node cannot connect to any host, until `repair a`
       at 5s suspect a          a node sends no gossip for 2 to 4 s
       at 5s drain a            a node finishes its tasks, then leaves
       at 5s kill               kills the coordinator, until `start`; `kill 1` kills the second one

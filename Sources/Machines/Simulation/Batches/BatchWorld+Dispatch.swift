@@ -94,6 +94,8 @@ extension BatchWorld {
   }
 
   private mutating func tell(_ story: DispatchMachine.Story) {
+    if case .ejected(let node) = story { trace.line(now, "\(node.name) is ejected") }
+    if case .restored(let node) = story { trace.line(now, "\(node) is restored") }
     guard case .over(let shard, let end, _) = story else { return }
     guard end != .finished else {
       coordinator?.shards[shard.id] = nil

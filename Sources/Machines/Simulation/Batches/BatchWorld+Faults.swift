@@ -17,6 +17,7 @@ extension BatchWorld {
     case .submit(let tasks):
       submit(Workload.batch(batches.count, upTo: tasks, poison: chance(.poison), using: &generator))
     case .fetch(let tasks, let limit): submit(Workload.fetch(batches.count, tasks, limit, using: &generator))
+    case .sweep(let tasks, let hosts): submit(Workload.sweep(batches.count, tasks, hosts: hosts, using: &generator))
     case .crawl(let pages): submit(crawl(upTo: pages))
     case .join(let items): submitJoined(upTo: items)
     case .cancel(let batch):
@@ -33,6 +34,7 @@ extension BatchWorld {
     case .heal(let node): heal(number(node))
     case .slow(let node, let isSlow): workers[number(node)].slowness = isSlow ? 20 : 1
     case .refuse(let node, let isRefusing): workers[number(node)].isRefusing = isRefusing
+    case .egress(let node, let works): workers[number(node)].hasEgress = works
     case .stall(let node, let length): stall(number(node), for: length)
     case .suspect(let node): suspect(number(node))
     case .drain(let node): drain(number(node))
@@ -175,7 +177,7 @@ extension BatchWorld {
     for node in workers.indices {
       heal(node)
       restart(node)
-      workers[node].slowness = 1
+      (workers[node].slowness, workers[node].hasEgress) = (1, true)
       (workers[node].isRefusing, workers[node].isDraining) = (false, false)
     }
     for seat in seats.indices {

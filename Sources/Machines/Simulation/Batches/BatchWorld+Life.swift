@@ -20,7 +20,8 @@ extension BatchWorld {
     seats[present].life = seatOfLife.count
     var clock = VirtualClock()
     clock.setGain(millionths: seats[present].gain, at: now)
-    coordinator = VirtualCoordinator(life: seatOfLife.count, at: now, clock: clock, seed: generator.next())
+    coordinator = VirtualCoordinator(
+      life: seatOfLife.count, at: now, clock: clock, seed: generator.next(), fault: fault)
     identify(isFirst: isFirst)
     checkers.limits.restarted()
     let ids = disk.batches

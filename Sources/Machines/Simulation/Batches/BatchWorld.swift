@@ -100,6 +100,7 @@ struct BatchWorld {
     generator = SplitMix64(seed: seed)
     seats = (0..<scenario.coordinators).map { _ in Seat() }
     checkers.take(seats.count)
+    checkers.ejection.watch(scenario, nodes: nodes)
     drawable = (1..<max(nodes, 2)).map { $0 % nodes }.shuffled(using: &generator)
     membership = Self.membership(of: nodes, coordinators: seats.count, seed: generator.next())
     for number in 0..<nodes {

@@ -87,6 +87,11 @@ extension BatchScenario {
       "lookups 10%\nat 0.1s fetch 50 10/s\nat 0.2s fetch 40 9/s,3\nat 1s stall a 2s\nat 2s slow b\nat 3s kill\n"
         + "at 3.1s start\nat 4s crash a\nat 4.5s restart a\nat 5s partition b\nat 7s heal b\nat 8s fast b\nuntil 12s"
     ),
+    (
+      "broken-node",
+      "at 3s sweep 40 1\nat 3.1s break a\nat 3.2s sweep 30 1\nat 4s sweep 60 30\nat 8s sweep 60 60\nat 11s sweep 30 30\n"
+        + "at 12s repair a\nat 45s sweep 20 1\nat 47s sweep 60 60\nuntil 50s"
+    ),
     ("upgrade", "released 60%\n" + submissions + "at 0.3s fetch 30 20/s,4\nat 1s drain a\nat 3s restart a\nuntil 6s"),
   ]
 }

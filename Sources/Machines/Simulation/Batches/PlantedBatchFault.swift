@@ -56,4 +56,6 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   case startsUnchecked
   /// A node that gets a lease hears nothing of what earlier holders have spent.
   case forgetsHandovers
+  /// The scheduler moves single hosts from a broken node, but never ejects it.
+  case ejectsNobody
 }

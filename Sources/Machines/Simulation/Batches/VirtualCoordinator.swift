@@ -101,9 +101,9 @@ final class VirtualCoordinator {
   /// The names of the nodes whose latest report is from a released version.
   var released: Set<String> = []
 
-  init(life: Int, at now: Instant, clock: VirtualClock, seed: UInt64) {
+  init(life: Int, at now: Instant, clock: VirtualClock, seed: UInt64, fault: PlantedBatchFault?) {
     (self.life, beganAt, self.clock) = (life, now, clock)
-    machine = DispatchMachine(seed: seed)
+    machine = DispatchMachine(seed: seed, ejectsNodes: fault != .ejectsNobody)
     broker = VirtualBroker(life: life)
     // Small enough for simulated batches to reach them.
     var limits = JournalMachine.Limits()

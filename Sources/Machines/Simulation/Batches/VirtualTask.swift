@@ -151,6 +151,21 @@ struct Workload {
     return VirtualBatch(number: number, tasks: tasks, first: count)
   }
 
+  /// A list of GETs and POSTs with the defaults of `ignareo run`, for hosts that no other batch has.
+  static func sweep(_ number: Int, _ count: Int, hosts: Int, using generator: inout SplitMix64) -> VirtualBatch {
+    var limit = TaskLimit()
+    limit.isAuto = true
+    let first = UInt32.random(in: 1_000..<1 << 31, using: &generator)
+    let tasks = (0..<count).map { index in
+      let host = first + UInt32(index % hosts)
+      return VirtualTask(
+        type: "echo", key: VirtualTask.name(ofHost: host), limit: limit, attempts: 3,
+        isRepeatable: Bool.random(using: &generator), priority: 0, route: [host], delay: 0, deadline: 0, site: nil,
+        temper: .good, duration: .milliseconds(Int.random(in: 2...30, using: &generator)))
+    }
+    return VirtualBatch(number: number, tasks: tasks, first: count)
+  }
+
   /// All redirects lead to host 1, so several nodes need its lease.
   private static func route(among hosts: UInt32, redirects: Double, using generator: inout SplitMix64) -> [UInt32] {
     var route = [UInt32.random(in: 1...hosts, using: &generator)]

@@ -26,6 +26,7 @@ struct BatchCheckers {
   var pauses = PauseChecker()
   var grace = GraceChecker()
   var growth = GrowthChecker()
+  var ejection = EjectionChecker()
   /// Of each coordinator: what its readers see, and whether it keeps its limits. `present` is the one that it is about.
   private var ofSeats: [(readers: ReaderChecker, limits: LimitChecker)] = []
   var present = 0
@@ -48,7 +49,7 @@ struct BatchCheckers {
       && idleness.failures.isEmpty && quarantine.failures.isEmpty && fairness.failures.isEmpty
       && losses.failures.isEmpty && wishes.failures.isEmpty && takeovers.failures.isEmpty && pools.failures.isEmpty
       && pauses.failures.isEmpty && attempts.failures.isEmpty && retryAfters.failures.isEmpty
-      && arrivals.failures.isEmpty && grace.failures.isEmpty && growth.failures.isEmpty
+      && arrivals.failures.isEmpty && grace.failures.isEmpty && growth.failures.isEmpty && ejection.failures.isEmpty
       && ofSeats.allSatisfy { $0.readers.failures.isEmpty && $0.limits.failures.isEmpty })
   }
 
@@ -57,7 +58,7 @@ struct BatchCheckers {
       + ofSeats.flatMap(\.limits.failures) + liveness.failures + idleness.failures + quarantine.failures
       + fairness.failures + losses.failures + wishes.failures + takeovers.failures + pools.failures
       + pauses.failures + attempts.failures + retryAfters.failures + arrivals.failures + grace.failures
-      + growth.failures
+      + growth.failures + ejection.failures
   }
 }
 

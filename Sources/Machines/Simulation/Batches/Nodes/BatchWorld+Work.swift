@@ -37,9 +37,10 @@ extension BatchWorld {
   /// Draws how the attempt will end and how long it takes.
   mutating func begin(_ run: VirtualRun) {
     let (node, task) = (run.node, run.task)
-    (run.ending, run.beganAt) = (ending(of: task), now)
+    (run.ending, run.beganAt) = (ending(of: task, on: node), now)
     if case .unbegun = run.ending { return }
     figures.attempts += 1
+    checkers.ejection.began(run, among: workers, at: now)
     checkers.fairness.began(run.seat)
     checkers.attempts.began(run.index, of: run.batch)
     checkers.losses.began(run.index, of: run.batch)
@@ -53,7 +54,7 @@ extension BatchWorld {
     run.serviceTime = min(lasts, Self.longestAttempt) / max(1, task.route.count)
   }
 
-  private mutating func ending(of task: VirtualTask) -> VirtualRun.Ending {
+  private mutating func ending(of task: VirtualTask, on node: Int) -> VirtualRun.Ending {
     func error(_ code: ErrorCode, retryable: Bool, acts: Bool, hasBegun: Bool = true) -> AttemptError {
       AttemptError(
         code: code, json: Array("{\"code\":\"\(code.rawValue)\"}".utf8)[...], isRetryable: retryable,
@@ -61,6 +62,9 @@ extension BatchWorld {
     }
     if !isCalm, generator.happens(0.005) {
       return .unbegun(error(.internal, retryable: true, acts: false, hasBegun: false))
+    }
+    guard workers[node].hasEgress || task.route.isEmpty else {
+      return .error(error(.connect, retryable: true, acts: false))
     }
     switch task.temper {
     case .good: return .ok

@@ -27,6 +27,8 @@ struct VirtualWorker {
   var cutRound = 0
   /// Takes no shards: 503.
   var isRefusing = false
+  /// False while its connections to hosts fail.
+  var hasEgress = true
   var isDraining = false
   /// So many times as long as others.
   var slowness = 1

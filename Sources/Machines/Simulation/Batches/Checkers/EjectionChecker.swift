@@ -1,0 +1,68 @@
+import Batch
+import Clockwork
+
+/// While one node of several cannot connect, no task of a sweep fails, the node soon gets only probes, and it gets work
+/// again after its repair. It sees only attempts and results.
+struct EjectionChecker {
+  /// After so many failures and this delay, peers have had the chance to show that the hosts are up.
+  private static let evidence = (failures: 5, delay: Duration.seconds(3))
+  private static let probeInterval = Duration.milliseconds(900)...Duration.seconds(31)
+  /// A node that gets none of so many hosts per node is not just unlucky.
+  private static let hostsPerNode = 18
+
+  private(set) var failures: [Finding] = []
+  private var isWatching = false
+  private var brokenNode: Int?
+  private var failedAttempts = 0
+  private var probesOnlyFrom = Instant.distantFuture
+  private var lastFailure = Instant.zero
+  private var attemptsSinceRepair = 0
+  /// When the node should get its next task, and the hosts that have gone to its peers since.
+  private var workDue = Instant.zero
+  private var hostsElsewhere: Set<UInt32> = []
+
+  /// Any other fault or workload could explain a failed task, or leave the broken node as the only choice.
+  mutating func watch(_ scenario: BatchScenario, nodes: Int) {
+    var breaks = 0
+    for step in scenario.steps {
+      switch step.action {
+      case .egress(_, let works): breaks += works ? 0 : 1
+      case .sweep: break
+      default: return
+      }
+    }
+    isWatching = breaks == 1 && nodes > 1 && scenario.coordinators == 1
+  }
+
+  mutating func began(_ run: VirtualRun, among workers: [VirtualWorker], at now: Instant) {
+    guard isWatching else { return }
+    guard workers[run.node].hasEgress else { return fails(on: workers[run.node], at: now) }
+    guard let node = brokenNode, workers[node].hasEgress else { return }
+    if run.node == node {
+      (attemptsSinceRepair, workDue, hostsElsewhere) = (attemptsSinceRepair + 1, now + .seconds(1), [])
+    }
+    // The first attempt may be only the probe. Peers relieve a node with one slot of everything else.
+    guard attemptsSinceRepair < min(2, workers[node].capacity), run.arrivedAt > workDue else { return }
+    hostsElsewhere.insert(run.host)
+    guard hostsElsewhere.count > Self.hostsPerNode * workers.count else { return }
+    complain("\(workers[node].name) is repaired, and got none of \(hostsElsewhere.count) hosts", at: now)
+  }
+
+  mutating func ended(_ end: TaskEnd, of batch: VirtualBatch, at now: Instant) {
+    guard isWatching, end.status != .ok else { return }
+    complain("task \(end.index) of batch \(batch.number) fails although other nodes work", at: now)
+  }
+
+  private mutating func fails(on worker: VirtualWorker, at now: Instant) {
+    if lastFailure >= probesOnlyFrom, now - lastFailure < Self.probeInterval.lowerBound {
+      complain("\(worker.name) gets more than probes after \(failedAttempts) failures", at: now)
+    }
+    (brokenNode, lastFailure, failedAttempts) = (worker.number, now, failedAttempts + 1)
+    workDue = now + Self.probeInterval.upperBound
+    if failedAttempts == Self.evidence.failures { probesOnlyFrom = now + Self.evidence.delay }
+  }
+
+  private mutating func complain(_ text: String, at now: Instant) {
+    if failures.count < 3 { failures.append(Finding(checker: "ejection", text: "\(text), at \(now.text)")) }
+  }
+}
