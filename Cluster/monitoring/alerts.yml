@@ -26,6 +26,14 @@ groups:
           summary: "{{ $labels.instance }} cannot reach the HTTP API of {{ $value }} nodes"
           action: "`ignareo doctor` names them. Check their firewall and --advertise-http."
 
+      - alert: IgnareoNodeEjected
+        expr: ignareo_nodes_ejected{job="ignareo"} > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.node }} is ejected: it has {{ $labels.cause }} errors while other nodes succeed"
+          action: "`ignareo doctor` shows the error. Check the node's DNS, routes and CA certificates."
+
       - alert: IgnareoRefusesBatches
         expr: ignareo_unready{job="ignareo", reason!="draining"} == 1
         for: 30s

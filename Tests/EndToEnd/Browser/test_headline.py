@@ -1,5 +1,6 @@
 """What the overview ranks first, and how outcomes that are not a success look."""
 
+import importlib
 import pathlib
 import shutil
 import subprocess
@@ -90,6 +91,26 @@ def test_a_node_with_an_unreachable_http_port_is_named(secured, secured_members,
     assert "Node box-7" in harness.ignareo("why", batch, "--coordinator", page.url, "--secure", "ca").stdout
     page.open("/nodes")
     page.sees("h1", "1 of 2 nodes is unhealthy")
+
+
+def test_an_ejected_node_is_named_with_its_cause(solo, fresh, harness):
+    page, api = solo
+    harness.ignareo("certs", "init", "ca")
+    harness.ignareo("certs", "issue", "proxy", "--host", "127.0.0.1", "--secure", "ca")
+    for name, env in ("good", {"SSL_CERT_FILE": "ca/authorities.pem"}), ("box-7", {}):
+        fresh.member("node", "--join", fresh.gossip, "--name", name, "--tag", f"name={name}", env=env)
+    harness.until(lambda: sum("capacity" in node for node in api.ask("/nodes")["nodes"]) == 3)
+    with importlib.import_module("nginx").Nginx("return 200;") as nginx:
+        task = {"task": "http", "args": {"url": f"https://127.0.0.1:{nginx.port}/"}}
+        failing = api.submit(*[{**task, "where": {"name": "box-7"}}] * 5)
+        harness.until(lambda: api.ask(f"/batches/{failing}")["error"] == 5)
+        api.submit({**task, "where": {"name": "good"}})
+        page.open("/")
+        page.sees("h1", "box-7 is ejected")
+    page.sees(".problems", "tls: 127.0.0.1")
+    page.open("/nodes")
+    page.sees("h1", "1 of 3 nodes is unhealthy")
+    page.sees(".evidence", "tls: 127.0.0.1")
 
 
 def test_an_expiring_certificate_is_amber_and_then_red(secured, secured_members, harness):

@@ -153,10 +153,10 @@ class Cluster:
         self.url, self.gossip = f"http://{ready['http']}", ready["gossip"]
         self.nodes = [self.member("node", "--join", self.gossip, *node_flags)[1]["http"] for _ in range(nodes)]
 
-    def member(self, *words, http="127.0.0.1:0", gossip="127.0.0.1:0"):
+    def member(self, *words, http="127.0.0.1:0", gossip="127.0.0.1:0", env=None):
         command = [PROGRAM, *words, "--http", http, "--gossip", gossip, "--log-level", "debug"]
         with open("log", "a") as log:
-            process = subprocess.Popen(command, env=ENVIRONMENT, stdout=subprocess.PIPE, stderr=log)
+            process = subprocess.Popen(command, env={**ENVIRONMENT, **(env or {})}, stdout=subprocess.PIPE, stderr=log)
         self.members.append(process)
         return process, json.loads(process.stdout.readline())
 

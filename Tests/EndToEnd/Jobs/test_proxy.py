@@ -4,34 +4,19 @@ import base64
 import contextlib
 import http.client
 import json
-import os
 import pathlib
 import re
-import shutil
 import socket
 import ssl
 import subprocess
 import sys
-import time
 import urllib.parse
 
 import pytest
 from harness import ENVIRONMENT, TIMEOUT_S, Cluster, ignareo, results, write
+from nginx import Nginx
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-NGINX = shutil.which("nginx") or "/usr/sbin/nginx"
-CONFIGURATION = """
-daemon off; master_process off; pid nginx.pid; events {}
-http {
-  access_log off;
-  client_body_temp_path temp; proxy_temp_path temp; fastcgi_temp_path temp; uwsgi_temp_path temp; scgi_temp_path temp;
-  server {
-    listen 127.0.0.1:PORT ssl;
-    ssl_certificate ca/proxy/certificate.pem; ssl_certificate_key ca/proxy/key.pem;
-    LOCATIONS
-  }
-}
-"""
 DEFAULTS = "location /ignareo/ { proxy_pass http://127.0.0.1:55555/; }"
 RECIPE = re.search(r"```nginx\n(.*?)```", (ROOT / "Cluster/docs/operating.md").read_text(), re.S)[1]
 BASIC = {"Authorization": "Basic " + base64.b64encode(b"ann:open,s@same").decode()}
@@ -56,27 +41,15 @@ class SecuredCluster(Cluster):
         return super().member(role, *words, "--secure", f"ca/{role}")
 
 
-class Proxy:
+class Proxy(Nginx):
     """nginx with TLS termination, and a client of it."""
 
     def __init__(self, locations, upstream):
-        with socket.create_server(("127.0.0.1", 0)) as probe:
-            self.port = probe.getsockname()[1]
+        super().__init__(locations.replace("http://127.0.0.1:55555", upstream).replace("/etc/nginx/htpasswd", "users"))
         self.origin = f"https://127.0.0.1:{self.port}"
         self.url = f"{self.origin}/ignareo"
         self.url_with_password = self.url.replace("://", f"://{USER_INFO}")
         write("users", ["ann:{PLAIN}open,s@same"])
-        locations = locations.replace("http://127.0.0.1:55555", upstream).replace("/etc/nginx/htpasswd", "users")
-        write("nginx.conf", [CONFIGURATION.replace("PORT", str(self.port)).replace("LOCATIONS", locations)])
-        self.process = subprocess.Popen([NGINX, "-p", os.getcwd(), "-c", "nginx.conf", "-e", "stderr"])
-
-    def wait_until_listening(self):
-        deadline = time.monotonic() + TIMEOUT_S
-        while True:
-            with contextlib.suppress(ConnectionRefusedError), socket.create_connection(("127.0.0.1", self.port)):
-                return
-            assert self.process.poll() is None and time.monotonic() < deadline
-            time.sleep(0.01)
 
     def request(self, method, path, body=None, headers=None):
         context = ssl.create_default_context(cafile=CA)
@@ -98,11 +71,7 @@ def behind():
 
         def start_both(locations, kind=Cluster, **options):
             cluster = stack.enter_context(contextlib.closing(kind(**options)))
-            proxy = Proxy(locations, cluster.url)
-            stack.enter_context(proxy.process)
-            stack.callback(proxy.process.kill)
-            proxy.wait_until_listening()
-            return cluster, proxy
+            return cluster, stack.enter_context(Proxy(locations, cluster.url))
 
         yield start_both
 

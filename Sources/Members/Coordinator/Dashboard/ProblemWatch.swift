@@ -101,14 +101,17 @@ final class ProblemWatch {
         $0.member("state", node.availability == .slow ? "slow" : "suspect")
       }
     }
-    let idle = unreachable.map { node in
-      ClusterProblem(kind: .node(node.name), tasks: 0) {
-        $0.member("node", node.name)
-        $0.member("state", "unreachable")
-        $0.member("text", node.cause)
+    let named = Set(inDoubt.map(\.name) + unreachable.map(\.name))
+    let ejected = dispatcher.machine.scheduler.ejectedNodes.filter { !named.contains($0.name) }
+    func idle(_ name: String, _ state: String, _ cause: String) -> ClusterProblem {
+      ClusterProblem(kind: .node(name), tasks: 0) {
+        $0.member("node", name)
+        $0.member("state", state)
+        $0.member("text", cause)
       }
     }
-    return busy + idle
+    return busy + unreachable.map { idle($0.name, "unreachable", $0.cause) }
+      + ejected.map { idle($0.name, "ejected", $0.cause) }
   }
 
   private func journal(_ totals: TaskCounts) -> [ClusterProblem] {

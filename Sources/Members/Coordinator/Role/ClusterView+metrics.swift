@@ -2,6 +2,7 @@ import Batch
 import Clockwork
 import Gossip
 import Loop
+import Messages
 import Net
 
 extension ClusterView {
@@ -23,9 +24,7 @@ extension ClusterView {
       for reason in Self.reasons { $0.sample(waiting[reason] ?? 0, ["reason": reason]) }
     }
     service.dispatcher.writeBacklog(into: &metrics)
-    metrics.gauge(
-      "ignareo_nodes_unreachable", "Nodes that are alive in gossip, but whose HTTP API does not respond.",
-      service.dispatcher.unreachableNodes().count)
+    writeNodes(into: &metrics)
     let results = service.dispatcher.keeper.tally.counts
     metrics.counter("ignareo_results_total", "Finished tasks, by status.") {
       $0.sample(results.ok, ["status": "ok"])
@@ -80,6 +79,18 @@ extension ClusterView {
     ) { $0.sample(lags, ["loop": "0"]) }
     ProcessUsage().write(into: &metrics)
     membership.write(into: &metrics)
+  }
+
+  private func writeNodes(into metrics: inout MetricsWriter) {
+    metrics.gauge(
+      "ignareo_nodes_unreachable", "Nodes that are alive in gossip, but whose HTTP API does not respond.",
+      service.dispatcher.unreachableNodes().count)
+    let ejected = service.dispatcher.machine.scheduler.ejectedNodes
+    metrics.gauge("ignareo_nodes_ejected", "Nodes that cannot connect while their peers can, by name and error code.") {
+      for node in ejected { $0.sample(1, ["node": node.name, "cause": node.code.rawValue]) }
+      // A sum over no series would have no value.
+      if ejected.isEmpty { $0.sample(0, [:]) }
+    }
   }
 
   private func writeCallbacks(into metrics: inout MetricsWriter) {

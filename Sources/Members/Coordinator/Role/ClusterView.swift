@@ -28,7 +28,11 @@ final class ClusterView: @unchecked Sendable {
     (self.service, self.membership, self.journalID) = (service, membership, journalID)
     board = LoadBoard(
       membership: membership, client: service.client, calls: service.dispatcher.calls, mode: .follow)
-    nodes = NodesView(membership: membership, board: board)
+    nodes = NodesView(
+      membership: membership, board: board,
+      ejections: { [dispatcher = service.dispatcher] in
+        Dictionary(uniqueKeysWithValues: dispatcher.machine.scheduler.ejectedNodes.map { ($0.name, $0.cause) })
+      })
     keys = KeysView(membership: membership)
     watch = NodeWatch(membership: membership, board: board, dispatcher: service.dispatcher)
     startedAt = service.loop.now

@@ -72,7 +72,7 @@ package struct NodesPaging: Equatable, Sendable {
       case .dead: 1
       case .slow: 2
       case .draining: 3
-      case .alive: 4
+      case .alive: report.problem(of: member) == nil ? 4 : 2
       case .left: 5
       }
     return rank * 2 + (member.meta.role == .node ? 0 : 1)

@@ -11,10 +11,16 @@ package final class NodesView: @unchecked Sendable {
   let membership: Membership
   private let board: LoadBoard
   private let ownStatus: (() -> [UInt8])?
+  private let ejections: () -> [String: String]
 
-  /// - Parameter ownStatus: the body of this process's own `GET /status`, if it is a node; it is not asked over HTTP.
-  package init(membership: Membership, board: LoadBoard, ownStatus: (() -> [UInt8])? = nil) {
-    (self.membership, self.board, self.ownStatus) = (membership, board, ownStatus)
+  /// - Parameters:
+  ///   - ownStatus: the body of this process's own `GET /status`, if it is a node; it is not asked over HTTP.
+  ///   - ejections: by name, why this process has ejected a node, if it is a coordinator.
+  package init(
+    membership: Membership, board: LoadBoard, ownStatus: (() -> [UInt8])? = nil,
+    ejections: @escaping () -> [String: String] = { [:] }
+  ) {
+    (self.membership, self.board, self.ownStatus, self.ejections) = (membership, board, ownStatus, ejections)
   }
 
   /// The cluster as this process sees it now.
@@ -23,7 +29,9 @@ package final class NodesView: @unchecked Sendable {
     if let ownStatus { loads[membership.name] = MemberLoad(status: ownStatus()) }
     let members = membership.members
     let suspects = members.filter { $0.state == .suspect }.map(\.name)
-    return NodesReport(members: members, loads: loads, silences: board.silences, answers: board.answers(of: suspects))
+    return NodesReport(
+      members: members, loads: loads, silences: board.silences, answers: board.answers(of: suspects),
+      ejections: ejections())
   }
 
   /// `GET /nodes`: JSON, or a page where HTML is more welcome.

@@ -19,7 +19,7 @@ const columns = () => ({
 /** One word for what counts first. */
 export function condition(member) {
   if (member.state !== "alive") return member.state;
-  return member.slow ? "slow" : member.draining ? "draining" : "alive";
+  return member.slow ? "slow" : member.draining ? "draining" : member.ejected ? "ejected" : "alive";
 }
 
 export function nodes(context, name) {
@@ -155,7 +155,7 @@ export function nodes(context, name) {
 /** Counts all nodes, listed or not. The stream knows the slow ones; those with a problem are listed first. */
 function judged({ cluster: { alive, suspect, dead }, nodes }) {
   const hasExpired = ({ certificate_expires_at: at }) => at && expiry({ kind: "member", expires_at: at }).hasExpired;
-  const faulty = nodes.filter(member => member.role === "node" && condition(member) === "alive")
+  const faulty = nodes.filter(member => member.role === "node" && ["alive", "ejected"].includes(condition(member)))
     .filter(member => member.problem || hasExpired(member));
   const slow = live.nodes.length ? nodeCounts()[1] : 0;
   const ill = slow + suspect + dead + faulty.length;

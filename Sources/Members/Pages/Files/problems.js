@@ -10,7 +10,8 @@ import { t } from "./texts.js";
 /** Kinds of problems by level, in order. A limit is what the user asked for, so it is only information. */
 const levels = {
   bad: [
-    "journal", "expired", "dead", "unreachable", "task_type", "where", "errors", "retries", "host_down", "expiry_bad",
+    "journal", "expired", "dead", "unreachable", "ejected", "task_type", "where", "errors", "retries", "host_down",
+    "expiry_bad",
   ],
   warn: ["suspect", "node", "dns", "silent", "unknown", "expiry_warn", "failed"],
   info: ["limit"],
@@ -49,7 +50,7 @@ function calmHeadline(isEmpty, isLimited) {
 }
 
 const reported = () =>
-  live.problems.map(problem => (problem.state === "unreachable" ? { ...problem, kind: "unreachable" } : problem));
+  live.problems.map(problem => (levels.bad.includes(problem.state) ? { ...problem, kind: problem.state } : problem));
 
 /** The coordinator reports a node only while it holds tasks. One entry for each state keeps the list short. */
 function nodeProblems() {

@@ -58,6 +58,7 @@ const texts = {
   n_unknown: ["{n} unknown", "{n} 个不明"],
   n_cancelled: ["{n} cancelled", "{n} 个已取消"],
   alive: ["alive", "正常"],
+  ejected: ["ejected", "已摘除"],
   slow: ["slow", "缓慢"],
   draining: ["draining", "排空中"],
   suspect: ["suspect", "可疑"],
@@ -101,6 +102,7 @@ const texts = {
   headline_dead: ["{nodes} dead", "{nodes}失联"],
   headline_suspect: ["{nodes} not responding", "{nodes}无响应"],
   headline_unreachable: ["{node} is unreachable", "无法连接 {node}"],
+  headline_ejected: ["{node} is ejected", "{node} 已被摘除"],
   headline_node: ["{node} is {state}", "{node}：{state}"],
   headline_task_type: ["{tasks} cannot run", "{tasks}无法运行"],
   headline_where: ["{tasks} cannot run", "{tasks}无法运行"],
@@ -114,6 +116,7 @@ const texts = {
   problem_dead: ["Declared dead: {names}", "已判定失联：{names}"],
   problem_suspect: ["Not responding to probes: {names}", "探测无响应：{names}"],
   problem_unreachable: ["The coordinator cannot reach {node} over HTTP: {text}", "协调器无法通过 HTTP 连接 {node}：{text}"],
+  problem_ejected: ["{node} cannot connect while other nodes can: {text}", "{node} 无法建立连接，而其他节点可以：{text}"],
   problem_unknown: ["{tasks} may or may not have taken effect", "{tasks}可能已生效，也可能没有"],
   problem_failed: ["{tasks} failed in recent batches", "最近的批次中有 {tasks}失败"],
   problem_limit: [

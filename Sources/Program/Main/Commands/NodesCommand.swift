@@ -102,6 +102,7 @@ enum NodesCommand {
   private static func state(_ node: JSONValue) -> String {
     var words = [node["state"]?.string ?? "-"]
     if node["slow"]?.bool == true { words.append("slow") }
+    if node["ejected"]?.bool == true { words.append("ejected") }
     if node["draining"]?.bool == true { words.append("draining") }
     if node["open"]?.bool == true { words.append("open") }
     if [CertificateExpiry](ofMember: node).contains(where: { $0.time <= WallClock.now }) {

@@ -32,6 +32,8 @@ extension Command {
           text.insert(contentsOf: WhyCommand.failures(errors), at: 1)
           if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { text.append(advice) }
         }
+        // The explanation of the batch stands even if the nodes cannot be listed.
+        if let nodes = try? await client.poll("/nodes?role=node") { text += WhyCommand.ejections(nodes) }
         let lines = text.map { Explained.folded(Table.printable($0), to: Terminal.outputColumns) + "\n" }
         Terminal.write(lines.joined() + WhyCommand.diagnostics(answer))
       }
@@ -96,6 +98,13 @@ enum WhyCommand {
       "Node \($0["node"]?.string ?? "?") is alive, but unreachable over HTTP: \($0["cause"]?.string ?? "?")."
     }
     return causes + ["No reachable node has \(need). Check firewalls and certificates with `ignareo doctor`."]
+  }
+
+  /// - Parameter response: the body of `GET /nodes`.
+  static func ejections(_ response: JSONValue) -> [String] {
+    (response["nodes"]?.elements ?? []).filter { $0["ejected"]?.bool == true }.prefix(3).map {
+      "Node \($0["name"]?.string ?? "?"): \($0["problem"]?.string ?? "ejected")."
+    }
   }
 
   /// The most frequent cause of retries, and of final errors.

@@ -39,6 +39,7 @@ struct TopPage {
       case "task_type": "\(tasks) for a type that no node has: \(text("type"))"
       case "where": "\(tasks) for a node with \(tags(problem)), and none has \(text("type"))"
       case "limit": "\(tasks) at the limit of \(text("key")), \(limit(problem))"
+      case "node" where problem["text"] != nil: "node \(text("node")) is \(text("state")): \(text("text"))"
       case "node": "\(tasks) on node \(text("node")), which is \(text("state"))"
       case "journal": "nothing new is sent: \(text("text"))"
       case "errors": "\(tasks) failed within a minute: \(FailureCause(problem).code)\(place(problem))"
