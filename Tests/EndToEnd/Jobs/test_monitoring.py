@@ -86,7 +86,24 @@ def test_the_certificate_alerts_fire_in_time():
             *(alert(now, 26, "critical"), alert(now, 33, "critical")),
         ],
     }
-    suite = {"rule_files": [str(ALERTS)], "evaluation_interval": "1d", "tests": [test]}
+    check_alerts(test)
+
+
+def test_the_alert_for_an_ejected_node_names_it_and_the_cause():
+    ejected = 'ignareo_nodes_ejected{job="ignareo", node="c", cause="tls"}'
+    firing = 'count by (node, cause) (ALERTS{alertname="IgnareoNodeEjected", alertstate="firing"})'
+    samples = [{"labels": '{node="c", cause="tls"}', "value": 1}]
+    series = {ejected: "1x5", 'ignareo_nodes_ejected{job="ignareo"}': "0x5"}
+    test = {
+        "interval": "1m",
+        "input_series": [{"series": name, "values": values} for name, values in series.items()],
+        "promql_expr_test": [{"expr": firing, "eval_time": "3m", "exp_samples": samples}],
+    }
+    check_alerts(test)
+
+
+def check_alerts(test):
+    suite = {"rule_files": [str(ALERTS)], "evaluation_interval": test["interval"], "tests": [test]}
     pathlib.Path("suite.yml").write_text(json.dumps(suite))
     subprocess.run(["promtool", "check", "rules", ALERTS], check=True, timeout=TIMEOUT_S)
     subprocess.run(["promtool", "test", "rules", "suite.yml"], check=True, timeout=TIMEOUT_S)
