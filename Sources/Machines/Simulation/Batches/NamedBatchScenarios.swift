@@ -89,8 +89,8 @@ extension BatchScenario {
     ),
     (
       "broken-node",
-      "at 3s sweep 40 1\nat 3.1s break a\nat 3.2s sweep 30 1\nat 4s sweep 60 30\nat 8s sweep 60 60\nat 11s sweep 30 30\n"
-        + "at 12s repair a\nat 45s sweep 20 1\nat 47s sweep 60 60\nuntil 50s"
+      "at 3s sweep 40 1\nat 3.1s break a\nat 3.2s sweep 30 1\nat 4s sweep 60 30\nat 8s sweep 60 60\n"
+        + "at 11s sweep 30 30\nat 12s repair a\nat 45s sweep 20 1\nat 47s sweep 60 60\nuntil 50s"
     ),
     ("upgrade", "released 60%\n" + submissions + "at 0.3s fetch 30 20/s,4\nat 1s drain a\nat 3s restart a\nuntil 6s"),
   ]
