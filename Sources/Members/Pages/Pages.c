@@ -87,6 +87,9 @@ BYTES(parts_css) = {
 BYTES(problems_js) = {
 #embed "Files/problems.js"
 };
+BYTES(problemtexts_js) = {
+#embed "Files/problemtexts.js"
+};
 BYTES(report_js) = {
 #embed "Files/report.js"
 };
@@ -142,6 +145,7 @@ static const struct PageFile files[] = {
     FILE("paging.js", paging_js),
     FILE("parts.css", parts_css),
     FILE("problems.js", problems_js),
+    FILE("problemtexts.js", problemtexts_js),
     FILE("report.js", report_js),
     FILE("results.js", results_js),
     FILE("style.css", style_css),

@@ -1,4 +1,5 @@
 // All texts of the dashboard: English, Chinese. Words in braces are filled in.
+import { problemTexts } from "./problemtexts.js";
 
 const texts = {
   // The frame
@@ -98,46 +99,7 @@ const texts = {
   well_done: ["All tasks have finished", "全部完成"],
   ready: ["Ready for the first batch", "可以提交第一个批次"],
   ready_no_nodes: ["No nodes yet: start one with ignareo node", "已就绪，但还没有节点：ignareo node"],
-  headline_journal: ["The journal cannot be written", "无法写入日志"],
-  headline_dead: ["{nodes} dead", "{nodes}失联"],
-  headline_suspect: ["{nodes} not responding", "{nodes}无响应"],
-  headline_unreachable: ["{node} is unreachable", "无法连接 {node}"],
-  headline_ejected: ["{node} is ejected", "{node} 已被摘除"],
-  headline_node: ["{node} is {state}", "{node}：{state}"],
-  headline_task_type: ["{tasks} cannot run", "{tasks}无法运行"],
-  headline_where: ["{tasks} cannot run", "{tasks}无法运行"],
-  headline_errors: ["Tasks are failing", "任务正在失败"],
-  headline_retries: ["Attempts are failing", "尝试正在失败"],
-  headline_host_down: ["A host is down", "有主机宕机"],
-  headline_dns: ["DNS lookups are slow", "DNS 解析缓慢"],
-  headline_silent: ["No task is finishing", "没有任务结束"],
-  headline_unknown: ["{tasks} with an unknown outcome", "{tasks}结果不明"],
-  headline_failed: ["Finished, but {tasks} failed", "已结束，但 {tasks}失败"],
-  problem_dead: ["Declared dead: {names}", "已判定失联：{names}"],
-  problem_suspect: ["Not responding to probes: {names}", "探测无响应：{names}"],
-  problem_unreachable: ["The coordinator cannot reach {node} over HTTP: {text}", "协调器无法通过 HTTP 连接 {node}：{text}"],
-  problem_ejected: ["{node} cannot connect while other nodes can: {text}", "{node} 无法建立连接，而其他节点可以：{text}"],
-  problem_unknown: ["{tasks} may or may not have taken effect", "{tasks}可能已生效，也可能没有"],
-  problem_failed: ["{tasks} failed in recent batches", "最近的批次中有 {tasks}失败"],
-  problem_limit: [
-    "{key} is limited to {limit}, as configured: {tasks} queued{end}",
-    "{tasks} 等待 {key}：限制 {limit}{end}",
-  ],
-  problem_task_type: [
-    "No reachable node supports the task type {type}: {tasks} queued ({age})",
-    "{tasks} 需要任务类型 {type}，但没有可连接的节点支持（{age}）",
-  ],
-  problem_where: ["No reachable node has the tags {tags}: {tasks} queued ({age})", "{tasks}：无可连接节点带有 {tags}（{age}）"],
-  problem_node: ["{node} is {state} and has {tasks} ({age})", "{node} {state}，占有 {tasks}（{age}）"],
-  problem_journal: ["Journal error: {text}", "磁盘有问题：{text}"],
-  problem_errors: ["Failures per minute: {count}, with {code}{host}", "每分钟 {count} 次失败：{code}{host}"],
-  problem_retries: [
-    "Failed attempts per minute: {count}, with {code}{host}; they are being retried",
-    "每分钟 {count} 次重试：{code}{host}",
-  ],
-  problem_dns: ["{tasks} waiting for DNS lookups ({age})", "{tasks} 等待 DNS 解析（{age}）"],
-  problem_host_down: ["{tasks} waiting for a host that is down ({age})", "{tasks} 等待宕机的主机（{age}）"],
-  problem_silent: ["{tasks} running, and none has finished for {age}", "{tasks} 正在运行，但 {age} 内没有一个结束"],
+  ...problemTexts,
   at_host: [" at {host}", "，主机 {host}"],
   see_batch: ["Batch {name}", "批次 {name}"],
   see_node: ["Details", "查看原因"],
