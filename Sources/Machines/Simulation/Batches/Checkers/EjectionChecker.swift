@@ -42,7 +42,8 @@ struct EjectionChecker {
       (attemptsSinceRepair, workDue, hostsElsewhere) = (attemptsSinceRepair + 1, now + .seconds(1), [])
     }
     // The first attempt may be only the probe. Peers relieve a node with one slot of everything else.
-    guard attemptsSinceRepair < min(2, workers[node].capacity), run.arrivedAt > workDue else { return }
+    guard attemptsSinceRepair < min(2, workers[node].capacity), run.arrivedAt > workDue, workers[node].runs.isEmpty
+    else { return }
     hostsElsewhere.insert(run.host)
     guard hostsElsewhere.count > Self.hostsPerNode * workers.count else { return }
     complain("\(workers[node].name) is repaired, and got none of \(hostsElsewhere.count) hosts", at: now)
@@ -58,6 +59,8 @@ struct EjectionChecker {
       complain("\(worker.name) gets more than probes after \(failedAttempts) failures", at: now)
     }
     (brokenNode, lastFailure, failedAttempts) = (worker.number, now, failedAttempts + 1)
+    // A request from before the break still succeeds, which clears the node's record.
+    if worker.runs.values.contains(where: { $0.ending?.acts == true }) { failedAttempts = 0 }
     workDue = now + Self.probeInterval.upperBound
     if failedAttempts == Self.evidence.failures { probesOnlyFrom = now + Self.evidence.delay }
   }
