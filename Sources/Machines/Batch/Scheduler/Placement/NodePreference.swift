@@ -5,7 +5,7 @@ import Messages
 struct NodePreference {
   private enum Rank: Comparable {
     case preferred
-    /// The host has moved from it, or it takes no shards for now. A short wait is better than an ejected node.
+    /// The host has moved from the node, or the node is slow or suspect. Waiting is better than an ejected node.
     case fallback
     case ejected
   }
