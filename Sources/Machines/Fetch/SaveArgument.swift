@@ -8,6 +8,8 @@ package struct SaveArgument: Sendable {
     package let id: String
     /// In lower case: the headers that have the same credential in all of the job's tasks.
     package let headers: [String]
+    /// Such query parameters. They are listed among the headers as `?name`, which released nodes accept.
+    package var parameters: [String] { headers.filter { $0.first == "?" }.map { String($0.dropFirst()) } }
 
     fileprivate init(_ argument: Argument) throws(ArgumentError) {
       var (id, headers) = (String?.none, [String]())

@@ -201,3 +201,34 @@ def test_saving_keeps_extracted_fields_or_warns():
     done = OUT.run("run", write("in.ndjson", tasks), "--extract", "t=h1::text")
     assert [result["value"]["t"] for result in results(done.stdout)] == ["T", "T", None]
     assert warnings(done) == [[], [], ["not_extracted"]]
+
+
+@pytest.mark.parametrize("path", ["", "a.csv"])
+@pytest.mark.parametrize("is_embedded", [True, False])
+def test_a_secret_in_the_url_keeps_its_file_through_a_rotation(path, is_embedded, cluster):
+    site = Site(lambda request: (200, request.path[-6:]))
+    where = ["--save", f"out/{path}"]
+    if not is_embedded:
+        members = cluster(node_flags=["--store", "s=out"])
+        where = [
+            "--coordinator",
+            members.url,
+            "-o",
+            "o.csv",
+            "--arg",
+            "save=" + json.dumps({"store": "s", "path": path}),
+        ]
+
+    def run(name, key):
+        url = f"url={site.url}/a.csv?k={{{{$secret.{name}}}}}"
+        return ignareo("run", "--task", "http", "--arg", url, "--secret", name, *where, env={name: key}).returncode
+
+    assert [run("A", "key-a1"), run("A", "key-a2"), run("B", "key-b1")] == [0, 0, 1 if path else 0]
+    assert sorted(OUT.files().values()) == ([b"key-a2"] if path else [b"key-a2", b"key-b1"])
+
+
+def test_a_rotated_api_key_replaces_the_files_of_its_own_job():
+    site = Site(lambda request: (200, request.path[-1]))
+    for keys, output in ("1", "ann.csv"), ("2", "ann.csv"), ("34", "two.csv"):
+        OUT.run("run", *(f"{site.url}/a?api_key={key}" for key in keys), "-o", output)
+    assert sorted(OUT.files().values()) == [b"2", b"3", b"4"]

@@ -5,8 +5,8 @@ internal import Messages
 
 /// Identifies a download across runs, so that it replaces its own file and no other.
 ///
-/// One URL may serve each account its own file. A secret in a header counts by its name, so a rotated key keeps its
-/// files and two keys never share one. Within a job, the values of the job's credentials do not count either.
+/// One URL may serve each account its own file. A secret in a header or the URL counts by its name, so a rotated key
+/// keeps its files and two keys never share one. Within a job, the values of the job's credentials do not count either.
 /// Owners are stored with the files: the hashes must stay as they are.
 final class FileOwner: Sendable {
   /// What distinguishes one download from another.
@@ -35,7 +35,7 @@ final class FileOwner: Sendable {
   /// A larger body is not searched for secrets on the event loop.
   private static let maskedBodyBytes = 64 << 10
 
-  /// In hexadecimal: that of the exact request and, if it has credentials of its job, the one without their values.
+  /// In hexadecimal: that of the exact request and, if that depends on credentials, the one without their values.
   let hashes: [String]
   /// The hashes whose files it may replace. The first account adopts an anonymous file.
   let aliases: [String]
@@ -50,10 +50,11 @@ final class FileOwner: Sendable {
     if case .oauth2(let client) = request.authorization { exact.users[1] = client.account }
     if let certificate = request.clientCertificate { exact.account.append(certificate) }
     var general = exact
+    general.url = Self.masked(url, masks)
+    general.account += Self.names(in: url, masks)
     if let job {
       general.fields = Self.fields(request.headers, masks, omitting: job.headers)
-      general.url = Self.masked(url, masks)
-      general.account += Self.names(in: url, masks)
+      general.url = Self.omitting(parameters: job.parameters, from: general.url)
       if let body = request.body, body.count <= Self.maskedBodyBytes, let text = String(validating: body, as: UTF8.self)
       {
         general.body = Digest.sha256(Array(Self.masked(text, masks).utf8))
@@ -73,9 +74,9 @@ final class FileOwner: Sendable {
   }
 
   private init(_ exact: Traits, _ general: Traits, _ job: SaveArgument.Job?) {
-    if let job, general != exact {
+    if general != exact {
       var general = general
-      general.account.append(job.id)
+      if let job { general.account.append(job.id) }
       hashes = [exact.hash, general.hash]
     } else {
       hashes = [exact.hash]
@@ -104,6 +105,15 @@ final class FileOwner: Sendable {
       guard lowercased != "user-agent" else { return nil }
       return masked(omitting.contains(lowercased) ? "\(lowercased) of \(user(in: value))" : "\(name): \(value)", masks)
     }
+  }
+
+  private static func omitting(parameters: [String], from url: String) -> String {
+    guard !parameters.isEmpty, let mark = url.firstIndex(of: "?") else { return url }
+    let pairs = url[mark...].dropFirst().split(separator: "&").map { pair in
+      let name = pair.prefix { $0 != "=" }
+      return parameters.contains(name.lowercased()) ? name : pair
+    }
+    return url[...mark] + pairs.joined(separator: "&")
   }
 
   /// Of `Basic` credentials; otherwise empty.

@@ -16,6 +16,8 @@ enum SaveJob {
     var headers = values.filter { !$0.value.text.contains("{{") }.keys.sorted()
     // Its keys change with `--fresh`.
     if let name = flags.text("idempotency-header") { headers.append(name.lowercased()) }
+    // A job with other credentials has stored owners that include its parameters.
+    if headers.isEmpty, !flags.has("secret") { headers = sharedParameters(template?["args"], urls: flags.operands) }
     guard !headers.isEmpty || flags.has("secret") else { return overrides }
     let job = JSONValue.object {
       $0.member("id", id)
@@ -35,6 +37,18 @@ enum SaveJob {
       if CredentialName(key.string.utf8) != .unrelated, !isAccount { values[name] = value }
     }
     return values
+  }
+
+  /// As `?name`, the credential parameters to which the command gives one value.
+  private static func sharedParameters(_ arguments: JSONValue?, urls: [String]) -> [String] {
+    var values = (arguments?["query"]?.fields ?? [:]).mapValues { Set([$0.text]) }
+    for url in urls + [arguments?["url"]?.string ?? ""] {
+      for pair in url.drop(while: { $0 != "?" }).dropFirst().split(separator: "&") {
+        values[String(pair.prefix { $0 != "=" }), default: []].insert(String(pair))
+      }
+    }
+    return values.filter { Sensitivity.isCredential(parameter: $0) && $1.count == 1 && !$1.joined().contains("{{") }
+      .map { "?" + $0.key.lowercased() }.sorted()
   }
 
   private static func id(output: String) -> String? {
