@@ -204,15 +204,16 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     async throws
   {
     connect()
+    try await interruption.allowed { [self] in try await poll(id, within: patience, until: isDone) }
+  }
+
+  private func poll(_ id: String, within patience: Duration, until isDone: (BatchStatus) -> Bool) async throws {
     let deadline = MonotonicClock.now + patience
-    try await interruption.allowed { [self] in
-      while case let batch = try await status(of: id), !isDone(batch) {
-        guard MonotonicClock.now < deadline else {
-          throw Failure(
-            "the last run still has \(Quantity.counted(batch.running, "task")) in flight; repeat this later")
-        }
-        try await client.loop.sleep(for: .milliseconds(cluster == nil ? 100 : 10))
+    while case let batch = try await status(of: id), !isDone(batch) {
+      guard MonotonicClock.now < deadline else {
+        throw Failure("the last run still has \(Quantity.counted(batch.running, "task")) in flight; repeat this later")
       }
+      try await client.loop.sleep(for: .milliseconds(cluster == nil ? 100 : 10))
     }
   }
 
@@ -240,21 +241,22 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
         }
         guard tasks.hasSideEffects else { return try await followed.end(plan.submit.output, stream) }
         // This is the only chance to report what was executed.
-        return try await followed.end(plan.submit.output, stream) { [self] in _ = await pause(id) }
+        return try await followed.end(plan.submit.output, stream) { [self] in _ = await pause(id, waits: true) }
       }
       if let damage = status.damage { Terminal.say("the journal is corrupt: \(damage)") }
       ended = (document, status, submitted.flatMap { $0.batch == id ? MonotonicClock.now - $0.at : nil })
       return .ended
     } catch let cause as Failure where cause.status == .interrupted || cause.code == ProgressFollower.stopped {
       if stream != nil, cluster == nil { await discard(id, at: client.group.text) }
-      return .suspended(cause: cause, isDrained: stream == nil ? await pause(id) : false)
+      return .suspended(cause: cause, isDrained: stream == nil ? await pause(id, waits: cluster != nil) : false)
     }
   }
 
-  /// Stops sending, and lets an embedded node finish the requests that must not be repeated.
+  /// Stops sending.
   ///
+  /// - Parameter waits: for the requests that must not be repeated, because no later run could get their responses.
   /// - Returns: whether nothing is in flight.
-  private func pause(_ id: String) async -> Bool {
+  private func pause(_ id: String, waits: Bool) async -> Bool {
     var running: Int?
     do throws(Failure) {
       if tasks.hasTimedFlows {
@@ -264,11 +266,15 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
         running = try await client.setPaused(true, id)["running"]?.int
       }
     } catch { if error.code != "batch_ended" { Terminal.say("\(error)") } }
-    guard let cluster, tasks.hasSideEffects else { return running == 0 }
+    guard waits, tasks.hasSideEffects else { return running == 0 }
     if running ?? 0 > 0 {
       Terminal.say("waiting for the requests in flight; killing the command would leave their outcome unknown")
     }
-    await cluster.settle(within: drainTime)
+    if let cluster {
+      await cluster.settle(within: drainTime)
+    } else if (try? await poll(id, within: drainTime) { $0.running == 0 }) == nil {
+      Terminal.say("some responses have not arrived; `ignareo results \(id)` shows what became of their requests")
+    }
     return (try? await status(of: id)).map { $0.hasEnded || $0.isPaused && $0.running == 0 } ?? false
   }
 
