@@ -7,6 +7,8 @@ package enum JobEvent: Sendable {
   case rereadingPages
   /// Only for a job that has run before.
   case planned(RerunSummary)
+  /// `--only-new` cannot know which rows the existing output covers.
+  case outputWithoutState
   /// A released coordinator cannot change the tasks that results have added.
   case addedTasksKeepSettings
 }

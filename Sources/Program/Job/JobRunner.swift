@@ -71,6 +71,7 @@ package final class JobRunner {
     if !ledger.rows.isEmpty {
       try await continueJob(&ledger)
     } else if mayStartFromNothing {
+      if job.sendsOnlyNew, !job.isFresh, !output.isEmpty, store.readableRecord() == nil { emit(.outputWithoutState) }
       ledger.record.isOutputComplete = await discardState() || output.isEmpty
       if !ledger.record.isOutputComplete { try store.commit(ledger) }
       _ = try plan(&ledger)
@@ -96,7 +97,7 @@ package final class JobRunner {
   package func cleanUp() { store.prune() }
 
   private func isDisposable(_ ledger: JobLedger) -> Bool {
-    !ledger.hasSideEffects && !ledger.record.keepsResults && job.first == nil
+    !ledger.hasSideEffects && !input.hasWrites && !ledger.record.keepsResults && job.first == nil
   }
 
   /// - Returns: whether the last run's output was complete, as it is if that run left no state.

@@ -27,6 +27,7 @@ package struct JobInput: Sendable {
 
   package private(set) var count = 0
   package private(set) var hasSideEffects = false
+  package private(set) var hasWrites = false
   package private(set) var hasTimedFlows = false
   package private(set) var hasOnlyFlows = true
   /// Results may add tasks, so `count` says nothing about the job's size.
@@ -79,6 +80,7 @@ package struct JobInput: Sendable {
     try lines.append(line[...])
     (hasSideEffects, mayGrow) = (hasSideEffects || task.hasSideEffects || isKeyed, mayGrow || task.mayAddTasks)
     (hasTimedFlows, hasOnlyFlows) = (hasTimedFlows || task.hasTimedStep, hasOnlyFlows && task.kind == .flow)
+    hasWrites = hasWrites || hasSideEffects || task.isWrite
     hasPages = hasPages || task.kind == .http && task.mayAddTasks
     if let seconds = task.timeout?.double ?? (task.transfersFile ? FetchLimits.longestTimeout.inSeconds : nil) {
       longestTimeout = max(longestTimeout ?? .zero, .init(secondsClamped: seconds))

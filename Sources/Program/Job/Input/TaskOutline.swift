@@ -34,8 +34,11 @@ struct TaskOutline {
   private(set) var mayAddTasks = false
   private(set) var hasTimedStep = false
   private var addsSideEffects = false
+  private var hasWritingStep = false
 
   var hasSideEffects: Bool { isRepeatable != true || addsSideEffects }
+  /// Includes PUT and DELETE, which may run twice, but would undo later edits on the server.
+  var isWrite: Bool { hasSideEffects || !isRead || hasWritingStep }
   /// Without a `timeout`, only an idle connection ends such a transfer.
   var transfersFile: Bool { uploadedPath != nil || hasFiles || choosesValue && args?["save"] != nil }
   /// It stands in for an invalid row.
@@ -92,5 +95,8 @@ struct TaskOutline {
     let flow = FlowOutline(args)
     (mayAddTasks, hasTimedStep) = (flow.addsTasks, flow.hasTimedStep)
     addsSideEffects = flow.addedTasks.contains { TaskOutline($0).hasSideEffects }
+    hasWritingStep =
+      flow.requests.contains { ($0["get"] ?? $0["head"]) == nil }
+      || flow.addedTasks.contains { TaskOutline($0).isWrite }
   }
 }

@@ -47,7 +47,7 @@ struct RerunPlan {
   /// Whether the command only adds `--ignore-check` to a job with PUTs or DELETEs, which starting over would resend.
   static func onlyWaivesWrites(_ ledger: JobLedger, _ input: JobInput) -> Bool {
     input.requests == ledger.record.requests && input.settings.ignoredChecks != ledger.record.settings.ignoredChecks
-      && input.rows.contains { !$0.isRead && !$0.waived.isEmpty }
+      && input.rows.contains { !$0.isRead && !$0.waived.isEmpty } && ledger.rows.contains { $0.outcome != .ok }
   }
 
   init(_ ledger: JobLedger, _ input: JobInput, _ findings: Findings, now: Timestamp) throws(Refusal) {

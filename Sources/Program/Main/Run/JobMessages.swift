@@ -3,6 +3,8 @@ import Messages
 
 /// What `run` prints about a job's events.
 struct JobMessages: Sendable {
+  typealias Warning = (code: String, text: String)
+
   let job: JobDescription
   let output: String
   let mayGrow: Bool
@@ -16,7 +18,12 @@ struct JobMessages: Sendable {
   }
 
   func lines(for event: JobEvent) -> [String] {
+    information(for: event) + warnings(for: event).map { "warning: \($0.text)" }
+  }
+
+  private func information(for event: JobEvent) -> [String] {
     switch event {
+    case .outputWithoutState: return []
     case .resuming(let startedAt): return ["resuming the job that started at \(startedAt)"]
     case .rereadingPages: return ["the rules for following pages have changed, so the job starts over"]
     case .addedTasksKeepSettings:
@@ -33,10 +40,25 @@ struct JobMessages: Sendable {
     }
   }
 
-  func warning(about summary: RerunSummary) -> String? {
-    guard summary.matchedByRequest > 0 else { return nil }
-    return "\(rows(summary.matchedByRequest)) with other cells, but a request that was already sent, kept that result; "
-      + "if they are new, send them with --id-column NAME --resend @FILE"
+  /// These count for `--fail-if 'warnings>0'`.
+  func warnings(for event: JobEvent) -> [Warning] {
+    switch event {
+    case .planned(let summary): warnings(about: summary)
+    case .outputWithoutState:
+      [("no_state", "\(output) exists, but \(output).ignareo/ does not, so --only-new treats every row as new")]
+    default: []
+    }
+  }
+
+  private func warnings(about summary: RerunSummary) -> [Warning] {
+    var warnings: [Warning] = []
+    if summary.matchedByRequest > 0 {
+      let text =
+        "\(rows(summary.matchedByRequest)) with other cells, but a request that was already sent, kept that result; "
+        + "if they are new, send them with --id-column NAME --resend @FILE"
+      warnings.append(("same_request", text))
+    }
+    return warnings
   }
 
   private func notes(_ summary: RerunSummary) -> [String] {
@@ -55,7 +77,6 @@ struct JobMessages: Sendable {
       let pages = rereadsPages ? ", and its later pages keep the old request; --fresh reads all pages again" : ""
       notes.append("--only-new keeps the old results of \(rows(summary.changed)) whose request has changed\(pages)")
     }
-    if let warning = warning(about: summary) { notes.append("warning: \(warning)") }
     if summary.removed > 0 {
       notes.append("\(rows(summary.removed)) left the input and so the output; a row that returns has its result again")
     }
@@ -71,7 +92,7 @@ struct JobMessages: Sendable {
     let sample = shown > 0 && summary.toSend > shown ? ", the first \(shown) of them above" : ""
     let kept = summary.kept > 0 ? ", skip \(Quantity.count(summary.kept)) with a result" : ""
     let later = summary.postponed > 0 ? ", leave \(Quantity.count(summary.postponed)) for a run without --first" : ""
-    return notes(summary) + [
+    return notes(summary) + warnings(about: summary).map { "warning: \($0.text)" } + [
       "would run \(Quantity.counted(summary.toSend, "task"))\(sample)\(kept)\(later); nothing was sent"
     ]
   }

@@ -29,8 +29,7 @@ struct JobRun: Sendable {
       var warnings = WarningCounts()
       let runner = JobRunner(tasks, on: backend) { event in
         messages.lines(for: event).forEach(Terminal.say)
-        guard case .planned(let summary) = event, let warning = messages.warning(about: summary) else { return }
-        warnings.add(code: "same_request", warning)
+        for (code, text) in messages.warnings(for: event) { warnings.add(code: code, text) }
       }
       let outcome: Result<ExitCode, any Error>
       do {
