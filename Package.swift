@@ -144,7 +144,9 @@ let package = Package(
         "Postgres", "Tables",
       ]),
     machine("Simulation", ["Clockwork", "JSON", "Swim", "Messages", "Gate", "Batch"]),
-    target("Job", ["Clockwork", "JSON", "HTTP", "Messages", "Fetch", "Flow", "Batch", "Loop", "Net", "Coordinator"]),
+    target(
+      "Job",
+      ["Clockwork", "JSON", "HTTP", "Messages", "Fetch", "Flow", "Batch", "Loop", "Net", "Coordinator", "Tables"]),
     .executableTarget(
       name: "Main",
       dependencies: [

@@ -15,12 +15,32 @@ struct RowDigest: Sendable {
 
   func of(_ row: borrowing TableRow) -> OnceKey {
     var sum: UInt64 = 0
+    forEachCell(of: row) { cell, seed in sum &+= TaskKey.mix(seed ^ TaskKey(cell).hash) }
+    return OnceKey(hash: sum)
+  }
+
+  func normalized(_ row: borrowing TableRow, _ order: inout DateOrder) -> NormalizedRow {
+    var normalized = NormalizedRow()
+    forEachCell(of: row) { normalized.add($0, seed: $1, order: &order) }
+    return normalized
+  }
+
+  func normalized(_ row: JSONValue, _ order: inout DateOrder) -> NormalizedRow {
+    var normalized = NormalizedRow()
+    let cells =
+      row.members?.map { ($0.value, Self.seed($0.key.string.utf8)) }
+      ?? row.elements?.enumerated().map { ($1, Self.seed("\($0 + 1)".utf8)) } ?? [(row, seeds[0])]
+    for (cell, seed) in cells where !cell.isNull {
+      normalized.add(cell.string.map { ArraySlice($0.utf8) } ?? cell.bytes, seed: seed, order: &order)
+    }
+    return normalized
+  }
+
+  private func forEachCell(of row: borrowing TableRow, _ body: (ArraySlice<UInt8>, _ seed: UInt64) -> Void) {
     for index in 0..<row.count {
       let cell = TextMark.removed(from: Blank.trimmed(row[index]))
-      guard !cell.isEmpty else { continue }
-      sum &+= TaskKey.mix((index < seeds.count ? seeds[index] : Self.seed("\(index + 1)".utf8)) ^ TaskKey(cell).hash)
+      if !cell.isEmpty { body(cell, index < seeds.count ? seeds[index] : Self.seed("\(index + 1)".utf8)) }
     }
-    return OnceKey(hash: sum)
   }
 
   func of(_ row: JSONValue) -> OnceKey {

@@ -34,6 +34,11 @@ package struct RowTemplate: Sendable {
   /// Whether it needs rows: a flow fills places itself.
   package var hasPlaces: Bool { !needed.isEmpty }
 
+  /// Whether each of its tasks is an ordinary GET.
+  var onlyReads: Bool {
+    FetchKind(task: value) == .http && value["repeatable"] == nil && value["args"]?["method"]?.isString("GET") != false
+  }
+
   /// The template with the defaults and overrides. Without one, each row is fetched.
   static func merged(_ template: RowTemplate?, _ layers: TaskLayers) throws(TableError) -> RowTemplate {
     try RowTemplate(layers.applied(to: template?.value ?? .object { $0.member("task", "http") }))

@@ -63,7 +63,12 @@ package struct TaskMaker: Sendable {
 
   /// The content of the row of each line that `next` has just returned. Empty for a file of tasks.
   package private(set) var rowDigests: [OnceKey] = []
+  /// Like `rowDigests`, but empty if the tasks only read.
+  package private(set) var normalizedRows: [NormalizedRow] = []
+  /// Of the normalized rows so far.
+  package private(set) var dateOrder = DateOrder()
 
+  private var normalizesRows = false
   private var digest: RowDigest?
   private let pieceBytes: Int
   private var source: RowSource
@@ -99,6 +104,7 @@ package struct TaskMaker: Sendable {
     } else if let template {
       rowTasks = try RowTasks(template, order, &source, text, isWhole)
       if order.digestsRows { digest = RowDigest(columns: source.columns.headings) }
+      normalizesRows = !template.onlyReads
     } else if case .table = kind {
       try source.columns.checkNames()
       if order.format == .auto, source.columns.headings.count < 2, !isNamedTable {
@@ -128,11 +134,13 @@ package struct TaskMaker: Sendable {
     if isText { return try source.nextText() }
     var writer = JSONWriter()
     rowDigests.removeAll(keepingCapacity: true)
+    normalizedRows.removeAll(keepingCapacity: true)
     while writer.bytes.count < pieceBytes, try nextRow() {
       write(&writer)
       writer.endLine()
       count += 1
       if let digest { rowDigests.append(source.content(digest)) }
+      if normalizesRows, !isRefused, let digest { normalizedRows.append(source.normalized(digest, &dateOrder)) }
       guard isRefused else { continue }
       writer.bytes.removeAll(keepingCapacity: true)
       rowDigests.removeAll(keepingCapacity: true)

@@ -23,6 +23,7 @@ package protocol JobBackend {
   func cancel(_ batch: String) async throws
   /// Makes one attempt to cancel a cluster's batch whose results nobody wants.
   func discard(_ batch: String, at coordinator: String) async
+  func sleep(for duration: Duration) async throws
   /// Those that exist now, in index order.
   func readResults(of batch: String, _ body: @escaping (ArraySlice<UInt8>) throws -> Void) async throws
 }

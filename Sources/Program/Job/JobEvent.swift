@@ -25,6 +25,8 @@ package struct RerunSummary: Equatable, Sendable {
   package internal(set) var changed = 0
   /// Rows that count as sent because only their request is the same as before.
   package internal(set) var matchedByRequest = 0
+  /// Kept rows whose cells have changed only in spelling.
+  package internal(set) var respelled = 0
   /// Kept rows that did not succeed, but may have taken effect.
   package internal(set) var unsafe = 0
   /// Stored failures that an ignored check turns into warnings.

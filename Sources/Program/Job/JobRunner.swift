@@ -80,10 +80,12 @@ package final class JobRunner {
       throw JobError.refusal("no earlier run is recorded for this output, so there is nothing to send again")
     }
     var hasCommitted = false
+    var conflicts = ConflictRetries(ledger, attempts: input.attempts)
     while ledger.record.round != nil || ledger.rows.contains(where: { $0.isDue(first: job.first) }) {
       if ledger.record.round == nil { try await rounds.submit(&ledger) }
       if let ending = try await completeRound(&ledger, output) { return ending }
       hasCommitted = true
+      if let delay = conflicts.requeue(in: &ledger) { try await backend.sleep(for: delay) }
     }
     if !hasCommitted { try store.commit(ledger) }
     let totals = try export(ledger, committed: &ledger, to: output)

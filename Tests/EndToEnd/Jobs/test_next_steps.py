@@ -1,5 +1,6 @@
 """Ordinary steps after a job of writes: none repeats a write, loses a response, or reports a stale success."""
 
+import asyncio
 import os
 import signal
 
@@ -35,3 +36,82 @@ def test_ctrl_c_without_an_output_file_prints_the_responses_in_flight(cluster):
     done = finish(process)
     assert sorted(result["id"].removeprefix(shop.url) for result in results(done.stdout)) == sorted(shop.paths())
     assert (done.returncode, len(shop.requests) < 40) == (130, True)
+
+
+@pytest.mark.parametrize("flags", [[], ["--id-column", "n"], ["--only-new"]])
+def test_respelled_rows_keep_their_results(flags):
+    shop, body = Shop(), "{{n}},{{note}}"
+    old = ["00101,2026-03-04", "102,2026-03-25", "103.0,Jose\u0301"]
+    new = ["101,3/4/26", "102,3/25/26", "103,Jos\u00e9", "104,3/4/26"]
+    ok(*shop.job(old, *flags, body=body))
+    assert "3 rows changed only in spelling" in ok(*shop.job(new, *flags, body=body))
+    assert "spelling" not in ok(*shop.job(new, *flags, body=body))
+    ok(*shop.job(old, *flags, body=body))
+    assert shop.counts() == once([*old, new[-1]])
+
+
+@pytest.mark.parametrize("flags", [["--id-column", "n"], ["--only-new"]])
+@pytest.mark.parametrize(("old", "new"), [(["1.10"], "1.1"), (["2026-03-04"], "03/04/2026"), (["01", "001"], "1")])
+def test_an_ambiguous_spelling_is_refused(old, new, flags):
+    shop = Shop()
+    ok(*shop.job(old, *flags))
+    assert "ambiguous" in refused(*shop.job([new], *flags))
+    ok(*shop.job([*old, new], *flags))
+    assert shop.counts() == once([*old, new])
+
+
+def test_a_price_may_lose_its_zero_but_other_values_make_a_new_row():
+    shop = Shop()
+    for rows in ["01,19.90", "02,ann", "2026-03-04"], ["1,19.9", "2,bob", "2026-04-03"]:
+        ok(*shop.job(rows, "--id-column", "n"))
+    assert shop.counts() == once(["01", "02", "2026-03-04", "2", "2026-04-03"])
+
+
+@pytest.mark.parametrize("upload", [("--data-binary", "@doc"), ("-F", "file=@doc")])
+def test_a_changed_file_is_a_changed_request(upload):
+    shop = Shop(lambda _: 400 if len(shop.requests) == 2 else 200)
+    command, resend = ("run", shop.url, *upload, "-o", "out.csv"), ("--resend", "@" + write("ids", [shop.url]))
+    for _ in range(2):
+        write("doc", ["old"])
+        ok(*command)
+    write("doc", ["new"])
+    ok(*command, "--only-new")
+    for status in 1, 0:
+        assert "doc has changed" in refused(*command)
+        assert ignareo(*command, *resend).returncode == status
+    ok(*command)
+    os.remove("doc")
+    ok(*command)
+    assert [b"new" in request.body for request in shop.requests] == [False, True, True]
+
+
+KEYED = "--idempotency-header", "K", "--id-column", "n"
+
+
+def keys(shop):
+    return len({request.headers["k"] for request in shop.requests})
+
+
+@pytest.mark.parametrize(("statuses", "exit_status"), [([500, 409, 201], 0), ([409], 1), ([429, 409], 1)])
+def test_a_conflict_is_retried_only_after_an_attempt_in_doubt(statuses, exit_status):
+    shop = Shop(lambda _: statuses[len(shop.requests) - 1])
+    assert ignareo(*shop.job("a", *KEYED)).returncode == exit_status
+    assert (len(shop.requests), keys(shop)) == (len(statuses), 1)
+
+
+def test_a_conflict_after_a_crash_is_retried():
+    shop = Shop(lambda _: 409 if len(shop.requests) < 4 else 201, allowed=0)
+    command = shop.job("a", *KEYED, "--attempts", 2)
+    shop.cut(command, 1)
+    assert (ignareo(*command).returncode, len(shop.requests)) == (1, 3)
+    ok(*command)
+    assert (len(shop.requests), keys(shop)) == (4, 1)
+
+
+@pytest.mark.parametrize(("statuses", "count"), [([201], 2), ([422], 2), ([404], 2), ([500, 500], 1), ([500, 404], 1)])
+def test_a_resend_gets_a_new_key_only_after_a_definite_response(statuses, count):
+    shop = Shop(lambda _: [*statuses, 201][len(shop.requests) - 1])
+    command = shop.job("a", *KEYED, "--attempts", 2)
+    ignareo(*command)
+    ok(*command, "--resend", "@" + write("ids", "a"))
+    assert keys(shop) == count

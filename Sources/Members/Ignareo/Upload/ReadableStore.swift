@@ -1,3 +1,4 @@
+internal import Digests
 internal import Glibc
 
 /// The files that tasks may upload under one store name. Its methods block.
@@ -22,12 +23,25 @@ package struct ReadableStore: Sendable {
   private static let slash = UInt8(ascii: "/")
   /// Opening a named pipe must not wait for its writer.
   private static let fileFlags = O_RDONLY | O_NONBLOCK | O_NOCTTY
+  /// Hashing a larger file would delay its upload noticeably.
+  private static let hashedBytes = 256 << 20
 
   private let grants: [Grant]
 
   package init(_ grants: [Grant]) { self.grants = grants }
 
   package func check(_ path: String) throws(Unreadable) { _ = try open(path) }
+
+  /// Changes when the file's content does. Jobs store it, so its form is fixed.
+  package func version(of path: String) throws -> String {
+    let (file, digest) = (try open(path), Digest())
+    let status = try file.status()
+    guard status.st_size <= Self.hashedBytes else {
+      return "\(status.st_size) \(status.st_mtim.tv_sec).\(status.st_mtim.tv_nsec)"
+    }
+    try file.hash(0..<status.st_size, into: digest)
+    return digest.finish()
+  }
 
   func open(_ path: String) throws(Unreadable) -> OpenFile {
     guard !path.isEmpty, !path.utf8.contains(0), path.utf8.count < PATH_MAX else {

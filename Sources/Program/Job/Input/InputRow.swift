@@ -1,5 +1,6 @@
 import Fetch
 import Messages
+import Tables
 
 /// One row of the current input, as far as a rerun compares it.
 struct InputRow: Sendable {
@@ -7,6 +8,11 @@ struct InputRow: Sendable {
   var id = Digest()
   var content: Digest
   var request: Digest
+  /// Of the files that it uploads; zero if there are none, or one cannot be read here.
+  var files = Digest()
+  var normalized = NormalizedRow()
+  /// Its id is a number such as `1.1`, for which trailing zeros matter.
+  var hasFractionalID = false
   var echo: UInt32 = 0
   var shown = FetchPlan.Wants()
   var fetched = FetchPlan.Wants()

@@ -1,9 +1,10 @@
 import Clockwork
-import Fetch
+package import Fetch
 import Flow
 import HTTP
 package import JSON
 import Messages
+package import Tables
 
 /// All tasks of a job, read before any is sent: what to do with one depends on the others.
 package struct JobInput: Sendable {
@@ -36,6 +37,9 @@ package struct JobInput: Sendable {
   package private(set) var duplicates = 0
   /// Nil if no task sets one.
   package private(set) var longestTimeout: Duration?
+  package private(set) var hasUploads = false
+  /// Of the rows' file.
+  package var dateOrder = DateOrder()
 
   private let defaults: JobDefaults
   private var parts: TaskParts
@@ -55,6 +59,8 @@ package struct JobInput: Sendable {
 
   var settings: JobSettings { JobSettings(values: sharedParts) }
 
+  var attempts: Int { sharedParts[.attempts]?["attempts"]?.int ?? JobDescription.defaultAttempts }
+
   /// Equal for two runs that would submit the same tasks, but for their limit.
   var fingerprint: Digest {
     let flags = "\(job.first ?? -1) \(job.sendsOnlyNew) \(job.idempotencyHeader ?? "") \(job.start?.text ?? "")"
@@ -62,7 +68,7 @@ package struct JobInput: Sendable {
   }
 
   /// - Parameter content: the digest of its row's cells; nil in a file of tasks.
-  package mutating func add(_ json: JSONValue, content: UInt64?) throws(JobError) {
+  package mutating func add(_ json: JSONValue, content: UInt64?, normalized: NormalizedRow? = nil) throws(JobError) {
     let task = TaskOutline(json)
     // The coordinator would drop it too, and then results would not match the rows by index.
     if let once = task.once, !onceKeys.insert(OnceKey(once.utf8)).inserted { return duplicates += 1 }
@@ -89,7 +95,24 @@ package struct JobInput: Sendable {
     var row = try identify(task, content: content)
     (row.shown, row.fetched, row.hasSideEffects) = (wants.shown, wants.fetched, task.hasSideEffects || isKeyed)
     everything = everything.appending(Digest(bits: UInt64(wants.fetched.rawValue)))
+    if let normalized { row.normalized = normalized }
+    hasUploads = hasUploads || task.mayUpload && !task.uploads.isEmpty
     rows.append(row)
+  }
+
+  /// Makes the content of uploaded files a part of their rows' requests. Call it after the last task.
+  package mutating func digestUploads(version: (StoredFile) async throws -> String?) async throws {
+    guard hasUploads else { return }
+    let reader = LineFile.Reader(lines)
+    for position in rows.indices {
+      guard let line = try reader.nextLine() else { return }
+      var digest: Digest? = Digest()
+      for file in TaskOutline(JSONValue(trusted: line)).uploads {
+        digest = try await version(file).flatMap { digest?.appending(Digest($0)) }
+      }
+      rows[position].files = digest ?? Digest()
+      everything = everything.appending(rows[position].files)
+    }
   }
 
   private mutating func checkUpload(of path: String, _ args: JSONValue) throws(JobError) {
@@ -122,6 +145,7 @@ package struct JobInput: Sendable {
     if let column = job.idColumn {
       if let id = task.id, id.bytes.count > 2 {
         row.id = Digest(id.string ?? id.text)
+        row.hasFractionalID = task.isWrite && NumberSpelling(id.bytes.dropFirst().dropLast())?.hasFraction == true
       } else if !task.isStandIn {
         throw .refusal("row \(count) has no \(column); --id-column needs a value in every row")
       }

@@ -41,6 +41,12 @@ struct TaskOutline {
   var isWrite: Bool { hasSideEffects || !isRead || hasWritingStep }
   /// Without a `timeout`, only an idle connection ends such a transfer.
   var transfersFile: Bool { uploadedPath != nil || hasFiles || choosesValue && args?["save"] != nil }
+  var mayUpload: Bool { uploadedPath != nil || hasFiles || hasWritingStep }
+  /// The stored files that it sends. None for a flow that saves files, because it may replace them itself.
+  var uploads: [StoredFile] {
+    let requests = kind == .flow ? FlowOutline(args).requests : args.map { [$0] } ?? []
+    return kind == .flow && requests.contains { $0["save"] != nil } ? [] : requests.flatMap(StoredFile.all)
+  }
   /// It stands in for an invalid row.
   var isStandIn: Bool { kind == nil && type.isString("fail") }
 

@@ -1,3 +1,4 @@
+import Fetch
 import JSON
 import Messages
 
@@ -35,6 +36,16 @@ struct RefusalText {
         --only-new sends the rows whose request is new, and so sends an edited row again. To tell edits from new rows, \
         undo the change and run once with --id-column NAME
         """)
+    case .ambiguous(let number, let position):
+      let zeros = input.job.idColumn == nil ? " (with --id-column NAME, other columns may lose trailing zeros)" : ""
+      return .refusal(
+        """
+        row \(position + 1) may be another spelling of a row that was sent and has left the input, but the match is \
+        ambiguous (as with 1.1 and 1.10, or 03/04), so nothing was sent.
+        \(try difference(number, position))
+        If it is the same row, write its cells as they were\(zeros). \
+        If it is new, keep the old row in the input for one run
+        """)
     case .hasAddedTasks(let position):
       return .refusal("--resend: row \(position + 1) has added tasks, which would run again; use another --output")
     case .lostFirstPage(let count):
@@ -51,6 +62,9 @@ struct RefusalText {
     var parts = TaskParts(input.job)
     let task = TaskOutline(try input.task(at: position))
     let (new, stored) = (parts.object(.request, of: task), ledger.rows[number])
+    if stored.request == input.rows[position].request, !stored.hasFiles(of: input.rows[position]) {
+      return "  row \(position + 1): \(task.uploads.map(\.path).joined(separator: " or ")) has changed"
+    }
     guard let old = stored.describedRequest(in: results) else {
       return "  row \(position + 1) is now \(Self.excerpt(Self.redacted(new).text, from: 0))"
     }

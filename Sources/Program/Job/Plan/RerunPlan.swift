@@ -1,6 +1,7 @@
 import Clockwork
 import Fetch
 import Messages
+import Tables
 
 /// Compares a job's stored rows with its input, and decides what to send. It does no I/O.
 struct RerunPlan {
@@ -9,6 +10,8 @@ struct RerunPlan {
     case changed(number: Int, position: Int, count: Int)
     /// Rows that may have taken effect vanished, and others appeared.
     case edited(number: Int, position: Int, count: Int)
+    /// A new row may be another spelling of one that vanished.
+    case ambiguous(number: Int, position: Int)
     /// Resending it would repeat the tasks that it added.
     case hasAddedTasks(position: Int)
     /// Rows whose later pages the job has are no longer in the input.
@@ -82,13 +85,14 @@ struct RerunPlan {
       // The added tasks of the old rows would end up in the new output.
       if hasGrown, input.target != old.target || !input.job.sendsOnlyNew { throw .anotherJob }
     }
+    if let (number, position) = matching.ambiguity { throw .ambiguous(number: number, position: position) }
     var changed: (number: Int, position: Int, count: Int)?
     for (position, row) in input.rows.enumerated() {
       guard let number = matching[position] else { continue }
       if hasGrown, row.isChosen, row.mayAddTasks, rows[number].outcome == .ok {
         throw .hasAddedTasks(position: position)
       }
-      guard conflicts(rows[number], row) else { continue }
+      guard conflicts(rows[number], row, at: position) else { continue }
       changed = (changed?.number ?? number, changed?.position ?? position, (changed?.count ?? 0) + 1)
     }
     if let changed, !input.job.sendsOnlyNew {
@@ -106,9 +110,9 @@ struct RerunPlan {
     if let number = vanished.first { throw .edited(number: number, position: position, count: vanished.count) }
   }
 
-  private func conflicts(_ stored: StoredRow, _ row: InputRow) -> Bool {
-    stored.request != row.request && (stored.outcome == .ok || stored.flags[.mayHaveActed])
-      && !isExplicitlyResent(stored, isChosen: row.isChosen)
+  private func conflicts(_ stored: StoredRow, _ row: InputRow, at position: Int) -> Bool {
+    let isSame = (stored.request == row.request || matching.respelled.contains(position)) && stored.hasFiles(of: row)
+    return !isSame && stored.isBoundToRequest && !isExplicitlyResent(stored, isChosen: row.isChosen)
   }
 
   // MARK: Choosing
@@ -130,7 +134,7 @@ struct RerunPlan {
     case .failed where hasNewRemedies && isRead && !stored.flags[.sideEffects]: true
     case .denied where hasNewCredentials: true
     case .failed, .denied, .invalid: resend.safeFailures || input.job.sendsOnlyNew && !stored.flags[.sideEffects]
-    case .failedAfterSending: resend.safeFailures && hasLiveKey(stored)
+    case .failedAfterSending: (resend.safeFailures || stored.key == .inProgress) && hasLiveKey(stored)
     case .unknown: hasLiveKey(stored)
     }
   }
@@ -209,17 +213,24 @@ struct RerunPlan {
     }
     (stored.content, stored.echo, stored.position) = (row.content, row.echo, Int32(position))
     if row.id != Digest() { (stored.id, stored.idColumn) = (row.id, idColumn) }
-    if stored.request == row.request, !isExplicitlyResent(stored, isChosen: row.isChosen) {
-      waive(row.waived, for: &stored, number, &summary)
+    stored.normalized = row.normalized.resolved(by: input.dateOrder)
+    if stored.files == Digest() { stored.files = row.files }
+    let isExplicit = isExplicitlyResent(stored, isChosen: row.isChosen)
+    if matching.respelled.contains(position), stored.isBoundToRequest, !isExplicit {
+      summary.respelled += 1
+      // The idempotency key derives from the request, so the provider would not recognize a retry.
+      if stored.request != row.request { (stored.request, stored.flags[.keyed]) = (row.request, false) }
     }
-    if conflicts(stored, row) {
+    if stored.hasRequest(of: row), !isExplicit { waive(row.waived, for: &stored, number, &summary) }
+    if conflicts(stored, row, at: position) {
       stored.flags[.queued] = false
       summary.changed += 1
     } else if stored.outcome != .pending, position < input.job.first ?? .max,
-      stored.request != row.request || isExplicitlyResent(stored, isChosen: row.isChosen)
-        || isSafelyResent(stored, number, isRead: row.isRead) || lacksColumns(stored, row)
+      !stored.hasRequest(of: row) || isExplicit || isSafelyResent(stored, number, isRead: row.isRead)
+        || lacksColumns(stored, row)
     {
       stored.flags[.queued] = true
+      if isExplicit, !continuesResend { stored.replaceSpentKey() }
     }
   }
 

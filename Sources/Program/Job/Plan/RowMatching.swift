@@ -1,3 +1,5 @@
+import Tables
+
 /// Pairs the rows of an input with the rows that a job remembers.
 struct RowMatching {
   /// By position, the stored row's number.
@@ -5,6 +7,9 @@ struct RowMatching {
   private var isTaken: [Bool]
   /// Rows that may have taken effect, and whose cells have changed.
   private(set) var matchedByRequest = 0
+  /// The positions of rows that differ from their stored rows only in spelling.
+  private(set) var respelled: Set<Int> = []
+  private(set) var ambiguity: Respelling.Pair?
 
   /// - Parameter idColumn: the current one, as `StoredRow.idColumn` counts.
   init(_ ledger: JobLedger, _ input: JobInput, idColumn: UInt8) {
@@ -20,8 +25,28 @@ struct RowMatching {
         stored: { hasID($0) ? nil : stored[$0].request.appending(Digest(bits: UInt64(stored[$0].echo))) },
         input: { rows[$0].request.appending(Digest(bits: UInt64(rows[$0].echo))) })
     }
-    // What is left differs in cells that the request does not use, or is new. That is the same row if all requests are
-    // the same as before, or if the user asks for what has not succeeded yet.
+    let respelling = Respelling(stored: stored, input: input)
+    for pair in unmatched(stored).map(respelling.pairs) ?? [] {
+      (numbers[pair.position], isTaken[pair.number]) = (Int32(pair.number), true)
+    }
+    matchByRequest(ledger, input, hasID: hasID)
+    ambiguity = unmatched(stored).flatMap(respelling.ambiguity)
+    // No spelling explains another method or origin.
+    guard input.target == ledger.record.target else { return }
+    respelled = Set(
+      rows.indices.filter { position in self[position].map { respelling.isRespelled($0, position) } == true })
+  }
+
+  /// Nil if no stored row is left whose spelling is known.
+  private func unmatched(_ stored: [StoredRow]) -> (numbers: [Int], positions: [Int])? {
+    let free = stored.indices.filter { !isTaken[$0] && stored[$0].normalized.key != 0 }
+    return free.isEmpty ? nil : (free, numbers.indices.filter { numbers[$0] < 0 })
+  }
+
+  /// An unmatched row differs in cells that the request does not use, or is new. It is the same row if all requests are
+  /// the same as before, or if the user asks for what has not succeeded yet.
+  private mutating func matchByRequest(_ ledger: JobLedger, _ input: JobInput, hasID: (Int) -> Bool) {
+    let (stored, rows) = (ledger.rows, input.rows)
     let isUnchanged = input.requests == ledger.record.requests
     guard isUnchanged || input.job.sendsOnlyNew || input.job.resend.safeFailures else { return }
     let candidates = stored.indices.filter { !isTaken[$0] && !hasID($0) && stored[$0].position >= 0 }

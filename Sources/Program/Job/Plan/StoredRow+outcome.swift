@@ -4,14 +4,19 @@ import JSON
 extension StoredRow {
   /// Records a result.
   ///
-  /// - Parameter changed: the request that has this result, if it is not the stored one.
-  mutating func take(_ result: JSONValue, at offset: Int, of changed: Digest? = nil) {
+  /// - Parameters:
+  ///   - changed: the request that has this result, if it is not the stored one.
+  ///   - changedFiles: the same for its files.
+  mutating func take(_ result: JSONValue, at offset: Int, of changed: Digest? = nil, files changedFiles: Digest? = nil)
+  {
     let new = outcome(of: result)
     flags[.queued] = false
+    if flags[.keyed] { key.record(result, new) }
     // A resend without effect leaves things as the earlier result says.
     guard !new.isHarmlessFailure || !flags[.mayHaveActed] else { return }
     (outcome, resultOffset) = (new, offset)
     if let changed { (request, requestOffset) = (changed, Self.absent) }
+    if let changedFiles { files = changedFiles }
     if flags[.sideEffects], !outcome.isHarmlessFailure { flags[.mayHaveActed] = true }
   }
 

@@ -41,7 +41,7 @@ struct RoundBuilder {
       request = BatchRequest(tasks: .copies(from: origin.batch ?? "", body), key: key, inherits: origins.last?.batch)
     } else {
       due.removeAll { ledger.rows[$0].flags[.added] }
-      for number in due { round.changedRequests[number] = prepare(&ledger.rows[number]) }
+      for number in due { prepare(&ledger.rows[number], number, for: &round) }
       try describe(&ledger, in: results)
       request = BatchRequest(tasks: .lines(try lines(of: ledger)), key: key, inherits: origins.last?.batch)
     }
@@ -79,9 +79,9 @@ struct RoundBuilder {
     }
   }
 
-  /// - Returns: the changed request of a row that may have taken effect. It is stored only with its own result.
-  private func prepare(_ stored: inout StoredRow) -> Digest? {
+  private func prepare(_ stored: inout StoredRow, _ number: Int, for round: inout JobRecord.Round) {
     let row = input.rows[Int(stored.position)]
+    if !stored.hasFiles(of: row) { stored.replaceSpentKey() }
     if !stored.flags[.keyed] || !stored.flags[.mayHaveActed] {
       stored.keyedAt = UInt32(clamping: now.milliseconds / 1_000)
     }
@@ -90,10 +90,14 @@ struct RoundBuilder {
     stored.flags[.sideEffects] = row.hasSideEffects || stored.flags[.mayHaveActed]
     stored.flags[.nonRepeatable] = row.isNonRepeatable
     stored.flags[.keyed] = job.idempotencyHeader != nil && row.hasSideEffects
-    if stored.request != row.request, stored.flags[.mayHaveActed] { return row.request }
+    if stored.files != row.files, stored.flags[.mayHaveActed] {
+      round.changedFiles[number] = row.files
+    } else {
+      stored.files = row.files
+    }
+    if stored.request != row.request, stored.flags[.mayHaveActed] { return round.changedRequests[number] = row.request }
     if stored.request != row.request || stored.outcome == .pending { stored.requestOffset = StoredRow.absent }
     stored.request = row.request
-    return nil
   }
 
   private func describe(_ ledger: inout JobLedger, in results: LineFile) throws(JobError) {
@@ -115,8 +119,9 @@ struct RoundBuilder {
   func lines(of ledger: JobLedger) throws(JobError) -> LineFile {
     let (order, record) = (ledger.inputOrder, ledger.record)
     return try lines(startTime: record.startTime, includes: { ledger.rows[order[$0]].flags[.inRound] }) {
+      let generation = ledger.rows[order[$0]].keyGeneration
       // A provider rejects a known key with other parameters, so a corrected row needs a new one.
-      "\(record.id) \(order[$0]) \(input.rows[$0].request.text)"
+      return "\(record.id) \(order[$0]) \(input.rows[$0].request.text)\(generation == 0 ? "" : " \(generation)")"
     }
   }
 

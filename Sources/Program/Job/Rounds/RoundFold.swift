@@ -71,7 +71,7 @@ final class RoundFold {
 
   private func record(_ result: JSONValue, at index: Int) throws(JobError) {
     let (number, offset) = (members[index], results?.byteCount ?? StoredRow.absent)
-    ledger.rows[number].take(result, at: offset, of: round.changedRequests[number])
+    ledger.rows[number].take(result, at: offset, of: round.changedRequests[number], files: round.changedFiles[number])
     try results?.append(result.bytes)
   }
 

@@ -23,6 +23,8 @@ struct JobRecord: Equatable, Sendable {
     /// By row number, the changed requests of rows that may have taken effect. A row keeps its old request as long as
     /// it keeps that request's result.
     var changedRequests: [Int: Digest] = [:]
+    /// The same for the content of their files.
+    var changedFiles: [Int: Digest] = [:]
   }
 
   var id: String
@@ -107,6 +109,9 @@ extension JobRecord.Round {
     json["changed"]?.forEachMember { key, value in
       if let number = Int(key.string) { changedRequests[number] = Digest(json: value) }
     }
+    json["changed_files"]?.forEachMember { key, value in
+      if let number = Int(key.string) { changedFiles[number] = Digest(json: value) }
+    }
   }
 
   fileprivate var json: JSONValue {
@@ -121,6 +126,7 @@ extension JobRecord.Round {
       $0.member("drained", isDrained)
       $0.member("superseded", isSuperseded)
       $0.object("changed") { for (number, request) in changedRequests { $0.member(String(number), request.text) } }
+      $0.object("changed_files") { for (number, files) in changedFiles { $0.member(String(number), files.text) } }
     }
   }
 }

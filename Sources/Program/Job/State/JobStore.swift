@@ -12,9 +12,12 @@ import Loop
 ///
 /// Guarded by: the task that runs the job.
 final class JobStore {
-  private static let format = 2
+  private static let format = 3
+  /// That of commit 6bb1acf2, whose rows are shorter.
+  private static let shortRowFormat = 2
   private static let prefixes = ["job.json", "rows-", "results-", "attempts-", "journal-"]
-  private static let rowBytes = MemoryLayout<StoredRow.Words>.size
+  /// Fits into one piece of a `LineFile`.
+  private static let rowsPerPiece = 2_048
 
   let path: String
   private var generation = 0
@@ -22,7 +25,7 @@ final class JobStore {
   private var resultsNumber = 0
   private var resultsBytes = 0
   private var openResults: LineFile?
-  /// The files that the committed record needs; nil while that is unknown, or has the released format.
+  /// The files that the committed record needs; nil while that is unknown, or has a released format.
   private var needed: [String]?
 
   init(path: String) { self.path = path }
@@ -65,26 +68,33 @@ final class JobStore {
       if released.resultsNumber != nil { openResults = try LineFile(path: resultsPath) }
       return try released.ledger(for: input, results: openResults)
     }
-    guard json["format"]?.int == Self.format, let record = JobRecord(json), let sum = Digest(json: json["checksum"]),
+    let isShort = json["format"]?.int == Self.shortRowFormat
+    guard isShort || json["format"]?.int == Self.format, let record = JobRecord(json),
+      let sum = Digest(json: json["checksum"]),
       let rows = json["rows"]?.integer(as: UInt32.self), let results = json["results"]?.int,
       let bytes = json["results_bytes"]?.int
     else { throw corruption }
     (generation, checksum, resultsNumber, resultsBytes) = (Int(rows), sum, results, bytes)
-    let ledger = JobLedger(record: record, rows: try readRows(spare: input.count))
-    needed = files(of: record)
+    let ledger = JobLedger(record: record, rows: try readRows(areShort: isShort, spare: input.count))
+    needed = isShort ? nil : files(of: record)
     return ledger
   }
 
   /// - Parameter spare: capacity for new rows, which takes no memory until it is used.
-  private func readRows(spare: Int) throws(JobError) -> [StoredRow] {
+  private func readRows(areShort: Bool, spare: Int) throws(JobError) -> [StoredRow] {
     let file = try LineFile(path: rowsPath)
-    let reader = LineFile.Reader(file)
+    let rowBytes = areShort ? MemoryLayout<SIMD8<UInt64>>.size : MemoryLayout<StoredRow.Words>.size
     var (rows, sum) = ([StoredRow](), Digest())
-    rows.reserveCapacity(file.byteCount / Self.rowBytes + spare)
-    while let piece = try reader.nextPiece() {
-      for offset in stride(from: 0, through: piece.count - Self.rowBytes, by: Self.rowBytes) {
-        let words = piece.withUnsafeBytes { $0.loadUnaligned(fromByteOffset: offset, as: StoredRow.Words.self) }
-        guard let row = StoredRow(words) else { throw corruption }
+    rows.reserveCapacity(file.byteCount / rowBytes + spare)
+    for start in stride(from: 0, to: file.byteCount, by: Self.rowsPerPiece * rowBytes) {
+      let piece = try LineFile.Reader(file, bytes: start..<start + Self.rowsPerPiece * rowBytes).nextPiece() ?? []
+      for offset in stride(from: 0, through: piece.count - rowBytes, by: rowBytes) {
+        let row = piece.withUnsafeBytes {
+          areShort
+            ? StoredRow(released: $0.loadUnaligned(fromByteOffset: offset, as: SIMD8<UInt64>.self))
+            : StoredRow($0.loadUnaligned(fromByteOffset: offset, as: StoredRow.Words.self))
+        }
+        guard let row else { throw corruption }
         rows.append(row)
       }
       sum = Self.checksum(of: piece, after: sum)
@@ -105,8 +115,8 @@ final class JobStore {
     (generation, checksum, resultsBytes, needed) = (generation + 1, Digest(), results.byteCount, nil)
     unlink(rowsPath)
     let file = try LineFile(path: rowsPath, length: 0)
-    for start in stride(from: 0, to: ledger.rows.count, by: 4_096) {
-      let piece = ledger.rows[start...].prefix(4_096).map(\.words).withUnsafeBytes { Array($0) }
+    for start in stride(from: 0, to: ledger.rows.count, by: Self.rowsPerPiece) {
+      let piece = ledger.rows[start...].prefix(Self.rowsPerPiece).map(\.words).withUnsafeBytes { Array($0) }
       checksum = Self.checksum(of: piece, after: checksum)
       try file.append(piece: piece)
     }

@@ -1,4 +1,5 @@
 import Fetch
+import Tables
 
 /// What a job remembers of one row, or of one task that a result added. Its number in the ledger never changes.
 struct StoredRow: Equatable, Sendable {
@@ -13,7 +14,7 @@ struct StoredRow: Equatable, Sendable {
   }
 
   struct Flags: OptionSet, Sendable {
-    let rawValue: UInt8
+    let rawValue: UInt16
 
     static var added: Flags { Flags(rawValue: 1) }
     /// To be sent although it has a result.
@@ -41,6 +42,11 @@ struct StoredRow: Equatable, Sendable {
   var id = Digest()
   var content = Digest()
   var request = Digest()
+  /// See `InputRow.files`.
+  var files = Digest()
+  var normalized = NormalizedRow()
+  /// How often its idempotency key was replaced.
+  var keyGeneration: UInt16 = 0
   /// Of lines in the results file.
   var resultOffset = Self.absent
   var requestOffset = Self.absent
@@ -54,41 +60,64 @@ struct StoredRow: Equatable, Sendable {
   /// In Unix seconds, the earliest time at which a provider can have seen its idempotency key.
   var keyedAt: UInt32 = 0
   var outcome = Outcome.pending
+  var key = KeyState.unused
   var flags = Flags()
   var fetched = FetchPlan.Wants()
   /// Which of the record's `idColumns` gave its id, from 1.
   var idColumn: UInt8 = 0
 
   var isInOutput: Bool { position >= 0 || flags[.added] }
+  /// It succeeded or may have taken effect, so only an explicit choice sends another request for it.
+  var isBoundToRequest: Bool { outcome == .ok || flags[.mayHaveActed] }
   var isUnfinished: Bool { isInOutput && (outcome == .pending || flags[.queued]) }
+
+  /// A file whose content is unknown counts as unchanged.
+  func hasFiles(of row: InputRow) -> Bool { files == row.files || files == Digest() || row.files == Digest() }
+
+  func hasRequest(of row: InputRow) -> Bool { request == row.request && hasFiles(of: row) }
+
+  /// For a request that is to be performed again, whose earlier response the provider would otherwise replay.
+  mutating func replaceSpentKey() {
+    guard key == .spent else { return }
+    (keyGeneration, key, flags[.keyed]) = (keyGeneration &+ 1, .unused, false)
+  }
 
   func isDue(first: Int?) -> Bool { isUnfinished && max(0, Int(position)) < first ?? .max }
 }
 
 extension StoredRow {
-  /// The stored form, in little-endian order.
-  typealias Words = SIMD8<UInt64>
+  /// The stored form, in little-endian order. Commit 6bb1acf2 stored only the head.
+  typealias Words = (head: SIMD8<UInt64>, tail: SIMD4<UInt64>)
 
   var words: Words {
     func pair(_ low: UInt32, _ high: UInt32) -> UInt64 { UInt64(low) | UInt64(high) << 32 }
-    let state = UInt32(outcome.rawValue) | UInt32(flags.rawValue) << 8
-    return Words(
+    let state = UInt32(outcome.rawValue) | UInt32(flags.rawValue & 0xff) << 8
+    let head = SIMD8(
       id.bits, content.bits, request.bits, UInt64(resultOffset + 1), UInt64(requestOffset + 1),
       pair(UInt32(bitPattern: position), UInt32(bitPattern: index)), pair(origin, echo),
       pair(keyedAt, state | UInt32(fetched.rawValue) << 16 | UInt32(idColumn) << 24))
+    let keyAndFlags = UInt32(key.rawValue) | UInt32(flags.rawValue & 0xff00) | UInt32(keyGeneration) << 16
+    return (head, SIMD4(files.bits, normalized.key, normalized.details, pair(0, keyAndFlags)))
   }
 
   init?(_ words: Words) {
-    func field<Field: FixedWidthInteger>(_ word: Int, _ bit: Int) -> Field {
-      Field(truncatingIfNeeded: words[word] >> bit)
-    }
-    guard let outcome = Outcome(rawValue: field(7, 32)), let result = Int(exactly: words[3]),
-      let request = Int(exactly: words[4])
+    func field<Field: FixedWidthInteger>(_ word: UInt64, _ bit: Int) -> Field { Field(truncatingIfNeeded: word >> bit) }
+    let (head, tail) = words
+    guard let outcome = Outcome(rawValue: field(head[7], 32)), let result = Int(exactly: head[3]),
+      let request = Int(exactly: head[4]), let key = KeyState(rawValue: field(tail[3], 32))
     else { return nil }
+    let flags = Flags(rawValue: field(head[7], 40) & 0xff | field(tail[3], 32) & 0xff00)
     self.init(
-      id: Digest(bits: words[0]), content: Digest(bits: words[1]), request: Digest(bits: words[2]),
-      resultOffset: result - 1, requestOffset: request - 1, position: field(5, 0), index: field(5, 32),
-      origin: field(6, 0), echo: field(6, 32), keyedAt: field(7, 0), outcome: outcome,
-      flags: Flags(rawValue: field(7, 40)), fetched: FetchPlan.Wants(rawValue: field(7, 48)), idColumn: field(7, 56))
+      id: Digest(bits: head[0]), content: Digest(bits: head[1]), request: Digest(bits: head[2]),
+      files: Digest(bits: tail[0]), normalized: NormalizedRow(key: tail[1], details: tail[2]),
+      keyGeneration: field(tail[3], 48), resultOffset: result - 1, requestOffset: request - 1,
+      position: field(head[5], 0), index: field(head[5], 32), origin: field(head[6], 0), echo: field(head[6], 32),
+      keyedAt: field(head[7], 0), outcome: outcome, key: key, flags: flags,
+      fetched: FetchPlan.Wants(rawValue: field(head[7], 48)), idColumn: field(head[7], 56))
+  }
+
+  init?(released head: SIMD8<UInt64>) {
+    self.init((head, .zero))
+    if flags[.keyed], outcome != .pending { key = outcome != .ok && flags[.mayHaveActed] ? .inDoubt : .spent }
   }
 }

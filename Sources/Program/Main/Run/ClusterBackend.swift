@@ -217,6 +217,10 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     }
   }
 
+  func sleep(for duration: Duration) async throws {
+    try await interruption.allowed { [client] in try await client.loop.sleep(for: duration) }
+  }
+
   func discard(_ id: String, at coordinator: String) async {
     if isAt(coordinator), (try? await client.order("/batches/\(id)", method: "DELETE")) != nil { return }
     Terminal.say("the discarded run is still at \(coordinator); `ignareo cancel \(id)` ends it")

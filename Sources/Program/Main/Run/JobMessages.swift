@@ -10,6 +10,7 @@ struct JobMessages: Sendable {
   let mayGrow: Bool
   /// The job has listings or crawls, and starting over repeats no side effect.
   let rereadsPages: Bool
+  let hasUploads: Bool
 
   private func rows(_ count: Int) -> String { Quantity.counted(count, mayGrow ? "task" : "row") }
 
@@ -58,6 +59,12 @@ struct JobMessages: Sendable {
         + "if they are new, send them with --id-column NAME --resend @FILE"
       warnings.append(("same_request", text))
     }
+    if summary.respelled > 0 {
+      let text =
+        "\(rows(summary.respelled)) changed only in spelling (such as 00101 and 101, or the format of a date), and kept "
+        + "the earlier result; to send such a row again, use --id-column NAME --resend @FILE"
+      warnings.append(("respelled_row", text))
+    }
     return warnings
   }
 
@@ -76,6 +83,9 @@ struct JobMessages: Sendable {
     if summary.changed > 0 {
       let pages = rereadsPages ? ", and its later pages keep the old request; --fresh reads all pages again" : ""
       notes.append("--only-new keeps the old results of \(rows(summary.changed)) whose request has changed\(pages)")
+    }
+    if hasUploads, job.coordinator != nil, summary.kept > 0 {
+      notes.append("files on the nodes are compared only by path; --resend @FILE uploads a changed one again")
     }
     if summary.removed > 0 {
       notes.append("\(rows(summary.removed)) left the input and so the output; a row that returns has its result again")

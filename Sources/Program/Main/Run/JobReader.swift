@@ -25,18 +25,20 @@ struct JobReader {
       if let document = try await made.document() {
         try add(document: document)
       } else {
-        while let piece = try await made.next() { try add(lines: piece, contents: made.rowDigests) }
+        while let piece = try await made.next() { try add(lines: piece, madeBy: made) }
         try made.checkCount()
+        tasks.dateOrder = made.dateOrder
       }
     } else if try Submission.form(of: file.name, head: file.text) == .document {
       try await file.read(on: loop) { $0.count > Submission.documentLimit }
       guard file.text.count <= Submission.documentLimit else { throw Submission.tooLong(input.name) }
       try add(document: file.text)
     } else {
-      while case let piece = try await file.next(on: loop), !piece.isEmpty { try add(lines: piece, contents: []) }
+      while case let piece = try await file.next(on: loop), !piece.isEmpty { try add(lines: piece) }
     }
-    try add(lines: [0x0a], contents: [])
+    try add(lines: [0x0a])
     try finish()
+    if let files = submit.request.files { try await digestUploads(in: files, on: loop) }
   }
 
   private func order(of file: SubmissionFile, _ job: JobDescription, on loop: EventLoop) async throws(Failure)
@@ -72,14 +74,24 @@ struct JobReader {
     do { try tasks.finish() } catch { throw failure(error) }
   }
 
-  /// - Parameter contents: one for each line that was made of a row, and so needs no validation.
-  private mutating func add(lines: [UInt8], contents: [OnceKey]) throws(Failure) {
+  private mutating func digestUploads(in files: ReadableFiles, on loop: EventLoop) async throws(Failure) {
+    var versions = FileVersions(files.stores, on: loop)
+    do { try await tasks.digestUploads { try await versions.version(of: $0) } } catch let error as JobError {
+      throw failure(error)
+    } catch { throw Failure("interrupted; nothing was sent", status: .interrupted) }
+  }
+
+  /// - Parameter maker: has a digest for each line that it made of a row. Such a line needs no validation.
+  private mutating func add(lines: [UInt8], madeBy maker: MadeTasks? = nil) throws(Failure) {
     if Task.isCancelled { throw Failure("interrupted; nothing was sent", status: .interrupted) }
-    var (splitter, contents) = (exchange(&splitter, with: AnswerLines()), contents.makeIterator())
+    var (splitter, contents) = (exchange(&splitter, with: AnswerLines()), (maker?.rowDigests ?? []).makeIterator())
+    var normalized = (maker?.normalizedRows ?? []).makeIterator()
     defer { self.splitter = splitter }
     try splitter.feed(lines) { line throws(Failure) in
       lineNumber += 1
-      if let content = contents.next() { return try add(JSONValue(trusted: line), content: content.hash) }
+      if let content = contents.next() {
+        return try add(JSONValue(trusted: line), content: content.hash, normalized.next())
+      }
       let text = line.dropFirst(lineNumber == 1 && line.starts(with: ResultRows.byteOrderMark) ? 3 : 0)
       guard text.contains(where: { $0 > 0x20 }) else { return }
       guard let task = try? JSONValue.parse(text), task.kind == .object else {
@@ -104,11 +116,13 @@ struct JobReader {
     }
   }
 
-  private mutating func add(_ task: JSONValue, content: UInt64? = nil) throws(Failure) {
+  private mutating func add(_ task: JSONValue, content: UInt64? = nil, _ normalized: NormalizedRow? = nil)
+    throws(Failure)
+  {
     if Secrets.areUsed(in: task.bytes), let args = task["args"] {
       try SecretFlag.check(args.bytes, against: submit.secrets)
     }
-    do { try tasks.add(task, content: content) } catch { throw failure(error) }
+    do { try tasks.add(task, content: content, normalized: normalized) } catch { throw failure(error) }
     guard submit.source.isDryRun else { return }
     try submit.request.checkFiles(ofTask: task)
     guard let fault = TaskCheck.fault(of: task.bytes) else { return }

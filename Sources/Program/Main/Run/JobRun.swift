@@ -19,7 +19,7 @@ struct JobRun: Sendable {
     backend = ClusterBackend(plan, tasks, inputName: inputName, client, interruption)
     messages = JobMessages(
       job: plan.job, output: Table.printable(plan.submit.output.path ?? "-"), mayGrow: tasks.mayGrow,
-      rereadsPages: tasks.hasPages && !tasks.hasSideEffects)
+      rereadsPages: tasks.hasPages && !tasks.hasSideEffects, hasUploads: tasks.hasUploads)
   }
 
   /// - Parameter output: nil for a dry run.

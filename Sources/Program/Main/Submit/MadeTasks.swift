@@ -20,6 +20,8 @@ final class MadeTasks: @unchecked Sendable {
 
   /// Under `digestsRows`, one for each line that `next` has just returned. Empty for a file of tasks.
   var rowDigests: [OnceKey] { maker.rowDigests }
+  var normalizedRows: [NormalizedRow] { maker.normalizedRows }
+  var dateOrder: DateOrder { maker.dateOrder }
 
   private let name: String
   private let file: SubmissionFile

@@ -47,7 +47,7 @@ struct RequestFlags: Sendable {
   /// Why these flags do not suit an input that has only flows; nil if they do.
   let flowConflict: String?
   /// Nil on a cluster.
-  private let files: ReadableFiles?
+  let files: ReadableFiles?
 
   init(_ flags: ScannedFlags, isEmbedded: Bool) throws(UsageError) {
     let (attempts, timeout) = (try flags.integer("attempts", in: 1...1_000), try flags.seconds("timeout"))

@@ -27,6 +27,8 @@ struct Settlement: Sendable {
 
   /// Why the batch whose attempts were just settled has to be paused.
   private var stopReason: String?
+  /// The `ConflictBackoff` of the attempt that is being settled.
+  private var conflictDelay: Duration?
 
   init(seed: UInt64) { random = SplitMix64(seed: seed) }
 
@@ -52,6 +54,7 @@ struct Settlement: Sendable {
         lastMilliseconds = end.startedMilliseconds + end.durationMilliseconds
       }
       if isComplete || end.isCancelled { attempts += 1 }
+      conflictDelay = ConflictBackoff.delay(for: end, of: ledger.batches[batch].tasks[end.index])
       if end.mayHaveActed { ledger.batches[batch].markActed(end.index) }
       let excuse = RequestAttempt(end, of: shard, ledger).flatMap { ledger.outliers.record($0, at: ledger.now) }
       if ledger.batches[batch].tasks[end.index].isHedged, !settleCopy(end, of: shard, &ledger) { continue }
@@ -104,8 +107,8 @@ struct Settlement: Sendable {
     ledger.batches[batch].countAttempt(of: index, end.stepRetries)
     let task = ledger.batches[batch].tasks[index]
     let mayRepeat =
-      (error.isRetryable || error.isExcused) && (task.isRepeatable || !error.mayHaveActed && !task.isOverdue)
-      && !ledger.batches[batch].isCancelled
+      (error.isRetryable || error.isExcused || conflictDelay != nil)
+      && (task.isRepeatable || !error.mayHaveActed && !task.isOverdue) && !ledger.batches[batch].isCancelled
     // While its host is down under an adaptive limit, a task uses no attempts.
     let isOutage = error.isExcused || excuse == .hostOutage
     let isExcused = mayRepeat && (isOutage || excuse == .ejectedNode && ledger.batches[batch].claimRefund(for: index))
@@ -118,7 +121,7 @@ struct Settlement: Sendable {
     reportRetry(index, of: shard, attempt: Int(task.attempts) + 1, end, error.json, &ledger)
     ledger.batches[batch].allowCopy(of: index)
     if error.code == .timeout { ledger.batches[batch].forbidHedging(index) }
-    backOff(index, in: batch, after: error.retryAfter ?? .zero, &ledger)
+    backOff(index, in: batch, after: error.retryAfter ?? conflictDelay ?? .zero, &ledger)
   }
 
   // MARK: Stopping a batch

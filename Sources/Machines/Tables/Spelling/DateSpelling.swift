@@ -1,0 +1,83 @@
+/// A date with an optional time of day, in any of the formats in which spreadsheets save one.
+struct DateSpelling {
+  private static let longestText = 40
+  private static let months = [
+    "january", "february", "march", "april", "may", "june", "july", "august", "september", "october", "november",
+    "december",
+  ].map { Array($0.utf8) }
+
+  /// Zero if the text has none.
+  private(set) var year = 0
+  /// An ambiguous date is read with its day first.
+  private(set) var month: Int
+  private(set) var day: Int
+  private(set) var secondOfDay = 0
+  /// As in `03/04/2026`.
+  private(set) var isAmbiguous = false
+  /// What a date such as `25/04/2026` proves about the other dates of its file.
+  private(set) var order = DateOrder()
+
+  init?(_ text: ArraySlice<UInt8>) {
+    guard text.count <= Self.longestText, text.contains(where: { $0 &- 0x30 < 10 }) else { return nil }
+    var date = text
+    if let colon = text.firstIndex(of: UInt8(ascii: ":")) {
+      guard let gap = text[..<colon].lastIndex(where: " T".utf8.contains), let time = Self.seconds(text[(gap + 1)...])
+      else { return nil }
+      (date, secondOfDay) = (text[..<gap], time)
+    }
+    var parts = date.split(whereSeparator: "-/., ".utf8.contains)
+    let isYearFirst = parts.count == 3 && parts[0].count == 4 && Self.number(parts[0]) != nil
+    if parts.count == 3 {
+      let digits = parts.remove(at: isYearFirst ? 0 : 2)
+      guard let number = Self.number(digits), digits.count % 2 == 0 else { return nil }
+      // The default pivot of Excel and LibreOffice.
+      year = digits.count == 4 ? number : number + (number < 30 ? 2_000 : 1_900)
+    }
+    guard parts.count == 2 else { return nil }
+    switch (Self.number(parts[0]), Self.number(parts[1])) {
+    case (nil, nil): return nil
+    case (let number?, nil): (day, month) = (number, Self.month(named: parts[1]))
+    case (nil, let number?): (day, month) = (number, Self.month(named: parts[0]))
+    case (let first?, let second?):
+      let separator = Unicode.Scalar(date[parts[0].endIndex])
+      guard separator == "/" || year != 0 && (separator == "-" || separator == ".") else { return nil }
+      if !isYearFirst, separator != "." {
+        order = first > 12 ? .dayFirst : second > 12 ? .monthFirst : []
+        isAmbiguous = order.isEmpty
+      }
+      (day, month) = isYearFirst || order == .monthFirst ? (second, first) : (first, second)
+    }
+    guard (1...12).contains(month), (1...31).contains(day) else { return nil }
+  }
+
+  private static func number(_ digits: ArraySlice<UInt8>) -> Int? {
+    guard (1...4).contains(digits.count), digits.allSatisfy({ $0 &- 0x30 < 10 }) else { return nil }
+    return digits.reduce(0) { 10 * $0 + Int($1 - 0x30) }
+  }
+
+  /// Zero for any other word.
+  private static func month(named word: ArraySlice<UInt8>) -> Int {
+    months.firstIndex { word.count >= 3 && $0.starts(with: word.lazy.map { $0 | 0x20 }) }.map { $0 + 1 } ?? 0
+  }
+
+  private static func seconds(_ time: ArraySlice<UInt8>) -> Int? {
+    let half = [" AM", " PM"].firstIndex { time.suffix(3).elementsEqual($0.utf8) }
+    let parts = time.dropLast(half == nil ? 0 : 3).split(separator: UInt8(ascii: ":"))
+    let numbers = parts.compactMap(number)
+    guard numbers.count == parts.count, (2...3).contains(parts.count), numbers.allSatisfy({ $0 < 60 }) else {
+      return nil
+    }
+    let hour = half.map { numbers[0] % 12 + 12 * $0 } ?? numbers[0]
+    return hour * 3_600 + numbers[1] * 60 + (numbers.dropFirst(2).first ?? 0)
+  }
+}
+
+/// The orders of day and month that a file's dates have been seen to use.
+package struct DateOrder: OptionSet, Sendable {
+  package let rawValue: UInt8
+
+  static var dayFirst: DateOrder { DateOrder(rawValue: 1) }
+  static var monthFirst: DateOrder { DateOrder(rawValue: 2) }
+
+  package init(rawValue: UInt8) { self.rawValue = rawValue }
+}

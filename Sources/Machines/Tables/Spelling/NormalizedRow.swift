@@ -1,0 +1,72 @@
+import Messages
+
+/// A digest of a row that survives saving its file in a spreadsheet, which respells numbers, dates and booleans.
+///
+/// Jobs store these digests, so after a change here they would not recognize a respelled row.
+package struct NormalizedRow: Hashable, Sendable {
+  /// Equal for all rows that may be spellings of each other; zero if it was not computed.
+  package private(set) var key: UInt64 = 0
+  /// Which number of each date is its day, under the two readings of ambiguous dates.
+  private var dayFirst: UInt16 = 0
+  private var monthFirst: UInt16 = 0
+  private var trailingZeros: UInt16 = 0
+
+  package init() {}
+
+  /// From its stored form.
+  package init(key: UInt64, details: UInt64) {
+    func field(_ bit: Int) -> UInt16 { UInt16(truncatingIfNeeded: details >> bit) }
+    (self.key, dayFirst, monthFirst, trailingZeros) = (key, field(0), field(16), field(32))
+  }
+
+  package var details: UInt64 { UInt64(dayFirst) | UInt64(monthFirst) << 16 | UInt64(trailingZeros) << 32 }
+
+  /// Settles its ambiguous dates, if its file uses exactly one order.
+  package func resolved(by order: DateOrder) -> NormalizedRow {
+    var row = self
+    if order == .dayFirst { row.monthFirst = dayFirst }
+    if order == .monthFirst { row.dayFirst = monthFirst }
+    return row
+  }
+
+  package var ignoringTrailingZeros: NormalizedRow {
+    var row = self
+    row.trailingZeros = 0
+    return row
+  }
+
+  /// Two rows may be the same if they have one of these in common.
+  package var readings: [NormalizedRow] { [.dayFirst, .monthFirst].map(ignoringTrailingZeros.resolved) }
+
+  /// - Parameters:
+  ///   - seed: identifies the cell's column.
+  ///   - order: learns from the cell.
+  package mutating func add(_ cell: ArraySlice<UInt8>, seed: UInt64, order: inout DateOrder) {
+    var text = cell.allSatisfy { $0 < 0x80 } ? Blank.trimmed(cell) : Self.composed(cell)
+    guard !text.isEmpty else { return }
+    let weight = UInt16(truncatingIfNeeded: seed) | 1
+    if let number = NumberSpelling(text) {
+      text = number.canonical[...]
+      trailingZeros &+= weight &* UInt16(truncatingIfNeeded: number.trailingZeros)
+    } else if let date = DateSpelling(text) {
+      text = ArraySlice(
+        "\0\(date.year) \(min(date.day, date.month)) \(max(date.day, date.month)) \(date.secondOfDay)".utf8)
+      if date.day < date.month { dayFirst &+= weight }
+      if date.isAmbiguous ? date.month < date.day : date.day < date.month { monthFirst &+= weight }
+      order.formUnion(date.order)
+    } else if let word = ["true", "false"].first(where: { $0.utf8.elementsEqual(text.lazy.map { $0 | 0x20 }) }) {
+      text = ArraySlice(word.utf8)
+    }
+    key &+= TaskKey.mix(seed ^ TaskKey(text).hash)
+  }
+
+  /// In NFC, without outer whitespace.
+  private static func composed(_ cell: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    var text = String(decoding: cell, as: UTF8.self).drop(while: \.isWhitespace)
+    while text.last?.isWhitespace == true { text.removeLast() }
+    var bytes: [UInt8] = []
+    // The standard library has no other access to its normalization, and Foundation's would load ICU.
+    String(text)._withNFCCodeUnits { bytes.append($0) }
+    return bytes[...]
+  }
+}

@@ -1,0 +1,24 @@
+/// A decimal number, without the zeros and the plus sign that a spreadsheet drops.
+package struct NumberSpelling {
+  let canonical: [UInt8]
+  package let hasFraction: Bool
+  /// After a fraction's last other digit. They distinguish `1.10` from `1.1` in a version, but not in a price.
+  let trailingZeros: Int
+
+  package init?(_ text: ArraySlice<UInt8>) {
+    let zero = UInt8(ascii: "0")
+    let isNegative = text.first == UInt8(ascii: "-")
+    let whole = text.dropFirst(isNegative || text.first == UInt8(ascii: "+") ? 1 : 0).prefix { $0 &- zero < 10 }
+    let (mark, fraction) = (text[whole.endIndex...].first, text[whole.endIndex...].dropFirst())
+    // A comma before three digits may separate thousands.
+    guard mark == nil || mark == UInt8(ascii: ".") || mark == UInt8(ascii: ",") && fraction.count != 3,
+      whole.count + fraction.count > 0, fraction.allSatisfy({ $0 &- zero < 10 })
+    else { return nil }
+    let significant = fraction.lastIndex { $0 != zero }.map { fraction[...$0] } ?? []
+    var digits = isNegative ? [UInt8(ascii: "-"), zero] : [zero]
+    digits += whole.drop { $0 == zero }
+    digits.append(UInt8(ascii: "."))
+    (canonical, hasFraction) = (digits + significant, !significant.isEmpty)
+    trailingZeros = hasFraction ? fraction.count - significant.count : 0
+  }
+}

@@ -1,0 +1,57 @@
+import Tables
+
+/// Recognizes stored rows in an input that a spreadsheet has saved with other spellings.
+struct Respelling {
+  typealias Pair = (number: Int, position: Int)
+
+  let stored: [StoredRow]
+  let input: JobInput
+
+  /// Pairs unmatched rows that are certainly the same.
+  func pairs(_ numbers: [Int], _ positions: [Int]) -> [Pair] {
+    let vanished = Dictionary(grouping: numbers) { stored[$0].normalized.ignoringTrailingZeros }
+    var candidates: [NormalizedRow: [Int]] = [:]
+    for position in positions {
+      if let form = forms(at: position).first(where: { vanished[$0] != nil }) {
+        candidates[form, default: []].append(position)
+      }
+    }
+    return candidates.flatMap { form, positions -> [Pair] in
+      let numbers = vanished[form] ?? []
+      let (old, new) = (stored[numbers[0]], input.rows[positions[0]])
+      // `01` and `001` were different rows, so either may have become `1`.
+      guard numbers.allSatisfy({ stored[$0].content == old.content }),
+        positions.allSatisfy({ input.rows[$0].content == new.content })
+      else { return [] }
+      // `19.90` is a mere value if another column identifies the row.
+      let zerosMatter = input.job.idColumn == nil || new.hasFractionalID
+      let isExact = [new.normalized, new.normalized.resolved(by: input.dateOrder)].contains(old.normalized)
+      return isExact || !zerosMatter ? zip(numbers, positions).map { ($0, $1) } : []
+    }
+  }
+
+  /// A new row that may be a write which has just vanished.
+  func ambiguity(_ numbers: [Int], _ positions: [Int]) -> Pair? {
+    var vanished: [NormalizedRow: Int] = [:]
+    for number in numbers where stored[number].position >= 0 && stored[number].isBoundToRequest {
+      for reading in stored[number].normalized.readings { vanished[reading] = number }
+    }
+    for position in positions {
+      let readings = input.rows[position].normalized.resolved(by: input.dateOrder).readings
+      if let number = readings.compactMap({ vanished[$0] }).first { return (number, position) }
+    }
+    return nil
+  }
+
+  /// Whether the cells of two matched rows differ, and only in spelling.
+  func isRespelled(_ number: Int, _ position: Int) -> Bool {
+    stored[number].content != input.rows[position].content && stored[number].normalized.key != 0
+      && forms(at: position).contains(stored[number].normalized.ignoringTrailingZeros)
+  }
+
+  /// A row may have been stored before its file revealed the order of day and month.
+  private func forms(at position: Int) -> [NormalizedRow] {
+    let form = input.rows[position].normalized.ignoringTrailingZeros
+    return [form.resolved(by: input.dateOrder), form]
+  }
+}

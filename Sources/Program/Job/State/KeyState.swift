@@ -1,0 +1,25 @@
+import JSON
+
+/// What a provider knows of a row's current idempotency key.
+enum KeyState: UInt8 {
+  case unused
+  /// It has given a definite response, which it would replay.
+  case spent
+  /// A request ended without a definite response.
+  case inDoubt
+  /// It has responded 409 after such a request, which it is probably still processing.
+  case inProgress
+
+  var isUnsettled: Bool { self == .inDoubt || self == .inProgress }
+
+  mutating func record(_ result: JSONValue, _ outcome: StoredRow.Outcome) {
+    guard outcome != .ok else { return self = .spent }
+    // A 401 after a timeout says nothing about the first request.
+    let followsDoubt = isUnsettled || !outcome.isHarmlessFailure && result["attempts"]?.int ?? 0 > 1
+    switch result["error"]?["http"]?["status"]?.int ?? 0 {
+    case 409: if followsDoubt { self = .inProgress }
+    case 400..<500 where !followsDoubt && result["error"]?["retryable"]?.bool != true: self = .spent
+    default: if !outcome.isHarmlessFailure { self = .inDoubt }
+    }
+  }
+}

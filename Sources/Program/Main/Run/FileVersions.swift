@@ -1,0 +1,27 @@
+import Fetch
+import Ignareo
+import Loop
+
+/// Hashes the files that an embedded job uploads, off the event loop.
+struct FileVersions {
+  private static let cachedFiles = 1_024
+
+  private let stores: [String: ReadableStore]
+  private let loop: EventLoop
+  private lazy var thread = try? SideThread("file-versions")
+  /// By store and path. Many rows may attach the same file.
+  private var cache: [[String]: String] = [:]
+
+  init(_ stores: [String: ReadableStore], on loop: EventLoop) { (self.stores, self.loop) = (stores, loop) }
+
+  /// Nil if the file is unreadable, as when it was deleted after its upload.
+  mutating func version(of file: StoredFile) async throws -> String? {
+    try Task.checkCancellation()
+    if let known = cache[[file.store, file.path]] { return known }
+    let read: @Sendable () -> String? = { [stores] in try? stores[file.store]?.version(of: file.path) }
+    let version = if let thread { await thread.run(on: loop, read) } else { read() }
+    if cache.count >= Self.cachedFiles { cache.removeAll() }
+    cache[[file.store, file.path]] = version
+    return version
+  }
+}
