@@ -50,6 +50,8 @@ package struct JobDescription: Sendable {
   /// In lower case, the headers that the template fills from cells.
   package var cellHeaders: Set<String> = []
   package var summaryField: String?
+  /// A `--fail-if` condition that only a batch has the figures for.
+  package var batchCondition: String?
 
   package init() {}
 

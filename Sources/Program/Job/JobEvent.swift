@@ -42,6 +42,8 @@ package struct RerunSummary: Equatable, Sendable {
 package struct JobTotals: Equatable, Sendable {
   package internal(set) var ok = 0
   package internal(set) var failed = 0
+  /// Among the failed ones.
+  package internal(set) var cancelled = 0
   package internal(set) var unknown = 0
   /// Failures that are safe to resend, and that may pass with time or with other credentials.
   package internal(set) var worthRetrying = 0

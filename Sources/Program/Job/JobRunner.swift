@@ -52,7 +52,17 @@ package final class JobRunner {
     do { plan = try RerunPlan(ledger, input, findings, now: WallClock.now) } catch {
       throw try RefusalText(ledger: ledger, input: input, results: store.results()).error(error)
     }
-    return plan.apply(to: &ledger)
+    let summary = plan.apply(to: &ledger)
+    try checkConditions(ledger)
+    return summary
+  }
+
+  private func checkConditions(_ ledger: JobLedger) throws(JobError) {
+    guard let condition = job.batchCondition, ledger.rows.contains(where: { $0.isInOutput && !$0.isUnfinished })
+    else { return }
+    throw .refusal(
+      "--fail-if '\(condition)' cannot be measured for the results of an earlier run, so nothing was sent. Leave that "
+        + "condition out; \(JobError.freshAdvice)")
   }
 
   /// What `run` would do, with the first tasks that it would send.
@@ -118,6 +128,7 @@ package final class JobRunner {
     let resuming = ledger.record.isFinished ? nil : JobEvent.resuming(startedAt: ledger.record.startedAt)
     try await rounds.recover(&ledger, isDryRun: false)
     if try await rounds.canResume(ledger) {
+      try checkConditions(ledger)
       resuming.map(emit)
       return try await rounds.resume(&ledger)
     }

@@ -115,3 +115,13 @@ def test_a_resend_gets_a_new_key_only_after_a_definite_response(statuses, count)
     ignareo(*command)
     ok(*command, "--resend", "@" + write("ids", "a"))
     assert keys(shop) == count
+
+
+@pytest.mark.parametrize(("condition", "status"), [("max>200ms", 1), ("retried>0", 1), ("rate<1000/s", 2)])
+def test_a_failed_condition_does_not_pass_on_stored_results(condition, status):
+    shop = Shop()
+    shop.script = lambda _: asyncio.sleep(0.3 * (len(shop.requests) == 2), 429 if len(shop.requests) == 1 else 200)
+    statuses = [ignareo(*shop.job(rows, "--fail-if", condition)).returncode for rows in ("a", "a", "ab")]
+    assert statuses == [1, status, status]
+    ok(*shop.job("ab", "--fail-if", "p99>1min"))
+    assert shop.counts() == {"a": 2, "b": 1}

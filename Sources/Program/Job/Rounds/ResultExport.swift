@@ -44,6 +44,7 @@ struct ResultExport {
         (outcome, totals.notJSON) = (.failedAfterSending, totals.notJSON + 1)
       }
       count(outcome)
+      if outcome != .ok, result["status"]?.isString("cancelled") == true { totals.cancelled += 1 }
       if outcome == .denied || outcome == .failed && result["error"]?["retryable"]?.bool != false {
         totals.worthRetrying += 1
       }

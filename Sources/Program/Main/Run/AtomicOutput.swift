@@ -19,8 +19,10 @@ final class AtomicOutput: JobOutput {
   private let name: Substring
   /// Those of the results in it.
   private(set) var warnings = WarningCounts()
+  private(set) var figures: ResultFigures?
 
-  init(_ choice: OutputChoice, _ current: OutputFile) {
+  init(_ choice: OutputChoice, _ current: OutputFile, figures: ResultFigures?) {
+    self.figures = figures
     let resolved = realpath(choice.path ?? "", nil)
     defer { free(resolved) }
     let path = resolved.map { String(cString: $0) } ?? choice.path ?? ""
@@ -47,6 +49,7 @@ final class AtomicOutput: JobOutput {
 
   func add(_ result: ArraySlice<UInt8>) {
     writer?.add(result)
+    figures?.add(JSONValue(trusted: result))
     // They are a result's last member.
     guard result.dropLast().last == UInt8(ascii: "]"), let list = JSONValue(trusted: result)["warnings"] else { return }
     warnings.add(TaskWarnings(json: list))

@@ -37,7 +37,8 @@ struct JobRun: Sendable {
         case (nil, _): outcome = .success(try await preview(runner))
         case (let output?, nil): outcome = .success(try await stream(to: output))
         case (let output?, let runner?):
-          outcome = .success(try await run(runner, to: AtomicOutput(plan.submit.output, output)) { warnings })
+          let file = AtomicOutput(plan.submit.output, output, figures: ResultFigures(for: plan.submit.conditions))
+          outcome = .success(try await run(runner, to: file) { warnings })
         }
       } catch let error as JobError { outcome = .failure(Failure(error)) } catch {
         outcome = .failure((error as? BatchRejection)?.cause ?? error)
@@ -102,7 +103,7 @@ struct JobRun: Sendable {
       if tasks.hasPages, tasks.hasSideEffects, totals.failed > 0 || last?.skipped.isEmpty == false {
         Terminal.say("to change --next, --next-while or --max-pages, add --fresh, which sends every request again")
       }
-      return judge(totals, last, warnings: (output.warnings, warnings))
+      return judge(totals, last, output, jobWarnings: warnings)
     }
   }
 
@@ -143,17 +144,18 @@ struct JobRun: Sendable {
       .reduce(batch) { $0.setting($1.0, to: .int($1.1)) }
   }
 
-  /// Counts are the whole job's, and times the last batch's.
-  private func judge(_ totals: JobTotals, _ last: BatchStatus?, warnings: (results: WarningCounts, job: WarningCounts))
+  /// Judges the whole job. `JobRunner` has refused the conditions that only the last batch has figures for.
+  private func judge(_ totals: JobTotals, _ last: BatchStatus?, _ output: AtomicOutput, jobWarnings: WarningCounts)
     -> ExitCode
   {
     var status = last ?? BatchStatus(state: "done")
-    status.cancelled = min(status.cancelled, totals.failed)
+    if last?.total != totals.results { output.figures?.apply(to: &status) }
+    status.cancelled = totals.cancelled
     (status.total, status.ok) = (totals.results, totals.ok)
     // A resend that failed without effect is an error, although its row keeps the earlier result.
     (status.error, status.unknown) = (max(status.error, totals.failed - status.cancelled), totals.unknown)
-    (status.warnings, status.outputWarnings) = warnings
-    return (last == nil ? plan.submit.conditions.onCounts : plan.submit.conditions).judge(status)
+    (status.warnings, status.outputWarnings) = (output.warnings, jobWarnings)
+    return plan.submit.conditions.judge(status)
   }
 
   private static func failure(_ cause: any Error, _ advice: String) -> Failure {
@@ -163,13 +165,4 @@ struct JobRun: Sendable {
 
 extension BatchStatus {
   fileprivate init(state: String) { self.state = state }
-}
-
-extension FailConditions {
-  private init(all: [FailCondition]) { self.all = all }
-
-  /// A run that sent nothing has no times to compare.
-  fileprivate var onCounts: FailConditions {
-    FailConditions(all: all.filter { $0.unit == .tasks || $0.unit == .percent })
-  }
 }

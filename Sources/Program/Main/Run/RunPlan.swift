@@ -32,6 +32,7 @@ struct RunPlan: Sendable {
     (job.columns, job.isTable, job.summaryField) = (
       submit.output.columns, submit.output.format != .lines, submit.summaryBy
     )
+    job.batchCondition = submit.conditions.all.first { !ResultFigures.covers($0.measure) }?.text
     job.splitsResponses = flags.has("rows")
     for task in [submit.source.order.template?.value, submit.request.overrides] {
       task?["args"]?["headers"]?.forEachMember { name, value in
