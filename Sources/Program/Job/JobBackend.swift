@@ -6,8 +6,10 @@ package protocol JobBackend {
   func isAt(_ coordinator: String?) -> Bool
   /// Idempotent. An embedded backend sends nothing before `follow`, `drain` or `cancel`.
   func open(journal: String) async throws
+  var hasOpenJournal: Bool { get }
   /// Makes an embedded node append its attempts to this file, if it exists.
   func logAttempts(to path: String)
+  func isReachable() async -> Bool
   func lookUp(key: String) async throws -> KeyLookup
   /// - Returns: the batch's id.
   /// - Throws: `BatchRejection` if the submission was not accepted.
@@ -16,7 +18,8 @@ package protocol JobBackend {
   func state(of batch: String) async throws -> BatchState
   /// Unpauses it with the current secrets.
   func resume(_ batch: String, isRetry: Bool, changesLimit: Bool) async throws
-  func follow(_ batch: String) async throws -> BatchEnding
+  /// - Parameter received: gets the results as they arrive.
+  func follow(_ batch: String, copyingTo received: ReceivedResults?) async throws -> BatchEnding
   /// Pauses it, and waits for the tasks in flight.
   func drain(_ batch: String) async throws
   /// Returns once it has ended.

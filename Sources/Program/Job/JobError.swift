@@ -22,3 +22,13 @@ package struct JobError: Error, Equatable, CustomStringConvertible {
   /// Advice must say when it repeats side effects.
   package static let freshAdvice = "--fresh forgets what was sent, and sends every row again"
 }
+
+/// The coordinator lacks the open round's batch, which alone has the tasks that results have added.
+struct LostTasks: Error, CustomStringConvertible {
+  let batch: String
+
+  var description: String {
+    "the batch \(batch), which has this job's tasks, no longer exists. The job continues if the coordinator's data is "
+      + "restored; \(JobError.freshAdvice)"
+  }
+}

@@ -3,8 +3,10 @@ package import Messages
 /// What a job tells its user while it runs.
 package enum JobEvent: Sendable {
   case resuming(startedAt: String)
-  /// See `TraversalChange`.
-  case rereadingPages
+  case startingOver(Restart)
+  /// The coordinator lacks the last run's batch. The counts are of its rows without a result.
+  case batchMissing(unknown: Int, rerun: Int)
+  case batchFound(String, rows: Int)
   /// Only for a job that has run before.
   case planned(RerunSummary)
   /// `--only-new` cannot know which rows the existing output covers.

@@ -19,7 +19,6 @@ package final class JobRunner {
   private let store: JobStore
   private let backend: any JobBackend
   private let emit: (JobEvent) -> Void
-  private var rereadsPages = false
 
   /// Nil for a job without a state directory.
   package init?(_ input: JobInput, on backend: any JobBackend, emit: @escaping (JobEvent) -> Void) {
@@ -29,7 +28,6 @@ package final class JobRunner {
 
   private var job: JobDescription { input.job }
   private var rounds: JobRounds { JobRounds(input: input, store: store, backend: backend, emit: emit) }
-  private var mayStartFromNothing: Bool { job.resend.isEmpty || rereadsPages }
 
   private static func newLedger() -> JobLedger {
     JobLedger(record: JobRecord(id: JobRounds.uniqueID(), startedAt: WallClock.now.rfc3339))
@@ -41,15 +39,15 @@ package final class JobRunner {
       !RerunPlan.startsOver(ledger, job) || RerunPlan.onlyWaivesWrites(ledger, input)
     else { return nil }
     try ReleasedIdentity.adopt(&ledger, by: &input, results: store.results)
-    rereadsPages = try TraversalChange.restarts(ledger, input, results: store.results)
-    if rereadsPages { emit(.rereadingPages) }
-    return rereadsPages ? nil : ledger
+    return ledger.rows.isEmpty ? nil : ledger
   }
 
-  private func plan(_ ledger: inout JobLedger) throws(JobError) -> RerunSummary {
+  /// - Throws: a refusal, or `Restart`.
+  private func plan(_ ledger: inout JobLedger) throws -> RerunSummary {
     let findings = try RerunPlan.Findings(ledger, input, results: store.results)
     let plan: RerunPlan
     do { plan = try RerunPlan(ledger, input, findings, now: WallClock.now) } catch {
+      if try Restart.resolves(error, ledger, input, results: store.results()) { throw Restart.urlChanged }
       throw try RefusalText(ledger: ledger, input: input, results: store.results()).error(error)
     }
     let summary = plan.apply(to: &ledger)
@@ -68,10 +66,20 @@ package final class JobRunner {
   /// What `run` would do, with the first tasks that it would send.
   package func preview(tasks count: Int) async throws -> (RerunSummary, [JSONValue]) {
     var ledger = try storedLedger() ?? Self.newLedger()
-    guard ledger.record.roundCount > 0 || mayStartFromNothing else { return (RerunSummary(), []) }
-    try await rounds.recover(&ledger, isDryRun: true)
-    try await rounds.fold(into: &ledger, storesResults: false)
-    let summary = try plan(&ledger)
+    guard !ledger.rows.isEmpty || job.resend.isEmpty else { return (RerunSummary(), []) }
+    var summary: RerunSummary
+    do {
+      try checkTraversal(ledger)
+      try await rounds.recover(&ledger, isDryRun: true)
+      try await rounds.fold(into: &ledger, storesResults: false)
+      try await reconcile(&ledger, isDryRun: true)
+      summary = try plan(&ledger)
+      try await rounds.checkOrigins(of: ledger)
+    } catch let restart as Restart {
+      emit(.startingOver(restart))
+      ledger = Self.newLedger()
+      summary = try plan(&ledger)
+    }
     let due = ledger.inputOrder.filter { ledger.rows[$0].isDue(first: job.first) }
     return (summary, try due.prefix(count).map { try input.task(at: Int(ledger.rows[$0].position)) })
   }
@@ -79,12 +87,15 @@ package final class JobRunner {
   package func run(to output: any JobOutput) async throws -> Ending {
     var ledger = try storedLedger() ?? Self.newLedger()
     if !ledger.rows.isEmpty {
-      try await continueJob(&ledger)
-    } else if mayStartFromNothing {
+      do { try await continueJob(&ledger) } catch let restart as Restart {
+        try await startOver(&ledger, because: restart, output)
+      } catch let lost as LostTasks {
+        guard let partial = try rounds.salvage(ledger) else { throw JobError(lost.description) }
+        return .suspended(try export(partial, committed: &ledger, to: output), cause: lost)
+      }
+    } else if job.resend.isEmpty {
       if job.sendsOnlyNew, !job.isFresh, !output.isEmpty, store.readableRecord() == nil { emit(.outputWithoutState) }
-      ledger.record.isOutputComplete = await discardState() || output.isEmpty
-      if !ledger.record.isOutputComplete { try store.commit(ledger) }
-      _ = try plan(&ledger)
+      try await begin(&ledger, output)
     } else {
       guard output.isEmpty || !job.resend.ids.isEmpty || store.readableRecord() != nil else { return .nothingToResend }
       throw JobError.refusal("no earlier run is recorded for this output, so there is nothing to send again")
@@ -112,18 +123,47 @@ package final class JobRunner {
     !ledger.hasSideEffects && !input.hasWrites && !ledger.record.keepsResults && job.first == nil
   }
 
-  /// - Returns: whether the last run's output was complete, as it is if that run left no state.
-  private func discardState() async -> Bool {
+  private func checkTraversal(_ ledger: JobLedger) throws {
+    if try TraversalChange.restarts(ledger, input, results: store.results) { throw Restart.traversalChanged }
+  }
+
+  private func startOver(_ ledger: inout JobLedger, because restart: Restart, _ output: any JobOutput) async throws {
+    emit(.startingOver(restart))
+    let old = exchange(&ledger, with: Self.newLedger()).record
+    guard backend.hasOpenJournal else { return try await begin(&ledger, output) }
+    if let batch = old.round?.batch, try await backend.exists(batch), try await !backend.state(of: batch).hasEnded {
+      try await backend.cancel(batch)
+    }
+    ledger.record.journal = old.journal
+    try await begin(&ledger, output)
+  }
+
+  /// Replaces any stored job with this new one.
+  private func begin(_ ledger: inout JobLedger, _ output: any JobOutput) async throws {
     let old = store.readableRecord()
     if let batch = old?.round?.batch, let coordinator = old?.coordinator {
       await backend.discard(batch, at: coordinator)
     }
     store.forget()
-    store.prune()
-    return old?.isOutputComplete ?? true
+    store.prune(sparing: backend.hasOpenJournal ? store.journal(of: ledger.record) : nil)
+    // A run that left no state wrote a complete output.
+    ledger.record.isOutputComplete = old?.isOutputComplete != false || output.isEmpty
+    if !ledger.record.isOutputComplete { try store.commit(ledger) }
+    _ = try plan(&ledger)
+  }
+
+  /// Without its coordinator, a job can still write its stored results.
+  private func reconcile(_ ledger: inout JobLedger, isDryRun: Bool = false) async throws {
+    guard ledger.record.round == nil, !ledger.record.batches.isEmpty, job.coordinator != nil,
+      await backend.isReachable()
+    else { return }
+    try await Reconciliation(backend: backend, results: isDryRun ? nil : try store.results(), emit: emit).update(
+      &ledger)
+    if !isDryRun { try store.commit(ledger) }
   }
 
   private func continueJob(_ ledger: inout JobLedger) async throws {
+    try checkTraversal(ledger)
     store.prune()
     let resuming = ledger.record.isFinished ? nil : JobEvent.resuming(startedAt: ledger.record.startedAt)
     try await rounds.recover(&ledger, isDryRun: false)
@@ -139,7 +179,9 @@ package final class JobRunner {
       _ = try plan(&trial)
     }
     try await rounds.supersede(&ledger)
+    try await reconcile(&ledger)
     let summary = try plan(&ledger)
+    try await rounds.checkOrigins(of: ledger)
     resuming.map(emit)
     emit(.planned(summary))
   }
@@ -149,7 +191,7 @@ package final class JobRunner {
     guard let batch = ledger.record.round?.batch else {
       preconditionFailure("a round is followed before its submission")
     }
-    switch try await backend.follow(batch) {
+    switch try await backend.follow(batch, copyingTo: rounds.receivedResults(of: ledger.record)) {
     case .detached: return .detached
     case .suspended(let cause, let isDrained):
       do {
@@ -173,6 +215,7 @@ package final class JobRunner {
     }
     try await rounds.fold(into: &ledger, storesResults: true)
     try store.commit(ledger)
+    try await reconcile(&ledger)
     return nil
   }
 

@@ -32,16 +32,19 @@ struct JobRounds {
   // MARK: An earlier run's round
 
   /// Finds the batch of a run that ended while it submitted, or closes its round if there is none.
+  ///
+  /// - Throws: `Restart` or `LostTasks` if a batch with added tasks is missing.
   func recover(_ ledger: inout JobLedger, isDryRun: Bool) async throws {
     guard let round = ledger.record.round else { return }
     try await openBackend(for: ledger.record)
     if let batch = round.batch {
-      guard job.coordinator != nil, !input.mayGrow, try await !backend.exists(batch) else { return }
-      return try foldDeleted(round, into: &ledger, isDryRun: isDryRun)
+      guard job.coordinator != nil || !input.hasWrites, try await !backend.exists(batch) else { return }
+      if input.mayGrow { throw Restart.isHarmless(ledger, input) ? Restart.batchMissing : LostTasks(batch: batch) }
+      return try foldMissing(round, into: &ledger, isDryRun: isDryRun)
     }
     switch try await backend.lookUp(key: round.key) {
     case .unused where job.coordinator != nil && Self.mayBeForgotten(round):
-      try foldDeleted(round, into: &ledger, isDryRun: isDryRun)
+      try foldMissing(round, into: &ledger, isDryRun: isDryRun)
     case .unused: ledger.closeRound()
     case .batch(let id): ledger.record.round?.batch = id
     case .unsupported:
@@ -65,12 +68,45 @@ struct JobRounds {
     UUIDv7(round.key.suffix(36)).map { $0.time.duration(to: WallClock.now) > keyTrust } ?? false
   }
 
-  /// Retention has deleted the round's results, but those of earlier rounds are here.
-  private func foldDeleted(_ round: JobRecord.Round, into ledger: inout JobLedger, isDryRun: Bool) throws {
+  private func foldMissing(_ round: JobRecord.Round, into ledger: inout JobLedger, isDryRun: Bool) throws {
     if !isDryRun { try store.commitRecord(of: ledger) }
-    let fold = RoundFold(
-      ledger, round, results: isDryRun ? nil : try store.results(), attemptLog: store.attempts(of: ledger.record))
-    ledger = try fold.finish(BatchState(submitted: 0, added: 0, ok: 0, hasEnded: true))
+    let received = try ReceivedResults(at: store.received(of: ledger.record), creates: false)
+    // An older release wrote the results of a stopped round only to the output, so a copy of that has to stay.
+    if received == nil, input.hasWrites { ledger.record.isOutputComplete = true }
+    let members = ledger.members
+    ledger = try RoundFold(ledger, round, results: isDryRun ? nil : try store.results(), received: received)
+      .finishMissing()
+    emit(
+      .batchMissing(
+        unknown: members.count { ledger.rows[$0].flags[.awaitsBatch] },
+        rerun: members.count { ledger.rows[$0].isUnfinished }))
+  }
+
+  /// The ledger with the results that were received from a missing batch; nil if the output may have more.
+  func salvage(_ ledger: JobLedger) throws(JobError) -> JobLedger? {
+    guard let round = ledger.record.round, round.fingerprint == input.fingerprint,
+      let received = try ReceivedResults(at: store.received(of: ledger.record), creates: false)
+    else { return nil }
+    return try RoundFold(ledger, round, results: store.results(), received: received)
+      .finish(BatchState(submitted: 0, added: 0, ok: 0, hasEnded: false))
+  }
+
+  /// Nil for reads, which can be repeated, and for an embedded run, whose journal is a part of the job's state.
+  func receivedResults(of record: JobRecord) throws(JobError) -> ReceivedResults? {
+    try ReceivedResults(at: store.received(of: record), creates: job.coordinator != nil && input.hasWrites)
+  }
+
+  /// - Throws: `Restart` if the next round needs added tasks that the coordinator has deleted.
+  func checkOrigins(of ledger: JobLedger) async throws {
+    let origins = ledger.record.origins
+    guard !origins.isEmpty, job.coordinator != nil, Restart.isHarmless(ledger, input) else { return }
+    let due = ledger.rows.lazy.filter { $0.isDue(first: job.first) }
+    guard !due.isEmpty else { return }
+    try await openBackend(for: ledger.record)
+    let needed = Set(due.filter { $0.flags[.added] }.map { Int($0.origin) }).union([origins.count - 1])
+    for (number, origin) in origins.enumerated() where needed.contains(number) {
+      if let batch = origin.batch, try await !backend.exists(batch) { throw Restart.batchMissing }
+    }
   }
 
   private static func isRetry(_ ledger: JobLedger) -> Bool {
@@ -172,10 +208,19 @@ struct JobRounds {
       throw JobError("the batch \(batch) does not have this job's tasks; \(JobError.freshAdvice)")
     }
     let (record, results) = (ledger.record, storesResults ? try store.results() : nil)
+    let received =
+      storesResults
+      ? try receivedResults(of: record) : try ReceivedResults(at: store.received(of: record), creates: false)
     let fold = RoundFold(
-      exchange(&ledger, with: JobLedger(record: record)), round, results: results,
+      exchange(&ledger, with: JobLedger(record: record)), round, results: results, received: received,
       attemptLog: store.attempts(of: record))
-    try await backend.readResults(of: batch, fold.take)
+    // The ledger is committed only once the batch has ended.
+    let copy = storesResults && !state.hasEnded ? received : nil
+    try await backend.readResults(of: batch) { line in
+      try fold.take(line)
+      try copy?.add(line)
+    }
+    try copy?.sync()
     ledger = try fold.finish(state)
   }
 }

@@ -1,43 +1,65 @@
 import Fetch
 import JSON
 
-/// Moves the results of a round's batch into the ledger.
+/// Moves the results of a batch into the ledger.
 ///
 /// Guarded by: the task that runs the job.
 final class RoundFold {
   private var ledger: JobLedger
   private let round: JobRecord.Round
-  /// By index in the batch, row numbers.
+  /// By index in the batch, row numbers; `StoredRow.absent` for a task whose result is not wanted.
   private var members: [Int]
   private var hasResult: [Bool]
   /// What a task that a result added has in common with the tasks before it.
   private var addedRow = StoredRow(flags: .added)
   private let results: LineFile?
-  private let attemptLog: String
-  private lazy var history = AttemptHistory(at: attemptLog, of: round)
+  private let received: ReceivedResults?
+  private let attemptLog: String?
+  private lazy var history = attemptLog.flatMap { AttemptHistory(at: $0, of: round) }
 
-  /// - Parameter results: nil to record only outcomes.
-  init(_ ledger: consuming JobLedger, _ round: JobRecord.Round, results: LineFile?, attemptLog: String) {
-    members = ledger.members
+  /// - Parameters:
+  ///   - members: nil for those of the open round.
+  ///   - results: nil to record only outcomes.
+  init(
+    _ ledger: consuming JobLedger, _ round: JobRecord.Round, members: [Int]? = nil, results: LineFile?,
+    received: ReceivedResults? = nil, attemptLog: String? = nil
+  ) {
+    let members = members ?? ledger.members
     addedRow.flags[.sideEffects] = ledger.hasSideEffects
-    if let first = members.first { addedRow.fetched = ledger.rows[first].fetched }
-    hasResult = members.map { _ in false }
+    if let first = members.first(where: { $0 >= 0 }) { addedRow.fetched = ledger.rows[first].fetched }
+    for number in members where number >= 0 { ledger.rows[number].flags.subtract([.awaitsBatch, .presumedSent]) }
+    (self.members, hasResult, self.received) = (members, members.map { $0 < 0 }, received)
     (self.ledger, self.round, self.results, self.attemptLog) = (ledger, round, results, attemptLog)
   }
 
   func take(_ line: ArraySlice<UInt8>) throws(JobError) {
-    let result = JSONValue(trusted: line)
+    var result = JSONValue(trusted: line)
     guard let index = result["index"]?.integer(as: Int32.self).map(Int.init), index >= 0 else {
       throw JobError("the batch has a result without an index")
     }
     extend(to: index + 1)
-    hasResult[index] = true
+    guard !exchange(&hasResult[index], with: true) else { return }
+    // A coordinator that was restored from a backup knows less than the job does.
+    if let received, result["status"]?.isString("ok") != true { result = try received.result(at: index) ?? result }
     if let result = try corrected(result, at: index) { try record(result, at: index) }
+  }
+
+  /// Closes the round of a batch that the coordinator lacks. A write without a received result becomes `unknown`.
+  func finishMissing() throws(JobError) -> JobLedger {
+    try takeReceived()
+    let lost = members.indices.filter { !hasResult[$0] && ledger.rows[members[$0]].flags[.sideEffects] }
+    for number in lost.map({ members[$0] }) {
+      ledger.rows[number].flags.formUnion(
+        ledger.rows[number].flags[.mayHaveActed] ? .awaitsBatch : [.awaitsBatch, .presumedSent])
+    }
+    if !lost.isEmpty { ledger.record.missing.append(round) }
+    return try finish(BatchState(submitted: 0, added: 0, ok: 0, hasEnded: true))
   }
 
   /// - Parameter batch: as it was before its results were read. The round is closed if it had ended.
   func finish(_ batch: BatchState) throws(JobError) -> JobLedger {
     extend(to: batch.submitted + batch.added)
+    try takeReceived()
     for index in members.indices where !hasResult[index] && ledger.rows[members[index]].flags[.sideEffects] {
       // Without a result in an ended batch, the journal is damaged.
       guard batch.hasEnded || !round.isDrained && history != nil else { break }
@@ -48,17 +70,26 @@ final class RoundFold {
       }
     }
     if batch.hasEnded {
-      for (index, number) in members.enumerated() {
+      for (index, number) in members.enumerated() where number >= 0 {
         (ledger.rows[number].index, ledger.rows[number].origin) = (Int32(index), UInt32(ledger.record.origins.count))
       }
       if ledger.rows.contains(where: { $0.flags[.added] }) {
         ledger.record.origins.append(round)
         ledger.record.origins[ledger.record.origins.count - 1].changedRequests = [:]
       }
+      ledger.track(members.lazy.filter { $0 >= 0 }, in: ledger.record.coordinator == nil ? nil : round.batch)
       ledger.closeRound()
     }
     let empty = JobLedger(record: ledger.record)
     return exchange(&ledger, with: empty)
+  }
+
+  private func takeReceived() throws(JobError) {
+    guard let received else { return }
+    extend(to: received.endIndex)
+    for index in members.indices where !hasResult[index] {
+      if let result = try received.result(at: index) { try take(result.bytes) }
+    }
   }
 
   private func extend(to count: Int) {
@@ -71,6 +102,12 @@ final class RoundFold {
 
   private func record(_ result: JSONValue, at index: Int) throws(JobError) {
     let (number, offset) = (members[index], results?.byteCount ?? StoredRow.absent)
+    var result = result
+    // A resend whose response is lost must not cost the response that the row has.
+    if let results, ledger.rows[number].resultOffset >= 0, result["status"]?.isString("unknown") == true {
+      let earlier = try LineFile.Reader(results).line(at: ledger.rows[number].resultOffset)
+      result = result.setting("value", to: (try? JSONValue.parse(earlier, depthLimit: 2 * JSONLimits.depth))?["value"])
+    }
     ledger.rows[number].take(result, at: offset, of: round.changedRequests[number], files: round.changedFiles[number])
     try results?.append(result.bytes)
   }

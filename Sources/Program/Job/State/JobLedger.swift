@@ -1,5 +1,8 @@
 /// Everything that a job remembers, but for the text of its requests and results.
 struct JobLedger: Equatable, Sendable {
+  /// Each costs a request in every run.
+  private static let trackedBatches = 1_000
+
   var record: JobRecord
   var rows: [StoredRow] = []
 
@@ -16,6 +19,31 @@ struct JobLedger: Equatable, Sendable {
   var members: [Int] {
     guard record.round?.isCopied == true else { return inputOrder.filter { rows[$0].flags[.inRound] } }
     return rows.indices.filter { rows[$0].flags[.inRound] }.sorted { (rows[$0].index, $0) < (rows[$1].index, $1) }
+  }
+
+  /// By batch id and index, the numbers of the rows whose tasks `record.batches` have.
+  var trackedTasks: [String: [Int: Int]] {
+    var tasks: [String: [Int: Int]] = [:]
+    for (number, row) in rows.enumerated() where row.batch != 0 {
+      if let id = record.batches[row.batch] { tasks[id, default: [:]][Int(row.index)] = number }
+    }
+    return tasks
+  }
+
+  /// Records which batch has the latest tasks of these rows, and forgets the batches that no row needs.
+  ///
+  /// - Parameter id: nil if no other client can reach the batch.
+  mutating func track(_ numbers: some Sequence<Int>, in id: String?) {
+    let key = record.batches.first { $0.value == id }?.key ?? (record.batches.keys.max() ?? 0) &+ 1
+    record.batches[key] = id
+    for number in numbers { rows[number].batch = id == nil || rows[number].outcome == .ok ? 0 : key }
+    let needed = Set(Set(rows.lazy.map(\.batch).filter { $0 != 0 }).sorted().suffix(Self.trackedBatches))
+    for number in rows.indices where rows[number].batch != 0 && !needed.contains(rows[number].batch) {
+      rows[number].batch = 0
+    }
+    record.batches = record.batches.filter { needed.contains($0.key) }
+    let ids = Set(record.batches.values)
+    record.missing.removeAll { !ids.contains($0.batch ?? "") }
   }
 
   mutating func closeRound() {

@@ -52,6 +52,10 @@ struct JobRecord: Equatable, Sendable {
   var round: Round?
   /// The ended rounds since results first added tasks. Only their batches have those tasks.
   var origins: [Round] = []
+  /// By `StoredRow.batch`, the ids of a cluster's batches that have the tasks of rows which have not succeeded.
+  var batches: [UInt32: String] = [:]
+  /// The rounds whose batches the coordinator lacked. Each run looks for them again.
+  var missing: [Round] = []
   /// The settings that the digests of some rows may include; nil until `ReleasedIdentity` has looked for them.
   var digestedSettings: [JSONValue]? = []
 }
@@ -73,6 +77,10 @@ extension JobRecord {
       startTime: json["start_at"]?.string, resend: Digest(json: json["resend"]), roundCount: Int(rounds),
       round: json["round"].flatMap(Round.init), origins: origins.compactMap(Round.init),
       digestedSettings: json["digested_settings"]?.elements)
+    missing = json["missing"]?.elements?.compactMap(Round.init) ?? []
+    json["batches"]?.forEachMember { key, id in
+      if let number = UInt32(key.string) { batches[number] = id.string }
+    }
     guard self.origins.count == origins.count, (round == nil) == (json["round"] == nil) else { return nil }
   }
 
@@ -95,6 +103,8 @@ extension JobRecord {
     object.member("rounds", roundCount)
     object.member("round", ifPresent: round?.json)
     object.array("origins") { for origin in origins { $0.value(origin.json) } }
+    object.object("batches") { for (number, id) in batches { $0.member(String(number), id) } }
+    object.array("missing") { for round in missing { $0.value(round.json) } }
     if let digestedSettings { object.array("digested_settings") { for each in digestedSettings { $0.value(each) } } }
   }
 }

@@ -8,6 +8,7 @@ import Loop
 ///     rows-N             the `StoredRow`s
 ///     results-N.ndjson   results and requests, appended
 ///     attempts-N         the embedded node's log of round N
+///     received-N         the `ReceivedResults` of round N
 ///     journal-N/         the embedded coordinator's, while a round is open or results have added tasks
 ///
 /// Guarded by: the task that runs the job.
@@ -15,7 +16,7 @@ final class JobStore {
   private static let format = 3
   /// That of commit 6bb1acf2, whose rows are shorter.
   private static let shortRowFormat = 2
-  private static let prefixes = ["job.json", "rows-", "results-", "attempts-", "journal-"]
+  private static let prefixes = ["job.json", "rows-", "results-", "attempts-", "received-", "journal-"]
   /// Fits into one piece of a `LineFile`.
   private static let rowsPerPiece = 2_048
 
@@ -32,6 +33,7 @@ final class JobStore {
 
   func journal(of record: JobRecord) -> String { "\(path)/\(record.journal)" }
   func attempts(of record: JobRecord) -> String { "\(path)/attempts-\(record.roundCount)" }
+  func received(of record: JobRecord) -> String { "\(path)/received-\(record.roundCount)" }
   private var rowsPath: String { "\(path)/rows-\(generation)" }
   private var resultsPath: String { "\(path)/results-\(resultsNumber).ndjson" }
 
@@ -146,7 +148,8 @@ final class JobStore {
   }
 
   private func files(of record: JobRecord) -> [String] {
-    ["\(path)/job.json", rowsPath, resultsPath] + (record.round == nil ? [] : [attempts(of: record)])
+    ["\(path)/job.json", rowsPath, resultsPath]
+      + (record.round == nil ? [] : [attempts(of: record), received(of: record)])
       + (record.round == nil && record.origins.isEmpty ? [] : [journal(of: record)])
   }
 
@@ -156,9 +159,12 @@ final class JobStore {
     (generation, resultsNumber, resultsBytes, openResults, needed) = (0, 0, 0, nil, [])
   }
 
-  /// Deletes what the record does not need. The journal must be closed.
-  func prune() {
-    guard let needed else { return }
+  /// Deletes what the record does not need.
+  ///
+  /// - Parameter journal: one that is open, and so has to stay.
+  func prune(sparing journal: String? = nil) {
+    guard var needed else { return }
+    if let journal { needed.append(journal) }
     openResults?.truncate(to: resultsBytes)
     for name in DirectoryListing.names(in: path)
     where Self.prefixes.contains(where: name.hasPrefix) && !needed.contains("\(path)/\(name)") {

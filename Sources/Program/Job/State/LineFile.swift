@@ -63,7 +63,7 @@ package final class LineFile: @unchecked Sendable {
     if let descriptor { _ = ftruncate(descriptor, fileBytes) }
   }
 
-  private func flush() throws(JobError) {
+  func flush() throws(JobError) {
     let descriptor = if let descriptor { descriptor } else { try createTemporary() }
     self.descriptor = descriptor
     var rest = tail[...]

@@ -29,6 +29,10 @@ struct StoredRow: Equatable, Sendable {
     static var mayHaveActed: Flags { Flags(rawValue: 64) }
     /// Its stored result may have another `id` or `meta` than its task now has.
     static var staleEcho: Flags { Flags(rawValue: 128) }
+    /// Its result is in a batch that is missing.
+    static var awaitsBatch: Flags { Flags(rawValue: 256) }
+    /// It counts as sent only because that batch may have sent it.
+    static var presumedSent: Flags { Flags(rawValue: 512) }
 
     subscript(flag: Flags) -> Bool {
       get { contains(flag) }
@@ -52,9 +56,10 @@ struct StoredRow: Equatable, Sendable {
   var requestOffset = Self.absent
   /// In the latest input.
   var position = Int32(Self.absent)
-  /// Where its task is: at this index of one of the record's `origins`.
+  /// Where its task is: at this index of one of the record's `origins`, and of one of its `batches` unless that is 0.
   var index = Int32(Self.absent)
   var origin: UInt32 = 0
+  var batch: UInt32 = 0
   /// That of its task in the latest input.
   var echo: UInt32 = 0
   /// In Unix seconds, the earliest time at which a provider can have seen its idempotency key.
@@ -82,6 +87,10 @@ struct StoredRow: Equatable, Sendable {
     (keyGeneration, key, flags[.keyed]) = (keyGeneration &+ 1, .unused, false)
   }
 
+  mutating func resetToUnsent() {
+    (outcome, resultOffset, key, flags[.mayHaveActed]) = (.pending, Self.absent, .unused, false)
+  }
+
   func isDue(first: Int?) -> Bool { isUnfinished && max(0, Int(position)) < first ?? .max }
 }
 
@@ -97,7 +106,7 @@ extension StoredRow {
       pair(UInt32(bitPattern: position), UInt32(bitPattern: index)), pair(origin, echo),
       pair(keyedAt, state | UInt32(fetched.rawValue) << 16 | UInt32(idColumn) << 24))
     let keyAndFlags = UInt32(key.rawValue) | UInt32(flags.rawValue & 0xff00) | UInt32(keyGeneration) << 16
-    return (head, SIMD4(files.bits, normalized.key, normalized.details, pair(0, keyAndFlags)))
+    return (head, SIMD4(files.bits, normalized.key, normalized.details, pair(batch, keyAndFlags)))
   }
 
   init?(_ words: Words) {
@@ -111,7 +120,8 @@ extension StoredRow {
       id: Digest(bits: head[0]), content: Digest(bits: head[1]), request: Digest(bits: head[2]),
       files: Digest(bits: tail[0]), normalized: NormalizedRow(key: tail[1], details: tail[2]),
       keyGeneration: field(tail[3], 48), resultOffset: result - 1, requestOffset: request - 1,
-      position: field(head[5], 0), index: field(head[5], 32), origin: field(head[6], 0), echo: field(head[6], 32),
+      position: field(head[5], 0), index: field(head[5], 32), origin: field(head[6], 0), batch: field(tail[3], 0),
+      echo: field(head[6], 32),
       keyedAt: field(head[7], 0), outcome: outcome, key: key, flags: flags,
       fetched: FetchPlan.Wants(rawValue: field(head[7], 48)), idColumn: field(head[7], 56))
   }

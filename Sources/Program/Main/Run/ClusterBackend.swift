@@ -47,6 +47,8 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
 
   func open(journal: String) async throws { try await start(journal: journal) }
 
+  var hasOpenJournal: Bool { cluster != nil }
+
   func openWithoutState() async throws {
     if let node = plan.node, tasks.mayGrow || tasks.count > node.cluster.memory / 2 / Self.resultBytes {
       do { scratch = try ScratchDirectory.create() } catch { throw Failure("cannot \(error)") }
@@ -71,6 +73,10 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   }
 
   // MARK: Submitting
+
+  func isReachable() async -> Bool {
+    (try? await interruption.allowed { [client] in try await client.ask("/batches?limit=1") }) != nil
+  }
 
   func lookUp(key: String) async throws -> KeyLookup {
     let page = try await interruption.allowed { [client] in
@@ -222,13 +228,33 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   }
 
   func discard(_ id: String, at coordinator: String) async {
-    if isAt(coordinator), (try? await client.order("/batches/\(id)", method: "DELETE")) != nil { return }
+    do throws(Failure) {
+      if isAt(coordinator) { return try await client.order("/batches/\(id)", method: "DELETE") }
+    } catch { if error.code == "no_batch" { return } }
     Terminal.say("the discarded run is still at \(coordinator); `ignareo cancel \(id)` ends it")
   }
 
   // MARK: Following
 
-  func follow(_ id: String) async throws -> BatchEnding { try await follow(id, streamingTo: nil) }
+  func follow(_ id: String, copyingTo received: ReceivedResults?) async throws -> BatchEnding {
+    let copying = received.map { received in client.loop.spawn { [self] in await copyResults(of: id, to: received) } }
+    defer { copying?.cancel() }
+    let ending = try await follow(id, streamingTo: nil)
+    copying?.cancel()
+    await copying?.value
+    return ending
+  }
+
+  /// A failure only ends the copying, because the batch still has the results.
+  private func copyResults(of id: String, to received: ReceivedResults) async {
+    var isWritable = true
+    let reader = ResultReader(client, id, after: 0, validates: false) { line in
+      isWritable = isWritable && (try? received.add(line)) != nil
+    } pause: {
+      isWritable = isWritable && (try? received.flush()) != nil
+    }
+    try? await reader.read(follow: true)
+  }
 
   /// - Parameter stream: gets the results as they arrive, in a job without state.
   func follow(_ id: String, streamingTo stream: OutputFile?) async throws -> BatchEnding {

@@ -26,7 +26,19 @@ struct JobMessages: Sendable {
     switch event {
     case .outputWithoutState: return []
     case .resuming(let startedAt): return ["resuming the job that started at \(startedAt)"]
-    case .rereadingPages: return ["the rules for following pages have changed, so the job starts over"]
+    case .startingOver(.urlChanged): return ["the URL has changed, and the job only reads, so it starts over"]
+    case .startingOver(.batchMissing): return ["its batch no longer exists, and the job only reads, so it starts over"]
+    case .batchMissing(0, let rerun):
+      return [
+        "the last run's batch no longer exists, so the job starts over for \(rows(rerun)) without a stored result"
+      ]
+    case .batchMissing(let unknown, _):
+      return [
+        "the last run's batch no longer exists, and may have sent \(rows(unknown)) without a stored result. If the "
+          + "coordinator's data is restored, repeating the command settles them"
+      ]
+    case .batchFound(let batch, let count): return ["the batch \(batch) is back, and settles \(rows(count))"]
+    case .startingOver(.traversalChanged): return ["the rules for following pages have changed, so the job starts over"]
     case .addedTasksKeepSettings:
       return ["an older version has these tasks, so only new secrets, --limit and --stop-after apply"]
     case .planned(let summary) where summary.toSend == 0:

@@ -1,0 +1,36 @@
+import JSON
+
+/// Why a job that only reads starts over, where a job of writes would be refused.
+package enum Restart: Error, Sendable {
+  /// See `TraversalChange`.
+  case traversalChanged
+  case urlChanged
+  case batchMissing
+
+  static func isHarmless(_ ledger: JobLedger, _ input: JobInput) -> Bool { !ledger.hasSideEffects && !input.hasWrites }
+
+  /// Whether a refusal is due to a new URL, such as one with another `?since=`, that leaves the job nothing to resume.
+  static func resolves(_ refusal: RerunPlan.Refusal, _ ledger: JobLedger, _ input: JobInput, results: LineFile)
+    throws(JobError) -> Bool
+  {
+    guard isHarmless(ledger, input), input.job.resend.ids.isEmpty else { return false }
+    let (stored, current) = (Set(ledger.rows.lazy.map(\.request)), Set(input.rows.lazy.map(\.request)))
+    // One edited row must not discard the results of a long list; `--only-new` continues such a job.
+    guard input.hasPages || stored.isDisjoint(with: current),
+      let position = input.rows.firstIndex(where: { !stored.contains($0.request) }),
+      let old = ledger.rows.first(where: { $0.position >= 0 && !current.contains($0.request) })?.describedRequest(
+        in: results)
+    else { return false }
+    var parts = TaskParts(input.job)
+    let new = parts.object(.request, of: TaskOutline(try input.task(at: position)))
+    guard location(of: old) != location(of: new) else { return false }
+    return resource(of: old) == resource(of: new) || refusal == .anotherJob && !input.job.sendsOnlyNew
+  }
+
+  /// The parts that say what is fetched. A flow has its URLs in its steps and variables.
+  private static func location(of request: JSONValue) -> [String: JSONValue] {
+    request.fields.filter { ["url", "steps", "vars"].contains($0.key) || $0.key.hasPrefix("query") }
+  }
+
+  private static func resource(of request: JSONValue) -> Substring? { request["url"]?.string?.prefix { $0 != "?" } }
+}

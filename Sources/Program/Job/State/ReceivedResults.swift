@@ -1,0 +1,56 @@
+import Glibc
+import JSON
+
+/// The results of the open round, copied from its cluster as they arrive, so that they outlast their batch.
+///
+/// Appending to a log costs nothing per stored row, whereas committing the ledger rewrites all of them.
+/// Guarded by: the loop's thread, on which the command runs.
+package final class ReceivedResults: @unchecked Sendable {
+  private let file: LineFile
+  private let reader: LineFile.Reader
+  /// By index in the batch.
+  private var offsets: [Int: Int] = [:]
+
+  /// Drops a tail that a crash has torn.
+  init(_ file: LineFile) throws(JobError) {
+    let lines = LineFile.Reader(file)
+    var end = 0
+    while let line = try lines.nextLine(), let index = Self.index(of: line) {
+      (offsets[index], end) = (end, end + line.count + 1)
+    }
+    file.truncate(to: end)
+    (self.file, reader) = (file, LineFile.Reader(file))
+  }
+
+  /// Nil if the file is missing, and not to be created.
+  convenience init?(at path: String, creates: Bool) throws(JobError) {
+    let exists = access(path, F_OK) == 0
+    guard exists || creates else { return nil }
+    try self.init(LineFile(path: path, length: exists ? nil : 0))
+  }
+
+  /// One more than the highest index.
+  var endIndex: Int { (offsets.keys.max() ?? -1) + 1 }
+
+  /// Keeps the first result of each task.
+  package func add(_ line: ArraySlice<UInt8>) throws(JobError) {
+    guard let index = Self.index(of: line), offsets[index] == nil else { return }
+    offsets[index] = file.byteCount
+    try file.append(line)
+  }
+
+  /// Makes the results so far survive the process.
+  package func flush() throws(JobError) { try file.flush() }
+
+  func sync() throws(JobError) { try file.sync() }
+
+  func result(at index: Int) throws(JobError) -> JSONValue? {
+    guard let offset = offsets[index] else { return nil }
+    return JSONValue(trusted: try reader.line(at: offset))
+  }
+
+  private static func index(of line: ArraySlice<UInt8>) -> Int? {
+    let index = (try? JSONValue.parse(line, depthLimit: 2 * JSONLimits.depth))?["index"]?.integer(as: Int32.self)
+    return index.flatMap { $0 < 0 ? nil : Int($0) }
+  }
+}

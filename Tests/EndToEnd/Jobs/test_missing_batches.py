@@ -1,0 +1,111 @@
+"""Jobs whose coordinator has lost or expired their batches, and jobs of reads that cannot resume."""
+
+import json
+import pathlib
+import signal
+
+import pytest
+from harness import Site, finish, ignareo, start, until
+from test_reruns import Shop, column, ok, once, where  # noqa: F401
+
+
+def batches(members):
+    return json.loads(members.call("/batches")[1])["batches"]
+
+
+def purge(members):
+    for batch in batches(members):
+        members.call(f"/batches/{batch['id']}", method="DELETE")
+        until(lambda batch=batch: members.call(f"/batches/{batch['id']}?purge=true", method="DELETE")[0] == 204)
+
+
+def restart(members, data):
+    """With a new node, which knows nothing of the other data directory."""
+    for member in members.members:
+        member.kill()
+        member.wait()
+    members.command = "coordinator", "--data", data
+    members.restart_coordinator()
+    members.member("node", "--join", members.gossip)
+
+
+def test_receipts_outlast_their_batch_and_the_rest_runs_when_it_is_back(cluster):
+    shop, members = Shop(allowed=5), cluster()
+    command = shop.job(range(20), "--limit", 1, "--coordinator", members.url)
+    process = start(*command)
+    until(lambda: sum(batch["ok"] for batch in batches(members)) == 5)
+    process.send_signal(signal.SIGINT)
+    finish(process)
+    shop.release()
+    until(lambda: batches(members)[0]["running"] == 0)
+    restart(members, "empty")
+    for _ in range(2):
+        assert ignareo(*command).returncode == 1
+        assert column("status") == ["ok"] * 5 + ["unknown"] * 15
+    restart(members, "data")
+    assert "is back" in ok(*command, "--columns", "value.json.echo")
+    assert (shop.counts(), column("value.json.echo")) == (once(range(20)), column("n"))
+
+
+@pytest.mark.parametrize("paging", [[], ["--next", "/next"]])
+def test_receipts_are_stored_as_they_arrive(paging, cluster):
+    shop, members = Shop(lambda _: (200, {"next": None}), allowed=3), cluster()
+    command = shop.job(range(4), "--limit", 1, "--coordinator", members.url, *paging)
+    process, received = start(*command), pathlib.Path("out.csv.ignareo/received-1")
+    until(lambda: received.exists() and received.read_text().count("\n") == 3)
+    shop.wait_for(4)
+    process.kill()
+    finish(process)
+    shop.release()
+    purge(members)
+    assert ignareo(*command).returncode == 1
+    assert (column("status").count("ok"), shop.counts()) == (3, once(range(4)))
+
+
+def test_a_resend_without_a_response_keeps_the_receipt():
+    shop = Shop(allowed=1)
+    command = shop.job("a", "--id-column", "n", "--columns", "status,value.body")
+    ok(*command)
+    pathlib.Path("ids").write_text("a")
+    shop.cut([*command, "--resend", "@ids"], 2)
+    assert ignareo(*command).returncode == 1
+    assert (column("value.body"), len(shop.requests)) == (['{"echo": "a"}'], 2)
+
+
+class Listing(Site):
+    """Three pages, of which the last responds with `failure` while that is set."""
+
+    def __init__(self, failure):
+        self.failure = failure
+        super().__init__(self.page)
+
+    def page(self, request):
+        if request.path.endswith("xx") and self.failure:
+            return self.failure
+        following = None if request.path.endswith("xx") else request.path + "x"
+        return 200, {"data": [{"id": request.path.partition("=")[2]}], "next": following}
+
+    def job(self, since, *flags):
+        paging = "--next", "/next", "--rows", "/data", "--stop-after", 1
+        return "run", f"{self.url}/?since={since}", *paging, "-o", "out.csv", *flags
+
+
+@pytest.mark.parametrize(("failure", "flags"), [(401, []), (404, ["--retry-failed"])])
+def test_a_listing_starts_over_after_its_batch_has_expired(failure, flags, cluster):
+    site, members = Listing(failure), cluster()
+    command = site.job(1, "--coordinator", members.url)
+    assert ignareo(*command).returncode == 1
+    purge(members)
+    site.failure = None
+    assert "starts over" in ok(*command, *flags, "--dry-run")
+    assert "starts over" in ok(*command, *flags)
+    assert column("id") == ["1", "1x", "1xx"]
+
+
+@pytest.mark.parametrize(("failure", "flags"), [(401, []), (None, ["--only-new"])])
+def test_a_listing_starts_over_with_a_new_query(failure, flags, where):  # noqa: F811
+    site = Listing(failure)
+    ignareo(*site.job(1, *flags, *where))
+    site.failure = None
+    assert "starts over" in ok(*site.job(2, *flags, *where))
+    assert (column("id"), len(site.requests)) == (["2", "2x", "2xx"], 6)
