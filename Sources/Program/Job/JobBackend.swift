@@ -1,3 +1,4 @@
+package import Batch
 package import JSON
 
 /// Where a job's batches run: on a cluster, or in this process.
@@ -16,6 +17,10 @@ package protocol JobBackend {
   func submit(_ request: BatchRequest) async throws -> String
   func exists(_ batch: String) async throws -> Bool
   func state(of batch: String) async throws -> BatchState
+  /// The batches that have retried its tasks, oldest first. It need not exist any more.
+  func retries(of batch: String) async throws -> [RetryBatch]
+  /// Waits for the end of another client's batch, and does not change it.
+  func awaitEnd(of batch: String) async throws
   /// Unpauses it with the current secrets.
   func resume(_ batch: String, isRetry: Bool, changesLimit: Bool) async throws
   /// - Parameter received: gets the results as they arrive.
@@ -38,6 +43,14 @@ package enum KeyLookup: Equatable, Sendable {
   case batch(String)
 }
 
+package struct RetryBatch: Sendable {
+  let batch: String
+  /// Empty if the coordinator has not recorded which tasks it has.
+  let links: [RetryLink]
+
+  package init(batch: String, links: [RetryLink]) { (self.batch, self.links) = (batch, links) }
+}
+
 package struct BatchRequest: Sendable {
   package enum Tasks: Sendable {
     case lines(LineFile)
@@ -50,6 +63,8 @@ package struct BatchRequest: Sendable {
   package let key: String?
   /// The batch whose once keys and context it starts with.
   package internal(set) var inherits: String?
+  /// The earlier tasks that its lines retry. The coordinator refuses it if another batch has taken one of them over.
+  package internal(set) var links: [RetryLink] = []
   /// What is wrong with a job's first task is mostly wrong with all. That does not hold for a later round's.
   package internal(set) var isFirstRound = true
   /// All its tasks have failed before.

@@ -153,12 +153,13 @@ package final class JobRunner {
   }
 
   /// Without its coordinator, a job can still write its stored results.
-  private func reconcile(_ ledger: inout JobLedger, isDryRun: Bool = false) async throws {
+  private func reconcile(_ ledger: inout JobLedger, isDryRun: Bool = false, waits: Bool = false) async throws {
     guard ledger.record.round == nil, !ledger.record.batches.isEmpty, job.coordinator != nil,
       await backend.isReachable()
     else { return }
-    try await Reconciliation(backend: backend, results: isDryRun ? nil : try store.results(), emit: emit).update(
-      &ledger)
+    try await Reconciliation(backend: backend, results: isDryRun ? nil : try store.results(), waits: waits, emit: emit)
+      .update(
+        &ledger)
     if !isDryRun { try store.commit(ledger) }
   }
 
@@ -179,7 +180,7 @@ package final class JobRunner {
       _ = try plan(&trial)
     }
     try await rounds.supersede(&ledger)
-    try await reconcile(&ledger)
+    try await reconcile(&ledger, waits: true)
     let summary = try plan(&ledger)
     try await rounds.checkOrigins(of: ledger)
     resuming.map(emit)

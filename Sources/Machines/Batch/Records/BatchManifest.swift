@@ -28,6 +28,8 @@ package struct BatchManifest: Sendable, Equatable {
   package var owner: String?
   /// The batch whose failed tasks these are, once more.
   package var retry: Retry?
+  /// Empty for a retry that a released coordinator made, or that has too many runs.
+  package var retryLinks: [RetryLink] = []
   /// Called when the batch has ended.
   package var callbackURL: String?
   /// Those that came with it. Their values are stored elsewhere.
@@ -115,6 +117,7 @@ package struct BatchManifest: Sendable, Equatable {
         of: old, statuses: words("retry_status"), codes: words("retry_code"), hosts: words("retry_host"),
         results: json["retry_results"]?.int ?? 0)
     }
+    retryLinks = json["retry_links"]?.elements?.compactMap(RetryLink.init) ?? []
     digest = json["digest"].flatMap { Digest($0) }
     secretNames = json["secret_names"]?.elements?.compactMap(\.string) ?? []
     isOpen = json["open"]?.bool ?? false
@@ -138,6 +141,7 @@ package struct BatchManifest: Sendable, Equatable {
     writer.member("owner", ifPresent: owner)
     writer.member(TraceParent.field, ifPresent: trace?.text)
     retry?.write(into: &writer)
+    if !retryLinks.isEmpty { writer.array("retry_links") { for link in retryLinks { $0.value(link.json) } } }
     if let digest { writer.array("digest") { digest.write(into: &$0) } }
     if !secretNames.isEmpty { writer.member("secret_names", secretNames) }
     if isOpen { writer.member("open", true) }

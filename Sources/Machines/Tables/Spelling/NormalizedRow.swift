@@ -62,8 +62,8 @@ package struct NormalizedRow: Hashable, Sendable {
 
   /// In NFC, without outer whitespace.
   private static func composed(_ cell: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-    var text = String(decoding: cell, as: UTF8.self).drop(while: \.isWhitespace)
-    while text.last?.isWhitespace == true { text.removeLast() }
+    var text = String(decoding: cell, as: UTF8.self).unicodeScalars.drop(while: \.properties.isWhitespace)
+    while text.last?.properties.isWhitespace == true { text.removeLast() }
     var bytes: [UInt8] = []
     // The standard library has no other access to its normalization, and Foundation's would load ICU.
     String(text)._withNFCCodeUnits { bytes.append($0) }

@@ -32,7 +32,7 @@ enum BatchDocument {
       $0.member("name", ifPresent: batch.name)
       $0.member("owner", ifPresent: batch.manifest.owner)
       batch.manifest.retry?.write(into: &$0)
-      let retries = dispatcher.book.retries.latest(of: batch.id)
+      let retries = dispatcher.book.retries.latest(of: batch.manifest)
       if !retries.isEmpty { $0.member("retried_as", retries.map(\.text)) }
       $0.member("state", state(of: batch))
       $0.member("open", batch.isOpen)

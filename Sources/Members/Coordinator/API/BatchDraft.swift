@@ -20,6 +20,7 @@ final class BatchDraft {
   var trace: TraceParent?
   /// Whose tasks run once more, and which.
   var retry: BatchManifest.Retry?
+  var retryLinks: [RetryLink] = []
   /// Its `stop_after`, and the changes to the batch whose tasks run once more.
   var change = BatchChange()
   var secrets = Secrets()
@@ -33,6 +34,9 @@ final class BatchDraft {
   var isOpen = false { didSet { tasks.mayBeEmpty = isOpen } }
 
   init(id: UUIDv7, journal: BatchJournal) { (self.id, self.journal) = (id, journal) }
+
+  /// Without duplicates.
+  var total: Int { tasks.count - duplicates }
 
   private func append(_ task: TaskSpec) {
     if journal.appendTask(task) { table.append(task) } else { duplicates += 1 }

@@ -165,6 +165,9 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     case (.retry(let id), _):
       guard !isDraining else { throw .draining }
       try submissions.retry(batches.find(id, exchange), exchange)
+    case (.retries(let id), _): try RetryListing.respond(to: exchange, source: id, batches.dispatcher.book)
+    case (.retryable(let id), _):
+      try RetryPreview(of: batches.find(id, exchange), batches.dispatcher.book.retries, exchange).read()
     case (.clusterEvents, _): feed.add(exchange)
     case (.hosts, _): try hosts.list(exchange)
     case (.activity(let id), _): results.showActivity(try batches.find(id, exchange), exchange)

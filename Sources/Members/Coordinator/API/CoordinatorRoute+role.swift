@@ -8,7 +8,7 @@ extension CoordinatorRoute.Template {
     switch self {
     case .alive, .ready, .login: nil
     case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .pools,
-      .nodes, .node, .taskTypes, .status, .metrics, .openAPI:
+      .nodes, .node, .taskTypes, .status, .metrics, .openAPI, .retries, .retryable:
       .read
     case .batches, .batch, .task, .tasks, .close, .code, .retry, .poolItems, .poolClose: isSafe ? .read : .submit
     // Pools are nobody's own: who deletes one takes it from all.

@@ -17,6 +17,8 @@ enum CoordinatorRoute: Equatable {
   case events(UUIDv7?)
   case errors(UUIDv7?)
   case retry(UUIDv7?)
+  case retries(UUIDv7?)
+  case retryable(UUIDv7?)
   case activity(UUIDv7?)
   /// All of a batch as one file for people.
   case report(UUIDv7?)
@@ -57,6 +59,8 @@ enum CoordinatorRoute: Equatable {
     case (3, "batches") where parts[2] == "events": self = .events(UUIDv7(parts[1]))
     case (3, "batches") where parts[2] == "errors": self = .errors(UUIDv7(parts[1]))
     case (3, "batches") where parts[2] == "retry": self = .retry(UUIDv7(parts[1]))
+    case (3, "batches") where parts[2] == "retries": self = .retries(UUIDv7(parts[1]))
+    case (3, "batches") where parts[2] == "retryable": self = .retryable(UUIDv7(parts[1]))
     case (3, "batches") where parts[2] == "activity": self = .activity(UUIDv7(parts[1]))
     case (3, "batches") where parts[2] == "report": self = .report(UUIDv7(parts[1]))
     case (3, "batches") where parts[2] == "tasks": self = .tasks(UUIDv7(parts[1]))
@@ -88,7 +92,8 @@ enum CoordinatorRoute: Equatable {
   var batch: UUIDv7? {
     switch self {
     case .batch(let id), .results(let id), .summary(let id), .events(let id), .task(let id, _), .tasks(let id),
-      .close(let id), .errors(let id), .retry(let id), .activity(let id), .report(let id), .code(let id, _):
+      .close(let id), .errors(let id), .retry(let id), .retryable(let id), .activity(let id), .report(let id),
+      .code(let id, _):
       id
     default: nil
     }
@@ -109,6 +114,8 @@ enum CoordinatorRoute: Equatable {
     case .events: .events
     case .errors: .errors
     case .retry: .retry
+    case .retries: .retries
+    case .retryable: .retryable
     case .task: .task
     case .tasks: .tasks
     case .close: .close
@@ -135,7 +142,7 @@ enum CoordinatorRoute: Equatable {
 
   /// A route without what stands in it: what `/openapi.json` describes.
   enum Template: CaseIterable {
-    case dashboard, asset, clusterEvents, hosts, activity, report, code
+    case dashboard, asset, clusterEvents, hosts, activity, report, code, retries, retryable
     case batches, batch, tasks, close, results, summary, errors, retry, events, task, pools, pool, poolItems, poolClose
     case nodes, node, nodeDrain, keys, backup, takeover, taskTypes, status, metrics, alive, ready, openAPI, login
 
@@ -153,6 +160,8 @@ enum CoordinatorRoute: Equatable {
       case .summary: "/batches/{id}/summary"
       case .errors: "/batches/{id}/errors"
       case .retry: "/batches/{id}/retry"
+      case .retries: "/batches/{id}/retries"
+      case .retryable: "/batches/{id}/retryable"
       case .events: "/batches/{id}/events"
       case .task: "/batches/{id}/tasks/{index}"
       case .tasks: "/batches/{id}/tasks"
@@ -187,7 +196,7 @@ enum CoordinatorRoute: Equatable {
       case .login, .tasks: ["GET", "HEAD", "POST", "DELETE"]
       case .close, .retry, .poolItems, .poolClose, .nodeDrain, .takeover: ["POST"]
       case .dashboard, .asset, .clusterEvents, .hosts, .activity, .report, .results, .summary, .errors, .events, .pools,
-        .nodes, .node, .backup, .taskTypes, .status, .metrics, .alive, .ready, .openAPI:
+        .nodes, .node, .backup, .taskTypes, .status, .metrics, .alive, .ready, .openAPI, .retries, .retryable:
         ["GET", "HEAD"]
       }
     }

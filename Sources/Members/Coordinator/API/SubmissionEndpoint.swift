@@ -73,14 +73,34 @@ final class SubmissionEndpoint {
   }
 
   private func take(_ exchange: HTTPExchange, _ ancestor: BatchRecord?) throws(Problem) {
+    let hasLinks = try RequestQuery(exchange).flag("retries")
     try open(exchange, SubmissionOptions(exchange)) { [self] options, draft in
       draft.ancestor = ancestor
       (draft.name, draft.callbackURL, draft.isOpen) = (options.name, options.callbackURL, options.isOpen)
       (draft.resultsTo, draft.tasks.defaults) = (options.resultsTo, options.defaults)
       (draft.secrets, draft.change.stopAfter) = (options.secrets, options.stopAfter)
-      let submission = Submission(exchange, options, draft, self, journal, room: dispatcher.book)
-      TaskReading(exchange, options, for: submission).start()
+      func read(by lines: some LineDraft) {
+        let submission = BatchSubmission(exchange, options, draft, readBy: lines, self, journal, room: dispatcher.book)
+        TaskReading(exchange, options, for: submission).start()
+      }
+      if hasLinks { read(by: LinkedTaskDraft(draft)) } else { read(by: draft.tasks) }
     }
+  }
+
+  /// Checks and records the draft's links in one turn, so that of two clients that retry a task at once, one is refused.
+  ///
+  /// - Parameter owner: the token name whose submissions count as rivals.
+  func claimRetriedTasks(of draft: BatchDraft, _ exchange: HTTPExchange, owner: String?, isExclusive: Bool = true)
+    -> Problem?
+  {
+    if isExclusive, let rival = dispatcher.book.retries.rival(of: draft.id, draft.retryLinks, for: owner) {
+      return Problem(
+        status: 409, code: "already_retried", title: "Another batch has retried some of these tasks",
+        detail: "The batch \(rival.text) has taken them over, so nothing was sent. Try again for the others.")
+    }
+    dispatcher.book.retries.note(
+      draft.id, RetryRecord(selection: draft.retry, links: draft.retryLinks, owner: exchange.caller?.name))
+    return nil
   }
 
   /// Makes a new batch of a batch's tasks that failed.
@@ -111,7 +131,7 @@ final class SubmissionEndpoint {
     _ batch: BatchRecord, _ options: SubmissionOptions, _ secrets: Secrets, _ list: RetryList?, _ exchange: HTTPExchange
   ) throws(Problem) {
     try withAncestor(exchange) { [self] ancestor throws(Problem) in
-      let choice = try RetryChoice(RequestQuery(exchange), dispatcher.book.retries.ranAgain(of: batch.id))
+      let choice = try RetryChoice(RequestQuery(exchange), dispatcher.book.retries.ranAgain(of: batch.manifest))
       try open(exchange, options) { [self] options, draft in
         (draft.name, draft.secrets, draft.ancestor) = (options.name ?? batch.name, secrets, ancestor)
         let retry = choice.retry(of: batch, isListed: list != nil)
@@ -120,9 +140,12 @@ final class SubmissionEndpoint {
           pools.obstacle(toFeeding: name, takingFrom: []) == nil ? name : nil
         }
         // Two who ask at once do not both send.
-        dispatcher.book.retries.note(draft.id, retry)
+        dispatcher.book.retries.note(draft.id, RetryRecord(selection: retry, links: [], owner: exchange.caller?.name))
         let obstacle = { [self] in dispatcher.book.obstacle(journal) }
         RetriedTasks(of: batch, choice, list, for: draft, exchange, obstacle: obstacle) { [self] problem in
+          let problem =
+            problem
+            ?? claimRetriedTasks(of: draft, exchange, owner: batch.manifest.owner, isExclusive: choice.skipsRetried)
           if let problem {
             refuse(exchange, options, draft, problem)
           } else {
@@ -203,7 +226,7 @@ final class SubmissionEndpoint {
       idempotencyKey: options.idempotencyKey, digest: options.idempotencyKey.map { _ in digest.kept },
       callbackURL: draft.callbackURL)
     (manifest.retry, manifest.secretNames) = (draft.retry, draft.secrets.names)
-    manifest.owner = exchange.caller?.name
+    (manifest.owner, manifest.retryLinks) = (exchange.caller?.name, draft.retryLinks)
     manifest.trace = exchange.request.headers[TraceParent.field].flatMap { TraceParent($0) } ?? draft.trace
     if draft.isOpen || draft.joining != nil {
       manifest.isOpen = true
@@ -292,74 +315,8 @@ final class SubmissionEndpoint {
 
 extension BatchBook {
   /// Why it can take no more tasks; nil while it can.
-  fileprivate func obstacle(_ journal: Journal) -> Problem? {
+  func obstacle(_ journal: Journal) -> Problem? {
     if let trouble = journal.engine.trouble { return .noSpace(trouble) }
     return makeRoom() ? nil : .full
   }
-}
-
-/// One submission as it arrives.
-///
-/// Guarded by: the loop's thread. Its reading keeps it alive.
-private final class Submission: TaskTaker {
-  private let exchange: HTTPExchange
-  private let options: SubmissionOptions
-  private let batch: BatchDraft
-  private let endpoint: SubmissionEndpoint
-  private let journal: Journal
-  private let room: BatchBook
-
-  init(
-    _ exchange: HTTPExchange, _ options: SubmissionOptions, _ batch: BatchDraft, _ endpoint: SubmissionEndpoint,
-    _ journal: Journal, room: BatchBook
-  ) {
-    (self.exchange, self.options, self.batch, self.endpoint) = (exchange, options, batch, endpoint)
-    (self.journal, self.room) = (journal, room)
-  }
-
-  var draft: TaskDraft { batch.tasks }
-
-  var obstacle: Problem? { room.obstacle(journal) }
-
-  /// What comes faster than the disk takes it waits with its sender.
-  func taken(from reading: TaskReading<Submission>) {
-    guard batch.journal.pendingBytes > JournalLimits.submissionBytes else { return }
-    reading.pause()
-    batch.journal.makeTasksDurable { reading.resume() }
-  }
-
-  var purpose: SubmissionDocument.Purpose { .batch(isOpen: batch.isOpen) }
-
-  func open(_ document: SubmissionDocument) throws(Problem) {
-    batch.name = document.name ?? batch.name
-    batch.callbackURL = document.callbackURL ?? batch.callbackURL
-    batch.resultsTo = document.resultsTo ?? batch.resultsTo
-    batch.isOpen = document.isOpen
-    batch.change.stopAfter = document.stopAfter ?? batch.change.stopAfter
-    if let secrets = document.secrets {
-      batch.secrets = try SubmissionOptions.checked(secrets: secrets, over: batch.secrets)
-    }
-    draft.defaults = try document.defaults(over: draft.defaults)
-    if let template = document.template, let take = document.take {
-      try Self.check(template, take, draft.defaults)
-      batch.joining = (template, take)
-    }
-  }
-
-  private static func check(_ template: JSONValue, _ take: [String], _ defaults: TaskFields?) throws(Problem) {
-    do throws(TaskSpecError) { _ = try TaskTemplate(template, taking: take, defaults: defaults) } catch {
-      let error = error.inside(JSONPointer(tokens: ["template"]))
-      throw .badRequest("\(error.pointer): \(error.detail)", pointer: error.pointer.description)
-    }
-  }
-
-  let smallerForm = "send the tasks as application/x-ndjson, which has no size limit."
-
-  func accept(_ digest: BodyDigest) {
-    batch.inheritHistory(of: batch.ancestor) { [self] problem in
-      if let problem { refuse(problem) } else { endpoint.accept(exchange, options, batch, digest) }
-    }
-  }
-
-  func refuse(_ problem: Problem) { endpoint.refuse(exchange, options, batch, problem) }
 }

@@ -74,10 +74,10 @@ struct SubmissionOptions {
   /// Those of a retry.
   init(ofRetry exchange: HTTPExchange) throws(Problem) {
     let (headers, query) = (exchange.request.headers, RequestQuery(exchange))
-    let known = ["status", "code", "host", "new", "resendable", "listed", "inherit", "name"]
+    let known = ["status", "code", "host", "index", "new", "resendable", "listed", "inherit", "name"]
     if let other = query.items.first(where: { !known.contains($0.name) }) {
       throw .badRequest(
-        "?\(other.name)= is not a known parameter; use ?status=, ?code=, ?host=, ?new=, ?resendable=, "
+        "?\(other.name)= is not a known parameter; use ?status=, ?code=, ?host=, ?index=, ?new=, ?resendable=, "
           + "?listed=, ?inherit= and ?name=.")
     }
     (coding, form, reuse) = (try Self.coding(headers), .lines, nil)
@@ -166,12 +166,13 @@ struct SubmissionOptions {
   /// Each task field can stand in the query: text as it is, everything else as JSON.
   private static func defaults(_ query: RequestQuery) throws(Problem) -> TaskFields? {
     var members: [(String, JSONValue)] = []
-    let own = ["follow", "name", "callback_url", "results_to", "open", "stop_after", "inherit"]
+    let own = ["follow", "name", "callback_url", "results_to", "open", "stop_after", "inherit", "retries"]
     for item in query.items where !own.contains(item.name) {
       guard TaskFields.defaultable.contains(item.name) else {
         throw .badRequest(
           "?\(item.name)= is not a known parameter; a submission accepts name, callback_url, results_to, open, follow, "
-            + "stop_after, inherit, and the task fields \(TaskFields.defaultable.joined(separator: ", ")) as defaults.")
+            + "stop_after, inherit, retries, and the task fields "
+            + "\(TaskFields.defaultable.joined(separator: ", ")) as defaults.")
       }
       if ["task", "id", "key", "start_at"].contains(item.name) {
         members.append((item.name, .string(item.value)))

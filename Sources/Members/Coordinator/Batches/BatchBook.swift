@@ -99,7 +99,7 @@ final class BatchBook {
 
   func add(_ batch: BatchRecord) {
     batches[batch.id] = batch
-    if let retry = batch.manifest.retry { retries.note(batch.id, retry) }
+    retries.note(batch.id, RetryRecord(batch.manifest))
     place(batch.id)
     if let outcome = batch.outcome {
       noteRestored(batch.id, endedAt: outcome.workedAt)
@@ -111,7 +111,7 @@ final class BatchBook {
   }
 
   /// One that had ended before this process began.
-  func add(_ batch: ShelvedBatch, _ id: UUIDv7, _ retry: BatchManifest.Retry? = nil) {
+  func add(_ batch: ShelvedBatch, _ id: UUIDv7, _ retry: RetryRecord? = nil) {
     if let retry { retries.note(id, retry) }
     shelf[id] = batch
     journal.noteShelved(batch)

@@ -58,9 +58,10 @@ export function batch(context, id) {
   const jump = button(t("results"), () => listed.node.scrollIntoView());
   const save = h("a.button", { href: address + "/report", download: `${id}.html` }, t("save"));
 
-  function again(condition, amount) {
+  async function again(condition, amount) {
     const send = () => rerun(condition, amount);
-    return condition?.status?.includes("unknown") ? confirmRerun(tasks(amount), send) : send();
+    const counts = await ask(`${address}/retryable?${new URLSearchParams({ ...condition, new: true })}`);
+    return counts.may_have_executed > 0 ? confirmRerun(counts, send) : send();
   }
 
   /** A new batch of the failed tasks that have not been rerun yet: all, or those with a status, a code or a host. */

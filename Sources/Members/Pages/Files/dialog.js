@@ -1,6 +1,7 @@
 // Questions before what cannot be taken back, forms, and what came of an action.
 import { ask, path } from "./api.js";
 import { h, show, text } from "./dom.js";
+import { tasks } from "./format.js";
 import { t } from "./texts.js";
 
 export const notices = h("div.notices", { role: "status", "aria-live": "polite" });
@@ -45,10 +46,11 @@ export function form({ title, body, action, isGrave = false, send }) {
   return dialog;
 }
 
-/** Asks before tasks with the outcome `unknown` are rerun: each of them may have taken effect already. */
-export function confirmRerun(tasks, send) {
-  const body = h("p", t("unknown_help"));
-  form({ title: t("rerun_sure", { tasks }), body, action: t("rerun_anyway"), isGrave: true, send });
+/** Asks before tasks that may have taken effect are rerun. `counts` is from `GET /batches/{id}/retryable`. */
+export function confirmRerun(counts, send) {
+  const title = t("rerun_sure", { tasks: tasks(counts.tasks) });
+  const body = h("p", t("rerun_help", { tasks: tasks(counts.may_have_executed) }));
+  form({ title, body, action: t("rerun_anyway"), isGrave: true, send });
 }
 
 /** A button that cannot be pressed twice while its call is under way. */

@@ -1,5 +1,5 @@
 // One task: where it stands, why it waits, and its attempts on a line of time to scale.
-import { may } from "./access.js";
+import { may, mayChange } from "./access.js";
 import { ask, curl, isWhole, path, poll } from "./api.js";
 import { button, confirmRerun, copyButton, notice, trouble } from "./dialog.js";
 import { h, list, show, text } from "./dom.js";
@@ -23,10 +23,18 @@ export function task(context, id, index) {
   const traceback = h("section", h("h2", t("traceback")), trace);
   const output = h("section", h("h2", t("last_output")), printed);
   const tries = h("section", h("h2", t("attempts")), attempts);
-  const again = button(t("run_again"), () => (now.state === "unknown" ? confirmRerun(t("one_task"), rerun) : rerun()));
-  async function rerun() {
-    const body = { name: t("task_n", { n: index }), tasks: [now.task] };
-    const made = await ask(path("batches"), { method: "POST", body });
+  const again = button(t("run_again"), async () => {
+    const copy = () => rerun(path("batches"), { name: t("task_n", { n: index }), tasks: [now.task] });
+    if (now.state === "ok") return copy();
+    const [batch, query] = [path("batches", id), new URLSearchParams({ index, status: now.state, new: true })];
+    const counts = await ask(`${batch}/retryable?${query}`);
+    if (counts.tasks === 0) return t("already_rerun");
+    // The coordinator records a retry, unlike a copy, so that no other client sends the task again.
+    const send = mayChange(await ask(batch)) ? () => rerun(`${batch}/retry?${query}`) : copy;
+    return counts.may_have_executed > 0 ? confirmRerun(counts, send) : send();
+  });
+  async function rerun(route, body) {
+    const made = await ask(route, { method: "POST", body });
     notice(t("runs_again", { tasks: t("one_task") }));
     context.go(path("batches", made.id));
   }

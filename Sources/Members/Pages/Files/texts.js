@@ -133,12 +133,12 @@ const texts = {
   save: ["Save report", "保存报告"],
   run_failed_again: ["Rerun {n} failed", "重新运行 {n} 个失败任务"],
   run_unknown_again: ["Rerun {n} unknown…", "重新运行 {n} 个不明任务…"],
-  rerun_sure: ["Rerun {tasks} with an unknown outcome?", "重新运行 {tasks}（结果不明）？"],
-  rerun_anyway: ["Rerun anyway", "仍然重新运行"],
-  unknown_help: [
-    "An unknown task may have taken effect already. Rerunning it could repeat a payment or an order.",
-    "这些任务可能已生效，重跑可能重复付款或下单。",
+  rerun_sure: ["Rerun {tasks}?", "重新运行 {tasks}？"],
+  rerun_help: [
+    "{tasks} may have taken effect already. A rerun could repeat a payment or an order.",
+    "其中 {tasks}可能已生效，重跑可能重复付款或下单。",
   ],
+  rerun_anyway: ["Rerun anyway", "仍然重新运行"],
   submitted_by: ["submitted by {owner}", "由 {owner} 提交"],
   is_paused: ["Paused. No new tasks start; running tasks continue.", "已暂停：不再发送新任务，运行中的会继续。"],
   goes_on: ["Resumed.", "已继续。"],

@@ -1,8 +1,12 @@
+import Batch
+
 /// Updates the rows of closed rounds with what has happened to their tasks on the cluster since.
 struct Reconciliation {
   let backend: any JobBackend
   /// Nil for a dry run, which changes nothing on the cluster.
   let results: LineFile?
+  /// Whether it waits for a retry that is still running. Otherwise a later run takes that batch's results.
+  let waits: Bool
   let emit: (JobEvent) -> Void
 
   /// Each step can be repeated, so a crash before the ledger is committed loses nothing.
@@ -11,6 +15,60 @@ struct Reconciliation {
       guard let batch = round.batch, try await backend.exists(batch) else { continue }
       try await settle(round, batch, in: &ledger)
     }
+    for (batch, tasks) in ledger.trackedTasks.sorted(by: { $0.key < $1.key }) {
+      try await adoptRetries(of: batch, tasks, into: &ledger)
+    }
+  }
+
+  /// Follows the tasks through their retries, and the retries of those, until each has succeeded or has no other.
+  ///
+  /// - Parameter tasks: by index in the batch, row numbers.
+  private func adoptRetries(of batch: String, _ tasks: [Int: Int], into ledger: inout JobLedger) async throws {
+    var unvisited = [(batch: batch, tasks: tasks)]
+    while let source = unvisited.popLast() {
+      for retry in try await backend.retries(of: source.batch) {
+        if retry.links.isEmpty { distrust(source.tasks.values, retriedBy: retry.batch, in: &ledger) }
+        var taken: [Int: Int] = [:]
+        for (index, number) in source.tasks where ledger.rows[number].outcome != .ok {
+          if let target = retry.links.compactMap({ $0.target(of: index) }).first { taken[target] = number }
+        }
+        guard try await adopt(&taken, from: retry.batch, into: &ledger) else { continue }
+        unvisited.append((retry.batch, taken))
+      }
+    }
+  }
+
+  /// - Parameter tasks: gains the failed tasks that the batch's results have added.
+  /// - Returns: whether any results were taken.
+  private func adopt(_ tasks: inout [Int: Int], from batch: String, into ledger: inout JobLedger) async throws -> Bool {
+    guard let first = tasks.values.min() else { return false }
+    if try await !backend.state(of: batch).hasEnded {
+      emit(.takenOver(by: batch, rows: tasks.count, isRunning: true))
+      guard waits else { return false }
+      try await backend.awaitEnd(of: batch)
+    }
+    // A retry has the limit and the settings of its source.
+    let origin = ledger.record.origins.dropFirst(Int(ledger.rows[first].origin)).first
+    let round = JobRecord.Round(
+      key: "", batch: batch, limit: origin?.limit ?? "", settings: origin?.settings ?? ledger.record.settings)
+    let known = ledger.rows.count
+    try await fold(tasks, of: batch, as: round, into: &ledger)
+    emit(.takenOver(by: batch, rows: tasks.count, isRunning: false))
+    for number in known..<ledger.rows.count where ledger.rows[number].outcome != .ok {
+      tasks[Int(ledger.rows[number].index)] = number
+    }
+    return true
+  }
+
+  /// Without links, any failed write may be among the retried tasks.
+  private func distrust(_ numbers: some Sequence<Int>, retriedBy batch: String, in ledger: inout JobLedger) {
+    let writes = numbers.filter { ledger.rows[$0].flags[.sideEffects] && ledger.rows[$0].outcome.isHarmlessFailure }
+    guard !writes.isEmpty, !ledger.record.origins.contains(where: { $0.batch == batch }) else { return }
+    for number in writes {
+      (ledger.rows[number].outcome, ledger.rows[number].key) = (.failedAfterSending, .inDoubt)
+      ledger.rows[number].flags[.mayHaveActed] = true
+    }
+    emit(.possiblyTakenOver(by: batch, rows: writes.count))
   }
 
   /// Ends a batch that was missing, because the job may have changed or resent its unsent rows meanwhile.

@@ -40,10 +40,12 @@ struct RoundBuilder {
       let body = retryBody(due.map { Int(ledger.rows[$0].index) }, from: origin, after: origins[origins.count - 1])
       request = BatchRequest(tasks: .copies(from: origin.batch ?? "", body), key: key, inherits: origins.last?.batch)
     } else {
-      due.removeAll { ledger.rows[$0].flags[.added] }
+      due = ledger.inputOrder.filter { ledger.rows[$0].isDue(first: job.first) }
+      let links = link(&due, in: ledger)
       for number in due { prepare(&ledger.rows[number], number, for: &round) }
       try describe(&ledger, in: results)
-      request = BatchRequest(tasks: .lines(try lines(of: ledger)), key: key, inherits: origins.last?.batch)
+      request = BatchRequest(
+        tasks: .lines(try lines(of: ledger)), key: key, inherits: origins.last?.batch, links: links)
     }
     for number in due { ledger.rows[number].flags[.inRound] = true }
     if ledger.record.startTime != job.start?.time.rfc3339 { request.earlierStart = ledger.record.startTime }
@@ -52,6 +54,19 @@ struct RoundBuilder {
     (ledger.record.round, ledger.record.coordinator) = (round, job.coordinator)
     ledger.record.roundCount += 1
     return request
+  }
+
+  /// Leaves rows for a later round if one batch cannot record all their earlier tasks.
+  private func link(_ due: inout [Int], in ledger: JobLedger) -> [RetryLink] {
+    guard job.coordinator != nil else { return [] }
+    let batches = ledger.record.batches.compactMapValues { UUIDv7($0) }
+    var builder = RetryLink.Builder()
+    let end = due.indices.first { target in
+      let row = ledger.rows[due[target]]
+      return batches[row.batch].map { !builder.add(Int(row.index), of: $0, as: target) } ?? false
+    }
+    due = Array(due.prefix(end ?? .max))
+    return builder.links
   }
 
   /// A released coordinator can retry only all failures of a batch that are safe to resend.

@@ -12,6 +12,7 @@ extension Command {
     examples: ["ignareo retry ID", "ignareo retry ID --code timeout --host shop.example"],
     details: """
       Tasks that ended `unknown` may have taken effect: they are retried only with --status unknown.
+      The command says how many tasks may have taken effect, such as POSTs that got 500, and in a terminal asks first.
       Each task is retried once, however often and with whatever filters you repeat the command, unless you pass \
       --again. If nothing is left, the command follows the batch that retried them. To retry tasks that failed there \
       too, run `ignareo retry` with that batch's id.
@@ -23,6 +24,7 @@ extension Command {
       Flag("code", .list("C"), "only tasks whose error has this code, such as timeout"),
       Flag("host", .list("H"), "only tasks that failed at this host, as `ignareo errors ID` names it"),
       Flag("again", .toggle, "include tasks that were already retried"),
+      Flag("yes", .toggle, "do not ask before retrying tasks that may have taken effect", isFromEnvironment: false),
       Flag("name", .value("S"), "the new batch's name (default: the old one's)"),
       Flag("detach", .toggle, "print the new batch's id and exit"), SecretFlag.flag,
     ] + OutputChoice.flags + FailConditions.flags
@@ -44,6 +46,7 @@ struct RetryPlan: Sendable {
   private let hosts: Set<String>
   private let secrets: Secrets
   private let isAgain: Bool
+  private let asks: Bool
   private let detach: Bool
   private let wantsJSON: Bool
   let output: OutputChoice
@@ -52,6 +55,7 @@ struct RetryPlan: Sendable {
   init(_ flags: ScannedFlags) throws(UsageError) {
     (id, secrets) = (try BatchID(flags), try SecretFlag.secrets(flags))
     (isAgain, wantsJSON, detach) = (flags.has("again"), flags.has("json"), flags.has("detach"))
+    asks = !flags.has("yes") && Terminal.isInteractive
     (output, conditions) = (try OutputChoice(flags), try FailConditions(flags))
     for flag in OutputChoice.names + ["fail-if"] where detach && flags.has(flag) {
       throw flags.error(flag, "cannot be combined with --detach")
@@ -79,6 +83,7 @@ struct RetryPlan: Sendable {
   }
 
   func run(_ client: ClusterClient, _ output: OutputFile?) async throws(Failure) -> ExitCode {
+    try await confirm(client)
     let answer: JSONValue
     var earlier: JSONValue?
     do throws(Failure) {
@@ -126,6 +131,26 @@ struct RetryPlan: Sendable {
     return try await conditions.judge(ended, at: client)
   }
 
+  private func confirm(_ client: ClusterClient) async throws(Failure) {
+    var request = client.request("/batches/\(id)/retryable?new=\(!isAgain)\(query)")
+    // It reads every result.
+    request.timeout = nil
+    do throws(Failure) {
+      let counts = try await client.ask(request)
+      guard let unsafe = counts["may_have_executed"]?.int, unsafe > 0 else { return }
+      Terminal.say(
+        "\(Quantity.count(unsafe)) of \(Quantity.counted(counts["tasks"]?.int ?? unsafe, "task")) may have taken effect, "
+          + "so a retry could repeat an order or a payment; `ignareo errors \(id)` shows what failed")
+    } catch {
+      guard error.code == "not_found" else { throw error }
+      Terminal.say("the coordinator's release cannot say how many of these tasks may have taken effect")
+    }
+    guard asks else { return }
+    Terminal.draw("retry anyway? [y/N] ")
+    // The command has nothing else to do meanwhile, so it may block its loop.
+    guard ["y", "yes"].contains(readLine()?.lowercased()) else { throw Failure("nothing was sent") }
+  }
+
   /// The latest batch that ran some of these tasks again; nil for none.
   private func ranAgain(_ client: ClusterClient) async throws(Failure) -> JSONValue? {
     for _ in 0..<Self.looks {
@@ -150,7 +175,7 @@ struct RetryPlan: Sendable {
       func isOther(_ wanted: Set<String>, _ theirs: [String]) -> Bool {
         !wanted.isEmpty && !theirs.isEmpty && wanted.isDisjoint(with: theirs)
       }
-      let isDisjoint = statuses.isDisjoint(with: words("retry_status"))
+      let isDisjoint = isOther(statuses, words("retry_status"))
       if !isDisjoint, !isOther(codes, words("retry_code")), !isOther(hosts, words("retry_host")) { return batch }
     }
     return nil

@@ -118,9 +118,13 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       } else if let note = submit.request.startNote {
         Terminal.say(note)
       }
+      let linked: LineFile?
+      do { linked = try await RetryLookup(client: client).body(lines, request.links) } catch {
+        throw BatchRejection(unsent: error)
+      }
       let target = UploadTarget.batches(
         isOpen: submit.isOpen, resultsTo: submit.resultsTo, stopAfter: plan.stopAfter(isRetry: request.isRetry),
-        inherit: request.inherits)
+        inherit: request.inherits, hasLinks: linked != nil)
       let upload = Upload(
         client, InputFile(holding: "".utf8, name: inputName), submit.source.order, name: submit.name,
         idempotencyKey: request.key, sums: submit.summaryBy, secrets: submit.secrets, to: target
@@ -129,11 +133,12 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
         // Not for the rows that keep their results, whose files may be gone.
         let reader = LineFile.Reader(lines)
         while let line = try reader.nextLine() { try submit.request.checkFiles(ofTask: JSONValue(trusted: line)) }
-        return try await upload.send(lines, checksFirstTask: request.isFirstRound)
+        return try await upload.send(linked ?? lines, checksFirstTask: request.isFirstRound)
       } catch { throw upload.hasSent ? error : BatchRejection(unsent: error) }
     case .copies(let batch, let body):
       retry = client.request(
-        "/batches/\(batch)/retry?listed=true&inherit=\(request.inherits ?? batch)", method: "POST",
+        "/batches/\(batch)/retry?listed=true&new=\(cluster == nil)&inherit=\(request.inherits ?? batch)",
+        method: "POST",
         headers: ["Content-Type": "application/json"], body: .bytes(Array(body.bytes)))
     case .resendable(let batch):
       retry = client.request("/batches/\(batch)/retry?status=error,cancelled&resendable=true", method: "POST")
@@ -168,6 +173,18 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   func state(of id: String) async throws -> BatchState {
     let batch = if let ended, ended.status.id == id { ended.status } else { try await status(of: id) }
     return BatchState(submitted: batch.total - batch.added, added: batch.added, ok: batch.ok, hasEnded: batch.hasEnded)
+  }
+
+  func retries(of id: String) async throws -> [RetryBatch] {
+    try await interruption.allowed { [client] in try await RetryLookup(client: client).retries(of: id) }
+  }
+
+  func awaitEnd(of id: String) async throws {
+    guard try await !status(of: id).isPaused else {
+      throw Failure(
+        "the batch \(id) is paused. After `ignareo resume \(id)` or `ignareo cancel \(id)`, repeat the command")
+    }
+    _ = try await interruption.allowed { [client] in try await FollowedBatch(client, id).end() }
   }
 
   func resume(_ id: String, isRetry: Bool, changesLimit: Bool) async throws {

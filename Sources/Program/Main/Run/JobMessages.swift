@@ -37,6 +37,15 @@ struct JobMessages: Sendable {
         "the last run's batch no longer exists, and may have sent \(rows(unknown)) without a stored result. If the "
           + "coordinator's data is restored, repeating the command settles them"
       ]
+    case .takenOver(let batch, let count, isRunning: true):
+      return ["the batch \(batch) is retrying \(rows(count)), whose results the job takes once it has ended"]
+    case .takenOver(let batch, let count, _):
+      return ["the batch \(batch) has retried \(rows(count)); taking its results"]
+    case .possiblyTakenOver(let batch, let count):
+      return [
+        "the batch \(batch) may have retried \(rows(count)), but the coordinator has not recorded which. Check "
+          + "`ignareo results \(batch)`; only --resend sends such rows again"
+      ]
     case .batchFound(let batch, let count): return ["the batch \(batch) is back, and settles \(rows(count))"]
     case .startingOver(.traversalChanged): return ["the rules for following pages have changed, so the job starts over"]
     case .addedTasksKeepSettings:

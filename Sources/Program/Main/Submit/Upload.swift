@@ -184,7 +184,7 @@ final class Upload: @unchecked Sendable {
     }
     if let args = JSONValue(trusted: line)["args"] { try SecretFlag.check(args.bytes, against: secrets) }
     if let doubt = TaskCheck.doubt(of: line) { Terminal.say(doubt) }
-    if case .batches(_, _, .some, _, _) = target, JSONValue(trusted: line)["key"]?.isString("invalid") == false {
+    if case .batches(_, _, .some, _, _, _) = target, JSONValue(trusted: line)["key"]?.isString("invalid") == false {
       Terminal.say("the tasks have keys of their own: --limit applies per key, not per host")
     }
   }

@@ -5,6 +5,8 @@ import Loop
 enum Terminal {
   static var outputIsTerminal: Bool { isatty(STDOUT_FILENO) == 1 }
   static var errorIsTerminal: Bool { isatty(STDERR_FILENO) == 1 }
+  /// Whether a person can respond to a question.
+  static var isInteractive: Bool { errorIsTerminal && isatty(STDIN_FILENO) == 1 }
 
   static func write(_ text: String, orSay remark: String? = nil) { write(Array(text.utf8), orSay: remark) }
 

@@ -245,6 +245,10 @@ private final class Asker: @unchecked Sendable {
     let again = try await ask("POST", "\(batch)/retry?status=cancelled", key: "again", is: 202)
     try await ask("POST", "\(batch)/retry?status=cancelled", key: "again", is: 200)
     try await ask("POST", "\(batch)/retry", key: "again", is: 422)
+    for route in ["retries", "retryable"] {
+      try await ask("GET", "\(batch)/\(route)", is: 200)
+      try await ask("GET", "/batches/\(nobody)/\(route)", is: 404)
+    }
     try await ask("DELETE", again, is: 200)
     try await ask("DELETE", "\(again)?purge=true", is: 204)
     try await ask("POST", "\(batch)/retry?status=cancelled", key: "again", is: 410)

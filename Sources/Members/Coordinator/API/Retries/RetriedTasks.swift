@@ -6,84 +6,6 @@ import Loop
 import Messages
 import Net
 
-/// Which of a batch's tasks run once more.
-struct RetryChoice: Sendable {
-  let statuses: Set<TaskState>
-  /// Nil for any.
-  let codes: Set<ErrorCode>?
-  /// Where they failed, as `/batches/{id}/errors` tells it; nil for anywhere.
-  private let hosts: Set<String>?
-  /// What is left out, for it ran again before; nil where it is meant, too.
-  private let ranAgain: RanAgain?
-  /// Only `ResendSafety.isResendable` tasks, in the order of their indexes, so that the client can match them up.
-  let isResendableOnly: Bool
-
-  private static let words: [String: TaskState] = ["error": .error, "cancelled": .cancelled, "unknown": .unknown]
-
-  /// What may have taken effect and must not be repeated runs again only where somebody says so.
-  init(_ query: RequestQuery, _ ranAgain: RanAgain) throws(Problem) {
-    var (statuses, codes, hosts): (Set<TaskState>, Set<ErrorCode>, Set<String>) = ([], [], [])
-    self.ranAgain = try query.flag("new") ? ranAgain : nil
-    isResendableOnly = try query.flag("resendable")
-    for item in query.items {
-      for word in item.value.split(separator: ",", omittingEmptySubsequences: false).map(String.init) {
-        switch item.name {
-        case "status":
-          guard let status = Self.words[word] else {
-            throw .badParameter("status", item.value, "error, cancelled or unknown")
-          }
-          statuses.insert(status)
-        case "code":
-          guard let code = ErrorCode(rawValue: word) else {
-            let all = ErrorCode.allCases.map(\.rawValue).joined(separator: ", ")
-            throw .badParameter("code", item.value, "one of \(all)")
-          }
-          codes.insert(code)
-        case "host":
-          guard !word.isEmpty else { throw .badParameter("host", item.value, "a host name") }
-          hosts.insert(word.lowercased())
-        default: break
-        }
-      }
-    }
-    // No task ends as `error` with that code.
-    let usual: Set<TaskState> = codes.contains(.deadline) ? [.error, .cancelled] : [.error]
-    self.statuses = statuses.isEmpty ? usual : statuses
-    self.codes = codes.isEmpty ? nil : codes
-    self.hosts = hosts.isEmpty ? nil : hosts
-  }
-
-  /// The task's index, where its result is meant.
-  func index(of result: ResultLine) -> Int? {
-    guard statuses.contains(result.status) else { return nil }
-    let line = JSONValue(trusted: result.bytes.dropLast())
-    if isResendableOnly, !ResendSafety.isResendable(line) { return nil }
-    let code = line["error"]?["code"]?.string
-    let host = hosts == nil && ranAgain == nil ? nil : line["error"].flatMap { ErrorSource($0).host }
-    if let hosts, !hosts.contains(host ?? "") { return nil }
-    if let codes {
-      guard let code = code.flatMap(ErrorCode.init), codes.contains(code) else { return nil }
-    }
-    if ranAgain?.contains(result.status.name, code: code, host: host, seq: result.seq) == true { return nil }
-    return line["index"]?.int
-  }
-
-  /// - Parameter isListed: it covers no kind of failure as a whole.
-  func retry(of batch: BatchRecord, isListed: Bool) -> BatchManifest.Retry {
-    BatchManifest.Retry(
-      of: batch.id, statuses: statuses.map(\.name).sorted(), codes: (codes ?? []).map(\.rawValue).sorted(),
-      hosts: (hosts ?? []).sorted(), results: isListed ? 0 : batch.resultCount)
-  }
-
-  var text: String {
-    let ends = statuses.map(\.name).sorted().joined(separator: " or ")
-    let codes = codes?.map(\.rawValue).sorted().joined(separator: " or ")
-    return ends + (codes.map { " with the code \($0)" } ?? "")
-      + (hosts.map { " at \($0.sorted().joined(separator: " or "))" } ?? "")
-      + (isResendableOnly ? " and is safe to resend" : "") + (ranAgain == nil ? "" : " and has not been retried yet")
-  }
-}
-
 /// Tasks of a batch on their way into a new one: found piece by piece among the results so far.
 ///
 /// Guarded by: the loop's thread; each turn hands it to the next.
@@ -104,6 +26,8 @@ final class RetriedTasks: @unchecked Sendable {
   private var lost: (count: Int, first: Int)?
   /// Of the results that were read: those that may have taken effect.
   private var unknown = 0
+  /// Nil once the tasks are too scattered to record.
+  private var links: RetryLink.Builder? = RetryLink.Builder()
   private let obstacle: () -> Problem?
   private let done: (Problem?) -> Void
 
@@ -150,9 +74,7 @@ final class RetriedTasks: @unchecked Sendable {
   }
 
   private func readTasks() {
-    let log = batch.journal.engine.end(of: batch.journal.tasks)
-    let atOnce = max(1, CoordinatorLimits.pooledBytes * max(1, batch.total) / max(1, log))
-    let indexes = Array(wanted.prefix(min(atOnce, CoordinatorLimits.pooledTasksAtOnce)))
+    let indexes = Array(wanted.prefix(Self.tasksPerRead(of: batch)))
     wanted = wanted.dropFirst(indexes.count)
     batch.journal.readTasks(indexes) { [self] read in
       guard case .success(let tasks) = read else { return done(.unreadable) }
@@ -163,9 +85,9 @@ final class RetriedTasks: @unchecked Sendable {
             return done(.badRequest("Task \(index) is invalid or lost, and cannot run again.", pointer: "/indexes"))
           }
           let bytes = list.amendment?.applied(to: JSONValue(trusted: task.bytes)).bytes ?? task.bytes
-          draft.tasks.add(draft.tasks.reader(bytes), line: index)
+          add(bytes, from: index)
         } else if let task = tasks[index] {
-          if !task.isRefused { draft.tasks.add(draft.tasks.reader(task.bytes), line: index) }
+          if !task.isRefused { add(task.bytes, from: index) }
         } else {
           lost = ((lost?.count ?? 0) + 1, lost?.first ?? index)
         }
@@ -178,6 +100,18 @@ final class RetriedTasks: @unchecked Sendable {
         goOn()
       }
     }
+  }
+
+  static func tasksPerRead(of batch: BatchRecord) -> Int {
+    let log = batch.journal.engine.end(of: batch.journal.tasks)
+    return min(
+      max(1, CoordinatorLimits.pooledBytes * max(1, batch.total) / max(1, log)), CoordinatorLimits.pooledTasksAtOnce)
+  }
+
+  private func add(_ task: ArraySlice<UInt8>, from index: Int) {
+    let target = draft.total
+    draft.tasks.add(draft.tasks.reader(task), line: index)
+    if draft.total > target, links?.add(index, of: batch.id, as: target) == false { links = nil }
   }
 
   /// The new batch says what it lacks, for its submitter counts on all of them.
@@ -194,6 +128,7 @@ final class RetriedTasks: @unchecked Sendable {
 
   private func inheritHistory() {
     if let problem = draft.tasks.problem { return done(problem) }
+    draft.retryLinks = links?.links ?? []
     draft.inheritHistory(of: draft.ancestor ?? batch, amendment: list?.amendment, done)
   }
 

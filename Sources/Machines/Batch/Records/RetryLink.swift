@@ -1,0 +1,106 @@
+package import Clockwork
+package import JSON
+
+/// Which tasks of a batch retry which tasks of an earlier one.
+package struct RetryLink: Sendable, Equatable {
+  /// Consecutive tasks, by their first indexes in the two batches.
+  fileprivate struct Run: Sendable, Equatable {
+    let source: Int32
+    let target: Int32
+    let count: Int32
+
+    var sourceEnd: Int { Int(source) + Int(count) }
+  }
+
+  /// Keeps its JSON within the size limit of a submission's line.
+  fileprivate static let mostRuns = 20_000
+  /// Over all links of a batch, which its manifest has.
+  package static let mostRunsPerBatch = 100_000
+  package static let mostLinksPerBatch = 1_024
+
+  package let source: UUIDv7
+  /// Disjoint, and in the order of their sources.
+  private let runs: [Run]
+
+  fileprivate init(source: UUIDv7, runs: [Run]) {
+    (self.source, self.runs) = (source, runs.sorted { $0.source < $1.source })
+  }
+
+  package init?(_ json: JSONValue) {
+    guard let source = json["retry_of"]?.string.flatMap({ UUIDv7($0) }), let elements = json["runs"]?.elements,
+      (1...Self.mostRuns).contains(elements.count)
+    else { return nil }
+    let runs = elements.compactMap { element -> Run? in
+      let numbers = element.elements?.map { $0.integer(as: Int32.self) ?? -1 } ?? []
+      guard numbers.count == 3, numbers[0] >= 0, numbers[1] >= 0, numbers[2] > 0 else { return nil }
+      return Run(source: numbers[0], target: numbers[1], count: numbers[2])
+    }
+    self.init(source: source, runs: runs)
+    guard runs.count == elements.count, zip(self.runs, self.runs.dropFirst()).allSatisfy({ $0.sourceEnd <= $1.source })
+    else { return nil }
+  }
+
+  package var json: JSONValue {
+    .object { object in
+      object.member("retry_of", source.text)
+      object.array("runs") { array in
+        for run in runs { array.array { for number in [run.source, run.target, run.count] { $0.int(Int(number)) } } }
+      }
+    }
+  }
+
+  package var runCount: Int { runs.count }
+  /// How many tasks the retrying batch must have.
+  package var targetEnd: Int { runs.reduce(0) { max($0, Int($1.target) + Int($1.count)) } }
+
+  /// The index of the task that retries this one.
+  package func target(of index: Int) -> Int? {
+    firstRun(endingAfter: index).flatMap { $0.source <= index ? Int($0.target) + index - Int($0.source) : nil }
+  }
+
+  package func overlaps(_ other: RetryLink) -> Bool {
+    guard runs.count <= other.runs.count else { return other.overlaps(self) }
+    return source == other.source
+      && runs.contains { run in other.firstRun(endingAfter: Int(run.source)).map { $0.source < run.sourceEnd } == true }
+  }
+
+  private func firstRun(endingAfter index: Int) -> Run? {
+    var (low, high) = (0, runs.count)
+    while low < high {
+      let middle = (low + high) / 2
+      if runs[middle].sourceEnd <= index { low = middle + 1 } else { high = middle }
+    }
+    return low < runs.count ? runs[low] : nil
+  }
+}
+
+extension RetryLink {
+  /// Collects the links of a new batch, one task at a time.
+  package struct Builder {
+    private var full: [RetryLink] = []
+    private var open: [UUIDv7: [Run]] = [:]
+    private var runCount = 0
+
+    package init() {}
+
+    package var links: [RetryLink] { full + open.sorted { $0.key < $1.key }.map { RetryLink(source: $0, runs: $1) } }
+
+    /// - Returns: false if the batch has no capacity for it.
+    package mutating func add(_ index: Int, of source: UUIDv7, as target: Int) -> Bool {
+      if let last = open[source]?.last, last.sourceEnd == index, Int(last.target + last.count) == target {
+        open[source]?.removeLast()
+        open[source]?.append(Run(source: last.source, target: last.target, count: last.count + 1))
+        return true
+      }
+      guard runCount < RetryLink.mostRunsPerBatch, full.count + open.count < RetryLink.mostLinksPerBatch else {
+        return false
+      }
+      if open[source]?.count == RetryLink.mostRuns, let runs = open.removeValue(forKey: source) {
+        full.append(RetryLink(source: source, runs: runs))
+      }
+      open[source, default: []].append(Run(source: Int32(index), target: Int32(target), count: 1))
+      runCount += 1
+      return true
+    }
+  }
+}

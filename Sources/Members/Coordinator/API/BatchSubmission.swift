@@ -1,0 +1,74 @@
+import Batch
+import JSON
+import Messages
+import Net
+
+/// One submission as it arrives.
+///
+/// Guarded by: the loop's thread. Its reading keeps it alive.
+final class BatchSubmission<Draft: LineDraft>: TaskTaker {
+  let draft: Draft
+  private let exchange: HTTPExchange
+  private let options: SubmissionOptions
+  private let batch: BatchDraft
+  private let endpoint: SubmissionEndpoint
+  private let journal: Journal
+  private let room: BatchBook
+
+  init(
+    _ exchange: HTTPExchange, _ options: SubmissionOptions, _ batch: BatchDraft, readBy draft: Draft,
+    _ endpoint: SubmissionEndpoint,
+    _ journal: Journal, room: BatchBook
+  ) {
+    (self.exchange, self.options, self.batch, self.endpoint) = (exchange, options, batch, endpoint)
+    (self.draft, self.journal, self.room) = (draft, journal, room)
+  }
+
+  var obstacle: Problem? { room.obstacle(journal) }
+
+  /// What comes faster than the disk takes it waits with its sender.
+  func taken(from reading: TaskReading<BatchSubmission>) {
+    guard batch.journal.pendingBytes > JournalLimits.submissionBytes else { return }
+    reading.pause()
+    batch.journal.makeTasksDurable { reading.resume() }
+  }
+
+  var purpose: SubmissionDocument.Purpose { .batch(isOpen: batch.isOpen) }
+
+  func open(_ document: SubmissionDocument) throws(Problem) {
+    batch.name = document.name ?? batch.name
+    batch.callbackURL = document.callbackURL ?? batch.callbackURL
+    batch.resultsTo = document.resultsTo ?? batch.resultsTo
+    batch.isOpen = document.isOpen
+    batch.change.stopAfter = document.stopAfter ?? batch.change.stopAfter
+    if let secrets = document.secrets {
+      batch.secrets = try SubmissionOptions.checked(secrets: secrets, over: batch.secrets)
+    }
+    batch.tasks.defaults = try document.defaults(over: batch.tasks.defaults)
+    if let template = document.template, let take = document.take {
+      try Self.check(template, take, batch.tasks.defaults)
+      batch.joining = (template, take)
+    }
+  }
+
+  private static func check(_ template: JSONValue, _ take: [String], _ defaults: TaskFields?) throws(Problem) {
+    do throws(TaskSpecError) { _ = try TaskTemplate(template, taking: take, defaults: defaults) } catch {
+      let error = error.inside(JSONPointer(tokens: ["template"]))
+      throw .badRequest("\(error.pointer): \(error.detail)", pointer: error.pointer.description)
+    }
+  }
+
+  let smallerForm = "send the tasks as application/x-ndjson, which has no size limit."
+
+  func accept(_ digest: BodyDigest) {
+    batch.inheritHistory(of: batch.ancestor) { [self] problem in
+      if let problem = problem ?? endpoint.claimRetriedTasks(of: batch, exchange, owner: exchange.caller?.name) {
+        refuse(problem)
+      } else {
+        endpoint.accept(exchange, options, batch, digest)
+      }
+    }
+  }
+
+  func refuse(_ problem: Problem) { endpoint.refuse(exchange, options, batch, problem) }
+}

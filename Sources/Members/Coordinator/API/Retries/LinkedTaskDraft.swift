@@ -1,0 +1,51 @@
+import Batch
+import JSON
+import Messages
+import Net
+
+/// The body of a submission with `?retries=true`, in which a line is a task or a `RetryLink`.
+///
+/// Guarded by: the loop's thread.
+final class LinkedTaskDraft: LineDraft {
+  enum Line: Sendable {
+    case task(TaskSpec)
+    case link(RetryLink)
+  }
+
+  private let batch: BatchDraft
+  private var runCount = 0
+
+  init(_ batch: BatchDraft) { self.batch = batch }
+
+  var reader: LineReading<Line>.Reader {
+    { [readTask = batch.tasks.reader] line in
+      readTask(line).map(Line.task).flatMapError { error in
+        guard let json = try? JSONValue.parse(line), json["retry_of"] != nil else { return .failure(error) }
+        let rule = "a link needs a batch ID in retry_of, and disjoint [source, target, count] in runs"
+        return RetryLink(json).map { .success(.link($0)) } ?? .failure(TaskSpecError(at: JSONPointer(), rule))
+      }
+    }
+  }
+
+  var isHopeless: Bool { batch.tasks.isHopeless }
+  var bytesBesideEach: Int { batch.tasks.bytesBesideEach }
+
+  var problem: Problem? {
+    guard batch.retryLinks.contains(where: { $0.targetEnd > batch.total }) else { return batch.tasks.problem }
+    return batch.tasks.problem ?? .badRequest("A link's targets must be below \(batch.total), the number of tasks.")
+  }
+
+  func add(_ value: Line, line: Int) {
+    switch value {
+    case .task(let task): batch.tasks.add(task, line: line)
+    case .link(let link):
+      runCount += link.runCount
+      let (runs, links) = (RetryLink.mostRunsPerBatch, RetryLink.mostLinksPerBatch)
+      guard runCount > runs || batch.retryLinks.count >= links else { return batch.retryLinks.append(link) }
+      add(TaskSpecError(at: JSONPointer(), "a batch has at most \(links) links and \(runs) runs; split it"), line: line)
+    }
+  }
+
+  func add(_ value: JSONValue, at place: JSONPointer) { batch.tasks.add(value, at: place) }
+  func add(_ error: TaskSpecError, line: Int?) { batch.tasks.add(error, line: line) }
+}

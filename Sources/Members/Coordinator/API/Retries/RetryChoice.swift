@@ -1,0 +1,90 @@
+import Batch
+import HTTP
+import JSON
+import Messages
+import Net
+
+/// Which of a batch's tasks run once more.
+struct RetryChoice: Sendable {
+  let statuses: Set<TaskState>
+  /// Nil for any.
+  let codes: Set<ErrorCode>?
+  /// Where they failed, as `/batches/{id}/errors` tells it; nil for anywhere.
+  private let hosts: Set<String>?
+  /// What is left out, for it ran again before; nil where it is meant, too.
+  private let ranAgain: RanAgain?
+  /// Only `ResendSafety.isResendable` tasks, in the order of their indexes, so that the client can match them up.
+  let isResendableOnly: Bool
+  /// Nil for any task.
+  private let onlyIndex: Int?
+
+  var skipsRetried: Bool { ranAgain != nil }
+
+  private static let words: [String: TaskState] = ["error": .error, "cancelled": .cancelled, "unknown": .unknown]
+
+  /// What may have taken effect and must not be repeated runs again only where somebody says so.
+  init(_ query: RequestQuery, _ ranAgain: RanAgain) throws(Problem) {
+    var (statuses, codes, hosts): (Set<TaskState>, Set<ErrorCode>, Set<String>) = ([], [], [])
+    self.ranAgain = try query.flag("new") ? ranAgain : nil
+    isResendableOnly = try query.flag("resendable")
+    onlyIndex = query["index"] == nil ? nil : try query.whole("index", in: 0...TaskTable.countLimit, otherwise: 0)
+    for item in query.items {
+      for word in item.value.split(separator: ",", omittingEmptySubsequences: false).map(String.init) {
+        switch item.name {
+        case "status":
+          guard let status = Self.words[word] else {
+            throw .badParameter("status", item.value, "error, cancelled or unknown")
+          }
+          statuses.insert(status)
+        case "code":
+          guard let code = ErrorCode(rawValue: word) else {
+            let all = ErrorCode.allCases.map(\.rawValue).joined(separator: ", ")
+            throw .badParameter("code", item.value, "one of \(all)")
+          }
+          codes.insert(code)
+        case "host":
+          guard !word.isEmpty else { throw .badParameter("host", item.value, "a host name") }
+          hosts.insert(word.lowercased())
+        default: break
+        }
+      }
+    }
+    // No task ends as `error` with that code.
+    let usual: Set<TaskState> = codes.contains(.deadline) ? [.error, .cancelled] : [.error]
+    self.statuses = statuses.isEmpty ? usual : statuses
+    self.codes = codes.isEmpty ? nil : codes
+    self.hosts = hosts.isEmpty ? nil : hosts
+  }
+
+  /// The task's index, where its result is meant.
+  func index(of result: ResultLine) -> Int? {
+    guard statuses.contains(result.status) else { return nil }
+    let line = JSONValue(trusted: result.bytes.dropLast())
+    if isResendableOnly, !ResendSafety.isResendable(line) { return nil }
+    let code = line["error"]?["code"]?.string
+    let host = hosts == nil && ranAgain == nil ? nil : line["error"].flatMap { ErrorSource($0).host }
+    if let hosts, !hosts.contains(host ?? "") { return nil }
+    if let codes {
+      guard let code = code.flatMap(ErrorCode.init), codes.contains(code) else { return nil }
+    }
+    if ranAgain?.contains(result.status.name, code: code, host: host, seq: result.seq) == true { return nil }
+    guard let index = line["index"]?.int, onlyIndex ?? index == index else { return nil }
+    return ranAgain?.contains(index: index) == true ? nil : index
+  }
+
+  /// - Parameter isListed: it covers no kind of failure as a whole.
+  func retry(of batch: BatchRecord, isListed: Bool) -> BatchManifest.Retry {
+    BatchManifest.Retry(
+      of: batch.id, statuses: statuses.map(\.name).sorted(), codes: (codes ?? []).map(\.rawValue).sorted(),
+      hosts: (hosts ?? []).sorted(), results: isListed || onlyIndex != nil ? 0 : batch.resultCount)
+  }
+
+  var text: String {
+    let ends = statuses.map(\.name).sorted().joined(separator: " or ")
+    let codes = codes?.map(\.rawValue).sorted().joined(separator: " or ")
+    return ends + (codes.map { " with the code \($0)" } ?? "")
+      + (hosts.map { " at \($0.sorted().joined(separator: " or "))" } ?? "")
+      + (onlyIndex.map { " at the index \($0)" } ?? "") + (isResendableOnly ? " and is safe to resend" : "")
+      + (ranAgain == nil ? "" : " and has not been retried yet")
+  }
+}

@@ -1,0 +1,38 @@
+import Batch
+import Clockwork
+import HTTP
+import JSON
+import Net
+
+/// `GET /batches/{id}/retries`. A retry is usually kept for longer than its source, so that need not exist.
+enum RetryListing {
+  private static let batchesPerPage = 1_000
+
+  static func respond(to exchange: HTTPExchange, source: UUIDv7?, _ book: BatchBook) throws(Problem) {
+    let all = source.map { book.retries.retries(of: $0, for: exchange.caller?.name) } ?? []
+    guard let source, book.isThere(source) || !all.isEmpty else { throw .noBatch(exchange.request.path) }
+    var rest = all.filter { book.isThere($0.id) }[...]
+    if let text = RequestQuery(exchange)["after"] {
+      guard let after = UUIDv7(text) else { throw .badParameter("after", text, "a batch ID") }
+      rest = rest.drop { $0.id <= after }
+    }
+    var runs = 0
+    let page = rest.prefix(batchesPerPage).prefix { entry in
+      defer { runs += entry.record.links.reduce(0) { $0 + $1.runCount } }
+      return runs < RetryLink.mostRunsPerBatch
+    }
+    var writer = JSONWriter()
+    writer.object { object in
+      object.array("retries") { array in
+        for (id, record) in page {
+          array.object { entry in
+            entry.member("id", id.text)
+            entry.array("links") { for link in record.links { $0.value(link.json) } }
+          }
+        }
+      }
+      if page.count < rest.count { object.member("next", ifPresent: page.last?.id.text) }
+    }
+    exchange.respond(json: writer.bytes)
+  }
+}

@@ -1,0 +1,72 @@
+import Batch
+import JSON
+import Loop
+import Messages
+import Net
+
+/// `GET /batches/{id}/retryable`: how many tasks a retry would run, and how many of them may have taken effect.
+///
+/// Guarded by: the loop's thread; each turn hands it to the next.
+final class RetryPreview: @unchecked Sendable {
+  private let batch: BatchRecord
+  private let choice: RetryChoice
+  private let exchange: HTTPExchange
+  private let last: Int
+  private var seq = 0
+  /// Their results do not rule out an effect, which matters unless the task is repeatable.
+  private var doubtful: ArraySlice<Int> = []
+  private var tasks = 0
+  private var mayHaveExecuted = 0
+
+  init(of batch: BatchRecord, _ book: RetryBook, _ exchange: HTTPExchange) throws(Problem) {
+    choice = try RetryChoice(RequestQuery(exchange), book.ranAgain(of: batch.manifest))
+    (self.batch, self.exchange, last) = (batch, exchange, batch.resultCount)
+  }
+
+  func read() {
+    guard exchange.isOpen else { return }
+    guard doubtful.isEmpty else { return readTasks() }
+    guard seq < last else { return respond() }
+    batch.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.readBytes) { [self] read in
+      guard case .success(let lines) = read else { return exchange.respond(.unreadable) }
+      seq = lines.last?.seq ?? last
+      lines.forEach(count)
+      doubtful.sort()
+      exchange.loop.execute { self.read() }
+    }
+  }
+
+  private func count(_ line: ResultLine) {
+    guard let index = choice.index(of: line) else { return }
+    tasks += 1
+    let result = JSONValue(trusted: line.bytes.dropLast())
+    if line.status == .unknown || result["error"]?["may_have_executed"]?.bool == true {
+      mayHaveExecuted += 1
+    } else if !ResendSafety.isSafe(result, isRepeatable: nil) {
+      doubtful.append(index)
+    }
+  }
+
+  private func readTasks() {
+    let indexes = Array(doubtful.prefix(RetriedTasks.tasksPerRead(of: batch)))
+    doubtful = doubtful.dropFirst(indexes.count)
+    batch.journal.readTasks(indexes) { [self] read in
+      guard case .success(let records) = read else { return exchange.respond(.unreadable) }
+      mayHaveExecuted += indexes.count { records[$0].map { !Self.isRepeatable(JSONValue(trusted: $0.bytes)) } == true }
+      exchange.loop.execute { self.read() }
+    }
+  }
+
+  private static func isRepeatable(_ task: JSONValue) -> Bool {
+    task["repeatable"]?.bool ?? TaskSpec.isRepeatable(type: task["task"]?.string ?? "", args: task["args"]) ?? false
+  }
+
+  private func respond() {
+    var writer = JSONWriter()
+    writer.object {
+      $0.member("tasks", tasks)
+      $0.member("may_have_executed", mayHaveExecuted)
+    }
+    exchange.respond(json: writer.bytes)
+  }
+}
