@@ -208,7 +208,7 @@ let package = Package(
         "HTTP",
         "Clockwork", "Postgres", "PostgresServer",
       ]),
-    tests(of: "Job", ["Job", "Clockwork", "JSON"]),
+    tests(of: "Job", ["Job", "Batch", "Clockwork", "Fetch", "JSON", "Loop", "Tables"]),
     tests(of: "Simulation", ["Simulation", "Swim"]),
     tests(
       of: "Main",

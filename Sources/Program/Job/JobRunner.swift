@@ -198,7 +198,7 @@ package final class JobRunner {
       do {
         if isDrained { try rounds.markDrained(&ledger) }
         var partial = ledger
-        try await rounds.fold(into: &partial, storesResults: true)
+        try await rounds.fold(into: &partial, storesResults: true, isProvisional: true)
         return .suspended(try export(partial, committed: &ledger, to: output), cause: cause)
       } catch { throw JobError("\(cause)\nThe output was not updated: \(error)") }
     case .ended: break

@@ -200,7 +200,9 @@ struct JobRounds {
   }
 
   /// Takes the results so far, and closes the round if its batch has ended. If it throws, discard the ledger.
-  func fold(into ledger: inout JobLedger, storesResults: Bool) async throws {
+  ///
+  /// - Parameter isProvisional: the ledger will not be committed, so the results also go into `ReceivedResults`.
+  func fold(into ledger: inout JobLedger, storesResults: Bool, isProvisional: Bool = false) async throws {
     guard let round = ledger.record.round, let batch = round.batch else { return }
     let (state, count) = (try await backend.state(of: batch), ledger.rows.count { $0.flags[.inRound] })
     // `ignareo add` may have put more tasks into an open batch.
@@ -214,8 +216,7 @@ struct JobRounds {
     let fold = RoundFold(
       exchange(&ledger, with: JobLedger(record: record)), round, results: results, received: received,
       attemptLog: store.attempts(of: record))
-    // The ledger is committed only once the batch has ended.
-    let copy = storesResults && !state.hasEnded ? received : nil
+    let copy = isProvisional ? received : nil
     try await backend.readResults(of: batch) { line in
       try fold.take(line)
       try copy?.add(line)

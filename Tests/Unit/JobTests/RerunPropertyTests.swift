@@ -1,0 +1,87 @@
+import Clockwork
+import Fetch
+import JSON
+import Loop
+import Tables
+import Testing
+
+@testable import Job
+
+@Suite struct RerunPropertyTests {
+  private final class Output: JobOutput {
+    private(set) var results: [JSONValue] = []
+    private var staged: [JSONValue] = []
+
+    var isEmpty: Bool { results.isEmpty }
+    var receipts: Set<Int> { Set(results.compactMap { $0["value"]?["body"]?.int }) }
+
+    func begin() { staged = [] }
+    func add(_ result: ArraySlice<UInt8>) { staged.append(JSONValue(trusted: result)) }
+    func keepPrevious() {}
+    func publish() { results = staged }
+  }
+
+  /// A table of orders, each of which is posted with the same attachment.
+  private struct User {
+    var job = JobDescription()
+    var orders = Array(1...6)
+    var padding = "00"
+    var attachment = "old"
+    let output = Output()
+
+    /// - Returns: whether the run has written its output.
+    func run(on cluster: FakeCluster) async throws -> Bool {
+      var (input, dates) = (JobInput(job), DateOrder())
+      for cell in orders.map({ padding + String($0) }) {
+        let args = #"{"url":"http://a/","method":"POST","body":"\#(cell)","body_file":{"store":"s","path":"f"}}"#
+        var normalized = NormalizedRow()
+        normalized.add(ArraySlice(cell.utf8), seed: 0, order: &dates)
+        let task = try JSONValue.parse(#"{"task":"http","id":"\#(cell)","args":\#(args)}"#)
+        try input.add(task, content: Digest(cell).bits, normalized: normalized)
+      }
+      try await input.digestUploads { (_: StoredFile) in attachment }
+      guard let runner = JobRunner(input, on: cluster, emit: { _ in }) else { return false }
+      do { _ = try await runner.run(to: output) } catch is FakeCluster.Killed { return false } catch let error
+        as JobError
+        where error.isRefusal && attachment != "old" && !job.sendsOnlyNew
+      { return false }
+      runner.cleanUp()
+      return true
+    }
+  }
+
+  @Test("no row is sent twice unasked, and no stored result is lost", arguments: UInt64(0)..<40)
+  func nextSteps(seed: UInt64) async throws {
+    let (directory, cluster) = (try ScratchDirectory.create(), FakeCluster(seed: seed))
+    defer { ScratchDirectory.remove(directory) }
+    var (user, random) = (User(), SplitMix64(seed: ~seed))
+    func oneIn(_ count: Int) -> Bool { Int.random(in: 0..<count, using: &random) == 0 }
+    (user.job.stateDirectory, user.job.coordinator) = (directory + "/state", "fake")
+    for _ in 0..<12 {
+      cluster.fate = oneIn(3) ? nil : (Int.random(in: 0..<12, using: &random), oneIn(2))
+      let before = user.output.receipts
+      if try await user.run(on: cluster) {
+        try #require(user.output.receipts.isSuperset(of: before.union(cluster.delivered)))
+      }
+      try #require(Set(cluster.effects).count == cluster.effects.count)
+      if oneIn(2) { cluster.retryAsOperator() }
+      if oneIn(4) { cluster.loseBatches() } else if oneIn(2) { cluster.restoreBatches() }
+      if oneIn(3) { continue }
+      if oneIn(2) { user.orders = Array(1...user.orders.count + 4).shuffled(using: &random) }
+      if oneIn(3) { user.padding = user.padding.isEmpty ? "00" : "" }
+      if oneIn(20) { user.attachment = "new" }
+      (user.job.sendsOnlyNew, user.job.resend.safeFailures, user.job.idColumn) = (
+        oneIn(3), oneIn(2), oneIn(2) ? "n" : nil
+      )
+    }
+    cluster.restoreBatches()
+    (cluster.fate, cluster.isShopHealthy, user.job.sendsOnlyNew, user.job.resend.safeFailures) = (nil, true, true, true)
+    // The first run may only finish an interrupted round.
+    for _ in 0..<2 { _ = try await user.run(on: cluster) }
+    #expect(cluster.effects.sorted() == user.orders.sorted())
+    #expect(user.output.results.count == user.orders.count)
+    for (order, result) in zip(user.orders, user.output.results) {
+      #expect(result["value"]?["body"]?.int == order || result["error"]?["http"]?["status"]?.int == 500, "\(result)")
+    }
+  }
+}
