@@ -7,7 +7,9 @@ import harness
 import pytest
 from harness import Cluster, Site, ignareo, post, write
 from test_advice import job, listing, moved, posts
-from test_reruns import column, ok
+from test_missing_batches import purge
+from test_reruns import Shop, column, ok
+from test_shared_retries import failed_job
 
 
 @pytest.fixture(autouse=True)
@@ -80,3 +82,26 @@ def test_a_large_row_returns_after_the_upgrade():
     for tasks in [small], [small, large]:
         ok("run", write("t.ndjson", tasks), "-o", "out.csv")
     assert len(site.requests) == 2
+
+
+def test_a_stopped_job_whose_batch_is_lost_keeps_a_copy_of_its_receipts():
+    shop = Shop(lambda _: 200 if len(shop.requests) < 3 else 401)
+    with contextlib.closing(Cluster()) as members:
+        command = shop.job("abcd", "--limit", 1, "--stop-after", 1, "--coordinator", members.url)
+        with released():
+            assert ignareo(*command).returncode == 1
+        purge(members)
+        assert ignareo(*command).returncode == 1
+    assert column("status", "out.previous.csv") == ["ok", "ok"]
+
+
+@pytest.mark.parametrize("is_retried", [True, False])
+def test_a_retry_at_a_released_coordinator_is_not_repeated(is_retried):
+    with released():
+        members = Cluster()
+    with contextlib.closing(members):
+        shop, flags, retry = failed_job(members)
+        if is_retried:
+            ok(*retry)
+        assert ignareo(*shop.job("abcdefg", *flags)).returncode == int(is_retried)
+    assert sorted(shop.created) == list("abcdefg")

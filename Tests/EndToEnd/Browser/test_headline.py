@@ -76,6 +76,24 @@ def test_unknown_is_not_green_and_every_rerun_asks_first(solo, lost):
     assert len(site.requests) == 4
 
 
+def test_a_rerun_counts_the_posts_that_may_have_taken_effect(solo, harness):
+    page, api = solo
+    site = harness.Site(lambda request: int(request.path[1:]) if len(site.requests) <= 3 else 200)
+    batch = api.submit(
+        *({"task": "http", "args": {"url": f"{site.url}/{n}", "method": "POST"}} for n in (400, 422, 500))
+    )
+    page.open(f"/batches/{batch}/tasks/0")
+    page.click("main button", "Rerun")
+    page.sees(".head .state.done", "done")
+    page.open(f"/batches/{batch}")
+    page.click("main button", "Rerun 3 failed")
+    page.sees("dialog", "Rerun 2 tasks?")
+    page.sees("dialog", "1 task may have taken effect")
+    page.click("dialog button", "Rerun anyway")
+    site.wait_for(6)
+    assert sorted(site.paths()[3:]) == ["/400", "/422", "/500"]
+
+
 def test_a_node_with_an_unreachable_http_port_is_named(secured, secured_members, harness):
     (page, clients), (members, _) = secured, secured_members
     # It shares the gossip key, but another CA has signed its certificate.

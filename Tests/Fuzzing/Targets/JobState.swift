@@ -5,12 +5,15 @@ import JSON
 func fuzzJobState(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   if let start, count >= MemoryLayout<StoredRow.Words>.size {
     let words = UnsafeRawPointer(start).loadUnaligned(as: StoredRow.Words.self)
-    precondition(StoredRow(words)?.words ?? words == words, "a row changed")
+    if let row = StoredRow(words) {
+      precondition(row.words.head == words.head && StoredRow(row.words) == row, "a row changed")
+    }
   }
   guard let json = try? JSONValue.parse(input(start, count)), json.kind == .object else { return 0 }
   if let record = JobRecord(json) {
     precondition(JobRecord(.object { record.write(into: &$0) }) == record, "a record changed")
   }
+  if let link = RetryLink(json) { precondition(RetryLink(link.json) == link && link.overlaps(link), "a link changed") }
   var parts = TaskParts(JobDescription())
   _ = parts.object(.request, of: TaskOutline(json))
   guard let amended = TaskAmendment(json: json["amend"] ?? .null, args: json["amend_args"])?.applied(to: json) else {

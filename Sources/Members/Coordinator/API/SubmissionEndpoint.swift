@@ -87,7 +87,7 @@ final class SubmissionEndpoint {
     }
   }
 
-  /// Checks and records the draft's links in one turn, so that of two clients that retry a task at once, one is refused.
+  /// Checks and records the draft's links in one turn, so that two clients cannot retry the same task at once.
   ///
   /// - Parameter owner: the token name whose submissions count as rivals.
   func claimRetriedTasks(of draft: BatchDraft, _ exchange: HTTPExchange, owner: String?, isExclusive: Bool = true)

@@ -139,8 +139,8 @@ struct RetryPlan: Sendable {
       let counts = try await client.ask(request)
       guard let unsafe = counts["may_have_executed"]?.int, unsafe > 0 else { return }
       Terminal.say(
-        "\(Quantity.count(unsafe)) of \(Quantity.counted(counts["tasks"]?.int ?? unsafe, "task")) may have taken effect, "
-          + "so a retry could repeat an order or a payment; `ignareo errors \(id)` shows what failed")
+        "\(Quantity.count(unsafe)) of \(Quantity.counted(counts["tasks"]?.int ?? unsafe, "task")) may have taken "
+          + "effect, so a retry could repeat an order or a payment; `ignareo errors \(id)` shows what failed")
     } catch {
       guard error.code == "not_found" else { throw error }
       Terminal.say("the coordinator's release cannot say how many of these tasks may have taken effect")

@@ -82,8 +82,8 @@ struct JobMessages: Sendable {
     }
     if summary.respelled > 0 {
       let text =
-        "\(rows(summary.respelled)) changed only in spelling (such as 00101 and 101, or the format of a date), and kept "
-        + "the earlier result; to send such a row again, use --id-column NAME --resend @FILE"
+        "\(rows(summary.respelled)) changed only in spelling (such as 00101 and 101, or the format of a date), and "
+        + "kept the earlier result; to send such a row again, use --id-column NAME --resend @FILE"
       warnings.append(("respelled_row", text))
     }
     return warnings

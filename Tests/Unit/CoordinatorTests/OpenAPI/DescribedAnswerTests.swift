@@ -246,8 +246,10 @@ private final class Asker: @unchecked Sendable {
     try await ask("POST", "\(batch)/retry?status=cancelled", key: "again", is: 200)
     try await ask("POST", "\(batch)/retry", key: "again", is: 422)
     for route in ["retries", "retryable"] {
-      try await ask("GET", "\(batch)/\(route)", is: 200)
-      try await ask("GET", "/batches/\(nobody)/\(route)", is: 404)
+      for method in ["GET", "HEAD"] {
+        try await ask(method, "\(batch)/\(route)", is: 200)
+        try await ask(method, "/batches/\(nobody)/\(route)", is: 404)
+      }
     }
     try await ask("DELETE", again, is: 200)
     try await ask("DELETE", "\(again)?purge=true", is: 204)
