@@ -37,7 +37,8 @@ package struct ReadableStore: Sendable {
     let (file, digest) = (try open(path), Digest())
     let status = try file.status()
     guard status.st_size <= Self.hashedBytes else {
-      return "\(status.st_size) \(status.st_mtim.tv_sec).\(status.st_mtim.tv_nsec)"
+      let modified = Duration(status.st_mtim).components
+      return "\(status.st_size) \(modified.seconds) \(modified.attoseconds)"
     }
     try file.hash(0..<status.st_size, into: digest)
     return digest.finish()
