@@ -157,9 +157,8 @@ package final class JobRunner {
     guard ledger.record.round == nil, !ledger.record.batches.isEmpty, job.coordinator != nil,
       await backend.isReachable()
     else { return }
-    try await Reconciliation(backend: backend, results: isDryRun ? nil : try store.results(), waits: waits, emit: emit)
-      .update(
-        &ledger)
+    let results = isDryRun ? nil : try store.results()
+    try await Reconciliation(backend: backend, results: results, waits: waits, emit: emit).update(&ledger)
     if !isDryRun { try store.commit(ledger) }
   }
 

@@ -41,16 +41,18 @@ import Testing
       }
       try await input.digestUploads { (_: StoredFile) in attachment }
       guard let runner = JobRunner(input, on: cluster, emit: { _ in }) else { return false }
-      do { _ = try await runner.run(to: output) } catch is FakeCluster.Killed { return false } catch let error
-        as JobError
-        where error.isRefusal && attachment != "old" && !job.sendsOnlyNew
-      { return false }
+      do { _ = try await runner.run(to: output) } catch {
+        let isRightlyRefused = (error as? JobError)?.isRefusal == true && attachment != "old" && !job.sendsOnlyNew
+        guard isRightlyRefused || error is FakeCluster.Killed else { throw error }
+        return false
+      }
       runner.cleanUp()
       return true
     }
   }
 
-  @Test("no row is sent twice unasked, and no stored result is lost", arguments: UInt64(0)..<40)
+  // With the last two seeds, a retry fails while its source batch is missing.
+  @Test("no row is sent twice unasked, and no stored result is lost", arguments: Array(UInt64(0)..<40) + [809, 849])
   func nextSteps(seed: UInt64) async throws {
     let (directory, cluster) = (try ScratchDirectory.create(), FakeCluster(seed: seed))
     defer { ScratchDirectory.remove(directory) }

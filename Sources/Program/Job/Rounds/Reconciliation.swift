@@ -1,4 +1,5 @@
 import Batch
+import JSON
 
 /// Updates the rows of closed rounds with what has happened to their tasks on the cluster since.
 struct Reconciliation {
@@ -39,7 +40,7 @@ struct Reconciliation {
   }
 
   /// - Parameter tasks: gains the failed tasks that the batch's results have added.
-  /// - Returns: whether any results were taken.
+  /// - Returns: whether the tasks have ended in this batch.
   private func adopt(_ tasks: inout [Int: Int], from batch: String, into ledger: inout JobLedger) async throws -> Bool {
     guard let first = tasks.values.min() else { return false }
     if try await !backend.state(of: batch).hasEnded {
@@ -47,17 +48,31 @@ struct Reconciliation {
       guard waits else { return false }
       try await backend.awaitEnd(of: batch)
     }
+    let settled = try await settledTasks(among: tasks, of: batch, in: ledger)
+    guard !settled.isEmpty else { return true }
     // A retry has the limit and the settings of its source.
     let origin = ledger.record.origins.dropFirst(Int(ledger.rows[first].origin)).first
     let round = JobRecord.Round(
       key: "", batch: batch, limit: origin?.limit ?? "", settings: origin?.settings ?? ledger.record.settings)
     let known = ledger.rows.count
-    try await fold(tasks, of: batch, as: round, into: &ledger)
-    emit(.takenOver(by: batch, rows: tasks.count, isRunning: false))
+    try await fold(settled, of: batch, as: round, into: &ledger)
+    emit(.takenOver(by: batch, rows: settled.count, isRunning: false))
     for number in known..<ledger.rows.count where ledger.rows[number].outcome != .ok {
       tasks[Int(ledger.rows[number].index)] = number
     }
     return true
+  }
+
+  /// A failed retry does not tell whether the attempt in a missing batch took effect, so its row keeps waiting.
+  private func settledTasks(among tasks: [Int: Int], of batch: String, in ledger: JobLedger) async throws -> [Int: Int]
+  {
+    var settled = tasks.filter { !ledger.rows[$0.value].flags[.awaitsBatch] }
+    guard settled.count < tasks.count else { return tasks }
+    try await backend.readResults(of: batch) { line in
+      let result = JSONValue(trusted: line)
+      if let index = result["index"]?.int, result["status"]?.isString("ok") == true { settled[index] = tasks[index] }
+    }
+    return settled
   }
 
   /// Without links, any failed write may be among the retried tasks.
