@@ -10,7 +10,7 @@ import Testing
     let directory = try ScratchDirectory.create()
     defer { ScratchDirectory.remove(directory) }
     func result(_ index: Int, run: Int) -> [UInt8] { Array(#"{"index":\#(index),"value":\#(run)}"#.utf8) }
-    let log = (0..<3).flatMap { result($0, run: 1) + [0x0a] }
+    let log: [UInt8] = (0..<3).flatMap { result($0, run: 1) + [0x0a] }
     for length in 0...log.count {
       let (path, written) = ("\(directory)/\(length)", Array(log[..<length]))
       let file = try LineFile(path: path, length: 0)
