@@ -60,9 +60,11 @@ struct DateSpelling {
     months.firstIndex { word.count >= 3 && $0.starts(with: word.lazy.map { $0 | 0x20 }) }.map { $0 + 1 } ?? 0
   }
 
-  private static func seconds(_ time: ArraySlice<UInt8>) -> Int? {
+  /// Since midnight; nil if it is no time of day.
+  static func seconds(_ time: ArraySlice<UInt8>) -> Int? {
+    guard time.prefix(3).contains(UInt8(ascii: ":")) else { return nil }
     let half = [" AM", " PM"].firstIndex { time.suffix(3).elementsEqual($0.utf8) }
-    let parts = time.dropLast(half == nil ? 0 : 3).split(separator: UInt8(ascii: ":"))
+    let parts = time.dropLast(half == nil ? 0 : 3).split(separator: UInt8(ascii: ":"), omittingEmptySubsequences: false)
     let numbers = parts.compactMap(number)
     guard numbers.count == parts.count, (2...3).contains(parts.count), numbers.allSatisfy({ $0 < 60 }) else {
       return nil

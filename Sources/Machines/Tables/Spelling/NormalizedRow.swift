@@ -10,16 +10,19 @@ package struct NormalizedRow: Hashable, Sendable {
   private var dayFirst: UInt16 = 0
   private var monthFirst: UInt16 = 0
   private var trailingZeros: UInt16 = 0
+  private var seconds: UInt16 = 0
 
   package init() {}
 
   /// From its stored form.
   package init(key: UInt64, details: UInt64) {
     func field(_ bit: Int) -> UInt16 { UInt16(truncatingIfNeeded: details >> bit) }
-    (self.key, dayFirst, monthFirst, trailingZeros) = (key, field(0), field(16), field(32))
+    (self.key, dayFirst, monthFirst, trailingZeros, seconds) = (key, field(0), field(16), field(32), field(48))
   }
 
-  package var details: UInt64 { UInt64(dayFirst) | UInt64(monthFirst) << 16 | UInt64(trailingZeros) << 32 }
+  package var details: UInt64 {
+    UInt64(dayFirst) | UInt64(monthFirst) << 16 | UInt64(trailingZeros) << 32 | UInt64(seconds) << 48
+  }
 
   /// Settles its ambiguous dates, if its file uses exactly one order.
   package func resolved(by order: DateOrder) -> NormalizedRow {
@@ -35,6 +38,13 @@ package struct NormalizedRow: Hashable, Sendable {
     return row
   }
 
+  /// Excel's default format for a date with a time drops them.
+  package var withoutSeconds: NormalizedRow {
+    var row = self
+    row.seconds = 0
+    return row
+  }
+
   /// Two rows may be the same if they have one of these in common.
   package var readings: [NormalizedRow] { [.dayFirst, .monthFirst].map(ignoringTrailingZeros.resolved) }
 
@@ -45,15 +55,19 @@ package struct NormalizedRow: Hashable, Sendable {
     var text = cell.allSatisfy { $0 < 0x80 } ? Blank.trimmed(cell) : Self.composed(cell)
     guard !text.isEmpty else { return }
     let weight = UInt16(truncatingIfNeeded: seed) | 1
-    if let number = NumberSpelling(text) {
-      text = number.canonical[...]
+    let unit = text.suffix(text.last == UInt8(ascii: "%") ? 1 : 0)
+    if let number = NumberSpelling(text.dropLast(unit.count)) {
+      text = number.canonical[...] + unit
       trailingZeros &+= weight &* UInt16(truncatingIfNeeded: number.trailingZeros)
     } else if let date = DateSpelling(text) {
       text = ArraySlice(
-        "\0\(date.year) \(min(date.day, date.month)) \(max(date.day, date.month)) \(date.secondOfDay)".utf8)
+        "\0\(date.year) \(min(date.day, date.month)) \(max(date.day, date.month)) \(date.secondOfDay / 60)".utf8)
+      seconds &+= weight &* UInt16(date.secondOfDay % 60)
       if date.day < date.month { dayFirst &+= weight }
       if date.isAmbiguous ? date.month < date.day : date.day < date.month { monthFirst &+= weight }
       order.formUnion(date.order)
+    } else if let second = DateSpelling.seconds(text) {
+      text = ArraySlice("\0\(second)".utf8)
     } else if let word = ["true", "false"].first(where: { $0.utf8.elementsEqual(text.lazy.map { $0 | 0x20 }) }) {
       text = ArraySlice(word.utf8)
     }

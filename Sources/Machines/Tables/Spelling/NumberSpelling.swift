@@ -1,4 +1,4 @@
-/// A decimal number, without the zeros and the plus sign that a spreadsheet drops.
+/// A decimal number, without the zeros, thousands separators and plus sign that a spreadsheet drops.
 package struct NumberSpelling {
   let canonical: [UInt8]
   package let hasFraction: Bool
@@ -8,10 +8,16 @@ package struct NumberSpelling {
   package init?(_ text: ArraySlice<UInt8>) {
     let zero = UInt8(ascii: "0")
     let isNegative = text.first == UInt8(ascii: "-")
-    let whole = text.dropFirst(isNegative || text.first == UInt8(ascii: "+") ? 1 : 0).prefix { $0 &- zero < 10 }
-    let (mark, fraction) = (text[whole.endIndex...].first, text[whole.endIndex...].dropFirst())
-    // A comma before three digits may separate thousands.
-    guard mark == nil || mark == UInt8(ascii: ".") || mark == UInt8(ascii: ",") && fraction.count != 3,
+    var whole = text.dropFirst(isNegative || text.first == UInt8(ascii: "+") ? 1 : 0).prefix { $0 &- zero < 10 }
+    var rest = text[whole.endIndex...]
+    let mayBeGrouped = (1...3).contains(whole.count) && whole.first != zero
+    while mayBeGrouped, rest.first == UInt8(ascii: ","), rest.dropFirst().prefix(while: { $0 &- zero < 10 }).count == 3
+    {
+      whole += rest.dropFirst().prefix(3)
+      rest = rest.dropFirst(4)
+    }
+    let (mark, fraction) = (rest.first, rest.dropFirst())
+    guard mark == nil || mark == UInt8(ascii: ".") || mark == UInt8(ascii: ","),
       whole.count + fraction.count > 0, fraction.allSatisfy({ $0 &- zero < 10 })
     else { return nil }
     let significant = fraction.lastIndex { $0 != zero }.map { fraction[...$0] } ?? []
