@@ -235,3 +235,19 @@ def test_the_log_names_who_changed_what(teams):
     assert forwarded == ("drain", "self", "main", "certificate", None)
     log = pathlib.Path("log").read_text()
     assert not [secret for secret in ["hunter2", *teams.tokens.values()] if secret in log]
+
+
+def test_retry_links_are_bounded_and_count_only_for_their_token(teams):
+    teams.start_coordinator()
+    source = teams.request("a", "POST", "/batches", [SLEEP])[1]["id"]
+
+    def retry(user, indexes):
+        links = [{"retry_of": source, "runs": [[index, 0, 1]]} for index in indexes]
+        return teams.request(user, "POST", "/batches?retries=true", [SLEEP, *links])
+
+    assert "merge their runs" in str(retry("a", range(6))[1])
+    others, own, repeated = (retry(user, [0]) for user in "baa")
+    assert (others[0], own[0], repeated[0]) == (202, 202, 409)
+    assert [each["id"] for each in teams.request("a", "GET", f"/batches/{source}/retries")[1]["retries"]] == [
+        own[1]["id"]
+    ]

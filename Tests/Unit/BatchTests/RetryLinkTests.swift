@@ -16,6 +16,7 @@ import Testing
   func mapping() throws {
     let indexes = [7, 8, 9, 2, 4, 3]
     let link = try #require(try links(indexes)?.first.flatMap { RetryLink($0.json) })
+    #expect(link.rekeyedBySource([1: "a", 5: "b", 6: "c"]) == [8: "a", 3: "b"])
     for index in 0..<12 {
       #expect(link.target(of: index) == indexes.firstIndex(of: index))
       #expect(try links([index])?.contains(where: link.overlaps) == indexes.contains(index))

@@ -17,6 +17,8 @@ package struct RetryLink: Sendable, Equatable {
   /// Over all links of a batch, which its manifest has.
   package static let mostRunsPerBatch = 100_000
   package static let mostLinksPerBatch = 1_024
+  /// The links of two batches to one source are compared in pairs.
+  package static let mostLinksPerSource = mostRunsPerBatch / mostRuns
 
   package let source: UUIDv7
   /// Disjoint, and in the order of their sources.
@@ -58,10 +60,23 @@ package struct RetryLink: Sendable, Equatable {
     firstRun(endingAfter: index).flatMap { $0.source <= index ? Int($0.target) + index - Int($0.source) : nil }
   }
 
+  /// The inverse of `target(of:)`, for the keys of a dictionary.
+  package func rekeyedBySource<Value>(_ targets: [Int: Value]) -> [Int: Value] {
+    var sources: [Int: Value] = [:]
+    for run in runs {
+      for offset in 0..<Int(run.count) { sources[Int(run.source) + offset] = targets[Int(run.target) + offset] }
+    }
+    return sources
+  }
+
   package func overlaps(_ other: RetryLink) -> Bool {
-    guard runs.count <= other.runs.count else { return other.overlaps(self) }
-    return source == other.source
-      && runs.contains { run in other.firstRun(endingAfter: Int(run.source)).map { $0.source < run.sourceEnd } == true }
+    guard source == other.source else { return false }
+    var index = 0
+    while let run = firstRun(endingAfter: index), let next = other.firstRun(endingAfter: Int(run.source)) {
+      if next.source < run.sourceEnd { return true }
+      index = Int(next.source)
+    }
+    return false
   }
 
   private func firstRun(endingAfter index: Int) -> Run? {

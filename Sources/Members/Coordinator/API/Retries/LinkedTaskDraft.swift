@@ -1,4 +1,5 @@
 import Batch
+import Clockwork
 import JSON
 import Messages
 import Net
@@ -14,6 +15,7 @@ final class LinkedTaskDraft: LineDraft {
 
   private let batch: BatchDraft
   private var runCount = 0
+  private var linkCounts: [UUIDv7: Int] = [:]
 
   init(_ batch: BatchDraft) { self.batch = batch }
 
@@ -40,6 +42,11 @@ final class LinkedTaskDraft: LineDraft {
     case .task(let task): batch.tasks.add(task, line: line)
     case .link(let link):
       runCount += link.runCount
+      linkCounts[link.source, default: 0] += 1
+      guard linkCounts[link.source, default: 0] <= RetryLink.mostLinksPerSource else {
+        let rule = "a batch has at most \(RetryLink.mostLinksPerSource) links to one source; merge their runs"
+        return add(TaskSpecError(at: JSONPointer(), rule), line: line)
+      }
       let (runs, links) = (RetryLink.mostRunsPerBatch, RetryLink.mostLinksPerBatch)
       guard runCount > runs || batch.retryLinks.count >= links else { return batch.retryLinks.append(link) }
       add(TaskSpecError(at: JSONPointer(), "a batch has at most \(links) links and \(runs) runs; split it"), line: line)
