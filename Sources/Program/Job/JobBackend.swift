@@ -92,8 +92,11 @@ package struct BatchState: Sendable {
   let added: Int
   let ok: Int
   let hasEnded: Bool
+  /// The coordinator knows that it was restored, and holds back the tasks that may have been sent.
+  let isInDoubt: Bool
 
-  package init(submitted: Int, added: Int, ok: Int, hasEnded: Bool) {
+  package init(submitted: Int, added: Int, ok: Int, hasEnded: Bool, isInDoubt: Bool = false) {
+    self.isInDoubt = isInDoubt
     (self.submitted, self.added, self.ok, self.hasEnded) = (submitted, added, ok, hasEnded)
   }
 }

@@ -47,6 +47,8 @@ package struct JobDescription: Sendable {
   package var isTable = false
   /// The output has one line for each element of a JSON response.
   package var splitsResponses = false
+  /// The task with placeholders that turns a row into a request, and the flags' overrides of it.
+  package var templates: [JSONValue] = []
   /// In lower case, the headers that the template fills from cells.
   package var cellHeaders: Set<String> = []
   package var summaryField: String?

@@ -7,6 +7,10 @@ package enum JobEvent: Sendable {
   /// The coordinator lacks the last run's batch. The counts are of its rows without a result.
   case batchMissing(unknown: Int, rerun: Int)
   case batchFound(String, rows: Int)
+  /// The batch lacks results that the job has received from it.
+  case batchStale(String)
+  /// These writes failed at a coordinator that this run does not use.
+  case retriesUnknown(at: String, rows: Int)
   /// Another client has retried these rows, which get that batch's results once it has ended.
   case takenOver(by: String, rows: Int, isRunning: Bool)
   /// The coordinator has not recorded which tasks that batch retried.

@@ -39,7 +39,7 @@ package final class JobRunner {
       !RerunPlan.startsOver(ledger, job) || RerunPlan.onlyWaivesWrites(ledger, input)
     else { return nil }
     try ReleasedIdentity.adopt(&ledger, by: &input, results: store.results)
-    return ledger.rows.isEmpty ? nil : ledger
+    return ledger.rows.isEmpty || RerunPlan.replacesWrites(ledger, input) ? nil : ledger
   }
 
   /// - Throws: a refusal, or `Restart`.
@@ -52,6 +52,10 @@ package final class JobRunner {
     }
     let summary = plan.apply(to: &ledger)
     try checkConditions(ledger)
+    if let coordinator = ledger.record.coordinator, !backend.isAt(coordinator) {
+      let count = ledger.rows.count { $0.batch != 0 && $0.flags[.sideEffects] && $0.isDue(first: job.first) }
+      if count > 0 { emit(.retriesUnknown(at: coordinator, rows: count)) }
+    }
     return summary
   }
 
@@ -154,7 +158,8 @@ package final class JobRunner {
 
   /// Without its coordinator, a job can still write its stored results.
   private func reconcile(_ ledger: inout JobLedger, isDryRun: Bool = false, waits: Bool = false) async throws {
-    guard ledger.record.round == nil, !ledger.record.batches.isEmpty, job.coordinator != nil,
+    guard ledger.record.round == nil, !ledger.record.batches.isEmpty || !ledger.record.missing.isEmpty,
+      job.coordinator != nil,
       await backend.isReachable()
     else { return }
     let results = isDryRun ? nil : try store.results()

@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import shutil
 import signal
 
 import pytest
@@ -29,15 +30,21 @@ def restart(members, data):
     members.member("node", "--join", members.gossip)
 
 
-def test_receipts_outlast_their_batch_and_the_rest_runs_when_it_is_back(cluster):
-    shop, members = Shop(allowed=5), cluster()
-    command = shop.job(range(20), "--limit", 1, "--coordinator", members.url)
+def interrupt(command, shop, members):
+    """Once the shop's allowed requests have succeeded. The request in flight succeeds afterwards."""
     process = start(*command)
-    until(lambda: sum(batch["ok"] for batch in batches(members)) == 5)
+    until(lambda: sum(batch["ok"] for batch in batches(members)) == shop.allowed)
+    shop.wait_for(shop.allowed + 1)
     process.send_signal(signal.SIGINT)
     finish(process)
     shop.release()
     until(lambda: batches(members)[0]["running"] == 0)
+
+
+def test_receipts_outlast_their_batch_and_the_rest_runs_when_it_is_back(cluster):
+    shop, members = Shop(allowed=5), cluster()
+    command = shop.job(range(20), "--limit", 1, "--coordinator", members.url)
+    interrupt(command, shop, members)
     restart(members, "empty")
     for _ in range(2):
         assert ignareo(*command).returncode == 1
@@ -45,6 +52,30 @@ def test_receipts_outlast_their_batch_and_the_rest_runs_when_it_is_back(cluster)
     restart(members, "data")
     assert "is back" in ok(*command, "--columns", "value.json.echo")
     assert (shop.counts(), column("value.json.echo")) == (once(range(20)), column("n"))
+
+
+def test_a_batch_that_is_back_is_cancelled_although_its_rows_were_resent(cluster):
+    shop, members = Shop(allowed=1), cluster()
+    command = shop.job(range(9), "--limit", 1, "--coordinator", members.url)
+    interrupt(command, shop, members)
+    restart(members, "empty")
+    ok(*command, "--resend", "unknown")
+    restart(members, "data")
+    ok(*command)
+    assert batches(members)[0]["state"] == "cancelled"
+
+
+def test_a_batch_from_an_older_copy_of_the_data_is_not_resumed(cluster):
+    shop, members = Shop(allowed=1), cluster()
+    command = shop.job(range(12), "--limit", 1, "--coordinator", members.url)
+    interrupt(command, shop, members)
+    shutil.copytree("data", "copy")
+    shop.allowed = 6
+    interrupt(command, shop, members)
+    restart(members, "copy")
+    sent = shop.counts()
+    assert "older copy" in ignareo(*command).stderr
+    assert (shop.counts(), column("status")) == (sent, ["ok"] * 6 + ["unknown"] * 6)
 
 
 @pytest.mark.parametrize("paging", [[], ["--next", "/next"]])

@@ -19,6 +19,14 @@ def test_only_new_can_be_added_to_repeatable_writes(method):
     assert shop.counts()["a"] == 2
 
 
+def test_only_new_does_not_take_deletes_for_earlier_puts():
+    shop = Shop()
+    ok(*shop.job("a", "-X", "PUT"))
+    for _ in range(2):
+        ok(*shop.job("a", "-X", "DELETE", "--only-new"))
+    assert [request.method for request in shop.requests] == ["PUT", "DELETE"]
+
+
 def test_only_new_warns_of_an_output_without_state():
     command = "run", Shop().url, "-o", "out.csv"
     ok(*command)
@@ -51,13 +59,36 @@ def test_respelled_rows_keep_their_results(flags):
 
 
 @pytest.mark.parametrize("flags", [["--id-column", "n"], ["--only-new"]])
-@pytest.mark.parametrize(("old", "new"), [(["1.10"], "1.1"), (["2026-03-04"], "03/04/2026"), (["01", "001"], "1")])
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        (["1.10"], "1.1"),
+        (["2026-03-04"], "03/04/2026"),
+        (["01", "001"], "1"),
+        (["2026-03-25 10:11:12"], "3/25/2026 10:11"),
+    ],
+)
 def test_an_ambiguous_spelling_is_refused(old, new, flags):
     shop = Shop()
     ok(*shop.job(old, *flags))
     assert "ambiguous" in refused(*shop.job([new], *flags))
     ok(*shop.job([*old, new], *flags))
     assert shop.counts() == once([*old, new])
+
+
+def test_a_row_that_returns_with_an_ambiguous_spelling_is_refused():
+    shop = Shop()
+    for row in "a,19.90", "b,03/04", "c", "b,04/03":
+        ok(*shop.job([row], "--only-new"))
+    assert "ambiguous" in refused(*shop.job(["a,19.9"], "--only-new"))
+
+
+def test_a_spelling_does_not_hide_a_changed_template():
+    shop = Shop()
+    ok(*shop.job(["01"], "-H", "Authorization: old"))
+    assert "request has changed" in refused(*shop.job(["1"], body="refund {{n}}"))
+    ok(*shop.job(["1"], "-H", "Authorization: new", "--timeout", 9, "--attempts", 2))
+    assert shop.counts() == once(["01"])
 
 
 def test_a_price_may_lose_its_zero_but_other_values_make_a_new_row():
@@ -97,6 +128,13 @@ def test_a_conflict_is_retried_only_after_an_attempt_in_doubt(statuses, exit_sta
     shop = Shop(lambda _: statuses[len(shop.requests) - 1])
     assert ignareo(*shop.job("a", *KEYED)).returncode == exit_status
     assert (len(shop.requests), keys(shop)) == (len(statuses), 1)
+
+
+def test_a_respelled_row_in_doubt_keeps_its_key():
+    shop = Shop(lambda _: 500)
+    for row, flags in ("001", []), ("01", []), ("1", ["--resend", "failed"]):
+        ignareo(*shop.job([row], *KEYED, "--attempts", 1, *flags))
+    assert (shop.counts(), keys(shop)) == (once(["001", "1"]), 1)
 
 
 def test_a_conflict_after_a_crash_is_retried():

@@ -63,6 +63,23 @@ def test_a_retry_skips_the_rows_that_the_job_has_resent(cluster):
     assert sorted(shop.created[7:]) == list("bdf")
 
 
+def test_a_job_takes_the_effects_of_a_second_retry_of_an_earlier_batch(cluster):
+    shop, flags, retry = failed_job(cluster())
+    shop.sold_out = set("bdf")
+    for rows in "fedcba", "dabcef":
+        ignareo(*shop.job(rows, *flags))
+    shop.sold_out = set("f")
+    ignareo(*retry, "--again")
+    shop.sold_out.clear()
+    ok(*shop.job("abcdef", *flags))
+    assert sorted(shop.created) == column("value.body") == list("abcdef")
+
+
+def test_a_run_without_its_coordinator_warns_that_it_sees_no_retry(cluster):
+    shop, _, _ = failed_job(cluster())
+    assert "cannot see or prevent a retry" in ok(*shop.job("abcdef", "--retry-failed", "--dry-run"))
+
+
 def test_a_job_waits_for_a_running_retry(cluster):
     shop, flags, retry = failed_job(cluster())
     shop.allowed = 6

@@ -59,6 +59,16 @@ package struct JobInput: Sendable {
 
   var settings: JobSettings { JobSettings(values: sharedParts) }
 
+  /// Of what the requests have besides cells, credentials and settings.
+  var template: Digest {
+    var (parts, digest) = (parts, Digest())
+    for task in job.templates {
+      let outline = TaskOutline(task.setting("task", to: task["task"] ?? .string("http")))
+      parts.forEach(of: outline) { if $0 == .request { digest.insert($1, $2) } }
+    }
+    return digest
+  }
+
   var attempts: Int { sharedParts[.attempts]?["attempts"]?.int ?? JobDescription.defaultAttempts }
 
   /// Equal for two runs that would submit the same tasks, but for their limit.

@@ -18,9 +18,12 @@ struct RefusalText {
         "this output belongs to another job, which started at \(ledger.record.startedAt). Choose another --output; "
           + "--fresh discards that job's results and its record of what was sent")
     case .changed(let number, let position, let count):
-      let resend =
-        ledger.rows[number].outcome == .failedAfterSending
-        ? "--resend failed sends the failed rows again, which may repeat their effects; " : ""
+      var resend = ""
+      if ledger.rows[number].outcome == .failedAfterSending {
+        resend = "--resend failed sends the failed rows again, which may repeat their effects; "
+      } else if !ledger.rows[number].hasFiles(of: input.rows[position]) {
+        resend = "--resend @FILE sends the rows whose ids it lists again, which may repeat their effects; "
+      }
       return .refusal(
         """
         the request has changed for \(Self.rows(count)) that succeeded or may have taken effect, so nothing was sent.

@@ -47,6 +47,14 @@ struct RerunPlan {
     ledger.record.isFinished && !ledger.hasSideEffects && !job.continuesFinishedJob
   }
 
+  /// Whether finished PUTs or DELETEs were kept only for a later `--only-new`, and the input is another job.
+  static func replacesWrites(_ ledger: JobLedger, _ input: JobInput) -> Bool {
+    guard ledger.record.isFinished, !ledger.hasSideEffects, !ledger.record.keepsResults, input.count > 0,
+      input.target != ledger.record.target, ledger.rows.allSatisfy({ $0.outcome == .ok })
+    else { return false }
+    return Set(ledger.rows.lazy.map(\.request)).isDisjoint(with: input.rows.lazy.map(\.request))
+  }
+
   /// Whether the command only adds `--ignore-check` to a job with PUTs or DELETEs, which starting over would resend.
   static func onlyWaivesWrites(_ ledger: JobLedger, _ input: JobInput) -> Bool {
     input.requests == ledger.record.requests && input.settings.ignoredChecks != ledger.record.settings.ignoredChecks
@@ -169,6 +177,9 @@ struct RerunPlan {
     for (position, row) in input.rows.enumerated() {
       let number = matching[position] ?? ledger.rows.count
       if number == ledger.rows.count { ledger.rows.append(StoredRow()) }
+      if matching.respelled.contains(position), [.inDoubt, .inProgress].contains(ledger.rows[number].key) {
+        ledger.record.keepKey(ofRow: number, respelledFrom: ledger.rows[number].request, to: row.request)
+      }
       update(&ledger.rows[number], number, from: row, at: position, &summary)
     }
     update(&ledger.record)
@@ -218,7 +229,7 @@ struct RerunPlan {
     let isExplicit = isExplicitlyResent(stored, isChosen: row.isChosen)
     if matching.respelled.contains(position), stored.isBoundToRequest, !isExplicit {
       summary.respelled += 1
-      // The idempotency key derives from the request, so the provider would not recognize a retry.
+      // A provider may scope its keys by URL, so a respelled request is not retried unasked.
       if stored.request != row.request { (stored.request, stored.flags[.keyed]) = (row.request, false) }
     }
     if stored.hasRequest(of: row), !isExplicit { waive(row.waived, for: &stored, number, &summary) }
@@ -238,6 +249,7 @@ struct RerunPlan {
     let job = input.job
     (record.requests, record.target, record.settings) = (input.requests, input.target, input.settings)
     (record.idColumns, record.idempotencyHeader) = (idColumns, job.idempotencyHeader?.lowercased())
+    record.template = input.template
     record.resend = job.resend.repeatsEffects ? job.resend.digest : nil
     if record.isFinished || job.start?.text != record.startText {
       (record.startText, record.startTime) = (job.start?.text, job.start?.time.rfc3339)

@@ -30,15 +30,23 @@ struct Respelling {
     }
   }
 
-  /// A new row that may be a write which has just vanished.
+  /// A new row that may be a write which has vanished.
   func ambiguity(_ numbers: [Int], _ positions: [Int]) -> Pair? {
     var vanished: [NormalizedRow: Int] = [:]
-    for number in numbers where stored[number].position >= 0 && stored[number].isBoundToRequest {
-      for reading in stored[number].normalized.readings { vanished[reading] = number }
+    // A daily file reaches 04/03 a month after 03/04, so the dates of rows that left long ago are read as they are.
+    var older: [NormalizedRow: Int] = [:]
+    for number in numbers where stored[number].isBoundToRequest {
+      let form = stored[number].normalized
+      if stored[number].position < 0 {
+        older[form.ignoringTrailingZeros] = number
+      } else {
+        for reading in form.readings + form.withoutSeconds.readings { vanished[reading] = number }
+      }
     }
     for position in positions {
       let readings = input.rows[position].normalized.resolved(by: input.dateOrder).readings
-      if let number = readings.compactMap({ vanished[$0] }).first { return (number, position) }
+      let matches = readings.compactMap { vanished[$0] } + forms(at: position).compactMap { older[$0] }
+      if let number = matches.first { return (number, position) }
     }
     return nil
   }

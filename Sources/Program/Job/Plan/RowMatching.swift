@@ -31,8 +31,8 @@ struct RowMatching {
     }
     matchByRequest(ledger, input, hasID: hasID)
     ambiguity = unmatched(stored).flatMap(respelling.ambiguity)
-    // No spelling explains another method or origin.
-    guard input.target == ledger.record.target else { return }
+    // No spelling explains a change of the template.
+    guard input.template == ledger.record.template else { return }
     respelled = Set(
       rows.indices.filter { position in self[position].map { respelling.isRespelled($0, position) } == true })
   }

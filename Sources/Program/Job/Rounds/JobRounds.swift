@@ -38,7 +38,8 @@ struct JobRounds {
     guard let round = ledger.record.round else { return }
     try await openBackend(for: ledger.record)
     if let batch = round.batch {
-      guard job.coordinator != nil || !input.hasWrites, try await !backend.exists(batch) else { return }
+      guard job.coordinator != nil || !input.hasWrites else { return }
+      if try await backend.exists(batch) { return try await checkStaleness(of: batch, &ledger) }
       if input.mayGrow { throw Restart.isHarmless(ledger, input) ? Restart.batchMissing : LostTasks(batch: batch) }
       return try foldMissing(round, into: &ledger, isDryRun: isDryRun)
     }
@@ -61,6 +62,18 @@ struct JobRounds {
         ledger.record.round?.batch = id
       } catch let rejection as BatchRejection { throw rejection.cause }
     }
+  }
+
+  /// A result is durable before any client sees it, so only an older copy of the data can lack one.
+  private func checkStaleness(of batch: String, _ ledger: inout JobLedger) async throws {
+    guard ledger.hasSideEffects,
+      let received = try ReceivedResults(at: store.received(of: ledger.record), creates: false)
+    else { return }
+    let state = try await backend.state(of: batch)
+    guard !state.isInDoubt, try state.ok < received.countSuccesses() else { return }
+    ledger.record.round?.isStale = true
+    ledger.record.round?.isSuperseded = true
+    emit(.batchStale(batch))
   }
 
   /// A coordinator deletes an idempotency key with its batch, so an old key that it lacks proves nothing.

@@ -19,21 +19,43 @@ struct Reconciliation {
     for (batch, tasks) in ledger.trackedTasks.sorted(by: { $0.key < $1.key }) {
       try await adoptRetries(of: batch, tasks, into: &ledger)
     }
+    try await adoptSecondRetries(into: &ledger)
+  }
+
+  /// `retry --again` can run a task whose row has moved on to another retry, which matters if it takes effect.
+  private func adoptSecondRetries(into ledger: inout JobLedger) async throws {
+    // By batch and index, the rows' current tasks and their ancestors.
+    var lineage = ledger.trackedTasks
+    for batch in ledger.record.formerBatches.reversed() {
+      let retries = try await backend.retries(of: batch)
+      var tasks: [Int: Int] = [:]
+      for retry in retries {
+        guard let known = lineage[retry.batch] else { continue }
+        for link in retry.links { tasks.merge(link.rekeyedBySource(known)) { $1 } }
+      }
+      lineage[batch, default: [:]].merge(tasks) { $1 }
+      if retries.count > 1, !tasks.isEmpty { try await adoptRetries(of: batch, tasks, outside: lineage, into: &ledger) }
+    }
   }
 
   /// Follows the tasks through their retries, and the retries of those, until each has succeeded or has no other.
   ///
-  /// - Parameter tasks: by index in the batch, row numbers.
-  private func adoptRetries(of batch: String, _ tasks: [Int: Int], into ledger: inout JobLedger) async throws {
+  /// - Parameters:
+  ///   - tasks: by index in the batch, row numbers.
+  ///   - lineage: if set, its tasks are skipped, and only the possible effects of others count.
+  private func adoptRetries(
+    of batch: String, _ tasks: [Int: Int], outside lineage: [String: [Int: Int]]? = nil, into ledger: inout JobLedger
+  ) async throws {
     var unvisited = [(batch: batch, tasks: tasks)]
     while let source = unvisited.popLast() {
       for retry in try await backend.retries(of: source.batch) {
         if retry.links.isEmpty { distrust(source.tasks.values, retriedBy: retry.batch, in: &ledger) }
         var taken: [Int: Int] = [:]
         for (index, number) in source.tasks where ledger.rows[number].outcome != .ok {
-          if let target = retry.links.compactMap({ $0.target(of: index) }).first { taken[target] = number }
+          guard let target = retry.links.compactMap({ $0.target(of: index) }).first else { continue }
+          if lineage?[retry.batch]?[target] == nil { taken[target] = number }
         }
-        guard try await adopt(&taken, from: retry.batch, into: &ledger) else { continue }
+        guard try await adopt(&taken, from: retry.batch, onlyEffects: lineage != nil, into: &ledger) else { continue }
         unvisited.append((retry.batch, taken))
       }
     }
@@ -41,14 +63,16 @@ struct Reconciliation {
 
   /// - Parameter tasks: gains the failed tasks that the batch's results have added.
   /// - Returns: whether the tasks have ended in this batch.
-  private func adopt(_ tasks: inout [Int: Int], from batch: String, into ledger: inout JobLedger) async throws -> Bool {
+  private func adopt(_ tasks: inout [Int: Int], from batch: String, onlyEffects: Bool, into ledger: inout JobLedger)
+    async throws -> Bool
+  {
     guard let first = tasks.values.min() else { return false }
     if try await !backend.state(of: batch).hasEnded {
       emit(.takenOver(by: batch, rows: tasks.count, isRunning: true))
       guard waits else { return false }
       try await backend.awaitEnd(of: batch)
     }
-    let settled = try await settledTasks(among: tasks, of: batch, in: ledger)
+    let settled = try await settledTasks(among: tasks, of: batch, onlyEffects: onlyEffects, in: ledger)
     guard !settled.isEmpty else { return true }
     // A retry has the limit and the settings of its source.
     let origin = ledger.record.origins.dropFirst(Int(ledger.rows[first].origin)).first
@@ -63,14 +87,19 @@ struct Reconciliation {
     return true
   }
 
-  /// A failed retry does not tell whether the attempt in a missing batch took effect, so its row keeps waiting.
-  private func settledTasks(among tasks: [Int: Int], of batch: String, in ledger: JobLedger) async throws -> [Int: Int]
+  /// The tasks whose results replace those of their rows.
+  private func settledTasks(among tasks: [Int: Int], of batch: String, onlyEffects: Bool, in ledger: JobLedger)
+    async throws -> [Int: Int]
   {
-    var settled = tasks.filter { !ledger.rows[$0.value].flags[.awaitsBatch] }
+    // A failed retry does not tell whether the attempt in a missing batch took effect, so its row keeps waiting.
+    var settled = tasks.filter { !onlyEffects && !ledger.rows[$0.value].flags[.awaitsBatch] }
     guard settled.count < tasks.count else { return tasks }
     try await backend.readResults(of: batch) { line in
       let result = JSONValue(trusted: line)
-      if let index = result["index"]?.int, result["status"]?.isString("ok") == true { settled[index] = tasks[index] }
+      guard let index = result["index"]?.int, let number = tasks[index] else { return }
+      var row = ledger.rows[number]
+      row.take(result, at: StoredRow.absent)
+      if row.outcome == .ok || row.isBoundToRequest && !ledger.rows[number].isBoundToRequest { settled[index] = number }
     }
     return settled
   }

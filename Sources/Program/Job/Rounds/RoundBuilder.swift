@@ -136,7 +136,8 @@ struct RoundBuilder {
     return try lines(startTime: record.startTime, includes: { ledger.rows[order[$0]].flags[.inRound] }) {
       let generation = ledger.rows[order[$0]].keyGeneration
       // A provider rejects a known key with other parameters, so a corrected row needs a new one.
-      return "\(record.id) \(order[$0]) \(input.rows[$0].request.text)\(generation == 0 ? "" : " \(generation)")"
+      let request = record.keyRequest(ofRow: order[$0], input.rows[$0].request)
+      return "\(record.id) \(order[$0]) \(request.text)\(generation == 0 ? "" : " \(generation)")"
     }
   }
 

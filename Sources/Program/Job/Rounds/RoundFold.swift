@@ -119,6 +119,7 @@ final class RoundFold {
     guard wasWithdrawn || status.isString("unknown") else { return result }
     let flags = ledger.rows[members[index]].flags
     guard flags[.sideEffects] else { return wasWithdrawn ? nil : result }
+    if wasWithdrawn, round.isStale { return Self.unknown(result) }
     let evidence = try history?.evidence(for: index)
     switch evidence {
     case .unsent: return nil

@@ -2,6 +2,7 @@
 struct JobLedger: Equatable, Sendable {
   /// Each costs a request in every run.
   private static let trackedBatches = 1_000
+  private static let trackedFormerBatches = 20
 
   var record: JobRecord
   var rows: [StoredRow] = []
@@ -36,14 +37,20 @@ struct JobLedger: Equatable, Sendable {
   mutating func track(_ numbers: some Sequence<Int>, in id: String?) {
     let key = record.batches.first { $0.value == id }?.key ?? (record.batches.keys.max() ?? 0) &+ 1
     record.batches[key] = id
-    for number in numbers { rows[number].batch = id == nil || rows[number].outcome == .ok ? 0 : key }
+    var former: Set<UInt32> = []
+    for number in numbers {
+      let old = exchange(&rows[number].batch, with: id == nil || rows[number].outcome == .ok ? 0 : key)
+      if rows[number].batch != 0, old != key { former.insert(old) }
+    }
+    let formerIDs = Set(record.formerBatches + former.compactMap { record.batches[$0] })
     let needed = Set(Set(rows.lazy.map(\.batch).filter { $0 != 0 }).sorted().suffix(Self.trackedBatches))
     for number in rows.indices where rows[number].batch != 0 && !needed.contains(rows[number].batch) {
       rows[number].batch = 0
     }
     record.batches = record.batches.filter { needed.contains($0.key) }
-    let ids = Set(record.batches.values)
-    record.missing.removeAll { !ids.contains($0.batch ?? "") }
+    record.formerBatches = needed.isEmpty ? [] : formerIDs.sorted().suffix(Self.trackedFormerBatches)
+    // Also those that no row waits for, because a batch that comes back must be cancelled.
+    record.missing = record.missing.filter { $0.batch != nil }.suffix(Self.trackedBatches)
   }
 
   mutating func closeRound() {

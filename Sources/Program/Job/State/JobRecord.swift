@@ -20,6 +20,8 @@ struct JobRecord: Equatable, Sendable {
     var isDrained = false
     /// The job has cancelled it, to send the rest with other settings.
     var isSuperseded = false
+    /// Its batch comes from an older copy of the coordinator's data, so its queued tasks may have been sent.
+    var isStale = false
     /// By row number, the changed requests of rows that may have taken effect. A row keeps its old request as long as
     /// it keeps that request's result.
     var changedRequests: [Int: Digest] = [:]
@@ -37,9 +39,10 @@ struct JobRecord: Equatable, Sendable {
   var keepsResults = false
   /// Whether the output file is empty, or has a successful result for every row of the run that wrote it.
   var isOutputComplete = false
-  /// These three are the latest input's.
+  /// These four are the latest input's.
   var requests = Digest()
   var target = Digest()
+  var template: Digest?
   var settings = JobSettings()
   var idColumns: [String] = []
   var idempotencyHeader: String?
@@ -54,10 +57,22 @@ struct JobRecord: Equatable, Sendable {
   var origins: [Round] = []
   /// By `StoredRow.batch`, the ids of a cluster's batches that have the tasks of rows which have not succeeded.
   var batches: [UInt32: String] = [:]
+  /// The ids of batches that had such tasks before a retry, oldest first. An operator can still retry those.
+  var formerBatches: [String] = []
+  /// The requests that the idempotency keys of respelled rows derive from, by a digest of the row and its new request.
+  private(set) var keyRequests: [Digest: Digest] = [:]
   /// The rounds whose batches the coordinator lacked. Each run looks for them again.
   var missing: [Round] = []
   /// The settings that the digests of some rows may include; nil until `ReleasedIdentity` has looked for them.
   var digestedSettings: [JSONValue]? = []
+
+  func keyRequest(ofRow number: Int, _ request: Digest) -> Digest {
+    keyRequests[request.appending(Digest(bits: UInt64(number)))] ?? request
+  }
+
+  mutating func keepKey(ofRow number: Int, respelledFrom old: Digest, to new: Digest) {
+    keyRequests[new.appending(Digest(bits: UInt64(number)))] = keyRequest(ofRow: number, old)
+  }
 }
 
 extension JobRecord {
@@ -77,6 +92,11 @@ extension JobRecord {
       startTime: json["start_at"]?.string, resend: Digest(json: json["resend"]), roundCount: Int(rounds),
       round: json["round"].flatMap(Round.init), origins: origins.compactMap(Round.init),
       digestedSettings: json["digested_settings"]?.elements)
+    template = Digest(json: json["template"])
+    formerBatches = json["former_batches"]?.elements?.compactMap(\.string) ?? []
+    json["key_requests"]?.forEachMember { key, request in
+      if let row = Digest(json: .string(key.string)) { keyRequests[row] = Digest(json: request) }
+    }
     missing = json["missing"]?.elements?.compactMap(Round.init) ?? []
     json["batches"]?.forEachMember { key, id in
       if let number = UInt32(key.string) { batches[number] = id.string }
@@ -104,6 +124,9 @@ extension JobRecord {
     object.member("round", ifPresent: round?.json)
     object.array("origins") { for origin in origins { $0.value(origin.json) } }
     object.object("batches") { for (number, id) in batches { $0.member(String(number), id) } }
+    object.member("template", ifPresent: template?.text)
+    object.member("former_batches", formerBatches)
+    object.object("key_requests") { for (row, request) in keyRequests { $0.member(row.text, request.text) } }
     object.array("missing") { for round in missing { $0.value(round.json) } }
     if let digestedSettings { object.array("digested_settings") { for each in digestedSettings { $0.value(each) } } }
   }
@@ -115,7 +138,8 @@ extension JobRecord.Round {
     self.init(
       key: key, batch: json["batch"]?.string, fingerprint: Digest(json: json["fingerprint"]), limit: limit,
       settings: JobSettings(json: json["settings"]), isCopied: json["copied"]?.bool == true, boot: json["boot"]?.string,
-      isDrained: json["drained"]?.bool == true, isSuperseded: json["superseded"]?.bool == true)
+      isDrained: json["drained"]?.bool == true, isSuperseded: json["superseded"]?.bool == true,
+      isStale: json["stale"]?.bool == true)
     json["changed"]?.forEachMember { key, value in
       if let number = Int(key.string) { changedRequests[number] = Digest(json: value) }
     }
@@ -135,6 +159,7 @@ extension JobRecord.Round {
       $0.member("boot", ifPresent: boot)
       $0.member("drained", isDrained)
       $0.member("superseded", isSuperseded)
+      $0.member("stale", isStale)
       $0.object("changed") { for (number, request) in changedRequests { $0.member(String(number), request.text) } }
       $0.object("changed_files") { for (number, files) in changedFiles { $0.member(String(number), files.text) } }
     }

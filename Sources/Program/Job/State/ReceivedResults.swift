@@ -32,6 +32,15 @@ package final class ReceivedResults: @unchecked Sendable {
   /// One more than the highest index.
   var endIndex: Int { (offsets.keys.max() ?? -1) + 1 }
 
+  func countSuccesses() throws(JobError) -> Int {
+    let lines = LineFile.Reader(file)
+    var count = 0
+    while let line = try lines.nextLine() {
+      count += JSONValue(trusted: line)["status"]?.isString("ok") == true ? 1 : 0
+    }
+    return count
+  }
+
   /// Keeps the first result of each task.
   package func add(_ line: ArraySlice<UInt8>) throws(JobError) {
     guard let index = Self.index(of: line), offsets[index] == nil else { return }

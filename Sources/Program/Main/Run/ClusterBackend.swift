@@ -172,7 +172,9 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
 
   func state(of id: String) async throws -> BatchState {
     let batch = if let ended, ended.status.id == id { ended.status } else { try await status(of: id) }
-    return BatchState(submitted: batch.total - batch.added, added: batch.added, ok: batch.ok, hasEnded: batch.hasEnded)
+    return BatchState(
+      submitted: batch.total - batch.added, added: batch.added, ok: batch.ok, hasEnded: batch.hasEnded,
+      isInDoubt: batch.isInDoubt)
   }
 
   func retries(of id: String) async throws -> [RetryBatch] {

@@ -24,7 +24,12 @@ struct JobMessages: Sendable {
 
   private func information(for event: JobEvent) -> [String] {
     switch event {
-    case .outputWithoutState: return []
+    case .outputWithoutState, .retriesUnknown: return []
+    case .batchStale(let batch):
+      return [
+        "the batch \(batch) lacks results that the job has stored, so the coordinator runs on an older copy of its "
+          + "data. Writes without a result may have been sent, and are unknown"
+      ]
     case .resuming(let startedAt): return ["resuming the job that started at \(startedAt)"]
     case .startingOver(.urlChanged): return ["the URL has changed, and the job only reads, so it starts over"]
     case .startingOver(.batchMissing): return ["its batch no longer exists, and the job only reads, so it starts over"]
@@ -68,6 +73,8 @@ struct JobMessages: Sendable {
     case .planned(let summary): warnings(about: summary)
     case .outputWithoutState:
       [("no_state", "\(output) exists, but \(output).ignareo/ does not, so --only-new treats every row as new")]
+    case .retriesUnknown(let coordinator, let count):
+      [("other_coordinator", "\(rows(count)) failed at \(coordinator); this run cannot see or prevent a retry there")]
     default: []
     }
   }

@@ -34,8 +34,9 @@ struct RunPlan: Sendable {
     )
     job.batchCondition = submit.conditions.all.first { !ResultFigures.covers($0.measure) }?.text
     job.splitsResponses = flags.has("rows")
-    for task in [submit.source.order.template?.value, submit.request.overrides] {
-      task?["args"]?["headers"]?.forEachMember { name, value in
+    job.templates = [submit.source.order.template?.value, submit.request.overrides].compactMap { $0 }
+    for task in job.templates {
+      task["args"]?["headers"]?.forEachMember { name, value in
         if value.text.contains("{{") { job.cellHeaders.insert(name.string.lowercased()) }
       }
     }
