@@ -65,6 +65,7 @@ def test_respelled_rows_keep_their_results(flags):
         (["1.10"], "1.1"),
         (["2026-03-04"], "03/04/2026"),
         (["01", "001"], "1"),
+        (["4006381333931"], "4.00638E+12"),
         (["2026-03-25 10:11:12"], "3/25/2026 10:11"),
     ],
 )
@@ -81,6 +82,13 @@ def test_a_row_that_returns_with_an_ambiguous_spelling_is_refused():
     for row in "a,19.90", "b,03/04", "c", "b,04/03":
         ok(*shop.job([row], "--only-new"))
     assert "ambiguous" in refused(*shop.job(["a,19.9"], "--only-new"))
+
+
+def test_long_numbers_that_keep_their_notation_make_new_rows():
+    shop, rows = Shop(), ["a,1.5E+12", "b,1.6E+12", "c,4006381333931", "d,4006381333932", "e,1E+03"]
+    for row in rows:
+        ok(*shop.job([row], "--only-new"))
+    assert shop.counts() == once("abcde")
 
 
 def test_a_spelling_does_not_hide_a_changed_template():

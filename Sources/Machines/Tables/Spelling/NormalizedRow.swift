@@ -4,24 +4,34 @@ import Messages
 ///
 /// Jobs store these digests, so after a change here they would not recognize a respelled row.
 package struct NormalizedRow: Hashable, Sendable {
+  /// How a row writes numbers that are too long for a spreadsheet, such as barcodes.
+  package enum LongNumbers: UInt8, Sendable {
+    case absent, exact
+    /// At least one of them.
+    case rounded
+  }
+
   /// Equal for all rows that may be spellings of each other; zero if it was not computed.
   package private(set) var key: UInt64 = 0
   /// Which number of each date is its day, under the two readings of ambiguous dates.
   private var dayFirst: UInt16 = 0
   private var monthFirst: UInt16 = 0
-  private var trailingZeros: UInt16 = 0
   private var seconds: UInt16 = 0
+  private var trailingZeros: UInt8 = 0
+  package private(set) var longNumbers = LongNumbers.absent
 
   package init() {}
 
   /// From its stored form.
   package init(key: UInt64, details: UInt64) {
-    func field(_ bit: Int) -> UInt16 { UInt16(truncatingIfNeeded: details >> bit) }
+    func field<Field: FixedWidthInteger>(_ bit: Int) -> Field { Field(truncatingIfNeeded: details >> bit) }
     (self.key, dayFirst, monthFirst, trailingZeros, seconds) = (key, field(0), field(16), field(32), field(48))
+    longNumbers = LongNumbers(rawValue: field(40)) ?? .absent
   }
 
   package var details: UInt64 {
-    UInt64(dayFirst) | UInt64(monthFirst) << 16 | UInt64(trailingZeros) << 32 | UInt64(seconds) << 48
+    let dates = UInt64(dayFirst) | UInt64(monthFirst) << 16 | UInt64(seconds) << 48
+    return dates | UInt64(trailingZeros) << 32 | UInt64(longNumbers.rawValue) << 40
   }
 
   /// Settles its ambiguous dates, if its file uses exactly one order.
@@ -58,7 +68,10 @@ package struct NormalizedRow: Hashable, Sendable {
     let unit = text.suffix(text.last == UInt8(ascii: "%") ? 1 : 0)
     if let number = NumberSpelling(text.dropLast(unit.count)) {
       text = number.canonical[...] + unit
-      trailingZeros &+= weight &* UInt16(truncatingIfNeeded: number.trailingZeros)
+      trailingZeros &+= UInt8(truncatingIfNeeded: Int(weight) &* number.trailingZeros)
+      if number.isLong, longNumbers == .absent { longNumbers = .exact }
+    } else if NumberSpelling.isRounded(text) {
+      longNumbers = .rounded
     } else if let date = DateSpelling(text) {
       text = ArraySlice(
         "\0\(date.year) \(min(date.day, date.month)) \(max(date.day, date.month)) \(date.secondOfDay / 60)".utf8)

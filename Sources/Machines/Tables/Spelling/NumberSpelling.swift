@@ -1,6 +1,10 @@
 /// A decimal number, without the zeros, thousands separators and plus sign that a spreadsheet drops.
 package struct NumberSpelling {
+  /// From this many digits on, Excel saves a number as `1.23457E+11`.
+  private static let digitsOfLongNumber = 12
+
   let canonical: [UInt8]
+  let isLong: Bool
   package let hasFraction: Bool
   /// After a fraction's last other digit. They distinguish `1.10` from `1.1` in a version, but not in a price.
   let trailingZeros: Int
@@ -22,9 +26,17 @@ package struct NumberSpelling {
     else { return nil }
     let significant = fraction.lastIndex { $0 != zero }.map { fraction[...$0] } ?? []
     var digits = isNegative ? [UInt8(ascii: "-"), zero] : [zero]
-    digits += whole.drop { $0 == zero }
+    whole = whole.drop { $0 == zero }
+    isLong = whole.count >= Self.digitsOfLongNumber
+    digits += whole
     digits.append(UInt8(ascii: "."))
     (canonical, hasFraction) = (digits + significant, !significant.isEmpty)
     trailingZeros = hasFraction ? fraction.count - significant.count : 0
+  }
+
+  /// Whether the text is a long number as a spreadsheet saves it, without its last digits.
+  static func isRounded(_ text: ArraySlice<UInt8>) -> Bool {
+    text.dropLast(2).suffix(2).elementsEqual("E+".utf8) && NumberSpelling(text.dropLast(4)) != nil
+      && Int(String(decoding: text.suffix(2), as: UTF8.self)) ?? 0 >= digitsOfLongNumber - 1
   }
 }

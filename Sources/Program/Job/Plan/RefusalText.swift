@@ -44,7 +44,7 @@ struct RefusalText {
       return .refusal(
         """
         row \(position + 1) may be another spelling of a row that was sent and has left the input, but the match is \
-        ambiguous (as with 1.1 and 1.10, or 03/04), so nothing was sent.
+        ambiguous (as with 1.1 and 1.10, 03/04, or 1.23E+12), so nothing was sent.
         \(try difference(number, position))
         If it is the same row, write its cells as they were\(zeros). \
         If it is new, keep the old row in the input for one run

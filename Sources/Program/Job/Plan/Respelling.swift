@@ -48,7 +48,16 @@ struct Respelling {
       let matches = readings.compactMap { vanished[$0] } + forms(at: position).compactMap { older[$0] }
       if let number = matches.first { return (number, position) }
     }
-    return nil
+    return rounding(numbers, positions)
+  }
+
+  /// No digest can match a number that has lost digits, so a rounded one may be any exact one that has just vanished.
+  private func rounding(_ numbers: [Int], _ positions: [Int]) -> Pair? {
+    let number = numbers.first {
+      stored[$0].normalized.longNumbers == .exact && stored[$0].position >= 0 && stored[$0].isBoundToRequest
+    }
+    guard let number else { return nil }
+    return positions.first { input.rows[$0].normalized.longNumbers == .rounded }.map { (number, $0) }
   }
 
   /// Whether the cells of two matched rows differ, and only in spelling.
