@@ -59,7 +59,7 @@ package struct JobInput: Sendable {
 
   var settings: JobSettings { JobSettings(values: sharedParts) }
 
-  /// Of what the requests have besides cells, credentials and settings.
+  /// The digest of the request template, without credentials and settings.
   var template: Digest {
     var (parts, digest) = (parts, Digest())
     for task in job.templates {
