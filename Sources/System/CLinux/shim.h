@@ -3,6 +3,7 @@
 // No feature macro here: the headers that this module shares with Glibc must come out the same in both.
 #pragma once
 #include <fcntl.h>
+#include <linux/sockios.h>
 #include <malloc.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -10,6 +11,7 @@
 #include <sys/epoll.h>
 #include <sys/eventfd.h>
 #include <sys/file.h>
+#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -31,6 +33,12 @@ static inline int shim_peer_process(int descriptor) {
   struct { int pid; unsigned user, group; } credentials = {0, 0, 0};
   socklen_t length = sizeof credentials;
   return getsockopt(descriptor, SOL_SOCKET, SO_PEERCRED, &credentials, &length) == 0 ? credentials.pid : 0;
+}
+
+// ioctl is variadic. The bytes of a TCP socket that its peer has not acknowledged; 0 if that is unknown.
+static inline int shim_unacknowledged_bytes(int descriptor) {
+  int count = 0;
+  return ioctl(descriptor, SIOCOUTQ, &count) == 0 ? count : 0;
 }
 
 // pipe2 is hidden too: both ends closed on exec from the beginning, whatever another thread starts meanwhile.

@@ -42,6 +42,10 @@ package enum ClientLimits {
   static let uploadCongestedBytes = 256 << 10
   static let uploadDrainedBytes = 64 << 10
   static let uploadPiece = 64 << 10
+  /// A smaller request leaves with TCP's initial window (RFC 6928), so it counts as delivered once it is written.
+  static let initialWindowBytes = 14_600
+  /// The kernel has no event for acknowledgements, so they are polled with backoff.
+  static let deliveryPolls = Duration.milliseconds(1)...Duration.milliseconds(50)
 
   // MARK: Hosts
 

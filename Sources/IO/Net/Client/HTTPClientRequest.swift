@@ -13,6 +13,15 @@ package struct HTTPClientRequest: Sendable {
       if case .upload(let upload) = self { upload.source != nil } else { true }
     }
 
+    /// Nil if it is sent chunked.
+    var byteCount: Int? {
+      switch self {
+      case .none: 0
+      case .bytes(let bytes): bytes.count
+      case .upload(let upload): upload.byteCount
+      }
+    }
+
     var inlineBytes: [UInt8]? {
       switch self {
       case .none: nil
@@ -64,6 +73,9 @@ package struct HTTPClientRequest: Sendable {
   package var connectTimeout: Duration = .seconds(10)
   /// The longest silence: neither a byte received nor one sent. For answers that last. Not counted while paused.
   package var idleTimeout: Duration?
+  /// A response that accepts the request counts only once the server has the whole body. Members respond early to
+  /// a body that they do not need.
+  package var requiresWholeBody = false
   package var followsRedirects = true
   /// Called on the loop before a redirect turns the request into a GET. A returned cause fails the transfer instead.
   package var objectionToGet: (@Sendable (_ status: Int, _ source: String, _ target: String) -> String?)?
@@ -115,6 +127,11 @@ package struct HTTPClientRequest: Sendable {
   @inline(__always) var mayBeSentTwice: Bool {
     guard body.isReplayable else { return false }
     return isIdempotent ?? HTTPMethod.isIdempotent(method)
+  }
+
+  /// An error or a redirect to another address tells the client to stop sending (RFC 9112, section 9.5).
+  @inline(__always) func mustFinishBody(after status: Int) -> Bool {
+    requiresWholeBody && (status < 300 || status == 303)
   }
 
   /// What makes it impossible to send. (Headers are validated when they are added.)

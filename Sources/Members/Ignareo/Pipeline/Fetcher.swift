@@ -23,6 +23,7 @@ struct Fetcher {
     request.acceptsCompression = request.headers.acceptCompression
     (request.gate, request.lookupGroup) = (attempt.pass, attempt.pass?.group ?? 0)
     request.isIdempotent = attempt.saysRepeatable
+    if case .none = request.body {} else { request.requiresWholeBody = true }
     return attempt.runner.client.transfer(for: request, observer: attempt)
   }
 

@@ -19,6 +19,7 @@ final class CurlExchange {
   /// Whether libcurl has chosen a connection for the request. Bytes before that belong to a proxy's handshake.
   private var isWritten = false
   private var bodyOffset = 0
+  private var mustFinishBody = false
   private var isReceivingPaused = false
   private var isSendingPaused = false
   /// Set while the response has ended and the decoder still has a backlog.
@@ -197,6 +198,7 @@ final class CurlExchange {
     case .head(let status, let version, let headers):
       handle.connection?.answered(isShared: version == "2")
       if let reason = framingFlaw(headers, status, version) { return transfer.fail(.protocolError, reason) }
+      mustFinishBody = transfer.request.mustFinishBody(after: status)
       if status >= 300 {
         // libcurl sends no more of the request body now, but still waits for a paused one.
         transfer.uploadHasMore()
@@ -260,7 +262,15 @@ final class CurlExchange {
     guard let body = transfer.body,
       result == CURLE_OK || body.isSatisfied || body.isDropped && CurlFailure.isLoss(result)
     else { return fail(result, handle) }
+    if mustFinishBody, hasUnsentBody(handle) { return _ = transfer.fail(.closed, TransferFailure.bodyNotDelivered) }
     finishBody(timing(handle))
+  }
+
+  private func hasUnsentBody(_ handle: EasyHandle) -> Bool {
+    if let relay { return relay.isEarly }
+    // An HTTP/2 server that needs no body may end the stream before libcurl writes even a small one.
+    if case .bytes(let bytes) = transfer.request.body, bytes.count <= ClientLimits.initialWindowBytes { return false }
+    return shim_get_offset(handle.easy, CURLINFO_SIZE_UPLOAD_T) < transfer.request.body.byteCount ?? 0
   }
 
   /// A highly compressed body yields to the loop's other work, and to backpressure.

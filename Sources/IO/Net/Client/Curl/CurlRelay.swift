@@ -38,6 +38,8 @@ final class CurlRelay: TCPConnectionDelegate, @unchecked Sendable {
   private var source: HTTP1Connection?
   /// What the server's connection knew when it handed over.
   let timing: HTTPClientTiming
+  /// The response began before the server had the whole request body, of which no more is sent.
+  var isEarly = false
   private var state = State.over
 
   init(from source: HTTP1Connection, timing: HTTPClientTiming, on loop: EventLoop) throws(LoopError) {

@@ -17,7 +17,11 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     case closed
   }
 
-  private enum Response { case awaited, inHead, inBody, complete }
+  private enum Response {
+    case awaited, inHead, inBody, complete
+    /// The response has ended, and the request body is still being sent.
+    case aheadOfRequest
+  }
 
   /// How far the available bytes got the response.
   private enum Progress {
@@ -44,6 +48,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   @exclusivity(unchecked) private var backlog: [UInt8]?
   private var interimBytes = 0
   private var keepsAlive = false
+  /// The response accepted the request before the server had its whole body.
+  @exclusivity(unchecked) private var isEarly = false
   @exclusivity(unchecked) private var upload: UploadSender?
   /// Nil until the current request is written.
   @exclusivity(unchecked) private var sentAtStart: Int?
@@ -62,6 +68,13 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
 
   /// Whether the kernel has taken any of the current request.
   var hasSent: Bool { sentAtStart.map { tcp.sentBytes > $0 } ?? false }
+
+  var awaitsDelivery: Bool { response == .aheadOfRequest }
+
+  private var isRequestDelivered: Bool {
+    guard tcp.isOpen, tcp.queuedBytes == 0, upload?.isOver ?? true else { return false }
+    return tcp.sentBytes - (sentAtStart ?? 0) <= ClientLimits.initialWindowBytes || tcp.isAcknowledged
+  }
 
   /// Whether the host has moved to another address, or the trusted CAs have changed.
   func isObsolete(at now: Instant) -> Bool {
@@ -143,6 +156,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     case .idle: close()
     // Unsolicited bytes, such as a 408, must not be taken for the response to a request that is not sent yet.
     case .reserved(let transfer): lose(transfer, nil)
+    case .busy where awaitsDelivery: keepsAlive = false
     case .busy(let transfer):
       if response == .awaited { (response, firstByteAt) = (.inHead, tcp.loop.now) }
       if backlog == nil { read(bytes, transfer) } else { keep(bytes, from: 0) }
@@ -209,6 +223,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
 
   private func deliver(_ head: HTTPResponseHead, to transfer: HTTPTransfer) {
     (response, keepsAlive) = (.inBody, head.keepsAlive)
+    isEarly = transfer.request.mustFinishBody(after: head.status) && !isRequestDelivered
     let length: Int? = if case .length(let length) = head.framing { length } else { nil }
     let version = head.version == .http11 ? "1.1" : "1.0"
     _ = transfer.receive(
@@ -232,11 +247,27 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
 
   /// The connection is idle before the transfer ends, so that the next request to get its slot finds it.
   private func finish(_ transfer: HTTPTransfer, isReusable: Bool) {
+    guard !isEarly else {
+      (response, keepsAlive, isEarly) = (.aheadOfRequest, keepsAlive && isReusable, false)
+      // The response may have been paused, and a server that cannot write may stop reading.
+      tcp.startReading()
+      return awaitDelivery(of: transfer, pollingAfter: ClientLimits.deliveryPolls.lowerBound)
+    }
     let timing = timing(of: transfer)
     pool.responseDidEnd(of: transfer, latency: tcp.loop.now - requestedAt, keepsAlive: keepsAlive && isReusable)
     if keepsAlive, isReusable { recycle() } else { close() }
     transfer.responseDidEnd(timing)
     pool.serve()
+  }
+
+  /// The transfer's timeouts bound the wait.
+  private func awaitDelivery(of transfer: HTTPTransfer, pollingAfter delay: Duration) {
+    guard carries(transfer) else { return }
+    if isRequestDelivered { return finish(transfer, isReusable: true) }
+    guard tcp.isOpen else { return _ = transfer.fail(.closed, TransferFailure.bodyNotDelivered) }
+    tcp.loop.schedule(after: delay) { [self] in
+      awaitDelivery(of: transfer, pollingAfter: min(delay * 2, ClientLimits.deliveryPolls.upperBound))
+    }
   }
 
   private func recycle() {
@@ -265,6 +296,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
       transfer.fail(.closed, "its response cannot be passed to libcurl: \(LoopError.text(of: error.errno))")
       return
     }
+    relay.isEarly = !isRequestDelivered
     state = .relaying(relay, isFramed: reason != .malformed)
     transfer.relayResponse(through: relay)
     relay.write(head.span)
@@ -308,6 +340,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
       pool.origin.keepAlive.ended(after: tcp.loop.now - idleSince)
       close()
     case .reserved(let transfer): lose(transfer, error)
+    // A server that has only closed its sending side may still read.
+    case .busy where awaitsDelivery: keepsAlive = false
     case .busy(let transfer): if response == .awaited { lose(transfer, error) } else { cutOff(transfer, error) }
     case .relaying(let relay, _):
       relay.responseDidEnd(withConnection: true)
@@ -323,8 +357,10 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
   }
 
   private func cutOff(_ transfer: HTTPTransfer, _ error: LoopError?) {
-    pool.responseDidEnd(of: transfer, latency: tcp.loop.now - requestedAt, keepsAlive: false)
-    close()
+    if !isEarly {
+      pool.responseDidEnd(of: transfer, latency: tcp.loop.now - requestedAt, keepsAlive: false)
+      close()
+    }
     guard let body = transfer.body else {
       transfer.fail(.closed, TransferFailure.closedInHead)
       return
@@ -337,7 +373,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
       return
     }
     transfer.client.nesting.inside { body.finishNow(atConnectionEnd: true) }
-    transfer.responseDidEnd(timing(of: transfer))
+    if isEarly { finish(transfer, isReusable: false) } else { transfer.responseDidEnd(timing(of: transfer)) }
   }
 
   private static func reason(_ error: LoopError) -> String { error.tls?.text ?? LoopError.text(of: error.errno) }

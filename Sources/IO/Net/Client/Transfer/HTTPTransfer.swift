@@ -337,7 +337,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     timer = nil
     guard let expiry = machine.clock.expiry(at: client.loop.now) else { return armTimer() }
     let progress = TransferFailure.Progress(
-      phase: machine.phase, isSent: hop?.isSent == true, status: head?.status, bodyBytes: body?.byteCount ?? 0,
+      phase: machine.phase, isSent: hop?.isSent == true, awaitsDelivery: hop?.awaitsDelivery == true,
+      status: head?.status, bodyBytes: body?.byteCount ?? 0,
       redirect: followUps.isPending ? followUps.redirects + 1 : nil)
     fail(.timeout, TransferFailure.timedOut(expiry, progress))
   }

@@ -6,6 +6,7 @@ enum TransferFailure {
   struct Progress: CustomStringConvertible {
     let phase: TransferStateMachine.Phase
     let isSent: Bool
+    let awaitsDelivery: Bool
     let status: Int?
     let bodyBytes: Int
     /// The number of the redirect that is being read.
@@ -14,6 +15,7 @@ enum TransferFailure {
     var description: String {
       if phase == .resolving { return "its name is still being resolved" }
       if phase == .awaitingSlot { return "all connections are in use" }
+      if awaitsDelivery { return bodyNotDelivered }
       if let status { return "received status \(status) and \(bodyBytes) bytes of the body" }
       if let redirect { return "redirect \(redirect) is in progress" }
       return isSent ? "the request was sent, but no response arrived" : "the connection is not established"
@@ -40,6 +42,8 @@ enum TransferFailure {
     "the connection broke after \(bytes) bytes of the body: \(reason)"
   }
 
+  static let bodyNotDelivered =
+    "the server responded before it had the whole request body, and did not receive the rest"
   static let closedInHead = "the server closed the connection in the middle of the response headers"
   static let headTooLarge = "its response headers are larger than \(ClientLimits.headBytes) bytes"
 }
