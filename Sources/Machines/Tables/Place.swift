@@ -15,6 +15,7 @@ struct Place: Hashable, Sendable {
   private(set) var isAddress = false
   /// It is in a name or value of a request's query, so its cell is percent-encoded.
   private(set) var isInQuery = false
+  private(set) var syntax: CellSyntax?
 
   init(_ text: String) {
     var parts = text.split(separator: "|", omittingEmptySubsequences: false)
@@ -36,6 +37,9 @@ struct Place: Hashable, Sendable {
   var number: Int? { column.utf8.allSatisfy { $0 &- 0x30 < 10 } ? Int(column).flatMap { $0 > 0 ? $0 : nil } : nil }
 
   var isSecret: Bool { column.hasPrefix("$secret.") }
+
+  /// Whether its cell is parsed or encoded after the functions.
+  var convertsCell: Bool { isInQuery || parsesJSON || syntax != nil }
 
   var isRaw: Bool { functions.contains(.raw) }
 
@@ -69,19 +73,30 @@ struct Place: Hashable, Sendable {
     return JSONValue(trusted: writer.bytes[...])
   }
 
-  /// The path to the URLs of a task's requests.
+  /// The path to the URLs, cookies and form fields of a task's requests.
   private enum Spot: Equatable {
     case http(idIsURL: Bool)
     case flow, httpArguments, url, elsewhere
+    case headers, cookies, form, parts, field
     case inFlow(FlowPath)
 
     var isURL: Bool { self == .url || self == .inFlow(.url) }
 
+    private var isRequest: Bool { [.httpArguments, .inFlow(.step), .inFlow(.addedArguments)].contains(self) }
+
+    /// That of an array's elements.
+    var element: Spot { [.inFlow(.step), .cookies, .parts, .field].contains(self) ? self : .elsewhere }
+
     func inside(_ member: String) -> Spot {
       switch (self, member) {
-      case (.http, "args"): .httpArguments
+      case (.http, "args"), (.inFlow(.arguments), FlowOverrides.name): .httpArguments
       case (.flow, "args"): .inFlow(.arguments)
       case (.httpArguments, "url"), (.http(idIsURL: true), "id"): .url
+      case (_, "headers") where isRequest: .headers
+      case (_, "form") where isRequest: .form
+      case (_, "files") where isRequest: .parts
+      case (.headers, _) where member.lowercased() == "cookie": .cookies
+      case (.form, _), (.parts, "text"): .field
       case (.inFlow(let path), _): .inFlow(path.inside(member))
       default: .elsewhere
       }
@@ -95,12 +110,12 @@ struct Place: Hashable, Sendable {
     switch value.kind {
     case .null, .bool, .number: writer.value(value)
     case .string:
-      let text = try replaced(in: Array((value.string ?? "").utf8), isURL: spot.isURL, body)
+      let text = try replaced(in: Array((value.string ?? "").utf8), at: spot, body)
       writer.string(String(decoding: text, as: UTF8.self))
     case .array:
       try writer.array { array throws(TableError) in
         try value.forEachElement { element throws(TableError) in
-          try write(element, at: spot == .inFlow(.step) ? spot : .elsewhere, into: &array, body)
+          try write(element, at: spot.element, into: &array, body)
         }
       }
     case .object:
@@ -115,8 +130,9 @@ struct Place: Hashable, Sendable {
 
   /// As templates are cut everywhere: of three braces the inner two count, and `\{{` is the braces themselves.
   private static func replaced(
-    in text: [UInt8], isURL: Bool, _ body: (Place) throws(TableError) -> String?
+    in text: [UInt8], at spot: Spot, _ body: (Place) throws(TableError) -> String?
   ) throws(TableError) -> [UInt8] {
+    let (isURL, isJSON) = (spot.isURL, spot == .field && CellSyntax.isJSON(text))
     var result: [UInt8] = []
     // The text so far without its placeholders, whose names may contain `?` or `#`.
     var literal: [UInt8] = []
@@ -137,6 +153,9 @@ struct Place: Hashable, Sendable {
       place.isInQuery =
         isURL && !place.isRaw
         && isInQuery(after: literal, before: text[end...], baseIsCell: text.starts(with: "{{".utf8))
+      if isJSON || spot == .cookies, !place.isRaw {
+        place.syntax = isJSON ? CellSyntax(inJSONAfter: literal) : CellSyntax(inCookiesAfter: literal)
+      }
       if !place.isSecret, let inside = try body(place) {
         result += "{{\(inside)}}".utf8
       } else {

@@ -46,7 +46,7 @@ final class RowFiller: Sendable {
     fillsOnlyData = filledFields.isSubset(of: ["id", "meta"])
     copiesURL =
       filledFields.isSubset(of: ["id"]) && !template.lacksURL && places.contains(where: \.isAddress)
-      && places.allSatisfy { !$0.isInQuery && !$0.parsesJSON && $0.functions.allSatisfy { $0 == .trim } }
+      && places.allSatisfy { !$0.convertsCell && $0.functions.allSatisfy { $0 == .trim } }
       && value["args"]?["url"]?.string.map { $0.hasSuffix("}}") && $0.count { $0 == "{" } == 2 } == true
   }
 
@@ -72,7 +72,7 @@ final class RowFiller: Sendable {
     if place.isAddress, case .url(let url) = URLLine(cell) {
       return writer.string(String(decoding: url, as: UTF8.self))
     }
-    if place.functions.isEmpty, !place.isInQuery, !place.parsesJSON {
+    if place.functions.isEmpty, !place.convertsCell {
       return writer.string(String(decoding: cell, as: UTF8.self))
     }
     try write(Array(cell), isNumber: false, place, decimals, &writer)
@@ -82,7 +82,7 @@ final class RowFiller: Sendable {
   static func write(
     _ value: JSONValue, for place: Place, _ decimals: DecimalMark, into writer: inout JSONWriter
   ) throws(TableError) {
-    if !place.isAddress, !place.isInQuery, place.functions.isEmpty, !place.parsesJSON { return writer.value(value) }
+    if !place.isAddress, place.functions.isEmpty, !place.convertsCell { return writer.value(value) }
     let text = value.string.map { Array($0.utf8) } ?? Array(value.bytes)
     if place.isAddress, value.isNull { return writer.string("") }
     if place.isAddress { return try write(text[...], for: place, decimals, into: &writer) }
@@ -106,6 +106,10 @@ final class RowFiller: Sendable {
         let wayOut = text.isEmpty ? ": fill the cell, or send the column as text, without |number" : ""
         throw TableError(.content, "column '\(place.column)': \(cause(error))\(wayOut)")
       }
+    }
+    if let syntax = place.syntax {
+      let escaped = try syntax.escaping(text) { cell throws(TableError) in try json(of: cell, place) }
+      return writer.string(String(decoding: escaped, as: UTF8.self))
     }
     if place.parsesJSON {
       let value = try json(of: text, place)

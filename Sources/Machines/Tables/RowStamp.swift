@@ -47,6 +47,7 @@ struct RowStamp: Sendable {
     syntaxes = zip(places, probes).map { place, probe in
       if place.isAddress { return .url }
       if place.makesNumber || place.parsesJSON { return .integer }
+      if let syntax = place.syntax { return syntax == .jsonValue || syntax == .jsonElements ? .integer : .word }
       return url.contains(probe) || place.functions.contains { $0 != .trim } ? .word : .text
     }
     let pieces = task.text.replacing(Self.probeOrigin, with: "").utf8.split(

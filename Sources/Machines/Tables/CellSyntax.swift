@@ -1,0 +1,57 @@
+import JSON
+import Substitution
+
+/// The syntax around a placeholder inside one string of a request, in which its cell must stay data.
+enum CellSyntax: Hashable, Sendable {
+  case cookieValue
+  case jsonString
+  /// After a member's name.
+  case jsonValue
+  /// In an array, where a cell may hold several elements or none.
+  case jsonElements
+
+  private static let (quote, semicolon) = (UInt8(ascii: "\""), UInt8(ascii: ";"))
+
+  /// Nil outside a cookie's value, where a cell holds whole cookies.
+  init?(inCookiesAfter literal: [UInt8]) {
+    guard literal.last(where: "=;".utf8.contains) == UInt8(ascii: "=") else { return nil }
+    self = .cookieValue
+  }
+
+  /// Nil in the middle of a number.
+  init?(inJSONAfter literal: [UInt8]) {
+    var (isInString, isEscaped) = (false, false)
+    for byte in literal {
+      if byte == Self.quote, !isEscaped { isInString.toggle() }
+      isEscaped = byte == UInt8(ascii: "\\") && !isEscaped
+    }
+    switch literal.last(where: { $0 > 0x20 }) {
+    case _ where isInString: self = .jsonString
+    case UInt8(ascii: ":"): self = .jsonValue
+    case UInt8(ascii: "["), UInt8(ascii: ","): self = .jsonElements
+    default: return nil
+    }
+  }
+
+  /// Whether a form field is a JSON document. Many APIs take one without a media type, and `[{{tag}}]` is plain text.
+  static func isJSON(_ field: [UInt8]) -> Bool {
+    let text = Blank.trimmed(field[...])
+    let inside = Blank.trimmed(text.dropFirst())
+    if text.first == UInt8(ascii: "{") { return inside.first == quote && text.last == UInt8(ascii: "}") }
+    return text.first == UInt8(ascii: "[") && text.last == UInt8(ascii: "]") && text.contains(quote)
+      && inside.first.map("\"{[-0123456789".utf8.contains) == true
+  }
+
+  /// - Parameter json: reads the cell as one JSON value.
+  func escaping(_ cell: [UInt8], json: ([UInt8]) throws(TableError) -> JSONValue) throws(TableError) -> [UInt8] {
+    switch self {
+    case .cookieValue:
+      // A value that was copied from a browser is encoded already, and may be quoted or be JSON.
+      let isSafe = !cell.contains(Self.semicolon) && (!cell.contains(Self.quote) || (try? JSONValue.parse(cell)) != nil)
+      return isSafe ? cell : PercentCode.encoded(cell)
+    case .jsonString: return Array(JSONValue.string(String(decoding: cell, as: UTF8.self)).bytes.dropFirst().dropLast())
+    case .jsonElements where (try? JSONValue.parse(Array("[".utf8) + cell + "]".utf8)) != nil: return cell
+    case .jsonValue, .jsonElements: return Array(try (Blank.isAll(cell[...]) ? .null : json(cell)).bytes)
+    }
+  }
+}
