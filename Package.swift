@@ -101,7 +101,7 @@ let package = Package(
     machine("Postgres", ["Clockwork", "HTTP", "Digests", "COpenSSL"]),
     machine("Swim", ["Clockwork", "Checksum"]),
     machine("Messages", ["Clockwork", "JSON", "HTTP", "Digests"]),
-    machine("Pagination", ["JSON", "HTTP", "Messages"]),
+    machine("Pagination", ["Digests", "JSON", "HTTP", "Messages"]),
     machine("Gate", ["Clockwork", "HTTP", "Messages"]),
     machine("Crawl", ["JSON", "HTML", "XML", "Pattern", "HTTP", "Messages"]),
     machine(

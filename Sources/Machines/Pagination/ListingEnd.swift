@@ -63,6 +63,13 @@ struct ListingEnd {
   }
 
   private func finding(shortfall: String, isAlone: Bool) -> Finding {
+    if tally.hasAnonymousPage {
+      return Finding(check: .unmetTotal, text: "\(shortfall); \(Paginator.anonymousPageAdvice)")
+    }
+    if tally.repeats > 0 {
+      let text = "\(shortfall), because \(tally.repeats) repeated an earlier id; sort by a unique field, such as the id"
+      return Finding(check: .unmetTotal, text: text, isOverruled: isAlone && endOverrulesTotal)
+    }
     guard isAlone, hasFoundRows else { return Finding(check: .unmetTotal, text: explained(shortfall)) }
     let text = endOverrulesTotal ? "\(shortfall), but its last page says that it is complete" : explained(shortfall)
     return Finding(

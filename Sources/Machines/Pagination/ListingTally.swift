@@ -16,6 +16,12 @@ struct ListingTally: Sendable {
   /// Both are nil if the listing began in the middle, or a node of an earlier version ran one of its pages.
   private var rows: Int?
   private var pages: Int?
+  /// How many of `rows` had the id of an earlier one.
+  private(set) var repeats = 0
+  /// Nil if ids do not identify the rows.
+  private var ids: RecentIDs? = RecentIDs()
+  /// A page was requested without the credentials, so the server may have listed only public rows.
+  var hasAnonymousPage = false
   /// The lowest that any page announced, because rows may be added or deleted meanwhile.
   private var total: Int?
   private var totalPages: Int?
@@ -57,19 +63,26 @@ struct ListingTally: Sendable {
   mutating func add(_ content: PageContent, _ claims: PageClaims, pageNumber: Int?) {
     // Beyond the end, some servers report a total of 0.
     guard !content.isEmpty || pages == 0 else { return }
-    total = [total, claims.total].compactMap(\.self).min()
+    total = lowest(total, claims.total)
     hasTotalHeader = hasTotalHeader || claims.hasTotalHeader
     guard !content.isEmpty else { return }
-    totalPages = [totalPages, claims.pageCount].compactMap(\.self).min()
-    rows = content.isCountExact ? rows.map { $0 + (content.rowCount ?? 0) } : nil
+    totalPages = lowest(totalPages, claims.pageCount)
+    rows = content.rows == nil ? nil : rows.map { $0 + (content.rowCount ?? 0) }
+    if let page = content.rows, rows != nil, total != nil {
+      if let count = ids?.add(page) { repeats += count } else { (ids, repeats) = (nil, 0) }
+    }
     pages = pages.map { $0 + 1 }
     let meetsRows = rows != nil && rows == claims.total && !(claims.isTotalVague && pages == 1)
     let meetsPages = claims.pageCount != nil && claims.pageCount == pages ?? pageNumber
     // On the first page, a total may count only that page. Later pages need not repeat it.
-    meetsTotal = pages == 1 ? meetsRows : rows != nil && rows == claims.total ?? total
+    meetsTotal = (pages == 1 ? meetsRows : rows != nil && rows == claims.total ?? total) && missingRows == nil
     hasExplicitEnd = claims.more?.value == false
     if meetsTotal { hasGap = false }
     expectsMore = claims.more?.value ?? ((meetsRows || meetsPages) && claims.next == nil ? false : nil)
+  }
+
+  private func lowest(_ known: Int?, _ claimed: Int?) -> Int? {
+    hasAnonymousPage ? known ?? claimed : [known, claimed].compactMap(\.self).min()
   }
 
   mutating func recordFirstPage(_ claims: PageClaims, rule: NextRule) {
@@ -89,9 +102,14 @@ struct ListingTally: Sendable {
   /// Whether it is known that no page had rows.
   var hasNoRows: Bool { pages == 0 }
 
+  private var missingRows: String? {
+    guard let rows, let total, rows - repeats < total else { return nil }
+    return "it has \(rows - repeats) of the \(total) rows that the server announced"
+  }
+
   /// Describes an unmet total.
   var shortfall: String? {
-    if let rows, let total, rows < total { return "it has \(rows) of the \(total) rows that the server announced" }
+    if let missingRows { return missingRows }
     guard let pages, let totalPages, pages < totalPages, rows == nil || rows != total || pages == 1 else { return nil }
     return "it has \(pages) of the \(totalPages) pages that the server announced"
   }
@@ -104,6 +122,8 @@ extension ListingTally {
     (expectsMore, hasGap) = (json["more"]?.bool, json["gap"]?.bool == true)
     (hasExplicitEnd, meetsTotal) = (json["ended"]?.bool == true, json["met"]?.bool == true)
     hasTotalHeader = json["total_header"]?.bool == true
+    (repeats, ids) = (count("repeats") ?? 0, json["ids"]?.string.flatMap(RecentIDs.init))
+    hasAnonymousPage = json["anonymous"]?.bool == true
     unfollowed = json["unfollowed"]?.string
   }
 
@@ -118,6 +138,9 @@ extension ListingTally {
       $0.member("ended", hasExplicitEnd)
       $0.member("met", meetsTotal)
       $0.member("total_header", hasTotalHeader)
+      $0.member("repeats", repeats)
+      $0.member("ids", ifPresent: ids?.text)
+      $0.member("anonymous", hasAnonymousPage)
       $0.member("unfollowed", ifPresent: unfollowed)
     }
   }

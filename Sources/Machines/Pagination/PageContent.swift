@@ -8,8 +8,8 @@ struct PageContent {
 
   /// Nil if the page has no array.
   let rowCount: Int?
-  /// False if the rows may be in any of several arrays.
-  let isCountExact: Bool
+  /// Nil if the rows may be in any of several arrays.
+  let rows: JSONValue?
   /// Where the rows are, or else the largest array.
   let pointer: PagePointer?
   let isEmpty: Bool
@@ -25,7 +25,7 @@ struct PageContent {
       if let rows { document.flatMap(rows.value).map { [$0] } ?? [] } else { arrays.map(\.value) }
     pointer = rows ?? arrays.max { $0.value.bytes.count < $1.value.bytes.count }?.pointer
     rowCount = parts.filter { $0.kind == .array }.map(Self.size).max()
-    isCountExact = rowCount != nil && parts.count == 1
+    self.rows = rowCount != nil && parts.count == 1 ? parts[0] : nil
     if parts.isEmpty {
       isEmpty = document.map { hadRows || rows != nil || Self.isVacant($0) } ?? body.allSatisfy { $0 <= 0x20 }
       hash = TaskKey(document?.bytes ?? body[...]).hash

@@ -5,6 +5,8 @@ package struct PageRequest: Equatable, Sendable {
   package let contentType: String
   /// The URL has another origin than the first page, so the request must not carry credentials.
   package var isForeign = false
+  /// Of a first page: it may be authenticated by its headers or its client certificate.
+  package var hasCredentials = false
 
   package init(url: String, body: [UInt8] = [], contentType: String? = nil) {
     (self.url, self.body, self.contentType) = (url, body, contentType?.lowercased() ?? "")

@@ -1,5 +1,5 @@
 import HTTP
-package import JSON
+import JSON
 package import Messages
 
 /// Makes one page's request from the first page's, and decides from the response whether another page follows.
@@ -13,6 +13,8 @@ package struct Paginator: Sendable {
   /// Of consecutive empty pages, unless the arguments state an end or a cap.
   static let emptyPageLimit = 100
   static let positionByteLimit = 64 << 10
+  static let anonymousPageAdvice =
+    "later pages are on another origin, which gets no credentials; if you trust it, start with its URL"
   /// Longer cycles end by their once keys.
   private static let recentPositions = 6
 
@@ -72,6 +74,11 @@ package struct Paginator: Sendable {
       state.tally.recordFirstPage(claims, rule: argument.rule)
     }
     var outcome = PageOutcome(number: state.number, listing: state.listing)
+    if state.number > 1, !state.tally.hasAnonymousPage, lacksCredentials(response, isSecret) {
+      state.tally.hasAnonymousPage = true
+      let origin = ParsedURL(response.url)?.origin ?? ""
+      outcome.warnings.append((.headersWithheld, "rows may be missing: \(Self.anonymousPageAdvice) (\(origin))"))
+    }
     let position = Result { () throws(PagingError) in try nextPosition(response, content, isSecret) }
     let positionHash = (try? position.get()).map(Self.hash) ?? 0
     // Where the server names the next page, equal rows are a repetition only if they lead to the same one.
@@ -113,6 +120,13 @@ package struct Paginator: Sendable {
     return outcome
   }
 
+  private func lacksCredentials(_ response: PageResponse, _ isSecret: (String) -> Bool) -> Bool {
+    guard let source = ParsedURL(first.url), let target = ParsedURL(response.url),
+      request.isForeign || !CredentialScope.extends(from: source, to: target)
+    else { return false }
+    return first.hasCredentials || source.userInfo != nil || isSecret(first.url)
+  }
+
   private func child(
     at position: Result<JSONValue?, PagingError>, after state: PageState, _ content: PageContent,
     hashes: (content: UInt64, position: UInt64)
@@ -129,15 +143,6 @@ package struct Paginator: Sendable {
     let turn = hashes.position == current.map(Self.hash) ? TaskKey.mix(UInt64(state.number)) : 0
     let once = OnceKey(hash: TaskKey.mix(state.listing) ^ hashes.position ^ turn)
     return ChildTask(.again(argument.changes(for: state)), once: once)
-  }
-
-  /// For a response that was fetched without `next`: what says that it is not the last page, if anything does.
-  package static func signOfMore(in document: JSONValue, rows: PagePointer) -> String? {
-    guard let argument = try? NextArgument(.string("link")) else { return nil }
-    let response = PageResponse(status: 200, url: "", headers: [:], body: [], document: document)
-    let claims = PageClaims(response, rows: rows, argument)
-    if let more = claims.more { return more.value ? more.source : nil }
-    return claims.next.map { "\($0) names a next page" }
   }
 
   // MARK: The end

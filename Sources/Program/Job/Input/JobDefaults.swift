@@ -15,8 +15,10 @@ struct JobDefaults {
   ]
   /// Without `json`, which is parsed from the body later: the node would discard a response that is not JSON.
   private static let wholeResponse: Wants = [.status, .headers, .body, .bytes, .timing]
-  /// The `want` that `--rows` gives a task.
-  private static let splitWant = JSONValue(trusted: ArraySlice(#"["status","json"]"#.utf8))
+  /// The `want` that `--rows` gives a task, with and without `--next`.
+  private static let splitWants: [JSONValue?] = [#"["status","json"]"#, #"["status","json","headers"]"#].map {
+    JSONValue(trusted: ArraySlice($0.utf8))
+  }
   private static let keptBodyBytes = 32 << 20
   private static let attempts = Array("\"attempts\":\(JobDescription.defaultAttempts),".utf8)
 
@@ -44,7 +46,7 @@ struct JobDefaults {
   /// - Returns: the parts of the response that the output shows, and those that the task fetches. Both are empty if the
   ///   task decides that itself.
   func apply(to task: TaskOutline, hasSideEffects: Bool, into line: inout [UInt8]) -> (shown: Wants, fetched: Wants) {
-    let isSplit = job.splitsResponses && task.args?["want"] == Self.splitWant && task.args?["save"] == nil
+    let isSplit = job.splitsResponses && Self.splitWants.contains(task.args?["want"]) && task.args?["save"] == nil
     let keepsAll = hasSideEffects && job.stateDirectory != nil
     var task = task
     if isSplit, keepsAll, !task.mayAddTasks, let args = task.args {
@@ -60,7 +62,8 @@ struct JobDefaults {
     }
     let usual: Wants = task.parsesBody ? .status : [.status, .body]
     let shown =
-      isSplit ? [.status, .json] : named?.union(summed) ?? (job.isTable && task.isRead ? summed.union(.bytes) : usual)
+      isSplit
+      ? [.status, .json, .headers] : named?.union(summed) ?? (job.isTable && task.isRead ? summed.union(.bytes) : usual)
     var fetched = shown
     line += rest[...start]
     if keepsAll {

@@ -56,7 +56,7 @@ struct PageReader {
     let rows = JSONValue.writing { writer in
       if found.kind == .array { writer.value(found) } else { writer.array { if !found.isNull { $0.value(found) } } }
     }
-    doubts.add(rows, at: pointer, in: document ?? .null, listing: fields["listing"]?.string)
+    doubts.add(rows, at: pointer, in: document ?? .null, value: fields)
     return Page(
       rows: rows, meta: members["meta"], listing: fields["listing"]?.string, isLast: fields["page_end"] != nil)
   }

@@ -8,14 +8,13 @@ struct RowDoubts {
 
   private var seen: Set<UInt64> = []
   private var repeats = 0
-  private var pages = 0
-  private var signOfMore: String?
+  private var unfetched = UnfetchedPages()
 
-  mutating func add(_ rows: JSONValue, at pointer: PagePointer, in document: JSONValue, listing: String?) {
-    pages += 1
-    guard let listing else {
-      if pages == 1 { signOfMore = Paginator.signOfMore(in: document, rows: pointer) }
-      return
+  /// - Parameter value: the members of the task's value.
+  mutating func add(_ rows: JSONValue, at pointer: PagePointer, in document: JSONValue, value: [String: JSONValue]) {
+    guard let listing = value["listing"]?.string else {
+      return unfetched.add(
+        url: value["url"]?.string ?? "", headers: value["headers"] ?? .null, document: document, rows: pointer)
     }
     let salt = TaskKey(listing.utf8).hash
     rows.forEachElement { row in
@@ -26,9 +25,7 @@ struct RowDoubts {
   }
 
   var warnings: [String] {
-    var warnings: [String] = []
-    // An input with several URLs may list the pages itself.
-    if pages == 1, let signOfMore { warnings.append("only one page was fetched, but \(signOfMore); see --next") }
+    var warnings = unfetched.warning.map { [$0] } ?? []
     if repeats > 0 {
       warnings.append(
         "\(Quantity.counted(repeats, "row")) came twice, so others may be missing; ask the API for a stable order")

@@ -41,7 +41,8 @@ enum PagingFlags {
     guard flags.has("rows"), !flags.has("extract") else { return nil }
     return .object { task in
       task.object("args") { args in
-        args.member("want", ["status", "json"])
+        // A `Link` header may show that --next is missing.
+        args.member("want", ["status", "json"] + (flags.has("next") ? [] : ["headers"]))
         args.member("max_body_bytes", NextArgument.defaultBodyBytes)
       }
     }

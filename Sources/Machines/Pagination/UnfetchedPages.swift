@@ -1,0 +1,50 @@
+import HTTP
+package import JSON
+import Messages
+
+/// Notices further pages of responses that were fetched without `next`. The input may list those pages itself.
+package struct UnfetchedPages {
+  private static let mostResponses = 1_000_000
+
+  private let argument = try? NextArgument(.string("link"))
+  private var count = 0
+  private var firstSign: String?
+  private var fetched: Set<UInt64> = []
+  /// The next page of each response whose `Link` header names one.
+  private var linked: [UInt64] = []
+
+  package init() {}
+
+  /// - Parameter headers: as in a task's value.
+  package mutating func add(url: String, headers: JSONValue, document: JSONValue, rows: PagePointer) {
+    count += 1
+    if count == 1 { firstSign = signOfMore(headers, document, rows) }
+    guard count <= Self.mostResponses, let page = ParsedURL(url) else { return }
+    fetched.insert(Self.key(page))
+    let target = headers["link"]?.string.flatMap { LinkHeader.target(of: "next", in: $0) }
+    if let next = target.flatMap({ ParsedURL($0, base: page) }) { linked.append(Self.key(next)) }
+  }
+
+  package var warning: String? {
+    if count == 1 { return firstSign.map { "only one page was fetched, but \($0); see --next" } }
+    let missed = linked.count { !fetched.contains($0) }
+    return missed == 0
+      ? nil : "in \(missed) of \(count) responses, the Link header names a page that was not fetched; see --next"
+  }
+
+  private func signOfMore(_ headers: JSONValue, _ document: JSONValue, _ rows: PagePointer) -> String? {
+    guard let argument else { return nil }
+    var fields = HTTPHeaders()
+    if let link = headers["link"]?.string, HTTPHeaders.isValue(link) { fields.add("link", link) }
+    let response = PageResponse(status: 200, url: "", headers: fields, body: [], document: document)
+    let claims = PageClaims(response, rows: rows, argument)
+    if let more = claims.more { return more.value ? more.source : nil }
+    return claims.next.map { "\($0) names a next page" }
+  }
+
+  /// A server may link to another host or path prefix than the input has, and reorder the query.
+  private static func key(_ url: ParsedURL) -> UInt64 {
+    let parts = url.path.split(separator: "/").suffix(1) + (url.query ?? "").split(separator: "&").sorted()
+    return TaskKey(parts.joined(separator: "&").utf8).hash
+  }
+}
