@@ -4,11 +4,16 @@ internal import Substitution
 package enum PageText {
   private static let longestPage = 16_384
   private static let longestText = 60
-  /// Words that are longer are no words, and may be keys.
+  /// An API's message often follows a code and other members.
+  private static let longestJSON = 120
+  /// A longer word may be a key.
   private static let longestWord = 24
 
   package static func beginning(of page: [UInt8]) -> String {
     var rest = page.prefix(longestPage)
+    if let first = rest.first(where: { $0 > 0x20 }), "{[".utf8.contains(first) {
+      return excerpt(of: Array(rest.prefix(10 * longestJSON)), length: longestJSON)
+    }
     var text: [UInt8] = []
     // An entity takes up to ten bytes.
     while !rest.isEmpty, text.count < 10 * longestText {
@@ -50,12 +55,19 @@ package enum PageText {
   }
 
   private static func words(_ text: [UInt8]) -> String {
-    let read = (try? TextFunction.unescape.applied(to: text)) ?? text
-    var words = ""
-    for word in String(decoding: read, as: UTF8.self).split(whereSeparator: \.isWhitespace) {
-      guard words.count < longestText else { return words + "…" }
-      words += (words.isEmpty ? "" : " ") + (word.count > longestWord ? "…" : word)
+    excerpt(of: (try? TextFunction.unescape.applied(to: text)) ?? text, length: longestText)
+  }
+
+  private static func excerpt(of text: [UInt8], length: Int) -> String {
+    var rest = String(decoding: text, as: UTF8.self).split(whereSeparator: \.isWhitespace).joined(separator: " ")[...]
+    var excerpt = ""
+    while !rest.isEmpty, excerpt.count < length {
+      // Neither compact JSON nor Chinese has spaces between its words.
+      let word = rest.prefix { $0.isASCII && !" \"{}[],".contains($0) }
+      let isErrorCode = word.count <= length && word.contains("_") && word.allSatisfy { $0 == "_" || $0.isLowercase }
+      excerpt += word.isEmpty ? rest.prefix(1) : word.count > longestWord && !isErrorCode ? "…" : word
+      rest = rest.dropFirst(max(1, word.count))
     }
-    return words
+    return rest.isEmpty ? excerpt : excerpt.dropLast(excerpt.last == " " ? 1 : 0) + "…"
   }
 }
