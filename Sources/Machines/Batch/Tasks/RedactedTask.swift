@@ -70,10 +70,17 @@ package struct RedactedTask: Sendable {
       // A task with a misspelt argument fails, but is stored and shown like any other.
       case "headers", "header": return value.kind == .object ? value.mapChildren { header($0, $1) } : mask(value)
       case "proxy": return value.string.map { .string(proxy($0)) } ?? data(value)
+      case "files" where value.kind == .array: return value.mapChildren { part($1) }
       case "json", "form", "query": return data(value)
       default: return flowMember(FlowMember(name), value)
       }
     }
+  }
+
+  /// A multipart field has its name in a member, next to its content.
+  private mutating func part(_ part: JSONValue) -> JSONValue {
+    guard let field = part["name"]?.string else { return data(part) }
+    return part.mapChildren { member($0 == "text" || $0 == "base64" ? field : $0, $1) }
   }
 
   private mutating func flowMember(_ kind: FlowMember?, _ value: JSONValue) -> JSONValue {

@@ -123,7 +123,9 @@ final class FileOwner: Sendable {
     return String(decoding: pair.prefix { $0 != UInt8(ascii: ":") }, as: UTF8.self)
   }
 
-  private static func masked(_ text: String, _ masks: [SecretMask]) -> String { masks.reduce(text) { $1.text($0) } }
+  private static func masked(_ text: String, _ masks: [SecretMask]) -> String {
+    masks.reduce(text) { $1.identity(of: $0) }
+  }
 
   private static func names(in text: String, _ masks: [SecretMask]) -> [String] { masks.flatMap { $0.names(in: text) } }
 }

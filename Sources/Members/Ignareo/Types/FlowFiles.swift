@@ -20,7 +20,7 @@ final class FlowFiles {
   init(flow: JSONValue, masks: [SecretMask]) {
     let text = (flow["vars"]?.text ?? "") + (flow["steps"]?.text ?? "")
     let names = masks.flatMap { $0.names(in: text) }.joined(separator: ",")
-    account = Digest.identifier(masks.reduce(text) { $1.text($0) }, names)
+    account = Digest.identifier(masks.reduce(text) { $1.identity(of: $0) }, names)
   }
 
   /// Call it once for a request, its retries and the later rounds of its poll.

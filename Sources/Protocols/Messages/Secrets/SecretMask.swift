@@ -6,10 +6,12 @@ package import JSON
 package struct SecretMask: Sendable, Equatable {
   /// Shorter values would match ordinary text.
   private static let shortest = 4
+  private static let shortestInBase64 = 8
 
   /// The spellings of the secrets, longest first.
   private let spellings: [[UInt8]]
   private let escapedSecrets: [EscapedSecret]
+  private let basicEcho: BasicEcho?
   /// JSON that has none of these bytes has no secret.
   private let signs: [[UInt8]]
 
@@ -25,11 +27,13 @@ package struct SecretMask: Sendable, Equatable {
     func escape(_ text: String) -> String {
       String(decoding: JSONValue.string(text).bytes.dropFirst().dropLast(), as: UTF8.self)
     }
+    basicEcho = BasicEcho(secrets.filter { (1..<Self.shortestInBase64).contains($0.utf8.count) })
     let secrets = secrets.filter { $0.utf8.count >= Self.shortest }
     let texts = Set(secrets.flatMap { Self.base64Spellings(of: $0) + [$0, PercentEncoding.encoded($0), escape($0)] })
     escapedSecrets = (secrets + secrets.flatMap(Self.base64Spellings)).compactMap(EscapedSecret.init)
     spellings = texts.map { Array($0.utf8) }.sorted { $0.count > $1.count }
-    signs = texts.union(texts.map(escape) + ["\\u"]).map { Array($0.utf8) } + escapedSecrets.map(\.anchor)
+    let anchors = escapedSecrets.map(\.anchor) + (basicEcho == nil ? [] : [BasicEcho.scheme])
+    signs = texts.union(texts.map(escape) + ["\\u"]).map { Array($0.utf8) } + anchors
   }
 
   package func matches(_ text: String) -> Bool {
@@ -37,12 +41,19 @@ package struct SecretMask: Sendable, Equatable {
   }
 
   /// The names of the secrets that a text contains, sorted.
-  package func names(in text: String) -> [String] { named.filter { $0.value.matches(text) }.keys.sorted() }
+  package func names(in text: String) -> [String] { named.filter { $0.value.identity(of: text) != text }.keys.sorted() }
+
+  /// A text without the secrets' spellings. Download stores keep digests of it, so it cannot mask more.
+  package func identity(of text: String) -> String { masking(text, mayBeCut: false, basicEcho: nil) }
 
   /// - Parameter mayBeCut: also masks the start of a secret before an ellipsis, or at the end of the text.
   package func text(_ text: String, mayBeCut: Bool = false) -> String {
+    masking(text, mayBeCut: mayBeCut, basicEcho: basicEcho)
+  }
+
+  private func masking(_ text: String, mayBeCut: Bool, basicEcho: BasicEcho?) -> String {
     let bytes = Array(text.utf8)
-    var ranges = escapedSecrets.flatMap { $0.ranges(in: bytes) }
+    var ranges = escapedSecrets.flatMap { $0.ranges(in: bytes) } + (basicEcho?.ranges(in: bytes) ?? [])
     for spelling in spellings {
       let needle = mayBeCut ? Array(spelling.prefix(Self.shortest)) : spelling
       var offset = 0
@@ -72,7 +83,7 @@ package struct SecretMask: Sendable, Equatable {
 
   /// The characters that depend on the secret alone, for each of its three alignments, as in `Basic` credentials.
   private static func base64Spellings(of secret: String) -> [String] {
-    guard secret.utf8.count >= 2 * shortest else { return [] }
+    guard secret.utf8.count >= shortestInBase64 else { return [] }
     return (0..<3).map { shift in
       let bytes = Array(repeating: 0, count: shift) + secret.utf8
       return String(Base64.encode(bytes).prefix(bytes.count * 8 / 6).dropFirst((shift * 8 + 5) / 6))

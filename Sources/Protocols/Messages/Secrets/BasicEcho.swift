@@ -1,0 +1,49 @@
+import Digests
+import JSON
+
+/// Finds `Basic` credentials (RFC 7617) that contain a secret whose Base64 is too short to search for.
+struct BasicEcho: Sendable, Equatable {
+  static let scheme = Array("Basic".utf8)
+  private static let longestToken = 1_024
+  /// As JSON and URLs escape them.
+  private static let escapes: [(text: String, character: Unicode.Scalar)] = [
+    ("\\/", "/"), ("\\u002b", "+"), ("%2f", "/"), ("%2b", "+"), ("%20", " "),
+  ]
+
+  private let secrets: [[UInt8]]
+
+  init?(_ secrets: [String]) {
+    guard !secrets.isEmpty else { return nil }
+    self.secrets = secrets.map { Array($0.utf8) }
+  }
+
+  func ranges(in text: [UInt8]) -> [Range<Int>] {
+    var (ranges, rest) = ([Range<Int>](), text[...])
+    while let start = rest.firstMatch(of: Self.scheme) {
+      rest = rest[(start + Self.scheme.count)...]
+      guard Self.take(from: &rest, if: " +".utf8.contains) != nil else { continue }
+      var token: [UInt8] = []
+      let tokenStart = rest.startIndex
+      while token.count < Self.longestToken, let byte = Self.take(from: &rest, if: Self.isBase64) { token.append(byte) }
+      if containsSecret(token) { ranges.append(tokenStart..<rest.startIndex) }
+    }
+    return ranges
+  }
+
+  private func containsSecret(_ token: [UInt8]) -> Bool {
+    let padded = String(decoding: token, as: UTF8.self) + String(repeating: "=", count: -token.count & 3)
+    guard let credentials = Base64.decode(padded), credentials.contains(UInt8(ascii: ":")) else { return false }
+    return secrets.contains { credentials[...].firstMatch(of: $0) != nil }
+  }
+
+  private static func isBase64(_ byte: UInt8) -> Bool {
+    (byte | 0x20) &- 0x61 < 26 || byte &- 0x30 < 10 || "+/".utf8.contains(byte)
+  }
+
+  private static func take(from text: inout ArraySlice<UInt8>, if isWanted: (UInt8) -> Bool) -> UInt8? {
+    let escape = escapes.first { text.starts(with: $0.text.utf8) { $0 | 0x20 == $1 | 0x20 } }
+    guard let byte = escape.map({ UInt8(ascii: $0.character) }) ?? text.first, isWanted(byte) else { return nil }
+    text.removeFirst(escape?.text.utf8.count ?? 1)
+    return byte
+  }
+}
