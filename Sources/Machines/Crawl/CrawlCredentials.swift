@@ -18,6 +18,12 @@ package enum CrawlCredentials {
     return found
   }
 
+  /// Whether the crawl relies on its nodes to skip action links.
+  package static func forbidActions(in arguments: JSONValue) -> Bool {
+    guard let crawl = arguments["crawl"], crawl.kind == .object else { return false }
+    return crawl["follow_actions"]?.bool.map(!) ?? (are(in: arguments) || Secrets.areUsed(in: arguments.bytes))
+  }
+
   private static func hasKey(_ url: String?) -> Bool {
     guard let query = url.flatMap({ ParsedURL($0) })?.query else { return false }
     return Query(query.utf8).items.contains { Sensitivity(parameter: $0.name, value: $0.value) != .public }

@@ -8,6 +8,7 @@ struct RowTasks: Sendable {
   /// Fills the `id` alone, for a row whose task cannot be made.
   private let idFiller: RowFiller?
   private let keepsColumns: Bool
+  private let isHeading: @Sendable (Place) -> Bool
   private var methodColumn: MethodColumn?
   private var stamp: URLStamp?
   private var rowStamp: RowStamp?
@@ -35,6 +36,10 @@ struct RowTasks: Sendable {
     // In a flow, a name in another letter case may be one of its variables.
     func isColumn(_ place: Place) -> Bool {
       isJSON ? first?.cell(place.column, number: place.number, ignoresCase: false) != nil : columns.has(place)
+    }
+    isHeading = { place in
+      if isJSON { return first?.cell(place.column, number: nil) != nil }
+      return (place.number == nil || !columns.areNamed) && (try? columns.index(of: place)) != nil
     }
     filler = try RowFiller(template, isColumn: isColumn)
     try filler.check(first)
@@ -68,6 +73,15 @@ struct RowTasks: Sendable {
       throw TableError(.content, "the task has \(task.bytes.count) bytes; the limit is 1 MiB")
     }
     writer.value(task)
+  }
+
+  func firstColumn(namedIn text: String) -> String? {
+    var column: String?
+    _ = try? Place.replaced(in: .string(text)) { place in
+      if column == nil, isHeading(place) { column = place.column }
+      return nil
+    }
+    return column
   }
 
   func meta(_ source: borrowing RowSource) -> JSONValue? { keepsColumns ? source.allCells : nil }

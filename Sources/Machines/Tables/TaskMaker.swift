@@ -160,6 +160,11 @@ package struct TaskMaker: Sendable {
     return Array(merged.bytes)
   }
 
+  /// The first column of a table that a placeholder in the text names.
+  package func firstColumn(namedIn text: String) -> String? {
+    source.isList ? nil : rowTasks?.firstColumn(namedIn: text)
+  }
+
   /// Why a coordinator would refuse the task; nil for a good one.
   package static func fault(of task: ArraySlice<UInt8>) -> String? {
     do throws(TaskSpecError) {

@@ -19,7 +19,7 @@ struct CurlData {
       {
         let isExact = option.name == "data-binary" || option.name == "json"
         if options.count == 1, isExact || path.hasPlaceholders {
-          file = try files.upload(path)
+          file = try files.upload(path, isBody: true)
         } else {
           bytes += try Self.contents(of: path, files).filter { isExact || $0 != 0x0a && $0 != 0x0d }
         }

@@ -4,6 +4,8 @@ import JSON
 package struct CurlFiles {
   /// Those that tasks upload.
   package private(set) var paths: [OptionText] = []
+  /// Those of `paths` that are the same body, or the same text field, for every row.
+  package private(set) var constantBodies: [String] = []
   /// Reads a file whose content becomes part of the template.
   let contents: (String) throws(CurlError) -> [UInt8]
   private let store: String?
@@ -14,7 +16,7 @@ package struct CurlFiles {
   }
 
   /// - Returns: a `StoredFile`.
-  mutating func upload(_ path: OptionText) throws(CurlError) -> JSONValue {
+  mutating func upload(_ path: OptionText, isBody: Bool = false) throws(CurlError) -> JSONValue {
     guard !["", "-", "."].contains(path.text) else {
       throw CurlError("an upload needs a file name; standard input cannot be sent again")
     }
@@ -22,6 +24,7 @@ package struct CurlFiles {
       throw CurlError("an upload on a cluster needs --read-store NAME, which nodes declare with --read-store NAME=DIR")
     }
     paths.append(path)
+    if isBody, !path.hasPlaceholders { constantBodies.append(path.literalPrefix) }
     return .object {
       $0.member("store", store)
       $0.member("path", path.text)

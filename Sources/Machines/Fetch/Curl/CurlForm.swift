@@ -20,7 +20,8 @@ struct CurlForm {
           attributes["filename"] = ""
           attributes["type"] = attributes["type"] ?? ""
         }
-        parts.append(Self.part(name, attributes).setting("file", to: try files.upload(path)))
+        let file = try files.upload(path, isBody: value.after("<") != nil)
+        parts.append(Self.part(name, attributes).setting("file", to: file))
       } else {
         let (text, attributes) = try Self.split(value)
         add(name, text: text.text, attributes)

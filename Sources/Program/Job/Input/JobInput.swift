@@ -44,8 +44,6 @@ package struct JobInput: Sendable {
   private let defaults: JobDefaults
   private var parts: TaskParts
   private var everything = Digest()
-  /// By the request that stores a file under its own name, that file's path.
-  private var uploads: [Digest: Digest] = [:]
   private var onceKeys: Set<OnceKey> = []
   /// By role, those of the first task and of the current one.
   private var firstDigests: [Digest] = []
@@ -90,7 +88,6 @@ package struct JobInput: Sendable {
     guard !isKeyed || task.kind == .http && !task.mayAddTasks else {
       throw .refusal("--idempotency-header needs one request for each row, but row \(count) may send several")
     }
-    if let path = task.uploadedPath, let args = task.args { try checkUpload(of: path, args) }
     line.removeAll(keepingCapacity: true)
     let wants = defaults.apply(to: task, hasSideEffects: task.hasSideEffects || isKeyed, into: &line)
     try lines.append(line[...])
@@ -123,18 +120,6 @@ package struct JobInput: Sendable {
       rows[position].files = digest ?? Digest()
       everything = everything.appending(rows[position].files)
     }
-  }
-
-  private mutating func checkUpload(of path: String, _ args: JSONValue) throws(JobError) {
-    guard args["method"]?.string?.uppercased() == "PUT", let name = path.split(separator: "/").last,
-      let url = args["url"]?.string?.prefix(while: { $0 != "?" })
-    else { return }
-    let decoded = String(decoding: PercentEncoding.decoded(Array(url.utf8), plusIsSpace: false), as: UTF8.self)
-    let appendsName = args["body_file"]?["append_name"]?.bool == true
-    guard decoded.hasSuffix("/") && appendsName || decoded.hasSuffix("/" + name) else { return }
-    let request = Digest(args.setting("body_file", to: .string(String(name))).bytes)
-    guard let other = uploads.updateValue(Digest(path), forKey: request), other != Digest(path) else { return }
-    throw .refusal("row \(count): \(path) would replace another file named \(name); give each row its own URL")
   }
 
   private mutating func identify(_ task: TaskOutline, content: UInt64?) throws(JobError) -> InputRow {
@@ -186,7 +171,7 @@ package struct JobInput: Sendable {
 
   /// Call it after the last task.
   package mutating func finish() throws(JobError) {
-    (onceKeys, uploads) = ([], [:])
+    onceKeys = []
     guard let column = job.idColumn else { return }
     let ids = rows.map(\.id.bits).sorted()
     guard let twice = zip(ids, ids.dropFirst()).first(where: { $0 == $1 && $0 != 0 })?.0 else { return }

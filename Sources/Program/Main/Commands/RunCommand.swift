@@ -44,8 +44,10 @@ extension RunPlan {
       try await client.untilSignal(of: signals) { client in
         var job = job
         if node == nil { job.coordinator = client.group.text }
-        let tasks = try await JobReader(input, job, submit, on: client.loop).tasks
-        return try await JobRun(self, tasks, inputName: input.name, client).run(to: output)
+        let cluster = node == nil && !submit.source.isDryRun ? client : nil
+        let preflight = Preflight(submit.request, idempotencyHeader: job.idempotencyHeader, cluster)
+        let tasks = try await JobReader(input, job, submit, preflight, on: client.loop).tasks
+        return try await JobRun(self, tasks, inputName: input.name, preflight.warnings, client).run(to: output)
       }
     }
     return try node == nil ? ClusterClient.run(flags, body) : ClusterClient.runEmbedded(body)

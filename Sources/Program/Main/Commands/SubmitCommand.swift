@@ -52,7 +52,8 @@ extension Command {
     let input = try plan.source.input()
     if plan.source.isDryRun {
       return try ClusterClient.run(flags) { client in
-        try await DryRun(client, input, plan.source.order, to: plan.target).run()
+        try await DryRun(client, input, plan.source.order, preflight: Preflight(plan.request, nil), to: plan.target)
+          .run()
       }
     }
     let output = try plan.output.path.map { path throws(UsageError) in try OutputFile(path, besides: input) }

@@ -12,15 +12,20 @@ struct JobReader {
   private(set) var tasks: JobInput
   private let input: InputFile
   private let submit: SubmitPlan
+  private let preflight: Preflight
   private var splitter = AnswerLines()
   private var lineNumber = 0
   /// Only a dry run checks the arguments of every task.
   private var faults: (count: Int, first: [String]) = (0, [])
 
-  init(_ input: InputFile, _ job: JobDescription, _ submit: SubmitPlan, on loop: EventLoop) async throws(Failure) {
-    (tasks, self.input, self.submit) = (JobInput(job), input, submit)
+  init(_ input: InputFile, _ job: JobDescription, _ submit: SubmitPlan, _ preflight: Preflight, on loop: EventLoop)
+    async throws(Failure)
+  {
+    (tasks, self.input, self.submit, self.preflight) = (JobInput(job), input, submit, preflight)
     let file = SubmissionFile(input)
-    if let made = try await MadeTasks(file, order(of: file, job, on: loop), named: input.name, on: loop) {
+    let made = try await MadeTasks(file, order(of: file, job, on: loop), named: input.name, on: loop)
+    try preflight.checkBodyFiles(against: made)
+    if let made {
       if let note = made.note, submit.source.urls.isEmpty { Terminal.say("\(Table.printable(input.name)): \(note)") }
       if let document = try await made.document() {
         try add(document: document)
@@ -38,6 +43,7 @@ struct JobReader {
     }
     try add(lines: [0x0a])
     try finish()
+    try await preflight.checkCoordinator()
     if let files = submit.request.files { try await digestUploads(in: files, on: loop) }
   }
 
@@ -122,7 +128,9 @@ struct JobReader {
     if Secrets.areUsed(in: task.bytes), let args = task["args"] {
       try SecretFlag.check(args.bytes, against: submit.secrets)
     }
+    let before = tasks.count
     do { try tasks.add(task, content: content, normalized: normalized) } catch { throw failure(error) }
+    if tasks.hasWrites || tasks.hasPages, tasks.count > before { try preflight.check(task.bytes) }
     guard submit.source.isDryRun else { return }
     try submit.request.checkFiles(ofTask: task)
     guard let fault = TaskCheck.fault(of: task.bytes) else { return }

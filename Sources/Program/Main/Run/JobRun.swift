@@ -13,8 +13,10 @@ struct JobRun: Sendable {
   private let interruption: Interruption
   private let backend: ClusterBackend
   private let messages: JobMessages
+  private let inputWarnings: WarningCounts
 
-  init(_ plan: RunPlan, _ tasks: JobInput, inputName: String, _ client: ClusterClient) {
+  init(_ plan: RunPlan, _ tasks: JobInput, inputName: String, _ warnings: WarningCounts, _ client: ClusterClient) {
+    inputWarnings = warnings
     (self.plan, self.tasks, self.client, interruption) = (plan, tasks, client, Interruption(on: client.loop))
     backend = ClusterBackend(plan, tasks, inputName: inputName, client, interruption)
     messages = JobMessages(
@@ -26,7 +28,7 @@ struct JobRun: Sendable {
   func run(to output: OutputFile?) async throws -> ExitCode {
     plan.submit.conditions.doubts.forEach(Terminal.say)
     return try await interruption.deferred {
-      var warnings = WarningCounts()
+      var warnings = inputWarnings
       let runner = JobRunner(tasks, on: backend) { event in
         messages.lines(for: event).forEach(Terminal.say)
         for (code, text) in messages.warnings(for: event) { warnings.add(code: code, text) }
@@ -133,6 +135,7 @@ struct JobRun: Sendable {
     }
     var batch = BatchStatus(shown) ?? status
     batch.outputWarnings = warnings ?? status.outputWarnings
+    if warnings == nil { batch.outputWarnings.add(inputWarnings) }
     return try await BatchConclusion(
       printing: shown, batch, took: took, plan.submit, client,
       hasResultsOnStandardOutput: output.isStandardOutput, omitted: omitted

@@ -31,6 +31,7 @@ struct CurlFlags {
   /// That of the other flags.
   let request: CurlRequest
   let uploads: [OptionText]
+  let constantBodies: [String]
 
   /// - Parameter contentType: from `--header`.
   init(_ flags: ScannedFlags, contentType: String?, store: String?) throws(UsageError) {
@@ -50,7 +51,7 @@ struct CurlFlags {
     do throws(CurlError) {
       request = try CurlRequest(options, contentType: contentType ?? command?["content-type"]?.last, files: &files)
     } catch { throw UsageError(Table.printable(error.message)) }
-    (template, uploads) = (command?.task, files.paths)
+    (template, uploads, constantBodies) = (command?.task, files.paths, files.constantBodies)
     for text in flags.texts("user") { CommandLineWiper.wipe(text) }
   }
 

@@ -13,12 +13,17 @@ final class DryRun: @unchecked Sendable {
   private let input: InputFile
   private let order: TaskMaker.Order
   private let target: UploadTarget
+  private let preflight: Preflight?
   private var count = 0
   private var invalid = InvalidLines()
   /// The first task's.
   private var type: String?
 
-  init(_ client: ClusterClient, _ input: InputFile, _ order: TaskMaker.Order, to target: UploadTarget) {
+  init(
+    _ client: ClusterClient, _ input: InputFile, _ order: TaskMaker.Order, preflight: Preflight? = nil,
+    to target: UploadTarget
+  ) {
+    self.preflight = preflight
     (self.client, self.input, self.order, self.target) = (client, input, order, target)
   }
 
@@ -28,6 +33,7 @@ final class DryRun: @unchecked Sendable {
     order.isOneByOne = true
     let tasks = try await MadeTasks(file, order, named: input.name, on: client.loop)
     if let note = tasks?.note { Terminal.say("\(Table.printable(input.name)): \(note)") }
+    try preflight?.checkBodyFiles(against: tasks)
     let isEmpty = tasks == nil && Submission.isEmpty(file.text)
     if let tasks {
       if !target.takesLinesAlone, let document = try await tasks.document() {
@@ -67,6 +73,7 @@ final class DryRun: @unchecked Sendable {
     var lines = LineSplitter(limit: Submission.headBytes)
     do {
       while let piece = try await next() {
+        try await preflight?.check(lines: piece)
         try lines.take(piece) { line, number in take(line, "line \(tasks?.line ?? number)") }
       }
       try lines.take([0x0a]) { line, number in take(line, "line \(number)") }
@@ -77,6 +84,7 @@ final class DryRun: @unchecked Sendable {
 
   private func take(document: [UInt8]) throws(Failure) {
     let body = try Submission.body(of: input.name, document: document, name: nil)
+    try preflight?.check(body[...])
     guard let value = try? JSONValue.parse(body) else { return }
     if value["template"] != nil {
       Terminal.say("its tasks are built from pool items: \(value["take"]?.text ?? "[]")")

@@ -91,6 +91,8 @@ final class MadeTasks: @unchecked Sendable {
     return document
   }
 
+  func firstColumn(namedIn text: String) -> String? { maker.firstColumn(namedIn: text) }
+
   func checkCount() throws(Failure) {
     guard maker.count == 0, !maker.isText else { return }
     throw Failure(

@@ -48,16 +48,21 @@ struct RequestFlags: Sendable {
   let flowConflict: String?
   /// Nil on a cluster.
   let files: ReadableFiles?
+  /// See `CurlFiles.constantBodies`.
+  let constantBodies: [String]
+  let ignoredChecks: CheckSet
 
   init(_ flags: ScannedFlags, isEmbedded: Bool) throws(UsageError) {
     let (attempts, timeout) = (try flags.integer("attempts", in: 1...1_000), try flags.seconds("timeout"))
     if timeout == .zero { throw flags.error("timeout", "must be more than 0") }
-    let (headers, ignored) = (try Self.headers(flags), try Self.ignoredChecks(flags))
+    ignoredChecks = try Self.ignoredChecks(flags)
+    let (headers, ignored) = (try Self.headers(flags), ignoredChecks.subtracting(Check.preflight))
     let curl = try CurlFlags(
       flags, contentType: headers.first { $0.name.lowercased() == "content-type" }?.values.last,
       store: ReadableFiles.store(flags, isEmbedded: isEmbedded))
     files = isEmbedded ? try ReadableFiles(flags, uploads: curl.uploads) : nil
     (template, defaults) = (curl.template, Self.defaults(flags, curl.request))
+    constantBodies = curl.constantBodies
     let oauth = try OAuthFlag.argument(flags)
     if oauth != nil, flags.has("user") { throw flags.error("user", "cannot be used with --oauth2") }
     let save = try SavePattern(flags, isEmbedded: isEmbedded, keepsBody: PagingFlags.defaults(flags) != nil)

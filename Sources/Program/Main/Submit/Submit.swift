@@ -11,9 +11,11 @@ final class Submit: @unchecked Sendable {
   private let client: ClusterClient
   private let input: InputFile
   private let output: OutputFile?
+  private let preflight: Preflight
 
   init(_ plan: SubmitPlan, _ client: ClusterClient, _ input: InputFile, _ output: OutputFile?) {
     (self.plan, self.client, self.input, self.output) = (plan, client, input, output)
+    preflight = Preflight(plan.request, client)
   }
 
   func run() async throws(Failure) -> ExitCode {
@@ -53,7 +55,7 @@ final class Submit: @unchecked Sendable {
   private func accepted() async throws(Failure) -> (JSONValue, BatchStatus, isNew: Bool) {
     let upload = Upload(
       client, input, plan.source.order, name: plan.name, idempotencyKey: plan.idempotencyKey, sums: plan.summaryBy,
-      secrets: plan.secrets, to: plan.target)
+      secrets: plan.secrets, preflight: preflight, to: plan.target)
     let (answer, isNew): Upload.Answer
     do throws(Failure) {
       (answer, isNew) = try await upload.send()
@@ -67,6 +69,8 @@ final class Submit: @unchecked Sendable {
 
   /// - Parameter took: nil where the batch had begun before.
   private func report(_ answer: JSONValue, _ batch: BatchStatus, took: Duration?) async throws(Failure) -> ExitCode {
+    var batch = batch
+    batch.outputWarnings.add(preflight.warnings)
     let report = try await BatchConclusion(
       printing: answer, batch, took: took, plan, client, hasResultsOnStandardOutput: output?.isStandardOutput == true)
     let secrets = plan.secrets.names.map { " --secret \($0)" }.joined()

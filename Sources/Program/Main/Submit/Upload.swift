@@ -22,6 +22,7 @@ final class Upload: @unchecked Sendable {
   private let sums: String?
   private let target: UploadTarget
   private let secrets: Secrets
+  private let preflight: Preflight?
   private var inputFailure: Failure?
   private var checksFirstTask = true
   /// Whether a request was attempted.
@@ -33,17 +34,19 @@ final class Upload: @unchecked Sendable {
 
   init(
     _ client: ClusterClient, _ input: InputFile, _ order: TaskMaker.Order = TaskMaker.Order(), name: String? = nil,
-    idempotencyKey: String?, sums: String? = nil, secrets: Secrets = Secrets(),
+    idempotencyKey: String?, sums: String? = nil, secrets: Secrets = Secrets(), preflight: Preflight? = nil,
     to target: UploadTarget = .batches(isOpen: false)
   ) {
     (self.client, self.input, self.order) = (client, input, order)
     (self.name, self.idempotencyKey, self.sums) = (name, idempotencyKey, sums)
-    (self.secrets, self.target) = (secrets, target)
+    (self.secrets, self.preflight, self.target) = (secrets, preflight, target)
   }
 
   func send() async throws(Failure) -> Answer {
     let file = SubmissionFile(input)
-    if let tasks = try await MadeTasks(file, order, named: input.name, on: client.loop) {
+    let tasks = try await MadeTasks(file, order, named: input.name, on: client.loop)
+    try preflight?.checkBodyFiles(against: tasks)
+    if let tasks {
       if let note = tasks.note { Terminal.say("\(Table.printable(input.name)): \(note)") }
       return try await send(tasks)
     }
@@ -81,6 +84,8 @@ final class Upload: @unchecked Sendable {
   }
 
   private func send(_ document: [UInt8], isGzip: Bool) async throws(Failure) -> Answer {
+    try preflight?.check(document[...])
+    try await preflight?.checkCoordinator()
     let request = request(target.address(name: nil), "application/json", .bytes(document), isGzip: isGzip)
     return try await submit(request) { await $0.fetch() }
   }
@@ -94,7 +99,12 @@ final class Upload: @unchecked Sendable {
 
   /// - Parameter next: gives nil at the end.
   private func sendPieces(isGzip: Bool, _ next: @escaping RepeatablePieces.Source) async throws(Failure) -> Answer {
-    try await send(RepeatablePieces(next), isGzip: isGzip)
+    let pieces = RepeatablePieces { [preflight] () async throws(Failure) in
+      let piece = try await next()
+      if let piece, !isGzip { try await preflight?.check(lines: piece) }
+      return piece
+    }
+    return try await send(pieces, isGzip: isGzip)
   }
 
   private func send(_ pieces: RepeatablePieces, isGzip: Bool) async throws(Failure) -> Answer {

@@ -1,0 +1,71 @@
+import HTTP
+package import JSON
+package import Messages
+
+/// Finds different writes of one job of which a server would keep only one, although each gets a successful status.
+package struct WriteCollisions {
+  private static let mostWrites = 1_000_000
+  private static let keyHeaders = ["paypal-request-id", "repeatability-request-id"]
+  /// They describe a file, and do not choose where it is stored.
+  private static let contentHeaders = ["content-type", "content-md5", "content-digest", "content-length"]
+  /// Tasks that have none of these in their JSON text cannot collide.
+  package static let markers = ["body_file", "dempoten", "DEMPOTEN", "equest-I", "equest-i"]
+
+  private let generatedHeader: String?
+  /// Hashes: the file of each destination, and the request of each idempotency key.
+  private var files: [UInt64: UInt64] = [:]
+  private var requests: [UInt64: UInt64] = [:]
+
+  /// - Parameter generatedHeader: the job replaces its value with a key for each row.
+  package init(generatedHeader: String?) { self.generatedHeader = generatedHeader?.lowercased() }
+
+  /// - Parameter args: of an `http` task.
+  package mutating func add(_ args: JSONValue) -> [CheckFailure] {
+    guard let method = args["method"]?.string?.uppercased(), !HTTPMethod.isSafe(method),
+      let url = args["url"]?.string.flatMap({ ParsedURL($0) })
+    else { return [] }
+    return [method == "PUT" ? addUpload(args, url) : nil, addKey(args, url)].compactMap(\.self)
+  }
+
+  private mutating func addUpload(_ args: JSONValue, _ url: ParsedURL) -> CheckFailure? {
+    guard let path = args["body_file"]?["path"]?.string, let name = path.split(separator: "/").last else { return nil }
+    let decoded = String(decoding: PercentEncoding.decoded(Array(url.path.utf8), plusIsSpace: false), as: UTF8.self)
+    let appendsName = args["body_file"]?["append_name"]?.bool == true
+    let isNamed = decoded.hasSuffix("/") && appendsName || decoded.hasSuffix("/" + name)
+    // A converter such as Apache Tika takes every file at one URL, and the job is after its responses.
+    guard isNamed || (args["save"] ?? args["extract"]) == nil else { return nil }
+    let headers = args["headers"]?.mapChildren { Self.contentHeaders.contains($0.lowercased()) ? .null : $1 }
+    let destination = [args["url"], args["query"], args["auth"], headers, isNamed ? .string(String(name)) : nil]
+    guard Self.collides([.string(path)], at: destination, in: &files) else { return nil }
+    let fix = appendsName && !isNamed ? "end the URL with / to append each file's name" : "give each row its own URL"
+    return CheckFailure([.sharedUploadURL], "\(path) would replace another file that is PUT to the same URL; \(fix)")
+  }
+
+  private mutating func addKey(_ args: JSONValue, _ url: ParsedURL) -> CheckFailure? {
+    let headers = args["headers"]?.members ?? []
+    guard let (name, value) = headers.first(where: { isKey($0.key.string.lowercased()) }), value.bytes.count > 2
+    else { return nil }
+    // Providers keep the keys of each account apart.
+    let account = headers.filter { Sensitivity(header: $0.key.string) == .credential }.map(\.value)
+    let request = ([.method, .url, .query] + RequestContent.names).map { args[$0.text] }
+    guard Self.collides(request, at: [value, .string(url.origin), args["auth"]] + account, in: &requests) else {
+      return nil
+    }
+    return CheckFailure(
+      [.sharedIdempotencyKey],
+      "different requests have the \(name.string) \(value.text.prefix(100)), so the server would perform only the "
+        + "first; take the key from a unique column, or let `run --idempotency-header \(name.string)` generate it")
+  }
+
+  private func isKey(_ header: String) -> Bool {
+    let isNamed = header.contains("idempoten") && ["key", "token", "id"].contains(where: header.hasSuffix)
+    return header != generatedHeader && (isNamed || Self.keyHeaders.contains(header))
+  }
+
+  private static func collides(_ write: [JSONValue?], at slot: [JSONValue?], in table: inout [UInt64: UInt64]) -> Bool {
+    func hash(_ parts: [JSONValue?]) -> UInt64 { parts.reduce(0) { TaskKey.mix($0) ^ TaskKey($1?.bytes ?? []).hash } }
+    if let known = table[hash(slot)] { return known != hash(write) }
+    if table.count < mostWrites { table[hash(slot)] = hash(write) }
+    return false
+  }
+}

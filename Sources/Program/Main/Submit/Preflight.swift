@@ -1,0 +1,82 @@
+import Crawl
+import Fetch
+import Glibc
+import JSON
+import Messages
+
+/// Applies the checks that refuse a job before its batch exists, and collects the warnings of those that are ignored.
+///
+/// Guarded by: the loop's thread, on which the command runs.
+final class Preflight: @unchecked Sendable {
+  private static let markers = (WriteCollisions.markers + ["\"crawl\""]).map { Array($0.utf8) }
+
+  private(set) var warnings = WarningCounts()
+  private let request: RequestFlags
+  private let client: ClusterClient?
+  private var collisions: WriteCollisions
+  private var skipsActionLinks = false
+  private var hasCheckedCoordinator = false
+
+  /// - Parameter client: nil if no cluster is to be contacted.
+  init(_ request: RequestFlags, idempotencyHeader: String? = nil, _ client: ClusterClient?) {
+    (self.request, self.client) = (request, client)
+    collisions = WriteCollisions(generatedHeader: idempotencyHeader)
+  }
+
+  /// Braces that name no column are the file's own, as in a Mustache template.
+  func checkBodyFiles(against rows: MadeTasks?) throws(Failure) {
+    for path in request.constantBodies {
+      var facts = stat()
+      guard stat(path, &facts) == 0, facts.st_mode & S_IFMT == S_IFREG,
+        let bytes = try? TemplateFile.read(path, or: { cause, _ in Failure(cause) }),
+        let name = rows?.firstColumn(namedIn: String(decoding: bytes, as: UTF8.self))
+          ?? Secrets.names(usedIn: bytes[...]).min().map({ "$secret.\($0)" })
+      else { continue }
+      let fix = "to fill it in, use -d @\(path) with -H 'Content-Type: …', or put its text into the command"
+      try report(CheckFailure([.unfilledPlaceholder], "\(path) would be sent unchanged, with {{\(name)}}; \(fix)"))
+    }
+  }
+
+  /// - Parameter text: one task or a batch document. Invalid JSON is left to the coordinator.
+  func check(_ text: ArraySlice<UInt8>) throws(Failure) {
+    guard Self.isRelevant(text), let value = try? JSONValue.parse(text) else { return }
+    for task in value["tasks"]?.elements ?? [value] where FetchKind(task: task) == .http {
+      guard let args = task["args"] else { continue }
+      skipsActionLinks = skipsActionLinks || CrawlCredentials.forbidActions(in: args)
+      let ignored = args[CheckSet.argument].flatMap { try? CheckSet(parsing: Argument($0)) } ?? []
+      for failure in collisions.add(args) { try report(failure, ignoring: ignored) }
+    }
+  }
+
+  /// For a piece of NDJSON that is about to be submitted.
+  func check(lines: [UInt8]) async throws(Failure) {
+    guard Self.isRelevant(lines[...]) else { return }
+    for line in lines.split(separator: 0x0a) { try check(line) }
+    try await checkCoordinator()
+  }
+
+  /// Whether the coordinator keeps the tasks so far from nodes that would do harm with them.
+  func checkCoordinator() async throws(Failure) {
+    guard skipsActionLinks, let client, !exchange(&hasCheckedCoordinator, with: true) else { return }
+    // Released coordinators report no version. This lookup came with the routing of logged-in crawls, in 6bb1acf2.
+    guard try await client.ask("/batches?limit=1&idempotency_key=probe")["idempotency_key"] == nil else { return }
+    let cause =
+      "the coordinator \(client.base) may give this logged-in crawl to an old node, which follows links that DELETE "
+      + "DATA; upgrade the coordinator, or crawl without a cluster. It is safe only if every node is upgraded"
+    try report(CheckFailure([.oldCoordinator], cause))
+  }
+
+  private static func isRelevant(_ text: ArraySlice<UInt8>) -> Bool {
+    markers.contains { text.firstMatch(of: $0) != nil }
+  }
+
+  private func report(_ failure: CheckFailure, ignoring ignored: CheckSet = []) throws(Failure) {
+    guard failure.checks.isSubset(of: request.ignoredChecks.union(ignored)) else {
+      throw Failure(Table.printable("nothing was sent: \(failure.message)"), status: .usage)
+    }
+    for check in failure.checks.checks where !warnings.entries.contains(where: { $0.code == check.rawValue }) {
+      Terminal.say(Table.printable("warning: \(failure.cause)"))
+      warnings.add(code: check.rawValue, failure.cause)
+    }
+  }
+}

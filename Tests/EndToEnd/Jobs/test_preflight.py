@@ -1,0 +1,97 @@
+"""Jobs that are refused before anything is sent, because the server would accept them and lose data."""
+
+import shlex
+
+import pytest
+from harness import Site, ignareo, write
+
+REFUSED = [
+    ("shared_upload_url", "URL/backups -T {{name}}"),
+    ("shared_upload_url", "URL/backups/ -X PUT --data-binary @{{name}} -H 'Content-Type: text/{{name}}'"),
+    ("shared_idempotency_key", "URL -d n={{name}} -H 'idempotency-key: 6f1c'"),
+    ("shared_idempotency_key", "URL/{{name}} -X POST -H 'PayPal-Request-Id: {{team}}'"),
+    ("unfilled_placeholder", "URL/{{name}} --json @body.json"),
+    ("unfilled_placeholder", "URL/{{name}} -F 'm=<body.json'"),
+    ("unfilled_placeholder", "URL/{{name}} --data-binary @secret.json"),
+]
+ACCEPTED = [
+    "URL/backups/ -T {{name}}",
+    "URL/backups -T {{name}} -H 'X-File-Name: {{name}}'",
+    "URL/convert -T {{name}} -X POST",
+    "URL -d n={{name}} -H 'Idempotency-Key: k-{{name}}'",
+    "URL -d n={{team}} -H 'Idempotency-Key: k-{{team}}'",
+    "URL -d n={{name}} -H 'Idempotency-Key: 1' -H 'Authorization: Bearer {{name}}'",
+    "URL/{{name}} -H 'Idempotency-Key: 1'",
+    "URL/{{name}} --json @mustache.json",
+    "URL/{{name}} -F f=@body.json",
+]
+
+
+@pytest.fixture(autouse=True)
+def files(directory):
+    for name in "ab":
+        write(name, [name])
+    write("in.csv", ["name,team", "a,x", "b,x"])
+    write("body.json", ['{"team": "{{team}}"}'])
+    write("secret.json", ['{"key": "{{$secret.KEY}}"}'])
+    write("mustache.json", ['{"legend": "{{instance}} {{1}}"}'])
+
+
+def job(site, options, *flags, command="run"):
+    words = shlex.split(options.replace("URL", site.url))
+    return ignareo(command, "in.csv", "--curl", shlex.join(["curl", *words]), *flags)
+
+
+@pytest.mark.parametrize("mode", ["stream", "file", "submit"])
+@pytest.mark.parametrize(("check", "options"), REFUSED)
+def test_a_refusal_names_its_check_which_can_be_ignored(check, options, mode, cluster, directory):
+    site, command, flags = Site(), "run", ["-o", "out.csv"] if mode == "file" else []
+    if mode == "submit":
+        members = cluster(node_flags=["--read-store", f"here={directory}"])
+        command, flags = mode, ["--coordinator", members.url, "--read-store", "here"]
+    for more in [], ["--dry-run"]:
+        done = job(site, options, *flags, *more, command=command)
+        assert (done.returncode, site.requests) == (2, [])
+        assert f"--ignore-check {check}" in done.stderr
+    done = job(site, options, *flags, "--ignore-check", check, "--fail-if", "warnings>0", command=command)
+    assert (done.returncode, len(site.requests)) == (1, 2)
+    assert check in done.stdout + done.stderr
+
+
+@pytest.mark.parametrize("options", ACCEPTED)
+def test_a_sound_job_has_no_warning(options):
+    site = Site()
+    done = job(site, options, "--fail-if", "warnings>0")
+    assert (done.returncode, len(site.requests)) == (0, 2), done.stderr
+
+
+def test_the_advice_works():
+    site = Site()
+    options = "URL/{{name}} -d @body.json -H 'Content-Type: application/json' -H 'idempotency-key: 1'"
+    job(site, options, "--idempotency-header", "Idempotency-Key", "-o", "out.csv")
+    assert len({request.headers["idempotency-key"] for request in site.requests}) == 2
+    assert site.requests[0].json == {"team": "x"}
+
+
+def test_a_late_collision_in_a_streamed_submission_creates_no_batch(cluster):
+    site, members = Site(), cluster()
+    write("in.csv", ["name,key", *(f"{n},{n % 5000}" for n in range(5001))])
+    done = job(site, "URL -d n={{name}} -H 'Idempotency-Key: {{key}}'", "--coordinator", members.url, command="submit")
+    assert (done.returncode, site.requests) == (2, [])
+    assert '"batches":[]' in members.call("/batches")[1]
+
+
+@pytest.mark.parametrize(
+    ("flags", "is_refused"),
+    [
+        ("-b a=1", True),
+        ("", False),
+        ("-b a=1 --follow-actions", False),
+        ("-b a=1 --ignore-check old_coordinator", False),
+    ],
+)
+def test_a_logged_in_crawl_needs_a_coordinator_that_routes_it(flags, is_refused):
+    old = Site(lambda request: (200, {"batches": []}) if request.method == "GET" else 400)
+    done = ignareo("crawl", Site().url, "--coordinator", old.url, *flags.split())
+    assert ("--ignore-check old_coordinator" in done.stderr) == is_refused
+    assert any(request.method == "POST" for request in old.requests) != is_refused
