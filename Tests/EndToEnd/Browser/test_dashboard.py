@@ -72,6 +72,17 @@ def test_failures_run_again(page, cluster):
     page.sees(".notices", "nothing was sent")
 
 
+def test_warnings_are_shown(page, cluster):
+    batch = cluster.submit(echo("{{$secret.KEY}}"), name="warned", secrets={"KEY": "Planted7Word"})
+    page.open("/")
+    page.sees("td.name .state.partial", "done, warnings: 1")
+    page.open(f"/batches/{batch}")
+    page.sees(".failures .code", "masked")
+    page.sees(".results .state.partial", "masked")
+    page.open(f"/batches/{batch}/tasks/0")
+    page.sees("section p", "masked: ")
+
+
 def test_failing_attempts_are_shown_across_hosts(page, cluster):
     def fail(n):
         return {"task": "fail", "attempts": 8, "args": {"code": "connect", "message": f"GET http://h{n}.example/"}}

@@ -1,5 +1,6 @@
 package import Clockwork
 package import JSON
+package import Messages
 
 /// How a batch ended, in one record: a coordinator that starts need not read the logs of what has ended.
 package struct BatchOutcome: Sendable, Equatable {
@@ -17,6 +18,8 @@ package struct BatchOutcome: Sendable, Equatable {
   package var damage: String?
   /// Nil where an earlier coordinator kept none.
   package var errors: ErrorGroups?
+  /// Empty if an earlier release wrote the record.
+  package var warnings = WarningCounts()
   /// The terms that its submitter had changed: its failures run again on them.
   package var change: BatchChange
   package var pauses: KeptPauses
@@ -61,6 +64,7 @@ package struct BatchOutcome: Sendable, Equatable {
       workedAt: Int64(json["worked_ms"]?.int ?? 0), damage: json["damage"]?.string,
       errors: json["errors"].map { ErrorGroups($0, others: json["other_errors"]?.int ?? 0) },
       change: json["change"].flatMap { try? BatchChange($0) } ?? BatchChange(), pauses: KeptPauses(json["pauses"]))
+    warnings = WarningCounts(in: json)
     growth = json["growth"].flatMap(BatchGrowth.init)
   }
 
@@ -88,6 +92,7 @@ package struct BatchOutcome: Sendable, Equatable {
     if !change.isEmpty { writer.object("change") { change.write(into: &$0) } }
     if !pauses.isEmpty { writer.object("pauses") { pauses.write(into: &$0) } }
     writer.member("growth", ifPresent: growth?.json)
+    warnings.write(into: &writer)
     guard let errors else { return }
     writer.array("errors") { errors.write(into: &$0) }
     if errors.others > 0 { writer.member("other_errors", errors.others) }

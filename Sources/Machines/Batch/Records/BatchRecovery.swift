@@ -1,6 +1,6 @@
 package import Clockwork
 import JSON
-import Messages
+package import Messages
 
 /// Reads a batch back from its logs: first the log of tasks, then that of results.
 ///
@@ -46,6 +46,7 @@ package struct BatchRecovery: Sendable {
   package private(set) var nodeCounts: [String: Int] = [:]
   package private(set) var durations = Histogram()
   package private(set) var errors = ErrorGroups()
+  package private(set) var warnings = WarningCounts()
   package private(set) var retried = 0
   /// Attempts that failed and were not their task's last, the first of them.
   package private(set) var notes: [Note] = []
@@ -261,6 +262,7 @@ package struct BatchRecovery: Sendable {
     if result.itemsEnd != .used { itemsEnds[result.index] = result.itemsEnd }
     table.restore(index, as: result.status, attempts: result.attempts)
     if result.status != .ok { noteFailure(result) }
+    warnings.add(ofResult: result.line)
     guard let number = result.node else { return }
     noteNode(number)
     nodeCounts[name(ofNode: number, in: result), default: 0] += 1

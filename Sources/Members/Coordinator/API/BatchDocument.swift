@@ -45,7 +45,7 @@ enum BatchDocument {
       $0.member("total", batch.total)
       write(counts, into: &$0)
       batch.growth.writeCounts(into: &$0)
-      batch.summary.warnings.write(into: &$0)
+      batch.warnings.write(into: &$0)
       receipt?.write(into: &$0)
       $0.member("retried", progress.retried)
       $0.member("hedged", progress.hedged)

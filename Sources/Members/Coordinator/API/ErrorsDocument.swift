@@ -2,6 +2,7 @@ import Batch
 import Clockwork
 import JSON
 import Loop
+import Messages
 
 /// `GET /batches/{id}/errors` as JSON.
 struct ErrorsDocument {
@@ -26,6 +27,7 @@ struct ErrorsDocument {
       $0.member("failed", errors.count)
       $0.array("groups") { array in for group in groups.prefix(errors.groups.count) { array.value(group) } }
       $0.member("others", errors.others)
+      batch.warnings.write(into: &$0)
       $0.array("failing") { array in for group in groups.dropFirst(errors.groups.count) { array.value(group) } }
     }
     return writer.bytes

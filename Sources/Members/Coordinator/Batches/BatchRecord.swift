@@ -2,6 +2,7 @@ import Batch
 import Clockwork
 import JSON
 import Loop
+import Messages
 
 /// A batch as the API knows it: who it is, how far it is, and who follows it.
 ///
@@ -37,6 +38,8 @@ final class BatchRecord {
   private(set) var figures = BatchFigures()
   /// Nil of a batch that had ended under a coordinator that did not keep them, until its results are read.
   var errors: ErrorGroups? = ErrorGroups()
+  /// Of all encoded results, including those of earlier coordinators.
+  private(set) var warnings = WarningCounts()
   /// What happened to it that may explain a curve.
   var marks = Marks()
   private(set) var rate: RateMeter
@@ -85,7 +88,7 @@ final class BatchRecord {
     let age = Duration.milliseconds(max(0, time.milliseconds - manifest.createdAt.milliseconds))
     self.init(manifest, journal: journal, instant: Instant(nanoseconds: now.nanoseconds - age.inNanoseconds))
     figures = BatchFigures(durations: recovered.durations, nodeCounts: recovered.nodeCounts)
-    retriedBefore = recovered.retried
+    (retriedBefore, warnings) = (recovered.retried, recovered.warnings)
     (errors, change, pauses) = (recovered.errors, recovered.change, recovered.keyPauses)
     rate = RateMeter(since: now)
     damage = recovered.damage.isEmpty ? nil : recovered.damage.joined(separator: "; ")
@@ -100,7 +103,7 @@ final class BatchRecord {
     self.init(batch.manifest, journal: journal, instant: now)
     figures = BatchFigures(durations: kept.durations, nodeCounts: kept.nodeCounts)
     damage = kept.damage
-    (errors, change) = (kept.errors, kept.change)
+    (errors, warnings, change) = (kept.errors, kept.warnings, kept.change)
     outcome = Outcome(
       progress: kept.progress, finishedAt: kept.finishedAt, workedAt: kept.workedAt, growth: kept.growth)
     figures.forgetActivity()
@@ -182,16 +185,21 @@ final class BatchRecord {
 
   /// How it ended, as the journal keeps it.
   func kept(_ progress: BatchProgress, at time: Timestamp, worked: Int64) -> BatchOutcome {
-    BatchOutcome(
+    var outcome = BatchOutcome(
       progress: progress, finishedAt: time, resultCount: journal.resultCount, nodeCounts: figures.nodeCounts,
       durations: durations, workedAt: worked, damage: damage, errors: errors, change: change, pauses: pauses)
+    outcome.warnings = warnings
+    return outcome
   }
 
   /// Tasks have ended, and nobody may see it yet.
   func hide(_ counts: TaskCounts) { unseen.add(counts) }
 
   /// A group of results is encoded, and will be published after the earlier ones.
-  func hide(_ summary: ResultSummary) { unseenSummaries.append(summary) }
+  func hide(_ summary: ResultSummary) {
+    unseenSummaries.append(summary)
+    warnings.add(summary.warnings)
+  }
 
   /// More results have become durable, the last of them `count`; these were hidden.
   func publish(_ count: Int, _ hidden: TaskCounts, at now: Instant) {

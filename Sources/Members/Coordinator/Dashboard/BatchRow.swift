@@ -2,6 +2,7 @@ import Batch
 import Clockwork
 import JSON
 import Loop
+import Messages
 
 /// A batch in the dashboard's list: less than its document, for a frame holds twenty of them.
 enum BatchRow {
@@ -21,6 +22,7 @@ enum BatchRow {
       $0.member("total", batch.total)
       BatchDocument.write(progress.counts, into: &$0)
       if case let added = batch.growth.added, added > 0 { $0.member("added", added) }
+      if case let count = batch.warnings.total, count > 0 { $0.member("warning_count", count) }
       $0.member("rate_per_s", pace.rate)
       $0.key("eta_s")
       if let left = pace.left { $0.double(left) } else { $0.null() }

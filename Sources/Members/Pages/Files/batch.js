@@ -5,7 +5,7 @@ import { button, confirmRerun, copyButton, form, notice, trouble } from "./dialo
 import { h, show, text } from "./dom.js";
 import { count, tasks, time } from "./format.js";
 import { activity } from "./heat.js";
-import { failures } from "./failures.js";
+import { failures, warningGroups } from "./failures.js";
 import { figures, growth, oldest, strangers } from "./details.js";
 import { results } from "./results.js";
 import { batchState, sum } from "./sum.js";
@@ -25,6 +25,7 @@ export function batch(context, id) {
   const grown = growth();
   const reasons = waits(id, () => refresh(), mayChange);
   const broken = failures(id, again);
+  const warned = warningGroups();
   const charts = activity(context);
   const long = oldest(id);
   const odd = strangers();
@@ -32,6 +33,7 @@ export function batch(context, id) {
   const parts = {
     waits: h("section", h("h2", t("why_waits")), reasons.node),
     errors: h("section", h("h2", t("what_failed")), broken.node),
+    warnings: h("section", h("h2", t("warnings")), warned.node),
     charts: h("section", h("h2", t("over_time")), charts.node),
     oldest: h("section", h("h2", t("running_longest")), long.node),
     nodes: h("section", h("h2", t("deviating_nodes")), odd.node),
@@ -95,6 +97,7 @@ export function batch(context, id) {
     facts.update(batch);
     grown.update(batch);
     show(parts.waits, reasons.update(batch));
+    show(parts.warnings, warned.update(batch.warnings));
     show(pause, isRunning && isPermitted);
     text(pause, t(batch.paused ? "resume" : "pause"));
     show(cancel, isRunning && isPermitted);
@@ -153,7 +156,7 @@ export function batch(context, id) {
       h("div.actions", jump, pause, cancel, retry, retryUnknown, save)),
     about, family,
     h("section", totals.node, facts.node, grown.node),
-    parts.waits, parts.errors, parts.charts,
+    parts.waits, parts.errors, parts.warnings, parts.charts,
     h("div.two", parts.oldest, parts.nodes),
     h("section", finder(context, address)),
     listed.node);

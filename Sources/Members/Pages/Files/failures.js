@@ -100,6 +100,19 @@ export function failures(id, retry, tasks = {}) {
   return { node, update };
 }
 
+/** Warnings by code, each with its count and an example. */
+export function warningGroups() {
+  const node = h("ol.failures");
+  function update(counts = {}) {
+    const groups = Object.entries(counts);
+    list(node, groups, ([code]) => code,
+      ([code, { example }]) => h("li", h("strong.figure"), h("div.what", h("p.code", code), h("p.message", example))),
+      (item, [, group]) => text(item.firstChild, count(group.count)));
+    return groups.length > 0;
+  }
+  return { node, update };
+}
+
 const conditionOf = ({ code, host }) => (host ? { code, host } : { code });
 
 /** `GET http://…`, or what else says most about a task in a line. */

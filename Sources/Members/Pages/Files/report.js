@@ -2,7 +2,7 @@
 // this file and those that it imports into one script, so no two of them may name the same thing at their top level.
 import { figures, oldest, strangers } from "./details.js";
 import { h, text } from "./dom.js";
-import { failures } from "./failures.js";
+import { failures, warningGroups } from "./failures.js";
 import { time } from "./format.js";
 import { activity } from "./heat.js";
 import { batchState, sum } from "./sum.js";
@@ -28,6 +28,7 @@ function page() {
     h("section", totals.node, facts.node),
     part("why_waits", waits(batch.id), batch),
     part("what_failed", failures(batch.id, null, examples), errors),
+    part("warnings", warningGroups(), batch.warnings),
     part("over_time", activity({ atEnd() {} }), work),
     h("div.two",
       part("running_longest", oldest(null), work?.oldest),

@@ -36,6 +36,9 @@ export function results(context, id) {
       parts.task.append(h("a", { href: path("batches", id, "tasks", result.index) }, String(result.index)));
       if (result.id) parts.task.append(" ", h("small", result.id));
       parts.status.append(h("span.state." + result.status, t(result.status)));
+      for (const { code, message } of result.warnings) {
+        parts.status.append(" ", h("small.state.partial", { title: message }, code));
+      }
       parts.value.append(h("code", result.preview));
       text(parts.node, result.node);
       text(parts.time, milliseconds(result.duration));
@@ -103,9 +106,10 @@ export function results(context, id) {
 
 /** Only what the table shows, so that a page does not keep large values in memory. */
 function rowOf(line) {
-  const { seq, index, id, status, value, error, node, duration_ms: duration } = parsed(line) ?? truncated(line);
+  const result = parsed(line) ?? truncated(line);
+  const { seq, index, id, status, value, error, node, duration_ms: duration, warnings = [] } = result;
   const words = error ? `${error.code}: ${error.message}` : JSON.stringify(value) ?? t("large_value");
-  return { seq, index, id: shorten(id ?? ""), status, node, duration, preview: shorten(words) };
+  return { seq, index, id: shorten(id ?? ""), status, node, duration, warnings, preview: shorten(words) };
 }
 
 const shorten = words => (words.length > previewLength ? words.slice(0, previewLength) + "…" : words);

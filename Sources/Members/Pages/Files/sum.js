@@ -14,8 +14,11 @@ export function batchState(node, batch) {
   const word = batch.paused ? "paused" : batch.state;
   const flaws = word === "done" ? ["unknown", "error", "cancelled"].filter(name => batch[name] > 0) : [];
   const level = !flaws.length ? word : batch.unknown ? "unknown" : batch.error === batch.total ? "error" : "partial";
-  node.className = "state " + level;
-  return text(node, [t("state_" + word), ...flaws.map(name => t("n_" + name, { n: count(batch[name]) }))].join(", "));
+  const warned = batch.warning_count ?? Object.values(batch.warnings ?? {}).reduce((all, one) => all + one.count, 0);
+  node.className = "state " + (level === "done" && warned ? "partial" : level);
+  const notes = flaws.map(name => t("n_" + name, { n: count(batch[name]) }));
+  if (warned) notes.push(t("n_warnings", { n: count(warned) }));
+  return text(node, [t("state_" + word), ...notes].join(", "));
 }
 
 export function sum() {

@@ -22,6 +22,8 @@ export function task(context, id, index) {
   const [trace, printed] = [h("pre"), h("pre")];
   const traceback = h("section", h("h2", t("traceback")), trace);
   const output = h("section", h("h2", t("last_output")), printed);
+  const warned = h("div");
+  const warnings = h("section", h("h2", t("warnings")), warned);
   const tries = h("section", h("h2", t("attempts")), attempts);
   const again = button(t("run_again"), async () => {
     const copy = () => rerun(path("batches"), { name: t("task_n", { n: index }), tasks: [now.task] });
@@ -44,7 +46,7 @@ export function task(context, id, index) {
     h("section.head",
       h("div.title", title, state),
       actions),
-    sentence, tries, traceback, output, result,
+    sentence, warnings, tries, traceback, output, result,
     h("section", h("h2", t("task")), asked));
   context.title(t("task_n", { n: index }));
   show(page, false);
@@ -57,6 +59,8 @@ export function task(context, id, index) {
     state.className = "state " + now.state;
     text(state, t(now.state));
     text(sentence, told(now));
+    list(warned, now.result?.warnings ?? [], ({ code }) => code, ({ code, message }) => h("p", `${code}: ${message}`));
+    show(warnings, warned.children.length > 0);
     drawAttempts(attempts, now.attempts);
     show(tries, now.attempts.length > 0);
     text(asked, JSON.stringify(now.task, null, 2));

@@ -216,6 +216,8 @@ const texts = {
   auto_field: ["Adapt to the host, up to these limits", "根据网站自动调整，不超过以上数值"],
   no_limit: ["no limit", "不限制"],
   at_a_time: ["{n} concurrent", "同时 {n} 个"],
+  warnings: ["Warnings", "警告"],
+  n_warnings: ["warnings: {n}", "{n} 个警告"],
   what_failed: ["Failures", "失败原因"],
   being_retried: ["recent attempts, being retried", "最近的尝试，正在重试"],
   n_hosts: ["{n} hosts ({top}, …)", "{n} 台主机（{top} 等）"],

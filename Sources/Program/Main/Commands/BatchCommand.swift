@@ -1,5 +1,6 @@
 import Flags
 import JSON
+import Messages
 
 extension Command {
   static let batch = Command(
@@ -52,7 +53,7 @@ enum BatchCommand {
     }
     add("duration", batch.duration.map(\.text))
     for share in batch.nodes { add("on \(share.node)", Quantity.count(share.tasks)) }
-    return table.text()
+    return table.text() + SummaryReport.text(of: batch.warnings.entries)
   }
 }
 

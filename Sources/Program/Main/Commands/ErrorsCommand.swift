@@ -1,9 +1,10 @@
 import Flags
 import JSON
+import Messages
 
 extension Command {
   static let errors = Command(
-    "errors", "ID", "shows a batch's failures so far, grouped by cause",
+    "errors", "ID", "shows a batch's failures and warnings so far, grouped by cause",
     examples: ["ignareo errors ID"],
     details: """
       The EXAMPLES column lists task indexes: `ignareo why ID INDEX` explains one.
@@ -33,7 +34,10 @@ enum ErrorsCommand {
     if !failing.isEmpty {
       sections.append("recent failed attempts, which are retried:\n" + list(failing, width: width))
     }
-    return sections.isEmpty ? "nothing has failed\n" : sections.joined(separator: "\n")
+    if sections.isEmpty { sections.append("nothing has failed\n") }
+    let warnings = WarningCounts(in: response).entries
+    if !warnings.isEmpty { sections.append(SummaryReport.text(of: warnings, width: width)) }
+    return sections.joined(separator: "\n")
   }
 
   /// A table, or paragraphs if a table would truncate messages.

@@ -50,9 +50,7 @@ final class AtomicOutput: JobOutput {
   func add(_ result: ArraySlice<UInt8>) {
     writer?.add(result)
     figures?.add(JSONValue(trusted: result))
-    // They are a result's last member.
-    guard result.dropLast().last == UInt8(ascii: "]"), let list = JSONValue(trusted: result)["warnings"] else { return }
-    warnings.add(TaskWarnings(json: list))
+    warnings.add(ofResult: result)
   }
 
   func keepPrevious() throws {

@@ -40,11 +40,14 @@ struct SummaryReport {
   /// - Parameter width: the columns that there are.
   func text(width: Int = .max) -> String {
     let width = min(width, Self.widest)
-    let warnings = (WarningCounts(in: summary).entries + batch.outputWarnings.entries).map {
-      SummaryCounts.Kind(code: $0.code, count: $0.count, example: $0.example)
-    }
-    return head + facts + values(width) + section("errors", SummaryCounts(summary).errors, width)
-      + section("warnings", warnings, width)
+    return head + facts + values(width) + Self.section("errors", SummaryCounts(summary).errors, width)
+      + Self.text(of: WarningCounts(in: summary).entries + batch.outputWarnings.entries, width: width)
+  }
+
+  /// Empty if there are no warnings.
+  static func text(of warnings: [WarningCounts.Entry], width: Int = Terminal.outputColumns) -> String {
+    let kinds = warnings.map { SummaryCounts.Kind(code: $0.code, count: $0.count, example: $0.example) }
+    return section("warnings", kinds, min(width, widest))
   }
 
   private var head: String {
@@ -90,7 +93,7 @@ struct SummaryReport {
   }
 
   /// Codes with their counts, and an example of each.
-  private func section(_ title: String, _ kinds: [SummaryCounts.Kind], _ width: Int) -> String {
+  private static func section(_ title: String, _ kinds: [SummaryCounts.Kind], _ width: Int) -> String {
     guard !kinds.isEmpty else { return "" }
     let widest = kinds.map { Quantity.count($0.count).count }.max() ?? 0
     let codes = kinds.map(\.code.count).max() ?? 0

@@ -26,6 +26,14 @@ package struct WarningCounts: Equatable, Sendable {
     for warning in warnings.all { add(Entry(code: warning.code, count: 1, example: warning.message)) }
   }
 
+  /// Warnings are a result's last member, so a line without any is not parsed.
+  package mutating func add(ofResult line: ArraySlice<UInt8>) {
+    guard line.dropLast(line.last == 0x0a ? 2 : 1).last == UInt8(ascii: "]"),
+      let list = (try? JSONValue.parse(line, depthLimit: 2 * JSONLimits.depth))?["warnings"]
+    else { return }
+    add(TaskWarnings(json: list))
+  }
+
   package mutating func add(code: String, _ message: String) { add(Entry(code: code, count: 1, example: message)) }
 
   package mutating func add(_ later: WarningCounts) { for entry in later.entries { add(entry) } }
