@@ -8,14 +8,14 @@ import Pagination
 struct FeatureRules {
   /// Each request of a crawl inherits the arguments of the first.
   private static let excludedByCrawl: [FetchArgument] = [
-    .query, .body, .bodyBase64, .bodyFile, .json, .form, .files, .maxRedirects, .next,
+    .query, .body, .bodyBase64, .bodyFile, .json, .form, .files, .maxRedirects, .next, .okIf,
   ]
 
   let given: GivenArguments
   let url: Argument
 
   func apply(to plan: inout FetchPlan, _ urls: URLRules) throws(ArgumentError) {
-    if plan.request.method == "HEAD", let reader = given[.extract] ?? given[.next] ?? given[.save] {
+    if plan.request.method == "HEAD", let reader = given[.extract] ?? given[.next] ?? given[.save] ?? given[.okIf] {
       throw reader.refused("needs a response body, which HEAD does not have")
     }
     if plan.selectors != nil { applyPageDefaults(to: &plan) }

@@ -2,13 +2,13 @@
 package enum FetchArgument: UInt8, CaseIterable, Sendable {
   case url, method, query, headers, auth, body, bodyBase64, json, form, files, timeout, followRedirects
   case maxRedirects, maxBodyBytes, proxy, verifyTLS, authorities, clientCertificate, httpVersion, expectStatus
-  case want, save, extract, crawl, next, bodyFile, ignoreChecks
+  case want, save, extract, crawl, next, bodyFile, ignoreChecks, okIf
 
   /// In the order of the cases. As raw values, they would make each comparison of cases one of strings.
   static let names = [
     "url", "method", "query", "headers", "auth", "body", "body_base64", "json", "form", "files", "timeout_s",
     "follow_redirects", "max_redirects", "max_body_bytes", "proxy", "verify_tls", "ca", "client_cert", "http_version",
-    "expect_status", "want", "save", "extract", "crawl", "next", "body_file", "ignore_checks",
+    "expect_status", "want", "save", "extract", "crawl", "next", "body_file", "ignore_checks", "ok_if",
   ]
   /// Those of a flow's request. A flow extracts and follows links in steps of its own.
   package static let namesInFlows = allCases.filter { ![.extract, .crawl, .next].contains($0) }.map(\.text)
@@ -61,6 +61,7 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
     case .expectStatus:
       ("status codes that count as success; any other fails the task with http_status", #"["200-299",404]"#)
     case .ignoreChecks: ("checks that only warn instead of failing the task", #"["login_page"]"#)
+    case .okIf: ("what the JSON of a successful response has: POINTER, POINTER=VALUE or !POINTER", #""/status=done""#)
     case .want:
       (
         "fields to return in addition to url and http_version; omit body to save space",

@@ -17,6 +17,7 @@ package final class FetchCompiler {
   private var statuses = CompileCache<ExpectedStatus>()
   private var wants = CompileCache<FetchPlan.Wants>()
   private var fields = CompileCache<FieldSelectors>()
+  private var conditions = CompileCache<SuccessCondition>()
   private var flowSelectors: [[UInt8]: Selector] = [:]
 
   package init(urls: URLRules) { self.urls = urls }
@@ -73,6 +74,7 @@ package final class FetchCompiler {
       if plan.request.version == nil { throw argument.refused("must be \"1.1\" or \"2\"") }
     case .expectStatus: plan.request.expected = try statuses.value(of: argument, compile: ExpectedStatus.init)
     case .ignoreChecks: plan.request.ignoredChecks = try CheckSet(parsing: argument)
+    case .okIf: plan.condition = try conditions.value(of: argument, compile: SuccessCondition.init)
     case .want: plan.wants = try wants.value(of: argument, compile: Self.wants)
     case .extract: plan.selectors = try fields.value(of: argument, compile: FieldSelectors.init)
     case .save: plan.save = try SaveArgument(argument)

@@ -62,7 +62,7 @@ package struct FetchOutline {
         forbidsHedging = forbidsHedging || method == "POST" || method == "PATCH"
       case "auth" where value["oauth2"] != nil:
         require(value["oauth2"]?["params"] == nil ? MessageVersion.jobs : MessageVersion.pipeline)
-      case "ignore_checks": require(MessageVersion.checks)
+      case "ignore_checks", "ok_if": require(MessageVersion.checks)
       case "body_file": read(storedFile: value)
       case "files":
         value.forEachElement { if UploadedFile.needsPipeline($0) { read(storedFile: $0["file"] ?? .null) } }

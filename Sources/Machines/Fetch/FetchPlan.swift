@@ -32,6 +32,7 @@ package struct FetchPlan: Sendable {
   package var wants = Wants.status.union(.body)
   package var save: SaveArgument?
   package var selectors: FieldSelectors?
+  package var condition: SuccessCondition?
   package var follower: Follower?
 
   package var isRepeatable: Bool { HTTPMethod.isIdempotent(request.method) }

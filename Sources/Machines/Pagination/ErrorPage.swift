@@ -5,6 +5,7 @@ package struct ErrorPage {
   private static let shownCharacters = 200
   /// A first page with more members and no array is more likely a record that has an `error` field.
   private static let envelopeMembers = 3
+  private static let errorNames = ["error", "errors", "error_message"]
   private static let refusals = ["rate limit", "too many", "quota", "throttl", "unauth", "expired", "try again"]
   /// Next to a failure flag, any message is an error message, unless it announces the end.
   private static let endings = ["no more", "no data ", "no record", "no result", "end of"]
@@ -32,8 +33,7 @@ package struct ErrorPage {
     let message = Self.text(at: ["message", "detail"], in: document)
     let isRefusal = Self.refusals.contains { message?.lowercased().contains($0) == true }
     let isMessageError = hadRows && lacksRows && (isRefusal || !argument.rule.isCounter)
-    if let text = Self.text(at: ["error", "errors", "error_message"], in: document) ?? (isMessageError ? message : nil)
-    {
+    if let text = Self.text(at: Self.errorNames, in: document) ?? (isMessageError ? message : nil) {
       self.init(saying: text)
     } else if Self.failureFlag(in: document) != nil {
       let isEnding = message.map { text in Self.endings.contains { (text.lowercased() + " ").hasPrefix($0) } } ?? true
@@ -54,7 +54,11 @@ package struct ErrorPage {
   }
 
   /// The member by which a document says that its request has failed, as JSON text.
-  package static func failureFlag(in document: JSONValue) -> String? {
+  package static func signOfFailure(in document: JSONValue) -> String? {
+    failureFlag(in: document) ?? errorNames.first { text(at: [$0], in: document) != nil }.map { "\"\($0)\"" }
+  }
+
+  private static func failureFlag(in document: JSONValue) -> String? {
     let name = document["ok"] == nil ? "success" : "ok"
     if document[name]?.bool == false { return "\"\(name)\":false" }
     return document["status"]?.isString("error") == true ? #""status":"error""# : nil

@@ -50,7 +50,11 @@ package final class JobRunner {
       if try Restart.resolves(error, ledger, input, results: store.results()) { throw Restart.urlChanged }
       throw try RefusalText(ledger: ledger, input: input, results: store.results()).error(error)
     }
-    let summary = plan.apply(to: &ledger)
+    var summary = plan.apply(to: &ledger)
+    if input.hasConditions, ledger.rows.contains(where: { $0.resultOffset >= 0 }) {
+      try Reassessment.update(&ledger, input, results: store.results())
+      plan.count(ledger, in: &summary)
+    }
     try checkConditions(ledger)
     if let coordinator = ledger.record.coordinator, !backend.isAt(coordinator) {
       let count = ledger.rows.count { $0.batch != 0 && $0.flags[.sideEffects] && $0.isDue(first: job.first) }

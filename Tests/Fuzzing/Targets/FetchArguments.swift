@@ -14,7 +14,10 @@ func fuzzFetchArguments(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let (cold, warm) = (try? compiler.plan(arguments), try? compiler.plan(arguments))
   precondition(cold?.request.headers == warm?.request.headers, "the cache changed a request")
   let outline = FetchOutline(type: "http", args: arguments)
+  var collisions = WriteCollisions(generatedHeader: nil)
+  precondition((collisions.add(arguments) + collisions.add(arguments)).isEmpty, "a write collides with itself")
   guard let cold else { return 0 }
+  _ = cold.condition?.failure(of: arguments)
   precondition(outline?.isRepeatable == cold.isRepeatable, "the coordinator and the node disagree on resending")
   if let target = cold.request.headers["location"] {
     _ = LoginRedirect(cold.request, endedAt: target, status: 200)

@@ -12,7 +12,7 @@ extension NodeTag {
       "uploads, checksums, OAuth 2 params, next.total, a negated next.while, "
         + "logged-in crawls, request flags for flows, or save with extract, next or a flow"
     ),
-    (MessageVersion.checks, "ignore_checks (--ignore-check)"),
+    (MessageVersion.checks, "ignore_checks (--ignore-check) or ok_if (--ok-if)"),
   ].map { (number: $0.0, tag: NodeTag(name: "@messages:\($0.0)", value: ""), features: $0.1) }
 
   private static func store(_ name: String) -> NodeTag { NodeTag(name: storePrefix + name, value: "") }

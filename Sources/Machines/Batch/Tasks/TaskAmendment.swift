@@ -8,7 +8,7 @@ package struct TaskAmendment: Sendable {
   /// The arguments of `http` that `args` may set.
   package static let argumentNames = [
     "follow_redirects", "max_redirects", "max_body_bytes", "verify_tls", "ca", "http_version", CheckSet.argument,
-    totalName,
+    SuccessCondition.argument, totalName,
   ]
   package static let totalName = "next.total"
 

@@ -69,6 +69,7 @@ package enum FetchSchema {
         + #""headers":{"type":"array","items":{"type":"string"}}},"required":["id"],"additionalProperties":false}},"#
         + #""required":["store"],"additionalProperties":false}"#
     case .ignoreChecks: CheckSet.schema
+    case .okIf: SuccessCondition.schema
     case .crawl: CrawlArgument.schema
     case .next:
       #"{"type":["string","object","null"],"minLength":1,"properties":{"by":{"type":"string"},"#

@@ -14,6 +14,8 @@ struct BufferSink: BodySink {
     case pages
     /// The start of any response with status 2xx.
     case successes
+    /// The start of a JSON body that would be dropped, because it may report an error. Not for a body that is saved.
+    case errors
     /// Drops even a body that the value wants.
     case headsOnly
   }
@@ -30,6 +32,7 @@ struct BufferSink: BodySink {
     case .markup where head.mediaType == "text/html" || head.mediaType?.hasSuffix("xml") == true: .kept
     case .markup where head.mayBeMarkup && !wants.hasContent: .truncated
     case .pages where head.isPage, .successes where head.status / 100 == 2: .truncated
+    case .errors where wantedUse == .dropped && head.mediaType?.hasSuffix("json") == true: .sampled
     default: wantedUse
     }
   }

@@ -15,32 +15,40 @@ struct FetchPipeline {
 
   init(_ plan: FetchPlan, _ context: TaskContext) {
     (self.plan, fetcher) = (plan, Fetcher(context: context, isSaved: plan.save != nil))
+    if let condition = plan.condition {
+      steps.append(ConditionStep(condition: condition, follower: plan.follower))
+    }
+    if isWrite, plan.save == nil { reading = .errors }
     guard let selectors = plan.selectors else { return }
     add(ExtractStep(selectors: selectors), reading: plan.save == nil ? .everything : .markup)
   }
 
-  /// The last step decides which bodies are read.
+  /// Unless `ok_if` needs them all, the last step decides which bodies are read.
   mutating func add(_ step: some PageStep, reading: BufferSink.Reading) {
     steps.append(step)
     self.reading = reading
   }
 
   private var context: TaskContext { fetcher.context }
-  private var buffer: BufferSink { BufferSink(wants: plan.wants, reading: reading) }
+  private var buffer: BufferSink {
+    BufferSink(wants: plan.wants, reading: plan.condition == nil ? reading : .everything)
+  }
+  /// A listing has checks of its own.
+  private var isWrite: Bool { plan.request.method != "GET" && plan.follower == nil }
 
   /// For a task: its value counts toward the node's memory budget until it is sent.
   func value() async throws -> JSONValue {
     guard plan.save == nil else { return try await retaining(run()) }
     let response = try await fetcher.response(to: plan.request, into: buffer)
-    if plan.request.method != "GET", plan.follower == nil {
-      ErrorInBody.check(response.body, of: plan.request, context.run.shared)
-    }
     if let share = response.share {
       // JSON writes a control character as six, and the body is still in memory.
       try await reserve(7 * response.body.count, in: share)
     } else if steps.isEmpty, Page.isSmall(response),
       let value = ResponseValue.withoutDecoding(response, plan.wants, fields: nil)
     {
+      if isWrite, let warning = ErrorInBody.warning(response, to: plan.request) {
+        context.run.shared.warn(.errorInBody, warning)
+      }
       return value
     }
     return try await retaining(finish(response, store: nil))
@@ -74,7 +82,8 @@ struct FetchPipeline {
 
   private func finish(_ response: HTTPClientResponse, store: StoreSink?) async throws -> Fetched {
     let page = Page(response, to: plan.request, masks: context.run.shared.masks, collectsLinks: reading == .pages)
-    let (output, described) = try await page.process(context) { [steps, wants = plan.wants] page in
+    let steps = isWrite ? steps + [ErrorInBody()] : steps
+    let (output, described) = try await page.process(context) { [wants = plan.wants] page in
       var output = PageOutput()
       for step in steps { try step.apply(to: page, &output) }
       let wanted = output.hasBody ? wants : wants.subtracting(.content)

@@ -21,6 +21,8 @@ package struct JobInput: Sendable {
   /// For each role in which all tasks agree, their parts.
   private(set) var sharedParts: [Role: JSONValue] = [:]
   private(set) var isTaskFile = false
+  /// A task has `ok_if`.
+  private(set) var hasConditions = false
   /// A task starts a listing or a crawl.
   package private(set) var hasPages = false
   /// The ids to resend that no row has.
@@ -94,6 +96,7 @@ package struct JobInput: Sendable {
     (hasSideEffects, mayGrow) = (hasSideEffects || task.hasSideEffects || isKeyed, mayGrow || task.mayAddTasks)
     (hasTimedFlows, hasOnlyFlows) = (hasTimedFlows || task.hasTimedStep, hasOnlyFlows && task.kind == .flow)
     hasWrites = hasWrites || hasSideEffects || task.isWrite
+    hasConditions = hasConditions || task.hasCondition
     hasPages = hasPages || task.kind == .http && task.mayAddTasks
     if let seconds = task.timeout?.double ?? (task.transfersFile ? FetchLimits.longestTimeout.inSeconds : nil) {
       longestTimeout = max(longestTimeout ?? .zero, .init(secondsClamped: seconds))

@@ -23,6 +23,8 @@ struct TaskOutline {
   private(set) var hasFiles = false
   private(set) var hasURL = false
   private(set) var hasBodyLimit = false
+  /// It has `ok_if`.
+  private(set) var hasCondition = false
   /// It has `want` or `save`.
   private(set) var choosesValue = false
   /// By default, its value has fields in place of the body.
@@ -91,6 +93,7 @@ struct TaskOutline {
       case "crawl": (mayAddTasks, parsesBody) = (true, true)
       case "body_file": uploadedPath = value["path"]?.string
       case "extract": parsesBody = true
+      case "ok_if": hasCondition = true
       case "max_body_bytes": hasBodyLimit = true
       default: break
       }

@@ -69,7 +69,8 @@ struct TaskParts {
       case "auth", "client_cert": Self.credential(key.raw, value, of: task, visit)
       case "proxy": visit(.proxy, key.raw, value)
       case "want", "timeout_s", "expect_status": visit(.other, key.raw, value)
-      case "follow_redirects", "max_redirects", "max_body_bytes", "verify_tls", "ca", "http_version", "ignore_checks":
+      case "follow_redirects", "max_redirects", "max_body_bytes", "verify_tls", "ca", "http_version", "ignore_checks",
+        "ok_if":
         Self.remedy(key.raw, value, visit)
       case "save" where value.kind == .object:
         visit(.request, key.raw, .string((saveLocation ?? "") + (value["path"]?.string ?? "")))

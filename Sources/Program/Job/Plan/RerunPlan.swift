@@ -183,6 +183,14 @@ struct RerunPlan {
       update(&ledger.rows[number], number, from: row, at: position, &summary)
     }
     update(&ledger.record)
+    count(ledger, in: &summary)
+    return summary
+  }
+
+  /// Counts the rows by what this run does with them.
+  func count(_ ledger: JobLedger, in summary: inout RerunSummary) {
+    (summary.toSend, summary.resent, summary.repeated) = (0, 0, 0)
+    (summary.postponed, summary.kept, summary.unsafe) = (0, 0, 0)
     for row in ledger.rows where row.isInOutput {
       if row.isDue(first: input.job.first) {
         (summary.toSend, summary.resent) = (summary.toSend + 1, summary.resent + (row.outcome == .pending ? 0 : 1))
@@ -194,7 +202,6 @@ struct RerunPlan {
         if row.outcome == .unknown || row.outcome == .failedAfterSending { summary.unsafe += 1 }
       }
     }
-    return summary
   }
 
   private func update(_ stored: inout StoredRow, _ number: Int, _ summary: inout RerunSummary) {

@@ -33,6 +33,7 @@ struct ResultExport {
       }
       result = Self.renumbered(result, index)
       if row.flags[.staleEcho], !row.flags[.added] { result = Self.echoing(try task(at: index), in: result) }
+      if row.outcome != .unknown { result = Reassessment.applied(to: result, isOK: row.outcome == .ok) }
       if row.outcome == .ok {
         result = Waiver.applied(to: result)
       } else if let failure = Waiver.failure(in: result) {
@@ -40,7 +41,7 @@ struct ResultExport {
       }
       var outcome = row.outcome
       let shown = row.flags[.added] ? shownByAdded : input.rows[index].shown
-      if outcome == .ok, !shown.isEmpty, shown != row.fetched, !Self.project(&result, from: row.fetched, to: shown) {
+      if !shown.isEmpty, shown != row.fetched, !Self.project(&result, from: row.fetched, to: shown), outcome == .ok {
         (outcome, totals.notJSON) = (.failedAfterSending, totals.notJSON + 1)
       }
       count(outcome)

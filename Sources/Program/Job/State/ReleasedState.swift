@@ -112,7 +112,9 @@ struct ReleasedState {
     }
     guard FetchKind(task: task) == .http else { return sum.take(slice: args.bytes) }
     args.forEachMember { key, value in
-      guard !["want", "proxy", "timeout_s", "max_body_bytes", "ignore_checks"].contains(key.string) else { return }
+      guard !["want", "proxy", "timeout_s", "max_body_bytes", "ignore_checks", "ok_if"].contains(key.string) else {
+        return
+      }
       sum.take(slice: ArraySlice("\n\(key.string):".utf8))
       if key == "save", value["job"] != nil { return sum.take(slice: value.setting("job", to: nil).bytes) }
       guard key == "next", value.kind == .object else { return sum.take(slice: value.bytes) }

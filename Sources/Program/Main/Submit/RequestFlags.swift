@@ -30,6 +30,10 @@ struct RequestFlags: Sendable {
         "extract", .repeated("'NAME=SELECTOR'"),
         "a field by CSS selector, instead of the body: 'title=h1::text', or a list: 'links[]=a::attr(href)'"),
       Flag(
+        "ok-if", .repeated("POINTER[=VALUE]"),
+        "a response is a success only if its JSON has this: /data/id, /status=done, or negated, '!/errors'",
+        isFromEnvironment: false),
+      Flag(
         "ignore-check", .repeated("NAME"), "only warn if this check fails: \(Check.names.joined(separator: ", "))",
         isFromEnvironment: false),
       OAuthFlag.flag, ReadableFiles.flag,
@@ -71,7 +75,7 @@ struct RequestFlags: Sendable {
     if paginates, save?.isDirectory == false {
       throw flags.error("save", "needs a directory with --next, such as pages/")
     }
-    flowConflict = (["extract", "next", "method", "user", "oauth2"] + CurlFlags.bodyNames).first(
+    flowConflict = (["extract", "next", "ok-if", "method", "user", "oauth2"] + CurlFlags.bodyNames).first(
       where: flags.isOnCommandLine
     ).map {
       "--\($0) has no meaning for a flow, whose steps choose their methods, extract fields and repeat requests"
@@ -83,6 +87,7 @@ struct RequestFlags: Sendable {
       }
       return time
     }
+    let condition = try Self.condition(flags)
     let arguments = JSONValue.object { args in
       args.member("method", ifPresent: flags.text("method")?.uppercased())
       args.member("proxy", ifPresent: flags.text("proxy"))
@@ -90,6 +95,7 @@ struct RequestFlags: Sendable {
       if let extract { args.member("extract", extract) }
       args.member("next", ifPresent: next)
       if !ignored.isEmpty { args.member(CheckSet.argument, ignored.json) }
+      args.member(SuccessCondition.argument, ifPresent: condition)
       args.member("auth", ifPresent: oauth)
       curl.request.arguments.forEachMember { args.member($0.string, $1) }
       args.member("headers", ifPresent: CurlRequest.object(Self.grouped(headers + curl.request.headers)))
@@ -127,6 +133,15 @@ struct RequestFlags: Sendable {
     let paging = PagingFlags.defaults(flags)
     guard let implied = request.implied else { return paging }
     return (paging ?? .null).setting("args", to: implied.appending(membersOf: paging?["args"] ?? .null))
+  }
+
+  private static func condition(_ flags: ScannedFlags) throws(UsageError) -> JSONValue? {
+    guard flags.has("ok-if") else { return nil }
+    let list = JSONValue.writing { $0.array { list in for text in flags.texts("ok-if") { list.string(text) } } }
+    do { _ = try SuccessCondition(Argument(list, at: "/ok_if")) } catch {
+      throw flags.error("ok-if", String(error.message.drop { $0 != " " }.dropFirst()))
+    }
+    return list
   }
 
   private static func ignoredChecks(_ flags: ScannedFlags) throws(UsageError) -> CheckSet {
