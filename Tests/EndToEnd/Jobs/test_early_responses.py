@@ -45,6 +45,15 @@ def test_the_body_is_finished(size, response):
     assert upload(size, serve)["status"] == "ok"
 
 
+def test_a_small_file_arrives_with_the_head():
+    def serve(connection, body):
+        connection.setblocking(False)
+        read_all(body)
+        connection.sendall(ACCEPTED)
+
+    assert upload(100, serve)["status"] == "ok"
+
+
 def test_the_body_is_finished_after_a_half_close():
     def serve(connection, body):
         connection.sendall(b"HTTP/1.1 200 OK\r\n\r\nthanks")
@@ -65,7 +74,9 @@ def test_a_server_may_echo_the_body_while_it_arrives():
 
 
 @pytest.mark.parametrize("size", [BUFFERED, LARGE])
-@pytest.mark.parametrize("response", [ACCEPTED, encode((303, "", {"Location": "/done"}))])
+@pytest.mark.parametrize(
+    "response", [ACCEPTED, *(encode((status, "", {"Location": "/done"})) for status in (302, 303))]
+)
 def test_a_body_that_is_cut_off_may_have_taken_effect(size, response):
     def serve(connection, body):
         body.read(1)

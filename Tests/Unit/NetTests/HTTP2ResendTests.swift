@@ -98,6 +98,23 @@ struct HTTP2ResendTests {
     }
   }
 
+  @Test("a success that resets the stream before a required body is sent fails, and may have taken effect")
+  func bodyCutOff() async throws {
+    try await withServer { server in
+      server.isHasty = true
+      server.answer = { connection, stream in
+        connection.answer(stream)
+        connection.reset(stream, error: 0)
+      }
+      let client = HTTPClient(loop: server.loop)
+      defer { client.close() }
+      var request = server.request("POST")
+      (request.body, request.requiresWholeBody) = (.bytes([UInt8](repeating: 7, count: 1 << 20)), true)
+      let error = try await failure(of: request, on: client)
+      #expect(error.message.contains("whole request body") && !error.surelyNoEffect, "\(error)")
+    }
+  }
+
   @Test("an answer is heard that comes before a small body, with the word that the server takes none")
   func answerBeforeBody() async throws {
     // Of its own: it answers while the client still sends.

@@ -130,8 +130,16 @@ package struct HTTPClientRequest: Sendable {
   }
 
   /// An error or a redirect to another address tells the client to stop sending (RFC 9112, section 9.5).
-  @inline(__always) func mustFinishBody(after status: Int) -> Bool {
-    requiresWholeBody && (status < 300 || status == 303)
+  @inline(__always) func mustFinishBody(after status: Int, _ headers: HTTPHeaders) -> Bool {
+    requiresWholeBody && (status < 300 || status == 303 || status == 302 && leadsToResult(headers))
+  }
+
+  /// Most frameworks respond 302 to a POST where they mean 303. The same path at another origin is a move.
+  private func leadsToResult(_ headers: HTTPHeaders) -> Bool {
+    guard method == "POST", let source = ParsedURL(url),
+      let target = headers["location"].flatMap({ ParsedURL($0, base: source) })
+    else { return false }
+    return target.path != source.path || target.hasSameOrigin(as: source)
   }
 
   /// What makes it impossible to send. (Headers are validated when they are added.)

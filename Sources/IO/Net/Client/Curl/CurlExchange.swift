@@ -198,7 +198,7 @@ final class CurlExchange {
     case .head(let status, let version, let headers):
       handle.connection?.answered(isShared: version == "2")
       if let reason = framingFlaw(headers, status, version) { return transfer.fail(.protocolError, reason) }
-      mustFinishBody = transfer.request.mustFinishBody(after: status)
+      mustFinishBody = transfer.request.mustFinishBody(after: status, headers)
       if status >= 300 {
         // libcurl sends no more of the request body now, but still waits for a paused one.
         transfer.uploadHasMore()

@@ -73,7 +73,8 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
 
   private var isRequestDelivered: Bool {
     guard tcp.isOpen, tcp.queuedBytes == 0, upload?.isOver ?? true else { return false }
-    return tcp.sentBytes - (sentAtStart ?? 0) <= ClientLimits.initialWindowBytes || tcp.isAcknowledged
+    let isSmall = tcp.sentBytes - (sentAtStart ?? 0) <= ClientLimits.initialWindowBytes
+    return isSmall && !awaitsDelivery || tcp.isAcknowledged
   }
 
   /// Whether the host has moved to another address, or the trusted CAs have changed.
@@ -94,12 +95,15 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     (state, sentAtStart, interimBytes, requestedAt) = (.busy(transfer), tcp.sentBytes, 0, tcp.loop.now)
     pool.requestDidStart()
     parser.requestMethod = transfer.request.method
-    tcp.write { bytes in
-      HTTP1RequestHead.append(transfer, hop, userAgent: pool.engine.userAgent, into: &bytes)
-      if case .bytes(let body) = transfer.request.body { bytes += body }
+    guard case .upload(let source) = transfer.request.body else {
+      return tcp.write { bytes in
+        HTTP1RequestHead.append(transfer, hop, userAgent: pool.engine.userAgent, into: &bytes)
+        if case .bytes(let body) = transfer.request.body { bytes += body }
+      }
     }
-    guard case .upload(let source) = transfer.request.body else { return }
-    upload = UploadSender(source)
+    var head: [UInt8] = []
+    HTTP1RequestHead.append(transfer, hop, userAgent: pool.engine.userAgent, into: &head)
+    upload = UploadSender(source, head: head)
     // In a later job, because an upload that is too short fails a transfer whose creator may be on the stack.
     tcp.loop.execute { [self] in sendUpload(of: transfer) }
   }
@@ -156,6 +160,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
     case .idle: close()
     // Unsolicited bytes, such as a 408, must not be taken for the response to a request that is not sent yet.
     case .reserved(let transfer): lose(transfer, nil)
+    case .busy(let transfer) where upload?.hasBegun == false: lose(transfer, nil)
     case .busy where awaitsDelivery: keepsAlive = false
     case .busy(let transfer):
       if response == .awaited { (response, firstByteAt) = (.inHead, tcp.loop.now) }
@@ -223,7 +228,7 @@ final class HTTP1Connection: TCPConnectionDelegate, ListElement, @unchecked Send
 
   private func deliver(_ head: HTTPResponseHead, to transfer: HTTPTransfer) {
     (response, keepsAlive) = (.inBody, head.keepsAlive)
-    isEarly = transfer.request.mustFinishBody(after: head.status) && !isRequestDelivered
+    isEarly = transfer.request.mustFinishBody(after: head.status, head.headers) && !isRequestDelivered
     let length: Int? = if case .length(let length) = head.framing { length } else { nil }
     let version = head.version == .http11 ? "1.1" : "1.0"
     _ = transfer.receive(

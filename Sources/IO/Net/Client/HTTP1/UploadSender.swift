@@ -12,20 +12,26 @@ struct UploadSender {
   }
 
   private let upload: HTTPUpload
+  /// The request's head leaves with a source's first block, so that a quick server cannot respond between the two.
+  private var head: [UInt8]?
   private var sent = 0
   private(set) var isOver = false
 
-  init(_ upload: HTTPUpload) {
-    self.upload = upload
+  init(_ upload: HTTPUpload, head: [UInt8]) {
+    (self.upload, self.head) = (upload, head)
     upload.rewind()
   }
 
+  var hasBegun: Bool { head == nil }
+
   mutating func send(on connection: TCPConnection) -> Progress {
+    guard hasBegun || upload.source == nil || upload.queuedBytes > 0 || upload.byteCount == 0 else { return .underWay }
+    if let head = head.take() { connection.write(head) }
     while !isOver, !connection.isCongested {
       let left = upload.byteCount.map { $0 - sent } ?? .max
       if left == 0 { break }
       // A source budgets its blocks, so they must not pile up in the connection.
-      if upload.source != nil, connection.queuedBytes > 0 {
+      if upload.source != nil, sent > 0, connection.queuedBytes > 0 {
         connection.requestDrainNotice()
         break
       }
