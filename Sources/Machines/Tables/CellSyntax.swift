@@ -1,3 +1,4 @@
+import HTTP
 import JSON
 import Substitution
 
@@ -5,6 +6,9 @@ import Substitution
 enum CellSyntax: Hashable, Sendable {
   case cookieValue
   case jsonString
+  case jsonStringInCookie
+  /// In a URL-encoded body, after `|url`.
+  case jsonStringInForm
   /// After a member's name.
   case jsonValue
   /// In an array, where a cell may hold several elements or none.
@@ -14,8 +18,16 @@ enum CellSyntax: Hashable, Sendable {
 
   /// Nil outside a cookie's value, where a cell holds whole cookies.
   init?(inCookiesAfter literal: [UInt8]) {
-    guard literal.last(where: "=;".utf8.contains) == UInt8(ascii: "=") else { return nil }
-    self = .cookieValue
+    guard let value = Self.lastValue(in: literal, separator: Self.semicolon) else { return nil }
+    self = Self.endsInJSONString(value) ? .jsonStringInCookie : .cookieValue
+  }
+
+  /// Nil unless the field is JSON, as in Slack's `payload={"text":"…"}`.
+  init?(inFormAfter literal: [UInt8]) {
+    guard !Self.endsInJSONString(literal), let value = Self.lastValue(in: literal, separator: UInt8(ascii: "&")),
+      Self.endsInJSONString(PercentEncoding.decoded(value, plusIsSpace: true))
+    else { return nil }
+    self = .jsonStringInForm
   }
 
   /// Nil in the middle of a number.
@@ -42,6 +54,19 @@ enum CellSyntax: Hashable, Sendable {
       && inside.first.map("\"{[-0123456789".utf8.contains) == true
   }
 
+  private static func lastValue(in pairs: [UInt8], separator: UInt8) -> [UInt8]? {
+    let pair = pairs[(pairs.lastIndex(of: separator) ?? 0)...]
+    return pair.firstIndex(of: UInt8(ascii: "=")).map { Array(pair[($0 + 1)...]) }
+  }
+
+  private static func endsInJSONString(_ text: [UInt8]) -> Bool {
+    "}]".utf8.contains { isJSON(text + [$0]) } && CellSyntax(inJSONAfter: text) == .jsonString
+  }
+
+  private static func escaped(_ text: [UInt8]) -> [UInt8] {
+    Array(JSONValue.string(String(decoding: text, as: UTF8.self)).bytes.dropFirst().dropLast())
+  }
+
   /// - Parameter json: reads the cell as one JSON value.
   func escaping(_ cell: [UInt8], json: ([UInt8]) throws(TableError) -> JSONValue) throws(TableError) -> [UInt8] {
     switch self {
@@ -49,7 +74,9 @@ enum CellSyntax: Hashable, Sendable {
       // A value that was copied from a browser is encoded already, and may be quoted or be JSON.
       let isSafe = !cell.contains(Self.semicolon) && (!cell.contains(Self.quote) || (try? JSONValue.parse(cell)) != nil)
       return isSafe ? cell : PercentCode.encoded(cell)
-    case .jsonString: return Array(JSONValue.string(String(decoding: cell, as: UTF8.self)).bytes.dropFirst().dropLast())
+    case .jsonString: return Self.escaped(cell)
+    case .jsonStringInCookie: return Self.escaped(cell).replacing([Self.semicolon], with: #"\u003b"#.utf8)
+    case .jsonStringInForm: return PercentCode.encoded(Self.escaped(PercentEncoding.decoded(cell, plusIsSpace: false)))
     case .jsonElements where (try? JSONValue.parse(Array("[".utf8) + cell + "]".utf8)) != nil: return cell
     case .jsonValue, .jsonElements: return Array(try (Blank.isAll(cell[...]) ? .null : json(cell)).bytes)
     }

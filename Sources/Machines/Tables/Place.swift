@@ -77,7 +77,7 @@ struct Place: Hashable, Sendable {
   private enum Spot: Equatable {
     case http(idIsURL: Bool)
     case flow, httpArguments, url, elsewhere
-    case headers, cookies, form, parts, field
+    case headers, cookies, body, form, parts, field
     case inFlow(FlowPath)
 
     var isURL: Bool { self == .url || self == .inFlow(.url) }
@@ -93,6 +93,7 @@ struct Place: Hashable, Sendable {
       case (.flow, "args"): .inFlow(.arguments)
       case (.httpArguments, "url"), (.http(idIsURL: true), "id"): .url
       case (_, "headers") where isRequest: .headers
+      case (_, "body") where isRequest: .body
       case (_, "form") where isRequest: .form
       case (_, "files") where isRequest: .parts
       case (.headers, _) where member.lowercased() == "cookie": .cookies
@@ -155,6 +156,8 @@ struct Place: Hashable, Sendable {
         && isInQuery(after: literal, before: text[end...], baseIsCell: text.starts(with: "{{".utf8))
       if isJSON || spot == .cookies, !place.isRaw {
         place.syntax = isJSON ? CellSyntax(inJSONAfter: literal) : CellSyntax(inCookiesAfter: literal)
+      } else if spot == .body, place.functions.last == .url, !place.isRaw {
+        place.syntax = CellSyntax(inFormAfter: literal)
       }
       if !place.isSecret, let inside = try body(place) {
         result += "{{\(inside)}}".utf8

@@ -30,6 +30,7 @@ TEMPLATES = [
     ("-d a=PERCENT -d b=1", None),
     ("--data-raw 'a=PERCENT&b=PERCENT'", None),
     ("--data-urlencode a=TEXT", None),
+    ("""-d a=1 --data-urlencode 'payload={"text": "ESCAPED"}'""", None),
     ("-G -d q=PERCENT", None),
     ("-G --data-urlencode q=TEXT", None),
     ("""--json '{"a":"ESCAPED"}'""", None),
@@ -51,7 +52,7 @@ TEMPLATES = [
 ENCODINGS = {
     "TEXT": str,
     "PERCENT": urllib.parse.quote,
-    "ESCAPED": lambda cell: json.dumps(cell)[1:-1],
+    "ESCAPED": lambda cell: json.dumps(cell, ensure_ascii=False)[1:-1],
     "QUOTED": lambda cell: cell.replace("\\", "\\\\").replace('"', '\\"'),
 }
 
@@ -127,6 +128,11 @@ def test_a_server_parses_what_curl_would_send(template, options):
 def test_a_cell_may_be_json_itself(field, cell, value):
     site, _ = run(["-F", f'm={{"a":{field} }}'], [cell])
     assert body(site.requests[0])[0][1] == {"a": value}
+
+
+def test_a_cookie_may_be_json():
+    site, _ = run(["-b", 'a={"t":"{{cell}}"}'], ['"x"; b=1'])
+    assert [json.loads(pair[2:]) for pair in site.requests[0].headers["cookie"].split(";")] == [{"t": '"x"; b=1'}]
 
 
 def test_a_cell_cannot_add_a_member():

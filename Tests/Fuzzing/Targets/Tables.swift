@@ -28,7 +28,9 @@ func fuzzTables(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
 private let byName = template(
   #"{"task":"http","args":{"url":"{{url}}","json":["{{a|number}}","{{b|trim}} {{b|url}}"]}}"#)
 private let typed = template(#"{"task":"http","args":{"url":"http://a/{{1}}","json":["{{2|json}}","{{2}}"]}}"#)
-private let byPlace = template(#"{"task":"flow","args":{"steps":[{"get":"{{1}}?q={{2}}"}],"return":"{{x}}"}}"#)
+private let byPlace = template(
+  #"{"task":"flow","args":{"steps":[{"get":"{{1}}?q={{2}}","headers":{"Cookie":"a={{2}}"},"#
+    + #""form":{"m":"[\"{{2}}\"]"}}],"return":"{{x}}"}}"#)
 
 private func template(_ text: String) -> RowTemplate { try! RowTemplate(try! JSONValue.parse(text)) }
 
