@@ -12,6 +12,7 @@ REFUSED = [
     ("shared_idempotency_key", "URL/{{name}} -X POST -H 'PayPal-Request-Id: {{team}}'"),
     ("unfilled_placeholder", "URL/{{name}} --json @body.json"),
     ("unfilled_placeholder", "URL/{{name}} -F 'm=<body.json'"),
+    ("unfilled_placeholder", "URL/{{name}} -F 'm=@body.json;type=application/json'"),
     ("unfilled_placeholder", "URL/{{name}} --data-binary @secret.json"),
 ]
 ACCEPTED = [

@@ -4,17 +4,22 @@ package import Messages
 
 /// Finds different writes of one job of which a server would keep only one, although each gets a successful status.
 package struct WriteCollisions {
+  private enum Role { case key, credential, other }
+
+  private static let cachedHeaders = 256
   private static let mostWrites = 1_000_000
   private static let keyHeaders = ["paypal-request-id", "repeatability-request-id"]
   /// They describe a file, and do not choose where it is stored.
   private static let contentHeaders = ["content-type", "content-md5", "content-digest", "content-length"]
   /// Tasks that have none of these in their JSON text cannot collide.
-  package static let markers = ["body_file", "dempoten", "DEMPOTEN", "equest-I", "equest-i"]
+  package static let markers = ["body_file", "dempoten", "DEMPOTEN", "equest-I", "equest-i", "EQUEST-I"]
 
   private let generatedHeader: String?
   /// Hashes: the file of each destination, and the request of each idempotency key.
   private var files: [UInt64: UInt64] = [:]
   private var requests: [UInt64: UInt64] = [:]
+  /// Classifying a header costs more than the rest of a task.
+  private var roles: [String: Role] = [:]
 
   /// - Parameter generatedHeader: the job replaces its value with a key for each row.
   package init(generatedHeader: String?) { self.generatedHeader = generatedHeader?.lowercased() }
@@ -43,10 +48,10 @@ package struct WriteCollisions {
 
   private mutating func addKey(_ args: JSONValue, _ url: ParsedURL) -> CheckFailure? {
     let headers = args["headers"]?.members ?? []
-    guard let (name, value) = headers.first(where: { isKey($0.key.string.lowercased()) }), value.bytes.count > 2
+    guard let (name, value) = headers.first(where: { role(of: $0.key.string) == .key }), value.bytes.count > 2
     else { return nil }
     // Providers keep the keys of each account apart.
-    let account = headers.filter { Sensitivity(header: $0.key.string) == .credential }.map(\.value)
+    let account = headers.filter { role(of: $0.key.string) == .credential }.map(\.value)
     let request = ([.method, .url, .query] + RequestContent.names).map { args[$0.text] }
     guard Self.collides(request, at: [value, .string(url.origin), args["auth"]] + account, in: &requests) else {
       return nil
@@ -55,6 +60,13 @@ package struct WriteCollisions {
       [.sharedIdempotencyKey],
       "different requests have the \(name.string) \(value.text.prefix(100)), so the server would perform only the "
         + "first; take the key from a unique column, or let `run --idempotency-header \(name.string)` generate it")
+  }
+
+  private mutating func role(of name: String) -> Role {
+    if let role = roles[name] { return role }
+    let role: Role = isKey(name.lowercased()) ? .key : Sensitivity(header: name) == .credential ? .credential : .other
+    if roles.count < Self.cachedHeaders { roles[name] = role }
+    return role
   }
 
   private func isKey(_ header: String) -> Bool {

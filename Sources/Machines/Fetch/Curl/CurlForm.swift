@@ -20,7 +20,8 @@ struct CurlForm {
           attributes["filename"] = ""
           attributes["type"] = attributes["type"] ?? ""
         }
-        let file = try files.upload(path, isBody: value.after("<") != nil)
+        let isData = value.after("<") != nil || attributes["type"]?.contains("json") == true
+        let file = try files.upload(path, isBody: isData)
         parts.append(Self.part(name, attributes).setting("file", to: file))
       } else {
         let (text, attributes) = try Self.split(value)

@@ -32,7 +32,7 @@ final class Preflight: @unchecked Sendable {
         let name = rows?.firstColumn(namedIn: String(decoding: bytes, as: UTF8.self))
           ?? Secrets.names(usedIn: bytes[...]).min().map({ "$secret.\($0)" })
       else { continue }
-      let fix = "to fill it in, use -d @\(path) with -H 'Content-Type: …', or put its text into the command"
+      let fix = "put its text into the command, or for a JSON body, use -d @\(path) with a Content-Type header"
       try report(CheckFailure([.unfilledPlaceholder], "\(path) would be sent unchanged, with {{\(name)}}; \(fix)"))
     }
   }
