@@ -50,6 +50,11 @@ package struct SuccessCondition: Sendable {
     }
   }
 
+  /// Whether it compares a value in which a secret may have been masked.
+  package func readsMask(in document: JSONValue) -> Bool {
+    clauses.contains { $0.expected != nil && $0.pointer.value(in: document)?.text.contains(Redactor.mask) == true }
+  }
+
   /// Nil for a success.
   ///
   /// - Parameter document: nil if the response is not JSON.

@@ -41,6 +41,9 @@ package struct RerunSummary: Equatable, Sendable {
   package internal(set) var unsafe = 0
   /// Stored failures that an ignored check turns into warnings.
   package internal(set) var waived = 0
+  /// Rows whose status `--ok-if` has changed, and rows whose stored results do not suffice for a new condition.
+  package internal(set) var reassessed = 0
+  package internal(set) var unassessed = 0
   /// Rows beyond `first` that are still to run.
   package internal(set) var postponed = 0
   /// Rows with a result that have left the input since the last run.

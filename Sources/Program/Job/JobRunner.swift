@@ -51,8 +51,8 @@ package final class JobRunner {
       throw try RefusalText(ledger: ledger, input: input, results: store.results()).error(error)
     }
     var summary = plan.apply(to: &ledger)
-    if input.hasConditions, ledger.rows.contains(where: { $0.resultOffset >= 0 }) {
-      try Reassessment.update(&ledger, input, results: store.results())
+    if ledger.rows.contains(where: { Reassessment.isAffected($0, by: input) }) {
+      try Reassessment.update(&ledger, input, results: store.results(), &summary)
       plan.count(ledger, in: &summary)
     }
     try checkConditions(ledger)

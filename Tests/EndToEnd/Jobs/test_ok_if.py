@@ -86,3 +86,27 @@ def test_a_corrected_condition_recovers_the_responses(wiki):
     assert edit(wiki, "--ok-if", "/typo") == (1, ["error", "error"], 2)
     assert edit(wiki, "--ok-if", "/edit", "--resend", "failed") == (1, ["ok", "error"], 3)
     assert len(table("o.csv")[0]["value.json.edit"]) == 20_000
+
+
+def test_removing_a_later_condition_restores_the_results(wiki):
+    edit(wiki)
+    edit(wiki, "--ok-if", "/typo")
+    assert edit(wiki, "--resend", "failed") == (0, ["ok", "ok"], 2)
+
+
+def test_a_corrected_condition_repeats_no_put(wiki):
+    edit(wiki, "-X", "PUT", "--ok-if", "/typo")
+    assert edit(wiki, "-X", "PUT", "--ok-if", "/edit") == (1, ["ok", "error"], 2)
+    assert len(table("o.csv")[0]["value.json.edit"]) == 20_000
+
+
+def test_a_condition_warns_if_the_responses_were_not_stored(wiki):
+    command = ("run", wiki.url, "-d", "n=2", "--save", "file", "-o", "o.csv")
+    ignareo(*command)
+    assert "cannot be applied to the stored results of 1 row" in ignareo(*command, "--ok-if", "/edit").stderr
+
+
+def test_masking_changes_no_verdict():
+    site = Site(lambda _: (200, {"state": "done"}))
+    command = ("run", site.url, "-d", "k={{$secret.K}}", "--secret", "K", "--ok-if", "/state=done", "-o", "o.csv")
+    assert [ignareo(*command, env={"K": "done"}).returncode for _ in range(2)] == [0, 0]

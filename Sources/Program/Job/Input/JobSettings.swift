@@ -1,4 +1,5 @@
 import Batch
+import Fetch
 import JSON
 import Messages
 
@@ -36,6 +37,7 @@ struct JobSettings: Equatable, Sendable {
   var sharesCredentials: Bool { digests[.credentials] != nil }
 
   var ignoredChecks: Digest? { digests[.remedies]?[CheckSet.argument] }
+  var condition: Digest? { digests[.remedies]?[SuccessCondition.argument] }
 
   func differs(in role: Role, from other: JobSettings) -> Bool {
     guard let own = digests[role], let others = other.digests[role] else { return false }

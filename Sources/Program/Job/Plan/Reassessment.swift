@@ -2,32 +2,49 @@ import Fetch
 import JSON
 import Messages
 
-/// Applies a new or corrected `--ok-if` to stored responses, so that no write has to be sent again for it.
+/// Applies a new, corrected or removed `--ok-if` to stored responses, so that no write has to be sent again for it.
 ///
 /// Only a row's outcome changes. Its stored result stays as it is, for the next correction.
 enum Reassessment {
   /// Call it after planning: a mistyped condition must not choose the rows of the same command's `--resend failed`.
-  static func update(_ ledger: inout JobLedger, _ input: JobInput, results: LineFile) throws(JobError) {
+  static func update(_ ledger: inout JobLedger, _ input: JobInput, results: LineFile, _ summary: inout RerunSummary)
+    throws(JobError)
+  {
     let (tasks, results) = (LineFile.Reader(input.lines), LineFile.Reader(results))
+    let isNew = input.hasConditions && summary.changedSettings.contains(SuccessCondition.argument)
+    summary.changedSettings.removeAll { $0 == SuccessCondition.argument }
     for (position, number) in ledger.inputOrder.enumerated() {
-      let row = ledger.rows[number]
-      guard let line = try tasks.nextLine(), row.resultOffset >= 0, row.outcome != .unknown,
+      var row = ledger.rows[number]
+      guard let line = try tasks.nextLine(), isAffected(row, by: input),
         let result = try? JSONValue.parse(results.line(at: row.resultOffset)),
-        let isOK = verdict(on: result, of: TaskOutline(JSONValue(trusted: line))), isOK != (row.outcome == .ok)
+        let response = result["value"] ?? rejectedResponse(in: result)
       else { continue }
-      ledger.rows[number].outcome =
-        isOK ? .ok : input.rows[position].isRead && !row.flags[.sideEffects] ? .failed : .failedAfterSending
-      if isOK, row.flags[.sideEffects], !input.rows[position].isChosen { ledger.rows[number].flags[.queued] = false }
+      let task = TaskOutline(JSONValue(trusted: line))
+      guard let isOK = verdict(on: response, in: result, of: task) else {
+        if isNew, !row.flags[.queued] { summary.unassessed += 1 }
+        continue
+      }
+      guard isOK != (row.outcome == .ok) else { continue }
+      row.outcome = isOK ? .ok : task.isWrite || row.flags[.sideEffects] ? .failedAfterSending : .failed
+      let current = input.rows[position]
+      if isOK, task.isWrite, row.hasRequest(of: current), !current.isChosen { row.flags[.queued] = false }
+      (ledger.rows[number], summary.reassessed) = (row, summary.reassessed + 1)
     }
   }
 
+  static func isAffected(_ row: StoredRow, by input: JobInput) -> Bool {
+    row.resultOffset >= 0 && row.outcome != .unknown && (input.hasConditions || row.outcome == .failedAfterSending)
+  }
+
   /// A stored result with the status that its row has now.
-  static func applied(to result: JSONValue, isOK: Bool) -> JSONValue {
+  static func applied(to result: JSONValue, isOK: Bool, wants: FetchPlan.Wants) -> JSONValue {
     guard isOK != (result["status"]?.isString("ok") == true) else { return result }
     let detail: JSONValue
     if isOK {
       guard let response = rejectedResponse(in: result) else { return result }
-      detail = .object { $0.member("value", response.setting("http_version", to: .null)) }
+      let json = wants.contains(.json) ? response["body"]?.string.flatMap { try? JSONValue.parse($0) } : nil
+      // `--rows` recognizes a response by its `http_version`, which an error does not record.
+      detail = .object { $0.member("value", response.setting("http_version", to: .null).setting("json", to: json)) }
     } else {
       detail = .object {
         $0.object("error") { error in
@@ -47,17 +64,18 @@ enum Reassessment {
   }
 
   /// Nil if the stored result cannot decide it.
-  private static func verdict(on result: JSONValue, of task: TaskOutline) -> Bool? {
-    guard task.hasCondition, !task.mayAddTasks, let argument = task.args?[SuccessCondition.argument],
-      !Secrets.areUsed(in: argument.bytes), let condition = try? SuccessCondition(Argument(argument))
+  private static func verdict(on response: JSONValue, in result: JSONValue, of task: TaskOutline) -> Bool? {
+    let wasOK = result["value"] != nil
+    // A forgotten flag must not turn the failures that a node reported into successes.
+    guard task.hasCondition, let argument = task.args?[SuccessCondition.argument] else { return wasOK ? true : nil }
+    guard !task.mayAddTasks, !Secrets.areUsed(in: argument.bytes), let content = response["json"] ?? response["body"],
+      let condition = try? SuccessCondition(Argument(argument))
     else { return nil }
-    // A failed task has neither saved its file nor extracted its fields.
-    let hadMoreToDo = task.parsesBody || task.args?["save"] != nil
-    guard let response = result["value"] ?? (hadMoreToDo || !task.isWrite ? nil : rejectedResponse(in: result)),
-      (response["json"] ?? response["body"]) != nil
-    else { return nil }
-    return condition.failure(of: response["json"] ?? response["body"]?.string.flatMap { try? JSONValue.parse($0) })
-      == nil
+    let document = response["json"] ?? content.string.flatMap { try? JSONValue.parse($0) }
+    guard !condition.readsMask(in: document ?? .null) else { return nil }
+    // A failed task has neither saved its file nor extracted its fields, and its body may be truncated.
+    guard wasOK || task.isWrite && !task.parsesBody && task.args?["save"] == nil && document != nil else { return nil }
+    return condition.failure(of: document) == nil
   }
 
   private static func rejectedResponse(in result: JSONValue) -> JSONValue? {

@@ -55,10 +55,15 @@ struct RerunPlan {
     return Set(ledger.rows.lazy.map(\.request)).isDisjoint(with: input.rows.lazy.map(\.request))
   }
 
-  /// Whether the command only adds `--ignore-check` to a job with PUTs or DELETEs, which starting over would resend.
+  /// Whether the command only adds `--ignore-check` or changes `--ok-if` after failed PUTs or DELETEs, which starting
+  /// over would resend.
   static func onlyWaivesWrites(_ ledger: JobLedger, _ input: JobInput) -> Bool {
-    input.requests == ledger.record.requests && input.settings.ignoredChecks != ledger.record.settings.ignoredChecks
-      && input.rows.contains { !$0.isRead && !$0.waived.isEmpty } && ledger.rows.contains { $0.outcome != .ok }
+    guard input.requests == ledger.record.requests, ledger.rows.contains(where: { $0.outcome != .ok }) else {
+      return false
+    }
+    let (new, old) = (input.settings, ledger.record.settings)
+    return new.condition != old.condition && input.hasConditions && input.hasWrites
+      || new.ignoredChecks != old.ignoredChecks && input.rows.contains { !$0.isRead && !$0.waived.isEmpty }
   }
 
   init(_ ledger: JobLedger, _ input: JobInput, _ findings: Findings, now: Timestamp) throws(Refusal) {

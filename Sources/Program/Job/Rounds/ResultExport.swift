@@ -33,7 +33,9 @@ struct ResultExport {
       }
       result = Self.renumbered(result, index)
       if row.flags[.staleEcho], !row.flags[.added] { result = Self.echoing(try task(at: index), in: result) }
-      if row.outcome != .unknown { result = Reassessment.applied(to: result, isOK: row.outcome == .ok) }
+      if row.outcome != .unknown {
+        result = Reassessment.applied(to: result, isOK: row.outcome == .ok, wants: row.fetched)
+      }
       if row.outcome == .ok {
         result = Waiver.applied(to: result)
       } else if let failure = Waiver.failure(in: result) {

@@ -93,6 +93,12 @@ struct JobMessages: Sendable {
         + "kept the earlier result; to send such a row again, use --id-column NAME --resend @FILE"
       warnings.append(("respelled_row", text))
     }
+    if summary.unassessed > 0 {
+      let text =
+        "the new --ok-if cannot be applied to the stored results of \(rows(summary.unassessed)), which keep their "
+        + "status; check them at the server before any --resend"
+      warnings.append(("ok_if_not_applied", text))
+    }
     return warnings
   }
 
@@ -101,6 +107,9 @@ struct JobMessages: Sendable {
     if !summary.changedSettings.isEmpty {
       notes.append(
         "changed: \(summary.changedSettings.joined(separator: ", ")); that applies only to what is still to run")
+    }
+    if summary.reassessed > 0 {
+      notes.append("--ok-if differs, which changes the status of \(rows(summary.reassessed))")
     }
     if summary.waived > 0 {
       notes.append(
