@@ -236,6 +236,22 @@ struct ClientFramingTests {
     }
   }
 
+  @Test("libcurl does not end an upload as a success", arguments: Engines.allCases.filter { $0 != .both })
+  func unfinishedUpload(engines: Engines) async throws {
+    try await withClient(engines) { loop, client in
+      // A long body that is dropped ends the transfer at the response's head.
+      let server = try EarlyServer(loop)
+      server.response = "HTTP/1.1 202 Accepted\r\nContent-Length: 1000000\r\n\r\n"
+      defer { server.close() }
+      let upload = HTTPUpload(byteCount: 100)
+      upload.write([1])
+      var request = HTTPClientRequest(server.url, method: "POST", body: .upload(upload))
+      (request.bodyUse, request.requiresWholeBody) = (.dropped, true)
+      let error = try await failure(of: request, on: client)
+      #expect(error.message.contains("whole request body") && !error.surelyNoEffect, "\(error)")
+    }
+  }
+
   @Test("paused, an answer whose server has gone away is still read to its end", arguments: Engines.allCases)
   func pausedPastTheEnd(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
@@ -290,6 +306,7 @@ struct ClientFramingTests {
 /// Answers as soon as a request's first bytes are there, reads no more, and closes.
 private final class EarlyServer: TCPConnectionDelegate, @unchecked Sendable {
   // Guarded by: the loop's thread.
+  var response = "HTTP/1.1 413 No\r\nConnection: close\r\nContent-Length: 8\r\n\r\ntoo much"
   private var listener: TCPListener!
   private var connections: [TCPConnection] = []
 
@@ -305,7 +322,7 @@ private final class EarlyServer: TCPConnectionDelegate, @unchecked Sendable {
   var connectionCount: Int { connections.count }
 
   func connection(_ connection: TCPConnection, received bytes: Span<UInt8>) {
-    connection.write(Array("HTTP/1.1 413 No\r\nConnection: close\r\nContent-Length: 8\r\n\r\ntoo much".utf8))
+    connection.write(Array(response.utf8))
     connection.closeAfterFlush()
   }
 

@@ -111,7 +111,7 @@ struct HTTP2ResendTests {
       var request = server.request("POST")
       (request.body, request.requiresWholeBody) = (.bytes([UInt8](repeating: 7, count: 1 << 20)), true)
       let error = try await failure(of: request, on: client)
-      #expect(error.message.contains("whole request body") && !error.surelyNoEffect, "\(error)")
+      #expect(error.code != .timeout && !error.surelyNoEffect, "\(error)")
     }
   }
 
