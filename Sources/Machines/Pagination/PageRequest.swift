@@ -5,7 +5,7 @@ package struct PageRequest: Equatable, Sendable {
   package let contentType: String
   /// The URL has another origin than the first page, so the request must not carry credentials.
   package var isForeign = false
-  /// Of a first page: it may be authenticated by its headers or its client certificate.
+  /// Whether the first page's request may be authenticated, by its headers or its client certificate.
   package var hasCredentials = false
 
   package init(url: String, body: [UInt8] = [], contentType: String? = nil) {

@@ -4,7 +4,7 @@ import JSON
 package struct CurlFiles {
   /// Those that tasks upload.
   package private(set) var paths: [OptionText] = []
-  /// Those of `paths` that are the same body, or the same text or JSON part, for every row.
+  /// The paths of files that every row sends as its body, or as a text or JSON part.
   package private(set) var constantBodies: [String] = []
   /// Reads a file whose content becomes part of the template.
   let contents: (String) throws(CurlError) -> [UInt8]

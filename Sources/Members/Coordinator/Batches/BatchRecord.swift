@@ -38,7 +38,7 @@ final class BatchRecord {
   private(set) var figures = BatchFigures()
   /// Nil of a batch that had ended under a coordinator that did not keep them, until its results are read.
   var errors: ErrorGroups? = ErrorGroups()
-  /// Of all encoded results, including those of earlier coordinators.
+  /// The warning counts of all encoded results, including results that earlier coordinators wrote.
   private(set) var warnings = WarningCounts()
   /// What happened to it that may explain a curve.
   var marks = Marks()
