@@ -2,6 +2,7 @@
 
 import json
 import re
+import tempfile
 
 from . import curve, workshop
 from .api import wrk
@@ -28,12 +29,14 @@ class Clients:
 
     def ignareo_instructions(self):
         """What a request takes of our program, as callgrind counts: by two runs, so that its start does not matter."""
-        command = ["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null", "--log-fd=1"]
-        command += [workshop.product("Benchmark"), "hosts", str(self.connections)]
         counts = []
-        for requests in (FEW, MANY):
-            text, _ = workshop.output(command, workshop.CLIENT_CORE, self.environment, text=f"{self.url}\n" * requests)
-            counts.append(int(re.search(r"Collected : (\d+)", text).group(1)))
+        with tempfile.TemporaryDirectory() as directory:
+            command = [*workshop.counted(workshop.product("Benchmark"), directory), "hosts", str(self.connections)]
+            command.insert(1, "--log-fd=1")
+            for requests in (FEW, MANY):
+                urls = f"{self.url}\n" * requests
+                text, _ = workshop.output(command, workshop.CLIENT_CORE, self.environment, text=urls)
+                counts.append(int(re.search(r"Collected : (\d+)", text).group(1)))
         return (counts[1] - counts[0]) / (MANY - FEW)
 
     def go(self):

@@ -113,13 +113,17 @@ def listed_pages(directory: Path) -> Pages:
     return pages
 
 
-def saved_pages(directory: Path) -> Pages:
-    return {f"/{path.relative_to(directory)}": "" for path in directory.rglob("*.html")}
+def fetched_pages(directory: Path) -> Pages:
+    with (directory / "pages.csv").open(newline="") as file:
+        paths = [urlsplit(row["URL"]).path for row in csv.DictReader(file) if row["Status"] == "200"]
+    return {path: "" for path in paths if path.endswith(".html")}
 
 
 def site(nginx: Sites, contest: Contest) -> list[Figure]:
     url, crawls = nginx.url("/index.html"), Crawls()
-    wget2 = crawls.contender(["wget2", "-q", "-r", "-l", "0", "--no-host-directories", url], saved_pages)
+    # Like Ignareo, it saves no page, and writes one table.
+    command = ["wget2", "-q", "-r", "-l", "0", "--delete-after", "--stats-site=csv:pages.csv", url]
+    wget2 = crawls.contender(command, fetched_pages)
     contenders = {
         "ignareo": (None, crawls.contender(ours(url), listed_pages)),
         "wget2": (workshop.needs((workshop.program("wget2"), "wget2 from Debian")), wget2),

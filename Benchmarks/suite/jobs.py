@@ -3,7 +3,7 @@
 JOBS=one,urls,images,large,rerun,quota,at in the environment chooses some of them:
 
 one     one URL
-urls    10,000 small URLs, beside `curl --parallel`
+urls    30,000 small URLs, beside `curl --parallel`
 images  5,000 files of 50 KB, beside aria2c
 large   one file of 3 GB: the peak of resident memory
 rerun   a million rows, and then with ten more and `--only-new`
@@ -83,7 +83,7 @@ def one(nginx: Files, contest: Contest) -> list[Figure]:
 
 
 def urls(nginx: Files, contest: Contest) -> list[Figure]:
-    listed = [nginx.url(f"/small/{n}") for n in range(10_000)]
+    listed = [nginx.url(f"/small/{n}") for n in range(30_000)]
     files = {"urls.txt": "\n".join(listed), "curl.txt": "".join(f"url={url}\noutput=/dev/null\n" for url in listed)}
     curl = peer(files, "curl", "-s", "--parallel", "-K", "curl.txt", "-w", "%{url},%{http_code},%{size_download}\n")
     contest.run(workshop.available({"ignareo": (None, ours(files, "urls.txt")), "curl": curl}))
