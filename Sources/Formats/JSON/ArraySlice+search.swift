@@ -1,6 +1,10 @@
 import JSONScan
 
 extension ArraySlice<UInt8> {
+  /// A part by its offsets from `startIndex`, as they are in `span`.
+  @inlinable @inline(__always)
+  subscript(offsets range: Range<Int>) -> Self { self[startIndex &+ range.lowerBound..<startIndex &+ range.upperBound] }
+
   /// The index at which `needle`, which is not empty, first occurs. Far faster than `firstRange(of:)`.
   package func firstMatch(of needle: [UInt8]) -> Int? {
     guard count >= needle.count else { return nil }

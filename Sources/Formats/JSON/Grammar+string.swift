@@ -1,9 +1,16 @@
 extension Grammar {
   /// A string from its opening quote: escapes, surrogate pairs and UTF-8 checked.
+  @inline(__always)
   static func string(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> Int {
-    var place = start + 1
+    let stop = StringScan.plainRun(bytes, from: start &+ 1)
+    return stop < bytes.count && bytes[stop] == ASCII.quote ? stop &+ 1 : try restOfString(bytes, from: stop)
+  }
+
+  @inline(never)
+  private static func restOfString(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> Int {
+    var place = start
     while true {
-      place = plainRun(bytes, from: place)
+      place = StringScan.plainRun(bytes, from: place)
       guard place < bytes.count else { throw JSONError(.unexpectedEnd, at: place) }
       switch bytes[place] {
       case ASCII.quote: return place + 1
@@ -13,34 +20,6 @@ extension Grammar {
       }
       place = StringScan.validate(bytes, from: place)
     }
-  }
-
-  /// The place of the first byte that is a quote, a backslash, a control character or no ASCII; eight bytes at a time.
-  ///
-  /// - Parameter isChecked: the text is known to be UTF-8, so that what is no ASCII is passed over, too.
-  @inline(__always)
-  static func plainRun(_ bytes: Span<UInt8>, from start: Int, isChecked: Bool = false) -> Int {
-    let ones: UInt64 = 0x0101_0101_0101_0101
-    let highs: UInt64 = 0x8080_8080_8080_8080
-    var place = start
-    while place &+ 8 <= bytes.count {
-      let word = UInt64(littleEndian: bytes.bytes.unsafeLoadUnaligned(fromByteOffset: place, as: UInt64.self))
-      let quote = word ^ (ones &* UInt64(ASCII.quote))
-      let backslash = word ^ (ones &* UInt64(ASCII.backslash))
-      // In each term the lowest flagged byte is a true one; a borrow can only flag bytes above it.
-      let control = (word &- ones &* 0x20) & ~word
-      let special =
-        (control | ((quote &- ones) & ~quote) | ((backslash &- ones) & ~backslash)) & highs
-        | (isChecked ? 0 : word & highs)
-      if special != 0 { return place &+ special.trailingZeroBitCount / 8 }
-      place &+= 8
-    }
-    while place < bytes.count {
-      let byte = bytes[place]
-      if byte < 0x20 || byte >= 0x80 && !isChecked || byte == ASCII.quote || byte == ASCII.backslash { return place }
-      place &+= 1
-    }
-    return place
   }
 
   private static func escape(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> Int {

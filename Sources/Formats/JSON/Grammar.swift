@@ -13,10 +13,15 @@ enum Grammar {
   }
 
   /// `depth` is how many more arrays and objects may be opened.
+  @inline(__always)
   static func value(_ bytes: Span<UInt8>, from start: Int, depth: Int) throws(JSONError) -> Int {
     guard start < bytes.count else { throw JSONError(.unexpectedEnd, at: start) }
+    return try bytes[start] == ASCII.quote ? string(bytes, from: start) : nonString(bytes, from: start, depth: depth)
+  }
+
+  @inline(never)
+  private static func nonString(_ bytes: Span<UInt8>, from start: Int, depth: Int) throws(JSONError) -> Int {
     switch bytes[start] {
-    case ASCII.quote: return try string(bytes, from: start)
     case ASCII.openBrace: return try object(bytes, from: start, depth: depth)
     case ASCII.openBracket: return try array(bytes, from: start, depth: depth)
     case ASCII.minus, ASCII.zero...ASCII.nine: return try number(bytes, from: start)

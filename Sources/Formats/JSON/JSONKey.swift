@@ -6,18 +6,26 @@
 ///       default: break
 ///       }
 ///     }
-package struct JSONKey: Sendable {
+@usableFromInline package struct JSONKey: Sendable {
   /// The escapes still in it.
   package let raw: ArraySlice<UInt8>
-  package let hasEscape: Bool
+  /// The length in UTF-8, with escapes resolved. It rules out most names of a `switch` without a call.
+  @usableFromInline package let count: Int
 
-  init(raw: ArraySlice<UInt8>) {
+  @inline(__always)
+  init(raw: ArraySlice<UInt8>, hasEscape: Bool) {
+    count = hasEscape ? Self.unescaped(raw.span).count : raw.count
     self.raw = raw
-    hasEscape = raw.span.contains(ASCII.backslash)
   }
 
-  package var string: String {
-    hasEscape ? String(decoding: Self.unescaped(raw.span), as: UTF8.self) : String(decoding: raw, as: UTF8.self)
+  /// An escape is always longer than its character.
+  package var hasEscape: Bool { count != raw.count }
+
+  package var string: String { Self.string(raw.span, hasEscape: hasEscape) }
+
+  static func string(_ raw: Span<UInt8>, hasEscape: Bool) -> String {
+    if hasEscape { return String(decoding: unescaped(raw), as: UTF8.self) }
+    return raw.withUnsafeBufferPointer { String(decoding: $0, as: UTF8.self) }
   }
 
   /// For messages, where a name of megabytes would be one: its beginning.
@@ -30,34 +38,36 @@ package struct JSONKey: Sendable {
 
   private static let shownBytes = 200
 
+  @inlinable @inline(__always)
   package static func == (key: JSONKey, text: StaticString) -> Bool {
-    key.equals(UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
+    key.count == text.utf8CodeUnitCount && key.equals(text.bytes)
   }
 
+  @_disfavoredOverload
   package static func == (key: JSONKey, text: String) -> Bool {
+    guard key.count == text.utf8.count else { return false }
     var text = text
     return text.withUTF8 { key.equals($0) }
   }
 
+  @inlinable @inline(__always)
   package static func ~= (pattern: StaticString, key: JSONKey) -> Bool { key == pattern }
 
-  @inline(__always)
-  func equals(_ text: UnsafeBufferPointer<UInt8>) -> Bool {
-    if hasEscape { return Self.unescaped(raw.span).elementsEqual(text) }
-    return raw.count == text.count && Self.same(raw.span, text)
-  }
+  @usableFromInline
+  func equals(_ text: UnsafeBufferPointer<UInt8>) -> Bool { Self.names(raw.span, hasEscape: hasEscape, text) }
 
-  /// Does `raw`, which may hold escapes, mean `text`, which is UTF-8 and holds none?
+  /// Whether the contents of a JSON string mean `text`, which is UTF-8 without escapes.
   @inline(__always)
-  static func names(_ raw: Span<UInt8>, _ text: UnsafeBufferPointer<UInt8>) -> Bool {
-    // An escape is longer than what it stands for: of the same length, they mean the same only byte by byte.
-    if raw.count == text.count { return same(raw, text) && !raw.contains(ASCII.backslash) }
-    return raw.count > text.count && raw.contains(ASCII.backslash) && unescaped(raw).elementsEqual(text)
-  }
-
-  private static func same(_ raw: Span<UInt8>, _ text: UnsafeBufferPointer<UInt8>) -> Bool {
-    for place in 0..<text.count where raw[place] != text[place] { return false }
+  static func names(_ raw: Span<UInt8>, hasEscape: Bool, _ text: UnsafeBufferPointer<UInt8>) -> Bool {
+    if hasEscape { return escaped(raw, names: text) }
+    guard raw.count == text.count else { return false }
+    for offset in raw.indices where raw[offset] != text[offset] { return false }
     return true
+  }
+
+  @inline(never)
+  private static func escaped(_ raw: Span<UInt8>, names text: UnsafeBufferPointer<UInt8>) -> Bool {
+    raw.count > text.count && unescaped(raw).elementsEqual(text)
   }
 
   /// What a checked string means, in UTF-8.
@@ -98,6 +108,12 @@ package struct JSONKey: Sendable {
     case let other: return (UInt32(other), start + 2)
     }
   }
+}
+
+extension StaticString {
+  /// A literal's bytes live as long as the program.
+  @inlinable @inline(__always)
+  var bytes: UnsafeBufferPointer<UInt8> { UnsafeBufferPointer(start: utf8Start, count: utf8CodeUnitCount) }
 }
 
 extension Span<UInt8> {

@@ -1,6 +1,6 @@
 extension JSONValue: Equatable {
   /// Equality of meaning, in time linear in both texts. Of members with one name the last one counts.
-  package static func == (left: JSONValue, right: JSONValue) -> Bool {
+  @usableFromInline package static func == (left: JSONValue, right: JSONValue) -> Bool {
     if left.bytes.elementsEqual(right.bytes) { return true }
     let left = ComparedText(left.bytes)
     let right = ComparedText(right.bytes)

@@ -5,10 +5,12 @@ extension JSONValue {
     _ body: (JSONKey, JSONValue) throws(Failure) -> Void
   ) throws(Failure) {
     guard kind == .object else { return }
-    var place = Grammar.space(bytes.span, from: 1)
-    while bytes.span[place] != ASCII.closeBrace {
-      let member = Self.member(bytes.span, from: place)
-      try body(JSONKey(raw: slice(member.key)), JSONValue(trusted: slice(member.value)))
+    let span = bytes.span
+    var place = Grammar.space(span, from: 1)
+    while span[place] != ASCII.closeBrace {
+      let member = Self.member(span, from: place)
+      let key = JSONKey(raw: bytes[offsets: member.key], hasEscape: member.hasEscape)
+      try body(key, JSONValue(trusted: bytes[offsets: member.value]))
       place = member.next
     }
   }
@@ -19,7 +21,7 @@ extension JSONValue {
     var place = Grammar.space(bytes.span, from: 1)
     while bytes.span[place] != ASCII.closeBracket {
       let end = Skip.value(bytes.span, from: place)
-      try body(JSONValue(trusted: slice(place..<end)))
+      try body(JSONValue(trusted: bytes[offsets: place..<end]))
       place = Self.afterComma(bytes.span, from: end)
     }
   }
@@ -61,29 +63,28 @@ extension JSONValue {
     var place = Grammar.space(span, from: 1)
     while span[place] != ASCII.closeBrace {
       let member = Self.member(span, from: place)
-      if JSONKey.names(span.extracting(member.key), key) { found = member.value }
+      if JSONKey.names(span.extracting(member.key), hasEscape: member.hasEscape, key) { found = member.value }
       place = member.next
     }
-    return found.map { JSONValue(trusted: slice($0)) }
+    return found.map { JSONValue(trusted: bytes[offsets: $0]) }
   }
 
   /// The member whose name begins at `place`: its name between the quotes, its value, and where the next one begins.
+  @inline(__always)
   private static func member(
     _ span: Span<UInt8>, from place: Int
-  ) -> (key: Range<Int>, value: Range<Int>, next: Int) {
-    let keyEnd = Skip.string(span, from: place)
+  ) -> (key: Range<Int>, hasEscape: Bool, value: Range<Int>, next: Int) {
+    let stop = StringScan.plainRun(span, from: place &+ 1, isUTF8: true)
+    let keyEnd = Skip.restOfString(span, from: stop)
     let colon = Grammar.space(span, from: keyEnd)
-    let start = Grammar.space(span, from: colon + 1)
+    let start = Grammar.space(span, from: colon &+ 1)
     let end = Skip.value(span, from: start)
-    return (place + 1..<keyEnd - 1, start..<end, afterComma(span, from: end))
+    return (place &+ 1..<keyEnd &- 1, stop != keyEnd &- 1, start..<end, afterComma(span, from: end))
   }
 
+  @inline(__always)
   private static func afterComma(_ span: Span<UInt8>, from end: Int) -> Int {
     let place = Grammar.space(span, from: end)
     return span[place] == ASCII.comma ? Grammar.space(span, from: place + 1) : place
-  }
-
-  private func slice(_ range: Range<Int>) -> ArraySlice<UInt8> {
-    bytes[bytes.startIndex + range.lowerBound..<bytes.startIndex + range.upperBound]
   }
 }

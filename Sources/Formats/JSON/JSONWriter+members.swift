@@ -28,6 +28,12 @@ extension JSONWriter {
     self.value(value)
   }
 
+  /// Copies the name of a member that was read, with its escapes normalized.
+  package mutating func member(_ name: JSONKey, _ value: JSONValue) {
+    guard !name.hasEscape else { return member(name.string, value) }
+    name.raw.withUnsafeBufferPointer { self.value(value, named: $0) }
+  }
+
   package mutating func member(_ name: String, _ values: [String]) {
     key(name)
     array { for value in values { $0.string(value) } }
@@ -84,30 +90,11 @@ extension JSONWriter {
 
 /// Members with a literal's name and a value that is written often.
 extension JSONWriter {
-  package mutating func member(_ name: StaticString, _ value: String) {
-    key(name)
-    string(value)
-  }
-
-  package mutating func member(_ name: StaticString, _ value: Int) {
-    key(name)
-    int(value)
-  }
-
-  package mutating func member(_ name: StaticString, _ value: Double) {
-    key(name)
-    double(value)
-  }
-
-  package mutating func member(_ name: StaticString, _ value: JSONValue) {
-    key(name)
-    self.value(value)
-  }
-
-  package mutating func member(_ name: StaticString, raw value: ArraySlice<UInt8>) {
-    key(name)
-    raw(value)
-  }
+  package mutating func member(_ name: StaticString, _ value: String) { string(value, named: name.bytes) }
+  package mutating func member(_ name: StaticString, _ value: Int) { int(value, named: name.bytes) }
+  package mutating func member(_ name: StaticString, _ value: Double) { double(value, named: name.bytes) }
+  package mutating func member(_ name: StaticString, _ value: JSONValue) { self.value(value, named: name.bytes) }
+  package mutating func member(_ name: StaticString, raw value: ArraySlice<UInt8>) { raw(value, named: name.bytes) }
 }
 
 extension JSONValue {
@@ -122,10 +109,12 @@ extension JSONValue {
     return JSONValue(trusted: writer.bytes[...])
   }
 
+  /// - Parameter capacity: the expected size in bytes.
   package static func object<Failure: Error>(
-    _ body: (inout JSONWriter) throws(Failure) -> Void
+    capacity: Int = 56, _ body: (inout JSONWriter) throws(Failure) -> Void
   ) throws(Failure) -> JSONValue {
     var writer = JSONWriter()
+    writer.bytes.reserveCapacity(capacity)
     try writer.object(body)
     return JSONValue(trusted: writer.bytes[...])
   }

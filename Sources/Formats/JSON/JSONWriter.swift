@@ -8,6 +8,9 @@
 ///
 /// What it writes has no line break, so that a value is a line of NDJSON after `endLine()`.
 package struct JSONWriter: Sendable {
+  /// A member's name that needs no escapes.
+  typealias Name = UnsafeBufferPointer<UInt8>
+
   package var bytes: [UInt8] = []
   /// A value was written where the next one needs a comma.
   private var follows = false
@@ -45,32 +48,29 @@ package struct JSONWriter: Sendable {
   /// for a String.
   @_disfavoredOverload
   package mutating func key(_ name: String) {
-    begin()
-    quote(name)
+    string(name)
     bytes.append(ASCII.colon)
     follows = false
   }
 
   /// The same for a literal, which must hold nothing that is to be escaped.
   package mutating func key(_ name: StaticString) {
-    // The program's own constant: it lives as long as the program.
-    let utf8 = UnsafeBufferPointer(start: name.utf8Start, count: name.utf8CodeUnitCount)
-    let needsComma = follows
-    // At once, for each line has many of them.
-    bytes.append(addingCapacity: utf8.count + 4) { text in
-      if needsComma { text.append(ASCII.comma) }
-      text.append(ASCII.quote)
-      text.withUnsafeMutableBufferPointer { room, count in count = room[count...].initialize(fromContentsOf: utf8) }
-      text.append(ASCII.quote)
-      text.append(ASCII.colon)
-    }
+    write(named: name.bytes, capacity: 0) { _ in }
     follows = false
   }
 
-  package mutating func string(_ value: String) {
-    begin()
-    quote(value)
-    follows = true
+  package mutating func string(_ value: String) { string(value, named: nil) }
+
+  mutating func string(_ value: String, named name: Name?) {
+    var value = value
+    value.withUTF8 { utf8 in
+      if StringScan.plainRun(utf8.span, from: 0, isUTF8: true) == utf8.count {
+        return write(named: name, capacity: utf8.count + 2) { $0.append(quoted: utf8) }
+      }
+      write(named: name, capacity: 1) { $0.append(ASCII.quote) }
+      StringScan.escape(utf8, into: &bytes)
+      bytes.append(ASCII.quote)
+    }
   }
 
   /// Which characters a text uses.
@@ -99,17 +99,20 @@ package struct JSONWriter: Sendable {
     follows = true
   }
 
-  package mutating func int(_ value: Int) {
-    begin()
-    DecimalText.append(value, to: &bytes)
-    follows = true
+  package mutating func int(_ value: Int) { int(value, named: nil) }
+
+  mutating func int(_ value: Int, named name: Name?) {
+    write(named: name, capacity: TokenBuffer.numberBytes) { $0.append(integer: value) }
   }
 
   /// The shortest text that reads back as the same double; a whole one without `.0`. JSON has no word for infinity and
   /// not-a-number: they become `null`.
-  package mutating func double(_ value: Double) {
-    begin()
-    if DecimalText.append(value, to: &bytes) { follows = true } else { floating(value) }
+  package mutating func double(_ value: Double) { double(value, named: nil) }
+
+  mutating func double(_ value: Double, named name: Name?) {
+    let millionths = TokenBuffer.millionths(of: value)
+    write(named: name, capacity: TokenBuffer.numberBytes) { if let millionths { $0.append(millionths: millionths) } }
+    if millionths == nil { floating(value) }
   }
 
   /// As `double`, with the fewer digits that a Float needs.
@@ -123,14 +126,11 @@ package struct JSONWriter: Sendable {
   package mutating func null() { raw("null") }
 
   /// The value's own bytes, without their line breaks: a checked value holds those only where they mean nothing.
-  package mutating func value(_ value: JSONValue) {
-    begin()
-    if value.isOneLine {
-      bytes.append(contentsOf: value.bytes)
-    } else {
-      for byte in value.bytes where byte != 0x0a && byte != 0x0d { bytes.append(byte) }
-    }
-    follows = true
+  package mutating func value(_ value: JSONValue) { self.value(value, named: nil) }
+
+  mutating func value(_ value: JSONValue, named name: Name?) {
+    guard value.isOneLine else { return raw(value.bytes.filter { $0 != 0x0a && $0 != 0x0d }, named: name) }
+    raw(value.bytes, named: name)
   }
 
   /// Bytes that are one JSON value already, as they are.
@@ -140,16 +140,14 @@ package struct JSONWriter: Sendable {
     follows = true
   }
 
-  package mutating func raw(_ value: ArraySlice<UInt8>) {
-    begin()
-    bytes.append(contentsOf: value)
-    follows = true
+  package mutating func raw(_ value: ArraySlice<UInt8>) { raw(value, named: nil) }
+
+  mutating func raw(_ value: ArraySlice<UInt8>, named name: Name?) {
+    value.withUnsafeBufferPointer { text in write(named: name, capacity: text.count) { $0.append(text) } }
   }
 
   /// Text that is one JSON value already, as it is.
-  package mutating func raw(_ value: StaticString) {
-    raw(UnsafeBufferPointer(start: value.utf8Start, count: value.utf8CodeUnitCount))
-  }
+  package mutating func raw(_ value: StaticString) { raw(value.bytes) }
 
   /// Ends a line of NDJSON; the next value stands by itself.
   package mutating func endLine() {
@@ -167,14 +165,21 @@ package struct JSONWriter: Sendable {
     follows = true
   }
 
-  private mutating func quote(_ text: String) {
-    var text = text
-    bytes.append(ASCII.quote)
-    text.withUTF8 { utf8 in
-      let plain = Grammar.plainRun(utf8.span, from: 0, isChecked: true)
-      bytes.append(contentsOf: utf8[..<plain])
-      if plain < utf8.count { StringScan.escape(UnsafeBufferPointer(rebasing: utf8[plain...]), into: &bytes) }
+  /// Appends a comma if one is due, the name, and a value of at most `capacity` bytes.
+  @inline(__always)
+  private mutating func write(named name: Name?, capacity: Int, _ value: (inout TokenBuffer) -> Void) {
+    let needsComma = exchange(&follows, with: true)
+    bytes.append(addingCapacity: (name.map { $0.count + 3 } ?? 0) + capacity + 1) { output in
+      output.withUnsafeMutableBufferPointer { space, count in
+        var buffer = TokenBuffer(UnsafeMutableBufferPointer(rebasing: space[count...]))
+        if needsComma { buffer.append(ASCII.comma) }
+        if let name {
+          buffer.append(quoted: name)
+          buffer.append(ASCII.colon)
+        }
+        value(&buffer)
+        count += buffer.count
+      }
     }
-    bytes.append(ASCII.quote)
   }
 }

@@ -1,5 +1,6 @@
 /// Steps over values that `Grammar` has checked already; on anything else it may trap, never read out of bounds.
 enum Skip {
+  @inline(__always)
   static func value(_ bytes: Span<UInt8>, from start: Int) -> Int {
     switch bytes[start] {
     case ASCII.quote: string(bytes, from: start)
@@ -8,30 +9,37 @@ enum Skip {
     }
   }
 
+  @inline(__always)
   static func string(_ bytes: Span<UInt8>, from start: Int) -> Int {
-    var place = start + 1
-    while true {
-      place = Grammar.plainRun(bytes, from: place, isChecked: true)
-      if bytes[place] == ASCII.quote { return place + 1 }
-      place = StringScan.skip(bytes, from: place + 2)
+    restOfString(bytes, from: StringScan.plainRun(bytes, from: start &+ 1, isUTF8: true))
+  }
+
+  /// - Parameter stop: the offset of an escape or of the closing quote.
+  @inline(__always)
+  static func restOfString(_ bytes: Span<UInt8>, from stop: Int) -> Int {
+    bytes[stop] == ASCII.quote ? stop &+ 1 : escapes(bytes, from: stop)
+  }
+
+  @inline(never)
+  private static func escapes(_ bytes: Span<UInt8>, from start: Int) -> Int {
+    var place = start
+    while bytes[place] != ASCII.quote {
+      place = StringScan.plainRun(bytes, from: StringScan.skip(bytes, from: place + 2), isUTF8: true)
     }
+    return place + 1
   }
 
   private static func container(_ bytes: Span<UInt8>, from start: Int) -> Int {
     var place = start
     var open = 0
     while true {
-      switch bytes[place] {
-      case ASCII.quote:
-        place = string(bytes, from: place)
-        continue
-      case ASCII.openBrace, ASCII.openBracket: open += 1
-      case ASCII.closeBrace, ASCII.closeBracket:
-        open -= 1
-        if open == 0 { return place + 1 }
-      default: break
-      }
-      place += 1
+      let byte = bytes[place]
+      place = byte == ASCII.quote ? string(bytes, from: place) : place &+ 1
+      // A bracket differs from its brace only in this bit.
+      if byte | 0x20 == ASCII.openBrace { open &+= 1 }
+      guard byte | 0x20 == ASCII.closeBrace else { continue }
+      open &-= 1
+      if open == 0 { return place }
     }
   }
 

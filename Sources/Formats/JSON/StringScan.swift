@@ -1,10 +1,22 @@
 import JSONScan
 
-/// Vectorized scans of long strings. `JSONScan.h` has their contracts.
+/// Vectorized scans of strings. `JSONScan.h` has their contracts.
 enum StringScan {
   /// Fewer bytes are left to scalar code.
   private static let block = 64
   private static let stackBytes = 1_024
+
+  /// The offset of the first quote, backslash, control character or non-ASCII byte.
+  ///
+  /// - Parameter isUTF8: the text is known to be valid, so non-ASCII bytes are skipped.
+  @inline(__always)
+  static func plainRun(_ bytes: Span<UInt8>, from start: Int, isUTF8: Bool = false) -> Int {
+    bytes.withUnsafeBufferPointer { jsonscan_plain_run($0.baseAddress, $0.count, start, !isUTF8) }
+  }
+
+  static func hasLineBreak(_ bytes: Span<UInt8>) -> Bool {
+    bytes.withUnsafeBufferPointer { jsonscan_has_line_break($0.baseAddress, $0.count) }
+  }
 
   @inline(__always)
   static func validate(_ bytes: Span<UInt8>, from start: Int) -> Int {

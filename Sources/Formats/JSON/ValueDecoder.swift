@@ -11,7 +11,7 @@ extension JSONValue {
 
 extension JSONValue: Decodable {
   /// A member declared as JSONValue takes whatever stands there. Only JSON's own decoder knows the bytes.
-  package init(from decoder: any Decoder) throws {
+  @usableFromInline package init(from decoder: any Decoder) throws {
     guard let decoder = decoder as? ValueDecoder else {
       throw DecodingError.dataCorrupted(
         .init(codingPath: decoder.codingPath, debugDescription: "a JSONValue can be decoded only by JSONValue.decode"))

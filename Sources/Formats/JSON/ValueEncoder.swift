@@ -17,7 +17,7 @@ extension JSONValue {
 
 extension JSONValue: Encodable {
   /// Only JSON's own encoder takes the bytes as they are.
-  package func encode(to encoder: any Encoder) throws {
+  @usableFromInline package func encode(to encoder: any Encoder) throws {
     guard let encoder = encoder as? ValueEncoder else {
       throw EncodingError.invalidValue(
         self,

@@ -4,6 +4,38 @@
 #include <stddef.h>
 #include <stdint.h>
 
+/// The offset of the first quote, backslash or control character from `offset`, or `count` if there is none.
+///
+/// Inline, because most strings end within one or two vectors.
+static inline __attribute__((always_inline)) size_t jsonscan_plain_run(const uint8_t *bytes, size_t count,
+                                                                       size_t offset, bool stops_at_non_ascii) {
+  typedef int8_t vector __attribute__((ext_vector_type(16)));
+  typedef bool bits __attribute__((ext_vector_type(16)));
+#define STOPS(c) (((c) == '"') | ((c) == '\\') | (stops_at_non_ascii ? (c) < 0x20 : ((c) & ~0x1f) == 0))
+#define STOPS_AT(start)                                                    \
+  ({                                                                       \
+    vector c;                                                              \
+    __builtin_memcpy(&c, bytes + (start), sizeof c);                       \
+    __builtin_bit_cast(uint16_t, __builtin_convertvector(STOPS(c), bits)); \
+  })
+  for (; offset + sizeof(vector) <= count; offset += sizeof(vector)) {
+    unsigned stops = STOPS_AT(offset);
+    if (stops) return offset + (size_t)__builtin_ctz(stops);
+  }
+  if (count >= sizeof(vector) && offset < count) {
+    // The last vector overlaps bytes that were already scanned.
+    size_t last = count - sizeof(vector);
+    return offset + (size_t)__builtin_ctz((STOPS_AT(last) | 1u << sizeof(vector)) >> (offset - last));
+  }
+  while (offset < count && !STOPS((int8_t)bytes[offset])) offset++;
+  return offset;
+#undef STOPS_AT
+#undef STOPS
+}
+
+/// Whether the bytes contain a line feed or a carriage return.
+bool jsonscan_has_line_break(const uint8_t *bytes, size_t count);
+
 /// Validates the contents of a JSON string from `start`, which must be a boundary between characters or escapes.
 ///
 /// Returns a later boundary up to which all is valid. It stops no later than at the closing quote, a surrogate escape
