@@ -8,6 +8,13 @@ struct LinkCollector {
     PageLinks(base: base, links: isPageNofollow ? links.map { .init(href: $0.href, isNofollow: true) } : links)
   }
 
+  /// Whether `startTag` has a use for the tag.
+  @inline(__always)
+  static func reads(_ name: Bytes) -> Bool {
+    name.equals("a") || name.equals("area") || name.equals("link") || name.equals("base") || name.equals("meta")
+      || name.equals("frame") || name.equals("iframe")
+  }
+
   /// - Parameter tokenizer: has the tag's attributes.
   mutating func startTag(_ name: Bytes, _ tokenizer: Tokenizer) {
     if name.equals("a") || name.equals("area") {

@@ -39,9 +39,10 @@ private struct LinkScanner {
 
   mutating func scan() -> PageLinks {
     while true {
+      if foreignDepth == 0 { tokenizer.skipTags(unless: Self.isRelevant) }
       switch tokenizer.next() {
       case .startTag(let name, let isSelfClosing): startTag(tokenizer.source.part(name), isSelfClosing: isSelfClosing)
-      case .endTag(let name) where foreignDepth > 0 && isForeignRoot(tokenizer.source.part(name)):
+      case .endTag(let name) where foreignDepth > 0 && Self.isForeignRoot(tokenizer.source.part(name)):
         foreignDepth -= 1
         tokenizer.allowsCDATA = foreignDepth > 0
       case .end: return collector.result
@@ -52,16 +53,23 @@ private struct LinkScanner {
 
   private mutating func startTag(_ name: Bytes, isSelfClosing: Bool) {
     collector.startTag(name, tokenizer)
-    if isForeignRoot(name), !isSelfClosing {
+    if Self.isForeignRoot(name), !isSelfClosing {
       foreignDepth += 1
       tokenizer.allowsCDATA = true
     }
-    if foreignDepth == 0 && !isXML || !isSelfClosing { tokenizer.state = contentState(of: name) }
+    if foreignDepth == 0 && !isXML || !isSelfClosing { tokenizer.state = Self.contentState(of: name) }
   }
 
-  private func isForeignRoot(_ name: Bytes) -> Bool { name.equals("svg") || name.equals("math") }
+  @inline(__always)
+  private static func isRelevant(_ name: Bytes) -> Bool {
+    LinkCollector.reads(name) || isForeignRoot(name) || contentState(of: name) != .data
+  }
 
-  private func contentState(of name: Bytes) -> Tokenizer.State {
+  @inline(__always)
+  private static func isForeignRoot(_ name: Bytes) -> Bool { name.equals("svg") || name.equals("math") }
+
+  @inline(__always)
+  private static func contentState(of name: Bytes) -> Tokenizer.State {
     guard name.count >= 3 else { return .data }
     if name.equals("script") { return .script }
     if name.equals("title") || name.equals("textarea") { return .rcdata }

@@ -61,7 +61,7 @@ package struct CrawlChildren: Sendable {
   }
 
   static func meta(depth: Int, referrer: CrawlURL?) -> JSONValue {
-    .object {
+    .object(capacity: 32 + (referrer?.bytes.count ?? 0)) {
       $0.member("depth", depth)
       $0.member("referrer", referrer.map { JSONValue.string($0.text) } ?? .null)
     }

@@ -1,4 +1,5 @@
 package import JSON
+package import Messages
 
 /// The `crawl` argument of a task that a crawl has added. Every such task carries one, so it is a short list:
 /// `["page",CRAWL,DEPTH,REDIRECTS,RUN,DIGEST,FIRST_KEY,FIRST_URL]`, where those after the depth may be missing.
@@ -37,6 +38,9 @@ package struct CrawlStep: Equatable, Sendable {
     (redirects, run, digest) = (number(2), number(3), number(4))
     (firstKey, firstURL) = (number(5), number(6))
   }
+
+  /// The `once` key of the task, if links have the same. Sitemaps and some redirects have keys of their own.
+  package func onceKey(at url: CrawlURL) -> OnceKey? { kind == .sitemap || redirects > 0 ? nil : url.key }
 
   func write(into writer: inout JSONWriter) {
     writer.array { list in

@@ -47,16 +47,17 @@ package struct LinkFilter: Sendable {
 
   // MARK: Responses
 
-  package mutating func follow(_ page: PageLinks, isNofollow: Bool) {
+  /// - Parameter isTaken: true only if the batch certainly has a task with that key. Such a link is left out.
+  package mutating func follow(_ page: PageLinks, isNofollow: Bool, isTaken: (OnceKey) -> Bool) {
     let own = ParsedURL(url.bytes)
     let base = page.base.flatMap { ParsedURL($0, base: own) } ?? own
     let links = resolve(page.links.map { ($0.href, $0.isNofollow) }, against: base, except: url.key)
-    let meta = CrawlChildren.meta(depth: step.depth + 1, referrer: url)
+    var meta: JSONValue?
     // An explicit depth ends every chain, and so lets the user through what only looks like a trap.
     let (shape, year) = plan.options.depth == nil ? (url.shape, url.year) : (nil, nil)
     let isSimilar = links.map { shape != nil && $0.url.shape == shape }
     let digest = isSimilar.contains(true) ? digest(of: zip(links, isSimilar).filter { !$1 }.map(\.0)) : 0
-    for (link, isSimilar) in zip(links, isSimilar) {
+    for (link, isSimilar) in zip(links, isSimilar) where !isTaken(link.key) {
       var next = CrawlStep(.page, crawl: plan.id, depth: step.depth + 1)
       if isSimilar { (next.run, next.digest) = (digest == step.digest ? step.run + 1 : 1, digest) }
       let objection: SkipReason? =
@@ -71,6 +72,7 @@ package struct LinkFilter: Sendable {
         } else {
           nil
         }
+      meta = meta ?? CrawlChildren.meta(depth: next.depth, referrer: url)
       add(page: link.url, next, once: link.key, meta: meta, objection: objection)
     }
   }
@@ -179,11 +181,12 @@ package struct LinkFilter: Sendable {
     -> [Link]
   {
     var resolved: [Link] = []
-    var indexes = [OnceKey: Int](minimumCapacity: min(links.count, 1_024))
+    resolved.reserveCapacity(min(links.count, 1_024))
+    var indexes = [UInt64: Int](minimumCapacity: min(links.count, 1_024))
     // Every link is at least as long as its base, so a long one would multiply the page's size.
     var bytesLeft = 2 * CrawlLimits.childBytes
     // Navigation bars and tables of contents repeat their links, and parsing is most of a link's cost.
-    var spellings = [OnceKey: Int?](minimumCapacity: min(links.count, 1_024))
+    var spellings = [UInt64: Int?](minimumCapacity: min(links.count, 1_024))
     for link in links where resolved.count < TaskAdditions.countLimit && bytesLeft > 0 {
       let spelling = Self.spelling(of: link.href)
       if let known = spellings[spelling] {
@@ -199,11 +202,11 @@ package struct LinkFilter: Sendable {
       bytesLeft -= parsed.bytes.count
       guard let url = CrawlURL(parsed), case let key = url.key, key != own else { continue }
       // Of two spellings of one page, robots.txt or a pattern may forbid only the first.
-      if let index = indexes[key], resolved[index].url == url {
+      if let index = indexes[key.hash], resolved[index].url == url {
         if !link.isNofollow { resolved[index].isNofollow = false }
         position = index
       } else {
-        (indexes[key], position) = (resolved.count, resolved.count)
+        (indexes[key.hash], position) = (resolved.count, resolved.count)
         resolved.append(Link(url: url, key: key, isNofollow: link.isNofollow))
       }
     }
@@ -211,9 +214,10 @@ package struct LinkFilter: Sendable {
   }
 
   /// The same for links that differ only in their fragments.
-  private static func spelling(of href: String) -> OnceKey {
-    var bytes = Array(href.utf8)
-    if let mark = bytes.firstIndex(of: UInt8(ascii: "#")) { bytes.removeSubrange((mark + 1)...) }
-    return OnceKey(bytes)
+  private static func spelling(of href: String) -> UInt64 {
+    var href = href
+    return href.withUTF8 { bytes in
+      TaskKey(bytes[..<(bytes.firstIndex(of: UInt8(ascii: "#")).map { $0 + 1 } ?? bytes.count)]).hash
+    }
   }
 }

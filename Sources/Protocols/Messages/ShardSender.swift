@@ -1,7 +1,7 @@
 package import HTTP
 
 /// Which process of which coordinator asks: a node refuses those of an older epoch of the same name.
-package struct ShardSender: Sendable, Equatable {
+package struct ShardSender: Sendable, Hashable {
   package let name: String
   package let epoch: Int
   /// Tells two processes with the same epoch apart. Released coordinators have none.

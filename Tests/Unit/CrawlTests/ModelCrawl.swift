@@ -31,6 +31,18 @@ struct ModelCrawl {
     let plan = try #require(CrawlPlan(json: original.json))
     var (taken, reasons) = (Set<OnceKey>(), [OnceKey: SkipReason]())
     var added: [JSONValue] = []
+    // The keys of the tasks that a node has received.
+    var received = Set<OnceKey>()
+    /// Every modelled crawl also checks that leaving out received links changes nothing that the batch takes or counts.
+    func follow(_ html: String, _ filter: inout LinkFilter) {
+      var complete = filter
+      complete.follow(PageLinks(Array(html.utf8)), isNofollow: false) { _ in false }
+      filter.follow(PageLinks(Array(html.utf8)), isNofollow: false, isTaken: received.contains)
+      let expected = complete.children.tasks.filter { $0.once.map(received.contains) == false }
+      #expect(filter.children.tasks.map(\.json) == expected.map(\.json))
+      #expect(
+        filter.children.skipped.map(\.key) == complete.children.skipped.map(\.key).filter { !received.contains($0) })
+    }
     func commit(_ filter: LinkFilter) {
       for task in filter.children.tasks where task.once.map({ taken.insert($0).inserted }) == true {
         added.append(task.json)
@@ -47,12 +59,15 @@ struct ModelCrawl {
       try #require(index < 5_000, "the crawl does not end")
       let url = try #require(added[index]["args"]?["url"]?.string.flatMap { CrawlURL($0) })
       let step = try #require(added[index]["args"]?["crawl"].flatMap(CrawlStep.init))
+      if let key = step.onceKey(at: url) {
+        #expect(taken.contains(key))
+        received.insert(key)
+      }
       guard step.kind != .external else { continue }
       var filter = LinkFilter(plan, at: url, step: step, masks: masks, steps: .max)
       switch site(String(url.text.trimmingPrefix(Self.origin))) {
-      case .html(let text): filter.follow(PageLinks(Array(text.utf8)), isNofollow: false)
-      case .links(let links):
-        filter.follow(PageLinks(Array(links.map { "<a href='\($0)'>" }.joined().utf8)), isNofollow: false)
+      case .html(let text): follow(text, &filter)
+      case .links(let links): follow(links.map { "<a href='\($0)'>" }.joined(), &filter)
       case .redirect(let path): filter.redirect(to: try #require(CrawlURL(Self.origin + path)))
       }
       commit(filter)

@@ -48,6 +48,30 @@ struct Tokenizer {
     return .end
   }
 
+  /// Skips text and the tags that a caller has no use for, without making tokens or attributes of them.
+  ///
+  /// - Parameter isWanted: gets the name of each start tag.
+  @inline(__always)
+  mutating func skipTags(unless isWanted: (Bytes) -> Bool) {
+    guard state == .data else { return }
+    let source = source
+    var open = position
+    defer { position = min(open, source.count) }
+    while true {
+      if !source.has("<", at: open) { open = source.find("<", from: open) }
+      guard open &+ 2 < source.count else { return }
+      let isEndTag = "/" ~= source[open &+ 1]
+      let start = open &+ (isEndTag ? 2 : 1)
+      guard source[start].isLetter else { return }
+      var index = Self.endOfName(from: start, in: source)
+      if !isEndTag, isWanted(source.part(start..<index)) { return }
+      while index < source.count, !(">" ~= source[index]) {
+        index = source[index].endsTagName ? index &+ 1 : Self.attribute(from: index, in: source).end
+      }
+      open = index &+ 1
+    }
+  }
+
   /// The raw value of the last start tag's first attribute of this name.
   @inline(__always)
   func attribute(_ name: StaticString) -> Bytes? {
@@ -95,8 +119,7 @@ struct Tokenizer {
   /// Nil if the input ends inside the tag.
   private mutating func tag(from start: Int) -> (name: Range<Int>, isSelfClosing: Bool)? {
     let source = source
-    var index = start + 1
-    while index < source.count, !source[index].endsTagName { index &+= 1 }
+    var index = Self.endOfName(from: start, in: source)
     let name = start..<index
     if !attributes.isEmpty { attributes.removeAll(keepingCapacity: true) }
     var isSelfClosing = false
@@ -113,10 +136,23 @@ struct Tokenizer {
     return nil
   }
 
+  @inline(__always)
+  private static func endOfName(from start: Int, in source: Bytes) -> Int {
+    var index = start &+ 1
+    while index < source.count, !source[index].endsTagName { index &+= 1 }
+    return index
+  }
+
   /// Returns the index after the attribute.
   @inline(__always)
   private mutating func readAttribute(from start: Int) -> Int {
-    let source = source
+    let (attribute, end) = Self.attribute(from: start, in: source)
+    attributes.append(attribute)
+    return end
+  }
+
+  @inline(__always)
+  private static func attribute(from start: Int, in source: Bytes) -> (attribute: Attribute, end: Int) {
     var index = start + 1
     while index < source.count, !source[index].endsTagName, !("=" ~= source[index]) { index &+= 1 }
     let name = start..<index
@@ -133,8 +169,7 @@ struct Tokenizer {
         value = first..<index
       }
     }
-    attributes.append(Attribute(name: name, value: value))
-    return index
+    return (Attribute(name: name, value: value), index)
   }
 
   private mutating func comment(from start: Int) -> Token {

@@ -13,6 +13,7 @@ final class ShardEndpoints {
   private let load: () -> NodeLoad
   private let shelf: ShardShelf
   private let contexts = ContextCache()
+  private let takenKeys = TakenKeys()
   private var compilers = BatchCompilers()
   let claims: CoordinatorClaims
   /// By coordinator: each one counts its own limits.
@@ -83,7 +84,8 @@ final class ShardEndpoints {
       return exchange.respond(error)
     }
     let compiler = compilers.compiler(for: heading.batch ?? "", at: pool.loop.now)
-    let reader = ShardReader(pool, contexts: contexts, compiler: compiler) { [self] reader, problem in
+    let keys = takenKeys.scope(batch: heading.batch, from: heading.sender)
+    let reader = ShardReader(pool, contexts: contexts, compiler: compiler, takenKeys: keys) { [self] reader, problem in
       if let problem { exchange.respond(problem) } else { start(heading, reader, exchange) }
     }
     reader.read(exchange)

@@ -20,15 +20,17 @@ final class ShardReader: LineTaker {
   private var context: SharedContext?
   private let contexts: ContextCache
   private let compiler: FetchCompiler
+  private let takenKeys: TakenKeys.Scope
 
-  var batch: ShardBatch { ShardBatch(secrets: secrets, context: context) }
+  var batch: ShardBatch { ShardBatch(secrets: secrets, context: context, takenKeys: takenKeys) }
 
   /// - Parameter done: called once, when all lines are read, or with why they are not. No room is kept any more then.
   init(
-    _ pool: TaskPool, contexts: ContextCache, compiler: FetchCompiler, done: @escaping (ShardReader, Problem?) -> Void
+    _ pool: TaskPool, contexts: ContextCache, compiler: FetchCompiler, takenKeys: TakenKeys.Scope,
+    done: @escaping (ShardReader, Problem?) -> Void
   ) {
     (self.pool, self.contexts, self.compiler, self.done) = (pool, contexts, compiler, done)
-    reservation = Reservation(pool)
+    (self.takenKeys, reservation) = (takenKeys, Reservation(pool))
   }
 
   /// Its sender may not rest: nobody else can have the room that is kept for him.
@@ -59,7 +61,12 @@ final class ShardReader: LineTaker {
       lines[lines.count - 1].handBack()
       return .next
     }
-    if case .success(let draft)? = lines.last?.draft { bytes += draft.bytes } else { bytes += line.count }
+    if case .success(let draft)? = lines.last?.draft {
+      bytes += draft.bytes
+      if let key = draft.prepared.onceKey { takenKeys.insert(key) }
+    } else {
+      bytes += line.count
+    }
     do throws(PoolRefusal) {
       try reservation.grow(tasks: lines.count, bytes: bytes)
       return .next

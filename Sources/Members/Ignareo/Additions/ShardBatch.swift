@@ -2,8 +2,9 @@
 final class ShardBatch: Sendable {
   let secrets: ShardSecrets?
   let context: SharedContext?
+  let takenKeys: TakenKeys.Scope
 
-  init(secrets: ShardSecrets? = nil, context: SharedContext? = nil) {
-    (self.secrets, self.context) = (secrets, context)
+  init(secrets: ShardSecrets?, context: SharedContext?, takenKeys: TakenKeys.Scope) {
+    (self.secrets, self.context, self.takenKeys) = (secrets, context, takenKeys)
   }
 }

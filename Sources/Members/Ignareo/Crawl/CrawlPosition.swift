@@ -9,6 +9,7 @@ struct CrawlPosition: Sendable {
   let step: CrawlStep
   let url: CrawlURL
   let crawl: CrawlPlan
+  let takenKeys: TakenKeys.Scope?
   private let hasCredentials: Bool
 
   /// Nil if the rules have changed since the task was added, and now forbid its URL.
@@ -26,6 +27,7 @@ struct CrawlPosition: Sendable {
     }
     var step = step
     step.kind = kind
+    takenKeys = context.run.shared.batch?.takenKeys
     (self.step, self.url, self.crawl, self.hasCredentials) = (step, url, crawl, hasCredentials)
   }
 

@@ -30,7 +30,7 @@ struct LinkStep: PageStep {
       RobotsTag.isNofollow($0, agents: page.request.robotsAgents)
     }
     var filter = position.filter(for: page, steps: page.budget(of: CrawlLimits.stepsPerPage))
-    filter.follow(try page.links(), isNofollow: isNofollow)
+    filter.follow(try page.links(), isNofollow: isNofollow) { position.takenKeys?.contains($0) == true }
     if filter.isOutOfSteps { try page.leaveLoop() }
     output.add(filter.children)
     output.isBreadthFirst = position.crawl.options.depth != nil

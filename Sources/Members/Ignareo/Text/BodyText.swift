@@ -58,6 +58,7 @@ enum BodyText {
     let (bytes, lastWord) = (body.span.bytes, body.count - 8)
     var (start, isASCII) = (0, true)
     while start < body.count {
+      while start + blockBytes <= body.count, isASCIIBlock(at: start, of: bytes) { start += blockBytes }
       while start <= lastWord, bytes.unsafeLoadUnaligned(fromByteOffset: start, as: UInt64.self) & highBits == 0 {
         start += 8
       }
@@ -72,7 +73,14 @@ enum BodyText {
     return (true, isASCII)
   }
 
+  private static let blockBytes = MemoryLayout<SIMD8<UInt64>>.size
   private static let highBits: UInt64 = 0x8080_8080_8080_8080
+
+  private static func isASCIIBlock(at start: Int, of bytes: RawSpan) -> Bool {
+    let words = bytes.unsafeLoadUnaligned(fromByteOffset: start, as: SIMD8<UInt64>.self)
+    let half = words.lowHalf | words.highHalf
+    return (half.x | half.y | half.z | half.w) & highBits == 0
+  }
 
   private static func hasEscape(_ body: [UInt8]) -> Bool {
     body.withUnsafeBytes { $0.baseAddress.map { start in memchr(start, 0x1b, body.count) != nil } ?? false }

@@ -16,6 +16,7 @@ enum HTTPTask {
       return try await run(plan, follower, context)
     }
     task.observesStartTime = true
+    if case .links(.step(let step, let url), _) = plan.follower { task.onceKey = step.onceKey(at: url) }
     // No total limit suits files of any size. The request's idle timeout ends a stalled transfer.
     if isDownload(plan) || plan.request.fileBody != nil { task.timeout = Limits.longestTimeout }
     return task
