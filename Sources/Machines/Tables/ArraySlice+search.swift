@@ -11,8 +11,10 @@ extension ArraySlice<UInt8> {
     return nil
   }
 
+  @inline(__always)
   func has(_ text: StaticString, at index: Int) -> Bool {
     // Guarded by: a literal lives as long as the program.
-    self[index...].starts(with: UnsafeBufferPointer(start: text.utf8Start, count: text.utf8CodeUnitCount))
+    let count = text.utf8CodeUnitCount
+    return count <= endIndex - index && (0..<count).allSatisfy { self[index + $0] == text.utf8Start[$0] }
   }
 }

@@ -48,6 +48,32 @@ struct ResultSummary {
     }
   }
 
+  /// The members of a result that a summary reads, found in one pass.
+  private struct Members {
+    private(set) var grouped: JSONValue?
+    private(set) var hasNode = false
+    private(set) var arrival: JSONValue?
+    private(set) var queued: JSONValue?
+    private(set) var late: JSONValue?
+    private(set) var warnings: JSONValue?
+    private(set) var error: JSONValue?
+
+    init(_ result: JSONValue, grouping name: String) {
+      result.forEachMember { key, value in
+        if key == name { grouped = value }
+        switch key {
+        case "node": hasNode = true
+        case "arrival_ms": arrival = value
+        case "queued_ms": queued = value
+        case "late_ms": late = value
+        case "warnings": warnings = value
+        case "error": error = value
+        default: break
+        }
+      }
+    }
+  }
+
   /// The field's path inside a result; empty counts by status.
   private let path: [String]
   private(set) var results = 0
@@ -94,18 +120,20 @@ struct ResultSummary {
 
   mutating func take(_ result: JSONValue) {
     results += 1
-    let text = (Self.field(path[...], of: result) ?? answered(result)).map(Self.text) ?? "(none)"
+    let members = Members(result, grouping: path[0])
+    let text =
+      (members.grouped.flatMap { Self.field(path.dropFirst(), of: $0) } ?? answered(result)).map(Self.text) ?? "(none)"
     if groups[text] != nil || groups.count < CoordinatorLimits.summaryGroups {
       groups[text, default: 0] += 1
     } else {
       others += 1
     }
-    if result["node"] != nil {
-      let start = TaskResult.startOffset(arrival: result["arrival_ms"], queued: result["queued_ms"])
-      record(start: start, late: result["late_ms"]?.double)
+    if members.hasNode {
+      let start = TaskResult.startOffset(arrival: members.arrival, queued: members.queued)
+      record(start: start, late: members.late?.double)
     }
-    if let added = result["warnings"] { warnings.add(TaskWarnings(json: added)) }
-    guard let error = result["error"] else { return }
+    if let added = members.warnings { warnings.add(TaskWarnings(json: added)) }
+    guard let error = members.error else { return }
     let code = error["code"]?.string ?? "internal"
     let added = Errors(result, error, known: errors[code])
     errors[code] = errors[code]?.adding(added) ?? added

@@ -5,7 +5,7 @@ package import JSON
 /// Text that a spreadsheet would take for a formula has an apostrophe before it: it may come from any page.
 package enum SheetCell {
   package static func append(_ value: JSONValue, delimiter: UInt8, to bytes: inout [UInt8]) {
-    guard !value.isNull else { return }
+    if value.isNull || appendIfPlain(value, delimiter: delimiter, to: &bytes) { return }
     guard value.kind == .string else {
       // Where semicolons part cells, commas part decimals.
       let isDecimal = value.kind == .number && delimiter == UInt8(ascii: ";") && value.bytes.contains(UInt8(ascii: "."))
@@ -16,6 +16,19 @@ package enum SheetCell {
     // Most texts are in JSON as they are.
     let isPlain = !inside.contains(UInt8(ascii: "\\"))
     append(text: isPlain ? inside : Array((value.string ?? "").utf8)[...], delimiter: delimiter, to: &bytes)
+  }
+
+  /// The usual cell in one pass: it begins with a letter or a digit, and has nothing to quote or to unescape.
+  private static func appendIfPlain(_ value: JSONValue, delimiter: UInt8, to bytes: inout [UInt8]) -> Bool {
+    value.bytes.withUnsafeBufferPointer { json in
+      let isString = json[0] == UInt8(ascii: "\"")
+      let text = isString ? UnsafeBufferPointer(rebasing: json[1..<json.count - 1]) : json
+      guard let first = text.first, first &- 0x30 < 10 || (first | 0x20) &- 0x61 < 26 else { return false }
+      let rewritten = !isString && delimiter == UInt8(ascii: ";") ? UInt8(ascii: ".") : UInt8(ascii: "\\")
+      guard !text.contains(where: { $0 == delimiter || $0 == rewritten }) else { return false }
+      bytes.append(contentsOf: text)
+      return true
+    }
   }
 
   package static func append(text: ArraySlice<UInt8>, delimiter: UInt8, to bytes: inout [UInt8]) {

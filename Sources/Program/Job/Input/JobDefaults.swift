@@ -60,7 +60,7 @@ struct JobDefaults {
       line += rest
       return isSplit ? ([.status, .json], [.status, .json]) : ([], [])
     }
-    let usual: Wants = task.parsesBody ? .status : [.status, .body]
+    let usual: Wants = task.parsesBody ? .status : .status.union(.body)
     let shown =
       isSplit
       ? [.status, .json, .headers] : named?.union(summed) ?? (job.isTable && task.isRead ? summed.union(.bytes) : usual)

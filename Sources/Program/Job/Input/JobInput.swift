@@ -10,9 +10,15 @@ package import Tables
 package struct JobInput: Sendable {
   typealias Role = TaskParts.Role
 
+  /// A request is stored only to show a difference later, which is not worth a copy of every URL of a large job.
+  private static let describedRepeatableRows = 10_000
+  private static let describedBytes = 64 << 10
+
   let job: JobDescription
   /// With the job's defaults.
   let lines = LineFile()
+  /// For the first rows, an object with the parts of the request, or an empty line if that is not to be stored.
+  let descriptions = LineFile()
   private(set) var rows: [InputRow] = []
   /// Of all requests and their credentials, in order.
   private(set) var requests = Digest()
@@ -50,6 +56,8 @@ package struct JobInput: Sendable {
   /// By role, those of the first task and of the current one.
   private var firstDigests: [Digest] = []
   private var digests = Role.allCases.map { _ in Digest() }
+  /// The number of lines in `descriptions`.
+  private var describedRows = 0
   private var line: [UInt8] = []
 
   package init(_ job: JobDescription) {
@@ -129,7 +137,20 @@ package struct JobInput: Sendable {
     var digests = exchange(&self.digests, with: [])
     defer { self.digests = digests }
     for index in digests.indices { digests[index] = Digest() }
-    parts.forEach(of: task) { digests[$0.rawValue].insert($1, $2) }
+    let isDescribed = (hasSideEffects || count <= Self.describedRepeatableRows) && line.count <= Self.describedBytes
+    line.removeAll(keepingCapacity: true)
+    var description = JSONWriter(appendingTo: exchange(&line, with: []))
+    description.object { object in
+      parts.forEach(of: task) { role, name, value in
+        digests[role.rawValue].insert(name, value)
+        if isDescribed, role == .request { object.member(String(decoding: name, as: UTF8.self), value) }
+      }
+    }
+    line = description.bytes
+    if isDescribed {
+      for _ in exchange(&describedRows, with: count)..<count - 1 { try descriptions.append([]) }
+      try descriptions.append(line[...])
+    }
     if !task.isStandIn { compareSettings(of: task, digests) }
     let request = digests[Role.request.rawValue]
     // Two tasks that differ only in their accounts are different rows.

@@ -4,9 +4,6 @@ import JSON
 
 /// Opens a job's next round: chooses its rows, and makes the request for its batch.
 struct RoundBuilder {
-  /// A request is stored only to show a difference later, which is not worth a copy of every URL of a large job.
-  private static let describedRepeatableRows = 10_000
-  private static let describedBytes = 64 << 10
   /// Keeps the body of a retry under 1 MiB.
   private static let copiesPerRound = 100_000
 
@@ -116,15 +113,15 @@ struct RoundBuilder {
   }
 
   private func describe(_ ledger: inout JobLedger, in results: LineFile) throws(JobError) {
-    var parts = TaskParts(job)
-    let tasks = LineFile.Reader(input.lines)
-    for number in ledger.inputOrder.prefix(input.hasSideEffects ? .max : Self.describedRepeatableRows) {
-      guard let line = try tasks.nextLine(), ledger.rows[number].flags[.inRound], ledger.rows[number].requestOffset < 0,
-        ledger.rows[number].request == input.rows[Int(ledger.rows[number].position)].request,
-        line.count <= Self.describedBytes
+    let descriptions = LineFile.Reader(input.descriptions)
+    for number in ledger.inputOrder {
+      guard let line = try descriptions.nextLine() else { return }
+      guard !line.isEmpty, ledger.rows[number].flags[.inRound],
+        ledger.rows[number].requestOffset < 0,
+        ledger.rows[number].request == input.rows[Int(ledger.rows[number].position)].request
       else { continue }
       ledger.rows[number].requestOffset = results.byteCount
-      try results.append(parts.object(.request, of: TaskOutline(JSONValue(trusted: line))).bytes)
+      try results.append(line)
     }
   }
 

@@ -113,9 +113,14 @@ package final class LineFile: @unchecked Sendable {
 
     /// Any number of bytes; nil at the end. Do not mix it with `nextLine`.
     package func nextPiece() throws(JobError) -> [UInt8]? {
+      let piece = try nextSlice()
+      return piece.isEmpty ? nil : Array(piece)
+    }
+
+    private func nextSlice() throws(JobError) -> ArraySlice<UInt8> {
       let piece = try file.piece(at: offset, before: min(end, offset + readAhead))
       (offset, readAhead) = (offset + piece.count, min(2 * readAhead, LineFile.pieceBytes))
-      return piece.isEmpty ? nil : Array(piece)
+      return piece
     }
 
     func line(at start: Int) throws(JobError) -> ArraySlice<UInt8> {
@@ -136,7 +141,7 @@ package final class LineFile: @unchecked Sendable {
           defer { unread = unread[(end + 1)...] }
           return unread[..<end]
         }
-        guard let piece = try nextPiece() else { return nil }
+        guard case let piece = try nextSlice(), !piece.isEmpty else { return nil }
         searched = unread.count
         if unread.startIndex > 0 { unread = Array(unread)[...] }
         unread += piece

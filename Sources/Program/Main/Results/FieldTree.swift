@@ -40,20 +40,25 @@ final class FieldTree: Equatable {
   }
 
   /// Puts each field's value at its column; those that are not there stay as they are.
-  func collect(from value: JSONValue, into cells: inout [JSONValue?]) {
-    for column in columns { cells[column] = value }
-    for column in otherColumns where cells[column] == nil { cells[column] = value }
-    guard !branches.isEmpty else { return }
+  ///
+  /// - Returns: whether the tree has a step for every member of the objects below the root that it has entered.
+  @discardableResult
+  func collect(from value: JSONValue, into cells: inout [JSONValue?], isRoot: Bool = true) -> Bool {
+    for index in columns.indices { cells[columns[index]] = value }
+    for index in otherColumns.indices where cells[otherColumns[index]] == nil { cells[otherColumns[index]] = value }
+    guard !branches.isEmpty else { return true }
+    var isCovered = value.kind == .object
     if value.kind == .array {
       for (place, step) in steps.enumerated() {
         if let element = value.at(JSONPointer(tokens: [step])) { branches[place].collect(from: element, into: &cells) }
       }
     }
     value.forEachMember { key, member in
-      let length = key.raw.count
-      for place in lengths.indices where (lengths[place] == length || key.hasEscape) && key == steps[place] {
-        return branches[place].collect(from: member, into: &cells)
+      guard let index = lengths.indices.first(where: { lengths[$0] == key.count && key == steps[$0] }) else {
+        return isCovered = isCovered && isRoot
       }
+      if !branches[index].collect(from: member, into: &cells, isRoot: false) { isCovered = false }
     }
+    return isCovered
   }
 }

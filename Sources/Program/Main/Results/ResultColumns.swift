@@ -19,10 +19,10 @@ struct ResultColumns: Equatable {
     tree = FieldTree(fields)
   }
 
-  private func cells(of result: JSONValue) -> [JSONValue?] {
+  private func cells(of result: JSONValue) -> (cells: [JSONValue?], isCovered: Bool) {
     var cells = [JSONValue?](repeating: nil, count: fields.count)
-    tree.collect(from: result, into: &cells)
-    return cells
+    let isCovered = tree.collect(from: result, into: &cells)
+    return (cells, isCovered)
   }
 
   /// The row of headings, the names as they were given.
@@ -35,9 +35,12 @@ struct ResultColumns: Equatable {
     bytes += [0x0d, 0x0a]
   }
 
-  func appendRow(_ result: JSONValue, delimiter: UInt8, to bytes: inout [UInt8]) {
+  /// - Returns: false if an object that is spread over columns may have members without one.
+  @discardableResult
+  func appendRow(_ result: JSONValue, delimiter: UInt8, to bytes: inout [UInt8]) -> Bool {
+    let (cells, isCovered) = cells(of: result)
     let start = bytes.count
-    for (place, value) in cells(of: result).enumerated() {
+    for (place, value) in cells.enumerated() {
       if place > 0 { bytes.append(delimiter) }
       if place < inputCount, let text = value?.string {
         SheetCell.append(raw: Array(text.utf8)[...], delimiter: delimiter, to: &bytes)
@@ -47,14 +50,16 @@ struct ResultColumns: Equatable {
     }
     // Readers skip a line that holds nothing, and the rows below would move up.
     if bytes.count == start { bytes += Array("\"\"".utf8) }
-    bytes += [0x0d, 0x0a]
+    bytes.append(0x0d)
+    bytes.append(0x0a)
+    return isCovered
   }
 
   /// An object of the fields; one that the result lacks is `null`, so that all lines are of one form.
   func appendLine(_ result: JSONValue, to bytes: inout [UInt8]) {
     var writer = JSONWriter()
     writer.object { writer in
-      for (heading, value) in zip(headings, cells(of: result)) { writer.member(heading, value ?? .null) }
+      for (heading, value) in zip(headings, cells(of: result).cells) { writer.member(heading, value ?? .null) }
     }
     writer.endLine()
     bytes += writer.bytes

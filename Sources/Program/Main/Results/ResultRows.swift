@@ -60,8 +60,8 @@ struct ResultRows {
       return watch?.take(JSONValue(trusted: line)) ?? []
     case .writing(let columns, let sample):
       let result = JSONValue(trusted: line)
-      write(result, columns, into: &bytes)
-      let lacking = (named == nil ? sample?.missing(in: result) : nil) ?? []
+      let isCovered = write(result, columns, into: &bytes)
+      let lacking = (named == nil && !isCovered ? sample?.missing(in: result) : nil) ?? []
       for name in lacking + (keepsColumns ? sample?.missingInput(in: result) ?? [] : [])
       where missing.count < Self.mostMissing && !missing.contains(name) {
         missing.append(name)
@@ -95,10 +95,15 @@ struct ResultRows {
     for line in held { write(JSONValue(trusted: line), columns, into: &bytes) }
   }
 
-  private mutating func write(_ result: JSONValue, _ columns: ResultColumns, into bytes: inout [UInt8]) {
-    guard let delimiter = format.delimiter else { return columns.appendLine(result, to: &bytes) }
+  /// - Returns: false if the result's value may have members without a column.
+  @discardableResult
+  private mutating func write(_ result: JSONValue, _ columns: ResultColumns, into bytes: inout [UInt8]) -> Bool {
+    guard let delimiter = format.delimiter else {
+      columns.appendLine(result, to: &bytes)
+      return false
+    }
     if !hasHead { writeHead(columns, into: &bytes) }
-    columns.appendRow(result, delimiter: delimiter, to: &bytes)
+    return columns.appendRow(result, delimiter: delimiter, to: &bytes)
   }
 
   private mutating func writeHead(_ columns: ResultColumns, into bytes: inout [UInt8]) {

@@ -12,6 +12,8 @@ final class ResultWriter: @unchecked Sendable {
   private var rows: ResultRows?
   private var table: ResultTable?
   private var selectors = SelectorWatch([])
+  /// A buffer that all rows reuse.
+  private var row: [UInt8] = []
   private var hasEnded = false
   private(set) var count = 0
   /// How many elements a JSON array has so far; nil for any other format.
@@ -55,9 +57,9 @@ final class ResultWriter: @unchecked Sendable {
     guard parsesLines || elements != nil else { return output.add(line) }
     writePages { pages throws(Failure) in try pages.add(line, write: write) }
     table?.take(line)
-    var bytes: [UInt8] = []
-    let remarks = rows?.take(line, into: &bytes)
-    write(bytes)
+    row.removeAll(keepingCapacity: true)
+    let remarks = rows?.take(line, into: &row)
+    write(row)
     say(remarks)
   }
 
