@@ -1,3 +1,5 @@
+import JSON
+
 /// The arguments of `http`.
 package enum FetchArgument: UInt8, CaseIterable, Sendable {
   case url, method, query, headers, auth, body, bodyBase64, json, form, files, timeout, followRedirects
@@ -13,11 +15,14 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
   /// Those of a flow's request. A flow extracts and follows links in steps of its own.
   package static let namesInFlows = allCases.filter { ![.extract, .crawl, .next].contains($0) }.map(\.text)
 
-  init?(_ text: String) {
-    guard let index = Self.names.firstIndex(of: text) else { return nil }
+  init?(_ key: JSONKey) {
+    guard let index = Self.names.firstIndex(where: { $0.utf8.count == key.count && key == $0 }) else { return nil }
     self.init(rawValue: UInt8(index))
   }
 
+  private static let pointers = names.map { "/" + $0 }
+
+  var pointer: String { Self.pointers[Int(rawValue)] }
   var text: String { Self.names[Int(rawValue)] }
 
   /// For the schema, and for `ignareo help tasks http`.

@@ -6,18 +6,27 @@ struct GivenArguments {
   let json: JSONValue
   /// In the order of the text.
   private(set) var all: [(name: FetchArgument, argument: Argument)] = []
+  /// A bit for each argument in the text, even if it is null.
+  private var written: UInt64 = 0
 
   init(_ json: JSONValue) throws(ArgumentError) {
     self.json = json
-    let members = try Argument(json).members()
-    all.reserveCapacity(members.count)
-    for (text, argument) in members {
-      guard let name = FetchArgument(text) else { throw argument.unknown(among: FetchArgument.names) }
-      if !argument.value.isNull || name == .json { all.append((name, argument)) }
+    guard json.kind == .object else { throw Argument(json).refused("must be an object") }
+    try json.forEachMember { key, value throws(ArgumentError) in
+      guard let name = FetchArgument(key) else {
+        throw Argument(value, at: JSONPointer(tokens: [key.string]).description).unknown(among: FetchArgument.names)
+      }
+      let argument = Argument(value, at: name.pointer)
+      guard !isWritten(name) else { throw argument.refused("is given twice") }
+      written |= 1 << name.rawValue
+      if !value.isNull || name == .json { all.append((name, argument)) }
     }
   }
 
+  private func isWritten(_ name: FetchArgument) -> Bool { written & 1 << name.rawValue != 0 }
+
   subscript(name: FetchArgument) -> Argument? {
+    guard isWritten(name) else { return nil }
     for index in all.indices where all[index].name == name { return all[index].argument }
     return nil
   }

@@ -5,12 +5,13 @@
 @usableFromInline package struct Instant: Comparable, Hashable, Sendable {
   @usableFromInline package var nanoseconds: Int64
 
-  package init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
+  @inlinable package init(nanoseconds: Int64) { self.nanoseconds = nanoseconds }
 
-  package static let zero = Instant(nanoseconds: 0)
+  @inlinable package static var zero: Instant { Instant(nanoseconds: 0) }
   /// Later than every other moment: "never".
-  package static let distantFuture = Instant(nanoseconds: .max)
+  @inlinable package static var distantFuture: Instant { Instant(nanoseconds: .max) }
 
+  @inlinable package static func == (left: Instant, right: Instant) -> Bool { left.nanoseconds == right.nanoseconds }
   @inlinable package static func < (left: Instant, right: Instant) -> Bool { left.nanoseconds < right.nanoseconds }
 
   /// Saturates at `distantFuture`, so that a deadline of "never" stays never.
@@ -32,11 +33,7 @@ extension Duration {
   package var inNanoseconds: Int64 {
     // What is below nine seconds needs no division of 128 bits.
     if let few = Int64(exactly: attoseconds) { return few / 1_000_000_000 }
-    let (seconds, attoseconds) = components
-    let (high, overflow) = seconds.multipliedReportingOverflow(by: 1_000_000_000)
-    if overflow { return seconds < 0 ? .min : .max }
-    let (sum, overflowed) = high.addingReportingOverflow(attoseconds / 1_000_000_000)
-    return overflowed ? (seconds < 0 ? .min : .max) : sum
+    return Int64(clamping: attoseconds / 1_000_000_000)
   }
 
   package var inSeconds: Double { Double(inNanoseconds) / 1e9 }

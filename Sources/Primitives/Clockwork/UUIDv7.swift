@@ -23,20 +23,23 @@ package struct UUIDv7: Hashable, Comparable, Sendable {
   }
 
   /// Reads the 36 characters `xxxxxxxx-xxxx-7xxx-yxxx-xxxxxxxxxxxx`; nil for anything else, another version included.
-  package init?(_ text: some StringProtocol) {
-    var digits: [UInt64] = [0, 0]
+  package init?(_ text: some StringProtocol) { self.init(utf8: String(text).utf8) }
+
+  /// Not generic, because another module would run the loop unspecialized.
+  private init?(utf8: String.UTF8View) {
+    var bits: UInt128 = 0
     var count = 0
-    for (place, byte) in text.utf8.enumerated() {
+    for (place, byte) in utf8.enumerated() {
       if place == 8 || place == 13 || place == 18 || place == 23 {
         guard byte == UInt8(ascii: "-") else { return nil }
         continue
       }
       guard count < 32, let digit = Self.value(ofHexDigit: byte) else { return nil }
-      digits[count / 16] = digits[count / 16] << 4 | digit
+      bits = bits << 4 | UInt128(digit)
       count += 1
     }
-    guard count == 32, digits[0] >> 12 & 0xf == 7, digits[1] >> 62 == 2 else { return nil }
-    (high, low) = (digits[0], digits[1])
+    guard count == 32 else { return nil }
+    self.init(high: UInt64(bits >> 64), low: UInt64(truncatingIfNeeded: bits))
   }
 
   package static func < (left: UUIDv7, right: UUIDv7) -> Bool { (left.high, left.low) < (right.high, right.low) }

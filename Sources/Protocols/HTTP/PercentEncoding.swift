@@ -28,15 +28,22 @@ package enum PercentEncoding {
 
   /// Everything but letters, digits and `-._~` becomes `%XX`: safe in a path segment and in a query.
   package static func encoded(_ text: some StringProtocol) -> String {
+    let text = String(text)
+    if text.utf8.allSatisfy(isUnreserved) { return text }
     var encoded: [UInt8] = []
     for byte in text.utf8 {
-      if Octet.isLetter(byte) || Octet.isDigit(byte) || "-._~".utf8.contains(byte) {
+      if isUnreserved(byte) {
         encoded.append(byte)
       } else {
         append(byte, to: &encoded)
       }
     }
     return String(decoding: encoded, as: UTF8.self)
+  }
+
+  private static func isUnreserved(_ byte: UInt8) -> Bool {
+    Octet.isLetter(byte) || Octet.isDigit(byte) || byte == Octet.hyphen || byte == Octet.dot
+      || byte == UInt8(ascii: "_") || byte == UInt8(ascii: "~")
   }
 
   /// One spelling for equivalent texts (section 6.2.2): unreserved characters are decoded, other escapes are in upper

@@ -17,8 +17,8 @@ package struct Query: Sendable, Equatable {
 
   package init(_ bytes: some Collection<UInt8>) {
     items = bytes.split(separator: UInt8(ascii: "&")).map { pair in
-      let parts = pair.split(separator: Octet.equals, maxSplits: 1, omittingEmptySubsequences: false)
-      return Item(name: Self.text(parts[0]), value: parts.count > 1 ? Self.text(parts[1]) : "")
+      let equals = pair.firstIndex(of: Octet.equals) ?? pair.endIndex
+      return Item(name: Self.text(pair[..<equals]), value: Self.text(pair[equals...].dropFirst()))
     }
   }
 
@@ -34,6 +34,9 @@ package struct Query: Sendable, Equatable {
   }
 
   private static func text(_ bytes: some Collection<UInt8>) -> String {
-    String(decoding: PercentEncoding.decoded(bytes, plusIsSpace: true), as: UTF8.self)
+    guard bytes.contains(where: { $0 == Octet.percent || $0 == Octet.plus }) else {
+      return String(decoding: bytes, as: UTF8.self)
+    }
+    return String(decoding: PercentEncoding.decoded(bytes, plusIsSpace: true), as: UTF8.self)
   }
 }

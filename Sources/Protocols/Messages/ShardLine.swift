@@ -43,10 +43,17 @@ package enum ShardLine: Sendable {
     var layout = JSONLayout(bytes)
     guard layout.skip("{\"index\":"), let index = layout.count(), layout.skip(",\"status\":\"ok\",\"value\":"),
       let value = layout.value(depthLimit: depth - 1), layout.skip(",\"started_ms\":"), let started = layout.number(),
-      layout.skip(",\"duration_ms\":"), let duration = layout.number(), layout.skip("}"), layout.isAtEnd
+      layout.skip(",\"duration_ms\":"), let duration = layout.number(),
+      let held = layout.skip(",\"held_ms\":") ? layout.number() : 0
     else { return nil }
-    return AttemptEnd(
-      index: index, outcome: .ok(value.bytes), startedMilliseconds: started, durationMilliseconds: duration)
+    var end = AttemptEnd(
+      index: index, outcome: .ok(value.bytes), startedMilliseconds: started + held, durationMilliseconds: duration,
+      heldMilliseconds: held)
+    if layout.skip(",\"add\":") {
+      end.additions = layout.value(depthLimit: depth - 1).flatMap(TaskAdditions.init(json:))
+      if end.additions == nil { return nil }
+    }
+    return layout.skip("}") && layout.isAtEnd ? end : nil
   }
 
   /// The index with which a line begins, also one that cannot be read as a whole: both sides write it first.

@@ -1,20 +1,29 @@
 import Clockwork
 
 /// The rate and concurrency limits for all tasks with one key, across the cluster.
-package struct TaskLimit: Hashable, Sendable {
+@usableFromInline package struct TaskLimit: Hashable, Sendable {
   /// How long a host may be down under an adaptive limit that sets no `outageTimeout`.
   package static let defaultOutageTimeout = Duration.seconds(600)
 
   // Zero means "not set". Optionals would more than double the size of a value that is stored once per host.
-  private var rate = 0.0
-  private var slots = 0
-  private var outageMilliseconds: UInt32 = 0
+  @usableFromInline var rate: Double
+  @usableFromInline var slots: Int
+  @usableFromInline var outageMilliseconds: UInt32
   /// Whether the limit adapts to the host. The rate and the concurrency are then its ceiling.
-  package var isAuto: Bool
+  @usableFromInline package var isAuto: Bool
+
+  /// No limit. Inlinable, like `==`, because the scheduler and the gate compare limits for every request.
+  @inlinable package init() { (rate, slots, outageMilliseconds, isAuto) = (0, 0, 0, false) }
+
+  @inlinable package static func == (left: TaskLimit, right: TaskLimit) -> Bool {
+    left.rate == right.rate && left.slots == right.slots && left.outageMilliseconds == right.outageMilliseconds
+      && left.isAuto == right.isAuto
+  }
 
   package init(
     ratePerSecond: Double? = nil, concurrency: Int? = nil, isAuto: Bool = false, outageTimeout: Duration? = nil
   ) {
+    self.init()
     self.isAuto = isAuto
     self.ratePerSecond = ratePerSecond
     self.concurrency = concurrency
@@ -22,13 +31,13 @@ package struct TaskLimit: Hashable, Sendable {
   }
 
   /// Starts per second; nil is unlimited.
-  package var ratePerSecond: Double? {
+  @inlinable package var ratePerSecond: Double? {
     get { rate == 0 ? nil : rate }
     set { rate = newValue ?? 0 }
   }
 
   /// Attempts in flight; nil is unlimited.
-  package var concurrency: Int? {
+  @inlinable package var concurrency: Int? {
     get { slots == 0 ? nil : slots }
     set { slots = newValue ?? 0 }
   }

@@ -2,7 +2,8 @@ package import Clockwork
 package import Messages
 
 extension DispatchMachine {
-  package enum Input: Sendable {
+  /// Indirect, like `Effect`, because a copy of any case would otherwise cost as much as that of the largest.
+  package indirect enum Input: Sendable {
     /// A batch that is safe in the journal.
     case batchAdded(UUIDv7, TaskTable, BatchChange = BatchChange())
     /// More tasks of an open batch, or the children of its results, safe in the journal.
@@ -62,7 +63,7 @@ extension DispatchMachine {
   }
 
   /// What the shell has to do, in this order.
-  package enum Effect: Sendable {
+  package indirect enum Effect: Sendable {
     /// Tasks of one batch have their one result each.
     case ended([TaskEnd])
     /// An attempt that was not its task's last, and the shard whose answer told of it.

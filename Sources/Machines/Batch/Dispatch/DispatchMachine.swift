@@ -156,6 +156,7 @@ package struct DispatchMachine: Sendable {
     for effect in asked {
       if case .taskEnded(let end) = effect {
         if let first = ends.first, first.batch != end.batch { Self.append(&ends, to: &effects) }
+        if ends.isEmpty { ends.reserveCapacity(min(asked.count, 256)) }
         ends.append(end)
         continue
       }

@@ -6,7 +6,7 @@ import Messages
 struct ParentTask {
   /// Split once, since a result may have thousands of children.
   private struct Member {
-    let name: String
+    let name: JSONKey
     let value: JSONValue
     /// Nil unless it is an object that changes are merged into.
     let members: [Member]?
@@ -18,9 +18,13 @@ struct ParentTask {
 
   /// Nil if its record is corrupt.
   private let fields: [Member]?
+  private let byteCount: Int
 
   init(_ task: JSONValue?) {
-    fields = task.map { Self.members(of: $0, depth: Self.mergeDepth).filter { !Self.uninherited.contains($0.name) } }
+    byteCount = task?.bytes.count ?? 0
+    fields = task.map {
+      Self.members(of: $0, depth: Self.mergeDepth).filter { !Self.uninherited.contains($0.name.string) }
+    }
   }
 
   func spec(of child: ChildTask) throws(TaskSpecError) -> TaskSpec {
@@ -29,7 +33,8 @@ struct ParentTask {
     case .task(let task): return try spec(ofNew: task)
     case .again(let changes):
       guard let fields else { throw TaskSpecError(at: JSONPointer(), "its parent's journal record is corrupt") }
-      return try TaskSpec(JSONValue.writing { Self.merge(changes, over: fields, into: &$0) })
+      return try TaskSpec(
+        JSONValue.object(capacity: byteCount + changes.bytes.count) { Self.merge(changes, over: fields, into: &$0) })
     }
   }
 
@@ -53,28 +58,53 @@ struct ParentTask {
     object.forEachMember { key, value in
       let isMerged = depth > 1 && value.kind == .object
       found.append(
-        Member(name: key.string, value: value, members: isMerged ? members(of: value, depth: depth - 1) : nil))
+        Member(name: key, value: value, members: isMerged ? members(of: value, depth: depth - 1) : nil))
     }
     return found
   }
 
-  private static func merge(_ changes: JSONValue, over base: [Member], into writer: inout JSONWriter) {
-    var (names, unused) = ([String](), [String: JSONValue](minimumCapacity: 4))
-    changes.forEachMember { key, value in
-      let name = key.string
-      if unused.updateValue(value, forKey: name) == nil { names.append(name) }
-    }
-    writer.object { object in
-      for member in base {
-        object.key(member.name)
-        let change = unused.isEmpty ? nil : unused.removeValue(forKey: member.name)
-        if let change, change.kind == .object, let members = member.members {
-          merge(change, over: members, into: &object)
-        } else {
-          object.value(change ?? member.value)
-        }
+  /// Writes the members of the merged object.
+  private static func merge(_ changes: JSONValue, over base: [Member], into object: inout JSONWriter) {
+    var unused = Changes(changes)
+    for member in base {
+      let change = unused.take(member.name)
+      if let change, change.kind == .object, let members = member.members {
+        object.object(member.name.string) { merge(change, over: members, into: &$0) }
+      } else {
+        object.member(member.name, change ?? member.value)
       }
-      for name in names where !unused.isEmpty { object.member(name, ifPresent: unused.removeValue(forKey: name)) }
+    }
+    unused.write(into: &object)
+  }
+
+  /// The members of an object that are still to be merged. Of two with one name, the last value counts.
+  private struct Changes {
+    /// Hashing pays only for more names than this.
+    private static let searchLimit = 8
+
+    private var members: [(name: JSONKey, value: JSONValue?)] = []
+    private var laterIndexes: [String: Int] = [:]
+
+    init(_ object: JSONValue) {
+      members.reserveCapacity(4)
+      object.forEachMember { name, value in
+        if let index = index(of: name) { return members[index].value = value }
+        if members.count >= Self.searchLimit { laterIndexes[name.string] = members.count }
+        members.append((name, value))
+      }
+    }
+
+    mutating func take(_ name: JSONKey) -> JSONValue? { index(of: name).flatMap { members[$0].value.take() } }
+
+    func write(into object: inout JSONWriter) {
+      for case (let name, let value?) in members { object.member(name, value) }
+    }
+
+    private func index(of name: JSONKey) -> Int? {
+      let first = members.indices.prefix(Self.searchLimit).first {
+        members[$0].name.count == name.count && members[$0].name == name.string
+      }
+      return first ?? (laterIndexes.isEmpty ? nil : laterIndexes[name.string])
     }
   }
 }

@@ -38,7 +38,8 @@ extension JournalMachine {
     }
   }
 
-  package enum Input {
+  /// Indirect, like `Effect`, because a copy of any case would otherwise cost as much as that of the largest.
+  package indirect enum Input {
     // From clients.
     case submit(Submission, Request)
     /// - Parameter at: from when their delays and deadlines count after a restart.
@@ -85,7 +86,7 @@ extension JournalMachine {
   }
 
   /// What the shell has to do, in this order.
-  package enum Effect {
+  package indirect enum Effect {
     // For the store.
     case create(LogID)
     case append(LogChunk)

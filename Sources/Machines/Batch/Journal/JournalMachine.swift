@@ -91,7 +91,7 @@ package struct JournalMachine {
     case .record(let id, let record, let commits):
       batches[id]?.append(record, into: &output)
       if commits { batches[id]?.commit(then: nil, into: &output) }
-    case .results(let id, let group): batches[id]?.add(group, into: &output)
+    case .results(let id, let group): update(id) { $0.add(group, into: &$1) }
     case .barrier(let id, let request):
       batches[id]?.commitAfterResults(then: .acknowledge(request), into: &output) ?? acknowledge(request)
     case .batchEnded(let id, let progress):
@@ -102,8 +102,8 @@ package struct JournalMachine {
       for (_, step) in output.takeSteps(through: commit) { take(step, of: commit.log.owner, at: time) }
     case .erased(let erasure): output.complete(erasure)
     case .resume(let id): batches[id]?.resume(into: &output) ?? pools[id]?.resume(into: &output)
-    case .flush(let id): batches[id]?.flush(into: &output)
-    case .encoded(let encoded): batches[encoded.chunk.log.owner]?.take(encoded, into: &output)
+    case .flush(let id): update(id) { $0.flush(into: &$1) }
+    case .encoded(let encoded): update(encoded.chunk.log.owner) { $0.take(encoded, into: &$1) }
     case .delivered(let id, let seq): batches[id]?.delivered(through: seq, into: &output)
     case .expanded(let id, let offer, let added): batches[id]?.addChildren(offer, at: added, into: &output)
     case .concluded(let id, let outcome): batches[id]?.end(outcome, into: &output)
@@ -120,13 +120,18 @@ package struct JournalMachine {
     case .accept: accept(id)
     case .settleOffer: batches[id]?.settleOffer(at: time, into: &output) ?? settleItems(of: id)
     case .send(let shard): output.emit(.schedule(.intended(shard)))
-    case .publish(let results): batches[id]?.publish(results, into: &output)
+    case .publish(let results): update(id) { $0.publish(results, into: &$1) }
     case .conclude(let progress): batches[id]?.conclude(progress, into: &output)
     case .prerequisiteKept(let batch): batches[batch]?.prerequisiteKept(into: &output)
     case .end(let outcome):
       batches[id] = nil
       output.emit(.publish(id, .end(outcome)))
     }
+  }
+
+  /// For frequent inputs: `batches[id]?` moves the large batch out of the dictionary and back.
+  private mutating func update(_ id: UUIDv7, _ change: (inout JournaledBatch, inout JournalOutput) -> Void) {
+    if let index = batches.index(forKey: id) { change(&batches.values[index], &output) }
   }
 
   private mutating func acknowledge(_ request: Request) { output.emit(.acknowledge(request, nil)) }

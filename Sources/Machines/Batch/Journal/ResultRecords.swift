@@ -28,7 +28,8 @@ package struct ResultGroup: Sendable {
     guard exchange(&hasAdditions, with: false) else { return 0 }
     var dropped = 0
     for position in ends.indices {
-      guard let found = ends[position].additions.take() else { continue }
+      guard let found = ends[position].additions else { continue }
+      ends[position] = ends[position].withoutAdditions
       let json = transform(found, ends[position], position)
       additions[ends[position].index] = json
       byteCount += json?.count ?? 0

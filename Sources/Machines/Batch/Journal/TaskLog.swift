@@ -33,6 +33,8 @@ package struct TaskLog: IntakeLog {
   /// Consecutive tasks mostly share their lane.
   private var lastLane: (traits: TaskTraits, number: UInt32)?
   private var lanesWritten: UInt32 = 0
+  /// The tasks of the submission that were dropped for their `once` key.
+  package private(set) var duplicates = 0
 
   package init(_ batch: UUIDv7) { writer = LogWriter(LogID(batch, .tasks)) }
 
@@ -48,7 +50,10 @@ package struct TaskLog: IntakeLog {
   ///
   /// - Returns: a chunk when one is due to be appended.
   package mutating func append(_ spec: TaskSpec) -> LogChunk? {
-    if let key = spec.once, !frontier.takeSubmitted(key) { return nil }
+    if let key = spec.once, !frontier.takeSubmitted(key) {
+      duplicates += 1
+      return nil
+    }
     return write(spec, once: spec.once, isRefused: false)
   }
 

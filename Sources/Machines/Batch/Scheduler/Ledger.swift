@@ -255,23 +255,23 @@ struct Ledger: Sendable {
     effects.append(.taskEnded(result(index, of: shard, status, detail, end)))
   }
 
-  func result(_ index: Int, of shard: ShardID, _ status: TaskState, _ detail: TaskEnd.Detail, _ end: AttemptEnd?)
-    -> TaskEnd
-  {
+  /// - Parameter uncounted: attempts that the task has made, but that its slot does not count.
+  func result(
+    _ index: Int, of shard: ShardID, _ status: TaskState, _ detail: TaskEnd.Detail, _ end: AttemptEnd?,
+    uncounted: Int = 0
+  ) -> TaskEnd {
     // Field by field, because a copy of the shard would retain its entries.
     let (batch, node, origin) = (shards[shard].batch, shards[shard].node, shards[shard].origin)
     let task = batches[batch].tasks[index]
     let arrival = batches[batch].arrivals[index]
-    var result = TaskEnd(
+    return TaskEnd(
       batch: batches[batch].id, index: index, status: status, detail: detail,
-      node: end?.isLostTask == true ? nil : nodes[node].name, attempts: Int(task.attempts),
+      node: end?.isLostTask == true ? nil : nodes[node].name, attempts: Int(task.attempts) + uncounted,
       mayHaveActed: task.mayHaveActed, arrivalMilliseconds: arrival,
       queuedMilliseconds: (origin - batches[batch].moment(arrival)).inMilliseconds + (end?.startedMilliseconds ?? 0),
       durationMilliseconds: end?.durationMilliseconds ?? (now - origin).inMilliseconds,
-      target: batches[batch].lanes[task.lane.offset].target)
-    (result.lateMilliseconds, result.worker, result.warnings) = (end?.lateMilliseconds, end?.worker, end?.warnings)
-    if status == .ok { result.additions = end?.additions }
-    return result
+      target: batches[batch].lanes[task.lane.offset].target, lateMilliseconds: end?.lateMilliseconds,
+      additions: status == .ok ? end?.additions : nil, worker: end?.worker, warnings: end?.warnings)
   }
 
   /// Gives the tasks that were denied access their results, unless they have ended otherwise since.

@@ -2,11 +2,11 @@ package import Clockwork
 package import Messages
 
 extension Scheduler {
-  /// What the shell has to do, in this order.
+  /// What the shell has to do, in this order. Large cases are indirect, so that `taskEnded` is cheap to queue.
   package enum Effect: Sendable {
-    case send(Shard)
+    indirect case send(Shard)
     /// A shard that was sent before, by another process: the exchange with its node is to be taken up again.
-    case attach(Shard, wireID: UUIDv7)
+    indirect case attach(Shard, wireID: UUIDv7)
     /// Running tasks of a shard are to be cancelled on its node; their attempts still end one by one.
     case cancelShard(ShardID, node: String)
     /// Tasks of a shard have their result from elsewhere: these are to be cancelled on its node, the others go on.
@@ -19,18 +19,18 @@ extension Scheduler {
     /// A task has its one result.
     case taskEnded(TaskEnd)
     /// An attempt that is not the last one: the task was queued again.
-    case attemptFailed(FailedAttempt)
+    indirect case attemptFailed(FailedAttempt)
     /// A `Retry-After` or a slow rate that a restarted coordinator must still obey.
-    case paused(KeyPause)
+    indirect case paused(KeyPause)
     /// A node went down under tasks: a restarted coordinator must still count that.
-    case nodeLost(NodeLossReport)
-    case nodeEjected(EjectedNode)
+    indirect case nodeLost(NodeLossReport)
+    indirect case nodeEjected(EjectedNode)
     /// The ejection of this node has ended.
     case nodeRestored(String)
     /// The scheduler has paused a batch by itself, for this reason.
     case stopped(UUIDv7, reason: String)
     /// Every task has its result; the scheduler has forgotten the batch.
-    case batchEnded(UUIDv7, BatchProgress)
+    indirect case batchEnded(UUIDv7, BatchProgress)
     /// `Input.wake` is due then; a later one is asked for when that has come.
     case wake(at: Instant)
     /// The input said something stale or impossible.
@@ -83,7 +83,9 @@ package struct Shard: Sendable {
 }
 
 /// The one result of a task.
-package struct TaskEnd: Sendable {
+///
+/// A class, because it passes through a dozen loops and queues, and each would copy a struct with its references.
+package final class TaskEnd: Sendable {
   package enum Detail: Sendable {
     case none
     /// A value's JSON bytes.
@@ -100,7 +102,7 @@ package struct TaskEnd: Sendable {
   package let detail: Detail
   /// Where the last attempt ran; nil when there was none.
   package let node: String?
-  package internal(set) var attempts: Int
+  package let attempts: Int
   /// False only where none of its attempts can have taken effect.
   package let mayHaveActed: Bool
   /// From the batch's acceptance to the task's arrival.
@@ -110,21 +112,33 @@ package struct TaskEnd: Sendable {
   package let durationMilliseconds: Double
   package let target: TaskTarget
   /// How long after its start time it acted; nil if it had none.
-  package var lateMilliseconds: Double?
+  package let lateMilliseconds: Double?
   /// The batch does not end before `Input.parentsSettled` has counted this result.
-  package var additions: TaskAdditions?
-  package var worker: WorkerReport?
-  package var warnings: TaskWarnings?
+  package let additions: TaskAdditions?
+  package let worker: WorkerReport?
+  package let warnings: TaskWarnings?
 
   package init(
     batch: UUIDv7, index: Int, status: TaskState, detail: Detail, node: String? = nil, attempts: Int = 0,
     mayHaveActed: Bool = true, arrivalMilliseconds: Int64 = 0, queuedMilliseconds: Double = 0,
-    durationMilliseconds: Double = 0, target: TaskTarget = .none
+    durationMilliseconds: Double = 0, target: TaskTarget = .none, lateMilliseconds: Double? = nil,
+    additions: TaskAdditions? = nil, worker: WorkerReport? = nil, warnings: TaskWarnings? = nil
   ) {
+    (self.lateMilliseconds, self.additions, self.worker, self.warnings) = (
+      lateMilliseconds, additions, worker, warnings
+    )
     (self.target, self.arrivalMilliseconds) = (target, arrivalMilliseconds)
     (self.batch, self.index, self.status, self.detail) = (batch, index, status, detail)
     (self.node, self.attempts, self.mayHaveActed) = (node, attempts, mayHaveActed)
     (self.queuedMilliseconds, self.durationMilliseconds) = (queuedMilliseconds, durationMilliseconds)
+  }
+
+  var withoutAdditions: TaskEnd {
+    TaskEnd(
+      batch: batch, index: index, status: status, detail: detail, node: node, attempts: attempts,
+      mayHaveActed: mayHaveActed, arrivalMilliseconds: arrivalMilliseconds, queuedMilliseconds: queuedMilliseconds,
+      durationMilliseconds: durationMilliseconds, target: target, lateMilliseconds: lateMilliseconds, worker: worker,
+      warnings: warnings)
   }
 }
 

@@ -15,8 +15,8 @@ enum TaskDefaults {
   }
 
   /// The task's bytes with what the defaults add to them.
-  static func bytes(of fields: TaskFields, args: JSONValue?, over defaults: TaskFields?) -> ArraySlice<UInt8> {
-    guard let defaults, let merged = merge(fields.source, over: defaults.source, nullIsAbsent: true)
+  static func bytes(of fields: TaskFields, args: JSONValue?, over defaults: TaskFields) -> ArraySlice<UInt8> {
+    guard let merged = merge(fields.source, over: defaults.source, nullIsAbsent: true)
     else { return onOneLine(fields.source) }
     guard let args, args.bytes != fields.args?.bytes, fields.args != nil else { return merged.bytes }
     return JSONValue.object { writer in
@@ -28,7 +28,7 @@ enum TaskDefaults {
   }
 
   /// A task travels as a line of NDJSON.
-  private static func onOneLine(_ value: JSONValue) -> ArraySlice<UInt8> {
+  static func onOneLine(_ value: JSONValue) -> ArraySlice<UInt8> {
     value.isOneLine ? value.bytes : JSONValue.writing { $0.value(value) }.bytes
   }
 

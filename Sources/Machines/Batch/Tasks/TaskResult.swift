@@ -20,7 +20,7 @@ package enum TaskResult {
       if let meta, !meta.isEmpty { $0.member("meta", raw: meta) }
       $0.member("status", end.status.name)
       writeDetail(end.detail, into: &$0)
-      $0.member("node", ifPresent: end.node)
+      if let node = end.node { $0.member("node", node) }
       $0.member("attempts", end.attempts)
       if end.node != nil { $0.member("started_at", start(of: end, created).rfc3339) }
       if end.arrivalMilliseconds > 0 { $0.member("arrival_ms", Int(end.arrivalMilliseconds)) }

@@ -5,6 +5,8 @@ package import Messages
 
 /// A submitted task: its bytes, which travel to the node as they are, and the few fields that a coordinator needs.
 package struct TaskSpec: Sendable {
+  private static let hostKey = "@host"
+
   /// One JSON object: the submitter's own bytes where the defaults added nothing to them.
   package let bytes: ArraySlice<UInt8>
   package let type: String
@@ -14,8 +16,7 @@ package struct TaskSpec: Sendable {
   package let hasEcho: Bool
   /// Whether a second copy must never run at the same time, even if it is repeatable.
   package let forbidsHedging: Bool
-  /// With `@host` resolved.
-  package let key: String?
+  private let writtenKey: String?
   package let limit: TaskLimit?
   /// A batch takes only the first task with this key.
   package let once: OnceKey?
@@ -46,79 +47,87 @@ package struct TaskSpec: Sendable {
   ) {
     (self.traits, self.attempts, self.isRepeatable, self.followsType) = (traits, attempts, isRepeatable, followsType)
     (type, limit, priority) = (traits.constraint.type, traits.limit, Int(traits.priority))
-    (key, hasEcho, forbidsHedging, concernsCoordinator) = (nil, false, false, false)
+    (writtenKey, hasEcho, forbidsHedging, concernsCoordinator) = (nil, false, false, false)
     (self.id, self.once) = (id, once)
     bytes = JSONValue.object { $0.member("task", traits.constraint.type) }.bytes
   }
 
-  private init(_ fields: borrowing TaskFields, defaults: TaskFields?) throws(TaskSpecError) {
-    guard let type = fields.task ?? defaults?.task else {
+  private init(_ fields: consuming TaskFields, defaults: TaskFields?) throws(TaskSpecError) {
+    var args = fields.args
+    if let defaults {
+      guard defaults.once == nil else {
+        throw TaskSpecError(at: JSONPointer(tokens: ["once"]), "once cannot be a default; give each task its own")
+      }
+      args = TaskDefaults.args(args, over: defaults.args)
+      bytes = TaskDefaults.bytes(of: copy fields, args: args, over: defaults)
+      fields.inherit(from: defaults)
+    } else {
+      bytes = TaskDefaults.onOneLine(fields.source)
+    }
+    guard let type = fields.task else {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["task"]), "task is missing: the name of a task type, such as \"http\"")
     }
-    guard defaults?.once == nil else {
-      throw TaskSpecError(at: JSONPointer(tokens: ["once"]), "once cannot be a default; give each task its own")
-    }
     once = fields.once
-    let args = TaskDefaults.args(fields.args, over: defaults?.args)
-    let key = fields.key ?? defaults?.key
+    writtenKey = fields.key
     self.type = type
-    id = fields.id ?? defaults?.id
-    limit = fields.limit ?? defaults?.limit
-    attempts = fields.attempts ?? defaults?.attempts ?? 1
-    priority = fields.priority ?? defaults?.priority ?? 0
+    id = fields.id
+    limit = fields.limit
+    attempts = fields.attempts ?? 1
+    priority = fields.priority ?? 0
     let outline = FetchOutline(type: type, args: args)
     let repeatable =
-      fields.isRepeatable ?? defaults?.isRepeatable ?? outline?.isRepeatable
+      fields.isRepeatable ?? outline?.isRepeatable
       ?? Self.isRepeatable(type: type, args: args)
     (isRepeatable, followsType) = (repeatable ?? false, repeatable == nil)
-    if limit != nil, key == nil {
+    if limit != nil, writtenKey == nil {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["limit"]),
         "a limit needs a key, which groups the tasks that share it; \"@host\" uses the URL's host")
     }
-    if key == "@host" {
-      guard let host = FetchKind.host(type: type, args: args) else {
-        throw TaskSpecError(at: JSONPointer(tokens: ["key"]), "\"@host\" needs a task with a URL, such as args.url")
-      }
-      self.key = host
-    } else {
-      self.key = key
+    let host = outline?.url.flatMap(HostAddress.init)
+    let key =
+      writtenKey == Self.hostKey
+      ? host?.key ?? FetchKind.host(type: type, args: args).map { TaskKey($0.utf8) }
+      : writtenKey.map { TaskKey($0.utf8) }
+    if writtenKey != nil, key == nil {
+      throw TaskSpecError(at: JSONPointer(tokens: ["key"]), "\"@host\" needs a task with a URL, such as args.url")
     }
-    hasEcho = id != nil || fields.meta != nil || defaults?.meta != nil
-    let startAt = fields.startAt ?? defaults?.startAt
+    hasEcho = id != nil || fields.meta != nil
+    let startAt = fields.startAt
     let usesJobFeatures = startAt != nil || args.map { Secrets.areUsed(in: $0.bytes) } ?? false
     let tags = NodeTag.adding(
       version: max(outline?.version ?? 1, usesJobFeatures ? MessageVersion.jobs : 1), stores: outline?.stores ?? [],
-      readStores: outline?.readStores ?? [], to: fields.tags ?? defaults?.tags ?? [])
+      readStores: outline?.readStores ?? [], to: fields.tags ?? [])
     forbidsHedging = outline?.forbidsHedging ?? false
     traits = TaskTraits(
       NodeConstraint(type: type, tags: tags), priority: priority,
-      key: self.key.map { TaskKey($0.utf8) }, limit: limit, host: outline?.url.flatMap(HostAddress.init),
-      delay: Self.milliseconds(fields.delaySeconds ?? defaults?.delaySeconds),
-      deadline: Self.milliseconds(fields.deadlineSeconds ?? defaults?.deadlineSeconds), startAt: startAt)
+      key: key, limit: limit, host: host,
+      delay: Self.milliseconds(fields.delaySeconds),
+      deadline: Self.milliseconds(fields.deadlineSeconds), startAt: startAt)
     guard traits.deadline == 0 || traits.deadline > traits.delay else {
       throw TaskSpecError(
         at: JSONPointer(tokens: ["deadline_s"]),
         "the task would expire before it starts: deadline_s must be greater than delay_s")
     }
-    concernsCoordinator = fields.concernsCoordinator || defaults?.concernsCoordinator ?? false
-    bytes = TaskDefaults.bytes(of: fields, args: args, over: defaults)
+    concernsCoordinator = fields.concernsCoordinator
     guard bytes.count <= TaskLimits.bytes else { throw Self.tooLarge(bytes.count) }
   }
 
   /// What people call that which it turns to: its host, or else its key.
   package var destinationName: String? {
-    FetchKind.host(type: type, args: JSONValue(trusted: bytes)["args"]) ?? key
+    FetchKind.host(type: type, args: JSONValue(trusted: bytes)["args"]) ?? writtenKey
   }
+
+  /// With `@host` resolved.
+  package var key: String? { writtenKey == Self.hostKey ? destinationName : writtenKey }
 
   /// The task as nodes get it: what only its coordinator heeds, those of the first release would refuse.
   package static func forNodes(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-    JSONValue.object { writer in
+    JSONValue.object(capacity: bytes.count) { writer in
       JSONValue(trusted: bytes).forEachMember { key, value in
         guard TaskField(key)?.isForCoordinator != true, !value.isNull || key == "args" else { return }
-        writer.key(key.string)
-        writer.value(value)
+        writer.member(key, value)
       }
     }.bytes
   }

@@ -19,7 +19,8 @@ package struct URLRules: Sendable {
   }
 
   package func target(_ argument: Argument) throws(ArgumentError) -> URLTarget {
-    let text = try argument.string()
+    var text = try argument.string()
+    if let host = text.withUTF8({ PlainURL.authority(of: $0.span) }) { return URLTarget(url: text, host: host) }
     let rest = text.utf8.drop { $0 != UInt8(ascii: ":") }
     guard rest.starts(with: "://".utf8) || text.firstRange(of: "://") != nil else { throw argument.refused(Self.form) }
     // Browsers take what follows for the host; here, a variable was empty.

@@ -137,5 +137,7 @@ package enum FlowSchema {
     ##"{"anyOf":[{"type":"number","minimum":0,"maximum":2592000},{"$ref":"#/$defs/filled"}]}"##
 
   /// On one line: it is shown in the lines of NDJSON too.
-  private static func compact(_ text: String) -> String { text.filter { $0 != "\n" } }
+  private static func compact(_ text: String) -> String {
+    String(decoding: text.utf8.filter { $0 != 0x0a }, as: UTF8.self)
+  }
 }

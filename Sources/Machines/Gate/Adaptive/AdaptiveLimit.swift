@@ -33,6 +33,7 @@ package struct AdaptiveLimit: Sendable {
 
   package init(ceiling: TaskLimit) { self.ceiling = ceiling }
 
+  @inline(__always)
   package var concurrency: Int {
     let learned = breaker.concurrency ?? min(window.size, overload.concurrency ?? .max)
     return min(ceiling.concurrency ?? .max, spacing.concurrency, max(learned, ramp.guess))
@@ -41,6 +42,7 @@ package struct AdaptiveLimit: Sendable {
   /// When time alone raises `concurrency`.
   var nextIncrease: Instant? { ramp.nextIncrease }
 
+  @inline(__always)
   package var ratePerSecond: Double? {
     guard breaker.isClosed, let rate = overload.ratePerSecond else { return ceiling.ratePerSecond }
     return min(rate, ceiling.ratePerSecond ?? rate)

@@ -7,9 +7,10 @@ struct AdaptivePacer: Sendable {
   private var limit: [AdaptiveLimit] = []
   private var admissions = Pace()
   private var starts = Pace()
+  /// The limit's current values. Computing them on an element of an array would copy the whole limit.
+  private(set) var concurrency = Int.max
+  private(set) var ratePerSecond: Double?
 
-  var concurrency: Int { limit.isEmpty ? .max : limit[0].concurrency }
-  var ratePerSecond: Double? { limit.isEmpty ? nil : limit[0].ratePerSecond.map { max($0, 1e-6) } }
   var isDown: Bool { !limit.isEmpty && limit[0].isDown }
   var isPacing: Bool { !limit.isEmpty && limit[0].isPacing }
   var retainUntil: Instant { limit.isEmpty ? .zero : limit[0].retainUntil }
@@ -23,11 +24,25 @@ struct AdaptivePacer: Sendable {
       ratePerSecond: rates.count == limits.count ? rates.max() : nil,
       concurrency: slots.count == limits.count ? slots.max() : nil, isAuto: true,
       outageTimeout: limits.map { $0.outageTimeout ?? TaskLimit.defaultOutageTimeout }.max())
-    if limit.isEmpty { limit = [AdaptiveLimit(ceiling: ceiling)] } else { limit[0].ceiling = ceiling }
+    if limit.isEmpty { limit = [AdaptiveLimit(ceiling: ceiling)] }
+    update { $0.ceiling = ceiling }
+  }
+
+  /// Every change of the limit goes through here. Nil without a limit.
+  @inline(__always)
+  private mutating func update<Result>(_ change: (inout AdaptiveLimit) -> Result) -> Result? {
+    guard !limit.isEmpty else { return nil }
+    defer { (concurrency, ratePerSecond) = Self.values(of: &limit[0]) }
+    return change(&limit[0])
+  }
+
+  @inline(never)
+  private static func values(of limit: inout AdaptiveLimit) -> (Int, Double?) {
+    (limit.concurrency, limit.ratePerSecond.map { max($0, 1e-6) })
   }
 
   mutating func share(hasLease: Bool, elsewhere: Int, at now: Instant) {
-    if !limit.isEmpty { limit[0].share(hasLease: hasLease, elsewhere: elsewhere, at: now) }
+    update { $0.share(hasLease: hasLease, elsewhere: elsewhere, at: now) }
   }
 
   func due(isStart: Bool) -> Instant {
@@ -43,12 +58,12 @@ struct AdaptivePacer: Sendable {
   /// A start that is repeated because it went stale keeps its ticket.
   mutating func start(_ ticket: inout AdaptiveLimit.Ticket?, timeoutSeconds: Float, at now: Instant) {
     if let rate = ratePerSecond { starts.charge(rate, earliest: .zero, at: now) } else { starts.advance(to: now) }
-    if ticket == nil, !limit.isEmpty { ticket = limit[0].didSend(timeoutSeconds: Double(timeoutSeconds), at: now) }
+    if ticket == nil { ticket = update { $0.didSend(timeoutSeconds: Double(timeoutSeconds), at: now) } }
   }
 
   mutating func observe(
     _ outcome: HostOutcome, ticket: AdaptiveLimit.Ticket?, url: UInt64, admittedAt: Instant, at now: Instant
   ) -> Bool {
-    !limit.isEmpty && limit[0].observe(outcome, ticket: ticket, url: url, admittedAt: admittedAt, at: now)
+    update { $0.observe(outcome, ticket: ticket, url: url, admittedAt: admittedAt, at: now) } ?? false
   }
 }

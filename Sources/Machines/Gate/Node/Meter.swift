@@ -47,6 +47,8 @@ struct Meter: Sendable {
   private var admissionPacer: Pacer
   private var startPacer: Pacer
   private var adaptive = AdaptivePacer()
+  /// Claims that wait for their admission or their start.
+  private var queued = 0
   /// Slots taken by claims that have a limit.
   private(set) var slots = 0
   /// Admitted claims that need the lease again for their start.
@@ -71,7 +73,9 @@ struct Meter: Sendable {
   // MARK: Claims
 
   mutating func enter(_ id: Int, _ terms: Claim.Terms, hasStarted: Bool, at now: Instant) {
-    insert(id, State(terms: terms, stage: hasStarted ? .started : .awaitingAdmission, since: now))
+    let state = State(terms: terms, stage: hasStarted ? .started : .awaitingAdmission, since: now)
+    claims[id] = state
+    count(id, state, by: 1)
   }
 
   mutating func requestStart(_ id: Int) {
@@ -88,21 +92,19 @@ struct Meter: Sendable {
     return adaptive.observe(outcome, ticket: state.ticket, url: url, admittedAt: state.since, at: now)
   }
 
-  private mutating func insert(_ id: Int, _ state: State) {
-    claims[id] = state
-    count(id, state, by: 1)
-  }
-
   private mutating func update(_ id: Int, _ change: (inout State) -> Void) {
-    guard var state = claims[id] else { return }
+    guard let index = claims.index(forKey: id) else { return }
+    var state = claims.values[index]
     count(id, state, by: -1)
     change(&state)
-    insert(id, state)
+    claims.values[index] = state
+    count(id, state, by: 1)
   }
 
   /// Adds a claim to the queue and the counters of its stage, or removes it from them.
   private mutating func count(_ id: Int, _ state: State, by step: Int) {
     let (lane, entry) = (lane(for: state.terms.limit), ClaimQueue.Entry(id, state.terms))
+    if state.stage == .awaitingAdmission || state.stage == .awaitingStart { queued += step }
     switch state.stage {
     case .awaitingAdmission:
       return step > 0 ? lanes[lane].admissions.insert(entry) : lanes[lane].admissions.remove(entry)
@@ -139,8 +141,7 @@ struct Meter: Sendable {
   mutating func serve(_ conditions: Conditions, at now: Instant, granted: (Int) -> Void) -> Outlook {
     prune(at: now)
     adaptive.share(hasLease: conditions.hasLease, elsewhere: conditions.elsewhere, at: now)
-    guard !claims.isEmpty else { return Outlook() }
-    while true {
+    while queued > 0 {
       var outlook = Outlook()
       guard
         let id = next(isStart: true, conditions, &outlook, at: now)
@@ -149,6 +150,7 @@ struct Meter: Sendable {
       grant(id, at: now)
       granted(id)
     }
+    return Outlook()
   }
 
   private mutating func prune(at now: Instant) {
@@ -211,7 +213,8 @@ struct Meter: Sendable {
   }
 
   private mutating func grant(_ id: Int, at now: Instant) {
-    guard var state = claims[id] else { preconditionFailure("claim \(id) is queued after it left") }
+    guard let index = claims.index(forKey: id) else { preconditionFailure("claim \(id) is queued after it left") }
+    var state = claims.values[index]
     count(id, state, by: -1)
     let limit = state.terms.limit
     if state.stage == .awaitingStart {
@@ -225,7 +228,8 @@ struct Meter: Sendable {
       if adapts(limit) { adaptive.admit(waitingSince: state.since, at: now) }
       (state.stage, state.since) = (.admitted, now)
     }
-    insert(id, state)
+    claims.values[index] = state
+    count(id, state, by: 1)
   }
 
   // MARK: Debt

@@ -40,6 +40,7 @@ struct ResultSelection: Sendable {
   /// Results' lines as they are wanted.
   func render(_ lines: [ResultLine]) -> [UInt8] {
     var bytes: [UInt8] = []
+    bytes.reserveCapacity(lines.reduce(0) { $0 + $1.bytes.count })
     for line in lines {
       switch format {
       case .lines: bytes += line.bytes

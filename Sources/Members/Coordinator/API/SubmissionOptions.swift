@@ -121,7 +121,8 @@ struct SubmissionOptions {
 
   private static func signature(_ form: Form, _ query: RequestQuery) -> String {
     let items = query.items.filter { $0.name != "follow" }.map { "\($0.name)=\($0.value)" }.sorted()
-    return "\(form)?\(items.joined(separator: "&"))\n"
+    // Interpolating an enum loads its reflection metadata, which takes a millisecond.
+    return "\(form == .lines ? "lines" : "\(form)")?\(items.joined(separator: "&"))\n"
   }
 
   static func checked(name: String) throws(Problem) -> String {

@@ -58,11 +58,13 @@ struct KeyTally {
     inBucket bucket: Int, at key: TaskKey, by index: Int, of batch: UUIDv7, _ now: Instant
   ) {
     let column = HostTimes.column(at: now)
-    if rows[key] == nil {
-      guard makeRoom(at: now) else { return }
-      rows[key] = Row(batch: batch, example: index, born: now, column: column)
+    if let known = rows.index(forKey: key) {
+      return rows.values[known].record(inBucket: bucket, inColumn: column, by: index, of: batch)
     }
-    rows[key]?.record(inBucket: bucket, inColumn: column, by: index, of: batch)
+    guard makeRoom(at: now) else { return }
+    var row = Row(batch: batch, example: index, born: now, column: column)
+    row.record(inBucket: bucket, inColumn: column, by: index, of: batch)
+    rows[key] = row
   }
 
   /// Each task of a long list may turn to another host: what nothing turned to of late goes first, and then what few

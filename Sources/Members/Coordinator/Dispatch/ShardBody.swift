@@ -31,7 +31,7 @@ struct ShardBody: Sendable {
       }
       isFull = isFull || count > 0 && bytes.count + task.bytes.count > CoordinatorLimits.shardBodyBytes
       guard !isFull else { continue }
-      guard addCode(of: task.sentBytes, from: stored) else {
+      guard addCode(of: task.bytes, from: stored) else {
         withoutCode.append(Int(entry.index))
         continue
       }

@@ -42,7 +42,9 @@ final class TaskIDCache {
   /// Removes the ids of these tasks. Nil unless all of them were cached.
   func take(_ ends: [TaskEnd], of batch: UUIDv7) -> [TaskEcho]? {
     guard var known = ids.removeValue(forKey: batch) else { return nil }
-    let found = ends.compactMap { known.removeValue(forKey: $0.index) }
+    var found: [TaskEcho] = []
+    found.reserveCapacity(ends.count)
+    for end in ends { if let echo = known.removeValue(forKey: end.index) { found.append(echo) } }
     if !known.isEmpty { ids[batch] = known }
     for id in found { byteCount -= Self.entryBytes + id.count }
     return found.count == ends.count ? found : nil

@@ -81,9 +81,9 @@ final class BatchJournal: LogIndex {
   /// - Returns: false for a duplicate.
   @discardableResult
   func appendTask(_ spec: TaskSpec) -> Bool {
-    let index = draft.count
+    let duplicates = draft.duplicates
     if let chunk = draft.append(spec) { append(chunk) }
-    return draft.count > index
+    return draft.duplicates == duplicates
   }
 
   func inherit(_ record: JournalRecord) {

@@ -20,6 +20,8 @@ final class ResultLineWriter: @unchecked Sendable {
   private var deliver: ((Lines) -> Void)?
   @exclusivity(unchecked) private var pending = JSONWriter()
   private var pendingLargeBytes = 0
+  /// The next piece has about the same size.
+  private var lastPieceBytes = 0
   private var deliveredLines = 0
   private var isFlushDue = false
   /// Nil: lines leave at the end of each turn.
@@ -44,6 +46,7 @@ final class ResultLineWriter: @unchecked Sendable {
       flush()
       return handOver(Self.line(of: end))
     }
+    if pendingLines == 0 { pending.bytes.reserveCapacity(lastPieceBytes) }
     end.write(into: &pending)
     pendingLines += 1
     pendingLargeBytes += largeBytes
@@ -75,6 +78,7 @@ final class ResultLineWriter: @unchecked Sendable {
   func flush() {
     guard pendingLines > 0 else { return }
     let lines = Lines(bytes: pending.bytes, count: pendingLines, largeValueBytes: pendingLargeBytes)
+    lastPieceBytes = pending.bytes.count
     (pending, pendingLines, pendingLargeBytes) = (JSONWriter(), 0, 0)
     handOver(lines)
   }

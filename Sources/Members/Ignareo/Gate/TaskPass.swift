@@ -143,7 +143,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
 
   func permit(host: String, port: UInt16) -> (any RequestPermit)? {
     if policy.ignores(task) { return nil }
-    let key = (task.hasCustomKey ? task.key : nil) ?? TaskKey(host: host.utf8[...])
+    let key = (task.hasCustomKey ? task.key : nil) ?? TaskKey(host: host)
     let terms = terms(at: key)
     guard terms.limit != TaskLimit() else { return HopPermit(self, nil) }
     let hop = GateTicket(key, terms, at: policy.gate, on: loop)

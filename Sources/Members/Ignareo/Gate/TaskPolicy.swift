@@ -23,13 +23,22 @@ struct TaskPolicy: Sendable {
 extension TaskKey {
   /// The key of the host in a normalized `host:port`, as `RequestGate` names it.
   init(authority: String) {
-    let bytes = authority.utf8
-    let host = bytes[..<(bytes.lastIndex(of: UInt8(ascii: ":")) ?? bytes.endIndex)]
-    self.init(host: host.first == UInt8(ascii: "[") ? host.dropFirst().dropLast() : host)
+    var authority = authority
+    self = authority.withUTF8 { bytes in
+      let host = bytes[..<(bytes.lastIndex(of: UInt8(ascii: ":")) ?? bytes.endIndex)]
+      return TaskKey(hostBytes: host.first == UInt8(ascii: "[") ? host.dropFirst().dropLast() : host)
+    }
+  }
+
+  init(host: String) {
+    var host = host
+    self = host.withUTF8 { TaskKey(hostBytes: $0[...]) }
   }
 
   /// A name with a trailing dot is the same host.
-  init(host: Substring.UTF8View) { self.init(host.last == UInt8(ascii: ".") ? host.dropLast() : host) }
+  private init(hostBytes host: Slice<UnsafeBufferPointer<UInt8>>) {
+    self.init(host.last == UInt8(ascii: ".") ? host.dropLast() : host)
+  }
 
   /// The key of a host as a user wrote it, for example in Unicode or in brackets.
   init?(writtenHost host: String) {

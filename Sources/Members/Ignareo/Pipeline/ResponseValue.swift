@@ -41,11 +41,13 @@ enum ResponseValue {
     _ response: HTTPClientResponse, _ wants: FetchPlan.Wants, json: JSONValue?, fields: JSONValue?,
     body: (inout JSONWriter) -> Void
   ) -> JSONValue {
-    .object { value in
+    // A long body reserves its own capacity, with its escapes.
+    let shortBody = wants.contains(.body) && response.body.count < 512 ? response.body.count : 0
+    return .object(capacity: 64 + response.url.utf8.count + shortBody) { value in
       if wants.contains(.status) { value.member("status", response.status) }
       value.member("url", response.url)
       value.member("http_version", response.httpVersion)
-      fields?.forEachMember { value.member($0.string, $1) }
+      fields?.forEachMember { value.member($0, $1) }
       if wants.contains(.headers) { write(response.headers, into: &value) }
       if wants.contains(.body) { body(&value) }
       if let json { value.member("json", json) }

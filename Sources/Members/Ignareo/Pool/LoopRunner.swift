@@ -304,8 +304,8 @@ package final class LoopRunner: @unchecked Sendable {
     reports.append(report)
     guard reports.count == 1 else { return }
     loop.execute { [self] in
-      let batch = reports
-      reports.removeAll(keepingCapacity: batch.count < 1024)
+      let batch = exchange(&reports, with: [])
+      reports.reserveCapacity(min(batch.count, 1024))
       delivery(batch)
     }
   }

@@ -1,13 +1,27 @@
 /// The fast paths for URLs that are normalized already, as most are: `https://shop.example/a`, `page.html#top`,
 /// `../a?b=c`. Each is a single scan, and returns nil for what needs the full parser. The dialects agree on these.
-enum PlainURL {
+package enum PlainURL {
   /// What needs a second look.
   private static let notable = URLByteSet.path.adding(":\\'/")
 
   static func parse(_ url: ArraySlice<UInt8>) -> ParsedURL? {
-    let text = url.span
+    layout(of: url.span).map { ParsedURL(bytes: Array(url), layout: $0) }
+  }
+
+  /// The `host:port` of a plain URL, which is ASCII and has neither credentials nor a backslash.
+  package static func authority(of url: Span<UInt8>) -> String? {
+    guard let layout = layout(of: url) else { return nil }
+    let written = url.extracting(layout.hostStart..<layout.pathStart).withUnsafeBufferPointer {
+      String(decoding: $0, as: UTF8.self)
+    }
+    return layout.port != nil ? written : written + (layout.scheme == .https ? ":443" : ":80")
+  }
+
+  private static func layout(of text: Span<UInt8>) -> URLLayout? {
     var layout = URLLayout()
-    guard text.count > 8, url.starts(with: "http".utf8) else { return nil }
+    guard text.count > 8, text[0] == UInt8(ascii: "h"), text[1] == UInt8(ascii: "t"), text[2] == UInt8(ascii: "t"),
+      text[3] == UInt8(ascii: "p")
+    else { return nil }
     (layout.scheme, layout.schemeEnd) = text[4] == UInt8(ascii: "s") ? (.https, 5) : (.http, 4)
     layout.hostStart = layout.schemeEnd + 3
     guard text[layout.schemeEnd] == Octet.colon, text[layout.schemeEnd + 1] == Octet.slash,
@@ -22,7 +36,7 @@ enum PlainURL {
     }
     guard text[layout.pathStart] == Octet.slash, let ends = scan(text, from: layout.pathStart) else { return nil }
     (layout.pathEnd, layout.queryEnd) = ends
-    return ParsedURL(bytes: Array(url), layout: layout)
+    return layout
   }
 
   /// For a name in lower case whose last label begins with a letter, or an IPv4 address in its usual form. The URL

@@ -47,8 +47,8 @@ package struct ChildTask: Sendable {
 
   func write(into writer: inout JSONWriter) {
     writer.object { child in
-      child.member("once", ifPresent: once?.text)
-      child.member("quota", ifPresent: quota)
+      if let once { child.member("once", once.text) }
+      if let quota { child.member("quota", quota) }
       switch source {
       case .task(let json): child.member("task", json)
       case .again(let json): child.member("again", json)

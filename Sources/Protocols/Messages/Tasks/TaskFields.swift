@@ -72,6 +72,19 @@ package struct TaskFields: Sendable {
     do { try read(field, value) } catch { self.error = error }
   }
 
+  /// Takes the fields that this task omits from `defaults`, except for `args`, which are merged.
+  package mutating func inherit(from defaults: TaskFields) {
+    (task, id, key, meta) = (task ?? defaults.task, id ?? defaults.id, key ?? defaults.key, meta ?? defaults.meta)
+    (limit, tags, startAt) = (limit ?? defaults.limit, tags ?? defaults.tags, startAt ?? defaults.startAt)
+    (attempts, priority) = (attempts ?? defaults.attempts, priority ?? defaults.priority)
+    timeoutSeconds = timeoutSeconds ?? defaults.timeoutSeconds
+    deadlineSeconds = deadlineSeconds ?? defaults.deadlineSeconds
+    delaySeconds = delaySeconds ?? defaults.delaySeconds
+    isRepeatable = isRepeatable ?? defaults.isRepeatable
+    concernsCoordinator = concernsCoordinator || defaults.concernsCoordinator
+  }
+
+  @inline(__always)
   private func validate() throws(TaskSpecError) {
     if let error { throw error }
     guard source.kind == .object else {
@@ -81,6 +94,7 @@ package struct TaskFields: Sendable {
     }
   }
 
+  @inline(__always)
   private func has(_ field: TaskField) -> Bool {
     switch field {
     case .task: task != nil
@@ -129,6 +143,7 @@ package struct TaskFields: Sendable {
     }
   }
 
+  @inline(__always)
   private func string(_ value: JSONValue, _ field: TaskField, upTo limit: Int) throws(TaskSpecError) -> String {
     guard let text = value.string, reader == .node || (1...limit).contains(text.utf8.count) else {
       throw Self.wrong(field.rawValue, reader == .node ? "a string" : "a string of 1 to \(limit) bytes", value)

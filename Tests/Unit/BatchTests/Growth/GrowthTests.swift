@@ -27,8 +27,8 @@ import Testing
   }
 
   private func end(_ index: Int, _ additions: TaskAdditions?) {
-    var end = TaskEnd(batch: batch, index: index, status: .ok, detail: .value([0x31]), node: "n1", attempts: 1)
-    end.additions = additions
+    let end = TaskEnd(
+      batch: batch, index: index, status: .ok, detail: .value([0x31]), node: "n1", attempts: 1, additions: additions)
     bench.feed(.results(batch, ResultGroup([end])))
     bench.respond()
   }

@@ -144,8 +144,8 @@ struct Settlement: Sendable {
       ledger.requeue(index, in: batch, atFront: true)
       return true
     }
-    var result = ledger.result(index, of: shard, .error, .error(error.explained(for: task)), end)
-    result.attempts += 1 + end.stepRetries
+    let result = ledger.result(
+      index, of: shard, .error, .error(error.explained(for: task)), end, uncounted: 1 + end.stepRetries)
     ledger.batches[batch].withhold(index)
     guard ledger.batches[batch].denials.add(result) else { return true }
     let count = ledger.batches[batch].denials.threshold

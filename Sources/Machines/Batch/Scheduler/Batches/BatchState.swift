@@ -100,12 +100,14 @@ struct BatchState: Sendable {
   func profile(of id: LaneID) -> LaneProfile {
     let lane = lanes[id.offset]
     let kind = kinds[Int(lane.kind)]
+    // All fields are read before the first call, across which the compiler would keep a copy of the batch.
+    let (type, changedLimits) = (types[Int(kind.type)].type, changedLimits)
     var limit = kind.limit
     if !changedLimits.isEmpty, let subject = lane.target.subject {
       limit = changedLimits[subject] ?? changedLimits[Self.everyKey] ?? limit
     }
     return LaneProfile(
-      type: types[Int(kind.type)].type, target: lane.target, port: lane.port, limit: limit == TaskLimit() ? nil : limit,
+      type: type, target: lane.target, port: lane.port, limit: limit == TaskLimit() ? nil : limit,
       needsGate: limit?.isAuto == true || kind.limit?.isAuto == true)
   }
 
