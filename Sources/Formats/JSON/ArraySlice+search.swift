@@ -5,6 +5,11 @@ extension ArraySlice<UInt8> {
   @inlinable @inline(__always)
   subscript(offsets range: Range<Int>) -> Self { self[startIndex &+ range.lowerBound..<startIndex &+ range.upperBound] }
 
+  /// Far faster than `starts(with:)`.
+  package func hasPrefix(_ prefix: [UInt8]) -> Bool {
+    prefix.withUnsafeBufferPointer { StringScan.has($0, at: 0, in: span) }
+  }
+
   /// The index at which `needle`, which is not empty, first occurs. Far faster than `firstRange(of:)`.
   package func firstMatch(of needle: [UInt8]) -> Int? {
     guard count >= needle.count else { return nil }

@@ -104,7 +104,7 @@ enum Grammar {
   }
 
   /// `-? (0 | [1-9][0-9]*) (. [0-9]+)? ([eE] [+-]? [0-9]+)?`
-  private static func number(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> Int {
+  static func number(_ bytes: Span<UInt8>, from start: Int) throws(JSONError) -> Int {
     var place = bytes[start] == ASCII.minus ? start + 1 : start
     let first = place
     place = try digits(bytes, from: place)

@@ -43,6 +43,11 @@
     key.count == text.utf8CodeUnitCount && key.equals(text.bytes)
   }
 
+  package static func == (left: JSONKey, right: JSONKey) -> Bool {
+    guard left.count == right.count else { return false }
+    return right.hasEscape ? left == right.string : right.raw.withUnsafeBufferPointer(left.equals)
+  }
+
   @_disfavoredOverload
   package static func == (key: JSONKey, text: String) -> Bool {
     guard key.count == text.utf8.count else { return false }

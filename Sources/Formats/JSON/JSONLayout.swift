@@ -8,28 +8,27 @@ package struct JSONLayout {
   package init(_ bytes: ArraySlice<UInt8>) { self.bytes = bytes }
 
   package var isAtEnd: Bool { place == bytes.count }
+  /// The index of the first byte that is not read yet.
+  package var index: Int { bytes.startIndex + place }
 
   /// Steps over the text; false when it does not come next.
-  package mutating func skip(_ text: StaticString) -> Bool {
-    guard follows(text) else { return false }
-    place += text.utf8CodeUnitCount
+  package mutating func skip(_ text: StaticString) -> Bool { skip(text.bytes) }
+
+  package mutating func skip(_ text: [UInt8]) -> Bool { text.withUnsafeBufferPointer { skip($0) } }
+
+  @inline(__always)
+  private mutating func skip(_ text: UnsafeBufferPointer<UInt8>) -> Bool {
+    guard StringScan.has(text, at: place, in: bytes.span) else { return false }
+    place += text.count
     return true
   }
 
-  private func follows(_ text: StaticString) -> Bool {
-    let count = text.utf8CodeUnitCount
-    let span = bytes.span
-    guard place + count <= span.count else { return false }
-    // The program's own constant: it lives as long as the program.
-    let wanted = text.utf8Start
-    var done = 0
-    while done + 8 <= count {
-      let word = span.bytes.unsafeLoadUnaligned(fromByteOffset: place + done, as: UInt64.self)
-      guard word == UnsafeRawPointer(wanted + done).loadUnaligned(as: UInt64.self) else { return false }
-      done += 8
-    }
-    for step in done..<count where span[place &+ step] != wanted[step] { return false }
-    return true
+  /// A string of ASCII without escapes.
+  package mutating func plainString() -> JSONValue? {
+    guard place < bytes.count, bytes.span[place] == ASCII.quote else { return nil }
+    let end = StringScan.plainRun(bytes.span, from: place + 1)
+    guard end < bytes.count, bytes.span[end] == ASCII.quote else { return nil }
+    return JSONValue(trusted: bytes[offsets: exchange(&place, with: end + 1)..<end + 1])
   }
 
   /// A whole number from 0 of up to eighteen digits.
@@ -47,8 +46,10 @@ package struct JSONLayout {
   }
 
   package mutating func number() -> Double? {
-    guard let value = value(depthLimit: 0), value.kind == .number else { return nil }
-    return value.double
+    guard place < bytes.count, let end = try? Grammar.number(bytes.span, from: place) else { return nil }
+    let range = exchange(&place, with: end)..<end
+    if let exact = JSONValue.exactDouble(bytes.span.extracting(range)) { return exact }
+    return JSONValue(trusted: bytes[offsets: range]).double
   }
 
   /// Any value, checked.

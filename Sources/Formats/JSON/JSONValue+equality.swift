@@ -1,10 +1,16 @@
 extension JSONValue: Equatable {
   /// Equality of meaning, in time linear in both texts. Of members with one name the last one counts.
   @usableFromInline package static func == (left: JSONValue, right: JSONValue) -> Bool {
-    if left.bytes.elementsEqual(right.bytes) { return true }
+    if left.isIdentical(to: right) { return true }
     let left = ComparedText(left.bytes)
     let right = ComparedText(right.bytes)
     return left.isEqual(at: .start, to: right, at: .start) != nil
+  }
+
+  /// Whether both have the same text.
+  package func isIdentical(to other: JSONValue) -> Bool {
+    bytes.count == other.bytes.count
+      && other.bytes.withUnsafeBufferPointer { StringScan.has($0, at: 0, in: bytes.span) }
   }
 }
 

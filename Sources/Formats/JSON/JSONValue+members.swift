@@ -5,9 +5,9 @@ extension JSONValue {
     guard hasMembers else { return other }
     var joined: [UInt8] = []
     joined.reserveCapacity(bytes.count + other.bytes.count)
-    joined += bytes.dropLast()
+    joined += bytes[..<(bytes.endIndex - 1)]
     joined.append(UInt8(ascii: ","))
-    joined += other.bytes.dropFirst()
+    joined += other.bytes[(other.bytes.startIndex + 1)...]
     return JSONValue(trusted: joined[...])
   }
 

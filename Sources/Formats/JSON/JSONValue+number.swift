@@ -34,7 +34,7 @@ extension JSONValue {
 
   /// Clinger's fast path: up to 2^53 times or over a power of ten that a double holds exactly is rounded once, hence
   /// right. Nil when the number is not of that shape.
-  private static func exactDouble(_ span: Span<UInt8>) -> Double? {
+  static func exactDouble(_ span: Span<UInt8>) -> Double? {
     var mantissa: UInt64 = 0
     var (digits, fraction) = (0, 0)
     var seenDot = false

@@ -73,6 +73,18 @@ package struct JSONWriter: Sendable {
     }
   }
 
+  /// In lower case, without leading zeros.
+  package mutating func string(hexadecimal value: UInt64) {
+    write(named: nil, capacity: TokenBuffer.numberBytes) { buffer in
+      buffer.append(ASCII.quote)
+      for position in (0..<max(1, 16 - value.leadingZeroBitCount / 4)).reversed() {
+        let digit = UInt8(truncatingIfNeeded: value &>> (4 * position)) & 15
+        buffer.append(digit < 10 ? ASCII.zero &+ digit : UInt8(ascii: "a") &+ digit &- 10)
+      }
+      buffer.append(ASCII.quote)
+    }
+  }
+
   /// Which characters a text uses.
   package enum Repertoire: Sendable { case ascii, unicode }
 

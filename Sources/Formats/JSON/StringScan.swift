@@ -14,6 +14,14 @@ enum StringScan {
     bytes.withUnsafeBufferPointer { jsonscan_plain_run($0.baseAddress, $0.count, start, !isUTF8) }
   }
 
+  @inline(__always)
+  static func has(_ text: UnsafeBufferPointer<UInt8>, at offset: Int, in bytes: Span<UInt8>) -> Bool {
+    guard text.count <= bytes.count - offset else { return false }
+    return bytes.extracting(offset...).withUnsafeBufferPointer {
+      jsonscan_equal($0.baseAddress, text.baseAddress, text.count)
+    }
+  }
+
   static func hasLineBreak(_ bytes: Span<UInt8>) -> Bool {
     bytes.withUnsafeBufferPointer { jsonscan_has_line_break($0.baseAddress, $0.count) }
   }

@@ -167,24 +167,26 @@ bool jsonscan_has_line_break(const uint8_t *bytes, size_t count) {
   return count > 0 && (memchr(bytes, '\n', count) || memchr(bytes, '\r', count));
 }
 
-// Compares a needle's first and last byte at 16 offsets at once. `last` is the last offset at which it fits.
-static size_t find_short(const uint8_t *bytes, size_t last, const uint8_t *needle, size_t needle_count) {
-  for (size_t next = 0; next <= last; next += sizeof(vector)) {
-    size_t offset = next + sizeof(vector) <= last ? next : last + 1 - sizeof(vector);
-    vector firsts = load(bytes + offset), lasts = load(bytes + offset + needle_count - 1);
-    uint64_t found = pack((matches)((firsts == needle[0]) & (lasts == needle[needle_count - 1])));
-    for (; found; found &= found - 1) {
-      size_t start = offset + (size_t)__builtin_ctzll(found);
-      if (memcmp(bytes + start, needle, needle_count) == 0) return start;
-    }
-  }
-  return last + needle_count;
+// Compares a needle's first and middle byte at 16 offsets at once. Its last byte is often a quote, which is frequent.
+INLINE const uint8_t *find_in_vector(const uint8_t *at, const uint8_t *needle, size_t count) {
+  uint64_t found = pack((matches)((load(at) == needle[0]) & (load(at + count / 2) == needle[count / 2])));
+  for (; __builtin_expect(found != 0, 0); found &= found - 1)
+    if (memcmp(at + __builtin_ctzll(found), needle, count) == 0) return at + __builtin_ctzll(found);
+  return NULL;
+}
+
+static const uint8_t *find_short(const uint8_t *bytes, size_t count, const uint8_t *needle, size_t needle_count) {
+  // The last vector ends at the last offset at which the needle fits, and overlaps the one before.
+  const uint8_t *last = bytes + count - needle_count + 1 - sizeof(vector), *found;
+  for (; bytes < last; bytes += sizeof(vector))
+    if ((found = find_in_vector(bytes, needle, needle_count))) return found;
+  return find_in_vector(last, needle, needle_count);
 }
 
 size_t jsonscan_find(const uint8_t *bytes, size_t count, const uint8_t *needle, size_t needle_count) {
   // `memmem` builds a table first, which costs more than searching a task.
-  if (needle_count > 0 && needle_count <= sizeof(vector) && count >= needle_count + sizeof(vector))
-    return find_short(bytes, count - needle_count, needle, needle_count);
-  const uint8_t *found = memmem(bytes, count, needle, needle_count);
+  bool is_short = needle_count > 0 && needle_count <= sizeof(vector) && count >= needle_count + sizeof(vector);
+  const uint8_t *found =
+      is_short ? find_short(bytes, count, needle, needle_count) : memmem(bytes, count, needle, needle_count);
   return found ? (size_t)(found - bytes) : count;
 }

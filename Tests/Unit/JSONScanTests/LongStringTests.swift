@@ -71,4 +71,29 @@ import Testing
       #expect(try JSONValue.parse(writer.bytes).elements?.map(\.string) == [text, text])
     }
   }
+
+  @Test("a short string ends at the right byte, wherever it is in the last vector")
+  func shortStrings() throws {
+    for before in 0..<36 {
+      for after in 0..<18 {
+        for (token, meaning) in [("", ""), ("é", "é"), (#"\""#, "\""), ("\t", nil), ("\"", nil)] {
+          let (head, tail) = (String(repeating: "z", count: before), String(repeating: "y", count: after))
+          let value = try? JSONValue.parse("\"\(head)\(token)\(tail)\"")
+          #expect(value?.string == meaning.map { head + $0 + tail })
+        }
+      }
+    }
+  }
+
+  @Test("a search finds the first match at every offset, and none beyond its slice", arguments: [1, 2, 10, 16, 17])
+  func search(length: Int) {
+    let needle = Array("{{$secret.abcdefg".utf8.prefix(length))
+    for before in 0..<50 {
+      for after in [0, 1, 15, 16] {
+        let text = needle + needle.dropLast() + filler(before + 1) + needle + filler(after)
+        #expect(text[length...].firstMatch(of: needle) == text.count - after - length)
+        #expect(text[length..<text.count - after - 1].firstMatch(of: needle) == nil)
+      }
+    }
+  }
 }

@@ -115,4 +115,11 @@ struct WriterTests {
     writer.bool(true)
     #expect(writer.bytes == Array("data: true".utf8))
   }
+
+  @Test(arguments: [0, 9, 10, -10, 999_999_999_999_999_999, 1_000_000_000_000_000_000, Int.max, Int.min])
+  func digits(of number: Int) {
+    let bits = UInt64(truncatingIfNeeded: number)
+    #expect(JSONValue.object { $0.member("n", number) }.text == "{\"n\":\(number)}")
+    #expect(JSONValue.writing { $0.string(hexadecimal: bits) }.string == String(bits, radix: 16))
+  }
 }

@@ -33,6 +33,11 @@ static inline __attribute__((always_inline)) size_t jsonscan_plain_run(const uin
 #undef STOPS
 }
 
+/// `memcmp`, for Swift code that does not import the C library.
+static inline bool jsonscan_equal(const uint8_t *left, const uint8_t *right, size_t count) {
+  return count == 0 || __builtin_memcmp(left, right, count) == 0;
+}
+
 /// Whether the bytes contain a line feed or a carriage return.
 bool jsonscan_has_line_break(const uint8_t *bytes, size_t count);
 
