@@ -181,7 +181,7 @@ let package = Package(
     tests(of: "Messages", ["Messages", "Digests", "Clockwork", "JSON", "HTTP"]),
     tests(of: "Pagination", ["Pagination", "JSON", "HTTP", "Messages"]),
     tests(of: "Gate", ["Gate", "Clockwork", "HTTP", "Messages"]),
-    tests(of: "Crawl", ["Crawl", "HTML", "JSON", "Messages", "Pattern"]),
+    tests(of: "Crawl", ["Crawl", "HTML", "HTTP", "JSON", "Messages", "Pattern"]),
     tests(of: "Fetch", ["Fetch", "HTTP", "JSON", "Messages"]),
     tests(of: "Checksum", ["Checksum"]),
     tests(of: "Batch", ["Batch", "Fetch", "Messages", "Clockwork", "JSON"]),
@@ -212,7 +212,10 @@ let package = Package(
     tests(of: "Simulation", ["Simulation", "Swim"]),
     tests(
       of: "Main",
-      ["Main", "Ignareo", "Digests", "Flags", "Gossip", "JSON", "Loop", "Net", "HTTP", "Clockwork", "Simulation"]),
+      [
+        "Main", "Ignareo", "Digests", "Flags", "Gossip", "JSON", "Loop", "Net", "HTTP", "Clockwork", "Simulation",
+        "Batch", "Fetch", "Job", "Messages",
+      ]),
     tests(of: "Tidy", [], kind: "Style"),
     tests(of: "Interop", ["Gossip", "Swim", "Loop", "JSON", "HTTP", "Clockwork"], kind: "EndToEnd"),
     tests(of: "Cluster", ["Clockwork", "JSON", "HTTP", "Loop", "Net"], kind: "EndToEnd"),

@@ -57,6 +57,7 @@ struct LinkCollector {
 
   private mutating func add(_ value: Bytes?, _ tokenizer: Tokenizer) {
     guard let value else { return }
+    if links.isEmpty { links.reserveCapacity(32) }
     links.append(.init(href: url(value), isNofollow: lists("nofollow", in: "rel", tokenizer)))
   }
 

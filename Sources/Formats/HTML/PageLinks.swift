@@ -8,6 +8,8 @@ package struct PageLinks: Sendable {
     package let href: String
     /// Whether the link has `rel=nofollow`, or the page has `<meta name=robots>` with `nofollow` or `none`.
     package let isNofollow: Bool
+
+    package init(href: String, isNofollow: Bool) { (self.href, self.isNofollow) = (href, isNofollow) }
   }
 
   /// The first `<base href>`, which applies to the links before it too.

@@ -69,7 +69,7 @@ package final class CrawlPlan: Sendable {
     return sites.indices.first { sites[$0].origin.elementsEqual(origin) }
   }
 
-  func isInScope(_ url: CrawlURL) -> Bool { options.within.contains { url.bytes.starts(with: $0.bytes) } }
+  func isInScope(_ url: CrawlURL) -> Bool { options.within.contains { url.bytes[...].hasPrefix($0.bytes) } }
 
   /// What a queued task is under the current filters; nil if they forbid its URL.
   package func kind(of step: CrawlStep, at url: CrawlURL) -> CrawlStep.Kind? {

@@ -29,14 +29,19 @@ package struct CrawlStep: Equatable, Sendable {
   init(_ kind: Kind, crawl: Int, depth: Int = 0) { (self.kind, self.crawl, self.depth) = (kind, crawl, depth) }
 
   package init?(json: JSONValue) {
-    guard let elements = json.elements, (2...8).contains(elements.count),
-      let kind = elements[0].string.flatMap(Kind.init), case let numbers = elements.dropFirst().compactMap(\.int),
-      numbers.count == elements.count - 1, numbers.allSatisfy((0...Int(UInt32.max)).contains)
-    else { return nil }
-    func number(_ index: Int) -> Int { index < numbers.count ? numbers[index] : 0 }
-    self.init(kind, crawl: numbers[0], depth: number(1))
-    (redirects, run, digest) = (number(2), number(3), number(4))
-    (firstKey, firstURL) = (number(5), number(6))
+    var (kind, numbers, count) = (Kind?.none, SIMD8<UInt32>.zero, 0)
+    json.forEachElement { element in
+      defer { count += 1 }
+      guard count > 0 else { return kind = element.isString("page") ? .page : element.string.flatMap(Kind.init) }
+      guard count < numbers.scalarCount, let number = element.int.flatMap(UInt32.init(exactly:)) else {
+        return kind = nil
+      }
+      numbers[count] = number
+    }
+    guard let kind, count > 1 else { return nil }
+    self.init(kind, crawl: Int(numbers[1]), depth: Int(numbers[2]))
+    (redirects, run, digest) = (Int(numbers[3]), Int(numbers[4]), Int(numbers[5]))
+    (firstKey, firstURL) = (Int(numbers[6]), Int(numbers[7]))
   }
 
   /// The `once` key of the task, if links have the same. Sitemaps and some redirects have keys of their own.

@@ -49,17 +49,25 @@ package struct LinkFilter: Sendable {
 
   /// - Parameter isTaken: true only if the batch certainly has a task with that key. Such a link is left out.
   package mutating func follow(_ page: PageLinks, isNofollow: Bool, isTaken: (OnceKey) -> Bool) {
-    let own = ParsedURL(url.bytes)
-    let base = page.base.flatMap { ParsedURL($0, base: own) } ?? own
-    let links = resolve(page.links.map { ($0.href, $0.isNofollow) }, against: base, except: url.key)
+    let declared = page.base.flatMap { ParsedURL($0, base: ParsedURL(url.bytes)) }
+    let plain = (declared.map { CrawlURL($0) } ?? url).map(PlainLinks.init)
+    let unknown = page.links.filter { plain?.key(of: $0.href).map(isTaken) != true }
+    guard !unknown.isEmpty else { return }
+    let base = declared ?? ParsedURL(url.bytes)
+    let links = resolve(unknown, against: base, except: url.key)
     var meta: JSONValue?
+    var knownDigest: Int?
+    var allLinks: [Link] {
+      unknown.count == page.links.count ? links : resolve(page.links, against: base, except: url.key)
+    }
     // An explicit depth ends every chain, and so lets the user through what only looks like a trap.
     let (shape, year) = plan.options.depth == nil ? (url.shape, url.year) : (nil, nil)
-    let isSimilar = links.map { shape != nil && $0.url.shape == shape }
-    let digest = isSimilar.contains(true) ? digest(of: zip(links, isSimilar).filter { !$1 }.map(\.0)) : 0
-    for (link, isSimilar) in zip(links, isSimilar) where !isTaken(link.key) {
+    for link in links where !isTaken(link.key) {
       var next = CrawlStep(.page, crawl: plan.id, depth: step.depth + 1)
-      if isSimilar { (next.run, next.digest) = (digest == step.digest ? step.run + 1 : 1, digest) }
+      if let shape, link.url.shape == shape {
+        let digest = knownDigest ?? digest(of: allLinks, unlike: shape)
+        (next.run, next.digest, knownDigest) = (digest == step.digest ? step.run + 1 : 1, digest, digest)
+      }
       let objection: SkipReason? =
         if (isNofollow || link.isNofollow) && !plan.options.ignoresRobots {
           .nofollow
@@ -166,18 +174,18 @@ package struct LinkFilter: Sendable {
   }
 
   /// Pagination lists other items on each page, whereas an empty page has only the site's navigation.
-  private func digest(of links: [Link]) -> Int {
-    Int(links.reduce(0) { plan.isInScope($1.url) ? $0 ^ $1.key.hash : $0 } >> 32)
+  private func digest(of links: [Link], unlike shape: UInt64) -> Int {
+    Int(links.reduce(0) { plan.isInScope($1.url) && $1.url.shape != shape ? $0 ^ $1.key.hash : $0 } >> 32)
   }
 
   // MARK: Resolving
 
   private func resolve(_ texts: [String], against base: ParsedURL?) -> [Link] {
-    resolve(texts.map { ($0, false) }, against: base, except: nil)
+    resolve(texts.map { PageLinks.Link(href: $0, isNofollow: false) }, against: base, except: nil)
   }
 
   /// Each `http` or `https` URL once, in order.
-  private func resolve(_ links: [(href: String, isNofollow: Bool)], against base: ParsedURL?, except own: OnceKey?)
+  private func resolve(_ links: [PageLinks.Link], against base: ParsedURL?, except own: OnceKey?)
     -> [Link]
   {
     var resolved: [Link] = []

@@ -5,12 +5,22 @@
   /// One that was kept.
   @inlinable package init(hash: UInt64) { self.hash = hash }
 
-  /// FNV-1a over the bytes, then the SplitMix64 finalizer, so that near keys end far apart.
-  @inlinable package init(_ text: some Sequence<UInt8>) {
-    var hash: UInt64 = 0xcbf2_9ce4_8422_2325
-    for byte in text { hash = (hash ^ UInt64(byte)) &* 0x0000_0100_0000_01b3 }
-    self.init(hash: Self.mix(hash))
+  /// FNV-1a over the bytes, then the SplitMix64 finalizer, so that near keys end far apart. Texts with a common prefix
+  /// can continue from a copy.
+  @usableFromInline package struct Builder: Sendable {
+    @usableFromInline var state: UInt64
+
+    @inlinable package init(_ text: some Sequence<UInt8>) {
+      state = 0xcbf2_9ce4_8422_2325
+      for byte in text { append(byte) }
+    }
+
+    @inlinable package mutating func append(_ byte: UInt8) { state = (state ^ UInt64(byte)) &* 0x0000_0100_0000_01b3 }
+
+    @inlinable package var hash: UInt64 { TaskKey.mix(state) }
   }
+
+  @inlinable package init(_ text: some Sequence<UInt8>) { self.init(hash: Builder(text).hash) }
 
   /// The rank of a node for this key: the highest is the key's home.
   /// Thaler, Ravishankar: "A name-based mapping scheme for rendezvous" (1996).

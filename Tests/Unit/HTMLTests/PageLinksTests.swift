@@ -52,4 +52,14 @@ import Testing
   func metaRobotsAppliesToTheWholePage(attributes: String, isNofollow: Bool) {
     #expect(page("<a href=1><meta \(attributes)><a href=2>").links.map(\.isNofollow) == [isNofollow, isNofollow])
   }
+
+  @Test("skipping tags finds the same links as tokenizing them for a tree")
+  func skippedTags() {
+    let parts = ["<p", "</p", "<", " x", "=", "'", "\"", "/", ">", "<a href=1>"]
+    let pairs = parts.flatMap { first in parts.map { first + $0 } }
+    for middle in pairs.flatMap({ first in pairs.map { first + $0 } }) {
+      let source = "<p\(middle)><a href=2>'><a href=3><b"
+      #expect(page(source).links == HTMLDocument(Array(source.utf8), collectsLinks: true).links?.links, "\(source)")
+    }
+  }
 }

@@ -72,6 +72,7 @@ struct Outbox {
       children: children, skipped: skipped, context: additions.context, isBreadthFirst: additions.isBreadthFirst)
     guard !new.isEmpty else { return nil }
     var writer = JSONWriter()
+    writer.bytes.reserveCapacity(new.byteCount + 64)
     new.write(into: &writer)
     append(
       PendingAdditions(

@@ -102,7 +102,7 @@ struct ParentTask {
 
     private func index(of name: JSONKey) -> Int? {
       let first = members.indices.prefix(Self.searchLimit).first {
-        members[$0].name.count == name.count && members[$0].name == name.string
+        members[$0].name.count == name.count && members[$0].name == name
       }
       return first ?? (laterIndexes.isEmpty ? nil : laterIndexes[name.string])
     }

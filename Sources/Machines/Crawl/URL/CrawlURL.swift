@@ -10,7 +10,7 @@ package struct CrawlURL: Equatable, Sendable {
 
   package init?(_ url: ParsedURL) {
     guard url.isHTTP else { return nil }
-    let url = url.withoutFragment.withoutCredentials
+    let url = url.hasCredentials ? url.withoutFragment.withoutCredentials : url.withoutFragment
     let path = url.pathBytes
     (bytes, pathStart, pathEnd) = (url.bytes, path.startIndex, path.endIndex)
   }

@@ -4,9 +4,12 @@ package import Messages
 extension CrawlURL {
   /// The same for URLs that name one page: whatever their escapes, session ids, tracking parameters and query order.
   package var key: OnceKey {
-    let isPlain = pathAndQuery.allSatisfy { $0.isLetter || (0x2d...0x39).contains($0) || $0 == UInt8(ascii: "_") }
-    return OnceKey(isPlain ? bytes : canonical)
+    OnceKey(pathAndQuery.allSatisfy(Self.isPlain) ? bytes : canonical)
   }
+
+  /// Letters, digits and `-./_`, which neither parsing nor `key` changes.
+  @inline(__always)
+  static func isPlain(_ byte: UInt8) -> Bool { byte.isLetter || byte &- 0x2d < 13 || byte == UInt8(ascii: "_") }
 
   private var canonical: [UInt8] {
     var text = Array(originBytes)

@@ -19,7 +19,11 @@ struct LinkStep: PageStep {
       output.warnings.append((.truncated, "only \(part) were searched for links and fields; raise max_body_bytes"))
     }
     output.trailingFields = .object {
-      $0.member("content_type", response.head.mediaType.map(JSONValue.string) ?? .null)
+      if let type = response.head.mediaType {
+        $0.member("content_type", type)
+      } else {
+        $0.member("content_type", .null)
+      }
       $0.member("location", location.map(JSONValue.string) ?? .null)
       if isTruncated { $0.member("truncated", true) }
     }

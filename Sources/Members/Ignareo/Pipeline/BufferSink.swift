@@ -45,7 +45,9 @@ extension HTTPClientResponse.Head {
   var mediaType: String? {
     guard let value = headers.firstValue("content-type") else { return nil }
     let type = value.prefix { $0 > 0x20 && $0 != UInt8(ascii: ";") && $0 != UInt8(ascii: ",") }
-    return type.isEmpty ? nil : String(decoding: type, as: UTF8.self).lowercased()
+    guard !type.isEmpty else { return nil }
+    let text = String(decoding: type, as: UTF8.self)
+    return type.contains { $0 &- 0x41 < 26 || $0 >= 0x80 } ? text.lowercased() : text
   }
 
   /// Servers also send HTML as plain text, or without a type.

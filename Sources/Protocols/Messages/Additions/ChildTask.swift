@@ -47,7 +47,10 @@ package struct ChildTask: Sendable {
 
   func write(into writer: inout JSONWriter) {
     writer.object { child in
-      if let once { child.member("once", once.text) }
+      if let once {
+        child.key("once")
+        once.write(into: &child)
+      }
       if let quota { child.member("quota", quota) }
       switch source {
       case .task(let json): child.member("task", json)

@@ -3,15 +3,14 @@ import JSON
 /// A task's `once` text, as 64 bits. Among ten million texts, the chance of any collision is 3 in a million.
 ///
 /// Nodes compute it and journals store it, so the hash function cannot change.
-package struct OnceKey: Hashable, Sendable {
-  package let hash: UInt64
+@usableFromInline package struct OnceKey: Hashable, Sendable {
+  @usableFromInline package let hash: UInt64
 
-  package init(hash: UInt64) { self.hash = hash }
+  @inlinable package init(hash: UInt64) { self.hash = hash }
 
-  package init(_ text: some Sequence<UInt8>) { hash = TaskKey(text).hash }
+  @inlinable package init(_ text: some Sequence<UInt8>) { self.init(hash: TaskKey(text).hash) }
 
-  /// Not generic, because another module would run the generic one unspecialized: a crawl hashes every link.
-  package init(_ text: [UInt8]) { hash = TaskKey(text).hash }
+  @inlinable package static func == (left: OnceKey, right: OnceKey) -> Bool { left.hash == right.hash }
 
   init?(json: JSONValue) {
     guard json.kind == .string, (3...18).contains(json.bytes.count) else { return nil }
@@ -26,6 +25,5 @@ package struct OnceKey: Hashable, Sendable {
     self.hash = hash
   }
 
-  /// In hexadecimal.
-  var text: String { String(hash, radix: 16) }
+  func write(into writer: inout JSONWriter) { writer.string(hexadecimal: hash) }
 }

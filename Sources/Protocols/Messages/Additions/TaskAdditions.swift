@@ -78,7 +78,7 @@ package final class TaskAdditions: Sendable {
       additions.array("tasks") { list in for child in children { child.write(into: &list) } }
       if !skipped.isEmpty {
         additions.object("skipped") { reasons in
-          for group in skipped { reasons.member(group.reason, group.keys.map(\.text)) }
+          for group in skipped { reasons.array(group.reason) { for key in group.keys { key.write(into: &$0) } } }
         }
       }
       additions.member("context", ifPresent: context)

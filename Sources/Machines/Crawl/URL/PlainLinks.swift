@@ -1,0 +1,34 @@
+import Messages
+
+/// Computes the keys of a page's usual links, `next.html#top` and `/docs/`, without resolving them.
+struct PlainLinks {
+  private let origin: TaskKey.Builder
+  /// Nil if a key would spell it differently.
+  private let directory: TaskKey.Builder?
+
+  init(base: CrawlURL) {
+    let path = base.path[...(base.path.lastIndex(of: .slash) ?? base.path.startIndex)]
+    origin = TaskKey.Builder(base.originBytes)
+    directory = path.allSatisfy(CrawlURL.isPlain) ? TaskKey.Builder(base.bytes[..<path.endIndex]) : nil
+  }
+
+  /// Nil unless the link is a plain path without empty or dot segments.
+  func key(of href: String) -> OnceKey? {
+    var href = href
+    return href.withUTF8 { bytes in
+      guard let first = bytes.first, first != UInt8(ascii: "#"), var key = first == .slash ? origin : directory else {
+        return nil
+      }
+      var beginsSegment = first != .slash
+      for byte in bytes {
+        if byte == UInt8(ascii: "#") { break }
+        guard CrawlURL.isPlain(byte), !(beginsSegment && (byte == .slash || byte == UInt8(ascii: "."))) else {
+          return nil
+        }
+        key.append(byte)
+        beginsSegment = byte == .slash
+      }
+      return OnceKey(hash: key.hash)
+    }
+  }
+}
