@@ -6,9 +6,9 @@ import Glibc
 /// Not Synchronization's Mutex: when two threads meet there, the kernel hands the lock over (a priority-inheriting
 /// futex), the thread sanitizer sees neither its end nor its beginning, and reports races that are none. It knows
 /// pthread's.
-package final class Lock<Value>: @unchecked Sendable {
+@usableFromInline package final class Lock<Value>: @unchecked Sendable {
   /// Guarded by: `mutex`.
-  private var value: Value
+  @exclusivity(unchecked) @usableFromInline var value: Value
   /// Owned by this object and freed with it; a mutex must not move.
   private let mutex = UnsafeMutablePointer<pthread_mutex_t>.allocate(capacity: 1)
 
@@ -25,11 +25,15 @@ package final class Lock<Value>: @unchecked Sendable {
   }
 
   /// `body` runs alone and must not come back here: that would wait for ever.
+  @inlinable
   package func withLock<Result, Failure: Error>(
     _ body: (inout Value) throws(Failure) -> Result
   ) throws(Failure) -> Result {
-    pthread_mutex_lock(mutex)
-    defer { pthread_mutex_unlock(mutex) }
+    lock()
+    defer { unlock() }
     return try body(&value)
   }
+
+  @usableFromInline func lock() { pthread_mutex_lock(mutex) }
+  @usableFromInline func unlock() { pthread_mutex_unlock(mutex) }
 }

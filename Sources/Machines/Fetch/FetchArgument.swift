@@ -25,6 +25,17 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
   var pointer: String { Self.pointers[Int(rawValue)] }
   var text: String { Self.names[Int(rawValue)] }
 
+  /// Whether compiling it reads or changes the URL.
+  var dependsOnURL: Bool {
+    switch self {
+    case .url, .query, .crawl, .next, .bodyFile: true
+    case .method, .headers, .auth, .body, .bodyBase64, .json, .form, .files, .timeout, .followRedirects, .maxRedirects,
+      .maxBodyBytes, .proxy, .verifyTLS, .authorities, .clientCertificate, .httpVersion, .expectStatus, .want, .save,
+      .extract, .ignoreChecks, .okIf:
+      false
+    }
+  }
+
   /// For the schema, and for `ignareo help tasks http`.
   var prose: (description: String, example: String) {
     switch self {

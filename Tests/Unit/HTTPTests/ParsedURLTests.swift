@@ -96,6 +96,8 @@ struct ParsedURLTests {
             let full = try URLParser.parseInFull(text, base: nil, dialect: dialect)
             #expect(fast == full && fast.host == full.host && fast.port == full.port && fast.path == full.path)
           }
+          let authority = PlainURL.authority(of: text.span)
+          #expect(authority == "\(fast.host):\(fast.effectivePort ?? 0)")
           taken += 1
         }
       }

@@ -8,10 +8,10 @@ package struct TaskSpec: Sendable {
   private static let hostKey = "@host"
 
   /// One JSON object: the submitter's own bytes where the defaults added nothing to them.
-  package let bytes: ArraySlice<UInt8>
+  package private(set) var bytes: ArraySlice<UInt8>
   package let type: String
   /// The submitter's name for it, a JSON string.
-  package let id: JSONValue?
+  package private(set) var id: JSONValue?
   /// Whether its result repeats an `id` or a `meta`.
   package let hasEcho: Bool
   /// Whether a second copy must never run at the same time, even if it is repeatable.
@@ -25,7 +25,7 @@ package struct TaskSpec: Sendable {
   /// Its submitter has not said whether it is, and its type is one that nodes know alone.
   package let followsType: Bool
   package let priority: Int
-  package let traits: TaskTraits
+  package private(set) var traits: TaskTraits
   /// Whether `bytes` have members that `forNodes` leaves out.
   package let concernsCoordinator: Bool
 
@@ -112,6 +112,19 @@ package struct TaskSpec: Sendable {
     }
     concernsCoordinator = fields.concernsCoordinator
     guard bytes.count <= TaskLimits.bytes else { throw Self.tooLarge(bytes.count) }
+  }
+
+  /// Turns a model into one of its variants.
+  ///
+  /// - Returns: false if the variant has no host, and must be parsed.
+  @inline(__always)
+  mutating func become(_ variant: URLVariants.Variant, of line: ArraySlice<UInt8>) -> Bool {
+    (bytes, id) = (line, variant.id)
+    if variant.pathStart != nil { return true }
+    guard let host = HostAddress(url: variant.url) else { return false }
+    traits.host = host
+    if writtenKey == Self.hostKey { traits.key = host.key }
+    return true
   }
 
   /// What people call that which it turns to: its host, or else its key.

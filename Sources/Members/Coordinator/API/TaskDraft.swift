@@ -1,5 +1,6 @@
 import Batch
 import JSON
+import Loop
 import Messages
 import Net
 
@@ -27,9 +28,9 @@ final class TaskDraft: LineDraft {
   var isHopeless: Bool { faults.count >= CoordinatorLimits.faultsTold }
 
   var reader: LineReading<TaskSpec>.Reader {
-    { [defaults] line in
-      do throws(TaskSpecError) { return .success(try TaskSpec(parsing: line, defaults: defaults)) } catch {
-        return .failure(error)
+    { [reader = Lock(TaskSpecReader(defaults: defaults))] line in
+      reader.withLock { reader in
+        do throws(TaskSpecError) { return .success(try reader.read(line)) } catch { return .failure(error) }
       }
     }
   }

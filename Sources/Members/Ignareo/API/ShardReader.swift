@@ -19,7 +19,7 @@ final class ShardReader: LineTaker {
   private var secrets: ShardSecrets?
   private var context: SharedContext?
   private let contexts: ContextCache
-  private let compiler: FetchCompiler
+  @exclusivity(unchecked) private var tasks: ShardedTaskReader
   private let takenKeys: TakenKeys.Scope
 
   var batch: ShardBatch { ShardBatch(secrets: secrets, context: context, takenKeys: takenKeys) }
@@ -29,7 +29,8 @@ final class ShardReader: LineTaker {
     _ pool: TaskPool, contexts: ContextCache, compiler: FetchCompiler, takenKeys: TakenKeys.Scope,
     done: @escaping (ShardReader, Problem?) -> Void
   ) {
-    (self.pool, self.contexts, self.compiler, self.done) = (pool, contexts, compiler, done)
+    (self.pool, self.contexts, self.done) = (pool, contexts, done)
+    tasks = ShardedTaskReader(types: pool.types, compiler: compiler)
     (self.takenKeys, reservation) = (takenKeys, Reservation(pool))
   }
 
@@ -52,7 +53,7 @@ final class ShardReader: LineTaker {
       return .next
     }
     do throws(TaskFailure) {
-      lines.append(try ShardedTask(line, types: pool.types, secrets: secrets, compiler: compiler))
+      lines.append(try tasks.read(line, secrets: secrets))
     } catch {
       return .refuse(Self.refusal(number, error))
     }

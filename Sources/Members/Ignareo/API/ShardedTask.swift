@@ -12,6 +12,10 @@ struct ShardedTask {
   /// Frees the task. Its coordinator sends it again, and counts no attempt.
   mutating func handBack() { draft = .failure(ShardRun.handedBack) }
 
+  init(index: Int, attempt: Int, _ task: CheckedTask) {
+    (self.index, self.attempt, draft) = (index, attempt, .success(task))
+  }
+
   /// - Throws: `badArguments` when the line cannot be answered at all: no JSON object, or no index.
   init(_ bytes: ArraySlice<UInt8>, types: TaskTypes, secrets: ShardSecrets?, compiler: FetchCompiler)
     throws(TaskFailure)

@@ -81,6 +81,17 @@ package final class CheckedTask: Sendable {
     self.bytes = bytes + prepared.parsedBytes
   }
 
+  /// A task with all fields of the model, except for its arguments and its id.
+  init(like model: CheckedTask, _ prepared: consuming PreparedTask, name: String?, bytes: Int) {
+    let host = prepared.authority.map { TaskKey(authority: $0) }
+    policy = TaskPolicy(key: model.key, host: host, limit: model.policy.limit, priority: model.policy.priority)
+    (self.name, self.bytes) = (name, bytes + prepared.parsedBytes)
+    (type, meta, key, attempts) = (model.type, model.meta, model.key, model.attempts)
+    (timeout, deadline, delay) = (model.timeout, model.deadline, model.delay)
+    (isRepeatable, saysRepeatable) = (model.isRepeatable, model.saysRepeatable)
+    self.prepared = prepared
+  }
+
   private static let noSecrets = TaskFailure(
     .badArguments, "{{$secret.NAME}} needs a batch with secrets, from a coordinator that supports them",
     pointer: "/args")

@@ -8,18 +8,38 @@ internal import Pagination
 enum HTTPTask {
   static let type = TaskType(name: "http", summary: "makes one HTTP request", schema: FetchSchema.value) {
     arguments, compiler throws(ArgumentError) in
-    let plan = try compiler.plan(arguments)
-    var task = PreparedTask(
-      isRepeatable: plan.isRepeatable, boundsDepth: true, waitsForPlace: true, authority: plan.request.host
-    ) { context in
-      guard let follower = plan.follower else { return try await FetchPipeline(plan, context).value() }
-      return try await run(plan, follower, context)
+    let template = Template(try compiler.plan(arguments))
+    return template.prepared(for: template.plan.request.target)
+  }
+
+  /// A plan that tasks with different URLs can share.
+  final class Template: Sendable {
+    let plan: FetchPlan
+    private let isRepeatable: Bool
+    private let transfersFile: Bool
+
+    init(_ plan: consuming FetchPlan) {
+      (isRepeatable, transfersFile) = (plan.isRepeatable, isDownload(plan) || plan.request.fileBody != nil)
+      self.plan = plan
     }
-    task.observesStartTime = true
-    if case .links(.step(let step, let url), _) = plan.follower { task.onceKey = step.onceKey(at: url) }
-    // No total limit suits files of any size. The request's idle timeout ends a stalled transfer.
-    if isDownload(plan) || plan.request.fileBody != nil { task.timeout = Limits.longestTimeout }
-    return task
+
+    /// - Parameter target: differs from the plan's only if no argument depends on the URL.
+    func prepared(for target: URLTarget) -> PreparedTask {
+      // With a capture list, Swift 6.3 does not isolate the closure like its caller, which costs eight enqueues.
+      var task = PreparedTask(
+        isRepeatable: isRepeatable, boundsDepth: true, waitsForPlace: true, authority: target.host
+      ) { context in
+        if let follower = self.plan.follower { return try await run(self.plan, follower, context) }
+        var pipeline = FetchPipeline(self.plan, context)
+        pipeline.plan.request.target = target
+        return try await pipeline.value()
+      }
+      task.observesStartTime = true
+      if case .links(.step(let step, let url), _) = plan.follower { task.onceKey = step.onceKey(at: url) }
+      // No total limit suits files of any size. The request's idle timeout ends a stalled transfer.
+      if transfersFile { task.timeout = Limits.longestTimeout }
+      return task
+    }
   }
 
   private static func isDownload(_ plan: FetchPlan) -> Bool {

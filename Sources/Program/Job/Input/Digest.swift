@@ -28,4 +28,7 @@ struct Digest: Hashable, Sendable {
   mutating func remove(_ name: ArraySlice<UInt8>, _ value: JSONValue) {
     bits &-= Digest(name).appending(Digest(value.bytes)).bits
   }
+
+  /// Adds the members that were inserted into another digest.
+  mutating func formUnion(_ other: Digest) { bits &+= other.bits }
 }

@@ -48,10 +48,16 @@ struct JobDefaults {
   func apply(to task: TaskOutline, hasSideEffects: Bool, into line: inout [UInt8]) -> (shown: Wants, fetched: Wants) {
     let isSplit = job.splitsResponses && Self.splitWants.contains(task.args?["want"]) && task.args?["save"] == nil
     let keepsAll = hasSideEffects && job.stateDirectory != nil
-    var task = task
-    if isSplit, keepsAll, !task.mayAddTasks, let args = task.args {
-      task = TaskOutline(JSONValue(trusted: task.bytes).setting("args", to: args.setting("want", to: nil)))
+    guard isSplit, keepsAll, !task.mayAddTasks, let args = task.args else {
+      return write(task, isSplit: isSplit, keepsAll: keepsAll, into: &line)
     }
+    let whole = TaskOutline(JSONValue(trusted: task.bytes).setting("args", to: args.setting("want", to: nil)))
+    return write(whole, isSplit: true, keepsAll: true, into: &line)
+  }
+
+  private func write(_ task: TaskOutline, isSplit: Bool, keepsAll: Bool, into line: inout [UInt8])
+    -> (shown: Wants, fetched: Wants)
+  {
     line.append(UInt8(ascii: "{"))
     if task.attempts == nil { line += Self.attempts }
     appendLimit(of: task, to: &line)

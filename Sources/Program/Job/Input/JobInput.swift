@@ -51,6 +51,8 @@ package struct JobInput: Sendable {
 
   private let defaults: JobDefaults
   private var parts: TaskParts
+  private var variants = URLVariants()
+  private var model: TaskOutline?
   private var everything = Digest()
   private var onceKeys: Set<OnceKey> = []
   /// By role, those of the first task and of the current one.
@@ -87,7 +89,7 @@ package struct JobInput: Sendable {
 
   /// - Parameter content: the digest of its row's cells; nil in a file of tasks.
   package mutating func add(_ json: JSONValue, content: UInt64?, normalized: NormalizedRow? = nil) throws(JobError) {
-    let task = TaskOutline(json)
+    let task = outline(of: json)
     // The coordinator would drop it too, and then results would not match the rows by index.
     if let once = task.once, !onceKeys.insert(OnceKey(once.utf8)).inserted { return duplicates += 1 }
     count += 1
@@ -116,6 +118,16 @@ package struct JobInput: Sendable {
     if let normalized { row.normalized = normalized }
     hasUploads = hasUploads || task.mayUpload && !task.uploads.isEmpty
     rows.append(row)
+  }
+
+  private mutating func outline(of json: JSONValue) -> TaskOutline {
+    if let variant = variants.match(json.bytes), var task = model {
+      task.become(variant, of: json.bytes)
+      return task
+    }
+    let task = TaskOutline(json)
+    if variants.adopt(json, from: json.bytes.startIndex) { model = task }
+    return task
   }
 
   /// Makes the content of uploaded files a part of their rows' requests. Call it after the last task.

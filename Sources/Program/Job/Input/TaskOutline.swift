@@ -5,7 +5,9 @@ import JSON
 
 /// What a job needs to know of one task.
 struct TaskOutline {
-  let bytes: ArraySlice<UInt8>
+  private static let idName = ArraySlice("id".utf8)
+
+  private(set) var bytes: ArraySlice<UInt8>
   private(set) var type = JSONValue.null
   private(set) var kind: FetchKind?
   private(set) var args: JSONValue?
@@ -15,6 +17,7 @@ struct TaskOutline {
   private(set) var timeout: JSONValue?
   /// Of `id` and `meta`, which its result repeats.
   private(set) var echo = Digest()
+  private var echoWithoutID = Digest()
   /// Of the fields that decide where and how it runs.
   private(set) var scheduling = Digest()
   private(set) var hasKey = false
@@ -59,9 +62,13 @@ struct TaskOutline {
       case "task": type = value
       case "args": args = value
       case "id":
-        id = value
+        (id, echoWithoutID) = (value, echo)
         echo.insert(key.raw, value)
-      case "meta": echo.insert(key.raw, value)
+      case "meta":
+        var meta = Digest()
+        meta.insert(key.raw, value)
+        echo.formUnion(meta)
+        echoWithoutID.formUnion(meta)
       case "attempts": attempts = value
       case "timeout_s": timeout = value
       case "start_at": break
@@ -80,6 +87,13 @@ struct TaskOutline {
     }
     guard isRepeatable == nil else { return }
     isRepeatable = kind == .http && isRead ? true : TaskSpec.isRepeatable(type: type.string ?? "", args: args)
+  }
+
+  /// Turns a model, or one of its variants, into another.
+  mutating func become(_ variant: URLVariants.Variant, of line: ArraySlice<UInt8>) {
+    (bytes, args, id) = (line, JSONValue(trusted: line[variant.args]), variant.id)
+    echo = echoWithoutID
+    if let id { echo.insert(Self.idName, id) }
   }
 
   private mutating func readRequest() {

@@ -17,6 +17,9 @@ package enum PlainURL {
     return layout.port != nil ? written : written + (layout.scheme == .https ? ":443" : ":80")
   }
 
+  /// For a URL that is known to be plain up to the first slash of its path, which is at this offset.
+  package static func isPlain(_ url: Span<UInt8>, fromPath start: Int) -> Bool { scan(url, from: start) != nil }
+
   private static func layout(of text: Span<UInt8>) -> URLLayout? {
     var layout = URLLayout()
     guard text.count > 8, text[0] == UInt8(ascii: "h"), text[1] == UInt8(ascii: "t"), text[2] == UInt8(ascii: "t"),

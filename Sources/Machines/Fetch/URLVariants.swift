@@ -1,0 +1,93 @@
+package import JSON
+import Messages
+
+/// Recognizes `http` tasks that differ from an earlier one, the model, only in `url` and `id`, as those of a list of
+/// URLs do. A reader of tasks then reuses what it has parsed of the model.
+///
+/// A variant has the model's bytes around two strings without escapes, so it is valid JSON, with the same members.
+package struct URLVariants: Sendable {
+  /// Slices of a line that matches the model.
+  package struct Variant {
+    package let id: JSONValue?
+    package let url: JSONValue
+    /// The indexes of `args` in the line.
+    package let args: Range<Int>
+    /// The offset of the path in the URL; nil unless all before it is as in the model.
+    package let pathStart: Int?
+  }
+
+  /// Far below the size limit of a task, which a variant therefore keeps.
+  private static let lineLimit = 64 << 10
+
+  /// The model's text before, between and after its strings. Without a model, `head` is empty.
+  private var head: [UInt8] = []
+  private var middle: [UInt8]?
+  private var tail: [UInt8] = []
+  private var isIDFirst = false
+  /// The bytes of `args` before and after the URL.
+  private var margins = (before: 0, after: 0)
+  /// The model's URL from its quote to the first slash of its path; empty if it has no path.
+  private var origin: [UInt8] = []
+  private var misses = 0
+
+  package init() {}
+
+  package mutating func match(_ line: ArraySlice<UInt8>) -> Variant? {
+    misses += 1
+    guard !head.isEmpty, line.count <= Self.lineLimit else { return nil }
+    var layout = JSONLayout(line)
+    guard layout.skip(head), var url = layout.plainString() else { return nil }
+    var id: JSONValue?
+    if let middle {
+      guard layout.skip(middle), let second = layout.plainString() else { return nil }
+      id = isIDFirst ? exchange(&url, with: second) : second
+    }
+    guard layout.skip(tail), layout.isAtEnd, !Secrets.areUsed(in: url.bytes) else { return nil }
+    misses = 0
+    return Variant(
+      id: id, url: url, args: url.bytes.startIndex - margins.before..<url.bytes.endIndex + margins.after,
+      pathStart: !origin.isEmpty && url.bytes.hasPrefix(origin) ? origin.count - 2 : nil)
+  }
+
+  /// Offers a task that did not match. Attempts become rarer with each miss, so other inputs cost almost nothing.
+  ///
+  /// - Parameter start: the index in the task's bytes at which the lines for `match` begin.
+  /// - Returns: whether the task is the model now.
+  package mutating func adopt(_ task: JSONValue, from start: Int) -> Bool {
+    guard misses > 1, misses.nonzeroBitCount == 1, task.bytes.count <= Self.lineLimit, task.isOneLine,
+      !Secrets.areUsed(in: task.bytes), let (id, args, url) = Self.parts(of: task)
+    else { return false }
+    isIDFirst = id.map { $0.bytes.startIndex < url.bytes.startIndex } ?? false
+    let (first, last) = isIDFirst ? (id ?? url, url) : (url, id ?? url)
+    head = Array(task.bytes[start..<first.bytes.startIndex])
+    middle = id == nil ? nil : Array(task.bytes[first.bytes.endIndex..<last.bytes.startIndex])
+    tail = Array(task.bytes[last.bytes.endIndex...])
+    margins = (url.bytes.startIndex - args.bytes.startIndex, args.bytes.endIndex - url.bytes.endIndex)
+    origin = []
+    if let end = URLDestination(url.bytes)?.endIndex, url.bytes[end...].first == UInt8(ascii: "/") {
+      origin = Array(url.bytes[...end])
+    }
+    return true
+  }
+
+  /// Nil if anything in the task but its request's target depends on the URL, or on the time at which it is read.
+  private static func parts(of task: JSONValue) -> (id: JSONValue?, args: JSONValue, url: JSONValue)? {
+    var (type, id, args, url): (JSONValue?, JSONValue?, JSONValue?, JSONValue?)
+    var isReusable = true
+    task.forEachMember { key, value in
+      switch TaskField(key) {
+      case .task: type = value
+      case .args: args = value
+      case .id where value.kind == .string && !key.hasEscape: id = value
+      case .id, .startAt: isReusable = false
+      default: break
+      }
+    }
+    args?.forEachMember { key, value in
+      let name = FetchArgument(key)
+      if name == .url { url = value } else if name?.dependsOnURL != false { isReusable = false }
+    }
+    guard isReusable, type?.isString("http") == true, let args, let url, url.kind == .string else { return nil }
+    return (id, args, url)
+  }
+}
