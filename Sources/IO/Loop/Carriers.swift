@@ -22,7 +22,7 @@ package protocol Carried: AnyObject, Sendable {
 package final class Carriers: @unchecked Sendable {
   /// Owns this object.
   private unowned(unsafe) let loop: EventLoop
-  private var ready = FIFO<any Carried>()
+  @exclusivity(unchecked) private var ready = FIFO<any Carried>()
   private var idle: [UnsafeContinuation<Void, Never>] = []
   /// Those that were made and have not begun. They begin in the order in which they were made.
   private var newborn = FIFO<Carrier>()

@@ -40,9 +40,9 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
   private var localStart = 0
   private var spent: [Work] = []
   private var jobsLeft = 0
-  private var timers = TimerHeap()
+  @exclusivity(unchecked) private var timers = TimerHeap()
   /// Taken out, and to be fired in this turn.
-  private var dueTimers: [HeapTimer] = []
+  @exclusivity(unchecked) private var dueTimers: [HeapTimer] = []
   @exclusivity(unchecked) private var flushes: [TCPConnection] = []
   private var flushing: [TCPConnection] = []
   private var turnClock = Instant.zero

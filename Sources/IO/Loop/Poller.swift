@@ -71,7 +71,7 @@ final class Poller: @unchecked Sendable {
   private var watches: [Watch?] = []
   private var generations: [UInt32] = []
   private var freeSlots: [Int] = []
-  private var events = [epoll_event](repeating: epoll_event(), count: LoopLimits.eventsPerTurn)
+  @exclusivity(unchecked) private var events = [epoll_event](repeating: epoll_event(), count: LoopLimits.eventsPerTurn)
   private var readyCount = 0
 
   private static let wakeUpKey = UInt64.max

@@ -31,7 +31,7 @@ package final class TCPConnection: @unchecked Sendable {
   package let loop: EventLoop
   package let peer: SocketAddress
   /// Its owner, kept alive until the connection is closed.
-  package var delegate: (any TCPConnectionDelegate)?
+  @exclusivity(unchecked) package var delegate: (any TCPConnectionDelegate)?
   let descriptor: Int32
   private var state = State.open
   private var watch: Watch?

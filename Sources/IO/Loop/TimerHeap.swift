@@ -20,7 +20,7 @@ package class HeapTimer: @unchecked Sendable {
 /// A piece of work with a deadline on a loop. Guarded by: the loop's thread; each entry asserts it.
 package final class LoopTimer: HeapTimer, @unchecked Sendable {
   private unowned let loop: EventLoop
-  private var work: (() -> Void)?
+  @exclusivity(unchecked) private var work: (() -> Void)?
 
   init(loop: EventLoop, work: @escaping () -> Void) { (self.loop, self.work) = (loop, work) }
 

@@ -21,6 +21,7 @@ struct RowSource: Sendable {
   private var listHeading: ArraySlice<UInt8>?
   /// Above the first URL, words are a heading.
   private var hasSeenURL = false
+  private var isPlainURL = false
   /// Where each of the template's places finds its cell.
   private var indexes: [Int] = []
   private var decimals: DecimalMark
@@ -161,7 +162,8 @@ struct RowSource: Sendable {
 
   private mutating func countsInList() -> Bool {
     let isFirst = !hasSeenURL
-    if plainURL == nil {
+    isPlainURL = cells.row.count == 1 && RequestURL.isPlain(cells.row[0])
+    if !isPlainURL {
       switch URLLine(cells.row[0]) {
       case .url(let url):
         guard needsURLs, url.count > Blank.trimmed(cells.row[0]).count else { break }
@@ -182,8 +184,8 @@ struct RowSource: Sendable {
 
   // MARK: What a row holds
 
-  /// The current row, if all of it is one plain URL.
-  var plainURL: ArraySlice<UInt8>? { cells.row.count == 1 && RequestURL.isPlain(cells.row[0]) ? cells.row[0] : nil }
+  /// The current row of a list, if all of it is one plain URL.
+  var plainURL: ArraySlice<UInt8>? { isPlainURL ? cells.row[0] : nil }
 
   func content(_ digest: RowDigest) -> OnceKey { isJSON ? digest.of(value) : digest.of(cells.row) }
 

@@ -77,7 +77,7 @@ struct FieldBlock: Sendable {
   /// `field-name ":" OWS field-value OWS`
   private static func field(_ span: Span<UInt8>, _ line: Range<Int>) throws(HTTPError) -> HTTPHeaders.Field {
     var colon = line.lowerBound
-    while colon < line.upperBound, Octet.isToken(span[colon]) { colon += 1 }
+    while colon < line.upperBound, Octet.isLetter(span[colon]) || Octet.isToken(span[colon]) { colon += 1 }
     guard colon < line.upperBound else { throw .malformed("a header line has no colon") }
     guard span[colon] == Octet.colon, colon > line.lowerBound else {
       throw .malformed(

@@ -119,8 +119,10 @@ extension Span<UInt8> {
   @inline(__always)
   func equals(_ text: UnsafeBufferPointer<UInt8>, in range: Range<Int>) -> Bool {
     guard range.count == text.count else { return false }
-    for step in 0..<text.count
-    where Octet.lowercased(self[range.lowerBound + step]) != Octet.lowercased(text[step]) { return false }
+    for step in 0..<text.count {
+      let byte = self[range.lowerBound &+ step]
+      if byte != text[step], Octet.lowercased(byte) != Octet.lowercased(text[step]) { return false }
+    }
     return true
   }
 }

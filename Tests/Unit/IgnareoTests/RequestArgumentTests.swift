@@ -10,7 +10,9 @@ import Testing
 
 private func arguments(_ json: String) throws -> (request: HTTPClientRequest, bodyUse: HTTPClientRequest.BodyUse) {
   let plan = try FetchCompiler(urls: .client).plan(try JSONValue.parse(json))
-  return (HTTPClientRequest(plan.request), BufferSink(wants: plan.wants).wantedUse)
+  var request = HTTPClientRequest(plan.request.url)
+  request.configure(for: plan.request)
+  return (request, BufferSink(wants: plan.wants).wantedUse)
 }
 
 private func body(_ request: HTTPClientRequest) -> String {

@@ -10,9 +10,9 @@ import Loop
 /// Guarded by: the loop of the client whose requests carry it.
 package final class CookieJar: @unchecked Sendable {
   /// What the latest answer sets, as it came: most jars are never asked for it.
-  private var unread: Unread?
+  @exclusivity(unchecked) private var unread: Unread?
   /// Nil until there is a cookie.
-  private var store: CookieStore?
+  @exclusivity(unchecked) private var store: CookieStore?
 
   package init() {}
 

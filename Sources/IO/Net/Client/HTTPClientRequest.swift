@@ -125,13 +125,8 @@ package struct HTTPClientRequest: Sendable {
   }
 
   @inline(__always) var mayBeSentTwice: Bool {
-    Self.mayBeSentTwice(method, body, isIdempotent: isIdempotent)
-  }
-
-  /// Takes the fields, so that the caller copies no whole request.
-  @inline(never)
-  private static func mayBeSentTwice(_ method: String, _ body: Body, isIdempotent: Bool?) -> Bool {
-    body.isReplayable && isIdempotent ?? HTTPMethod.isIdempotent(method)
+    guard body.isReplayable else { return false }
+    return isIdempotent ?? HTTPMethod.isIdempotent(method)
   }
 
   /// An error or a redirect to another address tells the client to stop sending (RFC 9112, section 9.5).

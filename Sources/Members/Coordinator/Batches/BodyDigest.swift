@@ -17,7 +17,7 @@ package struct BodyDigest: Equatable {
       first = (first ^ UInt64(byte)) &* 0x0000_0100_0000_01b3
       second = (second &+ UInt64(byte) &+ 1) &* 0x9fb2_1c65_1e98_df25
       second ^= second >> 29
-      count += 1
+      count &+= 1
     }
     kept = BatchManifest.Digest(first: first, second: second, count: count)
   }

@@ -38,7 +38,7 @@ final class Dispatcher: @unchecked Sendable {
   let readingBudget: TurnBudget
   let resultReader = try? SideThread("result-lines")
   private(set) var machine: DispatchMachine
-  private var inputs: [DispatchMachine.Input] = []
+  @exclusivity(unchecked) private var inputs: [DispatchMachine.Input] = []
   private var isFeeding = false
   private var timer: LoopTimer?
   var random = SystemRandomNumberGenerator()

@@ -31,7 +31,7 @@ final class ShardExchange: @unchecked Sendable {
   /// The end that came meanwhile.
   private var end: Result<HTTPClientTiming, HTTPClientError>?
   /// Results of the piece that is being read: told together.
-  private var ends: [AttemptEnd] = []
+  @exclusivity(unchecked) private var ends: [AttemptEnd] = []
 
   /// - Parameters:
   ///   - budget: bytes that the loop reads in a turn.

@@ -112,8 +112,9 @@ extension BatchJournal {
         task < index.seqs.count && index.seqs[task] > 0 ? Int(index.seqs[task]) : nil
       }
       guard !wanted.isEmpty || !lostResults.isEmpty else { return then(.success(([], range.upperBound))) }
+      let positions = wanted.indices.sorted { wanted[$0] < wanted[$1] }
       RecordFetch(
-        engine, results, wanted.sorted(), byteLimit: range.count == 1 ? .max : bytes * 8, in: index.places
+        engine, results, positions.map { wanted[$0] }, byteLimit: range.count == 1 ? .max : bytes * 8, in: index.places
       ) { record in
         guard case .result(let result) = record else { return nil }
         return Int(result.seq)
@@ -124,6 +125,11 @@ extension BatchJournal {
         // They come in the order of completion: what is cut short may lack any of them, so the first is read alone.
         if found.isCutShort { return readResults(of: range.prefix(max(1, range.count / 16)), upTo: bytes, then) }
         if found.lines.count < wanted.count, missesResult() { return readResults(of: range, upTo: bytes, then) }
+        if found.lines.count == wanted.count, lostResults.isEmpty {
+          var ordered = found.lines
+          for (line, position) in zip(found.lines, positions) { ordered[position] = line }
+          return then(.success((ordered, range.upperBound)))
+        }
         var bySeq: [Int: ResultLine] = [:]
         for line in found.lines { bySeq[line.seq] = line }
         for (seq, task) in lostResults where range.contains(task) { bySeq[seq] = .lost(seq, of: task, in: id) }

@@ -27,8 +27,8 @@ final class JournalWriter {
   var onPoolClosed: (UUIDv7) -> Void = { _ in }
   /// Gets the effects that concern running batches.
   var onEffect: (JournalMachine.Effect) -> Void = { _ in }
-  private var effects: [JournalMachine.Effect?] = []
-  private var newEffects: [JournalMachine.Effect] = []
+  @exclusivity(unchecked) private var effects: [JournalMachine.Effect?] = []
+  @exclusivity(unchecked) private var newEffects: [JournalMachine.Effect] = []
   private var isPerforming = false
   private var completions: [JournalMachine.Request: Completion] = [:]
   private var lastRequest = 0

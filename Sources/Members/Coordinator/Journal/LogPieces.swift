@@ -15,6 +15,8 @@ struct LogPieces {
 
   /// Records of so many bytes are a piece of their own, and are never copied.
   private static let ownPieceBytes = 96 << 10
+  /// The same for records whose buffer has little spare capacity.
+  private static let ownFittedPieceBytes = 8 << 10
 
   private var pieces: [Piece] = []
   /// The offset in the log of the first byte that is here.
@@ -27,7 +29,10 @@ struct LogPieces {
     guard !bytes.isEmpty else { return }
     // By its place: a copy of the last piece would be a second owner, and cost a copy of its bytes.
     let last = pieces.count - 1
-    if bytes.count >= Self.ownPieceBytes {
+    let isFitted = bytes.capacity <= bytes.count + bytes.count / 2
+    let hasSpace =
+      last >= 0 && pieces[last].isOpen && pieces[last].bytes.capacity >= pieces[last].bytes.count + bytes.count
+    if bytes.count >= (isFitted && !hasSpace ? Self.ownFittedPieceBytes : Self.ownPieceBytes) {
       pieces.append(Piece(start: end, bytes: bytes, isOpen: false))
     } else if last >= 0, pieces[last].isOpen, pieces[last].bytes.count + bytes.count <= Self.pieceBytes {
       pieces[last].bytes += bytes

@@ -27,7 +27,7 @@ final class RecordFetch<Value: Sendable>: @unchecked Sendable {
   /// Where those end that the reads under way look for, in `wanted` and in the log.
   private var goal = (next: 0, end: 0)
   private var scanner = RecordScanner()
-  private var found: [JournalRecord] = []
+  @exclusivity(unchecked) private var found: [JournalRecord] = []
   private var foundBytes = 0
   /// Where the record stands behind the one that was found last: who reads on begins there.
   private(set) var end: SparsePlaces.Place?

@@ -39,7 +39,7 @@ final class LineStream {
   private let exchange: HTTPExchange
   private var lines: LineSplitter
   /// Keeps this alive, and is kept alive, until the reading is over.
-  private var taker: (any LineTaker)?
+  @exclusivity(unchecked) private var taker: (any LineTaker)?
   private var state = State.reading
   /// Of the piece that came last, what is not cut into lines yet.
   private var rest: ArraySlice<UInt8> = []

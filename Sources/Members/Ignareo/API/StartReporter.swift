@@ -13,7 +13,7 @@ final class StartReporter {
   private let scan: () -> [HeldTask]?
   private let send: ([HeldTask]) -> Bool
   /// What the coordinator believes, by index; nil until it has the first report.
-  private var reported: [Int: HoldReason]?
+  @exclusivity(unchecked) private var reported: [Int: HoldReason]?
   private var timer: LoopTimer?
   private var due = Instant.distantFuture
   /// Whether the coordinator sends more only as tasks begin, as it does for non-repeatable ones.

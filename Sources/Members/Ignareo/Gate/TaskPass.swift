@@ -32,7 +32,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   private var isPage = false
   private var policy: ShardPolicy
   private var ticket: GateTicket?
-  private var hops: [ObjectIdentifier: GateTicket] = [:]
+  @exclusivity(unchecked) private var hops: [ObjectIdentifier: GateTicket] = [:]
   private var hasStarted = false
   private var hasLeft = false
   private var hasSent = false

@@ -13,8 +13,9 @@ struct FetchPipeline {
   private var reading = BufferSink.Reading.nothing
   private var steps: [any PageStep] = []
 
-  init(_ plan: FetchPlan, _ context: TaskContext) {
-    (self.plan, fetcher) = (plan, Fetcher(context: context, isSaved: plan.save != nil))
+  init(_ compiled: consuming FetchPlan, _ context: TaskContext) {
+    fetcher = Fetcher(context: context, isSaved: compiled.save != nil)
+    plan = compiled
     if let condition = plan.condition {
       steps.append(ConditionStep(condition: condition, follower: plan.follower))
     }

@@ -29,7 +29,8 @@ struct Fetcher {
 
   /// A response with an expected status.
   func response(to request: FetchRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
-    var outgoing = HTTPClientRequest(request)
+    var outgoing = HTTPClientRequest(request.target.url)
+    outgoing.configure(for: request)
     outgoing.cookies = cookies ?? CookieJar()
     context.run.shared.pass?.obeysRetryAfter = !request.expected.contains(429) && !request.expected.contains(503)
     context.run.shared.pass?.willFetch(request)
@@ -42,10 +43,11 @@ struct Fetcher {
         response = try await context.runner.tokens.authorize(
           outgoing, as: OAuthClient(credentials: credentials), context
         ) {
-          try await send($0, into: sink)
+          var authorized = $0
+          return try await send(&authorized, into: sink)
         }
       } else {
-        response = try await send(outgoing, into: sink)
+        response = try await send(&outgoing, into: sink)
       }
     } catch let error as HTTPClientError {
       throw upload?.cause(of: error) ?? FetchFailure.of(error, request, hasTimedOut: context.cancellation == .timeout)
@@ -74,8 +76,7 @@ struct Fetcher {
     }
   }
 
-  private func send(_ request: consuming HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse
-  {
+  private func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
     let (attempt, pass) = (context.run.shared, context.run.shared.pass)
     request.notBefore = attempt.startTime
     var transfer: HTTPTransfer
@@ -85,7 +86,7 @@ struct Fetcher {
         try await context.sleep(pause)
       }
       pass?.isWithdrawn = false
-      transfer = Self.transfer(for: copy request, in: attempt)
+      transfer = Self.transfer(for: request, in: attempt)
       transfer.sink = sink
       await context.runner.client.run(transfer)
     } while pass?.isWithdrawn == true && context.cancellation == nil
@@ -98,18 +99,21 @@ struct Fetcher {
 }
 
 extension HTTPClientRequest {
-  init(_ request: FetchRequest) {
-    self.init(
-      request.url, method: request.method, headers: request.headers, body: request.body.map(Body.bytes) ?? .none)
+  /// Sets the fields in place, because an initializer would copy both requests.
+  mutating func configure(for request: borrowing FetchRequest) {
+    (method, headers) = (request.method, request.headers)
+    if let bytes = request.body { body = .bytes(bytes) }
     (timeout, idleTimeout, maxBodyBytes) = (request.timeout, request.idleTimeout, request.maxBodyBytes)
     (followsRedirects, maxRedirects) = (request.followsRedirects, request.maxRedirects)
     (proxy, verifiesTLS, hasStrictScope) = (request.proxy, request.verifiesTLS, request.hasStrictScope)
     (authorities, clientCertificate) = (request.authorities, request.clientCertificate)
     if let wanted = request.version { version = wanted == .http1 ? .http1 : .http2 }
-    if case .digest(let user, let password) = request.authorization {
+    let scheme = request.authorization
+    if case .digest(let user, let password) = scheme {
       digest = Credentials(user: user, password: password)
     }
-    isError = { [expected = request.expected] in !expected.contains($0) }
+    let expected = request.expected
+    isError = { !expected.contains($0) }
   }
 }
 

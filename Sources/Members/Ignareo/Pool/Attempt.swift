@@ -155,8 +155,8 @@ struct AttemptRemarks: Sendable {
 
 /// What a runner tells the pool, in batches.
 enum AttemptReport: Sendable {
-  /// `span` is nil when it never began.
-  case ended(Attempt, TaskOutcome, span: AttemptSpan?, releasesPlace: Bool)
+  /// `span` is nil when it never began. Indirect, because a report is copied several times.
+  indirect case ended(Attempt, TaskOutcome, span: AttemptSpan?, releasesPlace: Bool)
   /// It has waited for its connection or process for a while, and does still; or it has that at last.
   case waitsForPlace(Attempt, Bool)
   /// Its shard may have a start report to send.

@@ -30,7 +30,7 @@ package final class LoopRunner: @unchecked Sendable {
   private var starting = 0
   @exclusivity(unchecked) private var reports: [AttemptReport] = []
   /// Attempts that may wait for their places, in the order in which they began to.
-  private var holds = FIFO<(Attempt, @Sendable ([AttemptReport]) -> Void)>()
+  @exclusivity(unchecked) private var holds = FIFO<(Attempt, @Sendable ([AttemptReport]) -> Void)>()
   private var holdTimer: LoopTimer?
   private var openClient: HTTPClient?
   /// For what its tasks leave to chance.

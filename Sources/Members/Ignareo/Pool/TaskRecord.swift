@@ -55,7 +55,7 @@ package final class TaskRecord: @unchecked Sendable {
   /// Ends it when its `deadline_s` is over.
   var deadlineTimer: LoopTimer?
   var isOverdue = false
-  var joins: [Join] = []
+  @exclusivity(unchecked) var joins: [Join] = []
   /// Called once, when it ends.
   var whenEnded: ((TaskRecord) -> Void)?
   var links = Links()

@@ -29,7 +29,7 @@ class TaskRun: Carried, @unchecked Sendable {
     var hasActed = false
 
     /// Where the attempt's time has yet to begin.
-    var whenBegun: (() -> Void)?
+    @exclusivity(unchecked) var whenBegun: (() -> Void)?
     /// Set if another loop starts the attempt, in which case `begin()` arrives after the fact.
     var startClaim: StartClaim?
 
@@ -55,12 +55,12 @@ class TaskRun: Carried, @unchecked Sendable {
     func heldTime(at now: Instant) -> Duration { heldAnswers > 0 ? heldBefore + (now - heldSince) : heldBefore }
 
     /// The next request is written no earlier than this.
-    var startTime: Instant?
-    var remarks = AttemptRemarks()
+    @exclusivity(unchecked) var startTime: Instant?
+    @exclusivity(unchecked) var remarks = AttemptRemarks()
     /// Beyond this one.
     var attemptsLeft = 0
     /// The secrets and tokens that must not appear in its result or in the log.
-    var masks: [SecretMask] = []
+    @exclusivity(unchecked) var masks: [SecretMask] = []
     var hasSecretInURL = false
 
     func warn(_ code: TaskWarnings.Code, _ message: String) {

@@ -14,7 +14,7 @@ package final class LineFile: @unchecked Sendable {
   private var descriptor: Int32?
   private var fileBytes = 0
   /// What follows the bytes in the file.
-  private var tail: [UInt8] = []
+  @exclusivity(unchecked) private var tail: [UInt8] = []
 
   /// One without a name, which ends with the process.
   package init() { name = "a temporary file in \(ScratchDirectory.parent) (set TMPDIR to use another directory)" }
@@ -103,7 +103,7 @@ package final class LineFile: @unchecked Sendable {
     private let file: LineFile
     private var offset: Int
     private let end: Int
-    private var unread: ArraySlice<UInt8> = []
+    @exclusivity(unchecked) private var unread: ArraySlice<UInt8> = []
     /// Small after a seek, so that reading in random order stays cheap.
     private var readAhead = LineFile.pieceBytes
 

@@ -75,14 +75,15 @@ struct BatchStatus {
   var shownState: String { state != "running" || !isPaused ? state : isInDoubt ? "in doubt" : "paused" }
 
   /// Nil for what is no batch: an object with an id and a state.
-  init?(_ value: JSONValue) {
+  init?(_ json: JSONValue) {
+    let value = json.fields
     guard let id = value["id"]?.string, let state = value["state"]?.string else { return nil }
     (self.id, self.state) = (id, state)
     func count(_ key: String) -> Int { value[key]?.int ?? 0 }
     (total, ok, error) = (count("total"), count("ok"), count("error"))
     (cancelled, unknown, running) = (count("cancelled"), count("unknown"), count("running"))
     (queued, retried, hedged) = (count("queued"), count("retried"), count("hedged"))
-    (added, warnings) = (count("added"), WarningCounts(in: value))
+    (added, warnings) = (count("added"), WarningCounts(in: json))
     skipped = (value["skipped"]?.members ?? []).map { ($0.key.string, $0.value.int ?? 0) }
     skipped.sort { ($1.count, $0.reason) < ($0.count, $1.reason) }
     (isPaused, isInDoubt) = (value["paused"]?.bool ?? false, value["in_doubt"]?.string != nil)

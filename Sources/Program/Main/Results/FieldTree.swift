@@ -5,13 +5,13 @@ import JSON
 /// A class, because a walk would copy a struct's arrays at each step. It does not change after `init`.
 final class FieldTree: Equatable {
   /// The columns whose field this is.
-  private var columns: [Int] = []
+  @exclusivity(unchecked) private var columns: [Int] = []
   /// The same for a name that may also be read in this way; the usual one wins.
-  private var otherColumns: [Int] = []
-  private var steps: [String] = []
+  @exclusivity(unchecked) private var otherColumns: [Int] = []
+  @exclusivity(unchecked) private var steps: [String] = []
   /// Of `steps` in bytes, which rules out most names without touching a string.
-  private var lengths: [Int] = []
-  private var branches: [FieldTree] = []
+  @exclusivity(unchecked) private var lengths: [Int] = []
+  @exclusivity(unchecked) private var branches: [FieldTree] = []
 
   init(_ fields: [ResultField] = []) {
     for (column, field) in fields.enumerated() {
@@ -39,6 +39,12 @@ final class FieldTree: Equatable {
     branches[place].add(path.dropFirst(), column, isOther: isOther)
   }
 
+  private func step(for key: borrowing JSONKey) -> Int? {
+    let count = key.count
+    for index in 0..<lengths.count where lengths[index] == count { if key == steps[index] { return index } }
+    return nil
+  }
+
   /// Puts each field's value at its column; those that are not there stay as they are.
   ///
   /// - Returns: whether the tree has a step for every member of the objects below the root that it has entered.
@@ -54,7 +60,7 @@ final class FieldTree: Equatable {
       }
     }
     value.forEachMember { key, member in
-      guard let index = lengths.indices.first(where: { lengths[$0] == key.count && key == steps[$0] }) else {
+      guard let index = step(for: key) else {
         return isCovered = isCovered && isRoot
       }
       if !branches[index].collect(from: member, into: &cells, isRoot: false) { isCovered = false }

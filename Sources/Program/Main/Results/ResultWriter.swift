@@ -9,11 +9,11 @@ final class ResultWriter: @unchecked Sendable {
   private var isCrawl = false
   /// One of the three is there.
   private var pages: PageWriter?
-  private var rows: ResultRows?
-  private var table: ResultTable?
-  private var selectors = SelectorWatch([])
+  @exclusivity(unchecked) private var rows: ResultRows?
+  @exclusivity(unchecked) private var table: ResultTable?
+  @exclusivity(unchecked) private var selectors = SelectorWatch([])
   /// A buffer that all rows reuse.
-  private var row: [UInt8] = []
+  @exclusivity(unchecked) private var row: [UInt8] = []
   private var hasEnded = false
   private(set) var count = 0
   /// How many elements a JSON array has so far; nil for any other format.

@@ -19,7 +19,7 @@ final class AtomicOutput: JobOutput {
   private let name: Substring
   /// Those of the results in it.
   private(set) var warnings = WarningCounts()
-  private(set) var figures: ResultFigures?
+  @exclusivity(unchecked) private(set) var figures: ResultFigures?
 
   init(_ choice: OutputChoice, _ current: OutputFile, figures: ResultFigures?) {
     self.figures = figures

@@ -16,7 +16,7 @@ final class OutputFile: @unchecked Sendable {
   private let descriptor: Int32
   /// Whether the file was made for what has not begun.
   private var isUnused = false
-  private var pending: [UInt8] = []
+  @exclusivity(unchecked) private var pending: [UInt8] = []
   /// Why the file took no more; the batch goes on all the same.
   private(set) var failure: Failure?
 

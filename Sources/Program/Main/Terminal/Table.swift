@@ -101,9 +101,10 @@ extension Table {
         let cell = columns[place].yielding == .cut ? TextWidth.cut(cells[place], to: width) : cells[place]
         return Self.pad(cell, width, columns[place].alignment)
       }
-      let line =
+      var line =
         String(repeating: " ", count: indent) + padded.joined(separator: String(repeating: " ", count: Self.gap))
-      return TextWidth.cut(String(line.reversed().drop { $0 == " " }.reversed()), to: width) + "\n"
+      while line.last == " " { line.removeLast() }
+      return TextWidth.cut(line, to: width) + "\n"
     }.joined()
   }
 }

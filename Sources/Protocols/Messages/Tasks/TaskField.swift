@@ -11,24 +11,25 @@ package enum TaskField: String, CaseIterable, Sendable {
   case startAt = "start_at"
   case meta, once
 
-  /// Allocates no string, since it runs for every member of every task.
-  package init?(_ key: JSONKey) {
-    switch key {
-    case "task": self = .task
-    case "args": self = .args
-    case "id": self = .id
-    case "key": self = .key
-    case "limit": self = .limit
-    case "timeout_s": self = .timeout
-    case "deadline_s": self = .deadline
-    case "delay_s": self = .delay
-    case "where": self = .tags
-    case "attempts": self = .attempts
-    case "repeatable": self = .repeatable
-    case "priority": self = .priority
-    case "start_at": self = .startAt
-    case "meta": self = .meta
-    case "once": self = .once
+  /// Allocates no string, since it runs for every member of every task. A `switch` over the key would copy it for each
+  /// pattern.
+  package init?(_ key: borrowing JSONKey) {
+    switch true {
+    case key == "task": self = .task
+    case key == "args": self = .args
+    case key == "id": self = .id
+    case key == "key": self = .key
+    case key == "limit": self = .limit
+    case key == "timeout_s": self = .timeout
+    case key == "deadline_s": self = .deadline
+    case key == "delay_s": self = .delay
+    case key == "where": self = .tags
+    case key == "attempts": self = .attempts
+    case key == "repeatable": self = .repeatable
+    case key == "priority": self = .priority
+    case key == "start_at": self = .startAt
+    case key == "meta": self = .meta
+    case key == "once": self = .once
     default: return nil
     }
   }

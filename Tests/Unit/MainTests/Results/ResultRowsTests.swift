@@ -161,4 +161,10 @@ import Testing
       #expect(cells[0]?.text == text)
     }
   }
+
+  @Test(arguments: [(#"{"status":200,"new":1}"#, "value.new."), ("7", "value."), ("[7]", "value."), ("null", nil)])
+  func aValueWithoutAColumnIsReported(value: String, name: String?) {
+    let remarks = write(Array(repeating: Self.ok, count: 1_001) + [#"{"value":\#(value)}"#], .csv).remarks
+    #expect(remarks.map { $0.contains("more: \(name ?? "") ") } == (name == nil ? [] : [true]))
+  }
 }

@@ -127,7 +127,7 @@ final class HostPool {
     let now = engine.loop.now
     while let newest = idle.last, newest.isObsolete(at: now) { newest.close() }
     guard let newest = idle.last, transfer.mayReuseConnection else { return false }
-    guard !transfer.request.mayBeSentTwice else { return true }
+    guard !transfer.mayBeSentTwice else { return true }
     origin.keepAlive.survived(now - idle[0].idleSince)
     return origin.keepAlive.isSafe(after: now - newest.idleSince)
   }

@@ -5,7 +5,7 @@ import Loop
 ///
 /// Guarded by: the loop of its client.
 final class PoolQueue {
-  private var waiting = FIFO<HostPool>()
+  @exclusivity(unchecked) private var waiting = FIFO<HostPool>()
   private var members: Set<ObjectIdentifier> = []
   /// The pool that is being served, until it has used its turn.
   private var current: HostPool?

@@ -45,7 +45,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   @exclusivity(unchecked) package var sink: (any BodySink)?
 
   /// How long after its `notBefore` the request was written.
-  package private(set) var lateness: Duration?
+  @exclusivity(unchecked) package private(set) var lateness: Duration?
 
   /// If so, a server may have acted on the request, whatever the final status is.
   package var wasRedirected: Bool { followUps.redirects > 0 }
@@ -87,6 +87,11 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   var isPaused: Bool { isPausedByOwner || machine.wait == .memory }
   /// Whether it may go out on a connection that has carried another request.
   var mayReuseConnection: Bool { !machine.needsNewConnection }
+
+  /// The request's own property, without a copy of the request.
+  var mayBeSentTwice: Bool {
+    request.body.isReplayable && request.isIdempotent ?? HTTPMethod.isIdempotent(request.method)
+  }
 
   /// Calls the owner back only after it has returned.
   func start(for owner: TransferOwner) {
