@@ -30,7 +30,7 @@ struct TokenBuffer {
     append(digitsOf: integer.magnitude)
   }
 
-  /// Nil for a number that is not a whole number of millionths, or is too large. Only a search finds its shortest text.
+  /// Nil for a number with more than six decimals, or from a billion on. Only a search finds its shortest text.
   static func millionths(of value: Double) -> Int? {
     guard abs(value) < 1e9, value != 0 || value.sign == .plus else { return nil }
     // A text of up to fifteen digits is the only one of its length for its double: if the double is the nearest one to

@@ -44,7 +44,8 @@ package struct CrawlStep: Equatable, Sendable {
     (firstKey, firstURL) = (Int(numbers[6]), Int(numbers[7]))
   }
 
-  /// The `once` key of the task, if links have the same. Sitemaps and some redirects have keys of their own.
+  /// The `once` key that a link to this task's URL gets. Nil for sitemaps and redirect targets, whose tasks may have
+  /// been added under another key.
   package func onceKey(at url: CrawlURL) -> OnceKey? { kind == .sitemap || redirects > 0 ? nil : url.key }
 
   func write(into writer: inout JSONWriter) {

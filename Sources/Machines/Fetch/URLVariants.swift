@@ -49,7 +49,8 @@ package struct URLVariants: Sendable {
       pathStart: !origin.isEmpty && url.bytes.hasPrefix(origin) ? origin.count - 2 : nil)
   }
 
-  /// Offers a task that did not match. Attempts become rarer with each miss, so other inputs cost almost nothing.
+  /// Offers a task that did not match. It is examined only after 2, 4, 8… misses in a row, so inputs without
+  /// variants cost almost nothing.
   ///
   /// - Parameter start: the index in the task's bytes at which the lines for `match` begin.
   /// - Returns: whether the task is the model now.

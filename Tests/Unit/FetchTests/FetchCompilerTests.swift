@@ -14,7 +14,8 @@ import Testing
   }
 
   @Test func everyArgumentHasOneName() {
-    #expect(FetchArgument.names.compactMap { FetchArgument($0) } == FetchArgument.allCases)
+    let arguments = JSONValue.object { for name in FetchArgument.names { $0.member(name, true) } }
+    #expect(arguments.members?.compactMap { FetchArgument($0.key) } == FetchArgument.allCases)
   }
 
   @Test func equalTextIsCompiledOnce() throws {

@@ -125,8 +125,12 @@ package struct HTTPClientRequest: Sendable {
   }
 
   @inline(__always) var mayBeSentTwice: Bool {
-    guard body.isReplayable else { return false }
-    return isIdempotent ?? HTTPMethod.isIdempotent(method)
+    Self.mayBeSentTwice(method, body, isIdempotent: isIdempotent)
+  }
+
+  /// Takes the fields, for a caller that must not copy the whole request.
+  static func mayBeSentTwice(_ method: String, _ body: Body, isIdempotent: Bool?) -> Bool {
+    body.isReplayable && (isIdempotent ?? HTTPMethod.isIdempotent(method))
   }
 
   /// An error or a redirect to another address tells the client to stop sending (RFC 9112, section 9.5).

@@ -114,7 +114,7 @@ package struct TaskSpec: Sendable {
     guard bytes.count <= TaskLimits.bytes else { throw Self.tooLarge(bytes.count) }
   }
 
-  /// Turns a model into one of its variants.
+  /// Takes the URL and id of a line that `URLVariants` has matched against this task.
   ///
   /// - Returns: false if the variant has no host, and must be parsed.
   @inline(__always)

@@ -69,7 +69,7 @@ package struct PreparedTask: Sendable {
   var observesStartTime = false
   /// The memory that its parsed arguments use in addition to their JSON text.
   var parsedBytes = 0
-  /// The key under which its batch has taken it, if its arguments imply that.
+  /// For a page of a crawl, the `once` key that links to that page have.
   var onceKey: OnceKey?
   /// One attempt, on the loop of its context. Its value is one JSON value.
   package private(set) var run: @Sendable (TaskContext) async throws -> JSONValue

@@ -30,5 +30,5 @@ struct Digest: Hashable, Sendable {
   }
 
   /// Adds the members that were inserted into another digest.
-  mutating func formUnion(_ other: Digest) { bits &+= other.bits }
+  mutating func insert(contentsOf other: Digest) { bits &+= other.bits }
 }

@@ -11,7 +11,8 @@ package struct JobInput: Sendable {
   typealias Role = TaskParts.Role
 
   /// A request is stored only to show a difference later, which is not worth a copy of every URL of a large job.
-  private static let describedRepeatableRows = 10_000
+  /// From the first write on, all are stored.
+  private static let describedReads = 10_000
   private static let describedBytes = 64 << 10
 
   let job: JobDescription
@@ -149,7 +150,7 @@ package struct JobInput: Sendable {
     var digests = exchange(&self.digests, with: [])
     defer { self.digests = digests }
     for index in digests.indices { digests[index] = Digest() }
-    let isDescribed = (hasSideEffects || count <= Self.describedRepeatableRows) && line.count <= Self.describedBytes
+    let isDescribed = (hasWrites || count <= Self.describedReads) && line.count <= Self.describedBytes
     line.removeAll(keepingCapacity: true)
     var description = JSONWriter(appendingTo: exchange(&line, with: []))
     description.object { object in

@@ -67,8 +67,8 @@ struct TaskOutline {
       case "meta":
         var meta = Digest()
         meta.insert(key.raw, value)
-        echo.formUnion(meta)
-        echoWithoutID.formUnion(meta)
+        echo.insert(contentsOf: meta)
+        echoWithoutID.insert(contentsOf: meta)
       case "attempts": attempts = value
       case "timeout_s": timeout = value
       case "start_at": break
@@ -89,7 +89,7 @@ struct TaskOutline {
     isRepeatable = kind == .http && isRead ? true : TaskSpec.isRepeatable(type: type.string ?? "", args: args)
   }
 
-  /// Turns a model, or one of its variants, into another.
+  /// Takes the URL and id of a line that `URLVariants` has matched against this task.
   mutating func become(_ variant: URLVariants.Variant, of line: ArraySlice<UInt8>) {
     (bytes, args, id) = (line, JSONValue(trusted: line[variant.args]), variant.id)
     echo = echoWithoutID

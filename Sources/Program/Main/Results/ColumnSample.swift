@@ -12,6 +12,8 @@ struct ColumnSample {
   private var isKnown: Set<String> = []
   private var isLong: Set<String> = []
   private var hasPlainValues = false
+  /// The column of a member `a.b` also matches a member `a`, which is then only partly written.
+  private var hasDottedMember = false
   private var hasTarget = false
   private var hasStart = false
   private var hasLateness = false
@@ -22,7 +24,10 @@ struct ColumnSample {
   mutating func take(_ result: JSONValue) {
     result["value"]?.forEachMember { key, value in
       let name = Self.name(key)
-      if members.count <= Self.mostMembers, isKnown.insert(key.string).inserted { members.append(name) }
+      if members.count <= Self.mostMembers, isKnown.insert(key.string).inserted {
+        members.append(name)
+        hasDottedMember = hasDottedMember || key.string.contains(".")
+      }
       if Self.isLong(value) { isLong.insert(name) }
     }
     if let value = result["value"], value.kind != .object, !value.isNull { hasPlainValues = true }
@@ -49,8 +54,10 @@ struct ColumnSample {
   }
 
   /// What of a later result has no column.
-  func missing(in result: JSONValue) -> [String] {
-    guard isSpread, let value = result["value"] else { return [] }
+  ///
+  /// - Parameter isCovered: as `ResultColumns.appendRow` has returned it, which saves a second pass.
+  func missing(in result: JSONValue, isCovered: Bool) -> [String] {
+    guard isSpread, !isCovered || hasDottedMember, let value = result["value"] else { return [] }
     if value.kind != .object { return value.isNull ? [] : ["value"] }
     var names: [String] = []
     value.forEachMember { key, _ in if !isKnown.contains(key.string) { names.append(Self.name(key)) } }

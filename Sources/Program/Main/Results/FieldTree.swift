@@ -60,10 +60,8 @@ final class FieldTree: Equatable {
       }
     }
     value.forEachMember { key, member in
-      guard let index = step(for: key) else {
-        return isCovered = isCovered && isRoot
-      }
-      if !branches[index].collect(from: member, into: &cells, isRoot: false) { isCovered = false }
+      let hasColumns = step(for: key).map { branches[$0].collect(from: member, into: &cells, isRoot: false) }
+      isCovered = isCovered && (hasColumns ?? isRoot)
     }
     return isCovered
   }

@@ -61,7 +61,7 @@ struct ResultRows {
     case .writing(let columns, let sample):
       let result = JSONValue(trusted: line)
       let isCovered = write(result, columns, into: &bytes)
-      let lacking = (named == nil && !isCovered ? sample?.missing(in: result) : nil) ?? []
+      let lacking = (named == nil ? sample?.missing(in: result, isCovered: isCovered) : nil) ?? []
       for name in lacking + (keepsColumns ? sample?.missingInput(in: result) ?? [] : [])
       where missing.count < Self.mostMissing && !missing.contains(name) {
         missing.append(name)

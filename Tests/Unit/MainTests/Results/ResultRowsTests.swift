@@ -167,4 +167,9 @@ import Testing
     let remarks = write(Array(repeating: Self.ok, count: 1_001) + [#"{"value":\#(value)}"#], .csv).remarks
     #expect(remarks.map { $0.contains("more: \(name ?? "") ") } == (name == nil ? [] : [true]))
   }
+
+  @Test func aDottedNameDoesNotHideALaterMember() {
+    let lines = Array(repeating: #"{"value":{"a.b":1}}"#, count: 1_001) + [#"{"value":{"a":{"b":7},"a.b":8}}"#]
+    #expect(write(lines, .csv).remarks.map { $0.contains("more: value.a. ") } == [true])
+  }
 }

@@ -88,9 +88,9 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   /// Whether it may go out on a connection that has carried another request.
   var mayReuseConnection: Bool { !machine.needsNewConnection }
 
-  /// The request's own property, without a copy of the request.
+  /// Reading `request.mayBeSentTwice` would copy the request.
   var mayBeSentTwice: Bool {
-    request.body.isReplayable && request.isIdempotent ?? HTTPMethod.isIdempotent(request.method)
+    HTTPClientRequest.mayBeSentTwice(request.method, request.body, isIdempotent: request.isIdempotent)
   }
 
   /// Calls the owner back only after it has returned.
