@@ -34,7 +34,8 @@ def add(fn: str | Callable[..., Any], /, *args: Any, once: str | None = None, **
     if once is not None and not isinstance(once, str):
         raise TypeError(f"once must be a str, not {type(once).__name__}")
     fields = {} if once is None else {"once": once}
-    additions.append(with_partial(lambda callee: additions.prepare(callee, fields), fn).encode(args, kwargs), once)
+    task, _ = with_partial(lambda callee: additions.prepare(callee, fields), fn)(args, kwargs)
+    additions.append(task, once)
 
 
 class Additions:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+import time
 import weakref
 
 from ignareo.backlog import Backlog
@@ -16,12 +17,14 @@ from ignareo.uploads import Uploads
 
 TASKS = 1_000_000
 """A batch that has had so many takes no more, so that the coordinator can forget it in a program that never ends."""
+START_REPORT_S = 0.25
+"""A batch's first tasks wait for a new worker process, and their node reports their start a little after it."""
 
 open_batches: weakref.WeakSet[Batch] = weakref.WeakSet()
 
 
 class Batch:
-    """Guarded by: its parts."""
+    """Guarded by: its parts; a race for `_start_known_by` lets two callers wait."""
 
     def __init__(self, settings: Settings, previous: Batch | None = None) -> None:
         self._backlog: Backlog = Backlog(settings.max_workers, awaits_added=settings.on_added is not None)
@@ -32,6 +35,7 @@ class Batch:
         after = previous._backlog if previous and settings.max_workers else None
         self._sender = Sender(settings, self._backlog, uploads=self._uploads, control=self._control, after=after)
         self._pid = os.getpid()
+        self._start_known_by = 0.0
         self.finishes = False
         """Whether the program's end waits for it, and does not cancel it."""
 
@@ -92,7 +96,13 @@ class Batch:
         if not future.is_sent or future.has_started:
             return future.is_sent
         index = self._backlog.index_of(future, CANCEL_S)
-        return index is None or self._control.state(self._sender.batch, index) in ("running", None)
+        # Only the first call waits, so that asking about many queued tasks stays quick.
+        self._start_known_by = self._start_known_by or time.monotonic() + START_REPORT_S
+        while index is not None and (state := self._control.state(self._sender.batch, index)) not in ("running", None):
+            if state != "queued" or self._backlog.result_count or time.monotonic() > self._start_known_by:
+                return False
+            time.sleep(START_REPORT_S / 20)
+        return True
 
     def close(self) -> None:
         """Takes no more. The batch ends when its tasks have."""

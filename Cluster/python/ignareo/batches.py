@@ -8,7 +8,7 @@ import threading
 import weakref
 from typing import Any
 
-from ignareo import local
+from ignareo import local, unread
 from ignareo.backlog import Closed
 from ignareo.batch import Batch, open_batches
 from ignareo.connection import Line, Refusal, Unavailable
@@ -153,3 +153,4 @@ def _end_with_program() -> None:
         batch.end_with_program()
     for cluster in list(local.running):
         cluster.stop()
+    unread.failures.report()

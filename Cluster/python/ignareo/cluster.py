@@ -2,24 +2,27 @@
 
 from __future__ import annotations
 
+import functools
+import inspect
 import os
 import sys
 import time
 import weakref
 from collections.abc import Callable, Coroutine, Iterable, Iterator, Sequence, Sized
 from concurrent.futures import Executor, Future
-from types import FunctionType, TracebackType
-from typing import TYPE_CHECKING, Any, TypeVar, overload
+from types import BuiltinFunctionType, FunctionType, TracebackType
+from typing import TYPE_CHECKING, Any, TypeVar, cast, overload
 
-from ignareo import loading, tasks
+from ignareo import classes, loading, tasks
 from ignareo.addresses import Coordinator
 from ignareo.batches import Batches
+from ignareo.capture.shipper import ShippedFunction, Shipper
 from ignareo.futures import AddedResult, TaskFuture
 from ignareo.handles import Handle
+from ignareo.inert import InertCluster
 from ignareo.local import LocalCluster
 from ignareo.mapping import Inputs, Results
 from ignareo.settings import Settings
-from ignareo.shipping import Shipper
 from ignareo.tasks import Callee, Prepared, check_fields
 
 if TYPE_CHECKING:
@@ -52,10 +55,14 @@ class Cluster(Executor):
         ship: send the script and its local modules to nodes that run with `--python`. Otherwise the nodes must have
             each function as a worker, and only its name is sent.
         max_workers: how many submitted tasks run at once; by default as many as the nodes have slots for.
+        initializer: called with `initargs` once in each worker process, before its first task. It needs `ship`.
         timeout: seconds for which a coordinator that has gone away is awaited before futures fail.
         on_added: called with the result of each task that another task has added with `ignareo.add`.
         fields: fields of all tasks, such as `attempts=3`, `timeout_s=30` or `repeatable=True`.
     """
+
+    def __new__(cls, *_: Any, **__: Any) -> Self:
+        return cast("Self", InertCluster()) if is_imported_by_worker() else super().__new__(cls)
 
     def __init__(
         self,
@@ -66,15 +73,18 @@ class Cluster(Executor):
         secure: str | None = None,
         ship: bool = False,
         max_workers: int | None = None,
+        initializer: Callable[..., object] | None = None,
+        initargs: Iterable[Any] = (),
         timeout: float = 60,
         on_added: Callable[[AddedResult], object] | None = None,
         **fields: Any,
     ) -> None:
         check_creation(max_workers)
         check_fields(fields)
+        check_initializer(initializer, ship)
         self._fields = fields
         self._prepared: dict[Callee, Prepared] = {}
-        self._shipper = Shipper() if ship else None
+        self._shipper = Shipper(initializer and functools.partial(initializer, *initargs)) if ship else None
         self._coordinator = Coordinator(url, token, ca, secure)
         self._local: LocalCluster | None = None
         self._batches = Batches(Settings(self._coordinator, program_name(), timeout, max_workers, on_added))
@@ -89,6 +99,8 @@ class Cluster(Executor):
             processes: how many Python processes run the tasks; by default one for each core.
             options: as for `Cluster`.
         """
+        if is_imported_by_worker():
+            return cls()
         check_creation(max_workers)
         local = LocalCluster(processes, max_workers)
         try:
@@ -98,7 +110,7 @@ class Cluster(Executor):
             raise
         cluster._local = local
         if cluster._shipper is not None:
-            cluster._shipper.keeps_paths = True
+            cluster._shipper.inherited = dict(os.environ)
         # Unfinished tasks keep the coordinator's address alive, and so the cluster.
         weakref.finalize(cluster._coordinator, local.release).atexit = False
         return cluster
@@ -119,28 +131,32 @@ class Cluster(Executor):
         vars(other).update(vars(self), _fields={**self._fields, **fields}, _prepared={})
         return other
 
-    def _prepare(self, fn: Callee, *, is_repeated: bool = False) -> Prepared:
-        shipper = self._shipper
-        is_plain = type(fn) in (str, FunctionType)
-        if is_plain and (prepared := self._prepared.get(fn)):
+    def __reduce__(self) -> tuple[Any, ...]:
+        return InertCluster, ()
+
+    def __copy__(self) -> Self:
+        return self.options()
+
+    def _prepare(self, fn: Callee, map_size: int | None = None) -> Prepared:
+        is_cached = type(fn) in (str, FunctionType, BuiltinFunctionType) and map_size is None
+        prepared = self._prepared.get(fn) if is_cached else None
+        if prepared and (not isinstance(prepared, ShippedFunction) or prepared.is_current()):
             return prepared
-
-        def prepare(callee: Callee) -> Prepared:
-            if shipper is None or isinstance(callee, str):
-                return tasks.prepare(callee, self._fields)
-            return shipper.prepare(callee, self._fields, is_repeated=is_repeated)
-
-        prepared = tasks.with_partial(prepare, fn)
-        # What a pickled function refers to may change between two calls.
-        if is_plain and (shipper is None or isinstance(fn, str) or shipper.pickler.is_named(fn)):
+        if isinstance(fn, functools.partial):
+            return tasks.with_partial(lambda callee: self._prepare(callee, map_size), fn)
+        if self._shipper is None or isinstance(fn, str):
+            prepared = tasks.prepare(fn, self._fields)
+        else:
+            prepared = self._shipper.prepare(fn, self._fields, map_size)
+            is_cached = is_cached and prepared.is_reusable
+        if is_cached:
             if len(self._prepared) >= PREPARED_FUNCTIONS:
                 self._prepared.clear()
             self._prepared[fn] = prepared
         return prepared
 
     def _submit(self, fn: Callee, args: tuple[Any, ...], kwargs: dict[str, Any]) -> TaskFuture:
-        kind, encode = self._prepare(fn)
-        return self._batches.add(encode(args, kwargs), kind)
+        return self._batches.add(*self._prepare(fn)(args, kwargs))
 
     @overload
     def submit(self, fn: Callable[P, Coroutine[Any, Any, T]], /, *args: P.args, **kwargs: P.kwargs) -> Future[T]: ...
@@ -214,9 +230,9 @@ class Cluster(Executor):
             raise TypeError("map needs at least one iterable of inputs")
         self._batches.check_open()
         deadline = None if timeout is None else time.monotonic() + timeout
-        (kind, encode), add = self._prepare(fn, is_repeated=True), self._batches.add
-        inputs = Inputs(zip(*iterables), lambda args: add(encode(args, {}), kind))
         count = min(map(length, iterables))
+        encode, add = self._prepare(fn, count), self._batches.add
+        inputs = Inputs(zip(*iterables), lambda args: add(*encode(args, {})))
         if count <= EAGER_INPUTS and buffersize is None:
             inputs.submit_all()
         results: Results[Any] = Results(inputs, buffersize or BUFFER, deadline, is_sized=count < sys.maxsize)
@@ -243,6 +259,19 @@ class Cluster(Executor):
         if kind is not None:
             self._batches.cancel(reports=True)
         self.shutdown(cancel_futures=kind is not None)
+
+
+def is_imported_by_worker() -> bool:
+    return bool(loading.module) and classes.may_import
+
+
+def check_initializer(initializer: object, ship: bool) -> None:
+    if initializer is None:
+        return
+    if not callable(initializer) or inspect.iscoroutinefunction(initializer):
+        raise TypeError("initializer must be a callable, and not an `async def`")
+    if not ship:
+        raise ValueError("initializer needs ship=True; a preinstalled worker initializes at its module's top level")
 
 
 def check_creation(max_workers: int | None) -> None:

@@ -33,7 +33,30 @@ class TaskFuture(Future):  # type: ignore[type-arg]
     cancel_requests = 0
     """Of this program, without those that came after its start."""
     has_started = False
+    is_read = False
+    """Whether the program has asked for its outcome. It only ever becomes true."""
     _is_notified = False
+
+    def result(self, timeout: float | None = None) -> Any:
+        try:
+            return super().result(timeout)
+        except BaseException:
+            self.is_read |= self.done()
+            raise
+        finally:
+            # The error's traceback holds this frame.
+            del self
+
+    def exception(self, timeout: float | None = None) -> BaseException | None:
+        error = super().exception(timeout)
+        self.is_read = True
+        return error
+
+    @property
+    def failure(self) -> BaseException | None:
+        """The error of a task that has ended, unless it was cancelled. It does not count as read."""
+        error = None if super().cancelled() else super().exception()
+        return None if type(error) is CancelledError else error
 
     def running(self) -> bool:
         return not self.done() and self.owner.is_running(self)
@@ -45,7 +68,7 @@ class TaskFuture(Future):  # type: ignore[type-arg]
         return self.cancelled()
 
     def cancelled(self) -> bool:
-        return super().cancelled() or (self.done() and type(self.exception()) is CancelledError)
+        return super().cancelled() or (self.done() and type(super().exception()) is CancelledError)
 
     def fail(self, error: BaseException) -> None:
         """Unless its cancellation came first."""

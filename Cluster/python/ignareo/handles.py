@@ -4,9 +4,12 @@ from __future__ import annotations
 
 import concurrent.futures
 import contextlib
+import functools
+import weakref
 from collections.abc import Callable, Iterable
 from typing import Any, Generic, TypeVar
 
+from ignareo import unread
 from ignareo.futures import TaskFuture, log
 from ignareo.links import Links
 
@@ -19,12 +22,12 @@ class Handle(Generic[T]):
     def __init__(self, future: TaskFuture, links: Links) -> None:
         self.future = future
         self._links = links
-        self._is_failure_known = False
+        future.add_done_callback(functools.partial(unread.failures.add, weakref.ref(self)))
 
     @property
     def value(self) -> T | None:
         """None until the task has succeeded. A failure that the program has not asked about is logged, once."""
-        if not self._is_failure_known and (error := self.exception) is not None and not self.future.cancelled():
+        if not self.future.is_read and (error := self.exception) is not None and not self.future.cancelled():
             log.warning("a spawned task has failed, so its value is None", exc_info=error)
         return self.get() if self.successful() else None
 
@@ -33,7 +36,6 @@ class Handle(Generic[T]):
         """None unless the task has failed or was cancelled."""
         if not self.ready():
             return None
-        self._is_failure_known = True
         return concurrent.futures.CancelledError() if self.future.cancelled() else self.future.exception()
 
     def ready(self) -> bool:
@@ -70,7 +72,7 @@ class Handle(Generic[T]):
         self._links.add(self.future, lambda: callback(self))
 
     def link_value(self, callback: Callable[[Handle[T]], object]) -> None:
-        self.link(lambda handle: handle.successful() and callback(handle))
+        self.link(lambda handle: not handle.future.cancelled() and handle.future.failure is None and callback(handle))
 
     def link_exception(self, callback: Callable[[Handle[T]], object]) -> None:
         self.link(lambda handle: handle.successful() or callback(handle))

@@ -7,6 +7,7 @@ from typing import Any
 from ignareo.futures import log
 from ignareo.shipping import TASK_TYPE
 from ignareo.tasks import Kind
+from ignareo.worker import deviations
 
 
 class Notices:
@@ -32,7 +33,10 @@ class Notices:
 
     def check_source(self, kind: Kind, result: dict[str, Any]) -> None:
         source = result["worker"].get("source")
-        if source and kind.source and source != kind.source:
+        if source and kind.code:
+            for entry in source.split("/"):
+                self._warn(deviations.WARNINGS[entry[0]], result["node"], entry[1:])
+        elif source and kind.source and source != kind.source:
             self._warn(
                 "node %s runs %r from a file that differs from this program's (%s there, %s here); copy the file to "
                 "the node and restart it, or use Cluster(ship=True)",

@@ -1,176 +1,301 @@
-"""Pickles what a worker cannot find by its name alone, with the globals that the client's program has changed."""
+"""Pickles a program's own functions and classes by value, and those of libraries by name.
+
+cloudpickle gives each function a private copy of its globals. Here a function is pickled without them and rejoins its
+module in the worker, so that `global session` in one function reaches the others.
+"""
 
 from __future__ import annotations
 
+import contextlib
+import copyreg
+import enum
 import functools
 import importlib
+import importlib.util
 import io
+import marshal
 import pickle
 import sys
-from collections.abc import Iterable
-from types import FunctionType, ModuleType
-from typing import Any, Protocol
+import threading
+import weakref
+from collections.abc import Callable, Container, Iterator
+from types import CodeType, FunctionType, MethodType, ModuleType
+from typing import Any, NewType, TypeVar
 
-from ignareo.identity import Globals, globals_of, is_stateless
+from ignareo import resources
+from ignareo.state import ABSENT, PROTOCOL, PYTHON, Name, Reference
+from ignareo.worker import rebuilding
 
-PYTHON = "{}.{}".format(*sys.version_info)
+CACHED_FUNCTION = type(functools.cache(abs))
+NAMED_TYPES = (FunctionType, type, CACHED_FUNCTION)
+FUNCTION_ATTRIBUTES = ("name", "qualname", "module", "doc", "defaults", "kwdefaults", "annotations", "dict")
+REBUILDABLE = frozenset({"builtins", "abc", "enum", "typing", "typing_extensions", "pydantic"})
+"""Packages whose metaclasses and `__init_subclass__` accept a class that gets its attributes after its creation."""
+NO_CLOUDPICKLE = "cloudpickle is not installed (pip install 'ignareo[cloudpickle]')"
+ADVICE = "; create such an object in the task, or in Cluster(initializer=...)"
 
-Overrides = Globals
-"""By module and name, the values of globals that importing the module does not produce."""
-
-applied: Overrides = {}
-"""What this worker has got so far. Guarded by: the main thread; others only copy it."""
-
-
-class Program(Protocol):
-    """What a worker's import of the script lacks."""
-
-    def defines(self, name: str) -> bool:
-        """Whether importing the script defines a function or class."""
-
-    def overrides_for(self, names: Iterable[str]) -> Overrides:
-        """What these functions and classes of the script need."""
-
-    def common_overrides(self) -> Overrides:
-        """What any function may need."""
+_registering = threading.Lock()
+_marshalled: dict[int, bytes] = {}
+"""By the address of a live code object. Guarded by: the GIL."""
 
 
-class Pickler:
-    """Pickles by reference what a worker can import, so that a class or a lock exists once in its process."""
+class Pickled:
+    """A pickle, and what else a worker needs to use it."""
 
-    def __init__(self, program: Program) -> None:
-        self._program = program
+    def __init__(self) -> None:
+        self.data = b""
+        self.error: str | None = None
+        """Why `data` is unusable."""
+        self.doubt: str | None = None
+        """Why an import is safer than `data`."""
+        self.code: list[tuple[str, CodeType]] = []
+        """Of the program's functions, each with the module that has its globals."""
+        self.classes: list[type] = []
+        self.modules: list[ModuleType] = []
 
-    def is_importable(self, item: Any) -> bool:
-        """Whether its name is all that a worker needs of a class."""
-        return self._has_reference(item) and not self._program.overrides_for(_script_names(item))
-
-    def is_named(self, function: Any) -> bool:
-        """The same for the function of a task."""
-        return self.is_importable(function) and not self._program.common_overrides()
-
-    def is_shareable(self, function: Any) -> bool:
-        """Whether separately submitted tasks can use one copy of it."""
-        return self._has_reference(function) or is_stateless(function)
-
-    def _has_reference(self, item: Any) -> bool:
-        module, name = getattr(item, "__module__", None), getattr(item, "__qualname__", None)
-        if not isinstance(module, str) or not isinstance(name, str) or "<" in name:
-            return False
-        if module == "__main__" and not self._program.defines(name.partition(".")[0]):
-            return False
-        try:
-            return functools.reduce(getattr, name.split("."), sys.modules[module]) is item
-        except (KeyError, AttributeError):
-            return False
-
-    def dumps(self, value: Any) -> bytes:
-        """The client's Python version if it contains bytecode, a line break, and the pickle."""
-        return self._dump_with_globals(value, {})[0]
-
-    def dump_function(self, function: Any) -> tuple[bytes, Globals]:
-        """As `dumps`, and the globals of which the pickle has a copy."""
-        return self._dump_with_globals(function, self._program.common_overrides())
-
-    def _dump_with_globals(self, value: Any, common: Overrides) -> tuple[bytes, Globals]:
-        used: set[str] = set()
-        copied: Globals = {}
-        pickled = self._dump(value, used, copied)
-        overrides: Overrides = {}
-        # An override may refer to functions that need further ones.
-        while new := {
-            key: one for key, one in (common | self._program.overrides_for(used)).items() if key not in overrides
-        }:
-            for (module, name), one in new.items():
-                try:
-                    self._dump(one, used, copied)
-                except TypeError as error:
-                    raise TypeError(f"the task needs the global {module}.{name}, which was changed: {error}") from None
-            overrides |= new
-        if overrides:
-            pickled = self._dump(_Overriding(value, overrides), used, copied)
-        return pickled, copied | overrides
-
-    def _dump(self, value: Any, used: set[str], copied: Globals) -> bytes:
-        try:
-            return b"\n" + self._dump_with(pickle.Pickler, value, used, copied)
-        except (pickle.PicklingError, AttributeError, TypeError) as error:
-            cause = error
-        try:
-            cloudpickle = importlib.import_module("cloudpickle")
-        except ImportError:
-            raise TypeError(
-                f"{cause}. Define functions and classes at the top level of a module, or of a script whose job runs "
-                """under `if __name__ == "__main__":`; or install cloudpickle: pip install 'ignareo[cloudpickle]'"""
-            ) from None
-        try:
-            return b"%b\n%b" % (PYTHON.encode(), self._dump_with(cloudpickle.CloudPickler, value, used, copied))
-        except (pickle.PicklingError, TypeError) as error:
-            raise TypeError(
-                f"{error}; create such an object in the task, or at the top level of a module that the node imports"
-            ) from None
-
-    def _dump_with(self, base: Any, value: Any, used: set[str], copied: Globals) -> bytes:
-        """Adds to `used` the names of the script that the pickle refers to, and to `copied` the globals in it."""
-        has_reference = self._has_reference
-
-        class Referring(base):  # type: ignore[misc]
-            def reducer_override(self, item: Any) -> Any:
-                if type(item) is ModuleType and sys.modules.get(item.__name__) is item and item.__name__ != "__main__":
-                    return importlib.import_module, (item.__name__,)
-                is_named = isinstance(item, (type, FunctionType)) or hasattr(type(item), "cache_info")
-                if not is_named:
-                    return NotImplemented
-                if has_reference(item):
-                    used.update(_script_names(item))
-                    return NotImplemented
-                if base is pickle.Pickler and item.__module__ != "builtins":
-                    raise pickle.PicklingError(f"a node cannot import {item.__qualname__}")
-                if isinstance(item, FunctionType):
-                    copied.update(globals_of(item))
-                return NotImplemented if base is pickle.Pickler else super().reducer_override(item)
-
-        buffer = io.BytesIO()
-        Referring(buffer, protocol=4).dump(value)
-        return buffer.getvalue()
+    def checked(self) -> bytes:
+        if self.error:
+            raise refusal(self.error)
+        return self.data
 
 
-def _script_names(item: Any) -> list[str]:
-    return [item.__qualname__.partition(".")[0]] if item.__module__ == "__main__" else []
+def refusal(reason: str) -> TypeError:
+    return TypeError(reason if NO_CLOUDPICKLE in reason else reason + ADVICE)
 
 
-class _Overriding:
-    """Unpickles as the value, and applies the overrides on the way."""
+def dump(
+    value: Any,
+    own: Container[str] = (),
+    refer: Callable[[Any], Reference | None] = lambda _: None,
+    *,
+    is_shared: bool = False,
+    is_local: bool = False,
+) -> Pickled:
+    """Continues after an object that cannot be pickled, because the code around it needs its globals all the same.
 
-    def __init__(self, value: Any, overrides: Overrides) -> None:
-        self._arguments = (value, overrides)
+    Args:
+        own: the modules that a worker does not import.
+        refer: returns the reference to an object that travels separately.
+        is_shared: whether the tasks of a process share the value. Otherwise a lock in it would guard nothing.
+        is_local: whether the workers run on this machine.
+    """
+    buffer = io.BytesIO()
+    pickler = _Pickler(buffer, own, refer, functools.partial(resources.reduce, is_shared=is_shared, is_local=is_local))
+    try:
+        pickler.dump(value)
+    except Exception as error:  # A `__reduce__` may return anything.
+        pickler.result.error = pickler.result.error or str(error)
+    pickler.result.data = buffer.getvalue()
+    return pickler.result
+
+
+def has_name(item: Any) -> bool:
+    """Whether a function or class is found under its own module and name."""
+    return _find(getattr(item, "__module__", ""), getattr(item, "__qualname__", "")) is item
+
+
+def _find(module: str, path: str) -> Any:
+    try:
+        return ABSENT if "<" in path else functools.reduce(getattr, path.split("."), sys.modules[module])
+    except (KeyError, AttributeError, TypeError):
+        return ABSENT
+
+
+class _EmptyCell:
+    """Stands for a variable that closures share. It is filled later, because it may hold the closure itself."""
+
+    def __init__(self, original: object) -> None:
+        # Keeps its address from being reused.
+        self._original = original
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return apply, self._arguments
+        return rebuilding.cell, ()
 
 
-def apply(value: Any, overrides: Overrides) -> Any:
-    for (name, attribute), override in overrides.items():
-        module = importlib.import_module(name)
-        # The script runs when it is first asked for a name, and must not undo the override then.
-        hasattr(module, attribute)
-        setattr(module, attribute, override)
-    applied.update(overrides)
-    return value
+class _Pickler(pickle.Pickler):
+    """It tests `type(item)`, because `isinstance` runs the code of proxies such as `flask.request`."""
+
+    def __init__(
+        self, buffer: io.BytesIO, own: Container[str], refer: Callable[[Any], Any], resource: Callable[[Any], Any]
+    ) -> None:
+        self._own = own
+        self._refer = refer
+        self._resource = resource
+        self._cells: dict[int, _EmptyCell] = {}
+        self.result = Pickled()
+        super().__init__(buffer, PROTOCOL)
+
+    def persistent_id(self, item: Any) -> Any:
+        return None if type(item) in (str, int) else self._refer(item)
+
+    def reducer_override(self, item: Any) -> Any:
+        try:
+            if issubclass(type(item), NAMED_TYPES):
+                return self._definition(item)
+            return self._resource(item) or self._language_object(item) or self._instance(item)
+        except Exception as error:  # A `__getstate__` may raise anything.
+            return self._fail(str(error) or type(error).__name__)
+
+    def _fail(self, reason: str, *contents: Any) -> Any:
+        self.result.error = self.result.error or reason
+        return object, (), contents
+
+    def _doubt(self, reason: str) -> None:
+        self.result.doubt = self.result.doubt or reason
+
+    def _definition(self, item: Any) -> Any:
+        if has_name(item):
+            if item.__module__ not in self._own:
+                return NotImplemented
+            owner, _, name = item.__qualname__.rpartition(".")
+            if owner and self._refer(_find(item.__module__, owner.partition(".")[0])):
+                return getattr, (_find(item.__module__, owner), name)
+        if item is type(None):
+            return NotImplemented
+        if type(item) is CACHED_FUNCTION:
+            return rebuilding.cached_function, (item.__wrapped__, item.cache_parameters())
+        return self._class(item) if isinstance(item, type) else self._function(item)
+
+    def _function(self, function: FunctionType) -> Any:
+        scope, code = function.__globals__, function.__code__
+        module = scope.get("__name__", "")
+        if getattr(sys.modules.get(module), "__dict__", None) is not scope:
+            return self._with_cloudpickle(function)
+        if module in self._own:
+            self.result.code.append((module, code))
+        attributes = {f"__{name}__": getattr(function, f"__{name}__") for name in FUNCTION_ATTRIBUTES}
+        if not _has_cloudpickle():
+            return self._fail(NO_CLOUDPICKLE, attributes, _cell_contents(function))
+        cells = tuple(self._cells.setdefault(id(cell), _EmptyCell(cell)) for cell in function.__closure__ or ())
+        arguments = (module, code, code.co_filename == scope.get("__file__"), cells)
+        return rebuilding.function, arguments, (attributes, _cell_contents(function)), None, None, rebuilding.fill
+
+    def _class(self, kind: type) -> Any:
+        self.result.classes.append(kind)
+        if not _is_rebuildable(kind):
+            self._doubt(f"the class {kind.__qualname__} runs code when it is defined")
+        if not _has_cloudpickle():
+            return self._fail(NO_CLOUDPICKLE, kind.__bases__, *vars(kind).values())
+        reduced = self._with_cloudpickle(kind)
+        if reduced is NotImplemented or len(reduced) == 2:  # A built-in type without a name.
+            return reduced
+        create, (*arguments, tracker, extra), state, *rest = reduced
+        # `copyreg` caches this when it first pickles an instance, which is no change of the class.
+        state[0].pop("__slotnames__", None)
+        # A tracked class is updated in place, under the tasks that use it. A global has a `Reference` instead.
+        return rebuilding.empty_class, (create, *arguments, None if has_name(kind) else tracker, extra), state, *rest
+
+    def _with_cloudpickle(self, item: Any) -> Any:
+        with _by_value(item.__module__) if item.__module__ in self._own else contextlib.nullcontext():
+            return self._cloudpickler.reducer_override(item)
+
+    @functools.cached_property
+    def _cloudpickler(self) -> Any:
+        if not _has_cloudpickle():
+            raise TypeError(NO_CLOUDPICKLE)
+        return importlib.import_module("cloudpickle").CloudPickler(io.BytesIO(), PROTOCOL)
+
+    def _language_object(self, item: Any) -> Any:
+        kind = type(item)
+        if issubclass(kind, ModuleType) and sys.modules.get(item.__name__, ABSENT) is item:
+            self.result.modules.append(item)
+            return importlib.import_module, (item.__name__,)
+        reducer = _REDUCERS.get(kind)
+        return reducer and reducer(item)
+
+    def _instance(self, item: Any) -> Any:
+        kind: Any = type(item)
+        if kind.__module__ not in self._own and (name := _library_name(item, self._own)):
+            return getattr, (sys.modules[name[0]], name[1])
+        if isinstance(getattr(kind, "__del__", None), FunctionType):
+            self._doubt(f"a copy of a {kind.__qualname__} would release what the original holds")
+        try:
+            reducer = copyreg.dispatch_table.get(kind)
+            reduced = reducer(item) if reducer else kind.__reduce_ex__(item, PROTOCOL)
+        except TypeError:
+            if not _has_cloudpickle() or kind not in self._cloudpickler.dispatch_table:
+                raise
+            return self._cloudpickler.dispatch_table[kind](item)
+        if isinstance(reduced, str) and getattr(item, "__module__", "") in self._own:
+            raise TypeError(f"a {kind.__qualname__} can be pickled only by its name")
+        return resources.with_added_attributes(item, reduced)
 
 
-class _KeepingGlobals(pickle.Unpickler):
-    def find_class(self, module: str, name: str) -> Any:
-        found = super().find_class(module, name)
-        return (lambda value, _: value) if found is apply else found
+@functools.cache
+def _has_cloudpickle() -> bool:
+    return importlib.util.find_spec("cloudpickle") is not None
 
 
-def unpickle(data: bytes, *, keeps_globals: bool = False) -> Any:
-    """The reverse of `Pickler.dumps`. Only a worker calls it."""
-    version, _, pickled = data.partition(b"\n")
-    if version and version.decode() != PYTHON:
-        raise RuntimeError(
-            f"the function was pickled by Python {version.decode()}, and this node has {PYTHON}; define it in a "
-            "module, or give the node another --python-interpreter"
-        )
-    return _KeepingGlobals(io.BytesIO(pickled)).load() if keeps_globals else pickle.loads(pickled)
+@contextlib.contextmanager
+def _by_value(module: str) -> Iterator[None]:
+    """The registration is undone, because it applies to other users of cloudpickle too."""
+    cloudpickle = importlib.import_module("cloudpickle")
+    with _registering, contextlib.ExitStack() as stack:
+        if module not in cloudpickle.list_registry_pickle_by_value():
+            cloudpickle.register_pickle_by_value(sys.modules[module])
+            stack.callback(cloudpickle.unregister_pickle_by_value, sys.modules[module])
+        yield
+
+
+def _is_rebuildable(kind: type) -> bool:
+    if issubclass(kind, enum.Enum) and {"__init__", "__new_member__"} & vars(kind).keys():
+        return False
+    hooks = [base for base in kind.__mro__[1:] if "__init_subclass__" in vars(base)]
+    hooks += [meta for meta in type.mro(type(kind)) if {"__new__", "__init__"} & vars(meta).keys()]
+    return all(hook.__module__.partition(".")[0] in REBUILDABLE for hook in hooks)
+
+
+def _library_name(item: Any, own: Container[str]) -> Name | None:
+    """Of a singleton such as `os.environ` or `dataclasses.MISSING`, whose copy would be useless."""
+    if type(item) is object:
+        return next((name for name in _sentinel_names(item) if name[0] not in own), None)
+    module = type(item).__module__
+    return next(((module, name) for name, one in _instances(module) if one is item), None)
+
+
+@functools.lru_cache(maxsize=1024)
+def _sentinel_names(item: object) -> list[Name]:
+    scopes = [vars(module).copy() for module in list(sys.modules.values()) if type(module) is ModuleType]
+    return [(scope["__name__"], name) for scope in scopes for name, one in scope.items() if one is item]
+
+
+@functools.lru_cache(maxsize=1024)
+def _instances(module: str) -> list[tuple[str, Any]]:
+    """Without private variables, which may hold what the program has installed."""
+    found = list(getattr(sys.modules.get(module), "__dict__", {}).items()) if module != "builtins" else []
+    return [(name, one) for name, one in found if type(one).__module__ == module and (name[0] != "_" or name.isupper())]
+
+
+def _cell_contents(function: FunctionType) -> dict[int, Any]:
+    contents = {}
+    for index, cell in enumerate(function.__closure__ or ()):
+        with contextlib.suppress(ValueError):  # The variable has no value yet.
+            contents[index] = cell.cell_contents
+    return contents
+
+
+def _code(code: CodeType) -> Any:
+    # The output of `marshal` depends on reference counts, and would make an unchanged function look changed.
+    if id(code) not in _marshalled:
+        _marshalled[id(code)] = marshal.dumps(code)
+        weakref.finalize(code, _marshalled.pop, id(code), None).atexit = False
+    return rebuilding.code, (PYTHON, _marshalled[id(code)])
+
+
+def _method(method: MethodType) -> Any:
+    owner, name = method.__self__, getattr(method, "__name__", "")
+    declared = getattr(owner if isinstance(owner, type) else type(owner), name, None)
+    if getattr(declared, "__func__", declared) is method.__func__ and getattr(owner, name) == method:
+        return getattr, (owner, name)
+    return rebuilding.method, (method.__func__, owner)
+
+
+_REDUCERS: dict[Any, Callable[[Any], Any]] = {
+    CodeType: _code,
+    MethodType: _method,
+    classmethod: lambda item: (classmethod, (item.__func__,)),
+    staticmethod: lambda item: (staticmethod, (item.__func__,)),
+    property: lambda item: (property, (item.fget, item.fset, item.fdel, item.__doc__)),
+    TypeVar: lambda item: (functools.partial(TypeVar, bound=item.__bound__), (item.__name__, *item.__constraints__)),
+    NewType: lambda item: (NewType, (item.__name__, item.__supertype__)),
+}

@@ -52,11 +52,8 @@ class Kind(NamedTuple):
     """Empty unless the function is shipped."""
 
 
-class Prepared(NamedTuple):
-    kind: Kind
-    encode: Callable[[tuple[Any, ...], Mapping[str, Any]], bytes]
-    """Makes a task in JSON of a call's arguments."""
-
+Prepared = Callable[[tuple[Any, ...], Mapping[str, Any]], tuple[bytes, Kind]]
+"""Makes a task in JSON of a call's arguments."""
 
 PLAIN = Kind("")
 to_json = values.Encoder(is_exact=False).dump
@@ -156,14 +153,14 @@ def prepare(fn: Callee, fields: Mapping[str, Any]) -> Prepared:
         kind = Kind(name, is_function=True, source=fingerprint(fn))
     head = task_head(name, {**declared, **fields})
 
-    def encode(args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> bytes:
+    def encode(args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> tuple[bytes, Kind]:
         if not isinstance(fn, str):
-            return finished(name, head, function_arguments, arguments(fn, args, kwargs))
+            return finished(name, head, encoded(name, function_arguments, arguments(fn, args, kwargs))), kind
         if len(args) > 1 or (args and kwargs):
             raise TypeError(f"the task type {fn!r} takes named arguments, or one value that is all of its args")
-        return finished(name, head, values.dump, args[0] if args else kwargs)
+        return finished(name, head, encoded(name, values.dump, args[0] if args else kwargs)), kind
 
-    return Prepared(kind, encode)
+    return encode
 
 
 def with_partial(prepare: Callable[[Callee], Prepared], fn: Callee) -> Prepared:
@@ -171,8 +168,8 @@ def with_partial(prepare: Callable[[Callee], Prepared], fn: Callee) -> Prepared:
     if not isinstance(fn, functools.partial):
         return prepare(fn)
     part: functools.partial[Any] = fn
-    kind, encode = with_partial(prepare, part.func)
-    return Prepared(kind, lambda args, kwargs: encode(part.args + args, {**part.keywords, **kwargs}))
+    encode = with_partial(prepare, part.func)
+    return lambda args, kwargs: encode(part.args + args, {**part.keywords, **kwargs})
 
 
 def task_head(name: str, fields: Mapping[str, Any]) -> bytes:
@@ -180,11 +177,15 @@ def task_head(name: str, fields: Mapping[str, Any]) -> bytes:
     return values.dump({"task": name, **fields})[:-1] + b',"args":'
 
 
-def finished(name: str, head: bytes, dump: Callable[[Any], bytes], given: Any) -> bytes:
+def encoded(name: str, dump: Callable[[Any], bytes], given: Any) -> bytes:
     try:
-        text = b"%b%b}" % (head, dump(given))
+        return dump(given)
     except (TypeError, ValueError) as error:
         raise type(error)(f"{name}: {error}") from None
+
+
+def finished(name: str, head: bytes, args: bytes) -> bytes:
+    text = b"%b%b}" % (head, args)
     if len(text) > TASK_BYTES:
         raise ValueError(f"{name}: the task is {len(text)} bytes as JSON; the limit is {TASK_BYTES}")
     return text

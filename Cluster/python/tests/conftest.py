@@ -163,3 +163,15 @@ def script(url, tmp_path):
         )
 
     return start
+
+
+@pytest.fixture
+def run_job(tmp_path, local_variables):
+    """Runs a script next to some modules. Returns the lines of its standard output, and its standard error."""
+
+    def run(job, **modules):
+        write_files(tmp_path, {f"{name}.py": text for name, text in {"job": job, **modules}.items()})
+        done = python(tmp_path, "job.py", **local_variables)
+        return done.stdout.splitlines(), done.stderr
+
+    return run

@@ -31,9 +31,9 @@ class Members:
     def start_coordinator(self, name):
         self.address = self._start("coordinator", name, "boss-any", "--journal", "files", "--data", "data")["http"]
 
-    def start_node(self, name, *, runs_python=True, **variables):
+    def start_node(self, name, *more, runs_python=True, **variables):
         flags = ["--python", "--python-interpreter", sys.executable, "--python-processes", "1"] if runs_python else []
-        self._start("node", name, "node-any", "--tag", f"host={name}", *flags, **variables)
+        self._start("node", name, "node-any", "--tag", f"host={name}", *flags, *more, **variables)
 
     def _start(self, role, name, certificate, *flags, **variables):
         command = [PROGRAM, role, "--name", name, "--secure", self.credentials / certificate, *flags]

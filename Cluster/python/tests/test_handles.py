@@ -79,3 +79,34 @@ def test_a_link_may_spawn_and_wait_and_the_shutdown_waits_for_it(shipping):
     )
     shipping.shutdown()
     assert ordered == [8]
+
+
+def test_only_failures_that_the_program_has_not_read_are_logged(run_job):
+    job = """
+    import contextlib, ignareo
+
+    def order(name):
+        raise KeyError(name)
+
+    with ignareo.Cluster(ship=True) as cluster:
+        cluster.spawn(order, "dropped")
+        cluster.spawn(order, "linked").link_value(print)
+        cluster.options(attempts=-1).spawn(abs, 1)
+        cluster.options(delay_s=3600).spawn(order, "killed").kill()
+        joined, asked, raised = (cluster.spawn(order, name) for name in ("joined", "asked", "raised"))
+        ignareo.joinall([joined, asked])
+        assert asked.exception
+        with contextlib.suppress(KeyError):
+            raised.get()
+    """
+    _, log = run_job(job)
+    refused, *failed = sorted(line for line in log.splitlines() if " has failed: " in line)
+    assert ("abs" in refused, "attempts" in refused, "raise KeyError(name)" in log) == (True, True, True)
+    assert failed == [
+        f"the spawned task order has failed: KeyError: '{one}'" for one in ("dropped", "joined", "linked")
+    ]
+
+
+def test_an_unread_failure_is_logged_while_the_program_runs(shipping, caplog):
+    shipping.spawn(calls.buy, "tea")
+    until(lambda: "the spawned task buy has failed: SoldOut: tea is sold out" in caplog.messages)

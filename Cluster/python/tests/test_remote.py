@@ -1,5 +1,6 @@
 """Shipped code on a secured cluster whose nodes run with `--python`."""
 
+import base64
 import json
 import os
 import subprocess
@@ -20,7 +21,7 @@ def members(program, tmp_path_factory):
     with Members(tmp_path_factory.mktemp("remote")) as members:
         members.start_coordinator("boss-1")
         for name in NODES:
-            members.start_node(name, NODE_SECRET="s3cret")
+            members.start_node(name, "--worker-env", "SHOP_KEY", NODE_SECRET="s3cret", SHOP_KEY=f"key of {name}")
         yield members
 
 
@@ -82,7 +83,7 @@ def test_a_missing_package_is_reported_with_the_nodes_name(members, tmp_path):
     from ignareo import Cluster
 
     def work(n):
-        return n
+        return only_here.__name__, n
 
     if __name__ == "__main__":
         with Cluster(ship=True, where={"host": "node-b"}) as cluster:
@@ -129,6 +130,35 @@ def test_a_positional_password_is_masked(members, remote):
     assert remote.submit(calls.login, "ann", "s3cret").result(WAIT_S) == 9
     shown = json.dumps(members.get(f"/batches/{members.newest_batch()}/tasks/0"))
     assert ('"ann"' in shown, "s3cret" in shown) == (True, False)
+
+
+def test_shipped_values_are_not_shown_and_a_node_keeps_its_variables(members, tmp_path):
+    job = """
+    import json, os
+    from ignareo import Cluster
+
+    KEY = json.api_key = os.environ["SHOP_KEY"]
+
+    def fail():
+        raise ValueError(len(phrase))
+
+    if __name__ == "__main__":
+        phrase = "open" + "sesame"
+        with Cluster(ship=True, where={"host": "node-b"}, initializer=len, initargs=[phrase]) as cluster:
+            print(cluster.submit(lambda: json.api_key).result(), cluster.submit(lambda: KEY).result())
+            print(cluster.submit(fail).exception())
+    """
+    write_files(tmp_path, {"job.py": job})
+    done = python(tmp_path, "job.py", SHOP_KEY="the client's", **members.variables)
+    assert done.stdout == "key of node-b key of node-b\n10\n"
+    batch = members.newest_batch()
+    task = members.get(f"/batches/{batch}/tasks/2")
+    shown = [json.dumps(task), members.command("why", batch, "2"), members.command("results", batch)]
+    shown += [log.read_text() for log in members.directory.glob("*.log")]
+    forms = ["opensesame", *(base64.b64encode(b"opensesame"[start : start + 6]).decode() for start in range(3))]
+    assert [form for form in forms if form in "".join(shown)] == []
+    with pytest.raises(ClusterError):
+        members.get(f"/batches/{batch}/code/{task['task']['args']['code']}")
 
 
 def test_the_last_words_of_a_crash_are_kept(members, remote):

@@ -306,7 +306,7 @@ def test_a_script_that_overwrites_a_file_is_not_run_again(run, tmp_path, cloudpi
     assert (tmp_path / "out.txt").read_text() == "header\n4\n"
 
 
-def test_without_cloudpickle(run):
+def test_without_cloudpickle(tmp_path, local_variables):
     job = """
     import functools, sys
     sys.modules["cloudpickle"] = None
@@ -336,7 +336,11 @@ def test_without_cloudpickle(run):
                 except TypeError as error:
                     print("pip install 'ignareo[cloudpickle]'" in str(error))
     """
-    assert run({"job.py": job}) == ["1 99999", "False", "True", "True", "True"]
+    write_files(tmp_path, {"job.py": job})
+    done = python(tmp_path, "job.py", **local_variables)
+    assert done.stdout.splitlines() == ["1 99999", "False", "True", "True", "True"]
+    (warning,) = done.stderr.splitlines()
+    assert warning.startswith("Rate cannot travel by value: cloudpickle is not installed")
 
 
 def test_lambdas_and_closures(shipping, cloudpickle):

@@ -6,14 +6,12 @@ import ast
 import functools
 import os
 import re
-import symtable
 import sysconfig
-import uuid
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator
 from pathlib import Path
 from types import ModuleType
 
-from ignareo.pickling import Overrides
+from ignareo.state import Name
 
 STANDARD_LIBRARY = os.path.realpath(sysconfig.get_path("stdlib")) + os.sep
 READS_ARGUMENTS = re.compile(rb"argv|parse_\w*args|docopt|getopt")
@@ -22,54 +20,87 @@ MUTATORS = ("update", "setdefault", "append", "extend", "insert", "add", "remove
 DEFINITIONS = (ast.FunctionDef, ast.AsyncFunctionDef, ast.ClassDef)
 
 
-class Script:
-    """The program's `__main__`. A worker imports it only if it has a `__main__` block, which keeps the job out."""
+class Source:
+    """The source of a module."""
+
+    def __init__(self, text: bytes, package: str) -> None:
+        self.text = text
+        self.package = package
+        body = parse(text).body
+        self.top_level = [node for node in body if not _is_main_block(node)]
+        """What an import runs."""
+        self._definitions = {node.name: node for node in self.top_level if isinstance(node, DEFINITIONS)}
+        self.decorated = [name for name, node in self._definitions.items() if node.decorator_list]
+        self._imports = [entry for node in _statements(body) for entry in _imported_by(node, package)]
+        self.imported = dict(self._imports)
+        """By the global that an import binds, the module and the name in it, which is empty for the module itself."""
+
+    @property
+    def top_level_imports(self) -> list[str]:
+        return [
+            *dict.fromkeys(name for node in _statements(self.top_level) for name in _modules_of(node, self.package))
+        ]
+
+    @property
+    def run_so_far(self) -> list[ast.stmt]:
+        """The statements and functions that have probably run before the first task."""
+        return self._with_callees(self.top_level)
+
+    def exporters(self, name: str) -> list[Name]:
+        """Where `from ... import` may have got a global."""
+        found = [
+            (module, name if bound == "*" else one) for bound, (module, one) in self._imports if bound in (name, "*")
+        ]
+        return [entry for entry in found if entry[1]]
+
+    def changed_by(self, statements: list[ast.stmt]) -> set[str]:
+        """The globals that these statements, or the functions that they call, visibly assign or change."""
+        job = self._with_callees(statements)
+        return {
+            *_assigned_in(ast.Module(statements, [])),
+            *({root for root, _ in _mutations(job)} - self.imported.keys()),
+            *(name for one in job for node in ast.walk(one) if isinstance(node, ast.Global) for name in node.names),
+        }
+
+    def _with_callees(self, statements: list[ast.stmt]) -> list[ast.stmt]:
+        found = [node for node in statements if not isinstance(node, DEFINITIONS)]
+        for node in found:
+            callees = (self._definitions.get(name) for name in sorted(_called_in(node)))
+            found += [callee for callee in callees if callee and callee not in found]
+        return found
+
+
+class Script(Source):
+    """The program's `__main__`. A worker can import it only if it has a `__main__` block, which keeps the job out."""
 
     def __init__(self, module: ModuleType) -> None:
-        self.package = getattr(module, "__package__", None) or ""
         path = getattr(module, "__file__", None) or ""
-        self.path = os.path.abspath(path)
-        self.source = Path(path).read_bytes() if path and is_local(path) and os.path.isfile(path) else b""
+        super().__init__(read(path) if path and is_local(path) else b"", getattr(module, "__package__", None) or "")
+        self.path = path and os.path.abspath(path)
         # A command often has the name of its package.
         name = os.path.basename(path) + ("" if path.endswith(".py") else ".script")
         self.archive_name = "/".join([*filter(None, self.package.split(".")), name])
-        body = parse(self.source).body
-        blocks = [node for node in body if _is_main_block(node)]
-        imported = [node for node in body if node not in blocks]
-        self._module = module
+        self._body = parse(self.text).body
+        blocks = [node for node in self._body if _is_main_block(node)]
         # Another run of such statements would empty a file that the job is writing.
-        self.is_importable = bool(blocks) and not any(map(_overwrites_file, _executed(imported)))
-        self.reads_arguments = bool(blocks) and any(READS_ARGUMENTS.search(ast.dump(one).encode()) for one in imported)
-        job = _job(blocks, imported) if self.is_importable else body
-        self._changed = _changed_globals(blocks, job, imported) if self.is_importable else set()
-        self._needs = _needs(self._changed, imported) if self.is_importable else {}
-        self._attributes = sorted({(root, path[0]) for root, path in _mutations(job) if path})
-        self.run_id = uuid.uuid4().hex if self._needs or self.common_overrides() else None
-        """Overrides change a process for all its tasks, so a program that has any shares none with other runs."""
+        self.is_importable = bool(blocks) and not any(map(_overwrites_file, executed(self.top_level)))
+        self.reads_arguments = any(READS_ARGUMENTS.search(ast.dump(one).encode()) for one in self.top_level)
+        self._changed = self.changed_by(blocks)
+        job = self._with_callees(blocks) if self.is_importable else self._body
+        self.changed_attributes = {(root, path[0]) for root, path in _mutations(job) if path}
+        """As in `settings.LIVE = False`."""
+
+    @property
+    def run_so_far(self) -> list[ast.stmt]:
+        return self._with_callees(self._body)
 
     def defines(self, name: str) -> bool:
+        """Whether an import gives a global the value that the job sees, as far as the source shows."""
         return self.is_importable and name not in self._changed
 
-    def overrides_for(self, names: Iterable[str]) -> Overrides:
-        current = vars(self._module)
-        return {
-            ("__main__", one): current[one] for name in names for one in self._needs.get(name, ()) if one in current
-        }
 
-    def common_overrides(self) -> Overrides:
-        """The attributes of local modules that the job sets, as in `settings.LIVE = False`."""
-        modules = ((vars(self._module).get(root), name) for root, name in self._attributes)
-        return {
-            (module.__name__, name): vars(module)[name]
-            for module, name in modules
-            if type(module) is ModuleType and name in vars(module) and _is_local_module(module)
-        }
-
-
-@functools.lru_cache(maxsize=256)
-def _is_local_module(module: ModuleType) -> bool:
-    path = getattr(module, "__file__", None)
-    return path is not None and is_local(path)
+def read(path: str) -> bytes:
+    return Path(path).read_bytes() if os.path.isfile(path) else b""
 
 
 def is_local(path: str) -> bool:
@@ -77,6 +108,7 @@ def is_local(path: str) -> bool:
     return not path.startswith(STANDARD_LIBRARY) and not {"site-packages", "dist-packages"} & set(path.split(os.sep))
 
 
+@functools.lru_cache(maxsize=256)
 def parse(source: bytes) -> ast.Module:
     try:
         return ast.parse(source)
@@ -84,17 +116,42 @@ def parse(source: bytes) -> ast.Module:
         return ast.Module([], [])
 
 
-def imports(source: bytes, package: str) -> Iterator[str]:
+@functools.lru_cache(maxsize=256)
+def imports(source: bytes, package: str) -> list[str]:
     """All modules that the source may import, in functions too, with their parents."""
-    for node in ast.walk(parse(source)):
-        names = []
-        if isinstance(node, ast.Import):
-            names = [alias.name for alias in node.names]
-        elif isinstance(node, ast.ImportFrom) and (package or not node.level):
-            base = package.rsplit(".", node.level - 1)[0] if node.level else ""
-            names = [".".join(filter(None, (base, node.module, alias.name))) for alias in node.names]
-        for parts in (name.split(".") for name in names):
-            yield from (".".join(parts[:end]) for end in range(1, len(parts) + 1))
+    return [name for node in ast.walk(parse(source)) for name in _modules_of(node, package)]
+
+
+def _modules_of(node: ast.AST, package: str) -> Iterator[str]:
+    names = [alias.name for alias in node.names] if isinstance(node, ast.Import) else []
+    for parts in (name.split(".") for name in names or (".".join(one) for _, one in _imported_by(node, package))):
+        yield from (".".join(parts[:end]) for end in range(1, len(parts) + 1))
+
+
+def _imported_by(node: ast.AST, package: str) -> Iterator[tuple[str, Name]]:
+    if isinstance(node, ast.Import):
+        for alias in node.names:
+            module = alias.name if alias.asname else alias.name.partition(".")[0]
+            yield alias.asname or module, (module, "")
+    elif isinstance(node, ast.ImportFrom) and (package or not node.level):
+        base = package.rsplit(".", node.level - 1)[0] if node.level else ""
+        module = ".".join(filter(None, (base, node.module)))
+        yield from ((alias.asname or alias.name, (module, alias.name)) for alias in node.names)
+
+
+def _statements(nodes: Iterable[ast.AST]) -> Iterator[ast.AST]:
+    """With those nested in them, outside of functions and classes."""
+    for node in nodes:
+        if not isinstance(node, (*DEFINITIONS, ast.expr)):
+            yield node
+            yield from _statements(ast.iter_child_nodes(node))
+
+
+def dotted(node: ast.AST) -> list[str]:
+    """The names in `a.b.c`; empty for any other expression."""
+    if isinstance(node, ast.Attribute):
+        return (path := dotted(node.value)) and [*path, node.attr]
+    return [node.id] if isinstance(node, ast.Name) else []
 
 
 def _is_main_block(node: ast.stmt) -> bool:
@@ -109,12 +166,14 @@ def _compares_with_main(node: ast.AST) -> bool:
     return names_main and any(isinstance(part, ast.Name) and part.id == "__name__" for part in parts)
 
 
-def _executed(statements: Iterable[ast.AST]) -> Iterator[ast.AST]:
+def executed(statements: Iterable[ast.AST]) -> Iterator[ast.AST]:
     """Their parts, without the bodies of functions."""
     for node in statements:
-        if not isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)):
+        if isinstance(node, (ast.FunctionDef, ast.AsyncFunctionDef, ast.Lambda)):
+            yield from executed([node.args, *getattr(node, "decorator_list", ())])
+        else:
             yield node
-            yield from _executed(ast.iter_child_nodes(node))
+            yield from executed(ast.iter_child_nodes(node))
 
 
 def _overwrites_file(node: ast.AST) -> bool:
@@ -127,54 +186,9 @@ def _overwrites_file(node: ast.AST) -> bool:
     return is_writing or name in ("write_text", "write_bytes")
 
 
-def _job(blocks: list[ast.stmt], imported: list[ast.stmt]) -> list[ast.stmt]:
-    """The `__main__` blocks, and the functions that they call."""
-    definitions = {node.name: node for node in imported if isinstance(node, DEFINITIONS)}
-    calls = {name: _called_in([node]) for name, node in definitions.items()}
-    return [*blocks, *(definitions[name] for name in _reachable(_called_in(blocks), calls) & definitions.keys())]
-
-
-def _changed_globals(blocks: list[ast.stmt], job: list[ast.stmt], imported: list[ast.stmt]) -> set[str]:
-    """What an import would lack or get wrong."""
-    modules = _imported_in(node for node in imported if not isinstance(node, DEFINITIONS))
-    return {
-        *(name for block in blocks for name in _assigned_in(block)),
-        *({root for root, _ in _mutations(job)} - modules),
-        *(_imported_in(blocks) - modules),
-        *(name for one in job for node in ast.walk(one) if isinstance(node, ast.Global) for name in node.names),
-    }
-
-
-def _needs(changed: set[str], imported: list[ast.stmt]) -> dict[str, list[str]]:
-    """By function or class, the changed globals that it uses, also through others."""
-    uses: dict[str, set[str]] = {}
-    for scope in symtable.symtable(ast.unparse(ast.Module(imported, [])), "script", "exec").get_children():
-        uses.setdefault(scope.get_name(), set()).update(_globals_of(scope))
-    for node in _executed(imported):
-        # An instance, or a table of functions, leads to code as well.
-        if isinstance(node, (ast.Assign, ast.AnnAssign)):
-            names = [part for part in ast.walk(node) if isinstance(part, ast.Name)]
-            for target in (name for name in names if isinstance(name.ctx, ast.Store)):
-                uses.setdefault(target.id, set()).update(name.id for name in names if name is not target)
-    return {name: sorted(found) for name in uses if (found := _reachable(uses[name], uses) & changed)}
-
-
-def _reachable(names: set[str], edges: Mapping[str, set[str]]) -> set[str]:
-    found: set[str] = set()
-    while names:
-        found |= names
-        names = {other for name in names for other in edges.get(name, ())} - found
-    return found
-
-
-def _called_in(nodes: Iterable[ast.AST]) -> set[str]:
-    callees = [part.func for node in nodes for part in ast.walk(node) if isinstance(part, ast.Call)]
+def _called_in(node: ast.AST) -> set[str]:
+    callees = [part.func for part in ast.walk(node) if isinstance(part, ast.Call)]
     return {callee.id for callee in callees if isinstance(callee, ast.Name)}
-
-
-def _imported_in(nodes: Iterable[ast.AST]) -> set[str]:
-    aliases = [part for node in nodes for part in ast.walk(node) if isinstance(part, ast.alias)]
-    return {(alias.asname or alias.name).partition(".")[0] for alias in aliases}
 
 
 def _assigned_in(node: ast.AST) -> Iterator[str]:
@@ -202,9 +216,3 @@ def _mutations(nodes: Iterable[ast.AST]) -> Iterator[tuple[str, list[str]]]:
             target = target.value
         if isinstance(target, ast.Name):
             yield target.id, path
-
-
-def _globals_of(scope: symtable.SymbolTable) -> Iterator[str]:
-    yield from (symbol.get_name() for symbol in scope.get_symbols() if symbol.is_global())
-    for child in scope.get_children():
-        yield from _globals_of(child)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import sys
 from collections.abc import Awaitable, Callable, Mapping
 from typing import Any, NamedTuple, Protocol
@@ -9,7 +10,7 @@ from typing import Any, NamedTuple, Protocol
 from ignareo import adding, values
 from ignareo.errors import TaskError
 from ignareo.tasks import Callee, Prepared
-from ignareo.worker import failures, pipes
+from ignareo.worker import failures, files, namespaces, pipes
 
 VALUE_BYTES = 64 << 20
 """What a task may return; a node ends a worker that writes a longer line."""
@@ -27,6 +28,7 @@ class Function(NamedTuple):
     is_async: bool
     dump: Callable[[Any], bytes]
     prepare: Callable[[Callee, Mapping[str, Any]], Prepared]
+    scope: namespaces.Scope | None = None
 
 
 class Output(Protocol):
@@ -56,6 +58,7 @@ class Call:
         self._send = output.send
         self._flush = output.flush
         self._additions = adding.Additions(function.prepare)
+        self._buffers = files.Buffers()
 
     def run(self) -> None:
         """Sets `response` or `awaitable`."""
@@ -82,8 +85,11 @@ class Call:
             raise Cancelled
         adding.current.set(self._additions)
         pipes.listener.set(self)
+        files.buffers.set(self._buffers)
+        namespaces.scope.set(self.function.scope)
 
     def _succeed(self, value: Any) -> None:
+        self._buffers.close()
         try:
             text = self.function.dump(value) + self._additions.close()
         except (TypeError, ValueError) as error:
@@ -101,6 +107,9 @@ class Call:
 
     def fail(self, error: BaseException) -> None:
         self._additions.close()
+        # The task reports its own error.
+        with contextlib.suppress(OSError, ValueError):
+            self._buffers.close()
         self.response = error_response(self.name, error)
 
     def printed(self, text: str) -> None:

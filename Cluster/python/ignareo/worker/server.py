@@ -21,7 +21,7 @@ from ignareo.worker.pipes import Pipes
 class Functions(Protocol):
     @property
     def source(self) -> str | None:
-        """The fingerprint of the code that the latest call got."""
+        """The fingerprint of the code that the latest call got, or the `deviations` of shipped code."""
 
     def resolve(self, args: Any, may_have_tags: bool) -> tuple[Function, Any, Any]:
         """The function of a task, with its positional and named arguments."""
@@ -33,7 +33,8 @@ def serve(pipes: Pipes, functions: Functions, threads: int) -> None:
 
 
 class Server:
-    """Guarded by: the main thread. `_calls` is changed by single dictionary operations, and `_loop` under `_lock`."""
+    """Guarded by: the main thread. `_calls` is changed by single dictionary operations, and `_loop` under `_lock`.
+    A race for `_source` repeats a hello."""
 
     def __init__(self, pipes: Pipes, functions: Functions, threads: int) -> None:
         self._pipes = pipes
@@ -122,6 +123,8 @@ class Server:
             call.function = call.function._replace(is_async=True)
             self._event_loop().start([call])
         else:
+            if self._functions.source != self._source:
+                self._greet()
             call.respond()
             del self._calls[call.name]
 

@@ -2,32 +2,34 @@
 
 from __future__ import annotations
 
-import base64
+import collections
 import contextlib
 import faulthandler
+import functools
 import importlib
 import inspect
 import json
 import os
+import pickle
 import sys
-from collections.abc import Iterable, Mapping
-from types import ModuleType
+from collections.abc import Mapping
 from typing import Any
 
-from ignareo import classes, loading, pickling, shipping, tasks, values
-from ignareo.tasks import Callee, Code, Prepared
+from ignareo import classes, tasks, values
+from ignareo.state import Blobs, Closure, Prelude, Process
+from ignareo.tasks import Callee, Prepared
+from ignareo.worker import deviations, files, locks, namespaces
 from ignareo.worker.call import Function
-from ignareo.worker.origins import Origins
+from ignareo.worker.modules import Modules
 from ignareo.worker.pipes import Pipes
+from ignareo.worker.restoring import Heap, TaskGlobals, import_libraries
 from ignareo.worker.server import serve
 
 THREADS = 10_000
 """The node's `--python-tasks` is the actual limit."""
 CACHED_FUNCTIONS = 64
+CACHED_ATTACHMENTS = 4
 ENCODER = values.Encoder(is_exact=True)
-
-Source = tuple[str, str]
-"""A function's name, pickle or attachment, and the version of its globals."""
 
 
 def run(archive: str, directory: str, first_function: str, failure: BaseException | None) -> None:
@@ -36,128 +38,125 @@ def run(archive: str, directory: str, first_function: str, failure: BaseExceptio
     faulthandler.enable(sys.stderr.fileno(), all_threads=False)
     with open(os.path.join(directory, "manifest.json"), "rb") as file:
         manifest = json.load(file)
-    path = manifest["script"] and os.path.join(sys.path[0], manifest["script"])
-    origin = manifest["paths"].get(manifest["script"], path or "")
-    if manifest["paths"]:
-        sys.meta_path.insert(0, Origins(sys.path[0], manifest["paths"]))
-    sys.argv = [origin, *manifest["arguments"]]
-    sys.modules["__main__"] = sys.modules[classes.SCRIPT] = lazy_script(path, origin, manifest["package"])
+    modules = Modules(sys.path[0], manifest)
+    sys.meta_path.insert(0, modules)
+    sys.argv = [modules.script.__file__ or "", *manifest["arguments"]]
+    sys.modules["__main__"] = sys.modules[classes.SCRIPT] = modules.script
     classes.may_import = True
-    functions = Shipped(archive, has_script=bool(path), failure=failure)
-    if first_function:
-        # Its tasks get the error.
-        with contextlib.suppress(BaseException):
-            functions.resolve({"function": first_function}, may_have_tags=False)
-    if manifest["logging"]:
-        # Without effect if the script's import has configured it. The format may be in a style other than `%`.
-        with contextlib.suppress(ValueError):
-            importlib.import_module("logging").basicConfig(**manifest["logging"])
+    functions = Shipped(archive, modules, _read(directory, "prelude.pickle"))
+    functions.start(first_function.partition(":")[0], failure)
     serve(pipes, functions, THREADS)
+    files.flush_all()
 
 
-def lazy_script(path: str | None, origin: str, package: str) -> ModuleType:
-    """The client's script, which runs when something of it is first needed: it may import what only the client has."""
-    module = ModuleType(classes.SCRIPT)
-    if path is None:
-        return module
-    blank = {**vars(module), "__file__": origin, "__package__": package}
-    errors: list[tuple[BaseException, Any]] = []
+def _read(directory: str, name: str) -> Any:
+    with open(os.path.join(directory, name), "rb") as file:
+        return pickle.load(file)
 
-    def load(name: str) -> Any:
-        if name.startswith("__"):
-            raise AttributeError(name)
-        if errors:
-            raise errors[0][0].with_traceback(errors[0][1])
-        del module.__dict__["__getattr__"]
-        try:
-            with open(path, "rb") as source, loading.importing(os.path.basename(path)):
-                exec(compile(source.read(), origin, "exec", dont_inherit=True), vars(module))
-        except BaseException as error:
-            errors.append((error, error.__traceback__))
-            vars(module).clear()
-            vars(module).update(blank, __getattr__=load)
-            raise
-        return getattr(module, name)
 
-    vars(module).update(blank, __getattr__=load)
-    return module
+def _inherit(process: Process) -> None:
+    os.chdir(process.directory)
+    sys.path[1:] = process.path
+    for name, value in process.environment.items():
+        if value is None:
+            os.environ.pop(name, None)
+        else:
+            os.environ[name] = value
 
 
 class Shipped:
-    """Guarded by: the main thread, except for `_prepare`, which changes nothing."""
+    """Guarded by: the main thread."""
 
-    source = None
+    def __init__(self, archive: str, modules: Modules, prelude: Prelude) -> None:
+        self._modules = modules
+        self._prelude = prelude
+        self._heap = Heap(modules)
+        self._failure: tuple[BaseException, Any] | None = None
+        self._globals: dict[bytes, TaskGlobals] = {}
+        self._functions: dict[tuple[str, ...], tuple[Function, TaskGlobals]] = {}
+        self._attachment = functools.lru_cache(CACHED_ATTACHMENTS)(functools.partial(_read, os.path.dirname(archive)))
 
-    def __init__(self, archive: str, *, has_script: bool, failure: BaseException | None) -> None:
-        self._store, name = os.path.split(archive)
-        self._bundle = Code(name, b"")
-        self._pickler = pickling.Pickler(self)
-        self._has_script = has_script
-        self._last_pickled: Source | None = None
-        self._failure = failure
-        self._functions: dict[tuple[Source, str], Function] = {}
-        # A module that cannot be imported is not run again for each task.
-        self._errors: dict[str, tuple[BaseException, Any]] = {}
+    @property
+    def source(self) -> str | None:
+        return deviations.summary
+
+    def start(self, first_module: str, failure: BaseException | None) -> None:
+        try:
+            if failure is not None:
+                raise failure
+            self._run_prelude(first_module)
+        except BaseException as error:  # Whatever the initializer does. Each task gets the error.
+            self._failure = (error, error.__traceback__)
+
+    def _run_prelude(self, first_module: str) -> None:
+        prelude = self._prelude
+        if prelude.process:
+            _inherit(prelude.process)
+        environment = dict(os.environ)
+        # Its tasks get the error.
+        with contextlib.suppress(BaseException):
+            self._modules.preload(first_module)
+        used = TaskGlobals(prelude.globals, prelude.blobs, self._heap, self._modules)
+        for module, setting in prelude.settings:
+            self._apply(setting, module, used)
+        import_libraries(prelude.libraries)
+        if prelude.process:
+            # Statements of a top level must not undo what the client did after them.
+            _inherit(prelude.process._replace(environment={**prelude.process.environment, **environment}))
+        if prelude.initializer:
+            initializer = used.unpickle(prelude.initializer)
+            with self._heap.pinning_changes():
+                initializer()
+            locks.share_thread_locals()
+
+    def _apply(self, setting: bytes, module: str | None, used: TaskGlobals) -> None:
+        try:
+            if module and self._modules.imports(module):
+                self._modules.preload(module)
+            else:
+                used.unpickle(setting)()
+        except ImportError:
+            # No task can use a library that the node lacks.
+            pass
+        except Exception as error:
+            deviations.report(deviations.SETTING, type(error).__name__)
+            importlib.import_module("traceback").print_exc()
 
     def resolve(self, args: Any, may_have_tags: bool) -> tuple[Function, Any, Any]:
-        function = self._function(args)
-        given = [args.get("args", ()), args.get("kwargs", {})]
-        positional, named = values.decode(given, pickling.unpickle) if may_have_tags else given
+        key = (args["pickle"], args.get("attachment"), args.get("instance"))
+        function, used = self._functions.get(key) or self._load(key, args)
+        positional, named = args.get("args", ()), args.get("kwargs", {})
+        if may_have_tags:
+            namespaces.scope.set(used.find)
+            positional, named = values.decode([positional, named], used.unpickle)
         return function, positional, named
 
-    def _function(self, args: dict[str, Any]) -> Function:
-        key = args.get("function") or args.get("attachment") or args["pickle"]
-        is_named = "function" in args
-        source = (key, args.get("globals", ""))
-        instance = "any" if is_named else args.get("instance", "")
-        # Another function's overrides may have replaced its own.
-        has_globals = is_named or source == self._last_pickled
-        function = self._functions.get((source, instance)) if has_globals or not pickling.applied else None
-        if function is None:
-            function = self._load(key, args, keeps_globals=has_globals)
-            if instance:
-                self._functions[source, instance] = function
-        if not is_named:
-            self._last_pickled = source
-        return function
-
-    def _load(self, key: str, args: dict[str, Any], *, keeps_globals: bool) -> Function:
+    def _load(self, key: tuple[str, ...], args: dict[str, Any]) -> tuple[Function, TaskGlobals]:
         if self._failure is not None:
-            raise self._failure.with_traceback(None)
-        if key in self._errors:
-            error, frames = self._errors[key]
-            raise error.with_traceback(frames)
-        if len(self._functions) + len(self._errors) >= CACHED_FUNCTIONS:
-            self._functions, self._errors = {}, {}
-        try:
-            with loading.importing(args.get("function", "a pickled function").partition(":")[0]):
-                if "function" in args:
-                    call = classes.load(key)
-                else:
-                    call = pickling.unpickle(self._pickled(args), keeps_globals=keeps_globals)
-        except BaseException as error:
-            self._errors[key] = (error, error.__traceback__)
-            raise
-        return Function(call, inspect.iscoroutinefunction(call), ENCODER.dump, self._prepare)
+            raise self._failure[0].with_traceback(self._failure[1])
+        closure = Closure.decode(args["pickle"])
+        attached: Blobs = self._attachment(args["attachment"]) if "attachment" in args else {}
+        blobs = collections.ChainMap(closure.inline, attached, self._prelude.blobs)
+        used = self._globals.get(closure.globals) or TaskGlobals(closure.globals, blobs, self._heap, self._modules)
+        _remember(self._globals, closure.globals, used)
+        call = used.unpickle(blobs[closure.function])
+        stored: dict[str, str] = {name: args[name] for name in ("code", "attachment") if name in args}
+        prepare = functools.partial(_prepare_added, stored, closure)
+        function = Function(call, inspect.iscoroutinefunction(call), ENCODER.dump, prepare, used.find)
+        if "instance" in args:
+            _remember(self._functions, key, (function, used))
+        return function, used
 
-    def _pickled(self, args: dict[str, Any]) -> bytes:
-        if "attachment" not in args:
-            return base64.b64decode(args["pickle"])
-        with open(os.path.join(self._store, args["attachment"]), "rb") as file:
-            return file.read()
 
-    def defines(self, name: str) -> bool:
-        return self._has_script
+def _remember(cache: dict[Any, Any], key: object, value: object) -> None:
+    cache[key] = value
+    if len(cache) > CACHED_FUNCTIONS:
+        del cache[next(iter(cache))]
 
-    def overrides_for(self, names: Iterable[str]) -> pickling.Overrides:
-        return {}
 
-    def common_overrides(self) -> pickling.Overrides:
-        """An added task may run in a process that has none yet."""
-        return dict(pickling.applied)
-
-    def _prepare(self, fn: Callee, fields: Mapping[str, Any]) -> Prepared:
-        """For `ignareo.add`. The batch has this archive already, and a worker cannot store more."""
-        if isinstance(fn, str):
-            return tasks.prepare(fn, fields)
-        return shipping.prepare(fn, fields, self._bundle, self._pickler, lambda _: None)
+def _prepare_added(stored: dict[str, str], parent: Closure, fn: Callee, fields: Mapping[str, Any]) -> Prepared:
+    if isinstance(fn, str):
+        return tasks.prepare(fn, fields)
+    # Most workers add no task, and start sooner without the pickler.
+    prepared: Prepared = importlib.import_module("ignareo.worker.added").prepare(stored, parent, fn, fields)
+    return prepared

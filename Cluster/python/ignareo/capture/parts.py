@@ -1,0 +1,94 @@
+"""The pickled value of one global."""
+
+from __future__ import annotations
+
+import contextlib
+import enum
+import itertools
+import operator
+from types import FunctionType, ModuleType
+from typing import Any
+
+from ignareo import pickling
+from ignareo.capture.program import Origin, is_constant
+from ignareo.state import Name, Reference, digest
+
+LARGE_BYTES = 8 << 20
+OUTLINE_ITEMS = 200
+FROM_ENVIRONMENT = "it comes from the environment, and each node has its own (see --worker-env)"
+
+
+def is_stateless(function: Any) -> bool:
+    """Whether a call can change nothing in it but its globals."""
+    if type(function) is not FunctionType or function.__closure__:
+        return False
+    return is_constant((function.__defaults__, *(function.__kwdefaults__ or {}).values())) and not vars(function)
+
+
+class Part:
+    """One version of a global's value, with the other globals that form a cycle with it. It does not change."""
+
+    def __init__(
+        self, objects: list[Any], origins: list[Origin | None], dumped: Dumped, identity: int, version: int
+    ) -> None:
+        """Decides between the pickle and an import."""
+        self.objects = objects
+        self.pickled, self.children = dumped
+        known = [origin for origin in origins if origin]
+        self.is_library = any(origin.is_library for origin in known)
+        self.definitions = [origin.name for origin in known if origin.is_definition]
+        self._outline = _outline([] if self.is_library else objects)
+        children = [part for _, part in self.children.values()]
+        self.error: str | None = self.pickled.error or next((part.error for part in children if part.error), None)
+        """Why no worker can have it."""
+        self.imports: dict[Name, str] = {name: why for part in children for name, why in part.imports.items()}
+        """The globals that a worker must import for it, each with the reason."""
+        is_importable = all(origin and origin.is_importable for origin in origins)
+        importable = tuple(origin.name for origin in known) if is_importable else ()
+        reads_environment = any(origin.reads_environment for origin in known)
+        if importable and (reason := FROM_ENVIRONMENT if reads_environment else self._obstacle()):
+            self.error, self.pickled.data, self.imports = None, b"", dict.fromkeys(importable, reason)
+        self.blob = digest(self.pickled.data) if self.pickled.data and not self.error else None
+        is_definition = bool(self.definitions)
+        constants = _class_constants(objects[0]) if importable and is_definition and not reads_environment else ()
+        self._reference = Reference(identity, version, self.blob, importable, is_definition, constants)
+
+    def _obstacle(self) -> str | None:
+        is_large = len(self.pickled.data) > LARGE_BYTES
+        return self.error or self.pickled.doubt or (f"it takes more than {LARGE_BYTES >> 20} MiB" if is_large else None)
+
+    def reference(self, value: Any) -> Reference:
+        member = next(index for index, one in enumerate(self.objects) if one is value)
+        return self._reference._replace(member=member) if member else self._reference
+
+    def has_same_outline(self) -> bool:
+        lengths, members = _outline(self.objects)
+        return lengths == self._outline[0] and all(map(operator.is_, members, self._outline[1]))
+
+
+Dumped = tuple[pickling.Pickled, dict[int, tuple[Any, Part]]]
+"""A pickle, and by address the globals that it refers to."""
+
+
+def _class_constants(kind: Any) -> tuple[tuple[str, Any], ...]:
+    if not issubclass(type(kind), type) or issubclass(kind, enum.Enum):
+        return ()
+    return tuple((name, value) for name, value in vars(kind).items() if name[0] != "_" and is_constant(value))
+
+
+def _outline(objects: list[Any]) -> tuple[list[int], list[Any]]:
+    """What can be compared at once: the lengths of containers, and their first values or an object's attributes."""
+    lengths: list[int] = []
+    members: list[Any] = []
+    for one in objects:
+        kind = type(one)
+        if issubclass(kind, (list, set, dict)):
+            lengths.append(len(one))
+            members += itertools.islice(dict.values(one), OUTLINE_ITEMS) if issubclass(kind, dict) else ()
+        elif issubclass(kind, type):
+            members += [value for name, value in vars(one).items() if not name.startswith("__")]
+        elif kind.__dictoffset__ and not issubclass(kind, ModuleType):
+            members += (one.__code__, one.__defaults__) if kind is FunctionType else ()
+            with contextlib.suppress(AttributeError):
+                members += object.__getattribute__(one, "__dict__").values()
+    return [*lengths, len(members)], members
