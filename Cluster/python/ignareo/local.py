@@ -15,6 +15,7 @@ import threading
 from collections.abc import Callable
 from typing import TextIO
 
+from ignareo import resources
 from ignareo.errors import ClusterError
 
 START_S = 30.0
@@ -115,6 +116,8 @@ class LocalCluster:
     def stop(self) -> None:
         if self._close_input():
             self._wait()
+            if not running:
+                resources.restore_files()
 
     def release(self) -> None:
         """`stop` without waiting."""

@@ -32,7 +32,6 @@ FUNCTION_ATTRIBUTES = ("name", "qualname", "module", "doc", "defaults", "kwdefau
 REBUILDABLE = frozenset({"builtins", "abc", "enum", "typing", "typing_extensions", "pydantic"})
 """Packages whose metaclasses and `__init_subclass__` accept a class that gets its attributes after its creation."""
 NO_CLOUDPICKLE = "cloudpickle is not installed (pip install 'ignareo[cloudpickle]')"
-ADVICE = "; create such an object in the task, or in Cluster(initializer=...)"
 
 _registering = threading.Lock()
 _marshalled: dict[int, bytes] = {}
@@ -52,6 +51,8 @@ class Pickled:
         """Of the program's functions, each with the module that has its globals."""
         self.classes: list[type] = []
         self.modules: list[ModuleType] = []
+        self.has_added_attributes = False
+        """Whether it has state that `pickle` would silently omit."""
 
     def checked(self) -> bytes:
         if self.error:
@@ -60,7 +61,8 @@ class Pickled:
 
 
 def refusal(reason: str) -> TypeError:
-    return TypeError(reason if NO_CLOUDPICKLE in reason else reason + ADVICE)
+    advice = "; create such an object in the task, or in Cluster(initializer=...)"
+    return TypeError(reason + advice if has_cloudpickle() else reason)
 
 
 def dump(
@@ -140,9 +142,6 @@ class _Pickler(pickle.Pickler):
         self.result.error = self.result.error or reason
         return object, (), contents
 
-    def _doubt(self, reason: str) -> None:
-        self.result.doubt = self.result.doubt or reason
-
     def _definition(self, item: Any) -> Any:
         if has_name(item):
             if item.__module__ not in self._own:
@@ -164,7 +163,7 @@ class _Pickler(pickle.Pickler):
         if module in self._own:
             self.result.code.append((module, code))
         attributes = {f"__{name}__": getattr(function, f"__{name}__") for name in FUNCTION_ATTRIBUTES}
-        if not _has_cloudpickle():
+        if not has_cloudpickle():
             return self._fail(NO_CLOUDPICKLE, attributes, _cell_contents(function))
         cells = tuple(self._cells.setdefault(id(cell), _EmptyCell(cell)) for cell in function.__closure__ or ())
         arguments = (module, code, code.co_filename == scope.get("__file__"), cells)
@@ -173,8 +172,8 @@ class _Pickler(pickle.Pickler):
     def _class(self, kind: type) -> Any:
         self.result.classes.append(kind)
         if not _is_rebuildable(kind):
-            self._doubt(f"the class {kind.__qualname__} runs code when it is defined")
-        if not _has_cloudpickle():
+            self.result.doubt = f"the class {kind.__qualname__} runs code when it is defined"
+        if not has_cloudpickle():
             return self._fail(NO_CLOUDPICKLE, kind.__bases__, *vars(kind).values())
         reduced = self._with_cloudpickle(kind)
         if reduced is NotImplemented or len(reduced) == 2:  # A built-in type without a name.
@@ -191,7 +190,7 @@ class _Pickler(pickle.Pickler):
 
     @functools.cached_property
     def _cloudpickler(self) -> Any:
-        if not _has_cloudpickle():
+        if not has_cloudpickle():
             raise TypeError(NO_CLOUDPICKLE)
         return importlib.import_module("cloudpickle").CloudPickler(io.BytesIO(), PROTOCOL)
 
@@ -200,6 +199,8 @@ class _Pickler(pickle.Pickler):
         if issubclass(kind, ModuleType) and sys.modules.get(item.__name__, ABSENT) is item:
             self.result.modules.append(item)
             return importlib.import_module, (item.__name__,)
+        if kind is MethodType:
+            return _method(item, self._own)
         reducer = _REDUCERS.get(kind)
         return reducer and reducer(item)
 
@@ -207,22 +208,24 @@ class _Pickler(pickle.Pickler):
         kind: Any = type(item)
         if kind.__module__ not in self._own and (name := _library_name(item, self._own)):
             return getattr, (sys.modules[name[0]], name[1])
-        if isinstance(getattr(kind, "__del__", None), FunctionType):
-            self._doubt(f"a copy of a {kind.__qualname__} would release what the original holds")
+        self.result.doubt = self.result.doubt or resources.doubt(item)
         try:
             reducer = copyreg.dispatch_table.get(kind)
-            reduced = reducer(item) if reducer else kind.__reduce_ex__(item, PROTOCOL)
+            reduced: Any = reducer(item) if reducer else kind.__reduce_ex__(item, PROTOCOL)
         except TypeError:
-            if not _has_cloudpickle() or kind not in self._cloudpickler.dispatch_table:
+            if not has_cloudpickle() or kind not in self._cloudpickler.dispatch_table:
                 raise
             return self._cloudpickler.dispatch_table[kind](item)
         if isinstance(reduced, str) and getattr(item, "__module__", "") in self._own:
             raise TypeError(f"a {kind.__qualname__} can be pickled only by its name")
-        return resources.with_added_attributes(item, reduced)
+        if added := resources.added_attributes(item):
+            self.result.has_added_attributes = True
+            return *reduced[:2], added | reduced[2]
+        return reduced
 
 
 @functools.cache
-def _has_cloudpickle() -> bool:
+def has_cloudpickle() -> bool:
     return importlib.util.find_spec("cloudpickle") is not None
 
 
@@ -239,6 +242,9 @@ def _by_value(module: str) -> Iterator[None]:
 
 def _is_rebuildable(kind: type) -> bool:
     if issubclass(kind, enum.Enum) and {"__init__", "__new_member__"} & vars(kind).keys():
+        return False
+    # cloudpickle drops aliases.
+    if issubclass(kind, enum.Enum) and len(kind.__members__) != len(kind):
         return False
     hooks = [base for base in kind.__mro__[1:] if "__init_subclass__" in vars(base)]
     hooks += [meta for meta in type.mro(type(kind)) if {"__new__", "__init__"} & vars(meta).keys()]
@@ -282,17 +288,18 @@ def _code(code: CodeType) -> Any:
     return rebuilding.code, (PYTHON, _marshalled[id(code)])
 
 
-def _method(method: MethodType) -> Any:
+def _method(method: MethodType, own: Container[str]) -> Any:
     owner, name = method.__self__, getattr(method, "__name__", "")
+    # A class may still be empty when its own attributes refer to its class methods.
+    is_complete = not isinstance(owner, type) or owner.__module__ not in own
     declared = getattr(owner if isinstance(owner, type) else type(owner), name, None)
-    if getattr(declared, "__func__", declared) is method.__func__ and getattr(owner, name) == method:
+    if is_complete and getattr(declared, "__func__", declared) is method.__func__ and getattr(owner, name) == method:
         return getattr, (owner, name)
     return rebuilding.method, (method.__func__, owner)
 
 
 _REDUCERS: dict[Any, Callable[[Any], Any]] = {
     CodeType: _code,
-    MethodType: _method,
     classmethod: lambda item: (classmethod, (item.__func__,)),
     staticmethod: lambda item: (staticmethod, (item.__func__,)),
     property: lambda item: (property, (item.fget, item.fset, item.fdel, item.__doc__)),

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
 import fcntl
 import gc
 import io
 import os
+import queue
 import stat
 import sys
+import weakref
+from types import FunctionType
 from typing import Any
 
 from ignareo.worker import files, locks, rebuilding
@@ -24,6 +28,11 @@ FILE_TYPES = (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom, io.FileIO)
 CSV_OPTIONS = ("delimiter", "doublequote", "escapechar", "lineterminator", "quotechar", "quoting", "skipinitialspace")
 CONNECTION_POOLS = ("poolmanager", "proxy_manager")
 
+_recipes: weakref.WeakKeyDictionary[Any, tuple[Any, ...]] = weakref.WeakKeyDictionary()
+"""How each lock is recreated. That stays the same while the client holds it. Guarded by: the GIL."""
+_made_appending: weakref.WeakSet[Any] = weakref.WeakSet()
+"""Files that were opened with mode "w". Guarded by: the GIL."""
+
 
 def reduce(item: Any, *, is_shared: bool, is_local: bool) -> Any:
     """As `__reduce__`, or None for any other object. The options are those of `pickling.dump`."""
@@ -37,7 +46,21 @@ def reduce(item: Any, *, is_shared: bool, is_local: bool) -> Any:
         return _csv_writer(item)
     if (logging := sys.modules.get("logging")) and issubclass(kind, logging.Handler):
         return rebuilding.log_handler, (kind,), {name: one for name, one in vars(item).items() if name != "lock"}
-    return _lock(item) if is_shared else None
+    if not is_shared or not (recipe := _lock(item)):
+        return None
+    if recipe[0] is locks.thread_local:
+        return recipe
+    return locks.once, _recipes.setdefault(item, (int.from_bytes(os.urandom(7), "big"), *recipe))
+
+
+def doubt(item: Any) -> str | None:
+    """Why the copy of an object that can be pickled may not work."""
+    kind = type(item)
+    if isinstance(getattr(kind, "__del__", None), FunctionType):
+        return f"a copy of a {kind.__qualname__} would release what the original holds"
+    if issubclass(kind, queue.Queue) and item.empty():
+        return "no thread would read the copy of a queue"
+    return None
 
 
 def is_lock(item: Any) -> bool:
@@ -49,11 +72,11 @@ def _lock(item: Any) -> Any:
     if (module, name) in LOCKS:
         return locks.thread_lock, (LOCKS[module, name],)
     if module == "multiprocessing.synchronize" and name in ("Lock", "RLock"):
-        return locks.NodeLock, (f"{item._semlock.handle:x}",)
+        return locks.NodeLock, (int.from_bytes(os.urandom(7), "big"),)
     if (module, name) in (("_thread", "_local"), ("gevent._gevent_clocal", "local"), ("gevent.local", "local")):
         return locks.thread_local, ()
-    if module.startswith("gevent.") and name in ("Semaphore", "BoundedSemaphore"):
-        return type(item), (getattr(item, "_initial_value", item.counter),)
+    if module.partition(".")[0] in ("threading", "gevent") and name in ("Semaphore", "BoundedSemaphore"):
+        return type(item), (getattr(item, "_initial_value", item._value if module == "threading" else item.counter),)
     return None
 
 
@@ -77,8 +100,19 @@ def _file(file: Any, is_local: bool) -> Any:
         options = (file.encoding, file.errors, newline, file.line_buffering)
     # The client's header goes before the rows of its tasks, and its later writes after them.
     file.flush()
-    fcntl.fcntl(descriptor, fcntl.F_SETFL, flags | os.O_APPEND)
+    if not flags & os.O_APPEND:
+        fcntl.fcntl(descriptor, fcntl.F_SETFL, flags | os.O_APPEND)
+        _made_appending.add(file)
     return files.reopen, (path, files.identity(status), file.readable(), options)
+
+
+def restore_files() -> None:
+    """When no worker writes any more, the program may seek in its files again."""
+    while _made_appending:
+        with contextlib.suppress(KeyError, ValueError):  # The program has dropped or closed it.
+            file = _made_appending.pop()
+            file.seek(0, os.SEEK_END)
+            fcntl.fcntl(file, fcntl.F_SETFL, fcntl.fcntl(file, fcntl.F_GETFL) & ~os.O_APPEND)
 
 
 def _csv_writer(writer: Any) -> Any:
@@ -87,10 +121,9 @@ def _csv_writer(writer: Any) -> Any:
     return files.csv_writer, (write.__self__, {name: getattr(writer.dialect, name) for name in CSV_OPTIONS})
 
 
-def with_added_attributes(item: Any, reduced: Any) -> Any:
+def added_attributes(item: Any) -> dict[str, Any]:
     """A session or adapter of `requests` pickles only its stock attributes, and would lose a subclass's timeout."""
     packages = {base.__module__ for base in type(item).__mro__}
     if packages.isdisjoint({"requests.sessions", "requests.adapters"}) or not hasattr(item, "__attrs__"):
-        return reduced
-    added = {name: one for name, one in vars(item).items() if name not in CONNECTION_POOLS}
-    return *reduced[:2], added | reduced[2]
+        return {}
+    return {name: one for name, one in vars(item).items() if name not in (*item.__attrs__, *CONNECTION_POOLS)}

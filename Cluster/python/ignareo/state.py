@@ -60,6 +60,8 @@ class Globals(NamedTuple):
     references: dict[Name, Reference]
     optional: list[Name]
     """The task runs even if these cannot be loaded."""
+    assigned: list[Name]
+    """Those that the code assigns."""
     libraries: list[str]
     """Submodules that the code reaches through their package, such as `urllib.request`."""
     is_reflective: bool

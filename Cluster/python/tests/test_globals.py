@@ -57,6 +57,75 @@ def test_a_change_of_one_global_keeps_the_others_and_what_the_initializer_did(ru
     assert run_job(job) == (["{'client': 0, 'user': 'ann'} the worker's [0, 1, 2]"], "")
 
 
+def test_an_assignment_by_a_task_does_not_hide_the_next_value(run_job):
+    job = """
+    import ignareo
+
+    def work():
+        global DRY
+        DRY = bool(DRY)
+        return DRY
+
+    with ignareo.Cluster(ship=True) as cluster:
+        for DRY in (False, True, False, True):
+            print(cluster.submit(work).result())
+    """
+    assert run_job(job) == (["False", "True"] * 2, "")
+
+
+@pytest.mark.parametrize("head", ["", "from gevent import monkey; monkey.patch_all()"])
+def test_all_versions_of_an_object_share_its_locks(run_job, head):
+    job = f"""
+    {head}
+    import threading, types, gevent.lock, ignareo
+
+    store = types.SimpleNamespace(locks=[threading.Lock(), threading.BoundedSemaphore(), gevent.lock.Semaphore()])
+    store.reentrant = threading.RLock(), gevent.lock.RLock()
+
+    def take():
+        return [lock.acquire(False) for lock in store.locks]
+
+    with ignareo.Cluster(ship=True) as cluster, store.locks[1]:
+        for store.count in range(2):
+            print(*set(cluster.submit(take).result()))
+    """
+    assert run_job(job) == (["True", "False"], "")
+
+
+def test_a_log_file_on_a_remote_node_keeps_its_filter(run_job):
+    job = """
+    import logging, ignareo
+
+    def mask(record):
+        record.msg = record.msg.replace("s3cret", "***")
+        return True
+
+    logging.basicConfig(filename="log", format="%(message)s")
+    logging.root.handlers[0].addFilter(mask)
+
+    def work():
+        import io
+        logging.root.handlers[0].setStream(output := io.StringIO())
+        logging.error("key s3cret")
+        return output.getvalue().strip()
+
+    with ignareo.Cluster(ship=True) as cluster:
+        print(cluster.submit(work).result())
+    """
+    assert run_job(job) == (["key ***"], "")
+
+
+def test_a_setting_whose_condition_has_effects_is_not_repeated(run_job):
+    job = """import csv, ignareo
+if not print("asked"):
+    csv.field_size_limit(10)
+with ignareo.Cluster.local() as cluster:
+    cluster.submit(abs, 1)
+"""
+    lines, warning = run_job(job)
+    assert (lines, warning.startswith("workers do not repeat line 2 of job.py")) == (["asked"], True)
+
+
 def test_no_task_runs_after_a_failed_initializer(local, tmp_path):
     with Cluster(local.url, token=local.token, ship=True, initializer=int, initargs=["ten"]) as cluster:
         futures = [cluster.submit((tmp_path / "ran").touch) for _ in range(2)]
@@ -114,6 +183,37 @@ def test_unflushed_rows_are_whole_and_in_the_file_when_their_task_ends(run_job):
         print(header, sorted(rows))
     """
     assert run_job(job) == (["[True, False]", "header ['aa', 'bb']"], "")
+
+
+def test_rows_keep_the_order_of_their_writes(run_job):
+    job = """
+    import threading, ignareo
+
+    OUT = open("out", "a")
+
+    def save():
+        print("header", file=OUT)
+        thread = threading.Thread(target=OUT.write, args=["row"])
+        thread.start()
+        thread.join()
+
+    with ignareo.Cluster(ship=True) as cluster:
+        cluster.submit(save)
+    print(open("out").read())
+    """
+    assert run_job(job) == (["header", "row"], "")
+
+
+def test_rows_in_another_file_of_that_name_are_reported(run_job):
+    job = """
+    import os, ignareo
+
+    OUT = open("out", "a")
+
+    with ignareo.Cluster(ship=True, initializer=os.remove, initargs=[os.path.abspath("out")]) as cluster:
+        cluster.submit(lambda: OUT.write("row"))
+    """
+    assert "append to that node's own out" in run_job(job)[1]
 
 
 def test_a_task_fails_if_its_rows_cannot_be_written(run_job):

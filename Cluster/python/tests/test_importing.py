@@ -5,8 +5,9 @@ import pytest
 
 def test_a_global_client_is_imported_and_the_settings_still_arrive(run_job, tmp_path):
     job = """
-    import codecs, configparser, socket, ignareo
+    import codecs, configparser, pathlib, socket, ignareo
 
+    pathlib.Path("out").unlink(missing_ok=True)
     config, LOG = configparser.ConfigParser(), []
 
     class Refused(Exception):
@@ -31,6 +32,7 @@ def test_a_global_client_is_imported_and_the_settings_still_arrive(run_job, tmp_
             return error.args
 
     if __name__ == "__main__":
+        pathlib.Path("out").write_text("header ")
         config.read_string("[dry]")
         setattr(Client, "shop", "mock")
         with ignareo.Cluster.local() as cluster:
@@ -39,7 +41,7 @@ def test_a_global_client_is_imported_and_the_settings_still_arrive(run_job, tmp_
     lines, warning = run_job(job)
     assert lines == ["['dry'] mock True"]
     assert warning.startswith("client cannot travel by value: cannot pickle 'socket' object. Each worker imports the s")
-    assert (tmp_path / "out").read_text() == "row"
+    assert (tmp_path / "out").read_text() == "header row"
 
 
 def test_a_client_in_a_module_does_not_run_the_script_again(run_job):
@@ -151,6 +153,46 @@ if __name__ == "__main__":
     monkeypatch.setenv("SHOP_KEY", "client")
     lines, warning = run_job(job, config="import os\nKEY = os.getenv('SHOP_KEY', 'node')")
     assert (lines, warning.count("comes from the environment")) == (["('by value', '__main__') node client"], 1)
+
+
+def test_a_node_keeps_its_keys_and_gets_the_switches_of_the_job(run_job, monkeypatch):
+    job = """
+    import ignareo, config
+
+    def work():
+        return config.HEADERS["key"], config.key(), config.Config.key, config.Config.dry, config.DRY
+
+    config.key()
+    config.Config.load()
+    with ignareo.Cluster(ship=True) as cluster:
+        print(*cluster.submit(work).result())
+    """
+    config = """
+    import os
+
+    HEADERS, cached = {}, None
+    DRY = "DRY" in os.environ
+
+    def key():
+        global cached
+        cached = cached or os.getenv("SHOP_KEY", "node")
+        return cached
+
+    def sign(headers):
+        headers["key"] = os.getenv("SHOP_KEY", "node")
+
+    sign(HEADERS)
+
+    class Config:
+        key, dry = os.getenv("SHOP_KEY", "node"), False
+
+        @classmethod
+        def load(cls):
+            global DRY
+            DRY = cls.dry = True
+    """
+    monkeypatch.setenv("SHOP_KEY", "client")
+    assert run_job(job, config=config)[0] == ["node node node True True"]
 
 
 @pytest.mark.parametrize("is_module", [False, True])

@@ -115,6 +115,8 @@ SCRIPTS["rows in open files"] = {
         with Pool(8) as pool:
             list(pool.map(save, range(500)))
         print("the end", file=notes)
+        notes.seek(notes.tell() - 5)
+        notes.write("END")
     """
 }
 
@@ -176,13 +178,23 @@ SCRIPTS["libraries that the top level configures"] = {
     logging.basicConfig(filename="job.log", filemode="w", level="INFO", format="{name} {message}", style="{")
     log = logging.getLogger(__name__)
     warnings.simplefilter("ignore")
-    csv.register_dialect("pipes", delimiter="|")
+
+    def setup():
+        print("setup")
+        csv.register_dialect("pipes", delimiter="|")
+        opener = urllib.request.OpenerDirector()
+        opener.add_handler(urllib.request.HTTPHandler())
+        opener.addheaders = [("Authorization", "key")]
+        urllib.request.install_opener(opener)
+
+    setup()
     if URL:
         socket.setdefaulttimeout(30)
 
     def work(n):
         warnings.warn("hidden")
         log.info("item %d", n)
+        urllib.request.urlopen(URL).read()
         log.debug("hidden")
         return socket.getdefaulttimeout(), csv.get_dialect("pipes").delimiter, requests.adapters.DEFAULT_RETRIES
 
@@ -226,6 +238,14 @@ SCRIPTS["classes, decorators and sentinels"] = {
         def tax(n):
             return n + 2
 
+        @classmethod
+        def kinds(cls):
+            return sorted(kind.__name__ for kind in Base.__subclasses__())
+
+    class Unnamed(Base):
+        pass
+
+    Shop.hooks = [Shop.kinds]
     SHOP = Shop.only = Shop()
     DEFAULT = Size.SMALL
 
@@ -248,7 +268,7 @@ SCRIPTS["classes, decorators and sentinels"] = {
             raise SoldOut("large")
         has_default = dataclasses.fields(item)[0].default is not dataclasses.MISSING
         checks = [SHOP is Shop.only, typing.get_type_hints(Item)["size"] is Size, has_default, "PATH" in environ]
-        return Item(item.size, [SHOP.price, PARSERS["digits"]("a1"), fib(50), *checks])
+        return Item(item.size, [SHOP.price, PARSERS["digits"]("a1"), fib(50), Shop.hooks[0](), *checks])
 
     if __name__ == "__main__":
         with Pool(2) as pool:

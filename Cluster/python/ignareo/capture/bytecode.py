@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import dis
 import functools
+import re
 from types import CodeType
 from typing import NamedTuple
 
@@ -23,11 +24,14 @@ class Uses(NamedTuple):
     imports: list[Import]
     names: set[str]
     """Of all globals, attributes and imports."""
+    quoted: list[str]
+    """Variables that pandas looks up in its caller, as in `frame.query("price < @LIMIT")`."""
 
 
 @functools.lru_cache(maxsize=4096)
 def uses(code: CodeType) -> Uses:
-    found = Uses([], [], [], set(code.co_names))
+    texts = [one for one in code.co_consts if isinstance(one, str)] if {"query", "eval"} & {*code.co_names} else []
+    found = Uses([], [], [], set(code.co_names), re.findall(r"@(\w+)", " ".join(texts)))
     instructions = [one for one in dis.get_instructions(code) if one.opname != "EXTENDED_ARG"]
     chain: list[str] = []
     for index, one in enumerate(instructions):
@@ -48,5 +52,6 @@ def uses(code: CodeType) -> Uses:
         found.reads.extend(nested.reads)
         found.writes.extend(nested.writes)
         found.imports.extend(nested.imports)
+        found.quoted.extend(nested.quoted)
         found.names.update(nested.names)
     return found

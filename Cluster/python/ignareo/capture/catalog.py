@@ -124,6 +124,8 @@ class Catalog:
         if is_skipped and not is_cheap and not part.error and part.has_same_outline():
             return True
         with contextlib.nullcontext() if is_cheap else self._budget.spending():
+            if part.has_same_plain_pickle():
+                return True
             # With the same children: a loop variable that now points into a list does not change the list.
             pickled, _ = self._dump(part.objects, part.children, seen)
         return not pickled.error and pickled.data == part.pickled.data

@@ -14,6 +14,7 @@ from ignareo.capture.catalog import Catalog
 from ignareo.capture.parts import is_stateless
 from ignareo.capture.program import Program
 from ignareo.capture.snapshot import Snapshot, display
+from ignareo.capture.statements import Setting
 from ignareo.futures import log
 from ignareo.state import Blobs, Closure, Imports, Prelude, digest
 from ignareo.tasks import Code
@@ -97,12 +98,15 @@ class Deployment:
         self._attachments = Attachments(archived)
         return archive
 
-    def _dump(self, setting: settings.Setting, snapshot: Snapshot) -> bytes | None:
+    def _dump(self, setting: Setting, snapshot: Snapshot) -> bytes | None:
+        if setting.apply is None:
+            self._warn(f"workers do not repeat {setting.label}; if tasks need it, use Cluster(initializer=...)")
+            return None
         try:
             return snapshot.dump(setting.apply, is_shared=True, is_required=False)
         except TypeError as error:
             if setting.module and (setting.module != "__main__" or self._program.script.is_importable):
-                self._import(setting.module, setting.label, str(error).removesuffix(pickling.ADVICE))
+                self._import(setting.module, setting.label, "it needs an object that cannot be pickled")
                 return snapshot.dump(None)
             self._warn(f"workers do not get {setting.label} as it is here: {error}")
             return snapshot.dump(setting.substitute, is_shared=True, is_required=False) if setting.substitute else None
@@ -112,13 +116,15 @@ class Deployment:
             self._import(name[0], display(name), reason)
 
     def _import(self, module: str, subject: str, reason: str) -> None:
-        if Imports.of(module) <= self._imports:
+        if Imports.of(module) > self._imports:
+            self._imports, self._archive = Imports.of(module), None
+        elif not pickling.has_cloudpickle():
+            # The reason applies to every function.
             return
-        self._imports, self._archive = Imports.of(module), None
         imported = "the script, and runs its" if module == "__main__" else "the local modules, and runs their"
-        advice = "" if pickling.NO_CLOUDPICKLE in reason else "; to avoid that, set it in Cluster(initializer=...)"
         self._warn(
-            f"{subject} cannot travel by value: {reason}. Each worker imports {imported} top level again{advice}"
+            f"{subject} cannot travel by value: {reason}. Each worker imports {imported} top level again, so tasks do "
+            f"not see later changes to {subject}. Cluster(initializer=...) can create or change it in the workers"
         )
 
     def _warn(self, message: str) -> None:

@@ -44,11 +44,21 @@ class EnvironmentUse:
     def _visit(self, statement: ast.stmt) -> None:
         if isinstance(statement, DEFINITIONS) and self.is_read_by(ast.walk(statement)):
             self._functions.add(statement.name)
+            # A function may cache a variable in a global.
+            nodes = list(ast.walk(statement))
+            declared = {name for node in nodes if isinstance(node, ast.Global) for name in node.names}
+            for node in nodes:
+                if isinstance(node, ast.Assign) and self.is_read_by(ast.walk(node.value)):
+                    self.values |= declared & self._source.changed_by([node])
         if self.is_read_by(executed([statement])):
             changed = self._source.changed_by([statement])
-            # As in `config.read(os.environ["CONFIG"])`.
-            calls = [node.value for node in executed([statement]) if isinstance(node, ast.Expr)]
-            receivers = [path[0] for one in calls if isinstance(one, ast.Call) and len(path := dotted(one.func)) > 1]
+            # As in `config.read(os.environ["CONFIG"])` or `add_key(HEADERS)`.
+            values = [node.value for node in executed([statement]) if isinstance(node, ast.Expr)]
+            calls = [(dotted(one.func), one.args) for one in values if isinstance(one, ast.Call)]
+            receivers = [path[0] for path, _ in calls if len(path) > 1]
+            for path, arguments in calls:
+                if not self.names.isdisjoint(path):
+                    receivers += [one.id for one in arguments if isinstance(one, ast.Name)]
             changed |= set(receivers) - self._source.imported.keys()
             self.values |= changed
             self._known |= changed

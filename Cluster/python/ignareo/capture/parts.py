@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 import contextlib
-import enum
 import itertools
 import operator
+import pickle
 from types import FunctionType, ModuleType
 from typing import Any
 
@@ -50,8 +50,10 @@ class Part:
             self.error, self.pickled.data, self.imports = None, b"", dict.fromkeys(importable, reason)
         self.blob = digest(self.pickled.data) if self.pickled.data and not self.error else None
         is_definition = bool(self.definitions)
-        constants = _class_constants(objects[0]) if importable and is_definition and not reads_environment else ()
+        constants = known[0].constants if importable and is_definition else ()
         self._reference = Reference(identity, version, self.blob, importable, is_definition, constants)
+        is_plain = not (children or self.pickled.code or self.pickled.has_added_attributes or self.is_library)
+        self._plain = _plain_digest(objects) if self.blob and is_plain and not self.pickled.classes else None
 
     def _obstacle(self) -> str | None:
         is_large = len(self.pickled.data) > LARGE_BYTES
@@ -60,6 +62,10 @@ class Part:
     def reference(self, value: Any) -> Reference:
         member = next(index for index, one in enumerate(self.objects) if one is value)
         return self._reference._replace(member=member) if member else self._reference
+
+    def has_same_plain_pickle(self) -> bool:
+        """A shortcut for data that the standard pickler handles, which is several times faster."""
+        return self._plain is not None and _plain_digest(self.objects) == self._plain and self.has_same_outline()
 
     def has_same_outline(self) -> bool:
         lengths, members = _outline(self.objects)
@@ -70,10 +76,11 @@ Dumped = tuple[pickling.Pickled, dict[int, tuple[Any, Part]]]
 """A pickle, and by address the globals that it refers to."""
 
 
-def _class_constants(kind: Any) -> tuple[tuple[str, Any], ...]:
-    if not issubclass(type(kind), type) or issubclass(kind, enum.Enum):
-        return ()
-    return tuple((name, value) for name, value in vars(kind).items() if name[0] != "_" and is_constant(value))
+def _plain_digest(objects: list[Any]) -> int | None:
+    try:
+        return hash(pickle.dumps(objects))
+    except Exception:  # A `__getstate__` may raise anything.
+        return None
 
 
 def _outline(objects: list[Any]) -> tuple[list[int], list[Any]]:

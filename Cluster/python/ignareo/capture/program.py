@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import enum
 import importlib.machinery
 import os
 import sys
@@ -30,6 +31,8 @@ class Origin(NamedTuple):
     is_importable: bool
     """Whether a worker gets the object by running the module's top level."""
     reads_environment: bool
+    constants: tuple[tuple[str, Any], ...] = ()
+    """As in `Reference`."""
     is_definition: bool = False
 
 
@@ -122,7 +125,18 @@ class Program:
             roots = (root for root, attribute in self.script.changed_attributes if attribute == name)
             is_importable = not any(vars(self.modules["__main__"]).get(root) is self.modules[module] for root in roots)
         use = self.environment_use(module)
-        return Origin(found, False, is_importable, reads_environment=use is not None and name in use.values)
+        value = vars(self.modules[module]).get(name)
+        reads_environment = use is not None and name in use.values and not self._is_switch(name, value)
+        attributes = (
+            vars(value).copy() if issubclass(type(value), type) and not isinstance(value, enum.EnumMeta) else {}
+        )
+        constants = [(key, one) for key, one in attributes.items() if key[0] != "_" and is_constant(one)]
+        sent = tuple(entry for entry in constants if not reads_environment or self._is_switch(*entry))
+        return Origin(found, False, is_importable, reads_environment, sent)
+
+    def _is_switch(self, name: str, value: Any) -> bool:
+        """Such as `DRY_RUN`, which the job may have set after a default from the environment. It holds no key."""
+        return type(value) is bool and any(name in source.reassigned for source in self.sources.values())
 
     def environment_use(self, module: str) -> EnvironmentUse | None:
         """None if the workers have this program's environment."""

@@ -113,7 +113,8 @@ class Snapshot:
         if self._encoded is None:
             optional = sorted(self._references.keys() - self._required)
             is_reflective = bool(self._sizes and self._names & REFLECTION)
-            data = pickle.dumps(Globals(self._references, optional, sorted(self._libraries), is_reflective), PROTOCOL)
+            used = Globals(self._references, optional, sorted(self.assigned), sorted(self._libraries), is_reflective)
+            data = pickle.dumps(used, PROTOCOL)
             self._encoded = digest(data), {**self._blobs, digest(data): data}
         return self._encoded
 
@@ -201,6 +202,9 @@ class Snapshot:
             if chain[:2] in ANY_MODULE_ACCESS:
                 others = [name for name in self._program.modules if name != "__main__" or chain[0] == "sys"]
                 self._pending += [(Snapshot._visit_module, name) for name in others]
+        self._pending += [(Snapshot._visit_global, (module, name), False) for name in uses.quoted]
+        if "__subclasses__" in uses.names:
+            self._later(Snapshot._visit_classes)
         for *path, variable in uses.writes:
             reached = self._follow(owner, path, is_required)
             if issubclass(type(reached), ModuleType) and reached.__name__ in self._program.modules:
@@ -247,6 +251,11 @@ class Snapshot:
             with contextlib.suppress(SyntaxError):
                 code = compile(sources.parse(sources.read(spec.origin or "")), module, "exec", dont_inherit=True)
                 self._visit_imports(bytecode.uses(code), spec.parent or "", is_required)
+
+    def _visit_classes(self) -> None:
+        for module, owner in self._program.modules.items():
+            names = [name for name, value in list(vars(owner).items()) if issubclass(type(value), type)]
+            self._pending += [(Snapshot._visit_global, (module, name), False) for name in names]
 
     def _visit_module(self, module: str) -> None:
         if module in self._program.modules:

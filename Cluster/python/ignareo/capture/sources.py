@@ -46,6 +46,19 @@ class Source:
         """The statements and functions that have probably run before the first task."""
         return self._with_callees(self.top_level)
 
+    @functools.cached_property
+    def reassigned(self) -> set[str]:
+        """The globals and attributes that any of its functions assigns."""
+        nodes = [node for definition in self._definitions.values() for node in ast.walk(definition)]
+        attributes = {
+            node.attr for node in nodes if isinstance(node, ast.Attribute) and isinstance(node.ctx, ast.Store)
+        }
+        return attributes.union(*(node.names for node in nodes if isinstance(node, ast.Global)))
+
+    def function(self, name: str) -> ast.FunctionDef | None:
+        found = self._definitions.get(name)
+        return found if isinstance(found, ast.FunctionDef) else None
+
     def exporters(self, name: str) -> list[Name]:
         """Where `from ... import` may have got a global."""
         found = [
@@ -83,7 +96,7 @@ class Script(Source):
         self._body = parse(self.text).body
         blocks = [node for node in self._body if _is_main_block(node)]
         # Another run of such statements would empty a file that the job is writing.
-        self.is_importable = bool(blocks) and not any(map(_overwrites_file, executed(self.top_level)))
+        self.is_importable = bool(blocks) and not any(map(overwrites_file, executed(self.top_level)))
         self.reads_arguments = any(READS_ARGUMENTS.search(ast.dump(one).encode()) for one in self.top_level)
         self._changed = self.changed_by(blocks)
         job = self._with_callees(blocks) if self.is_importable else self._body
@@ -176,7 +189,7 @@ def executed(statements: Iterable[ast.AST]) -> Iterator[ast.AST]:
             yield from executed(ast.iter_child_nodes(node))
 
 
-def _overwrites_file(node: ast.AST) -> bool:
+def overwrites_file(node: ast.AST) -> bool:
     if not isinstance(node, ast.Call):
         return False
     name = getattr(node.func, "attr", None) or getattr(node.func, "id", None)

@@ -10,7 +10,7 @@ from typing import Any, NamedTuple, Protocol
 from ignareo import adding, values
 from ignareo.errors import TaskError
 from ignareo.tasks import Callee, Prepared
-from ignareo.worker import failures, files, namespaces, pipes
+from ignareo.worker import failures, files, pipes
 
 VALUE_BYTES = 64 << 20
 """What a task may return; a node ends a worker that writes a longer line."""
@@ -28,7 +28,8 @@ class Function(NamedTuple):
     is_async: bool
     dump: Callable[[Any], bytes]
     prepare: Callable[[Callee, Mapping[str, Any]], Prepared]
-    scope: namespaces.Scope | None = None
+    activate: Callable[[], None] | None = None
+    """Gives the task its globals."""
 
 
 class Output(Protocol):
@@ -86,7 +87,8 @@ class Call:
         adding.current.set(self._additions)
         pipes.listener.set(self)
         files.buffers.set(self._buffers)
-        namespaces.scope.set(self.function.scope)
+        if self.function.activate:
+            self.function.activate()
 
     def _succeed(self, value: Any) -> None:
         self._buffers.close()

@@ -5,6 +5,8 @@ The client gets these as `worker.source` in results, which all released nodes pa
 
 from __future__ import annotations
 
+import threading
+
 OTHER_PYTHON, OTHER_FILE, LATE_IMPORT, SETTING = "p", "f", "i", "s"
 WARNINGS = {
     OTHER_PYTHON: "node %s has Python %s, another version than this program, so its workers import the script and its "
@@ -17,15 +19,17 @@ WARNINGS = {
 SUMMARY_BYTES = 64
 """A node drops a longer `source`."""
 
+_lock = threading.Lock()
 _details: dict[str, str] = {}
-"""The first of each kind. Guarded by: the GIL."""
+"""The first of each kind. Guarded by: `_lock`."""
 summary: str | None = None
-"""Guarded by: the GIL."""
+"""Guarded by: `_lock` for changes."""
 
 
 def report(kind: str, detail: str) -> None:
     global summary
-    _details.setdefault(kind, detail)
-    size = SUMMARY_BYTES // len(_details) - 1
-    entries = ["".join(entry).encode(errors="replace")[:size] for entry in _details.items()]
-    summary = b"/".join(entries).decode(errors="ignore")
+    with _lock:
+        _details.setdefault(kind, detail)
+        size = SUMMARY_BYTES // len(_details) - 1
+        entries = ["".join(entry).encode(errors="replace")[:size] for entry in _details.items()]
+        summary = b"/".join(entries).decode(errors="ignore")

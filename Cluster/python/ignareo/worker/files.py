@@ -14,8 +14,7 @@ from typing import Any
 from ignareo.worker import deviations
 
 BUFFER_BYTES = 64 << 10
-"""A task's buffer is written at the next line break beyond this size."""
-LARGEST_BUFFER_BYTES = 4 << 20
+LONGEST_LINE_BYTES = 4 << 20
 
 _open: weakref.WeakValueDictionary[tuple[Any, ...], Any] = weakref.WeakValueDictionary()
 """By the arguments of `reopen`, so that a file among the arguments of many tasks takes one descriptor.
@@ -25,7 +24,7 @@ Guarded by: the main thread.
 
 
 class Buffers(dict["_AppendedFile", bytearray]):
-    """What one task has written and not flushed. In a shared buffer, the lines of concurrent tasks would mix.
+    """The unfinished line of one task in each file that it has written to, which must not mix with those of others.
 
     Guarded by: the GIL.
     """
@@ -36,32 +35,41 @@ class Buffers(dict["_AppendedFile", bytearray]):
         self.is_closed = True
         while self:
             file, data = self.popitem()
-            file.append(data)
+            if data or not file.closed:
+                file.append(data)
 
 
 buffers: ContextVar[Buffers] = ContextVar("ignareo.buffers")
 
 
 class _AppendedFile(io.FileIO):
+    """Guarded by: the lock of `_lines`, a buffer that keeps the order of whole lines."""
+
+    def __init__(self, path: str, mode: str) -> None:
+        super().__init__(path, mode)
+        self._lines = io.BufferedWriter(io.FileIO(self.fileno(), "a", closefd=False), BUFFER_BYTES)
+
     def write(self, data: Any) -> int:
         pending = buffers.get(None)
         if pending is None or pending.is_closed or self.closed:
             self.append(data)
         else:
-            buffer = pending.setdefault(self, bytearray())
-            buffer.extend(data)
-            if len(buffer) >= (BUFFER_BYTES if buffer.endswith(b"\n") else LARGEST_BUFFER_BYTES):
-                self.flush()
+            line = pending.setdefault(self, bytearray())
+            line.extend(data)
+            if line.endswith(b"\n") or len(line) >= LONGEST_LINE_BYTES:
+                pending[self] = bytearray()
+                self._lines.write(line)
         return memoryview(data).nbytes
 
     def flush(self) -> None:
-        if pending := buffers.get(None):
-            self.append(pending.pop(self, b""))
+        pending = buffers.get(None)
+        self.append(pending.pop(self, b"") if pending else b"")
 
     def append(self, data: Any) -> None:
-        rest = memoryview(data).cast("B")
-        while rest:
-            rest = rest[os.write(self.fileno(), rest) :]
+        if self.closed:
+            raise ValueError("I/O operation on closed file")
+        self._lines.write(data)
+        self._lines.flush()
 
 
 def identity(status: os.stat_result) -> tuple[str, int, int]:

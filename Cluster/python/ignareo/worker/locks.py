@@ -3,17 +3,28 @@
 from __future__ import annotations
 
 import fcntl
+import functools
 import math
 import os
 import threading
 import time
 import weakref
+from collections.abc import Callable
 from typing import Any
 
 POLL_S = 0.002
 
+directory = ""
+"""Shared by the workers of a node. Guarded by: a worker sets it before it loads a pickle."""
 _locals: weakref.WeakKeyDictionary[Any, dict[str, Any]] = weakref.WeakKeyDictionary()
 """The attributes with which each thread starts. Guarded by: the main thread."""
+_created: weakref.WeakValueDictionary[int, Any] = weakref.WeakValueDictionary()
+"""Guarded by: the main thread."""
+
+
+def once(identity: int, create: Callable[..., Any], arguments: tuple[Any, ...]) -> Any:
+    """All versions of an object share its lock, because their tasks run side by side."""
+    return _created.setdefault(identity, create(*arguments))
 
 
 def thread_lock(kind: str) -> Any:
@@ -38,21 +49,26 @@ def share_thread_locals() -> None:
         inherited.update(local.__dict__)
 
 
+@functools.cache
+def _lock_file() -> int:
+    """It stays open, because closing it would release all locks of the process."""
+    return os.open(os.path.join(directory, "locks"), os.O_CREAT | os.O_WRONLY, 0o600)
+
+
 class NodeLock:
-    """A lock of `multiprocessing`, which excludes the tasks in all processes of one program on a node.
+    """A lock of `multiprocessing`, which excludes the tasks in all processes of a node. It is one byte of a file.
 
     Guarded by: `_lock`.
     """
 
-    def __init__(self, name: str) -> None:
-        # These processes share the directory into which their archive was extracted.
-        self._descriptor = os.open(os.path.join(os.path.dirname(__file__), f"{name}.lock"), os.O_CREAT, 0o600)
-        weakref.finalize(self, os.close, self._descriptor)
+    def __init__(self, offset: int) -> None:
+        self._descriptor = _lock_file()
+        self._offset = offset
         self._lock = threading.RLock()
         self._depth = 0
 
     def acquire(self, block: bool = True, timeout: float | None = None) -> bool:
-        """It polls, because a blocked `flock` would stop all greenlets, and the task's timeout could not end it."""
+        """It polls, because a blocked `lockf` would stop all greenlets, and the task's timeout could not end it."""
         seconds = 0 if not block else math.inf if timeout is None else max(timeout, 0)
         deadline = time.monotonic() + seconds
         is_acquired = False
@@ -69,7 +85,7 @@ class NodeLock:
 
     def _try_file(self) -> bool:
         try:
-            fcntl.flock(self._descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            fcntl.lockf(self._descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB, 1, self._offset)
         except BlockingIOError:
             return False
         return True
@@ -77,7 +93,7 @@ class NodeLock:
     def release(self) -> None:
         self._depth -= 1
         if not self._depth:
-            fcntl.flock(self._descriptor, fcntl.LOCK_UN)
+            fcntl.lockf(self._descriptor, fcntl.LOCK_UN, 1, self._offset)
         self._lock.release()
 
     __enter__ = acquire

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 import functools
 import importlib
 import importlib.machinery
@@ -17,6 +18,7 @@ from ignareo import classes, loading
 from ignareo.state import ABSENT, PYTHON, Imports, Name
 from ignareo.worker import deviations
 from ignareo.worker.namespaces import Namespace
+from ignareo.worker.rerunning import WithoutCleanup
 
 IMPORT_ATTRIBUTES = ("__file__", "__package__", "__path__", "__spec__")
 
@@ -85,7 +87,9 @@ class Modules:
 
     def _loader(self, name: str, file: str) -> _Loader:
         copy = os.path.join(self._directory, file)
-        loader = self._loaders[name] = _Loader(name, self._paths.get(file) or copy, copy, self._create)
+        original = self._paths.get(file)
+        has_run_here = bool(original) and name in self._client_names
+        loader = self._loaders[name] = _Loader(name, original or copy, copy, self._create, spares_files=has_run_here)
         return loader
 
     def _create(self, name: str, module: ModuleType) -> None:
@@ -139,13 +143,20 @@ class Modules:
 
 
 class _Loader(importlib.machinery.SourceFileLoader):
-    def __init__(self, name: str, path: str, copy: str, create: Callable[[str, ModuleType], None]) -> None:
+    def __init__(
+        self, name: str, path: str, copy: str, create: Callable[[str, ModuleType], None], *, spares_files: bool
+    ) -> None:
         super().__init__(name, path)
         self._copy = copy
+        self._spares_files = spares_files
         self._create = create
 
     def get_code(self, fullname: str) -> CodeType:
-        return compile(self.get_data(self._copy), self.path, "exec", dont_inherit=True)
+        tree: Any = ast.parse(self.get_data(self._copy), self.path)
+        if self._spares_files:
+            tree = WithoutCleanup().visit(tree)
+        code: CodeType = compile(tree, self.path, "exec", dont_inherit=True)
+        return code
 
     def exec_module(self, module: ModuleType) -> None:
         self._create(self.name, module)

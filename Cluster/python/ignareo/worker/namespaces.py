@@ -8,6 +8,7 @@ side by side need different values, so the name is removed from the dictionary. 
 from __future__ import annotations
 
 import builtins
+import threading
 import weakref
 from collections.abc import Callable
 from contextvars import ContextVar
@@ -29,10 +30,25 @@ class Binding:
 Scope = Callable[[Name], "Binding | None"]
 scope: ContextVar[Scope | None] = ContextVar("ignareo.scope", default=None)
 """The globals of the running task. A thread that the task starts sees the latest versions."""
+_lock = threading.Lock()
+_last_bound: object = None
+"""Guarded by: `_lock` for changes."""
+
+
+def bind_all(bindings: list[tuple[Namespace, str, Binding]], *, is_reflective: bool) -> None:
+    """Makes these versions the latest. `is_reflective` keeps them in their modules' dictionaries, for `globals()`."""
+    global _last_bound
+    if bindings is _last_bound:
+        return
+    with _lock:
+        _last_bound = None
+        for namespace, name, binding in bindings:
+            namespace.bind(name, binding, is_reflective=is_reflective)
+        _last_bound = bindings
 
 
 class Namespace(dict[str, Any]):
-    """Guarded by: the main thread changes it, in an order that leaves each name readable for tasks."""
+    """Guarded by: `_lock` for `bind`, which leaves each name readable throughout; the main thread for the rest."""
 
     def __init__(self, name: str, module: ModuleType, last_resort: Callable[[str], Any]) -> None:
         super().__init__(vars(builtins))
@@ -53,17 +69,18 @@ class Namespace(dict[str, Any]):
 
     def bind(self, name: str, binding: Binding, *, is_reflective: bool) -> None:
         previous = self._latest.get(name)
-        if name in self._pinned or (previous is binding and not is_reflective):
+        if name in self._pinned:
             return
         self._latest[name] = binding
-        if previous is not None:
-            # A task may have assigned it.
-            previous.value = self._globals.get(name, previous.value)
-        if previous is None or is_reflective:
+        # A global may have the name of a builtin.
+        self.pop(name, None)
+        if previous is None:
             self._globals[name] = binding.value
-        else:
-            self.pop(name, None)
-            self._globals.pop(name, None)
+        elif previous is not binding:
+            # A task may have assigned it.
+            previous.value = self._globals.pop(name, previous.value)
+        if is_reflective:
+            self._globals.setdefault(name, binding.value)
 
     def contents(self) -> dict[str, Any]:
         return dict(self._globals)

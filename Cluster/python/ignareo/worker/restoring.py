@@ -115,8 +115,16 @@ class TaskGlobals:
             with contextlib.suppress(Exception) if name in optional else contextlib.nullcontext():
                 self.find(name)
         self._unloaded.clear()
-        for (module, variable), binding in self._bindings.items():
-            modules.namespace(module).bind(variable, binding, is_reflective=sent.is_reflective)
+        self._all = [(modules.namespace(module), name, one) for (module, name), one in self._bindings.items()]
+        self._is_reflective = sent.is_reflective
+        # The arguments need their classes now. An earlier task's assignment must not count as one of this version.
+        unassigned = [entry for name, entry in zip(self._bindings, self._all) if name not in sent.assigned]
+        namespaces.bind_all(unassigned, is_reflective=False)
+
+    def activate(self) -> None:
+        """In the context of a task that starts."""
+        namespaces.scope.set(self.find)
+        namespaces.bind_all(self._all, is_reflective=self._is_reflective)
 
     def find(self, name: Name) -> Binding | None:
         """It loads on demand, because a `__setstate__` or `__hash__` may use a global that has not had its turn."""

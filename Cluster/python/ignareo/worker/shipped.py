@@ -43,6 +43,7 @@ def run(archive: str, directory: str, first_function: str, failure: BaseExceptio
     sys.argv = [modules.script.__file__ or "", *manifest["arguments"]]
     sys.modules["__main__"] = sys.modules[classes.SCRIPT] = modules.script
     classes.may_import = True
+    locks.directory = os.path.dirname(archive)
     functions = Shipped(archive, modules, _read(directory, "prelude.pickle"))
     functions.start(first_function.partition(":")[0], failure)
     serve(pipes, functions, THREADS)
@@ -97,6 +98,7 @@ class Shipped:
         with contextlib.suppress(BaseException):
             self._modules.preload(first_module)
         used = TaskGlobals(prelude.globals, prelude.blobs, self._heap, self._modules)
+        used.activate()
         for module, setting in prelude.settings:
             self._apply(setting, module, used)
         import_libraries(prelude.libraries)
@@ -115,8 +117,8 @@ class Shipped:
                 self._modules.preload(module)
             else:
                 used.unpickle(setting)()
-        except ImportError:
-            # No task can use a library that the node lacks.
+        except (ImportError, FileExistsError):
+            # No task can use a library that the node lacks, and another worker may have created a directory.
             pass
         except Exception as error:
             deviations.report(deviations.SETTING, type(error).__name__)
@@ -142,7 +144,7 @@ class Shipped:
         call = used.unpickle(blobs[closure.function])
         stored: dict[str, str] = {name: args[name] for name in ("code", "attachment") if name in args}
         prepare = functools.partial(_prepare_added, stored, closure)
-        function = Function(call, inspect.iscoroutinefunction(call), ENCODER.dump, prepare, used.find)
+        function = Function(call, inspect.iscoroutinefunction(call), ENCODER.dump, prepare, used.activate)
         if "instance" in args:
             _remember(self._functions, key, (function, used))
         return function, used
