@@ -19,6 +19,35 @@ log = logging.getLogger("ignareo")
 _notifying = threading.Lock()
 
 
+class _LazyCondition:
+    """A `Condition` takes over 1 KB and eight objects that the garbage collector scans, and few futures are awaited.
+
+    Guarded by: `_lock`.
+    """
+
+    __slots__ = ("_awaited", "_lock")
+
+    def __init__(self) -> None:
+        self._lock = threading.RLock()
+        self._awaited: threading.Condition | None = None
+
+    def acquire(self) -> bool:
+        return self._lock.acquire()
+
+    def release(self, *_: object) -> None:
+        self._lock.release()
+
+    __enter__, __exit__ = acquire, release
+
+    def wait(self, timeout: float | None = None) -> bool:
+        self._awaited = self._awaited or threading.Condition(self._lock)
+        return self._awaited.wait(timeout)
+
+    def notify_all(self) -> None:
+        if self._awaited:
+            self._awaited.notify_all()
+
+
 class TaskFuture(Future):  # type: ignore[type-arg]
     """Stays pending until its result comes. `running` and `cancel` ask the coordinator.
 
@@ -36,6 +65,10 @@ class TaskFuture(Future):  # type: ignore[type-arg]
     is_read = False
     """Whether the program has asked for its outcome. It only ever becomes true."""
     _is_notified = False
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._condition: Any = _LazyCondition()
 
     def result(self, timeout: float | None = None) -> Any:
         try:

@@ -46,9 +46,8 @@ def reduce(item: Any, *, is_shared: bool, is_local: bool) -> Any:
         return _csv_writer(item)
     if (logging := sys.modules.get("logging")) and issubclass(kind, logging.Handler):
         return rebuilding.log_handler, (kind,), {name: one for name, one in vars(item).items() if name != "lock"}
-    if not is_shared or not (recipe := _lock(item)):
-        return None
-    if recipe[0] is locks.thread_local:
+    recipe = _lock(item) if is_shared else None
+    if recipe is None or recipe[0] is locks.thread_local:
         return recipe
     return locks.once, _recipes.setdefault(item, (int.from_bytes(os.urandom(7), "big"), *recipe))
 

@@ -13,6 +13,9 @@ from ignareo import classes, tasks, values
 from ignareo.state import Closure
 
 TASK_TYPE = "python.call"
+ANY_INSTANCE = "any"
+DEFAULTS = (("engine", "threads"), ("pickle", None), ("instance", ANY_INSTANCE))
+"""Arguments that a task omits."""
 
 
 def uses_gevent() -> bool:
@@ -29,16 +32,20 @@ def full_name(fn: Callable[..., Any]) -> str:
 
 
 def head(
-    fn: Callable[..., Any], fields: Mapping[str, Any], stored: Mapping[str, str], closure: Closure, instance: str | None
+    fn: Callable[..., Any],
+    fields: Mapping[str, Any],
+    stored: Mapping[str, str],
+    closure: Closure | None,
+    instance: str | None,
 ) -> bytes:
     """A task's JSON up to the arguments of its call. `stored` has the hashes of its archive and attachment.
 
-    In a worker, tasks with the same `instance` share one copy of the function. A task without one gets its own.
+    In a worker, tasks with the same `instance` share one copy of the function. With None, each gets its own.
     """
     engine = "gevent" if uses_gevent() else "asyncio" if inspect.iscoroutinefunction(fn) else "threads"
-    shared = {**stored, "engine": engine, "function": full_name(fn), "pickle": closure.encode()}
-    if instance:
-        shared["instance"] = instance
+    pickled = closure and closure.encode()
+    given = {**stored, "engine": engine, "function": full_name(fn), "pickle": pickled, "instance": instance}
+    shared = {name: value for name, value in given.items() if (name, value) not in DEFAULTS}
     declared = getattr(fn, tasks.MARK, None)
     fields = {**declared.fields, **fields} if isinstance(declared, tasks.Declaration) else fields
     return tasks.task_head(TASK_TYPE, fields) + values.dump(shared)[:-1] + b","

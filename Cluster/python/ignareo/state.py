@@ -86,6 +86,14 @@ class Closure(NamedTuple):
         return cls(function, used, pickle.loads(blobs) if blobs else {})
 
 
+class Attachment(NamedTuple):
+    """Pickles that a batch stores once."""
+
+    blobs: Blobs
+    closure: Closure
+    """That of the tasks without a `pickle` argument."""
+
+
 class Process(NamedTuple):
     """What a forked child would inherit."""
 

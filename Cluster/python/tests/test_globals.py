@@ -5,6 +5,7 @@ import pytest
 from ignareo import Cluster
 from ignareo.capture.attachments import Attachments
 from ignareo.capture.catalog import Budget
+from ignareo.state import Closure
 
 
 @pytest.mark.parametrize("head", ["", "from gevent import monkey; monkey.patch_all()"])
@@ -261,7 +262,9 @@ def test_added_tasks_and_the_classes_of_arguments_get_their_globals(run_job):
 def test_a_large_global_is_not_sent_again_when_a_small_one_changes():
     attachments, uploads, inline_bytes = Attachments({}), set(), 0
     for page in range(10_000):
-        attachment, inline = attachments.pack({b"table": bytes(100_000), b"%d" % page: b"page"}, 1)
+        blobs = {b"table": bytes(100_000), b"%d" % page: b"page"}
+        attachment, rest = attachments.pack(Closure(b"table", b"%d" % page, blobs), 1)
+        inline = rest.inline if rest else {}
         assert b"table" in inline or len(attachment.data) > 100_000
         uploads.add(attachment)
         inline_bytes += sum(map(len, inline.values()))

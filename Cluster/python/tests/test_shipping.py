@@ -87,6 +87,26 @@ def test_files_that_nothing_imports_stay_behind(run):
     assert run({"job.py": job, "passwords.py": "", ".env": ""}) == ["['ignareo', 'job.py']"]
 
 
+def test_a_link_in_an_installed_directory_does_not_make_its_neighbors_local(run, tmp_path):
+    job = """
+    import os, linked, neighbor
+    from ignareo import Cluster
+
+    if __name__ == "__main__":
+        with Cluster(ship=True) as cluster:
+            print(type(cluster.submit(neighbor.work).exception()).__name__)
+    """
+    files = {
+        "job.py": job,
+        "etc/linked.py": "",
+        "site-packages/neighbor.py": "import csv\nif print(): csv.set_x()\ndef work(): pass",
+    }
+    write_files(tmp_path, files)
+    (tmp_path / "site-packages/linked.py").symlink_to(tmp_path / "etc/linked.py")
+    path = os.pathsep.join([str(HERE.parent), str(tmp_path / "site-packages")])
+    assert run({}, PYTHONPATH=path) == ["", "ModuleNotFoundError"]
+
+
 def test_the_data_files_of_a_package_travel_within_a_limit(tmp_path, local_variables):
     job = """
     import pathlib, shop

@@ -1,1 +1,1 @@
-"""Captures the code and state of a client's program for its workers, which never import this package."""
+"""Captures the code and state of a client's program for its workers."""

@@ -22,6 +22,7 @@ from ignareo.futures import log
 from ignareo.state import PROTOCOL, PYTHON, Imports, Prelude
 from ignareo.tasks import Code
 
+PACKAGE = Path(__file__).absolute().parents[1]
 BYTE_LIMIT = 16 << 20
 DATA_BYTE_LIMIT = 8 << 20
 DATA_FILE_LIMIT = 2_000
@@ -61,10 +62,16 @@ class Bundle:
             # On this machine, modules keep their `__file__`, and so find their data files.
             "paths": {name: path if program.is_local else None for name, path in self._paths.items()},
         }
-        if not program.is_local:
+        if program.is_local:
+            # Workers start sooner from the installed package, which has its bytecode.
+            self._files["ignareo/__init__.py"] = b"__path__ = [%a]\n%b" % (
+                str(PACKAGE),
+                read(str(PACKAGE / "__init__.py")),
+            )
+        else:
             self._add_package_data()
-        for spec in filter(None, map(importlib.util.find_spec, LIBRARIES)):
-            self._add(spec)
+            for spec in filter(None, map(importlib.util.find_spec, LIBRARIES)):
+                self._add(spec)
 
     def archive(self, prelude: Prelude, imported: Imports, run: str | None) -> Code:
         """Archives that differ in `run` share no process."""
@@ -73,7 +80,7 @@ class Bundle:
             {**self._manifest, "imports": imported, "run": run}, sort_keys=True
         ).encode()
         entries["prelude.pickle"] = pickle.dumps(prelude, PROTOCOL)
-        entries["__main__.py"] = self._files["ignareo/worker/bootstrap.py"]
+        entries["__main__.py"] = read(str(PACKAGE / "worker/bootstrap.py"))
         return code_of(_archive(entries))
 
     def _add(self, spec: importlib.machinery.ModuleSpec) -> None:

@@ -76,7 +76,7 @@ class Deployment:
 
     def pack(
         self, fn: Callable[..., Any], pickled: bytes, snapshot: Snapshot, task_count: int
-    ) -> tuple[tuple[Code, ...], Closure]:
+    ) -> tuple[tuple[Code, ...], Closure | None]:
         """Returns what the batch must store, and what each task carries."""
         self._import_for(snapshot)
         used, blobs = snapshot.encode()
@@ -88,8 +88,9 @@ class Deployment:
             is_shared = is_pure and self._archive is None and not self._imports and not self._prelude.initializer
             self._archive = self._build(fn, blobs, run=None if is_shared else os.urandom(16).hex())
             self._shared_for = keys if is_shared else None
-        attachment, inline = self._attachments.pack(blobs, task_count * (ADDED_TASKS if snapshot.adds_tasks else 1))
-        return (self._archive, attachment) if attachment else (self._archive,), Closure(*keys, inline)
+        task_count *= ADDED_TASKS if snapshot.adds_tasks else 1
+        attachment, closure = self._attachments.pack(Closure(*keys, blobs), task_count)
+        return (self._archive, attachment) if attachment else (self._archive,), closure
 
     def _build(self, fn: Callable[..., Any], blobs: Blobs, run: str | None) -> Code:
         archived = self._prelude.blobs | (blobs if sum(map(len, blobs.values())) <= ARCHIVED_BYTES else {})

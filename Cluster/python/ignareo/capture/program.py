@@ -174,10 +174,13 @@ def _local_modules() -> tuple[dict[str, importlib.machinery.ModuleSpec], set[str
             continue
         directory = os.path.dirname(spec.origin)
         if directory not in verdicts:
-            verdicts[directory] = is_local(spec.origin)
-        if verdicts[directory] and spec.origin.endswith(".py"):
+            verdicts[directory] = is_local(directory)
+        # Either may be a symbolic link: Debian's standard library has one to /etc.
+        if not verdicts[directory] or not is_local(spec.origin):
+            continue
+        if spec.origin.endswith(".py"):
             found[name] = spec
-        elif verdicts[directory]:
+        else:
             compiled.add(name.partition(".")[0])
     return {name: spec for name, spec in found.items() if name.partition(".")[0] not in compiled}, compiled
 

@@ -34,9 +34,11 @@ def settings(program: Program) -> Iterator[Setting]:
         yield from module.assigned()
     if timeout := socket.getdefaulttimeout():
         yield Setting("the default timeout", functools.partial(socket.setdefaulttimeout, timeout))
-    if opener := getattr(sys.modules.get("urllib.request"), "_opener", None):
+    # `urlopen` installs a default opener, which a worker creates for itself.
+    installer = next((name for name, source in program.sources.items() if b"install_opener" in source.text), None)
+    if installer and (opener := getattr(sys.modules.get("urllib.request"), "_opener", None)):
         install = functools.partial(sys.modules["urllib.request"].install_opener, opener)
-        yield Setting("the opener of urllib", install, "__main__")
+        yield Setting("the opener of urllib", install, installer)
     for logger in (logging.root, *list(logging.root.manager.loggerDict.values())):
         if isinstance(logger, logging.Logger) and _is_configured(logger):
             handlers = [_for_worker(one, program) for one in logger.handlers]

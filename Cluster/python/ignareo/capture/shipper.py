@@ -64,7 +64,7 @@ class ShippedFunction:
         self._encode = shipping.arguments_encoder(fn, _ArgumentPickler(self._snapshot, lock))
         self._pickled = self._snapshot.dump(fn)
         self._is_shared = pickling.has_name(fn) or is_stateless(fn) or deployment.is_definition(fn)
-        self._instance = "any" if self._is_shared else None if map_size is None else os.urandom(8).hex()
+        self._instance = shipping.ANY_INSTANCE if self._is_shared else None if map_size is None else os.urandom(8).hex()
         self._pack()
 
     def _pack(self) -> None:
@@ -72,7 +72,7 @@ class ShippedFunction:
         stored = dict(zip(("code", "attachment"), (one.hash for one in code)))
         head = shipping.head(self._fn, self._fields, stored, closure, self._instance)
         self._head = head, Kind(self._label, is_function=True, code=code)
-        self.is_reusable = self._is_shared and not closure.inline
+        self.is_reusable = self._is_shared and not (closure and closure.inline)
         self._revision = self._snapshot.revision
 
     def is_current(self) -> bool:

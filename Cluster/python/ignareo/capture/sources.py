@@ -117,7 +117,7 @@ def read(path: str) -> bytes:
 
 
 def is_local(path: str) -> bool:
-    path = os.path.realpath(path)
+    path = os.path.realpath(path) + os.sep
     return not path.startswith(STANDARD_LIBRARY) and not {"site-packages", "dist-packages"} & set(path.split(os.sep))
 
 

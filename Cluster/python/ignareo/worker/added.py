@@ -29,6 +29,6 @@ def prepare(
     pickled = pickler.dumps(fn)
     inline = {key: blob for key, blob in parent.inline.items() if key != parent.function}
     closure = Closure(digest(pickled), parent.globals, {**inline, digest(pickled): pickled})
-    head = shipping.head(fn, fields, stored, closure, "any" if pickling.has_name(fn) else None)
+    head = shipping.head(fn, fields, stored, closure, shipping.ANY_INSTANCE if pickling.has_name(fn) else None)
     name = shipping.label(fn)
     return lambda args, kwargs: (tasks.finished(name, head, tasks.encoded(name, encode, (args, kwargs))), tasks.PLAIN)

@@ -7,12 +7,14 @@ import traceback
 from collections.abc import Iterable, Iterator
 from typing import Any
 
+import ignareo
 from ignareo import classes, exceptions
 from ignareo.errors import TaskError
 
 MESSAGE_CHARACTERS = 10_000
 ENTRY_CHARACTERS = 2_000
 PACKAGE = os.path.dirname(os.path.dirname(__file__)) + os.sep
+EXTRACTED = os.path.dirname(os.path.dirname(ignareo.__file__)) + os.sep
 CODES = {
     **dict.fromkeys(("Timeout", "TimeoutError", "TimeoutException", "timeout"), "timeout"),
     **dict.fromkeys(("gaierror", "NameResolutionError", "ClientConnectorDNSError"), "dns"),
@@ -51,7 +53,7 @@ def describe(error: BaseException) -> dict[str, Any]:
 def readable(lines: Iterable[str]) -> str:
     """Without the directory into which shipped code was extracted."""
     text = exceptions.printable(str, "".join(lines)).replace(f"{classes.SCRIPT}.", "")
-    return text.replace(os.path.dirname(PACKAGE[:-1]) + os.sep, "") if classes.may_import else text
+    return text.replace(EXTRACTED, "") if classes.may_import else text
 
 
 def _code(error: BaseException) -> dict[str, Any]:

@@ -16,7 +16,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from ignareo import classes, tasks, values
-from ignareo.state import Blobs, Closure, Prelude, Process
+from ignareo.shipping import ANY_INSTANCE
+from ignareo.state import Closure, Prelude, Process
 from ignareo.tasks import Callee, Prepared
 from ignareo.worker import deviations, files, locks, namespaces
 from ignareo.worker.call import Function
@@ -125,7 +126,7 @@ class Shipped:
             importlib.import_module("traceback").print_exc()
 
     def resolve(self, args: Any, may_have_tags: bool) -> tuple[Function, Any, Any]:
-        key = (args["pickle"], args.get("attachment"), args.get("instance"))
+        key = (args.get("pickle"), args.get("attachment"), args.get("instance", ANY_INSTANCE))
         function, used = self._functions.get(key) or self._load(key, args)
         positional, named = args.get("args", ()), args.get("kwargs", {})
         if may_have_tags:
@@ -136,8 +137,8 @@ class Shipped:
     def _load(self, key: tuple[str, ...], args: dict[str, Any]) -> tuple[Function, TaskGlobals]:
         if self._failure is not None:
             raise self._failure[0].with_traceback(self._failure[1])
-        closure = Closure.decode(args["pickle"])
-        attached: Blobs = self._attachment(args["attachment"]) if "attachment" in args else {}
+        attached, default = self._attachment(args["attachment"]) if "attachment" in args else ({}, None)
+        closure = default if default and "pickle" not in args else Closure.decode(args["pickle"])
         blobs = collections.ChainMap(closure.inline, attached, self._prelude.blobs)
         used = self._globals.get(closure.globals) or TaskGlobals(closure.globals, blobs, self._heap, self._modules)
         _remember(self._globals, closure.globals, used)
@@ -145,7 +146,7 @@ class Shipped:
         stored: dict[str, str] = {name: args[name] for name in ("code", "attachment") if name in args}
         prepare = functools.partial(_prepare_added, stored, closure)
         function = Function(call, inspect.iscoroutinefunction(call), ENCODER.dump, prepare, used.activate)
-        if "instance" in args:
+        if args.get("instance", ANY_INSTANCE):
             _remember(self._functions, key, (function, used))
         return function, used
 
