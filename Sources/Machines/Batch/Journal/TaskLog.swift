@@ -43,9 +43,6 @@ package struct TaskLog: IntakeLog {
     (lanesWritten, frontier) = (recovery.lanesWritten, recovery.growth.frontier)
   }
 
-  /// The tasks so far, without duplicates.
-  package var count: Int { writer.total }
-
   /// Appends a task of the submission, unless an earlier one has its `once` key.
   ///
   /// - Returns: a chunk when one is due to be appended.
