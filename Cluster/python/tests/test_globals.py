@@ -58,6 +58,23 @@ def test_a_change_of_one_global_keeps_the_others_and_what_the_initializer_did(ru
     assert run_job(job) == (["{'client': 0, 'user': 'ann'} the worker's [0, 1, 2]"], "")
 
 
+def test_a_login_outlasts_changes_that_the_client_makes_to_its_session(run_job):
+    job = """
+    import ignareo
+
+    JAR = {}
+
+    def user():
+        return JAR.get("user")
+
+    with ignareo.Cluster(ship=True, initializer=lambda: JAR.update(user="ann")) as cluster:
+        for page in range(3):
+            JAR["page"] = page
+            print(cluster.submit(user).result())
+    """
+    assert run_job(job) == (["ann"] * 3, "")
+
+
 def test_an_assignment_by_a_task_does_not_hide_the_next_value(run_job):
     job = """
     import ignareo

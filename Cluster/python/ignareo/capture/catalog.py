@@ -11,7 +11,7 @@ from collections.abc import Callable, Container, Hashable, Iterator
 from typing import Any
 
 from ignareo import pickling
-from ignareo.capture.parts import Dumped, Part, is_stateless
+from ignareo.capture.parts import Dumped, Lineage, Part, is_stateless
 from ignareo.capture.program import Program
 from ignareo.state import Name, Reference
 
@@ -128,6 +128,8 @@ class Catalog:
                 return True
             # With the same children: a loop variable that now points into a list does not change the list.
             pickled, _ = self._dump(part.objects, part.children, seen)
+        if part.error and pickled.error:
+            return True
         return not pickled.error and pickled.data == part.pickled.data
 
     def _create(
@@ -139,7 +141,9 @@ class Catalog:
         else:
             dumped = self._dump(objects, () if name else self._program.addresses(), seen)
         version = next(self._versions)
-        return Part(objects, origins, dumped, previous.reference(objects[0]).identity if previous else version, version)
+        lineage = previous.lineage if previous else Lineage(version)
+        lineage.latest = Part(objects, origins, dumped, lineage, version)
+        return lineage.latest
 
     def _dump(self, objects: list[Any], addresses: Container[int], seen: Seen) -> Dumped:
         children: dict[int, tuple[Any, Part]] = {}

@@ -25,14 +25,24 @@ def is_stateless(function: Any) -> bool:
     return is_constant((function.__defaults__, *(function.__kwdefaults__ or {}).values())) and not vars(function)
 
 
+class Lineage:
+    """The versions of one object. Each of them keeps the latest alive."""
+
+    latest: Part
+
+    def __init__(self, identity: int) -> None:
+        self.identity = identity
+
+
 class Part:
     """One version of a global's value, with the other globals that form a cycle with it. It does not change."""
 
     def __init__(
-        self, objects: list[Any], origins: list[Origin | None], dumped: Dumped, identity: int, version: int
+        self, objects: list[Any], origins: list[Origin | None], dumped: Dumped, lineage: Lineage, version: int
     ) -> None:
         """Decides between the pickle and an import."""
         self.objects = objects
+        self.lineage = lineage
         self.pickled, self.children = dumped
         known = [origin for origin in origins if origin]
         self.is_library = any(origin.is_library for origin in known)
@@ -51,7 +61,7 @@ class Part:
         self.blob = digest(self.pickled.data) if self.pickled.data and not self.error else None
         is_definition = bool(self.definitions)
         constants = known[0].constants if importable and is_definition else ()
-        self._reference = Reference(identity, version, self.blob, importable, is_definition, constants)
+        self._reference = Reference(lineage.identity, version, self.blob, importable, is_definition, constants)
         is_plain = not (children or self.pickled.code or self.pickled.has_added_attributes or self.is_library)
         self._plain = _plain_digest(objects) if self.blob and is_plain and not self.pickled.classes else None
 
