@@ -31,6 +31,7 @@ NAMED_TYPES = (FunctionType, type, CACHED_FUNCTION)
 FUNCTION_ATTRIBUTES = ("name", "qualname", "module", "doc", "defaults", "kwdefaults", "annotations", "dict")
 REBUILDABLE = frozenset({"builtins", "abc", "enum", "typing", "typing_extensions", "pydantic"})
 """Packages whose metaclasses and `__init_subclass__` accept a class that gets its attributes after its creation."""
+COMPRESSED_OUTPUT = "processes cannot share a compressed file; return the rows, and write them in the main program"
 NO_CLOUDPICKLE = "cloudpickle is not installed (pip install 'ignareo[cloudpickle]')"
 
 _registering = threading.Lock()
@@ -45,6 +46,8 @@ class Pickled:
         self.data = b""
         self.error: str | None = None
         """Why `data` is unusable."""
+        self.forbids_import = False
+        """Whether an imported copy would lose data too."""
         self.doubt: str | None = None
         """Why an import is safer than `data`."""
         self.code: list[tuple[str, CodeType]] = []
@@ -62,7 +65,7 @@ class Pickled:
 
 def refusal(reason: str) -> TypeError:
     advice = "; create such an object in the task, or in Cluster(initializer=...)"
-    return TypeError(reason + advice if has_cloudpickle() else reason)
+    return TypeError(reason + advice if not reason.endswith((COMPRESSED_OUTPUT, NO_CLOUDPICKLE)) else reason)
 
 
 def dump(
@@ -134,6 +137,9 @@ class _Pickler(pickle.Pickler):
         try:
             if issubclass(type(item), NAMED_TYPES):
                 return self._definition(item)
+            if resources.is_compressed_output(item):
+                self.result.forbids_import = True
+                return self._fail(COMPRESSED_OUTPUT)
             return self._resource(item) or self._language_object(item) or self._instance(item)
         except Exception as error:  # A `__getstate__` may raise anything.
             return self._fail(str(error) or type(error).__name__)

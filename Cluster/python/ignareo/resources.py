@@ -52,6 +52,10 @@ def reduce(item: Any, *, is_shared: bool, is_local: bool) -> Any:
     return locks.once, _recipes.setdefault(item, (int.from_bytes(os.urandom(7), "big"), *recipe))
 
 
+def is_compressed_output(item: Any) -> bool:
+    return files.is_compressed(item) and not item.closed and item.writable()
+
+
 def doubt(item: Any) -> str | None:
     """Why the copy of an object that can be pickled may not work."""
     kind = type(item)
@@ -84,7 +88,7 @@ def _file(file: Any, is_local: bool) -> Any:
     status, flags = os.fstat(descriptor), fcntl.fcntl(descriptor, fcntl.F_GETFL)
     path = os.readlink(f"/proc/self/fd/{descriptor}")
     is_text = type(file) is io.TextIOWrapper
-    # `gzip.open` gives a text file with the descriptor of the compressed one.
+    # A wrapper that transforms the data has the descriptor of the file below it.
     is_plain = type(file.buffer if is_text else file) in FILE_TYPES
     if not is_plain or not (path == os.devnull or (stat.S_ISREG(status.st_mode) and status.st_nlink)):
         raise TypeError(f"{path} is not open as a plain file")

@@ -84,6 +84,27 @@ def test_a_client_that_no_import_creates_is_refused(run_job):
     assert run_job(job) == (["True True"] * 2, "")
 
 
+@pytest.mark.parametrize("mode", ["at", "ab"])
+def test_a_compressed_file_is_refused_and_an_import_leaves_it_whole(run_job, mode):
+    job = f"""
+    import gzip, socket, ignareo
+
+    OUT, client = gzip.open("out.gz", "{mode}"), socket.socket()
+    FILES = [OUT]
+
+    if __name__ == "__main__":
+        with OUT, ignareo.Cluster.local() as cluster:
+            for function in (lambda: OUT.write("row"), lambda: FILES[0].write("row")):
+                try:
+                    cluster.submit(function)
+                except TypeError as error:
+                    print(str(error).endswith("write them in the main program"))
+            getattr(OUT, "buffer", OUT).write(cluster.submit(lambda: client and b"row").result())
+        print(gzip.open("out.gz", "rt").read())
+    """
+    assert run_job(job)[0] == ["True", "True", "row"]
+
+
 def test_an_object_that_does_not_unpickle_is_imported(run_job):
     job = """
     import ignareo

@@ -53,7 +53,8 @@ class Part:
         """Why no worker can have it."""
         self.imports: dict[Name, str] = {name: why for part in children for name, why in part.imports.items()}
         """The globals that a worker must import for it, each with the reason."""
-        is_importable = all(origin and origin.is_importable for origin in origins)
+        self.forbids_import: bool = self.pickled.forbids_import or any(part.forbids_import for part in children)
+        is_importable = not self.forbids_import and all(origin and origin.is_importable for origin in origins)
         importable = tuple(origin.name for origin in known) if is_importable else ()
         reads_environment = any(origin.reads_environment for origin in known)
         if importable and (reason := FROM_ENVIRONMENT if reads_environment else self._obstacle()):

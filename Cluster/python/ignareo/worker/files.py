@@ -14,6 +14,7 @@ from typing import Any
 from ignareo.worker import deviations
 
 BUFFER_BYTES = 64 << 10
+BUFFERED_TYPES = (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom)
 LONGEST_LINE_BYTES = 4 << 20
 
 _open: weakref.WeakValueDictionary[tuple[Any, ...], Any] = weakref.WeakValueDictionary()
@@ -96,9 +97,17 @@ def csv_writer(file: Any, options: dict[str, Any]) -> Any:
     return importlib.import_module("csv").writer(file, **options)
 
 
+def is_compressed(file: Any) -> bool:
+    kind = type(file.buffer if type(file) is io.TextIOWrapper else file)
+    return kind.__name__ in ("GzipFile", "BZ2File", "LZMAFile", "ZstdFile")
+
+
 def flush_all() -> None:
     """For files that an import or the initializer has opened. The engine's threads keep Python from closing them."""
-    for item in gc.get_objects():
-        if type(item) in (io.TextIOWrapper, io.BufferedWriter, io.BufferedRandom):
+    opened = [item for item in gc.get_objects() if issubclass(type(item), (*BUFFERED_TYPES, io.BufferedIOBase))]
+    # The start of an unfinished compressed stream would corrupt the file.
+    skipped = {id(inner) for item in opened if is_compressed(item) for inner in (item, *vars(item).values())}
+    for item in opened:
+        if type(item) in BUFFERED_TYPES and id(item) not in skipped:
             with contextlib.suppress(OSError, ValueError):
                 item.flush()
