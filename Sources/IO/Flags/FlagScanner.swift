@@ -93,7 +93,7 @@ package struct FlagScanner {
     }
   }
 
-  private func unknown(_ argument: String) -> UsageError {
+  package func unknown(_ argument: String) -> UsageError {
     let name = String(argument.drop { $0 == "-" })
     let nearest = flags.keys
       .map { (distance: Self.editDistance($0, name), name: $0) }

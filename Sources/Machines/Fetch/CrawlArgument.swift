@@ -27,7 +27,7 @@ package enum CrawlArgument: Sendable {
   package static let agent = "ignareo"
   static let userAgent = "\(agent)/\(Release.version) (crawler)"
   /// The members that a crawl adds to a value.
-  static let fieldNames = ["content_type", "location", "truncated", "crawl"]
+  package static let fieldNames = ["content_type", "location", "truncated", "crawl"]
   static let schema =
     #"{"type":["object","array","null"],"additionalProperties":false,"properties":{"more_urls":\#(texts),"#
     + #""within":\#(texts),"exclude":\#(texts),"depth":{"type":["integer","null"],"minimum":0},"#

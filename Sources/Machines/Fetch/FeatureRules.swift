@@ -18,6 +18,9 @@ struct FeatureRules {
     if plan.request.method == "HEAD", let reader = given[.extract] ?? given[.next] ?? given[.save] ?? given[.okIf] {
       throw reader.refused("needs a response body, which HEAD does not have")
     }
+    if plan.wants.contains(.html), given[.crawl] == nil, let want = given[.want] {
+      throw want.refused("can have html only in a crawl; use body")
+    }
     if plan.selectors != nil { applyPageDefaults(to: &plan) }
     if let crawl = given[.crawl] { try apply(crawl: crawl, to: &plan) }
     if let next = given[.next] { try apply(next: next, to: &plan, urls) }
@@ -91,6 +94,7 @@ struct FeatureRules {
     plan.request.headers.remove("accept-encoding")
     plan.request.headers.add("Accept-Encoding", "identity")
     plan.request.maxBodyBytes = max(plan.request.maxBodyBytes, CrawlLimits.pageBytes)
-    plan.wants = plan.wants.subtracting(plan.save?.keepsBody == true ? .bytes : [.bytes, .content]).union(.status)
+    plan.wants = plan.wants.subtracting(plan.save?.keepsBody == true ? .bytes : [.bytes, .content, .html]).union(
+      .status)
   }
 }

@@ -63,6 +63,7 @@ package struct FetchOutline {
       case "auth" where value["oauth2"] != nil:
         require(value["oauth2"]?["params"] == nil ? MessageVersion.jobs : MessageVersion.pipeline)
       case "ignore_checks", "ok_if": require(MessageVersion.checks)
+      case "want": value.forEachElement { if $0.isString("html") { require(MessageVersion.checks) } }
       case "body_file": read(storedFile: value)
       case "files":
         value.forEachElement { if UploadedFile.needsPipeline($0) { read(storedFile: $0["file"] ?? .null) } }

@@ -6,13 +6,15 @@ package struct FetchPlan: Sendable {
   /// The parts of a response that go into the value.
   package struct Wants: OptionSet, Sendable {
     /// In the order of their bits.
-    static let names = ["status", "headers", "body", "json", "bytes", "timing"]
+    static let names = ["status", "headers", "body", "json", "bytes", "timing", "html"]
     package static var status: Wants { Wants(rawValue: 1 << 0) }
     package static var headers: Wants { Wants(rawValue: 1 << 1) }
     package static var body: Wants { Wants(rawValue: 1 << 2) }
     package static var json: Wants { Wants(rawValue: 1 << 3) }
     package static var bytes: Wants { Wants(rawValue: 1 << 4) }
     package static var timing: Wants { Wants(rawValue: 1 << 5) }
+    /// The body of a page that a crawl reads for its links. Unlike `body`, it downloads nothing else.
+    package static var html: Wants { Wants(rawValue: 1 << 6) }
     package static var content: Wants { body.union(json) }
 
     package let rawValue: UInt8
@@ -20,6 +22,7 @@ package struct FetchPlan: Sendable {
     package init(rawValue: UInt8) { self.rawValue = rawValue }
 
     package var hasContent: Bool { !isDisjoint(with: .content) }
+    package var showsBody: Bool { !isDisjoint(with: Self.body.union(.html)) }
   }
 
   /// What turns a response into further tasks.

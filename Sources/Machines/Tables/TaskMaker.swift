@@ -27,13 +27,17 @@ package struct TaskMaker: Sendable {
     package var overrides: JSONValue?
     /// Fills `rowDigests`.
     package var digestsRows = false
+    /// The lines of a file of tasks are validated and digested like rows, before defaults and overrides apply.
+    package var treatsTasksAsRows = false
     /// The name of a workbook's sheet; nil for the first visible one.
     package var sheet: String?
 
     package init() {}
 
     /// Whether the tasks of a JSON file must be parsed, and cannot be sent as they are.
-    var rewritesTasks: Bool { !makesItems && (skipsInvalid || defaults != nil || overrides != nil) }
+    var rewritesTasks: Bool {
+      !makesItems && (skipsInvalid || treatsTasksAsRows || defaults != nil || overrides != nil)
+    }
 
     /// Whether a file in UTF-8 that begins with this line of JSON can certainly be sent as it is.
     package func passesThrough(_ head: ArraySlice<UInt8>) -> Bool {
@@ -61,7 +65,7 @@ package struct TaskMaker: Sendable {
   /// Of the latest row, in the file.
   package var line: Int { source.line }
 
-  /// The content of the row of each line that `next` has just returned. Empty for a file of tasks.
+  /// The content of the row of each line that `next` has just returned. Mostly empty for a file of tasks.
   package private(set) var rowDigests: [OnceKey] = []
   /// Like `rowDigests`, but empty if the tasks only read.
   package private(set) var normalizedRows: [NormalizedRow] = []
@@ -101,6 +105,7 @@ package struct TaskMaker: Sendable {
       isNamedTable: isNamedTable)
     if kind == .json || kind == .tasks {
       if order.rewritesTasks, !isWhole || !Blank.isAll(text) { taskFile = try TaskFile(layers) }
+      if kind == .tasks, order.treatsTasksAsRows, order.digestsRows { digest = RowDigest(columns: []) }
     } else if let template {
       rowTasks = try RowTasks(template, order, &source, text, isWhole)
       if order.digestsRows { digest = RowDigest(columns: source.columns.headings) }

@@ -6,7 +6,9 @@ package protocol JobBackend {
   /// Whether it is the place where an earlier run had its batches.
   func isAt(_ coordinator: String?) -> Bool
   /// Idempotent. An embedded backend sends nothing before `follow`, `drain` or `cancel`.
-  func open(journal: String) async throws
+  ///
+  /// - Parameter journal: nil for a job that is not remembered.
+  func open(journal: String?) async throws
   var hasOpenJournal: Bool { get }
   /// Makes an embedded node append its attempts to this file, if it exists.
   func logAttempts(to path: String)
@@ -23,8 +25,11 @@ package protocol JobBackend {
   func awaitEnd(of batch: String) async throws
   /// Unpauses it with the current secrets.
   func resume(_ batch: String, isRetry: Bool, changesLimit: Bool) async throws
-  /// - Parameter received: gets the results as they arrive.
-  func follow(_ batch: String, copyingTo received: ReceivedResults?) async throws -> BatchEnding
+  /// - Parameters:
+  ///   - received: gets results as they arrive, but may miss the last ones.
+  ///   - sink: gets each result once, from the batch's first. It has all of them if the batch has ended.
+  func follow(_ batch: String, copyingTo received: ReceivedResults?, into sink: (any ResultSink)?) async throws
+    -> BatchEnding
   /// Pauses it, and waits for the tasks in flight.
   func drain(_ batch: String) async throws
   /// Returns once it has ended.
@@ -103,13 +108,22 @@ package struct BatchState: Sendable {
 
 package enum BatchEnding: Sendable {
   case ended
-  case detached
+  case detached(batch: String)
   /// - Parameter isDrained: no task with side effects is in flight.
   case suspended(cause: any Error, isDrained: Bool)
 }
 
-/// The file that gets a job's results.
+/// Takes results as they arrive.
+package protocol ResultSink: AnyObject, Sendable {
+  func add(_ result: ArraySlice<UInt8>)
+  /// No more results are available for now.
+  func flush()
+}
+
+/// Gets all of a job's results at its end, in input order.
 package protocol JobOutput {
+  /// False if it only counts them.
+  var isFile: Bool { get }
   var isEmpty: Bool { get }
   /// Starts the replacement, which nobody sees before `publish`.
   func begin() throws

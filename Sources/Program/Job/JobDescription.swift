@@ -45,6 +45,10 @@ package struct JobDescription: Sendable {
   /// The fields of a result that the output has; nil for all.
   package var columns: [String]?
   package var isTable = false
+  /// Events carry the results although the job is remembered. They always do otherwise.
+  package var emitsResults = false
+  /// Results go only to a program, which expects the headers and the body or fields of each response.
+  package var showsResponses = false
   /// The output has one line for each element of a JSON response.
   package var splitsResponses = false
   /// The task with placeholders that turns a row into a request, and the flags' overrides of it.

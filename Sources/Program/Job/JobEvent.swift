@@ -2,6 +2,11 @@ package import Messages
 
 /// What a job tells its user while it runs.
 package enum JobEvent: Sendable {
+  /// The final result of a row, at most once: stored ones first, then the others as they arrive. Its `index` is the
+  /// row's position in the input, or beyond the input for a task that a result added.
+  case result(ArraySlice<UInt8>)
+  /// No more results are available for now.
+  case caughtUp
   case resuming(startedAt: String)
   case startingOver(Restart)
   /// The coordinator lacks the last run's batch. The counts are of its rows without a result.

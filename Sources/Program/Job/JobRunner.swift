@@ -9,8 +9,9 @@ package final class JobRunner {
   package enum Ending {
     /// All that this run was to send has a result.
     case done(JobTotals)
-    case suspended(JobTotals, cause: any Error)
-    case detached
+    /// Without totals if nothing was written.
+    case suspended(JobTotals?, cause: any Error)
+    case detached(batch: String)
     /// Rows were to be resent, but the job had no failures and was forgotten.
     case nothingToResend
   }
@@ -19,11 +20,13 @@ package final class JobRunner {
   private let store: JobStore
   private let backend: any JobBackend
   private let emit: (JobEvent) -> Void
+  private let feed: ResultFeed?
 
   /// Nil for a job without a state directory.
   package init?(_ input: JobInput, on backend: any JobBackend, emit: @escaping (JobEvent) -> Void) {
     guard let path = input.job.stateDirectory else { return nil }
     (self.input, store, self.backend, self.emit) = (input, JobStore(path: path), backend, emit)
+    feed = input.job.emitsResults ? ResultFeed(store, backend, emit: emit) : nil
   }
 
   private var job: JobDescription { input.job }
@@ -99,7 +102,7 @@ package final class JobRunner {
         try await startOver(&ledger, because: restart, output)
       } catch let lost as LostTasks {
         guard let partial = try rounds.salvage(ledger) else { throw JobError(lost.description) }
-        return .suspended(try export(partial, committed: &ledger, to: output), cause: lost)
+        return try await suspend(partial, committed: &ledger, output, cause: lost)
       }
     } else if job.resend.isEmpty {
       if job.sendsOnlyNew, !job.isFresh, !output.isEmpty, store.readableRecord() == nil { emit(.outputWithoutState) }
@@ -118,6 +121,7 @@ package final class JobRunner {
     }
     if !hasCommitted { try store.commit(ledger) }
     let totals = try export(ledger, committed: &ledger, to: output)
+    try await feed?.replay(ledger, input)
     // Not sooner: a finished job of repeatable tasks starts over.
     (ledger.record.isFinished, ledger.record.resend) = (job.first == nil, nil)
     if totals.isComplete, isDisposable(ledger) { store.forget() } else { try store.commitRecord(of: ledger) }
@@ -179,6 +183,7 @@ package final class JobRunner {
     if try await rounds.canResume(ledger) {
       try checkConditions(ledger)
       resuming.map(emit)
+      try await feed?.replay(ledger, input)
       return try await rounds.resume(&ledger)
     }
     if ledger.record.round != nil {
@@ -193,6 +198,7 @@ package final class JobRunner {
     try await rounds.checkOrigins(of: ledger)
     resuming.map(emit)
     emit(.planned(summary))
+    try await feed?.replay(ledger, input)
   }
 
   /// - Returns: nil if the run goes on.
@@ -200,14 +206,18 @@ package final class JobRunner {
     guard let batch = ledger.record.round?.batch else {
       preconditionFailure("a round is followed before its submission")
     }
-    switch try await backend.follow(batch, copyingTo: rounds.receivedResults(of: ledger.record)) {
-    case .detached: return .detached
+    let received = try rounds.receivedResults(of: ledger.record)
+    try feed?.expectRound(of: ledger, input, received: received)
+    switch try await backend.follow(batch, copyingTo: received, into: feed) {
+    case .detached: return .detached(batch: batch)
     case .suspended(let cause, let isDrained):
       do {
         if isDrained { try rounds.markDrained(&ledger) }
+        // The batch keeps the results of reads for the next run, and copying them would only delay the end.
+        guard output.isFile || input.hasWrites else { return .suspended(nil, cause: cause) }
         var partial = ledger
         try await rounds.fold(into: &partial, storesResults: true, isProvisional: true)
-        return .suspended(try export(partial, committed: &ledger, to: output), cause: cause)
+        return try await suspend(partial, committed: &ledger, output, cause: cause)
       } catch { throw JobError("\(cause)\nThe output was not updated: \(error)") }
     case .ended: break
     }
@@ -226,6 +236,15 @@ package final class JobRunner {
     try store.commit(ledger)
     try await reconcile(&ledger)
     return nil
+  }
+
+  private func suspend(_ partial: JobLedger, committed: inout JobLedger, _ output: any JobOutput, cause: any Error)
+    async throws -> Ending
+  {
+    let totals = try export(partial, committed: &committed, to: output)
+    // The next run emits what an interruption leaves out here.
+    try? await feed?.replay(partial, input)
+    return .suspended(output.isFile ? totals : nil, cause: cause)
   }
 
   private func export(_ ledger: JobLedger, committed: inout JobLedger, to output: any JobOutput) throws -> JobTotals {

@@ -12,8 +12,9 @@ struct FlagGroup {
     FlagGroup("Credentials", "secret user cookie oauth2"),
     FlagGroup("Pagination", "next next-while next-total max-pages rows"),
     FlagGroup("Output", "keep-columns csv semicolons summary-by json name"),
-    FlagGroup("Failures", "attempts outage-timeout stop-after fail-if ignore-check"),
-    FlagGroup("Reruns", "retry-failed only-new id-column resend idempotency-header state fresh"),
+    FlagGroup("Failures", "attempts outage-timeout stop-after fail-if ok-if ignore-check"),
+    FlagGroup("Reruns", "retry-failed only-new id-column resend idempotency-header fresh"),
+    FlagGroup("For programs", "events resume flags-from"),
     FlagGroup("On a cluster", "coordinator secure ca store detach open results-to idempotency-key"),
     FlagGroup(
       "Resources and workers, without a cluster",

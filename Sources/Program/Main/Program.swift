@@ -35,7 +35,7 @@ import Loop
         Terminal.write(command.page(width: Terminal.outputColumns))
         return .well
       }
-      return try command.run(try FlagScanner(command.flags).scan(arguments))
+      return try command.run(try scan(arguments, for: command))
     } catch let error as UsageError {
       return usage("ignareo \(name): \(error)")
     } catch let failure as Failure {
@@ -45,6 +45,15 @@ import Loop
       Terminal.say("ignareo \(name): \(error)")
       return .failed
     }
+  }
+
+  private static func scan(_ arguments: [String], for command: Command) throws(UsageError) -> ScannedFlags {
+    let (flags, name) = (try FlagScanner(command.flags).scan(arguments), FlagDocument.flag.name)
+    guard flags.isDeclared(name), let path = flags.text(name) else { return flags }
+    guard let bytes = KernelFile.bytes(at: path, upTo: FlagDocument.byteLimit) else {
+      throw flags.error(name, "cannot read '\(Table.printable(path))': \(LoopError.text(of: errno))")
+    }
+    return try FlagDocument(bytes, declared: command.flags).scan(with: arguments)
   }
 
   private static func usage(_ line: String) -> ExitCode {

@@ -12,7 +12,7 @@
 /// - 7: a node combines `save` with `extract`, `next` and flows, knows a flow's `overrides`, skips action links, and
 ///   reports warnings. It uploads stored files, and knows `save.sha256`, `save.job`, OAuth 2 `params`, `next.total`,
 ///   a negated `next.while` and `|raw`.
-/// - 8: a node knows `ignore_checks` and `ok_if`.
+/// - 8: a node knows `ignore_checks`, `ok_if`, and `html` in `want`.
 package enum MessageVersion {
   package static let current = 8
   /// The first version with named checks.

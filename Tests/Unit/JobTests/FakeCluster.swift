@@ -108,13 +108,15 @@ final class FakeCluster: JobBackend {
     return id
   }
 
-  func follow(_ id: String, copyingTo received: ReceivedResults?) throws -> BatchEnding {
+  func follow(_ id: String, copyingTo received: ReceivedResults?, into sink: (any ResultSink)?) throws -> BatchEnding {
     followed.insert(id)
+    for result in batches[id]?.results ?? [] { sink?.add(result.bytes) }
     while let result = runNext(id) {
       try step()
       if fate?.steps ?? 0 < 0 { return .suspended(cause: Interrupted(), isDrained: true) }
       try received?.add(result.bytes)
       try received?.flush()
+      sink?.add(result.bytes)
       if let order = result["value"]?["body"]?.int { delivered.insert(order) }
     }
     return .ended
@@ -147,7 +149,7 @@ final class FakeCluster: JobBackend {
   func discard(_ id: String, at coordinator: String) { cancel(id) }
   func isAt(_ coordinator: String?) -> Bool { true }
   func isReachable() -> Bool { true }
-  func open(journal: String) {}
+  func open(journal: String?) {}
   func logAttempts(to path: String) {}
   func sleep(for duration: Duration) {}
 }

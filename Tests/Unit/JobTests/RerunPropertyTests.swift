@@ -12,6 +12,7 @@ import Testing
     private(set) var results: [JSONValue] = []
     private var staged: [JSONValue] = []
 
+    let isFile = true
     var isEmpty: Bool { results.isEmpty }
     var receipts: Set<Int> { Set(results.compactMap { $0["value"]?["body"]?.int }) }
 
@@ -40,13 +41,24 @@ import Testing
         try input.add(task, content: Digest(cell).bits, normalized: normalized)
       }
       try await input.digestUploads { (_: StoredFile) in attachment }
-      guard let runner = JobRunner(input, on: cluster, emit: { _ in }) else { return false }
-      do { _ = try await runner.run(to: output) } catch {
+      var emitted: [JSONValue] = []
+      let runner = JobRunner(input, on: cluster) {
+        if case .result(let line) = $0 { emitted.append(.init(trusted: line)) }
+      }
+      guard let runner else { return false }
+      let ending: JobRunner.Ending
+      do { ending = try await runner.run(to: output) } catch {
         let isRightlyRefused = (error as? JobError)?.isRefusal == true && attachment != "old" && !job.sendsOnlyNew
         guard isRightlyRefused || error is FakeCluster.Killed else { throw error }
         return false
       }
       runner.cleanUp()
+      // Events give the output's results, each once. A stored result also repeats its row's current id.
+      let (shown, written) = (
+        emitted.map { $0.setting("id", to: nil).text }, output.results.map { $0.setting("id", to: nil).text }
+      )
+      #expect(Set(shown).count == shown.count && Set(shown).isSubset(of: written))
+      if case .done = ending { #expect(shown.count == written.count) }
       return true
     }
   }
@@ -58,7 +70,7 @@ import Testing
     defer { ScratchDirectory.remove(directory) }
     var (user, random) = (User(), SplitMix64(seed: ~seed))
     func oneIn(_ count: Int) -> Bool { Int.random(in: 0..<count, using: &random) == 0 }
-    (user.job.stateDirectory, user.job.coordinator) = (directory + "/state", "fake")
+    (user.job.stateDirectory, user.job.coordinator, user.job.emitsResults) = (directory + "/state", "fake", true)
     for _ in 0..<12 {
       cluster.fate = oneIn(3) ? nil : (Int.random(in: 0..<12, using: &random), oneIn(2))
       let before = user.output.receipts

@@ -140,7 +140,7 @@ import Testing
       default: exchange.respond(text: "{\"id\":\"b\",\"state\":\"done\",\"total\":2,\"ok\":2}")
       }
     } _: { client, fake in
-      let (_, batch) = try await ProgressFollower(client, "b", draws: false).follow()
+      let (_, batch) = try await ProgressFollower(client, "b", TerminalView()).follow()
       return (batch, fake.targets.count)
     }
     #expect(batch.ok == 2 && batch.hasEnded)
@@ -152,7 +152,7 @@ import Testing
     try FakeCoordinator.serve { exchange, _ in
       exchange.respond(text: "{\"id\":\"b\",\"state\":\"running\",\"total\":2}")
     } _: { client, fake in
-      let following = client.loop.spawn { try await ProgressFollower(client, "b", draws: false).follow().1 }
+      let following = client.loop.spawn { try await ProgressFollower(client, "b", TerminalView()).follow().1 }
       while fake.targets.count < 2 { await client.loop.yield() }
       following.cancel()
       await #expect(throws: Failure.self) { try await following.value }

@@ -60,7 +60,7 @@ package enum FetchSchema {
     case .expectStatus:
       #"{"anyOf":[\#(status),{"type":"array","minItems":1,"items":\#(status)},{"type":"null"}],"default":"<400"}"#
     case .want:
-      #"{"type":["array","null"],"items":{"enum":["status","headers","body","json","bytes","timing"]},"#
+      #"{"type":["array","null"],"items":{"enum":["status","headers","body","json","bytes","timing","html"]},"#
         + #""default":["status","body"]}"#
     case .save:
       #"{"type":["object","null"],"properties":{"store":{"type":"string"},"path":{"type":["string","null"]},"#

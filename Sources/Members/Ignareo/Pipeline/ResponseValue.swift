@@ -10,7 +10,7 @@ enum ResponseValue {
   /// - Parameter fields: an object with further members.
   static func of(_ page: Page, _ wants: FetchPlan.Wants, fields: JSONValue?) throws -> JSONValue {
     if let value = withoutDecoding(page.response, wants, fields: fields) { return value }
-    let text = wants.contains(.body) ? try page.text() : nil
+    let text = wants.showsBody ? try page.text() : nil
     let json = wants.contains(.json) ? try page.json().get() : nil
     return value(page.response, wants, json: json, fields: fields) { value in
       guard let text else { return value.member("body_base64", Base64.encode(page.response.body)) }
@@ -29,7 +29,7 @@ enum ResponseValue {
       $0.key("body")
       repertoire = $0.string(validating: response.body)
     }
-    guard wants.contains(.body) else { return value }
+    guard wants.showsBody else { return value }
     let type = response.headers.firstValue("content-type")
     guard let repertoire, case .plain(from: 0) = BodyText.of(response.body, type: type, validated: repertoire) else {
       return nil
@@ -42,14 +42,14 @@ enum ResponseValue {
     body: (inout JSONWriter) -> Void
   ) -> JSONValue {
     // A long body reserves its own capacity, with its escapes.
-    let shortBody = wants.contains(.body) && response.body.count < 512 ? response.body.count : 0
+    let shortBody = wants.showsBody && response.body.count < 512 ? response.body.count : 0
     return .object(capacity: 64 + response.url.utf8.count + shortBody) { value in
       if wants.contains(.status) { value.member("status", response.status) }
       value.member("url", response.url)
       value.member("http_version", response.httpVersion)
       fields?.forEachMember { value.member($0, $1) }
       if wants.contains(.headers) { write(response.headers, into: &value) }
-      if wants.contains(.body) { body(&value) }
+      if wants.showsBody { body(&value) }
       if let json { value.member("json", json) }
       if wants.contains(.bytes) { value.member("bytes", response.bodyBytes) }
       if wants.contains(.timing) { write(response.timing, into: &value) }

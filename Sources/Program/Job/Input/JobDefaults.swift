@@ -11,7 +11,7 @@ struct JobDefaults {
   ]
   private static let names: [(Wants, String)] = [
     (.body, "body"), (.bytes, "bytes"), (.headers, "headers"), (.json, "json"), (.status, "status"),
-    (.timing, "timing"),
+    (.timing, "timing"), (.html, "html"),
   ]
   /// Without `json`, which is parsed from the body later: the node would discard a response that is not JSON.
   private static let wholeResponse: Wants = [.status, .headers, .body, .bytes, .timing]
@@ -67,9 +67,7 @@ struct JobDefaults {
       return isSplit ? ([.status, .json], [.status, .json]) : ([], [])
     }
     let usual: Wants = task.parsesBody ? .status : .status.union(.body)
-    let shown =
-      isSplit
-      ? [.status, .json, .headers] : named?.union(summed) ?? (job.isTable && task.isRead ? summed.union(.bytes) : usual)
+    let shown = isSplit ? [.status, .json, .headers] : named?.union(summed) ?? unnamed(for: task) ?? usual
     var fetched = shown
     line += rest[...start]
     if keepsAll {
@@ -81,6 +79,13 @@ struct JobDefaults {
     if fetched != usual { line += members[Int(fetched.rawValue)] }
     line += rest[(start + 1)...]
     return (shown, fetched)
+  }
+
+  /// What is shown without named columns; nil for the task's own default.
+  private func unnamed(for task: TaskOutline) -> Wants? {
+    guard job.showsResponses else { return job.isTable && task.isRead ? summed.union(.bytes) : nil }
+    let body: Wants = !task.parsesBody ? .body : task.args?["extract"] == nil ? .html : []
+    return summed.union(body).union(.headers)
   }
 
   private func appendLimit(of task: TaskOutline, to line: inout [UInt8]) {

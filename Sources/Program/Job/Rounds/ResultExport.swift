@@ -10,50 +10,59 @@ struct ResultExport {
   private let input: JobInput
   private let results: LineFile.Reader
   private let tasks: LineFile.Reader
+  /// Only the pages of a listing or a crawl inherit `want`.
+  private let shownByAdded: Wants
   private var tasksRead = 0
   private var totals = JobTotals()
 
   init(_ input: JobInput, results: LineFile) {
     (self.input, self.results, tasks) = (input, LineFile.Reader(results), LineFile.Reader(input.lines))
+    shownByAdded = input.rows.first(where: \.mayAddTasks)?.shown ?? []
   }
 
   mutating func write(_ ledger: JobLedger, to output: any JobOutput) throws(JobError) -> JobTotals {
-    let added = ledger.rows.indices.filter { ledger.rows[$0].flags[.added] }
-    // Only the pages of a listing or a crawl inherit `want`.
-    let shownByAdded = input.rows.first(where: \.mayAddTasks)?.shown ?? []
-    for (index, number) in (ledger.inputOrder + added).enumerated() {
-      let row = ledger.rows[number]
-      guard row.resultOffset >= 0 else {
-        totals.pending += 1
-        continue
-      }
-      guard var result = try? JSONValue.parse(results.line(at: row.resultOffset), depthLimit: 2 * JSONLimits.depth)
-      else {
-        throw JobError("the stored result of row \(index + 1) is unreadable; --resend @FILE with its id sends it again")
-      }
-      result = Self.renumbered(result, index)
-      if row.flags[.staleEcho], !row.flags[.added] { result = Self.echoing(try task(at: index), in: result) }
-      if row.outcome != .unknown {
-        result = Reassessment.applied(to: result, isOK: row.outcome == .ok, wants: row.fetched)
-      }
-      if row.outcome == .ok {
-        result = Waiver.applied(to: result)
-      } else if let failure = Waiver.failure(in: result) {
-        totals.failedChecks.formUnion(failure.checks)
-      }
-      var outcome = row.outcome
-      let shown = row.flags[.added] ? shownByAdded : input.rows[index].shown
-      if !shown.isEmpty, shown != row.fetched, !Self.project(&result, from: row.fetched, to: shown), outcome == .ok {
-        (outcome, totals.notJSON) = (.failedAfterSending, totals.notJSON + 1)
-      }
-      count(outcome)
-      if outcome != .ok, result["status"]?.isString("cancelled") == true { totals.cancelled += 1 }
-      if outcome == .denied || outcome == .failed && result["error"]?["retryable"]?.bool != false {
-        totals.worthRetrying += 1
-      }
-      output.add(result.bytes)
+    for (index, number) in ledger.outputOrder.enumerated() {
+      if let result = try stored(ledger.rows[number], at: index) { output.add(result) } else { totals.pending += 1 }
     }
     return totals
+  }
+
+  /// Nil if the row has no result.
+  ///
+  /// - Parameter index: in the output. It must ascend from call to call.
+  mutating func stored(_ row: StoredRow, at index: Int) throws(JobError) -> ArraySlice<UInt8>? {
+    guard row.resultOffset >= 0 else { return nil }
+    guard var result = try? JSONValue.parse(results.line(at: row.resultOffset), depthLimit: 2 * JSONLimits.depth) else {
+      throw JobError("the stored result of row \(index + 1) is unreadable; --resend @FILE with its id sends it again")
+    }
+    if row.flags[.staleEcho], !row.flags[.added] { result = Self.echoing(try task(at: index), in: result) }
+    if row.outcome != .unknown {
+      result = Reassessment.applied(to: result, isOK: row.outcome == .ok, wants: row.fetched)
+    }
+    if row.outcome == .ok {
+      result = Waiver.applied(to: result)
+    } else if let failure = Waiver.failure(in: result) {
+      totals.failedChecks.formUnion(failure.checks)
+    }
+    var outcome = row.outcome
+    if !adapt(&result, of: row, at: index), outcome == .ok {
+      (outcome, totals.notJSON) = (.failedAfterSending, totals.notJSON + 1)
+    }
+    count(outcome)
+    if outcome != .ok, result["status"]?.isString("cancelled") == true { totals.cancelled += 1 }
+    if outcome == .denied || outcome == .failed && result["error"]?["retryable"]?.bool != false {
+      totals.worthRetrying += 1
+    }
+    return result.bytes
+  }
+
+  /// Gives a result its index in the output, and the parts of the response that the output shows.
+  ///
+  /// - Returns: false if that makes it an error.
+  @discardableResult func adapt(_ result: inout JSONValue, of row: StoredRow, at index: Int) -> Bool {
+    result = Self.renumbered(result, index)
+    let shown = row.flags[.added] ? shownByAdded : input.rows[index].shown
+    return shown.isEmpty || shown == row.fetched || Self.project(&result, from: row.fetched, to: shown)
   }
 
   private mutating func count(_ outcome: StoredRow.Outcome) {
@@ -72,7 +81,7 @@ struct ResultExport {
     return try tasks.nextLine().map(JSONValue.init(trusted:)) ?? .null
   }
 
-  private static func renumbered(_ result: JSONValue, _ index: Int) -> JSONValue {
+  static func renumbered(_ result: JSONValue, _ index: Int) -> JSONValue {
     var layout = JSONLayout(result.bytes)
     guard layout.skip("{\"seq\":"), layout.count() != nil, layout.skip(",\"index\":"),
       let old = layout.value(depthLimit: 1)

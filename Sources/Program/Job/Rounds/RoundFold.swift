@@ -10,8 +10,7 @@ final class RoundFold {
   /// By index in the batch, row numbers; `StoredRow.absent` for a task whose result is not wanted.
   private var members: [Int]
   private var hasResult: [Bool]
-  /// What a task that a result added has in common with the tasks before it.
-  private var addedRow = StoredRow(flags: .added)
+  private let addedRow: StoredRow
   private let results: LineFile?
   private let received: ReceivedResults?
   private let attemptLog: String?
@@ -25,8 +24,7 @@ final class RoundFold {
     received: ReceivedResults? = nil, attemptLog: String? = nil
   ) {
     let members = members ?? ledger.members
-    addedRow.flags[.sideEffects] = ledger.hasSideEffects
-    if let first = members.first(where: { $0 >= 0 }) { addedRow.fetched = ledger.rows[first].fetched }
+    addedRow = ledger.addedRow(after: members)
     for number in members where number >= 0 { ledger.rows[number].flags.subtract([.awaitsBatch, .presumedSent]) }
     (self.members, hasResult, self.received) = (members, members.map { $0 < 0 }, received)
     (self.ledger, self.round, self.results, self.attemptLog) = (ledger, round, results, attemptLog)

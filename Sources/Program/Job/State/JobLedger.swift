@@ -16,6 +16,9 @@ struct JobLedger: Equatable, Sendable {
     return order
   }
 
+  /// The input's rows, and then the tasks that results added.
+  var outputOrder: [Int] { inputOrder + rows.indices.filter { rows[$0].flags[.added] } }
+
   /// The numbers of the open round's rows, by their index in its batch.
   var members: [Int] {
     guard record.round?.isCopied == true else { return inputOrder.filter { rows[$0].flags[.inRound] } }
@@ -29,6 +32,13 @@ struct JobLedger: Equatable, Sendable {
       if let id = record.batches[row.batch] { tasks[id, default: [:]][Int(row.index)] = number }
     }
     return tasks
+  }
+
+  /// What a task that a result added has in common with the submitted tasks of its batch.
+  func addedRow(after members: [Int]) -> StoredRow {
+    var row = StoredRow(flags: hasSideEffects ? [.added, .sideEffects] : .added)
+    if let first = members.first(where: { $0 >= 0 }) { row.fetched = rows[first].fetched }
+    return row
   }
 
   /// Records which batch has the latest tasks of these rows, and forgets the batches that no row needs.

@@ -22,7 +22,7 @@ extension Command {
     let flags = try CrawlFlags.forRun(flags)
     var plan = try RunPlan(flags)
     plan.submit.output.isCrawl = true
-    if let caution = CrawlFlags.caution(for: plan, flags) { Terminal.say(caution) }
+    plan.caution = CrawlFlags.caution(for: plan, flags)
     return try plan.perform(flags)
   }
 }

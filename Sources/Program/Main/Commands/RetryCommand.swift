@@ -115,7 +115,7 @@ struct RetryPlan: Sendable {
     if earlier == nil { Terminal.say("batch \(batch.id): \(Quantity.counted(batch.total, "task")) once more") }
     output?.begin()
     let start = MonotonicClock.now
-    let (last, ended) = try await FollowedBatch(client, batch.id).end(self.output, output)
+    let (last, ended) = try await FollowedBatch.end(client, batch.id, self.output, output)
     let text =
       if wantsJSON {
         last.line

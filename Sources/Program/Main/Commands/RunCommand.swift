@@ -34,7 +34,8 @@ extension Command {
 extension RunPlan {
   func perform(_ flags: ScannedFlags) throws -> ExitCode {
     let input = try submit.source.input()
-    let output = submit.source.isDryRun ? nil : try OutputFile(submit.output.path ?? "-", besides: input)
+    let hasOutput = !submit.source.isDryRun && !job.showsResponses
+    let output = hasOutput ? try OutputFile(submit.output.path ?? "-", besides: input) : nil
     // Under nohup, SIGHUP stays ignored.
     var hangup = sigaction()
     sigaction(SIGHUP, nil, &hangup)
@@ -47,7 +48,7 @@ extension RunPlan {
         let cluster = node == nil && !submit.source.isDryRun ? client : nil
         let preflight = Preflight(submit.request, idempotencyHeader: job.idempotencyHeader, cluster)
         let tasks = try await JobReader(input, job, submit, preflight, on: client.loop).tasks
-        return try await JobRun(self, tasks, inputName: input.name, preflight.warnings, client).run(to: output)
+        return try await JobRun(self, tasks, inputName: input.name, preflight.warnings, client, to: output).run()
       }
     }
     return try node == nil ? ClusterClient.run(flags, body) : ClusterClient.runEmbedded(body)

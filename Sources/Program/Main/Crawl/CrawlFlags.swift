@@ -51,8 +51,8 @@ enum CrawlFlags {
     let layers = [plan.submit.source.order.template?.task, plan.submit.request.overrides]
     guard layers.contains(where: { $0?["args"].map(CrawlCredentials.are) == true }) else { return nil }
     return flags.has("follow-actions")
-      ? "warning: with --follow-actions, this crawl can log out, and change or delete data"
-      : "warning: this crawl has credentials, so it skips links that look like actions (logout, delete, nonces). "
+      ? "with --follow-actions, this crawl can log out, and change or delete data"
+      : "this crawl has credentials, so it skips links that look like actions (logout, delete, nonces). "
         + "That rule is a heuristic: prefer a read-only account, and --exclude admin pages"
   }
 

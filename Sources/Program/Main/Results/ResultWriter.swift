@@ -5,7 +5,7 @@ import Messages
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class ResultWriter: @unchecked Sendable {
-  private let output: OutputFile
+  let output: OutputFile
   private var isCrawl = false
   /// One of the three is there.
   private var pages: PageWriter?

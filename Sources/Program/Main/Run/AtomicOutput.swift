@@ -1,5 +1,4 @@
 import Glibc
-import JSON
 import Job
 import Loop
 import Messages
@@ -7,7 +6,7 @@ import Messages
 /// A job's output file, which is written under another name and then renamed.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
-final class AtomicOutput: JobOutput {
+final class AtomicOutput {
   private let choice: OutputChoice
   /// Both files stay open and locked until the command ends.
   private let current: OutputFile
@@ -17,12 +16,8 @@ final class AtomicOutput: JobOutput {
   /// Without symbolic links, which a rename would replace.
   private let directory: Substring
   private let name: Substring
-  /// Those of the results in it.
-  private(set) var warnings = WarningCounts()
-  @exclusivity(unchecked) private(set) var figures: ResultFigures?
 
-  init(_ choice: OutputChoice, _ current: OutputFile, figures: ResultFigures?) {
-    self.figures = figures
+  init(_ choice: OutputChoice, _ current: OutputFile) {
     let resolved = realpath(choice.path ?? "", nil)
     defer { free(resolved) }
     let path = resolved.map { String(cString: $0) } ?? choice.path ?? ""
@@ -47,11 +42,7 @@ final class AtomicOutput: JobOutput {
     (replacement, writer) = (file, ResultWriter(choice, file))
   }
 
-  func add(_ result: ArraySlice<UInt8>) {
-    writer?.add(result)
-    figures?.add(JSONValue(trusted: result))
-    warnings.add(ofResult: result)
-  }
+  func add(_ result: ArraySlice<UInt8>) { writer?.add(result) }
 
   func keepPrevious() throws {
     guard !current.isEmpty, !exchange(&hasKeptPrevious, with: true) else { return }

@@ -17,6 +17,10 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   private static let defaultTimeout = Duration.seconds(60)
   /// For a result to reach the journal after its request has ended.
   private static let drainMargin = Duration.seconds(5)
+  /// For the reads in flight when the job of a program stops.
+  private static let readDrainTime = Duration.seconds(2)
+  /// A program may read results slowly, so more than these wait on disk.
+  private static let unreadResults = 16
   private static let cancelTime = Duration.seconds(300)
 
   private let plan: RunPlan
@@ -24,17 +28,23 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   private let inputName: String
   private let client: ClusterClient
   private let interruption: Interruption
+  private let view: any JobView
   private let attemptLog = AttemptLog()
   private var cluster: EmbeddedCluster?
   private var isConnected = false
+  /// Nil until the job is suspended.
+  private var isDrained: Bool?
   private var scratch: String?
   private var submitted: (batch: String, at: Instant)?
   /// The last batch that was followed to its end, and how long it took if this command submitted it.
   private(set) var ended: (document: JSONValue, status: BatchStatus, took: Duration?)?
 
-  init(_ plan: RunPlan, _ tasks: JobInput, inputName: String, _ client: ClusterClient, _ interruption: Interruption) {
+  init(
+    _ plan: RunPlan, _ tasks: JobInput, inputName: String, _ client: ClusterClient, _ interruption: Interruption,
+    _ view: any JobView
+  ) {
     (self.plan, self.tasks, self.inputName) = (plan, tasks, inputName)
-    (self.client, self.interruption) = (client, interruption)
+    (self.client, self.interruption, self.view) = (client, interruption, view)
   }
 
   private var drainTime: Duration { (tasks.longestTimeout ?? Self.defaultTimeout) + Self.drainMargin }
@@ -45,22 +55,17 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
 
   // MARK: The embedded cluster
 
-  func open(journal: String) async throws { try await start(journal: journal) }
-
   var hasOpenJournal: Bool { cluster != nil }
 
-  func openWithoutState() async throws {
-    if let node = plan.node, tasks.mayGrow || tasks.count > node.cluster.memory / 2 / Self.resultBytes {
+  func open(journal: String?) async throws {
+    guard cluster == nil, var node = plan.node else { return }
+    let inMemory = plan.job.emitsResults ? Self.unreadResults : node.cluster.memory / 2 / Self.resultBytes
+    if journal == nil, tasks.mayGrow || tasks.count > inMemory {
       do { scratch = try ScratchDirectory.create() } catch { throw Failure("cannot \(error)") }
     }
-    try await start(journal: scratch)
-  }
-
-  private func start(journal: String?) async throws {
-    guard cluster == nil, var node = plan.node else { return }
     if !plan.submit.source.isDryRun { node.stores = try plan.submit.request.embeddedStores() }
     if plan.job.stateDirectory != nil { node.attemptLog = attemptLog }
-    cluster = try await EmbeddedCluster(node, journal: journal)
+    cluster = try await EmbeddedCluster(node, journal: journal ?? scratch)
   }
 
   func logAttempts(to path: String) { attemptLog.open(path) }
@@ -90,9 +95,11 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     let start = MonotonicClock.now
     let (document, isNew): Upload.Answer
     do {
-      // A connected node starts on the batch at once, so only `follow` may stop for a signal.
+      // A connected node starts on the batch at once, so only `follow` may stop for a signal. The same goes for a
+      // cluster's batch that a program has left, which nobody else would cancel.
+      let isAtomic = cluster == nil ? plan.job.emitsResults && !interruption.hasHappened : isConnected
       (document, isNew) =
-        if isConnected, cluster != nil { try await post(request) } else {
+        if isAtomic { try await post(request) } else {
           try await interruption.allowed { [self] in try await post(request) }
         }
     } catch let failure as Failure {
@@ -101,9 +108,9 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       throw BatchRejection(Self.explained(failure), isExplicit: failure.code != nil)
     }
     guard let batch = BatchStatus(document) else { throw Failure.notACoordinator(client.base) }
-    if plan.node == nil { Terminal.say("batch \(batch.id): \(Quantity.counted(batch.total, "task"))") }
+    if plan.node == nil { view.inform("batch \(batch.id): \(Quantity.counted(batch.total, "task"))") }
     submitted = (batch.id, start)
-    if !isNew, request.key == plan.submit.idempotencyKey { Terminal.say("an earlier run with this key created it") }
+    if !isNew, request.key == plan.submit.idempotencyKey { view.inform("an earlier run with this key created it") }
     if !isNew { try await resume(batch.id, isRetry: request.isRetry, changesLimit: false) }
     return batch.id
   }
@@ -114,9 +121,9 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     switch request.tasks {
     case .lines(let lines):
       if let time = request.earlierStart {
-        Terminal.say("the tasks keep their start time, \(time)")
+        view.inform("the tasks keep their start time, \(time)")
       } else if let note = submit.request.startNote {
-        Terminal.say(note)
+        view.inform(note)
       }
       let linked: LineFile?
       do { linked = try await RetryLookup(client: client).body(lines, request.links) } catch {
@@ -127,8 +134,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
         inherit: request.inherits, hasLinks: linked != nil)
       let upload = Upload(
         client, InputFile(holding: "".utf8, name: inputName), submit.source.order, name: submit.name,
-        idempotencyKey: request.key, sums: submit.summaryBy, secrets: submit.secrets, to: target
-      )
+        idempotencyKey: request.key, sums: submit.summaryBy, secrets: submit.secrets, to: target, view: view)
       do {
         // Not for the rows that keep their results, whose files may be gone.
         let reader = LineFile.Reader(lines)
@@ -186,7 +192,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       throw Failure(
         "the batch \(id) is paused. After `ignareo resume \(id)` or `ignareo cancel \(id)`, repeat the command")
     }
-    _ = try await interruption.allowed { [client] in try await FollowedBatch(client, id).end() }
+    _ = try await interruption.allowed { [client, view] in try await FollowedBatch(client, id, view).end() }
   }
 
   func resume(_ id: String, isRetry: Bool, changesLimit: Bool) async throws {
@@ -194,7 +200,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     guard !batch.hasEnded else { return }
     if submitted?.batch != id {
       let total = Quantity.counted(batch.total, "task") + (batch.isGrowing ? " so far" : "")
-      Terminal.say("\(Quantity.count(batch.done)) of \(total) have their results")
+      view.inform("\(Quantity.count(batch.done)) of \(total) have their results")
     }
     let change = JSONValue.object {
       $0.member("paused", false)
@@ -250,15 +256,17 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     do throws(Failure) {
       if isAt(coordinator) { return try await client.order("/batches/\(id)", method: "DELETE") }
     } catch { if error.code == "no_batch" { return } }
-    Terminal.say("the discarded run is still at \(coordinator); `ignareo cancel \(id)` ends it")
+    view.alert("the discarded run is still at \(coordinator); `ignareo cancel \(id)` ends it")
   }
 
   // MARK: Following
 
-  func follow(_ id: String, copyingTo received: ReceivedResults?) async throws -> BatchEnding {
+  func follow(_ id: String, copyingTo received: ReceivedResults?, into sink: (any ResultSink)?) async throws
+    -> BatchEnding
+  {
     let copying = received.map { received in client.loop.spawn { [self] in await copyResults(of: id, to: received) } }
     defer { copying?.cancel() }
-    let ending = try await follow(id, streamingTo: nil)
+    let ending = try await follow(id, into: sink)
     copying?.cancel()
     await copying?.value
     return ending
@@ -275,30 +283,33 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     try? await reader.read(follow: true)
   }
 
-  /// - Parameter stream: gets the results as they arrive, in a job without state.
-  func follow(_ id: String, streamingTo stream: OutputFile?) async throws -> BatchEnding {
+  private func follow(_ id: String, into sink: (any ResultSink)?) async throws -> BatchEnding {
     connect()
-    guard !plan.submit.detach else {
-      Terminal.write(id + "\n", orSay: "batch \(id) was accepted and continues")
-      return .detached
-    }
+    guard !plan.submit.detach else { return .detached(batch: id) }
+    let isRemembered = plan.job.stateDirectory != nil
     do {
       let (document, status) = try await interruption.allowed { [self] in
-        let followed = FollowedBatch(client, id)
-        guard let stream else {
-          return try await followed.end(checking: plan.submit.output, waitsForDisk: tasks.hasSideEffects)
+        let followed = FollowedBatch(client, id, view, waitsForDisk: tasks.hasSideEffects || !isRemembered)
+        guard let sink else { return try await followed.end(checking: plan.submit.output) }
+        let isInOrder = plan.submit.output.needsInputOrder && !isRemembered
+        guard tasks.hasSideEffects || plan.job.emitsResults else {
+          return try await followed.end(into: sink, isInOrder: isInOrder)
         }
-        guard tasks.hasSideEffects else { return try await followed.end(plan.submit.output, stream) }
-        // This is the only chance to report what was executed.
-        return try await followed.end(plan.submit.output, stream) { [self] in _ = await pause(id, waits: true) }
+        // Without state, this is the only chance to report what was executed.
+        return try await followed.end(into: sink, isInOrder: isInOrder) { [self] in await suspend(id) }
       }
-      if let damage = status.damage { Terminal.say("the journal is corrupt: \(damage)") }
+      if let damage = status.damage { view.show(.doubt(code: "journal_corrupt", "the journal is corrupt: \(damage)")) }
       ended = (document, status, submitted.flatMap { $0.batch == id ? MonotonicClock.now - $0.at : nil })
       return .ended
     } catch let cause as Failure where cause.status == .interrupted || cause.code == ProgressFollower.stopped {
-      if stream != nil, cluster == nil { await discard(id, at: client.group.text) }
-      return .suspended(cause: cause, isDrained: stream == nil ? await pause(id, waits: cluster != nil) : false)
+      if !isRemembered, cluster == nil { await discard(id, at: client.group.text) }
+      if isRemembered { await suspend(id) }
+      return .suspended(cause: cause, isDrained: isDrained ?? false)
     }
+  }
+
+  private func suspend(_ id: String) async {
+    if isDrained == nil { isDrained = await pause(id, waits: cluster != nil || plan.job.stateDirectory == nil) }
   }
 
   /// Stops sending.
@@ -309,20 +320,24 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     var running: Int?
     do throws(Failure) {
       if tasks.hasTimedFlows {
-        Terminal.say("cancelling the batch, because a pause would not stop the flows that wait for their time")
+        view.inform("cancelling the batch, because a pause would not stop the flows that wait for their time")
         try await client.order("/batches/\(id)", method: "DELETE")
       } else {
         running = try await client.setPaused(true, id)["running"]?.int
       }
-    } catch { if error.code != "batch_ended" { Terminal.say("\(error)") } }
-    guard waits, tasks.hasSideEffects else { return running == 0 }
+    } catch { if error.code != "batch_ended" { view.alert("\(error)") } }
+    guard waits, tasks.hasSideEffects else {
+      let areWanted = plan.resumeDirectory != nil || plan.job.emitsResults && view.failure == nil
+      if areWanted { await cluster?.settle(within: Self.readDrainTime) }
+      return running == 0
+    }
     if running ?? 0 > 0 {
-      Terminal.say("waiting for the requests in flight; killing the command would leave their outcome unknown")
+      view.inform("waiting for the requests in flight; killing the command would leave their outcome unknown")
     }
     if let cluster {
       await cluster.settle(within: drainTime)
     } else if (try? await poll(id, within: drainTime) { $0.running == 0 }) == nil {
-      Terminal.say("some responses have not arrived; `ignareo results \(id)` shows what became of their requests")
+      view.alert("some responses have not arrived; `ignareo results \(id)` shows what became of their requests")
     }
     return (try? await status(of: id)).map { $0.hasEnded || $0.isPaused && $0.running == 0 } ?? false
   }

@@ -5,7 +5,7 @@ import Loop
 /// Guarded by: the loop's thread, on which the command runs.
 final class Interruption: @unchecked Sendable {
   private let loop: EventLoop
-  private var hasHappened = false
+  private(set) var hasHappened = false
   private var cancelWait: (() -> Void)?
 
   init(on loop: EventLoop) { self.loop = loop }
@@ -16,11 +16,13 @@ final class Interruption: @unchecked Sendable {
     return try await withTaskCancellationHandler {
       try await task.value
     } onCancel: {
-      loop.execute { [self] in
-        hasHappened = true
-        cancelWait?()
-      }
+      loop.execute { [self] in trigger() }
     }
+  }
+
+  func trigger() {
+    hasHappened = true
+    cancelWait?()
   }
 
   func allowed<Value: Sendable>(_ body: @escaping @Sendable () async throws -> Value) async throws -> Value {

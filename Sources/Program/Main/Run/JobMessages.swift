@@ -1,7 +1,7 @@
 import Job
 import Messages
 
-/// What `run` prints about a job's events.
+/// What `run` says about a job's events.
 struct JobMessages: Sendable {
   typealias Warning = (code: String, text: String)
 
@@ -12,19 +12,26 @@ struct JobMessages: Sendable {
   let rereadsPages: Bool
   let hasUploads: Bool
 
+  private var state: String { Table.printable(job.stateDirectory ?? "") }
+
   private func rows(_ count: Int) -> String { Quantity.counted(count, mayGrow ? "task" : "row") }
 
   var nothingToResend: String {
     "no failed tasks are recorded for \(output), so nothing was sent; --fresh runs everything again"
   }
 
-  func lines(for event: JobEvent) -> [String] {
-    information(for: event) + warnings(for: event).map { "warning: \($0.text)" }
+  func notices(for event: JobEvent) -> [Notice] {
+    let (lines, warnings) = (information(for: event), warnings(for: event).map { Notice.warning(code: $0, $1) })
+    switch event {
+    case .planned(let summary): return lines.map(Notice.info) + notes(summary) + warnings
+    case .resuming, .batchFound, .takenOver: return lines.map(Notice.info) + warnings
+    default: return lines.map(Notice.alert) + warnings
+    }
   }
 
   private func information(for event: JobEvent) -> [String] {
     switch event {
-    case .outputWithoutState, .retriesUnknown: return []
+    case .result, .caughtUp, .outputWithoutState, .retriesUnknown: return []
     case .batchStale(let batch):
       return [
         "the batch \(batch) lacks results that the job has stored, so the coordinator runs on an older copy of its "
@@ -59,11 +66,10 @@ struct JobMessages: Sendable {
       let advice =
         job.sendsOnlyNew || !job.resend.isEmpty || job.first != nil
         ? "" : ". --retry-failed reruns the errors that are safe to resend; --fresh sends everything again"
-      return ["nothing to send; writing the stored results of \(rows(summary.kept))\(advice)"] + notes(summary)
+      return ["nothing to send; writing the stored results of \(rows(summary.kept))\(advice)"]
     case .planned(let summary):
       let again = summary.resent > 0 ? " (\(Quantity.count(summary.resent)) again)" : ""
       return ["sending \(rows(summary.toSend))\(again), and keeping the results of \(Quantity.count(summary.kept))"]
-        + notes(summary)
     }
   }
 
@@ -72,7 +78,7 @@ struct JobMessages: Sendable {
     switch event {
     case .planned(let summary): warnings(about: summary)
     case .outputWithoutState:
-      [("no_state", "\(output) exists, but \(output).ignareo/ does not, so --only-new treats every row as new")]
+      [("no_state", "\(output) exists, but \(state)/ does not, so --only-new treats every row as new")]
     case .retriesUnknown(let coordinator, let count):
       [("other_coordinator", "\(rows(count)) failed at \(coordinator); this run cannot see or prevent a retry there")]
     default: []
@@ -102,7 +108,18 @@ struct JobMessages: Sendable {
     return warnings
   }
 
-  private func notes(_ summary: RerunSummary) -> [String] {
+  private func notes(_ summary: RerunSummary) -> [Notice] {
+    guard summary.changed > 0 else { return details(summary).map(Notice.info) }
+    let flag = job.emitsResults ? "the job" : "--only-new"
+    let advice =
+      rereadsPages
+      ? ", and its later pages keep the old request; --fresh reads all pages again"
+      : job.emitsResults ? "; \(JobError.freshAdvice)" : ""
+    let text = "\(flag) keeps the old results of \(rows(summary.changed)) whose request has changed\(advice)"
+    return details(summary).map(Notice.info) + [.doubt(code: "request_changed", text)]
+  }
+
+  private func details(_ summary: RerunSummary) -> [String] {
     var notes: [String] = []
     if !summary.changedSettings.isEmpty {
       notes.append(
@@ -117,10 +134,6 @@ struct JobMessages: Sendable {
           + "only --resend @FILE sends such a row again")
     }
     if summary.repeated > 0 { notes.append("--resend repeats \(rows(summary.repeated)) that had already succeeded") }
-    if summary.changed > 0 {
-      let pages = rereadsPages ? ", and its later pages keep the old request; --fresh reads all pages again" : ""
-      notes.append("--only-new keeps the old results of \(rows(summary.changed)) whose request has changed\(pages)")
-    }
     if hasUploads, job.coordinator != nil, summary.kept > 0 {
       notes.append("files on the nodes are compared only by path; --resend @FILE uploads a changed one again")
     }
@@ -135,12 +148,12 @@ struct JobMessages: Sendable {
     return notes
   }
 
-  func dryRun(_ summary: RerunSummary, shown: Int) -> [String] {
+  func dryRun(_ summary: RerunSummary, shown: Int) -> [Notice] {
     let sample = shown > 0 && summary.toSend > shown ? ", the first \(shown) of them above" : ""
     let kept = summary.kept > 0 ? ", skip \(Quantity.count(summary.kept)) with a result" : ""
     let later = summary.postponed > 0 ? ", leave \(Quantity.count(summary.postponed)) for a run without --first" : ""
-    return notes(summary) + warnings(about: summary).map { "warning: \($0.text)" } + [
-      "would run \(Quantity.counted(summary.toSend, "task"))\(sample)\(kept)\(later); nothing was sent"
+    return notes(summary) + warnings(about: summary).map { .warning(code: $0, $1) } + [
+      .alert("would run \(Quantity.counted(summary.toSend, "task"))\(sample)\(kept)\(later); nothing was sent")
     ]
   }
 

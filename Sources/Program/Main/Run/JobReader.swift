@@ -52,6 +52,8 @@ struct JobReader {
   {
     var order = submit.source.order
     order.digestsRows = job.stateDirectory != nil
+    // `--resume` implies `--only-new`, so a changed flag would otherwise make each task a new row, and send it again.
+    order.treatsTasksAsRows = job.emitsResults
     guard let column = job.idColumn else { return order }
     try await file.read(on: loop) { $0.count >= Submission.headBytes || Submission.isDecided(by: $0) }
     var plain = TaskMaker.Order()

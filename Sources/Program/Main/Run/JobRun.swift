@@ -3,7 +3,7 @@ import JSON
 import Job
 import Messages
 
-/// `run` and `crawl` after their input is read: runs the job, prints what it reports, and decides the exit status.
+/// `run` and `crawl` after their input is read: runs the job, shows its events, and decides the exit status.
 struct JobRun: Sendable {
   private static let previewed = 3
 
@@ -14,103 +14,156 @@ struct JobRun: Sendable {
   private let backend: ClusterBackend
   private let messages: JobMessages
   private let inputWarnings: WarningCounts
+  private let output: OutputFile?
+  private let events: EventWriter?
+  private let view: any JobView
 
-  init(_ plan: RunPlan, _ tasks: JobInput, inputName: String, _ warnings: WarningCounts, _ client: ClusterClient) {
-    inputWarnings = warnings
+  /// - Parameter output: nil for a dry run, and if only events carry the results.
+  init(
+    _ plan: RunPlan, _ tasks: JobInput, inputName: String, _ warnings: WarningCounts, _ client: ClusterClient,
+    to output: OutputFile?
+  ) throws(UsageError) {
+    (inputWarnings, self.output) = (warnings, output)
     (self.plan, self.tasks, self.client, interruption) = (plan, tasks, client, Interruption(on: client.loop))
-    backend = ClusterBackend(plan, tasks, inputName: inputName, client, interruption)
+    events = plan.job.emitsResults ? try EventWriter(plan.submit, on: client.loop, onClose: interruption.trigger) : nil
+    let stream = plan.job.stateDirectory == nil ? output : nil
+    view = events ?? TerminalView(stream.map { ResultWriter(plan.submit.output, $0) })
+    backend = ClusterBackend(plan, tasks, inputName: inputName, client, interruption, view)
+    let name = plan.submit.output.path ?? plan.resumeDirectory?.path ?? "-"
     messages = JobMessages(
-      job: plan.job, output: Table.printable(plan.submit.output.path ?? "-"), mayGrow: tasks.mayGrow,
+      job: plan.job, output: Table.printable(name), mayGrow: tasks.mayGrow,
       rereadsPages: tasks.hasPages && !tasks.hasSideEffects, hasUploads: tasks.hasUploads)
   }
 
-  /// - Parameter output: nil for a dry run.
-  func run(to output: OutputFile?) async throws -> ExitCode {
-    plan.submit.conditions.doubts.forEach(Terminal.say)
-    return try await interruption.deferred {
+  func run() async throws -> ExitCode {
+    defer { events?.close() }
+    announce()
+    let status = try await interruption.deferred {
       var warnings = inputWarnings
       let runner = JobRunner(tasks, on: backend) { event in
-        messages.lines(for: event).forEach(Terminal.say)
+        show(event)
         for (code, text) in messages.warnings(for: event) { warnings.add(code: code, text) }
       }
       let outcome: Result<ExitCode, any Error>
       do {
-        switch (output, runner) {
-        case (nil, _): outcome = .success(try await preview(runner))
-        case (let output?, nil): outcome = .success(try await stream(to: output))
-        case (let output?, let runner?):
-          let file = AtomicOutput(plan.submit.output, output, figures: ResultFigures(for: plan.submit.conditions))
-          outcome = .success(try await run(runner, to: file) { warnings })
+        if let directory = plan.resumeDirectory {
+          try await interruption.allowed { try await directory.lock(on: client.loop) }
+        }
+        switch (plan.submit.source.isDryRun, runner) {
+        case (true, _): outcome = .success(try await preview(runner))
+        case (false, nil): outcome = .success(try await runStateless())
+        case (false, let runner?): outcome = .success(try await run(runner) { warnings })
         }
       } catch let error as JobError { outcome = .failure(Failure(error)) } catch {
         outcome = .failure((error as? BatchRejection)?.cause ?? error)
       }
       await backend.close()
-      if output != nil { runner?.cleanUp() }
+      if !plan.submit.source.isDryRun { runner?.cleanUp() }
+      events?.flush()
+      if let failure = events?.failure { throw failure }
       return try outcome.get()
+    }
+    events?.end(interval: plan.job.limit["rate_per_s"]?.double.map { 1 / $0 })
+    return status
+  }
+
+  private var stateless: StatelessJob { StatelessJob(tasks, on: backend, emit: show) }
+
+  private func announce() {
+    client.group.notify = view.alert
+    events?.start(rows: tasks.count)
+    // A terminal has shown these while the input was read.
+    for entry in inputWarnings.entries { events?.show(.warning(code: entry.code, entry.example)) }
+    if let caution = plan.caution { view.show(.warning(code: "logged_in_crawl", caution)) }
+    for doubt in plan.submit.conditions.doubts { view.show(.doubt(code: "inverted_condition", doubt)) }
+  }
+
+  private func show(_ event: JobEvent) {
+    switch event {
+    case .result(let result): view.add(result)
+    case .caughtUp: view.flush()
+    default: messages.notices(for: event).forEach(view.show)
     }
   }
 
   private func preview(_ runner: JobRunner?) async throws -> ExitCode {
-    let (summary, first) = try await runner?.preview(tasks: Self.previewed) ?? tasks.preview(tasks: Self.previewed)
-    for task in first { Terminal.write(task.line) }
-    messages.dryRun(summary, shown: first.count).forEach(Terminal.say)
+    let (summary, first) = try await runner?.preview(tasks: Self.previewed) ?? stateless.preview(tasks: Self.previewed)
+    for task in first { if let events { events.alert(task.text) } else { Terminal.write(task.line) } }
+    messages.dryRun(summary, shown: first.count).forEach(view.show)
     return .well
   }
 
-  private func stream(to output: OutputFile) async throws -> ExitCode {
+  private func runStateless() async throws -> ExitCode {
+    let (job, flag) = (stateless, events == nil ? "--output FILE" : "--resume")
     if plan.job.first != nil, tasks.hasSideEffects {
-      Terminal.say("warning: without --output FILE these rows are not remembered, and a later run sends them again")
+      let text = "without \(flag) these rows are not remembered, and a later run sends them again"
+      view.show(.warning(code: "not_remembered", text))
     }
     guard plan.job.first != 0 else { return .well }
-    try await backend.openWithoutState()
-    let batch = try await backend.submit(tasks.wholeBatch())
-    if case .suspended(let cause, _) = try await backend.follow(batch, streamingTo: output) {
-      throw Self.failure(cause, "Only a run with --output FILE can be resumed.")
+    let batch = try await job.submit()
+    do {
+      switch try await job.follow(batch) {
+      case .detached: return Self.detach(from: batch)
+      case .suspended(let cause, _): throw Self.failure(cause, "Only a run with \(flag) can be resumed.")
+      case .ended: break
+      }
+    } catch {
+      view.endResults()
+      throw error
     }
-    if let failure = output.failure { throw failure }
-    guard let status = try await conclude(output, totals: nil) else { return .well }
+    var warnings = view.endResults()
+    warnings.add(inputWarnings)
+    if let failure = view.failure { throw failure }
+    guard let status = try await conclude(totals: nil, omitted: view.omittedResults, warnings) else { return .well }
     if status.unknown > 0 {
-      Terminal.say("tasks with the status unknown may have taken effect; check them at the server")
+      view.alert("tasks with the status unknown may have taken effect; check them at the server")
     }
-    return plan.submit.conditions.judge(status)
+    return try judge(status)
   }
 
-  private func run(_ runner: JobRunner, to output: AtomicOutput, planWarnings: () -> WarningCounts) async throws
-    -> ExitCode
-  {
-    switch try await outcome(of: runner, to: output) {
-    case .detached: return .well
+  private func run(_ runner: JobRunner, planWarnings: () -> WarningCounts) async throws -> ExitCode {
+    let results = FinalResults(plan.submit, output)
+    let ending = try await outcome(of: runner, to: results)
+    let (shownWarnings, omitted) = (view.endResults(), results.file?.written.omittedResults ?? view.omittedResults)
+    switch ending {
+    case .detached(let batch): return Self.detach(from: batch)
     case .nothingToResend:
-      Terminal.say(messages.nothingToResend)
+      view.alert(messages.nothingToResend)
       return .well
     case .suspended(let totals, let cause):
       let fix = (cause as? Failure)?.status == .interrupted ? "Repeat" : "Fix the cause, then repeat"
       let resume = plan.job.isFresh ? "without --fresh to resume" : "to resume"
       let how = tasks.hasTimedFlows ? "with --fresh to start over, which sends every request again" : resume
-      let progress = messages.progress(totals.omitting(output.written.omittedResults))
-      throw Self.failure(cause, "\(progress) \(fix) the command \(how).")
+      let progress = totals.map { messages.progress($0.omitting(omitted)) + " " } ?? ""
+      throw Self.failure(cause, "\(progress)\(fix) the command \(how).")
     case .done(let all):
-      let totals = all.omitting(output.written.omittedResults)
-      var warnings = output.outputWarnings
+      let totals = all.omitting(omitted)
+      var warnings = results.file?.outputWarnings ?? shownWarnings
+      for entry in warnings.entries where !shownWarnings.entries.contains(where: { $0.code == entry.code }) {
+        events?.show(.warning(code: entry.code, entry.example))
+      }
       warnings.add(planWarnings())
-      let last = try await conclude(output.written, totals: all, warnings)
-      if last == nil {
-        for entry in output.warnings.entries {
-          Terminal.say(Table.printable("warning: \(Quantity.counted(entry.count, "stored result")): \(entry.example)"))
-        }
+      let last = try await conclude(totals: all, omitted: omitted, warnings)
+      for entry in results.warnings.entries where last == nil {
+        let text = "\(Quantity.counted(entry.count, "stored result")): \(entry.example)"
+        view.show(.warning(code: entry.code, Table.printable(text)))
       }
-      messages.ending(totals, repeatsCounts: last?.ok != totals.ok || last?.total != totals.results).forEach(
-        Terminal.say)
+      let isPart = last?.ok != totals.ok || last?.total != totals.results
+      messages.ending(totals, repeatsCounts: isPart).forEach(view.inform)
       if tasks.hasPages, tasks.hasSideEffects, totals.failed > 0 || last?.skipped.isEmpty == false {
-        Terminal.say("to change --next, --next-while or --max-pages, add --fresh, which sends every request again")
+        view.inform("to change --next, --next-while or --max-pages, add --fresh, which sends every request again")
       }
-      return judge(totals, last, output, jobWarnings: warnings)
+      return try judge(status(of: totals, last, results, jobWarnings: warnings))
     }
   }
 
+  private static func detach(from batch: String) -> ExitCode {
+    Terminal.write(batch + "\n", orSay: "batch \(batch) was accepted and continues")
+    return .well
+  }
+
   /// Errors such as a full disk advise repeating the command, which with `--fresh` would send every row again.
-  private func outcome(of runner: JobRunner, to output: AtomicOutput) async throws -> JobRunner.Ending {
+  private func outcome(of runner: JobRunner, to output: FinalResults) async throws -> JobRunner.Ending {
     do { return try await runner.run(to: output) } catch  where plan.job.isFresh && tasks.hasSideEffects {
       let cause = (error as? JobError).map(Failure.init) ?? (error as? BatchRejection)?.cause ?? error
       throw Self.failure(cause, "If any row was sent, repeat the command without --fresh, which would send it again.")
@@ -118,27 +171,26 @@ struct JobRun: Sendable {
   }
 
   /// Prints the summary of the last batch; nil if this run has sent nothing.
-  private func conclude(_ output: OutputFile, totals: JobTotals?, _ warnings: WarningCounts? = nil) async throws
+  private func conclude(totals: JobTotals?, omitted omittedResults: Int, _ warnings: WarningCounts) async throws
     -> BatchStatus?
   {
-    let counted = totals?.omitting(output.omittedResults)
+    let counted = totals?.omitting(omittedResults)
     guard let (document, status, took) = backend.ended else {
       if plan.submit.wantsJSON, let counted { Terminal.write(Self.document(.null, with: counted).line) }
       return nil
     }
     // Otherwise, nearly all that the output omits are results of earlier batches.
-    let omitted = totals?.results ?? status.total == status.total ? output.omittedResults : 0
+    let omitted = totals?.results ?? status.total == status.total ? omittedResults : 0
     var shown = CrawlSetup.subtracting(omitted, from: document)
     // A program must not notice that a resumed job took several batches.
     if plan.submit.wantsJSON, plan.job.resend.isEmpty, let counted, status.cancelled == 0 {
       shown = Self.document(shown, with: counted)
     }
     var batch = BatchStatus(shown) ?? status
-    batch.outputWarnings = warnings ?? status.outputWarnings
-    if warnings == nil { batch.outputWarnings.add(inputWarnings) }
+    batch.outputWarnings = warnings
     return try await BatchConclusion(
       printing: shown, batch, took: took, plan.submit, client,
-      hasResultsOnStandardOutput: output.isStandardOutput, omitted: omitted
+      hasResultsOnStandardOutput: events != nil || output?.isStandardOutput == true, omitted: omitted, view: view
     ).batch
   }
 
@@ -147,9 +199,9 @@ struct JobRun: Sendable {
       .reduce(batch) { $0.setting($1.0, to: .int($1.1)) }
   }
 
-  /// Judges the whole job. `JobRunner` has refused the conditions that only the last batch has figures for.
-  private func judge(_ totals: JobTotals, _ last: BatchStatus?, _ output: AtomicOutput, jobWarnings: WarningCounts)
-    -> ExitCode
+  /// Of the whole job. `JobRunner` has refused the conditions that only the last batch has figures for.
+  private func status(of totals: JobTotals, _ last: BatchStatus?, _ output: FinalResults, jobWarnings: WarningCounts)
+    -> BatchStatus
   {
     var status = last ?? BatchStatus(state: "done")
     if last?.total != totals.results { output.figures?.apply(to: &status) }
@@ -158,7 +210,19 @@ struct JobRun: Sendable {
     // A resend that failed without effect is an error, although its row keeps the earlier result.
     (status.error, status.unknown) = (max(status.error, totals.failed - status.cancelled), totals.unknown)
     (status.warnings, status.outputWarnings) = (output.warnings, jobWarnings)
-    return plan.submit.conditions.judge(status)
+    return status
+  }
+
+  /// A program sees failed tasks among its results. Any other failure must not look like a complete job to it.
+  private func judge(_ status: BatchStatus) throws(Failure) -> ExitCode {
+    let conditions = plan.submit.conditions
+    let code = conditions.judge(status, view.inform)
+    guard events != nil, code != .well else { return code }
+    if let condition = conditions.all.first(where: { $0.verdict(on: status).hasFailed }) {
+      throw Failure("the condition '\(condition.text)' holds: \(condition.verdict(on: status).measured)")
+    }
+    guard status.state == "done" else { throw Failure("the batch is \(status.state), so the results are incomplete") }
+    return code
   }
 
   private static func failure(_ cause: any Error, _ advice: String) -> Failure {

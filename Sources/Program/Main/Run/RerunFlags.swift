@@ -29,7 +29,7 @@ enum RerunFlags {
   ]
 
   static func read(_ flags: ScannedFlags, into job: inout JobDescription) throws(UsageError) {
-    (job.isFresh, job.sendsOnlyNew) = (flags.has("fresh"), flags.has("only-new"))
+    (job.isFresh, job.sendsOnlyNew) = (flags.has("fresh"), flags.has("only-new") || flags.has("resume"))
     (job.first, job.idColumn) = (try flags.integer("first", in: 0...1_000_000_000), flags.text("id-column"))
     (job.idempotencyHeader, job.resend.safeFailures) = (flags.text("idempotency-header"), flags.has("retry-failed"))
     if let name = job.idempotencyHeader, !HTTPHeaders.isName(name) {
@@ -50,6 +50,7 @@ enum RerunFlags {
       throw flags.error("fresh", "would get the earlier batch of --idempotency-key again; leave the key out")
     }
     if job.stateDirectory == nil, let flag = ["retry-failed", "resend", "only-new"].first(where: flags.has) {
+      if job.emitsResults { throw flags.error(flag, "needs --resume with the same directory in every run") }
       throw flags.error(flag, "needs the same --output file in every run, next to which the job is remembered")
     }
   }

@@ -10,12 +10,20 @@ struct RunPlan: Sendable {
   private static let defaultStopAfter = 50
 
   static let flags =
-    ClusterClient.flags + SubmitPlan.flags + RerunFlags.flags + NodeConfiguration.tuningDeclarations
+    ClusterClient.flags + SubmitPlan.flags + RerunFlags.flags + NodeConfiguration.tuningDeclarations + [
+      Flag("events", .toggle, "write results, warnings and messages as JSON lines", isFromEnvironment: false),
+      Flag(
+        "resume", .value("DIR"), "with --events: remember the job in DIR; implies --only-new", isFromEnvironment: false),
+      FlagDocument.flag,
+    ]
 
   var submit: SubmitPlan
   /// That of the embedded node; nil on a cluster.
   let node: NodeConfiguration?
+  let resumeDirectory: ResumeDirectory?
   var job = JobDescription()
+  /// What the user must know before a crawl starts.
+  var caution: String?
 
   init(_ flags: ScannedFlags) throws(UsageError) {
     let isEmbedded = !flags.has("coordinator")
@@ -25,8 +33,12 @@ struct RunPlan: Sendable {
     if !isEmbedded, let flag = NodeConfiguration.tuningDeclarations.map(\.name).first(where: flags.isOnCommandLine) {
       throw flags.error(flag, "configures the embedded node; on a cluster, pass it to `ignareo node`")
     }
+    if flags.has("events"), let flag = ["json", "detach"].first(where: flags.has) {
+      throw flags.error(flag, "does not apply to a job whose results a program reads")
+    }
     submit = try SubmitPlan(flags, isEmbedded: isEmbedded, isJob: true, defaultLimit: "auto")
     node = isEmbedded ? try NodeConfiguration(tuning: flags) : nil
+    resumeDirectory = flags.text("resume").map(ResumeDirectory.init)
     (job.limit, job.hasExplicitLimit) = (submit.limit ?? .null, flags.has("limit"))
     (job.batchKey, job.saveLocation) = (submit.idempotencyKey, submit.request.save?.location)
     (job.columns, job.isTable, job.summaryField) = (
@@ -45,7 +57,19 @@ struct RunPlan: Sendable {
     if let path = submit.output.path, path != "-", stat(path, &facts) != 0 || facts.st_mode & S_IFMT == S_IFREG {
       job.stateDirectory = path + ".ignareo"
     }
+    try readEventFlags(flags)
     try RerunFlags.read(flags, into: &job)
+  }
+
+  private mutating func readEventFlags(_ flags: ScannedFlags) throws(UsageError) {
+    guard flags.has("events") else {
+      guard resumeDirectory != nil else { return }
+      throw flags.error("resume", "needs --events; a job with --output FILE resumes when you repeat its command")
+    }
+    if submit.output.path != nil, job.stateDirectory == nil { throw flags.error("output", "must be a regular file") }
+    if flags.text("resume") == "" { throw flags.error("resume", "needs the name of a directory") }
+    (job.emitsResults, job.showsResponses) = (true, submit.output.path == nil)
+    job.stateDirectory = resumeDirectory?.state ?? job.stateDirectory
   }
 
   /// Among tasks that have all failed before, a streak of denials says nothing about the credentials.

@@ -16,7 +16,7 @@ struct BatchConclusion {
   ///   - omitted: how many results of the batch are a `CrawlSetup`.
   init(
     printing answer: JSONValue, _ batch: BatchStatus, took: Duration?, _ plan: SubmitPlan, _ client: ClusterClient,
-    hasResultsOnStandardOutput: Bool, omitted: Int = 0
+    hasResultsOnStandardOutput: Bool, omitted: Int = 0, view: any NoticeView = NoticePrinter()
   ) async throws(Failure) {
     let by = plan.summaryBy.map { "?by=\(PercentEncoding.encoded($0))" } ?? ""
     // It may read every result, which may be more than a minute's work.
@@ -32,17 +32,19 @@ struct BatchConclusion {
     } else {
       let text = SummaryReport(self.batch, summary, field: plan.summaryBy, took: took).text(
         width: Terminal.outputColumns)
-      if hasResultsOnStandardOutput { Terminal.say(String(text.dropLast())) } else { Terminal.write(text) }
+      if hasResultsOnStandardOutput { view.inform(String(text.dropLast())) } else { Terminal.write(text) }
     }
-    lateness.notes.forEach(Terminal.say)
-    if plan.request.paginates { await PagingAdvice.notes(for: batch, client).forEach(Terminal.say) }
+    lateness.notes.forEach(view.inform)
+    if plan.request.paginates {
+      for note in await PagingAdvice.notes(for: batch, client) { view.show(.doubt(code: "listing_stopped", note)) }
+    }
     if summary["errors"]?["http_status"] != nil || summary["errors"]?["timeout"] != nil {
       let errors = try? await client.ask("/batches/\(batch.id)/errors")
-      if let advice = TimeoutAdvice.text(errors: errors) { Terminal.say(advice) }
-      if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { Terminal.say(advice) }
+      if let advice = TimeoutAdvice.text(errors: errors) { view.inform(advice) }
+      if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { view.inform(advice) }
     }
     guard counts.notRepeatable > 0 else { return }
-    Terminal.say(
+    view.inform(
       "\(Quantity.counted(counts.notRepeatable, "task")) had attempts left, but the server may have executed the "
         + "request; if sending it twice does no harm, `run --resend failed` repeats it, and \"repeatable\":true in the "
         + "template allows retries")

@@ -1,30 +1,46 @@
-import Glibc
 import JSON
+import Job
 import Loop
 
-/// A batch that a command follows to its end, its results into a file meanwhile.
+/// A batch that a command follows to its end, and whose results it may read meanwhile.
 struct FollowedBatch: Sendable {
   /// A shorter job writes its output, and warns then, soon enough.
   private static let sampleDelay = Duration.seconds(2)
 
   private let client: ClusterClient
   private let id: String
+  private let view: any JobView
+  private let progress: ProgressFollower
 
-  init(_ client: ClusterClient, _ id: String) { (self.client, self.id) = (client, id) }
+  /// - Parameter waitsForDisk: whether an embedded run waits on a full disk instead of ending.
+  init(_ client: ClusterClient, _ id: String, _ view: any JobView, waitsForDisk: Bool = true) {
+    (self.client, self.id, self.view) = (client, id, view)
+    progress = ProgressFollower(client, id, view, waitsForDisk: waitsForDisk)
+  }
 
-  /// Without writing its results.
+  /// Follows a batch at the terminal.
   ///
-  /// - Parameters:
-  ///   - choice: how they will be written; its fields are checked against the first results.
-  ///   - waitsForDisk: whether an embedded run waits on a full disk instead of ending.
-  func end(checking choice: OutputChoice? = nil, waitsForDisk: Bool = true) async throws(Failure) -> (
-    JSONValue, BatchStatus
-  ) {
-    let progress = ProgressFollower(client, id, waitsForDisk: waitsForDisk)
-    let sampling = choice.map { choice in client.loop.spawn { try await checkFields(of: choice, progress) } }
+  /// - Parameter output: nil if nobody wants the results.
+  /// - Returns: the batch as it ended, as bytes and as values.
+  static func end(_ client: ClusterClient, _ id: String, _ choice: OutputChoice, _ output: OutputFile?)
+    async throws(Failure) -> (JSONValue, BatchStatus)
+  {
+    guard let output else { return try await ProgressFollower(client, id, TerminalView()).follow() }
+    let view = TerminalView(ResultWriter(choice, output))
+    defer { view.endResults() }
+    var end = try await FollowedBatch(client, id, view).end(into: view, isInOrder: choice.needsInputOrder)
+    end.1.outputWarnings = view.endResults()
+    return end
+  }
+
+  /// Without reading its results.
+  ///
+  /// - Parameter choice: how they will be written; its fields are checked against the first results.
+  func end(checking choice: OutputChoice? = nil) async throws(Failure) -> (JSONValue, BatchStatus) {
+    let sampling = choice.map { choice in client.loop.spawn { try await checkFields(of: choice) } }
     defer { sampling?.cancel() }
     // A stream after any possible result stays empty and ends with the batch, which saves waiting for the next poll.
-    let waiting = client.loop.spawn { [client, id] in
+    let waiting = client.loop.spawn {
       let path = "/batches/\(id)/results?follow=true&after=\(Int32.max)"
       try? await client.follow(path, silence: nil) { _ in true }
       progress.wake()
@@ -33,31 +49,19 @@ struct FollowedBatch: Sendable {
     return try await progress.follow(expectsWake: true)
   }
 
-  /// - Parameters:
-  ///   - output: nil where nobody wants the results.
-  ///   - settle: if set, it is called when the batch is stopped or the command interrupted, and the results that exist
-  ///     after it are still written.
-  /// - Returns: the batch as it ended, as bytes and as values.
-  func end(_ choice: OutputChoice, _ output: OutputFile?, settle: (@Sendable () async -> Void)? = nil)
+  /// - Parameter settle: if set, it is called when the batch is stopped or the command interrupted, and the results
+  ///   that exist after it are still read.
+  func end(into sink: any ResultSink, isInOrder: Bool, settle: (@Sendable () async -> Void)? = nil)
     async throws(Failure) -> (JSONValue, BatchStatus)
   {
-    // A bar and results cannot share a terminal.
-    let isShared = output?.isStandardOutput == true && isatty(STDOUT_FILENO) == 1
-    let progress = ProgressFollower(client, id, draws: Terminal.errorIsTerminal && !isShared, output: output)
-    guard let output else { return try await progress.follow(expectsWake: false) }
-    let writer = ResultWriter(choice, output)
     let reader = ResultReader(
-      client, id, after: 0, isInOrder: choice.needsInputOrder, validates: writer.parsesLines, line: writer.add,
-      pause: writer.flush)
+      client, id, after: 0, isInOrder: isInOrder, validates: view.needsValidation, line: sink.add, pause: sink.flush)
     let reading = client.loop.spawn {
       defer { progress.wake() }
       try await reader.read(follow: true)
     }
-    defer {
-      reading.cancel()
-      writer.end()
-    }
-    var end: (JSONValue, BatchStatus)
+    defer { reading.cancel() }
+    let end: (JSONValue, BatchStatus)
     do throws(Failure) { end = try await progress.follow(expectsWake: true) } catch {
       guard let settle, Task.isCancelled || error.code == ProgressFollower.stopped else { throw error }
       // In a task of its own, which an interrupt has not cancelled.
@@ -65,7 +69,7 @@ struct FollowedBatch: Sendable {
         await settle()
         reading.cancel()
         _ = await reading.result
-        try? await reader.read(follow: false)
+        if view.failure == nil { try? await reader.read(follow: false) }
       }.value
       throw error
     }
@@ -75,12 +79,10 @@ struct FollowedBatch: Sendable {
       reading.cancel()
     }
     if case .failure(let error) = outcome { throw (error as? Failure) ?? Failure("\(error)") }
-    writer.end()
-    end.1.outputWarnings = writer.warnings
     return end
   }
 
-  private func checkFields(of choice: OutputChoice, _ progress: ProgressFollower) async throws {
+  private func checkFields(of choice: OutputChoice) async throws {
     var columns = FieldWatch(ResultColumns(choice.elements == nil ? choice.columns ?? [] : []))
     var selectors = SelectorWatch(choice.extracted)
     guard columns.isWatching || selectors.isWatching else { return }
@@ -91,7 +93,7 @@ struct FollowedBatch: Sendable {
       lines.feed(chunk) { line in
         guard let result = try? JSONValue.parse(line) else { return }
         budget -= 1
-        (columns.take(Self.withParsedBody(result)) + selectors.observe(result)).forEach(progress.say)
+        (columns.take(Self.withParsedBody(result)) + selectors.observe(result)).forEach(view.alert)
       }
       return budget > 0 && (columns.isWatching || selectors.isWatching)
     }

@@ -4,7 +4,7 @@ import JSON
 import Loop
 import Messages
 
-/// Asks how far a batch is until it has ended, and draws that in place where standard error is a terminal.
+/// Asks how far a batch is until it has ended, and reports its progress and what holds it up.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class ProgressFollower: @unchecked Sendable {
@@ -21,13 +21,11 @@ final class ProgressFollower: @unchecked Sendable {
 
   private let client: ClusterClient
   private let id: String
-  private let draws: Bool
-  private let output: OutputFile?
+  private let view: any JobView
   private var tracker: ProgressTracker
   private var journal: JournalWatch
   private var hasCheckedTimeouts = false
   private var hasReportedOutput = false
-  private var line = LiveLine()
   private var log = ProgressLog(from: MonotonicClock.now)
   /// When it was first seen that no node has a type of the batch's tasks.
   private var missingSince: Instant?
@@ -37,14 +35,9 @@ final class ProgressFollower: @unchecked Sendable {
   private var sleeper: Task<Void, any Error>?
   private var isWoken = false
 
-  /// - Parameters:
-  ///   - output: where the results are being written meanwhile.
-  ///   - waitsForDisk: whether an embedded run waits on a full disk instead of ending.
-  init(
-    _ client: ClusterClient, _ id: String, draws: Bool = Terminal.errorIsTerminal, output: OutputFile? = nil,
-    waitsForDisk: Bool = true
-  ) {
-    (self.client, self.id, self.draws, self.output) = (client, id, draws, output)
+  /// - Parameter waitsForDisk: whether an embedded run waits on a full disk instead of ending.
+  init(_ client: ClusterClient, _ id: String, _ view: any JobView, waitsForDisk: Bool = true) {
+    (self.client, self.id, self.view) = (client, id, view)
     tracker = ProgressTracker(isEmbedded: client.isEmbedded)
     journal = JournalWatch(!client.isEmbedded ? .cluster : waitsForDisk ? .wait : .end)
   }
@@ -58,32 +51,30 @@ final class ProgressFollower: @unchecked Sendable {
   /// - Parameter expectsWake: the caller calls `wake()` at the batch's end.
   /// - Returns: the batch as it ended, as bytes and as values.
   func follow(expectsWake: Bool = false) async throws(Failure) -> (JSONValue, BatchStatus) {
-    let notify = exchange(&client.group.notify, with: say)
+    let notify = exchange(&client.group.notify, with: view.alert)
     defer {
       client.group.notify = notify
-      draw(nil)
+      view.show(.progressEnded)
     }
     var pause = Self.firstPause
     while true {
       let answer = try await client.poll("/batches/\(id)")
       guard let batch = BatchStatus(answer) else { throw Failure("the coordinator's response is not a batch") }
       let bar = tracker.bar(for: batch, DownloadMeter.totals, at: MonotonicClock.now, time: WallClock.now)
-      draw(bar.line(width: Terminal.columns))
-      if !draws, !batch.hasEnded, log.isDue(at: MonotonicClock.now, topics: Self.topics(of: batch)) {
-        Terminal.say("\(WallClock.now.rfc3339) \(bar.words)")
-      }
+      let isLogged = !batch.hasEnded && log.isDue(at: MonotonicClock.now, topics: Self.topics(of: batch))
+      view.show(.progress(bar, isLogged: isLogged, isHostDown: batch.awaited?.reason == "host_down"))
       if batch.hasEnded { return (answer, batch) }
       for warning in batch.warnings.entries where reportedWarnings.insert(warning.code).inserted {
-        say("warning: \(Table.printable(warning.example))")
+        view.show(.warning(code: warning.code, Table.printable(warning.example)))
       }
       if let reason = batch.stopReason { throw Failure("stopped: \(Table.printable(reason))", code: Self.stopped) }
-      if let notice = try journal.check(batch, at: MonotonicClock.now) { say(notice) }
+      if let notice = try journal.check(batch, at: MonotonicClock.now) { view.alert(notice) }
       try checkOutput()
       try await checkUnservable(batch)
       await adviseOnTimeouts(batch)
       if !isWoken { try await sleep(pause) }
       isWoken = false
-      pause = min(pause * 1.5, expectsWake && !draws ? Self.quietPause : Self.longestPause)
+      pause = min(pause * 1.5, expectsWake && !view.drawsProgress ? Self.quietPause : Self.longestPause)
     }
   }
 
@@ -94,9 +85,9 @@ final class ProgressFollower: @unchecked Sendable {
 
   /// A cluster keeps the results, but an embedded run would discard every further response.
   private func checkOutput() throws(Failure) {
-    guard let failure = output?.failure, !exchange(&hasReportedOutput, with: true) else { return }
+    guard let failure = view.failure, !exchange(&hasReportedOutput, with: true) else { return }
     if client.isEmbedded { throw Failure(failure.text, code: Self.stopped) }
-    say("\(failure); the batch continues, and keeps its results")
+    view.alert("\(failure); the batch continues, and keeps its results")
   }
 
   /// Reports tasks that no node can run: a name may be misspelt, or a node yet to come.
@@ -105,17 +96,17 @@ final class ProgressFollower: @unchecked Sendable {
       guard batch.unservable > 0, let obstacle = await MissingTypes.obstacle(to: batch, client).map(Table.printable)
       else { return }
       if batch.done + batch.unservable == batch.total { throw Failure("stopped: \(obstacle)", code: Self.stopped) }
-      if exchange(&toldDetail, with: obstacle) != obstacle { say(obstacle) }
+      if exchange(&toldDetail, with: obstacle) != obstacle { view.alert(obstacle) }
       return
     }
     if let detail = batch.detail, batch.waitingFor == "where", exchange(&toldDetail, with: detail) != detail {
-      say("the batch is waiting: \(Table.printable(detail))")
+      view.alert("the batch is waiting: \(Table.printable(detail))")
     }
     guard !batch.missingTypes.isEmpty else { return missingSince = nil }
     let since = missingSince ?? MonotonicClock.now
     missingSince = since
     guard MonotonicClock.now - since >= Self.typesMayCome, !exchange(&hasToldMissing, with: true) else { return }
-    await MissingTypes.tell(batch.missingTypes, client, say: say)
+    await MissingTypes.tell(batch.missingTypes, client, say: view.alert)
   }
 
   private func adviseOnTimeouts(_ batch: BatchStatus) async {
@@ -123,7 +114,7 @@ final class ProgressFollower: @unchecked Sendable {
       !exchange(&hasCheckedTimeouts, with: true),
       let advice = TimeoutAdvice.text(errors: try? await client.poll("/batches/\(id)/errors"))
     else { return }
-    say(advice)
+    view.alert(advice)
   }
 
   private func sleep(_ pause: Duration) async throws(Failure) {
@@ -135,18 +126,6 @@ final class ProgressFollower: @unchecked Sendable {
       sleeper.cancel()
     }
     if Task.isCancelled { throw Failure("interrupted", status: .interrupted) }
-  }
-
-  func say(_ text: String) {
-    draw(nil)
-    Terminal.say(text)
-  }
-
-  /// nil takes the line away.
-  private func draw(_ text: String?) {
-    guard draws else { return }
-    let width = Terminal.columns
-    Terminal.draw(text.map { line.redraw($0, width: width) } ?? line.erase(width: width))
   }
 }
 

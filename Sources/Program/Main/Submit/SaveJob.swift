@@ -5,11 +5,12 @@ import Messages
 
 /// Sets the argument `save.job`, with which a job keeps its files when its credentials are rotated.
 ///
-/// The output file identifies a job, as it does its state. Without one, another credential may be another account's.
+/// The output file or `--resume` identifies a job. Without either, another credential may be another account's.
 enum SaveJob {
   /// - Parameter overrides: the partial task that the flags make. Released nodes refuse the result.
   static func marking(_ overrides: JSONValue?, template: JSONValue?, _ flags: ScannedFlags) -> JSONValue? {
-    guard let arguments = overrides?["args"], let save = arguments["save"], let id = flags.text("output").flatMap(id)
+    guard let arguments = overrides?["args"], let save = arguments["save"],
+      let id = flags.text("resume").map(id(resume:)) ?? flags.text("output").flatMap(id(output:))
     else { return overrides }
     let values = credentials(in: template?["args"]).merging(credentials(in: arguments)) { $1 }
     // A credential from a cell differs between rows, and a secret counts by its name.
@@ -49,6 +50,14 @@ enum SaveJob {
     }
     return values.filter { Sensitivity.isCredential(parameter: $0) && $1.count == 1 && !$1.joined().contains("{{") }
       .map { "?" + $0.key.lowercased() }.sorted()
+  }
+
+  /// The directory may not exist yet.
+  private static func id(resume: String) -> String {
+    let current = resume.hasPrefix("/") ? nil : getcwd(nil, 0)
+    defer { free(current) }
+    let names = "\(current.map { String(cString: $0) } ?? "")/\(resume)".split(separator: "/").filter { $0 != "." }
+    return String(OnceKey(names.joined(separator: "/").utf8).hash, radix: 16)
   }
 
   private static func id(output: String) -> String? {

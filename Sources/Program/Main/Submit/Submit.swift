@@ -38,7 +38,7 @@ final class Submit: @unchecked Sendable {
       Terminal.say("batch \(batch.id): \(Quantity.counted(batch.total, "task"))\(time)")
     }
     do throws(Failure) {
-      let (last, ended) = try await FollowedBatch(client, batch.id).end(plan.output, output)
+      let (last, ended) = try await FollowedBatch.end(client, batch.id, plan.output, output)
       return try await report(last, ended, took: isNew ? MonotonicClock.now - start : nil)
     } catch {
       if Task.isCancelled { throw Failure(Self.goesOn(batch.id, client.sameFlags), status: .interrupted) }

@@ -23,6 +23,7 @@ final class Upload: @unchecked Sendable {
   private let target: UploadTarget
   private let secrets: Secrets
   private let preflight: Preflight?
+  private let view: any NoticeView
   private var inputFailure: Failure?
   private var checksFirstTask = true
   /// Whether a request was attempted.
@@ -35,9 +36,9 @@ final class Upload: @unchecked Sendable {
   init(
     _ client: ClusterClient, _ input: InputFile, _ order: TaskMaker.Order = TaskMaker.Order(), name: String? = nil,
     idempotencyKey: String?, sums: String? = nil, secrets: Secrets = Secrets(), preflight: Preflight? = nil,
-    to target: UploadTarget = .batches(isOpen: false)
+    to target: UploadTarget = .batches(isOpen: false), view: any NoticeView = NoticePrinter()
   ) {
-    (self.client, self.input, self.order) = (client, input, order)
+    (self.client, self.input, self.order, self.view) = (client, input, order, view)
     (self.name, self.idempotencyKey, self.sums) = (name, idempotencyKey, sums)
     (self.secrets, self.preflight, self.target) = (secrets, preflight, target)
   }
@@ -47,7 +48,7 @@ final class Upload: @unchecked Sendable {
     let tasks = try await MadeTasks(file, order, named: input.name, on: client.loop)
     try preflight?.checkBodyFiles(against: tasks)
     if let tasks {
-      if let note = tasks.note { Terminal.say("\(Table.printable(input.name)): \(note)") }
+      if let note = tasks.note { view.inform("\(Table.printable(input.name)): \(note)") }
       return try await send(tasks)
     }
     if target.takesLinesAlone || target.mayBeEmpty && Submission.isEmpty(file.text) { return try await sendLines(file) }
@@ -144,7 +145,7 @@ final class Upload: @unchecked Sendable {
         guard error.code == "key_in_use", rewind() else { throw error }
         if !hasSaidSo {
           let seconds = Int(Patience.limit.inSeconds)
-          Terminal.say("another command is sending under this idempotency key; trying again for \(seconds) s")
+          view.alert("another command is sending under this idempotency key; trying again for \(seconds) s")
         }
         hasSaidSo = true
         try await patience.wait(after: error)
@@ -193,9 +194,9 @@ final class Upload: @unchecked Sendable {
       throw Failure("--summary-by: \(why)", status: .usage)
     }
     if let args = JSONValue(trusted: line)["args"] { try SecretFlag.check(args.bytes, against: secrets) }
-    if let doubt = TaskCheck.doubt(of: line) { Terminal.say(doubt) }
+    if let doubt = TaskCheck.doubt(of: line) { view.show(.doubt(code: "body_in_get", doubt)) }
     if case .batches(_, _, .some, _, _, _) = target, JSONValue(trusted: line)["key"]?.isString("invalid") == false {
-      Terminal.say("the tasks have keys of their own: --limit applies per key, not per host")
+      view.inform("the tasks have keys of their own: --limit applies per key, not per host")
     }
   }
 

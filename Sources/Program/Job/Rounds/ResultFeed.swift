@@ -1,0 +1,83 @@
+import JSON
+
+/// Emits the result of each row of a remembered job once, as soon as nothing in this run can replace it.
+///
+/// Guarded by: the loop's thread, on which the job runs.
+final class ResultFeed: ResultSink, @unchecked Sendable {
+  /// Stored results are emitted in turns of about this size, between which the job can be interrupted.
+  private static let bytesPerTurn = 1 << 20
+
+  private struct Round {
+    /// By index in the batch, the rows that were submitted, and their indexes in the output.
+    let members: [(row: StoredRow, index: Int)]
+    let addedRow: StoredRow
+    /// The output index of the first task that the batch's results add.
+    let firstAdded: Int
+    let export: ResultExport
+    let received: ReceivedResults?
+  }
+
+  private let store: JobStore
+  private let backend: any JobBackend
+  private let emit: (JobEvent) -> Void
+  /// By index in the output, which a row keeps once the run is planned.
+  private var isEmitted: [Bool] = []
+  private var round: Round?
+
+  init(_ store: JobStore, _ backend: any JobBackend, emit: @escaping (JobEvent) -> Void) {
+    (self.store, self.backend, self.emit) = (store, backend, emit)
+  }
+
+  /// Emits what the ledger has, except for the rows that are still to run.
+  func replay(_ ledger: JobLedger, _ input: JobInput) async throws {
+    var (export, bytes) = (ResultExport(input, results: try store.results()), 0)
+    for (index, number) in ledger.outputOrder.enumerated() {
+      let row = ledger.rows[number]
+      guard row.resultOffset >= 0, !row.isDue(first: input.job.first), claim(index),
+        let result = try export.stored(row, at: index)
+      else { continue }
+      emit(.result(result))
+      bytes += result.count
+      guard bytes >= Self.bytesPerTurn else { continue }
+      bytes = 0
+      try await backend.sleep(for: .zero)
+    }
+    flush()
+  }
+
+  /// Prepares for the results of the open round's batch.
+  func expectRound(of ledger: JobLedger, _ input: JobInput, received: ReceivedResults?) throws(JobError) {
+    let (order, members) = (ledger.outputOrder, ledger.members)
+    var indexes = [Int](repeating: StoredRow.absent, count: ledger.rows.count)
+    for (index, number) in order.enumerated() { indexes[number] = index }
+    round = Round(
+      members: members.map { (ledger.rows[$0], indexes[$0]) }, addedRow: ledger.addedRow(after: members),
+      firstAdded: order.count, export: ResultExport(input, results: try store.results()), received: received)
+  }
+
+  func add(_ line: ArraySlice<UInt8>) {
+    var result = JSONValue(trusted: line)
+    guard let round, let task = result["index"]?.integer(as: Int32.self).map(Int.init), task >= 0 else { return }
+    let added = task - round.members.count
+    let (row, index) = added < 0 ? round.members[task] : (round.addedRow, round.firstAdded + added)
+    // As in `RoundFold`: a coordinator that was restored from a backup knows less than the job does.
+    if result["status"]?.isString("ok") != true { result = (try? round.received?.result(at: task)) ?? result }
+    guard index >= 0, Self.isFinal(result, for: row), claim(index) else { return }
+    round.export.adapt(&result, of: row, at: index)
+    emit(.result(result.bytes))
+  }
+
+  func flush() { emit(.caughtUp) }
+
+  /// Any other result waits for `replay`, because the attempt log may correct it, another round may repeat it, or the
+  /// row may keep its earlier result.
+  private static func isFinal(_ result: JSONValue, for row: StoredRow) -> Bool {
+    let status = result["status"] ?? .null
+    return status.isString("ok") || status.isString("error") && !row.flags[.mayHaveActed] && !row.key.isUnsettled
+  }
+
+  private func claim(_ index: Int) -> Bool {
+    if index >= isEmitted.count { isEmitted += repeatElement(false, count: index + 1 - isEmitted.count) }
+    return !exchange(&isEmitted[index], with: true)
+  }
+}

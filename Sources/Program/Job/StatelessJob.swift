@@ -1,0 +1,46 @@
+import Clockwork
+package import JSON
+import Loop
+
+/// A job that is not remembered. It is one batch, whose results become events as they arrive.
+///
+/// Guarded by: the loop's thread, on which the job runs.
+package final class StatelessJob: ResultSink, @unchecked Sendable {
+  private let input: JobInput
+  private let backend: any JobBackend
+  private let emit: (JobEvent) -> Void
+
+  package init(_ input: JobInput, on backend: any JobBackend, emit: @escaping (JobEvent) -> Void) {
+    (self.input, self.backend, self.emit) = (input, backend, emit)
+  }
+
+  private var count: Int { min(input.count, input.job.first ?? .max) }
+
+  /// What the job would do, with the first tasks that it would send.
+  package func preview(tasks shown: Int) throws -> (RerunSummary, [JSONValue]) {
+    (RerunSummary(toSend: count, postponed: input.count - count), try (0..<min(shown, count)).map(input.task))
+  }
+
+  /// - Returns: the batch to `follow`.
+  package func submit() async throws -> String {
+    let (id, count) = (input.job.batchKey ?? JobRounds.uniqueID(), count)
+    let lines = try RoundBuilder(input: input, now: WallClock.now)
+      .lines(startTime: nil, includes: { $0 < count }, keySeed: { "\(id) \($0)" })
+    try await backend.open(journal: nil)
+    return try await backend.submit(BatchRequest(tasks: .lines(lines), key: input.job.batchKey))
+  }
+
+  package func follow(_ batch: String) async throws -> BatchEnding {
+    try await backend.follow(batch, copyingTo: nil, into: self)
+  }
+
+  package func add(_ line: ArraySlice<UInt8>) {
+    // An added task must not have the index of a row that `first` has left out.
+    guard input.job.emitsResults, count < input.count, case let result = JSONValue(trusted: line),
+      let index = result["index"]?.int, index >= count
+    else { return emit(.result(line)) }
+    emit(.result(ResultExport.renumbered(result, index - count + input.count).bytes))
+  }
+
+  package func flush() { emit(.caughtUp) }
+}

@@ -1,0 +1,78 @@
+import Flags
+import JSON
+
+/// `--flags-from FILE`: a command line as a JSON object, which other users cannot see and which needs no quoting.
+///
+/// The declarations decide what each flag takes, so a caller needs no list of flags.
+struct FlagDocument {
+  static let flag = Flag(
+    "flags-from", .value("FILE"), "read flags from a JSON object, which keeps secrets off the command line",
+    isFromEnvironment: false)
+  static let byteLimit = 16 << 20
+  private static let operandsName = "--"
+
+  private var arguments: [String] = []
+  private var operands: [String] = []
+  private let scanner: FlagScanner
+
+  /// Errors do not quote a value, which may be a secret.
+  init(_ bytes: [UInt8], declared: [Flag]) throws(UsageError) {
+    scanner = FlagScanner(declared)
+    guard bytes.count < Self.byteLimit, let members = (try? JSONValue.parse(bytes))?.members else {
+      throw Self.error(Self.flag.name, "needs a JSON object of less than 16 MiB, such as {\"limit\":\"5/s\"}")
+    }
+    for (key, value) in members {
+      guard key.string != Self.operandsName else {
+        operands += (value.elements ?? [value]).map(Self.text)
+        continue
+      }
+      let name = key.string.replacing("_", with: "-")
+      let plural = declared.first { $0.name + "s" == name && Self.isRepeatable($0) }
+      guard let flag = declared.first(where: { $0.name == name }) ?? plural, flag.name != Self.flag.name else {
+        throw scanner.unknown("--" + name)
+      }
+      arguments += try Self.arguments(for: value, of: flag, named: name)
+    }
+  }
+
+  /// - Parameter commandLine: comes after the document's flags, and before its operands.
+  func scan(with commandLine: [String]) throws(UsageError) -> ScannedFlags {
+    var flags = try scanner.scan(arguments + commandLine)
+    flags.operands += operands
+    return flags
+  }
+
+  private static func arguments(for value: JSONValue, of flag: Flag, named name: String) throws(UsageError) -> [String]
+  {
+    let texts: [String]
+    switch (flag.form, value.kind) {
+    case (_, .null): return []
+    case (.toggle, .bool): return value.bool == true ? ["--" + flag.name] : []
+    case (.toggle, _): throw error(name, "takes true or false: \(flag.summary)")
+    case (_, .string), (_, .number): texts = [text(value)]
+    case (.value(let operand), .object) where operand.hasPrefix("JSON"): texts = [value.text]
+    case (.list, .array), (.repeated, .array): texts = (value.elements ?? []).map(text)
+    case (.repeated(let operand), .object) where operand.contains("=") || operand.contains(": "):
+      let separator = operand.contains("=") ? "=" : ": "
+      texts = (value.members ?? []).filter { !$0.value.isNull }.map { $0.key.string + separator + text($0.value) }
+    case (.value(let operand), _), (.list(let operand), _), (.repeated(let operand), _):
+      throw error(name, "takes \(operand) as text: \(flag.summary)")
+    }
+    // A command line cannot hold one either, and a path would end there.
+    guard !texts.contains(where: { $0.utf8.contains(0) }) else { throw error(name, "contains a NUL character") }
+    // The scanner splits by character, so a combining mark must not follow its `=`.
+    return texts.flatMap { $0.hasPrefix("--") ? ["--\(flag.name)=\($0)"] : ["--" + flag.name, $0] }
+  }
+
+  private static func isRepeatable(_ flag: Flag) -> Bool {
+    switch flag.form {
+    case .list, .repeated: true
+    case .toggle, .value: false
+    }
+  }
+
+  private static func text(_ value: JSONValue) -> String { value.string ?? value.text }
+  private static func error(_ name: String, _ why: String) -> UsageError {
+    UsageError(origin: "flag --" + name, why: why)
+  }
+}

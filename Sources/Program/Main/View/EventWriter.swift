@@ -1,0 +1,127 @@
+import Fetch
+import Flags
+import Glibc
+import JSON
+import Loop
+import Messages
+import Pagination
+
+/// `--events`: writes a job's results and notices to standard output as JSON lines, which `events.md` specifies.
+///
+/// A write waits for the reader. That is the backpressure: unread results stay in the journal.
+/// Guarded by: the loop's thread, on which the command runs.
+final class EventWriter: JobView, @unchecked Sendable {
+  let drawsProgress = false
+  let needsValidation = false
+  private(set) var omittedResults = 0
+
+  private let output: OutputFile
+  private let isCrawl: Bool
+  private let fields: ResultFields
+  private let onClose: () -> Void
+  private var pages: PageReader?
+  private var selectors: SelectorWatch
+  private var resultWarnings = WarningCounts()
+  private var reportedCodes: Set<String> = []
+  private var watch: Watch?
+
+  /// - Parameter onClose: called, perhaps repeatedly, once nobody reads the events.
+  init(_ plan: SubmitPlan, on loop: EventLoop, onClose: @escaping () -> Void) throws(UsageError) {
+    let choice = plan.output
+    (output, isCrawl, self.onClose) = (try OutputFile("-"), choice.isCrawl, onClose)
+    let reserved = choice.isCrawl ? CrawlArgument.fieldNames : plan.request.paginates ? PageOutcome.fieldNames : []
+    fields = ResultFields(extracted: choice.extracted, reserved: reserved)
+    (pages, selectors) = (choice.elements.map { PageReader(rowsAt: $0) }, SelectorWatch(choice.extracted))
+    // A job may write nothing for hours. epoll refuses a regular file, which has no reader to lose.
+    watch = try? loop.watch(STDOUT_FILENO, .failed) { [self] _ in
+      close()
+      output.fail(Failure(EPIPE, "cannot write to standard output"))
+      onClose()
+    }
+  }
+
+  var failure: Failure? { output.failure }
+
+  func close() { watch.take()?.cancel() }
+
+  func start(rows: Int) { write("start") { $0.member("rows", rows) } }
+
+  /// - Parameter interval: in seconds, the time that the rate limit leaves between two requests.
+  func end(interval: Double?) { write("end") { $0.member("interval_s", ifPresent: interval) } }
+
+  func show(_ notice: Notice) {
+    switch notice {
+    case .info(let text): log(text, level: "info")
+    case .alert(let text): log(text, level: "warning")
+    case .warning(let code, let text): if reportedCodes.insert(code).inserted { warn(code, text) }
+    case .doubt(let code, let text): warn(code, text)
+    case .progress(let bar, let isLogged, let isHostDown):
+      if isLogged { log(bar.words, level: isHostDown ? "warning" : "info") }
+    case .progressEnded: break
+    }
+  }
+
+  func add(_ line: ArraySlice<UInt8>) {
+    guard failure == nil else { return onClose() }
+    let (result, known) = (JSONValue(trusted: line), resultWarnings.entries.count)
+    resultWarnings.add(ofResult: line)
+    for entry in resultWarnings.entries[known...] { show(.warning(code: entry.code, entry.example)) }
+    if isCrawl, let setup = CrawlSetup(line) {
+      omittedResults += 1
+      for text in setup.remarks { warn("robots_unreachable", text) }
+      return
+    }
+    for text in selectors.observe(result) { warn("no_match", text) }
+    let rows = pages?.page(of: result)?.rows
+    let event = JSONValue.object { event in
+      event.member("event", "result")
+      event.member("result", result)
+      if pages != nil, result["status"]?.isString("ok") == true {
+        event.array("rows") { list in rows?.forEachElement { list.value($0) } }
+      } else {
+        event.object("fields") { fields.write(of: result["value"], into: &$0) }
+      }
+    }
+    output.add(event.bytes)
+  }
+
+  func flush() {
+    output.flush()
+    if failure != nil { onClose() }
+  }
+
+  @discardableResult func endResults() -> WarningCounts {
+    var counts = WarningCounts()
+    for text in selectors.unreported { warn("no_match", text) }
+    for text in selectors.warnings { counts.add(code: "no_match", text) }
+    for text in pages?.warnings ?? [] {
+      warn("rows_mismatch", text)
+      counts.add(code: "rows_mismatch", text)
+    }
+    flush()
+    return counts
+  }
+
+  private func log(_ text: String, level: String) {
+    write("log") {
+      $0.member("level", level)
+      $0.member("message", text)
+    }
+  }
+
+  private func warn(_ code: String, _ text: String) {
+    write("warning") {
+      $0.member("code", code)
+      $0.member("message", text)
+    }
+  }
+
+  private func write(_ name: String, _ members: (inout JSONWriter) -> Void) {
+    let event = JSONValue.object {
+      $0.member("event", name)
+      members(&$0)
+    }
+    output.add(event.bytes)
+    flush()
+  }
+}

@@ -1,0 +1,13 @@
+/// What a command has to say besides its results. A `NoticePrinter` or an `EventWriter` decides how.
+enum Notice {
+  case info(String)
+  /// Needs attention, but casts no doubt on any result: an unreachable coordinator, or a full disk.
+  case alert(String)
+  /// The results may not be what the user wanted.
+  case warning(code: String, String)
+  /// The same, but a terminal shows it without a label, and `--fail-if` does not count it.
+  case doubt(code: String, String)
+  /// - Parameter isLogged: it is time for another line in a log.
+  case progress(ProgressBar, isLogged: Bool, isHostDown: Bool)
+  case progressEnded
+}

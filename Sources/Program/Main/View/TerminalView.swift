@@ -1,0 +1,25 @@
+import Job
+import Messages
+
+/// Prints notices, and writes results in the format that was asked for.
+final class TerminalView: JobView {
+  private let printer: NoticePrinter
+  private let writer: ResultWriter?
+
+  /// - Parameter writer: nil if results are not written as they arrive.
+  init(_ writer: ResultWriter? = nil) { (self.writer, printer) = (writer, NoticePrinter(sharingWith: writer?.output)) }
+
+  var drawsProgress: Bool { printer.drawsProgress }
+  var failure: Failure? { writer?.output.failure }
+  var needsValidation: Bool { writer?.parsesLines ?? false }
+  var omittedResults: Int { writer?.output.omittedResults ?? 0 }
+
+  func show(_ notice: Notice) { printer.show(notice) }
+  func add(_ result: ArraySlice<UInt8>) { writer?.add(result) }
+  func flush() { writer?.flush() }
+
+  @discardableResult func endResults() -> WarningCounts {
+    writer?.end()
+    return writer?.warnings ?? WarningCounts()
+  }
+}
