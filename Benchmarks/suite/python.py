@@ -1,7 +1,8 @@
-"""Python functions on `Cluster.local()`. CPU time is that of all processes: client, coordinator, node and workers.
+"""The Python package. CPU time is that of all processes: client, coordinator, node and workers.
 
-PYTHON_PARTS=sessions,tasks,start in the environment chooses some of the parts:
+PYTHON_PARTS=fetch,sessions,tasks,start in the environment chooses some of the parts:
 
+fetch     `ignareo.fetch` of 5,000 pages of 10 KB and their `h1`, compared with aiohttp and lxml, from start to exit
 sessions  10,000 concurrent `requests` sessions of three requests, compared with plain gevent, from start to exit
 tasks     tasks that return their argument, per CPU second of a warm cluster, compared with Dask and Celery
 start     from the start of the interpreter to the first result, compared with Dask
@@ -11,6 +12,7 @@ import os
 import resource
 import time
 from functools import partial
+from pathlib import Path
 
 from . import dispatch, workshop
 from .contest import Contest
@@ -18,6 +20,8 @@ from .crawl import needs_module
 from .figure import Figure, Goal
 from .jobs import Measures
 
+PAGES = 5_000
+PAGE_BYTES = 10_000
 SESSIONS = 10_000
 REQUESTS = 3
 BODY_BYTES = 1_000
@@ -30,14 +34,14 @@ ENVIRONMENT = {
 
 
 def measure(rounds: int, quiet: bool) -> list[Figure]:
-    parts = {"sessions": sessions, "tasks": tasks, "start": start}
+    parts = {"fetch": fetch, "sessions": sessions, "tasks": tasks, "start": start}
     chosen = os.environ.get("PYTHON_PARTS", ",".join(parts)).split(",")
     if unknown := [name for name in chosen if name not in parts]:
         raise SystemExit(f"PYTHON_PARTS has no part {unknown[0]}; there are {', '.join(parts)}")
     if need := needs_module("gevent") or needs_module("requests"):
         workshop.Missing.note("python", need)
         return []
-    workshop.output([workshop.PYTHON, "-c", "from ignareo import Cluster"], environment=ENVIRONMENT)
+    workshop.output([workshop.PYTHON, "-c", "from ignareo import Cluster, fetch"], environment=ENVIRONMENT)
     return [figure for name in chosen for figure in parts[name](Contest(rounds, quiet))]
 
 
@@ -49,6 +53,41 @@ def run(script: str, *arguments: object) -> tuple[str, float]:
     """Its output, and the CPU seconds of its process tree, in which each process waits for its children."""
     text, cpu = workshop.output(command(script, *arguments), environment=ENVIRONMENT, limit=600)
     return text, cpu
+
+
+class ProductPages(workshop.Nginx):
+    """The same page at every path: links, a heading, and a list of products."""
+
+    def servers(self) -> str:
+        root = Path(self.folder)
+        root.chmod(0o755)
+        links = "".join(f'<a href="/category/{n}">Category {n}</a>' for n in range(20))
+        page = f"<!doctype html><html><head><title>Shop</title></head><body><nav>{links}</nav><h1>Tea</h1><ul>"
+        while len(page) < PAGE_BYTES:
+            page += (
+                f'<li class="product"><a href="/item/{len(page)}">Green tea</a> <span class="price">4.50</span>'
+                "<p>Picked in spring, steamed and rolled. It keeps for a year in a closed tin.</p></li>\n"
+            )
+        (root / "page.html").write_text(page + "</ul></body></html>")
+        return f"""server {{ listen 127.0.0.1:{self.port} backlog=4096; root {root}; charset utf-8;
+          location / {{ try_files /page.html =404; }} }}"""
+
+
+def fetch(contest: Contest) -> list[Figure]:
+    def once(runner: str, port: int) -> Measures:
+        started = time.monotonic()
+        text, cpu = run("python_titles.py", runner, PAGES, f"http://127.0.0.1:{port}")
+        if text.strip() != f"{PAGES} Tea":
+            raise SystemExit(f"{runner} has not found all titles: {text.strip()}")
+        return {"cpu": cpu, "wall": time.monotonic() - started}
+
+    needs = {"ignareo": None, "aiohttp": needs_module("aiohttp") or needs_module("lxml")}
+    with ProductPages() as nginx:
+        contest.run(workshop.available({name: (need, partial(once, name, nginx.port)) for name, need in needs.items()}))
+    return [
+        contest.figure("python-fetch-cpu", "cpu", "s", [Goal("aiohttp", 2)]),
+        contest.figure("python-fetch", "wall", "s"),
+    ]
 
 
 def sessions(contest: Contest) -> list[Figure]:

@@ -1,42 +1,57 @@
-"""Any Python function as a task of an Ignareo cluster, in the style of concurrent.futures or gevent.
+"""Requests and crawls with rate limits, retries and resuming; and any Python function as a task of a cluster.
 
-from ignareo import Cluster
+for page in ignareo.fetch(urls, limit="5/s", extract={"title": "h1"}):
+    print(page.url, page.error or page.fields["title"])
 
-def square(x):
-    return x * x
-
-if __name__ == "__main__":
-    with Cluster.local() as cluster:
-        print(list(cluster.map(square, range(10))))
+with ignareo.Cluster.local() as cluster:
+    print(list(cluster.map(square, range(10))))
 """
 
 import importlib
 from typing import TYPE_CHECKING, Any
 
 from ignareo.adding import add
-from ignareo.errors import ClusterError, TaskError, UnknownOutcome, Unreachable
+from ignareo.errors import ClusterError, JobError, JobWarning, TaskError, UnknownOutcome, Unreachable
 from ignareo.tasks import task
 
 if TYPE_CHECKING:
     from ignareo.cluster import Cluster
     from ignareo.futures import AddedResult
     from ignareo.handles import Handle, joinall
+    from ignareo.jobs.commands import crawl, fetch
+    from ignareo.jobs.result import Result
+    from ignareo.jobs.results import Results
 
 __all__ = [
     "AddedResult",
     "Cluster",
     "ClusterError",
     "Handle",
+    "JobError",
+    "JobWarning",
+    "Result",
+    "Results",
     "TaskError",
     "UnknownOutcome",
     "Unreachable",
     "add",
+    "crawl",
+    "fetch",
     "joinall",
     "task",
 ]
 __version__ = "0.1.0"
 
-_CLIENT = {"AddedResult": "futures", "Cluster": "cluster", "Handle": "handles", "joinall": "handles"}
+_CLIENT = {
+    "AddedResult": "futures",
+    "Cluster": "cluster",
+    "Handle": "handles",
+    "Result": "jobs.result",
+    "Results": "jobs.results",
+    "crawl": "jobs.commands",
+    "fetch": "jobs.commands",
+    "joinall": "handles",
+}
 
 
 def __getattr__(name: str) -> Any:

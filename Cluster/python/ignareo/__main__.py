@@ -135,9 +135,9 @@ def tasks_of(module: Any) -> dict[str, str]:
 
 
 def find_program() -> str:
-    local = importlib.import_module("ignareo.local")
+    executable = importlib.import_module("ignareo.executable")
     try:
-        return str(local.find_program())
+        return str(executable.find_program())
     except ClusterError as error:
         give_up(str(error))
 

@@ -75,8 +75,8 @@ class Coordinator:
         given = url or os.environ.get("IGNAREO_COORDINATOR") or DEFAULT_URL.removeprefix("http://")
         texts = [text for text in given.split(",") if text] if isinstance(given, str) else given
         has_password = any("@" in text for text in texts)
-        addresses = (self._address(text.strip().rstrip("/"), has_password) for text in texts or [""])
-        self.listed = list(dict.fromkeys(addresses))
+        self._urls = [self._with_scheme(text.strip().rstrip("/")) for text in texts or [""]]
+        self.listed = list(dict.fromkeys(self._address(url, has_password) for url in self._urls))
         self.url = ",".join(address.url for address in self.listed)
         self.preferred = self.listed[0]
         self.journals: dict[Address, str] = {}
@@ -84,12 +84,24 @@ class Coordinator:
         has_tls = any(address.is_https for address in self.listed)
         self._context = ssl.create_default_context(cafile=self._ca) if has_tls else None
 
-    def _address(self, url: str, has_password: bool) -> Address:
+    def environment(self) -> dict[str, str]:
+        """The variables with which a command reaches the same cluster."""
+        return {
+            "IGNAREO_COORDINATOR": ",".join(self._urls),
+            "IGNAREO_TOKEN": self._token or "",
+            "IGNAREO_CA": os.fspath(self._ca or ""),
+        }
+
+    def _with_scheme(self, url: str) -> str:
         if "://" not in url:
             is_local = url.rpartition("@")[2].startswith(("127.", "localhost", "[::1]"))
             # As the commands take it: a token or password must not go over a network in the clear.
             has_secret = self._token or "@" in url
             url = f"{'https' if self._ca or (has_secret and not is_local) else 'http'}://{url}"
+        return url
+
+    @staticmethod
+    def _address(url: str, has_password: bool) -> Address:
         address = Address.parse(url)
         if address is None and has_password:
             raise ValueError(

@@ -111,9 +111,9 @@ class Batch:
     def abandon(self) -> None:
         self._backlog.abandon()
 
-    def wait(self) -> None:
+    def wait(self, timeout: float | None = None) -> None:
         """Returns when every future is settled."""
-        self._backlog.over.wait()
+        self._backlog.over.wait(timeout)
 
     def check(self) -> None:
         """Raises what has kept results from coming, because the program may not have looked at the futures."""

@@ -6,30 +6,34 @@ import atexit
 import os
 import threading
 import weakref
+from collections.abc import Callable
 from typing import Any
 
 from ignareo import local, unread
-from ignareo.backlog import Closed
+from ignareo.backlog import READER, SENDER, Closed
 from ignareo.batch import Batch, open_batches
 from ignareo.connection import Line, Refusal, Unavailable
 from ignareo.errors import ClusterError
-from ignareo.futures import TaskFuture, log
+from ignareo.futures import AddedResult, TaskFuture, log
 from ignareo.links import Links
 from ignareo.mapping import Inputs, Results
 from ignareo.settings import Settings
 from ignareo.tasks import Kind
 
+CRAWLS = 32
+"""How many run at once, each with two threads and two connections. Another one waits in `submit`."""
+
 _open: weakref.WeakSet[Batches] = weakref.WeakSet()
 
 
 class Batches:
-    """The batch that takes the tasks now, and those before it that have not ended.
+    """The batch that takes the tasks now, and before it those that have not ended: full ones, and one for each crawl.
 
     Guarded by: `_lock`.
     """
 
     def __init__(self, settings: Settings) -> None:
-        self._settings = settings
+        self._settings = settings._replace(on_added=settings.on_added and one_at_a_time(settings.on_added))
         self.links = Links()
         coordinator, patience = settings.coordinator, settings.patience
         # Maps of sized inputs that have more to submit or an error to raise, and maps of iterators.
@@ -38,7 +42,7 @@ class Batches:
         self._lock = threading.Lock()
         self._pid = os.getpid()
         self._is_closed = False
-        self._all = [Batch(settings)]
+        self._all = [Batch(self._settings)]
         _open.add(self)
         # A misspelled URL raises here, and not in the first future.
         line = Line(coordinator)
@@ -80,6 +84,8 @@ class Batches:
     def add(self, task: bytes, kind: Kind) -> TaskFuture:
         if os.getpid() != self._pid:
             raise RuntimeError("a Cluster does not work in a forked process: create a new one there")
+        if kind.is_crawl:
+            return self._add_crawl(task, kind)
         while True:
             batch = self._all[-1]
             if batch.is_full or batch.is_lost:
@@ -91,6 +97,24 @@ class Batches:
                 with self._lock:
                     if batch is self._all[-1]:
                         raise
+
+    def _add_crawl(self, task: bytes, kind: Kind) -> TaskFuture:
+        """A batch has one visited set and one scope, so each crawl gets a batch of its own."""
+        # A callback must not wait for the thread that it holds up.
+        may_wait = threading.current_thread().name not in (SENDER, READER)
+        while True:
+            with self._lock:
+                self.check_open()
+                *others, current = self._all
+                running = [batch for batch in others if not batch.is_over]
+                if len(running) < CRAWLS or not may_wait:
+                    crawl = Batch(self._settings)
+                    self._all = [*(batch for batch in others if batch.has_losses or not batch.is_over), crawl, current]
+                    try:
+                        return crawl.add(task, kind)
+                    finally:
+                        crawl.close()
+            running[0].wait(0.05)
 
     def _replace(self, last: Batch) -> Batch:
         with self._lock:
@@ -143,6 +167,17 @@ class Batches:
             # What was lost may run on there.
             if batch.has_losses or not batch.is_over:
                 batch.cancel()
+
+
+def one_at_a_time(callback: Callable[[AddedResult], object]) -> Callable[[AddedResult], object]:
+    """Each batch reads its results in a thread of its own."""
+    lock = threading.Lock()
+
+    def call(result: AddedResult) -> object:
+        with lock:
+            return callback(result)
+
+    return call
 
 
 @atexit.register

@@ -124,6 +124,10 @@ class Cluster(Executor):
         """That of a local cluster, for its dashboard and for commands such as `ignareo why`."""
         return self._local.token if self._local else None
 
+    def command_environment(self) -> dict[str, str]:
+        """The environment variables with which the program `ignareo` reaches this cluster. They hold its token."""
+        return self._coordinator.environment()
+
     def options(self, **fields: Any) -> Self:
         """The same cluster with other fields for the tasks: `cluster.options(attempts=3).submit(square, 3)`."""
         check_fields(fields)

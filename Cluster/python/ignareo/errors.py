@@ -1,4 +1,4 @@
-"""What can go wrong: with a task, and with the cluster."""
+"""What can go wrong: with a task, with the cluster, and with a job."""
 
 from __future__ import annotations
 
@@ -45,3 +45,15 @@ class ClusterError(Exception):
 
 class Unreachable(ClusterError, ConnectionError):
     """No coordinator answers."""
+
+
+class JobError(Exception):
+    """`fetch` or `crawl` could not give all results, or its `fail_if` holds."""
+
+
+class JobWarning(UserWarning):
+    """The results of `fetch` or `crawl` may not be what was wanted."""
+
+    def __init__(self, message: str, code: str = "") -> None:
+        super().__init__(message)
+        self.code = code

@@ -7,16 +7,15 @@ import contextlib
 import json
 import os
 import select
-import shutil
 import subprocess
 import sys
-import sysconfig
 import threading
 from collections.abc import Callable
 from typing import TextIO
 
 from ignareo import resources
 from ignareo.errors import ClusterError
+from ignareo.executable import find_program, program_environment
 
 START_S = 30.0
 STOP_S = 15.0
@@ -24,20 +23,6 @@ TASKS_PER_PROCESS = 10_000
 
 running: set[LocalCluster] = set()
 """Guarded by: the GIL."""
-
-
-def find_program() -> str:
-    """The one that the environment names, that pip has installed with this package, or that is in PATH."""
-    given = os.environ.get("IGNAREO")
-    installed = [sysconfig.get_path("scripts"), sysconfig.get_path("scripts", "posix_user")]
-    program = shutil.which(given) if given else shutil.which("ignareo", path=os.pathsep.join(installed))
-    program = program or (None if given else shutil.which("ignareo"))
-    if program is None:
-        where = f"IGNAREO={given} not found" if given else "it is not in PATH; install the wheel, which has it"
-        raise ClusterError(
-            f"the program `ignareo` is needed to start a cluster: {where}, or set IGNAREO=/path/to/ignareo"
-        )
-    return program
 
 
 class Relay:
@@ -82,8 +67,7 @@ class LocalCluster:
             if max_workers > TASKS_PER_PROCESS:
                 command.append(f"--capacity={max_workers}")
         self._relays = [Relay(lambda: sys.stdout), Relay(lambda: sys.stderr)]
-        # A worker's own variables would be read as flags.
-        environment = {name: value for name, value in os.environ.items() if not name.startswith("IGNAREO_WORKER")}
+        environment = program_environment()
         environment["IGNAREO_PYTHON_OUTPUT"] = os.pathsep.join(relay.path for relay in self._relays)
         # In its own session, so that Ctrl-C reaches only this program, which then cancels its tasks.
         pipe = subprocess.PIPE

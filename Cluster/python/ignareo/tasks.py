@@ -50,12 +50,14 @@ class Kind(NamedTuple):
     """The fingerprint that a preinstalled worker should have."""
     code: tuple[Code, ...] = ()
     """Empty unless the function is shipped."""
+    is_crawl: bool = False
 
 
 Prepared = Callable[[tuple[Any, ...], Mapping[str, Any]], tuple[bytes, Kind]]
 """Makes a task in JSON of a call's arguments."""
 
 PLAIN = Kind("")
+CRAWL = Kind("", is_crawl=True)
 to_json = values.Encoder(is_exact=False).dump
 
 
@@ -158,7 +160,9 @@ def prepare(fn: Callee, fields: Mapping[str, Any]) -> Prepared:
             return finished(name, head, encoded(name, function_arguments, arguments(fn, args, kwargs))), kind
         if len(args) > 1 or (args and kwargs):
             raise TypeError(f"the task type {fn!r} takes named arguments, or one value that is all of its args")
-        return finished(name, head, encoded(name, values.dump, args[0] if args else kwargs)), kind
+        given = args[0] if args else kwargs
+        is_crawl = name == "http" and isinstance(given, dict) and given.get("crawl") is not None
+        return finished(name, head, encoded(name, values.dump, given)), CRAWL if is_crawl else kind
 
     return encode
 

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 import site_server
+from shop import serving_shop
 
 from ignareo import Cluster
 
@@ -175,3 +176,26 @@ def run_job(tmp_path, local_variables):
         return done.stdout.splitlines(), done.stderr
 
     return run
+
+
+@pytest.fixture
+def shop(program):
+    with serving_shop() as shop:
+        yield shop
+
+
+@pytest.fixture(params=["embedded", "cluster"])
+def place(request):
+    """A value for `cluster=`."""
+    return request.getfixturevalue("local") if request.param == "cluster" else None
+
+
+def job_processes(parent=None):
+    """The command lines, by process id, of the programs that `fetch` and `crawl` have started."""
+    found = {}
+    for directory in Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            is_child = int((directory / "stat").read_text().rpartition(")")[2].split()[1]) == (parent or os.getpid())
+            if is_child and "--events" in (line := (directory / "cmdline").read_text()):
+                found[int(directory.name)] = line
+    return found

@@ -7,7 +7,7 @@ import subprocess
 import pytest
 from conftest import PROGRAM, environment
 
-from ignareo import Cluster, ClusterError
+from ignareo import Cluster, ClusterError, fetch
 
 
 @pytest.fixture(scope="module")
@@ -20,7 +20,7 @@ def locked(tmp_path_factory):
     members, ready = [], {"gossip": ""}
     for role, name in (("coordinator", "boss"), ("node", "node-any")):
         flags = ["--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0", "--secure", folder / name, "--profile", "local"]
-        join = ["--join", ready["gossip"]] if members else []
+        join = ["--join", ready["gossip"], "--allow-target", "127.0.0.1"] if members else []
         member = subprocess.Popen(
             [PROGRAM, role, *flags, *join], env=environment(), stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
         )
@@ -48,3 +48,10 @@ def test_a_token_with_too_small_a_role_is_told_so(locked):
         Cluster(address, token=token, ca=str(folder / "authorities.pem")) as cluster,
     ):
         cluster.submit("echo", 1).result(20)
+
+
+def test_fetch_gets_the_credentials_of_its_cluster(locked, shop):
+    folder, address = locked
+    with Cluster(address, secure=str(folder)) as cluster:
+        assert [page.status_code for page in fetch(shop.pages(2), cluster=cluster)] == [200, 200]
+    assert [page.status_code for page in fetch(shop.pages(1), cluster=address, secure=folder)] == [200]

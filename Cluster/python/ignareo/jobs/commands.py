@@ -1,0 +1,104 @@
+"""Turns the arguments of `fetch` and `crawl` into those of their commands."""
+
+from __future__ import annotations
+
+import os
+from collections.abc import AsyncIterable, Iterable, Mapping, Sequence
+from typing import Any, Protocol, Union
+
+from ignareo.jobs.inputs import Inputs, http_task
+from ignareo.jobs.process import Command
+from ignareo.jobs.results import Results
+
+Request = Union[str, Mapping[str, Any]]
+
+TEMPLATES = ("template", "curl", "task")
+"""With one of these keywords, the inputs are rows that fill its placeholders."""
+WHOLE_JOB = ("resume", "output", "fail_if", "idempotency_key")
+"""These keywords concern all inputs together, which therefore cannot go in chunks."""
+
+
+class ClusterAccess(Protocol):
+    def command_environment(self) -> dict[str, str]: ...
+
+
+def fetch(
+    requests: Request | Iterable[Request] | AsyncIterable[Request],
+    /,
+    *,
+    limit: str | int | None = None,
+    extract: Mapping[str, str] | Sequence[str] | None = None,
+    resume: str | os.PathLike[str] | None = None,
+    cluster: ClusterAccess | str | Sequence[str] | None = None,
+    **flags: Any,
+) -> Results:
+    """Sends requests as `ignareo run` does, and yields their results as they finish, also those that failed.
+
+        for page in ignareo.fetch(urls, limit="5/s"):
+            print(page.url, page.error or len(page.text))
+
+    The job starts with the loop, runs ahead of it, and stops when the loop is left.
+
+    Args:
+        requests: URLs, or dictionaries of `http` arguments such as `{"url": url, "method": "POST", "json": order}`.
+            An iterator may be endless.
+        limit: the rate limit for each host, such as "5/s", or a number of concurrent requests. By default it adapts.
+        extract: CSS selectors by name. A result then has `fields` instead of `text`.
+        resume: a directory that remembers the job. Stored results come first, and are not requested again.
+        cluster: a `Cluster`, or its coordinator's address. By default, the job runs on this machine.
+        flags: any flag of `ignareo run --help`: `timeout=10`, `headers={"Accept": "text/html"}`, `skip_invalid=True`.
+    """
+    flags.update(limit=limit, extract=extract, resume=resume)
+    given = {name for name, value in flags.items() if value is not None}
+    are_rows = not given.isdisjoint(TEMPLATES)
+    if "format" in given:
+        raise TypeError("format= describes a file, but fetch takes URLs or dictionaries")
+    flags["format"] = "rows" if are_rows else "tasks"
+    inputs = Inputs(
+        [requests] if isinstance(requests, (str, Mapping)) else requests,
+        (lambda row: row) if are_rows else http_task(flags.pop("arg", None) or flags.pop("args", None) or {}),
+        whole_for=next((name for name in WHOLE_JOB if name in given), None),
+        first=flags.get("first"),
+    )
+    return Results(command("run", ["-"], flags, cluster), inputs)
+
+
+def crawl(
+    url: str | Iterable[str],
+    /,
+    *,
+    limit: str | int | None = None,
+    extract: Mapping[str, str] | Sequence[str] | None = None,
+    resume: str | os.PathLike[str] | None = None,
+    cluster: ClusterAccess | str | Sequence[str] | None = None,
+    **flags: Any,
+) -> Results:
+    """Follows a site's links as `ignareo crawl` does, and yields one result for each URL.
+
+        for page in ignareo.crawl("https://docs.example/", extract={"title": "h1"}):
+            print(page.url, page.fields["title"])
+
+    Args:
+        url: the start URL, or several.
+        flags: any flag of `ignareo crawl --help`: `depth=2`, `within="/docs/"`, `sitemap=True`. The other arguments are
+            as for `fetch`.
+    """
+    flags.update(limit=limit, extract=extract, resume=resume)
+    return Results(command("crawl", [url] if isinstance(url, str) else list(url), flags, cluster), None)
+
+
+def command(
+    name: str, operands: list[str], flags: dict[str, Any], cluster: ClusterAccess | str | Sequence[str] | None
+) -> Command:
+    environment: dict[str, str] = {}
+    for keyword in ("secret", "secrets"):
+        if isinstance(flags.get(keyword), Mapping):
+            environment.update(flags[keyword])
+            flags[keyword] = list(flags[keyword])
+    if isinstance(cluster, Sequence):
+        flags["coordinator"] = cluster if isinstance(cluster, str) else ",".join(cluster)
+    elif cluster is not None:
+        if not hasattr(cluster, "command_environment"):
+            raise TypeError(f"cluster= takes a Cluster or a coordinator's address, not {type(cluster).__name__}")
+        environment.update(cluster.command_environment())
+    return Command(name, operands, flags, environment, keeps=cluster)

@@ -1,0 +1,64 @@
+"""Interprets the events of a job's runs. `Cluster/docs/events.md` specifies them."""
+
+from __future__ import annotations
+
+import logging
+import time
+from typing import Any
+
+from ignareo.errors import JobError
+from ignareo.jobs import messages
+from ignareo.jobs.result import Result
+
+log = logging.getLogger("ignareo")
+
+
+class Events:
+    """Those of one run of the program.
+
+    Guarded by: one loop reads them at a time.
+    """
+
+    def __init__(self, inputs: list[Any] | None, previous: Events | None) -> None:
+        """A crawl has no inputs. `previous` is the run of the chunk before."""
+        self._inputs = inputs
+        self._listings: dict[str, Any] = {}
+        self._known: set[str] = previous._known | previous._warned if previous else set()
+        self._warned: set[str] = set()
+        self.offset: int = previous.offset + len(previous._inputs or ()) if previous else 0
+        """The number of inputs in earlier chunks."""
+        self.next_start: float | None = None
+        """Once the run is complete, the monotonic time from which another one keeps the rate limit."""
+
+    def take(self, event: dict[str, Any]) -> list[Result]:
+        kind = event["event"]
+        if kind == "result":
+            details = event["result"]
+            source, rows = self._input(details), event["rows"] if "rows" in event else [event["fields"]]
+            return [Result(source, details, row if isinstance(row, dict) else {"value": row}) for row in rows]
+        if kind == "log":
+            level = logging.WARNING if event["level"] == "warning" else logging.INFO
+            log.log(level, "%s", messages.with_keywords(event["message"]))
+        elif kind == "warning" and event["code"] not in self._known:
+            self._warned.add(event["code"])
+            messages.warn(event["code"], messages.with_keywords(event["message"]))
+        elif kind == "start" and self._inputs is not None and event["rows"] != len(self._inputs):
+            raise JobError(
+                f"{len(self._inputs)} inputs became {event['rows']} tasks, so the job was stopped; "
+                "remove `once` from the template"
+            )
+        elif kind == "end":
+            self.next_start = time.monotonic() + event.get("interval_s", 0)
+        return []
+
+    def _input(self, details: dict[str, Any]) -> Any:
+        if self._inputs is None:
+            return details.get("id")
+        value = details.get("value")
+        listing = value.get("listing") if isinstance(value, dict) and "page" in value else None
+        if details["index"] >= len(self._inputs):
+            return self._inputs[0] if len(self._inputs) == 1 else self._listings.get(str(listing))
+        source = self._inputs[details["index"]]
+        if listing:
+            self._listings[str(listing)] = source
+        return source

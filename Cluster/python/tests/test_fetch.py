@@ -1,0 +1,179 @@
+"""What `fetch` and `crawl` take and yield."""
+
+import asyncio
+import csv
+import pickle
+import warnings
+
+import pandas
+import pytest
+from conftest import job_processes, python
+from shop import BINARY, PAGES
+
+from ignareo import Cluster, JobError, JobWarning, TaskError, Unreachable, batches, crawl, fetch
+
+pytestmark = pytest.mark.filterwarnings("error::ignareo.JobWarning")
+
+
+def test_each_input_gets_its_response_or_its_error(shop, silent_url, place):
+    inputs = [*shop.pages(1), *shop.orders(1), f"{shop.url}/binary/1", f"{shop.url}/gone", silent_url]
+    results = sorted(fetch(inputs, attempts=1, cluster=place), key=lambda result: inputs.index(result.input))
+    page, order, binary, gone, dead = results
+    assert (page.ok, page.error, page.url, page.status_code, page.fields) == (True, None, inputs[0], 200, {})
+    assert page.text.startswith("<h1>Tée 0") and page.headers["Content-Type"] == "text/html; charset=utf-8"
+    assert order.input is inputs[1] and (order.status_code, order.json()) == (201, {"n": 0})
+    assert binary.content == BINARY
+    assert (gone.ok, gone.status_code, gone.text, gone.error.code) == (False, 404, "no such page", "http_status")
+    assert (dead.ok, dead.status_code, dead.url, dead.error.code) == (False, None, silent_url, "connect")
+    with pytest.raises(TaskError, match="404"):
+        gone.json()
+    assert pickle.loads(pickle.dumps(results)) == results
+
+
+def test_results_are_the_rows_of_a_data_frame(shop):
+    table = pandas.DataFrame(fetch([*shop.pages(2), f"{shop.url}/x"], extract={"title": "h1"})).sort_values("input")
+    assert list(table) == ["input", "url", "ok", "status_code", "error", "title"]
+    assert list(table.title.fillna("")) == ["Tée 0", "Tée 1", ""]
+    assert list(table.status_code) == [200, 200, 404] and "404" in table.error.iloc[2]
+
+
+def test_one_input_no_input_and_the_lines_of_a_file(shop):
+    first, second = shop.pages(2)
+    assert [page.url for page in fetch(first)] == [first]
+    assert list(fetch([])) == []
+    assert sorted(page.url for page in fetch(iter([f"{first}\n", "\n", f"{second}\r\n"]))) == [first, second]
+
+
+def test_a_second_crawl_yields_each_page_too(shop, place):
+    titles = [(page.input, page.fields) for page in crawl(shop.pages(1), extract={"title": "h1"}, cluster=place)]
+    assert len(titles) == PAGES and dict(titles) == {url: {"title": f"Tée {n}"} for n, url in enumerate(shop.pages())}
+    assert sorted(page.text[4:9] for page in crawl(shop.pages(1)[0], depth=1, cluster=place)) == [
+        f"Tée {n}" for n in range(3)
+    ]
+
+
+def test_a_crawl_downloads_only_pages(shop):
+    assert [(page.ok, page.text[:2]) for page in crawl(f"{shop.url}/link?/binary/70000")] == [(True, "<a"), (True, "")]
+
+
+def test_each_submitted_crawl_has_its_own_visited_set(shop, local, monkeypatch):
+    monkeypatch.setattr(batches, "CRAWLS", 2)
+    added = []
+    with Cluster(local.url, token=local.token, on_added=added.append) as cluster:
+        for name in "abc":
+            cluster.submit("http", url=shop.pages(1)[0], crawl={}, extract={name: "h1"})
+        cluster.map("http", [{"url": shop.pages(2)[1], "crawl": {"depth": 1}, "extract": {"d": "h1"}}])
+        assert cluster.submit("echo", 1).result() == 1
+    assert [sum(name in page.result() for page in added) for name in "abcd"] == [PAGES, PAGES, PAGES, 3]
+
+
+def test_rows_of_all_pages_know_their_input(shop):
+    rows = list(fetch([f"{shop.url}/list/{name}" for name in "ab"], next="/next", rows="/data"))
+    assert sorted(row["id"] for row in rows) == [f"{name}{page}{n}" for name in "ab" for page in "123" for n in "01"]
+    assert all(row.input == f"{shop.url}/list/{row['id'][0]}" and row["fields.url"] == "own" for row in rows)
+
+
+def test_a_template_takes_rows(shop):
+    template = {"task": "http", "args": {"url": shop.url + "/orders/{{n}}", "method": "POST", "json": {"n": "{{n}}"}}}
+    results = list(fetch([{"n": "a"}, {"n": "b"}], template=template))
+    assert len(results) == 2 and all(result.json() == result.input for result in results)
+
+
+def test_files_are_written_as_by_the_command(shop, tmp_path):
+    (saved,) = fetch(f"{shop.url}/binary/2", save=f"{tmp_path}/files/", output=tmp_path / "out.csv")
+    assert (tmp_path / "files" / saved.fields["path"]).read_bytes() == 2 * BINARY
+    assert [row["status"] for row in csv.DictReader((tmp_path / "out.csv").read_text().splitlines())] == ["ok"]
+
+
+@pytest.mark.parametrize("job", [fetch, crawl])
+def test_no_secret_is_on_the_command_line(shop, job, place):
+    warnings.filterwarnings("ignore", "this crawl has credentials")
+    shop.held.add("/page/1")
+    headers = {"X-Key": "{{$secret.KEY}}", "Authorization": "Bearer hidden-1"}
+    urls = [f"{shop.url}/page/0?hidden-2", f"{shop.url}/page/1"]
+    with job(urls, headers=headers, cookies={"id": "hidden-3"}, secret={"KEY": "hidden-4"}, cluster=place) as results:
+        next(results)
+        (line,) = job_processes().values()
+    assert "hidden" not in line and (place is None or place.token not in line)
+    sent = next(request.headers for request in shop.requests if request.path.startswith("/page/0"))
+    assert [sent["Authorization"], sent["Cookie"], sent["X-Key"]] == ["Bearer hidden-1", "id=hidden-3", "hidden-4"]
+
+
+@pytest.mark.parametrize("job", [fetch, crawl])
+def test_a_wrong_keyword_is_named_at_the_call(shop, job):
+    with pytest.raises(TypeError, match="'max_pagse'; did you mean max_pages="):
+        job(shop.url, max_pagse=None)
+
+
+@pytest.mark.parametrize(
+    "flags", [{"limit": "fast"}, {"fresh": "yes"}, {"timeout": (3, 5)}, {"data": {"a": 1}}, {"detach": True}]
+)
+def test_a_wrong_value_names_its_keyword(shop, flags):
+    with pytest.raises(ValueError, match=f"^{min(flags)}=: "):
+        list(fetch(shop.url, **flags))
+    assert not shop.requests
+
+
+def test_an_invalid_input_is_refused_unless_it_may_be_skipped(shop):
+    with pytest.raises(ValueError, match=r"(?s)input 2.*skip_invalid="):
+        list(fetch([*shop.pages(1), "no url"]))
+    assert not shop.requests
+    results = fetch([*shop.pages(1), "no url"], skip_invalid=True)
+    assert {result.input: result.ok for result in results} == {shop.pages(1)[0]: True, "no url": False}
+
+
+def test_a_warning_points_at_the_loop(shop):
+    with pytest.warns(JobWarning, match="price matched nothing") as caught:
+        pages = list(fetch(shop.pages(), extract={"price": ".price"}))
+    assert [(warning.filename, warning.message.code) for warning in caught] == [(__file__, "no_match")]
+    with pytest.warns(JobWarning, match='columns="value.body"'):
+        assert pages[0].text == ""
+    (page,) = fetch(shop.pages(1), extract={"title": "h1"}, columns="value.body")
+    assert page.fields["title"] in page.text
+    with pytest.warns(JobWarning, match="nothing was sent"):
+        fetch(shop.pages())
+
+
+def test_a_stopped_job_raises_after_its_results(shop):
+    shop.statuses = {f"/page/{n}": 401 for n in range(5, 500)}
+    results = []
+    with pytest.raises(JobError, match="401"):
+        results.extend(fetch(shop.pages(500), stop_after=3, limit=1))
+    assert [page.url for page in results] == shop.pages(5)
+
+
+def test_a_condition_and_a_missing_cluster_raise(shop, silent_url):
+    with pytest.raises(JobError, match="error>0"):
+        list(fetch(f"{shop.url}/gone", fail_if="error>0"))
+    with pytest.raises(Unreachable):
+        list(fetch(shop.url, cluster=silent_url))
+
+
+def test_async_for_leaves_the_event_loop_free(shop):
+    async def urls():
+        for url in shop.pages():
+            yield url
+
+    async def release():
+        while "/page/0" not in shop.paths:
+            await asyncio.sleep(0.005)
+        shop.released.set()
+
+    async def main():
+        shop.held.add("/page/0")
+        releasing = asyncio.create_task(release())
+        pages = [page async for page in fetch(urls(), timeout=20, attempts=1)]
+        await releasing
+        # As in a notebook, whose cells run inside an event loop.
+        return pages + list(crawl(shop.pages(1)))
+
+    assert sorted(page.url for page in asyncio.run(main()) if page.ok) == sorted(2 * shop.pages())
+
+
+@pytest.mark.parametrize("head", ["", "from gevent import monkey; monkey.patch_all()"])
+def test_a_script_needs_no_guard_and_none_of_the_client(shop, tmp_path, head):
+    script = f"{head}\nimport sys, ignareo\nprint(len(list(ignareo.fetch({shop.pages()}))), *sys.modules)"
+    done = python(tmp_path, "-W", "always::ResourceWarning", "-c", script)
+    count, *modules = done.stdout.split()
+    assert (int(count), done.stderr) == (PAGES, "")
+    assert not {"ignareo.cluster", "ignareo.futures", "ignareo.local", "cloudpickle", "asyncio"} & set(modules)
