@@ -170,7 +170,7 @@ let package = Package(
     tests(of: "Pages", ["Pages"]),
     tests(of: "OpenAPIFiles", ["OpenAPIFiles"]),
     tests(of: "Pattern", ["Pattern", "Clockwork", "JSON"], resources: [.copy("Vectors")]),
-    tests(of: "HTML", ["HTML"]),
+    tests(of: "HTML", ["HTML", "Clockwork"]),
     tests(of: "XML", ["XML"]),
     tests(of: "Substitution", ["Substitution"]),
     tests(of: "Flow", ["Flow", "Clockwork", "JSON", "Batch"]),

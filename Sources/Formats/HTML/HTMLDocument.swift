@@ -10,9 +10,17 @@ package struct HTMLDocument: Sendable {
   private let tree: NodeArena
   /// Nil unless they were collected, which saves a second pass of the tokenizer.
   package let links: PageLinks?
+  /// In the tree of a page's start, the innermost element that is still open.
+  let openElement: Node?
 
-  package init(_ utf8: [UInt8], collectsLinks: Bool = false) {
-    (tree, links) = utf8.withUnsafeBufferPointer { TreeBuilder.build($0, collectsLinks: collectsLinks) }
+  /// - Parameter isEnough: is asked a few times about the tree so far, to which the rest of the page could only append.
+  ///   If it returns true, that tree is the document.
+  package init(_ utf8: [UInt8], collectsLinks: Bool = false, until isEnough: ((HTMLDocument) -> Bool)? = nil) {
+    self = utf8.withUnsafeBufferPointer { TreeBuilder.build($0, collectsLinks: collectsLinks, until: isEnough) }
+  }
+
+  init(_ tree: NodeArena, links: PageLinks? = nil, openElement: Node? = nil) {
+    (self.tree, self.links, self.openElement) = (tree, links, openElement)
   }
 
   /// An upper bound of the IDs; some below it may belong to no node of the tree.
@@ -42,7 +50,7 @@ package struct HTMLDocument: Sendable {
     tree.attributes[tree[node].attributes].lazy.map { [bytes = tree.bytes] in ($0.name, bytes[$0.value.range]) }
   }
 
-  /// The content of a text or comment node, with character references decoded. Adjacent text is one node.
+  /// The content of a text or comment node, with character references decoded. A whole page merges adjacent text.
   package func data(of node: Node) -> ArraySlice<UInt8> { tree.bytes[tree[node].data] }
 
   private func present(_ node: Node) -> Node? { node < 0 ? nil : node }

@@ -8,6 +8,8 @@ enum Limits {
   static let forgottenElements = 128..<384
   /// Unclosed formatting elements that are reopened; the oldest gives way.
   static let formattingElements = 32
+  /// After so many bytes, and each time that their number has doubled, a caller may end the parsing.
+  static let firstCheckpoint = 512
 
   /// Copies of formatting elements, made for misnested tags. After these, formatting ends where its parent does.
   static func clones(inputBytes: Int) -> Int { 256 + inputBytes / 4 }

@@ -17,11 +17,13 @@ package struct FieldSelectors: Sendable {
     }
   }
 
-  private static let reservedNames = [
+  package static let reservedNames = [
     "status", "url", "http_version", "headers", "body", "body_base64", "json", "bytes", "timing_ms",
   ]
 
   private let fields: [Field]
+  /// If false, the start of a page may decide all fields.
+  package let needsWholePage: Bool
 
   init(_ argument: Argument) throws(ArgumentError) {
     guard let count = argument.value.members?.count, (1...FetchLimits.extractedFields).contains(count) else {
@@ -47,7 +49,7 @@ package struct FieldSelectors: Sendable {
         throw member.refused("is not a valid CSS selector: \(error.message)")
       }
     }
-    self.fields = fields
+    (self.fields, needsWholePage) = (fields, fields.contains { $0.isList || $0.selector.looksAhead })
   }
 
   var names: [String] { fields.map(\.name) }
@@ -60,6 +62,11 @@ package struct FieldSelectors: Sendable {
 
   private static func collision(_ name: String) -> String {
     "collides with another field of the value; use a name such as page_\(name)"
+  }
+
+  /// Whether each field has its match in the tree of a page's start.
+  package func areDecided(by start: HTMLDocument, work: inout Int) -> Bool {
+    fields.allSatisfy { $0.selector.values(in: start, limit: 1, work: &work)?.isEmpty == false }
   }
 
   /// An object with the fields.

@@ -21,11 +21,24 @@ private func checkSelector(_ text: String, on page: [UInt8]) {
   }
   guard let all = values(text) else { return }
   require(values(text, limit: 1) == Array(all.prefix(1)), "the first value depends on the limit")
+  checkStart(text, on: page)
   require(values(text, work: page.count) ?? all == all, "too little work gives other values")
   guard let matching = values(":is(\(text))"), let others = values(":not(\(text))"), let every = values("*") else {
     return
   }
   require((matching + others).sorted() == every.sorted(), "a selector and its negation do not add up")
+}
+
+/// Leading spaces move the parser's first checkpoint into the page.
+private func checkStart(_ text: String, on page: [UInt8]) {
+  guard let selector = try? Selector(text), !selector.looksAhead else { return }
+  func first(in document: HTMLDocument) -> String? {
+    var work = Int.max
+    return selector.values(in: document, limit: 1, work: &work)?.first
+  }
+  let padded = repeatElement(0x20, count: max(0, 512 - page.count / 2)) + page
+  let start = HTMLDocument(padded) { first(in: $0) != nil }
+  require(first(in: start) == first(in: HTMLDocument(padded)), "the start of the page gives another value")
 }
 
 private func checkTree(of bytes: [UInt8]) {

@@ -14,16 +14,22 @@ struct ElementText {
     form h1 h2 h3 h4 h5 h6 header hr legend li main nav ol option p section summary table td th title tr ul
     """.split(separator: " ").map(String.init)
 
-  private let document: HTMLDocument
-  private var roles: [NameID: Role] = [:]
-
-  init(_ document: HTMLDocument) {
-    self.document = document
+  /// These names have the same IDs in every document.
+  private static let roles = {
+    var roles: [NameID: Role] = [:]
     let hidden = ["script", "style", "template", "noscript", "iframe"]
-    for (names, role) in [(Self.blocks, Role.block), (["pre", "textarea"], .preformatted), (hidden, .hidden)] {
-      for name in names.lazy.compactMap(document.nameID) { roles[name] = role }
+    for (names, role) in [(blocks, Role.block), (["pre", "textarea"], .preformatted), (hidden, .hidden)] {
+      for name in names {
+        guard let id = NameTable.standard.id(of: Array(name.utf8)) else { preconditionFailure("\(name) has no ID") }
+        roles[id] = role
+      }
     }
-  }
+    return roles
+  }()
+
+  private let document: HTMLDocument
+
+  init(_ document: HTMLDocument) { self.document = document }
 
   /// Incomplete if `work` becomes negative.
   func text(of element: HTMLDocument.Node, work: inout Int) -> String {
@@ -51,7 +57,7 @@ struct ElementText {
   }
 
   private func role(of node: HTMLDocument.Node) -> Role? {
-    document.kind(of: node) == .element ? roles[document.name(of: node)] : nil
+    document.kind(of: node) == .element ? Self.roles[document.name(of: node)] : nil
   }
 
   private static func endLine(_ text: inout [UInt8]) {

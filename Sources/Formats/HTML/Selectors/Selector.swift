@@ -21,10 +21,13 @@ package struct Selector: Sendable {
     program = parser.program
   }
 
-  /// In document order, at most `limit`. Subtracts its steps from `work`, and returns nil when that is used up.
+  /// If false, the values in the tree of a page's start are also the first ones of the whole page.
+  package var looksAhead: Bool { program.looksAhead }
+
+  /// In document order, at most `limit`. Subtracts its steps from `work`, and returns nil when that is used up, or at
+  /// the text of an element that is still open.
   package func values(in document: HTMLDocument, limit: Int, work: inout Int) -> [String]? {
     var matcher = SelectorMatcher(program, in: document, work: work)
-    var text: ElementText?
     var values: [String] = []
     var next = document.firstChild(of: 0)
     while let node = next, values.count < limit, matcher.work >= 0 {
@@ -34,9 +37,11 @@ package struct Selector: Sendable {
       for group in groups where values.count < limit && matcher.matches(anyOf: group.subjects, node) {
         switch group.output {
         case .text:
-          let reader = text ?? ElementText(document)
-          text = reader
-          values.append(reader.text(of: node, work: &matcher.work))
+          guard !document.isOpen(node, work: &matcher.work) else {
+            work = max(0, matcher.work)
+            return nil
+          }
+          values.append(ElementText(document).text(of: node, work: &matcher.work))
         case .attribute(let name):
           guard let value = matcher.attribute(name, of: node) else { continue }
           matcher.work -= value.count
@@ -55,6 +60,12 @@ package struct SelectorError: Error, Equatable, Sendable {
 }
 
 extension HTMLDocument {
+  fileprivate func isOpen(_ element: Node, work: inout Int) -> Bool {
+    var next = openElement
+    while let node = next, node != element { (next, work) = (parent(of: node), work - 1) }
+    return next != nil
+  }
+
   /// The first node after the subtree of `node` in document order.
   fileprivate func node(after node: Node) -> Node? {
     var node = node

@@ -40,6 +40,18 @@ struct SelectorProgram: Sendable {
   /// Of elements and attributes, in lower case.
   private(set) var names: [String] = []
 
+  /// Whether a match may depend on what follows the element's start tag.
+  var looksAhead: Bool {
+    compounds.joined().contains { condition in
+      switch condition {
+      case .empty: true
+      case .position(let position): position.isFromEnd
+      case .related(let axis, _): [.child, .descendant, .nextSibling, .laterSibling].contains(axis)
+      case .type, .attribute, .root, .language, .any, .not: false
+      }
+    }
+  }
+
   mutating func add(_ conditions: [Condition]) -> Compound {
     compounds.append(conditions)
     return compounds.count - 1

@@ -34,6 +34,7 @@ struct Doctype {
   }
 
   var isQuirks: Bool {
+    if publicID == nil, systemID == nil { return forcesQuirks || name != "html" }
     let id = publicID?.lowercased() ?? ""
     let needsSystemID = ["frameset", "transitional"].contains { id.hasPrefix("-//w3c//dtd html 4.01 \($0)//") }
     return forcesQuirks || name != "html" || id == "html" || (needsSystemID && systemID == nil)

@@ -29,7 +29,7 @@ struct Tokenizer {
   var allowsCDATA = false
   /// In source order, with duplicates.
   private(set) var attributes: [Attribute] = []
-  private var position: Int
+  private(set) var position: Int
   private var lastStartTag = 0..<0
 
   init(_ source: Bytes) {

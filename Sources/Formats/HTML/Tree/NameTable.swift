@@ -10,10 +10,17 @@ struct NameTable: Sendable {
   /// A direct-mapped cache before `ids`: its cheap hash is fast, and colliding names cost only a dictionary lookup.
   private var cache = [Int32](repeating: 0, count: 1024)
 
-  /// Has the names of `Tag`.
+  /// Beyond those of `Tag`. A page with any other name copies the table.
+  private static let commonNames = "alt charset class content href id lang legend name rel src value"
+
+  /// Has the names of `Tag` first.
   static let standard = {
     var table = NameTable()
-    for name in Tag.names.utf8.split(whereSeparator: { $0 <= 0x20 }) { _ = table.intern(Array(name)) }
+    for name in "\(Tag.names) \(commonNames)".utf8.split(whereSeparator: { $0 <= 0x20 }) {
+      _ = table.intern(Array(name))
+      // Fills the cache.
+      _ = Array(name).withUnsafeBufferPointer { table.intern(source: $0) }
+    }
     return table
   }()
 

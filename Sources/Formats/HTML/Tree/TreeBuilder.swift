@@ -21,14 +21,32 @@ struct TreeBuilder {
   /// The attributes of repeated `html` and `body` tags, merged at the end because each merge copies them all.
   private var lateAttributes: [Node: [Range<Int>]] = [:]
 
-  static func build(_ source: Bytes, collectsLinks: Bool) -> (NodeArena, PageLinks?) {
+  static func build(_ source: Bytes, collectsLinks: Bool, until isEnough: ((HTMLDocument) -> Bool)?) -> HTMLDocument {
     var builder = TreeBuilder(source.part(0..<min(source.count, Limits.inputBytes)), collectsLinks: collectsLinks)
-    while builder.processNextToken() {}
+    var checkpoint = isEnough == nil ? Int.max : Limits.firstCheckpoint
+    while builder.processNextToken() {
+      guard builder.reader.offset >= checkpoint, builder.mode == .inBody, builder.editor.formatting.indices.isEmpty
+      else { continue }
+      checkpoint = 2 * builder.reader.offset
+      let start = HTMLDocument(builder.editor.tree, openElement: builder.editor.open.current.node)
+      guard builder.isAppendOnly, isEnough?(start) == true else { continue }
+      guard builder.reader.mayHaveRootTags else { return start }
+      checkpoint = .max
+    }
     for (node, ranges) in builder.lateAttributes.sorted(by: { $0.key < $1.key }) {
       builder.editor.tree.addAttributes(ranges, to: node)
     }
     builder.editor.tree.mergeText()
-    return (builder.editor.tree, builder.reader.links?.result)
+    return HTMLDocument(builder.editor.tree, links: builder.reader.links?.result)
+  }
+
+  /// Later markup can insert nodes before an open table, move them out of an open formatting element, or replace the
+  /// body with a frameset.
+  private var isAppendOnly: Bool {
+    let unsettled = editor.open.index(in: []) {
+      $0.tag == .table || $0.tag.isTablePart || $0.tag == .template || $0.tag.isFormatting
+    }
+    return unsettled == nil && !allowsFrameset && lateAttributes.isEmpty
   }
 
   private init(_ source: Bytes, collectsLinks: Bool) {

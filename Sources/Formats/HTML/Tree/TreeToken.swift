@@ -25,6 +25,19 @@ struct TokenReader {
     (tokenizer, links) = (Tokenizer(source), collectsLinks ? LinkCollector() : nil)
   }
 
+  var offset: Int { tokenizer.position }
+
+  /// Whether the rest may have an `html` or `body` tag, which would add attributes to the first one.
+  var mayHaveRootTags: Bool {
+    let source = tokenizer.source
+    var index = offset
+    while index < source.count {
+      index = source.find("<", from: index) + 1
+      if source.has(word: "html", at: index) || source.has(word: "body", at: index) { return true }
+    }
+    return false
+  }
+
   mutating func readContent(as state: Tokenizer.State) { tokenizer.state = state }
 
   /// `isForeign` says whether the current element is SVG or MathML, `containsHTML` whether its text is HTML's.

@@ -6,7 +6,8 @@ struct ExtractStep: PageStep {
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
     let work = page.budget(of: FetchLimits.selectorSteps)
-    switch selectors.select(from: try page.document(), pageBytes: try page.text()?.count ?? 0, work: work) {
+    let document = try page.document(for: selectors)
+    switch selectors.select(from: document, pageBytes: try page.text()?.count ?? 0, work: work) {
     case .success(let fields): output.fields = fields
     case .failure(let error):
       try page.leaveLoop()

@@ -26,7 +26,7 @@ final class Page: @unchecked Sendable {
   private var cachedJSON: Result<JSONValue, TaskFailure>?
   private var cachedDocument: HTMLDocument?
 
-  /// - Parameter collectsLinks: whether `links()` may be called after `document()`.
+  /// - Parameter collectsLinks: whether `links()` may be called after `document(for:)`.
   init(_ response: HTTPClientResponse, to request: FetchRequest, masks: [SecretMask], collectsLinks: Bool) {
     (self.response, self.request, self.masks, self.collectsLinks) = (response, request, masks, collectsLinks)
   }
@@ -79,8 +79,12 @@ final class Page: @unchecked Sendable {
     return json
   }
 
-  func document() throws -> HTMLDocument {
-    let document = try cachedDocument ?? HTMLDocument(text() ?? [], collectsLinks: collectsLinks && !isXHTML)
+  /// Without the rest of the page, if its start decides the fields. A page has one set of selectors.
+  func document(for selectors: FieldSelectors) throws -> HTMLDocument {
+    if let cachedDocument { return cachedDocument }
+    var work = budget(of: FetchLimits.selectorSteps)
+    let isEnough = collectsLinks || selectors.needsWholePage ? nil : { selectors.areDecided(by: $0, work: &work) }
+    let document = try HTMLDocument(text() ?? [], collectsLinks: collectsLinks && !isXHTML, until: isEnough)
     cachedDocument = document
     return document
   }

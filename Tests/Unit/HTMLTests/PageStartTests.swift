@@ -1,0 +1,51 @@
+import Clockwork
+import Testing
+
+@testable import HTML
+
+@Suite struct PageStartTests {
+  private func first(_ selector: Selector, in document: HTMLDocument) -> String? {
+    var work = Int.max
+    return selector.values(in: document, limit: 1, work: &work)?.first
+  }
+
+  /// Checks a page whose first checkpoint is at the end of `head`.
+  ///
+  /// - Returns: whether the parser has stopped early.
+  @discardableResult private func check(_ text: String, _ head: String, _ rest: String) throws -> Bool {
+    let selector = try Selector(text)
+    let page = repeatElement(0x20, count: Limits.firstCheckpoint - head.utf8.count) + Array((head + rest).utf8)
+    let start = HTMLDocument(page) { !selector.looksAhead && first(selector, in: $0) != nil }
+    #expect(first(selector, in: start) == first(selector, in: HTMLDocument(page)), "\(text) in \(head)|\(rest)")
+    return start.openElement != nil
+  }
+
+  @Test(
+    "later markup that changes the first match is read",
+    arguments: [
+      ("h1", "<h1>a<br>", "b"), ("h1", "<table><td><h1>a</h1>", "</td><h1>b</h1>"),
+      ("b > div > p", "<b><div><p>a</p>", "</b>"),
+      ("p", "<p></p>", "<frameset>"), (".x", "<p class=x>a</p>", "b<BODY class=x>"),
+      ("form", "<form><div>a</form>", "b"),
+      ("p:last-child", "<p>a</p>", "<p>b"), ("p:not(:has(+ hr))", "<p>a</p>", "<hr><p>b"),
+    ])
+  func laterMarkup(selector: String, head: String, rest: String) throws { try check(selector, head, rest) }
+
+  @Test("the start of a page gives the value of the whole page")
+  func randomPages() throws {
+    let tags = "a b p p div div h1 h1 li form table td template object svg select nobr body html frameset".split(
+      separator: " ")
+    let selectors = [
+      "h1", "p", "div > p", ".x", "b *", "p + *, li", "*::attr(class)", "body > :nth-child(2)", "form, a",
+    ]
+    var (random, stops) = (SplitMix64(seed: 1), 0)
+    func markup() -> String {
+      (0..<12).map { number in
+        let tag = tags.randomElement(using: &random) ?? ""
+        return ["<\(tag)>\(number)", "<\(tag) class=x>", "</\(tag)>", "</\(tag)>"].randomElement(using: &random) ?? ""
+      }.joined()
+    }
+    for round in 0..<10_000 where try check(selectors[round % selectors.count], markup(), markup()) { stops += 1 }
+    #expect(stops > 200)
+  }
+}
