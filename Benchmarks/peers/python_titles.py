@@ -1,5 +1,7 @@
 """Fetches pages and counts their titles: python_titles.py ignareo|aiohttp COUNT URL"""
 
+# Each contender pays only for its own imports.
+# ruff: noqa: PLC0415
 import sys
 from collections import Counter
 
@@ -16,7 +18,7 @@ def with_aiohttp(urls: list[str]) -> list[str]:
     import asyncio
 
     import aiohttp
-    import lxml.html
+    import lxml.html  # type: ignore[import-untyped]
 
     titles: list[str] = []
     unfetched = iter(urls)

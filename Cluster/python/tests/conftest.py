@@ -187,7 +187,8 @@ def shop(program):
 @pytest.fixture(params=["embedded", "cluster"])
 def place(request):
     """A value for `cluster=`."""
-    return request.getfixturevalue("local") if request.param == "cluster" else None
+    local = request.getfixturevalue("local") if request.param == "cluster" else None
+    return local and Cluster(local.url, token=local.token)
 
 
 def job_processes(parent=None):

@@ -80,7 +80,7 @@ def test_a_template_takes_rows(shop):
 
 
 def test_files_are_written_as_by_the_command(shop, tmp_path):
-    (saved,) = fetch(f"{shop.url}/binary/2", save=f"{tmp_path}/files/", output=tmp_path / "out.csv")
+    (saved,) = fetch(f"{shop.url}/binary/2", save=tmp_path / "files", output=tmp_path / "out.csv")
     assert (tmp_path / "files" / saved.fields["path"]).read_bytes() == 2 * BINARY
     assert [row["status"] for row in csv.DictReader((tmp_path / "out.csv").read_text().splitlines())] == ["ok"]
 
@@ -94,7 +94,7 @@ def test_no_secret_is_on_the_command_line(shop, job, place):
     with job(urls, headers=headers, cookies={"id": "hidden-3"}, secret={"KEY": "hidden-4"}, cluster=place) as results:
         next(results)
         (line,) = job_processes().values()
-    assert "hidden" not in line and (place is None or place.token not in line)
+    assert "hidden" not in line and (place is None or place.command_environment()["IGNAREO_TOKEN"] not in line)
     sent = next(request.headers for request in shop.requests if request.path.startswith("/page/0"))
     assert [sent["Authorization"], sent["Cookie"], sent["X-Key"]] == ["Bearer hidden-1", "id=hidden-3", "hidden-4"]
 

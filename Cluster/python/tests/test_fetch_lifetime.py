@@ -11,10 +11,10 @@ import threading
 from pathlib import Path
 
 import pytest
-from conftest import PROGRAM, environment, is_alive, job_processes, until
+from conftest import PROGRAM, environment, is_alive, job_processes, python, until
 from shop import PAGES
 
-from ignareo import JobError, JobWarning, UnknownOutcome, crawl, fetch
+from ignareo import Cluster, JobError, JobWarning, UnknownOutcome, crawl, fetch
 from ignareo.jobs import inputs
 
 pytestmark = pytest.mark.filterwarnings("error::ignareo.JobWarning")
@@ -111,11 +111,13 @@ def test_a_resumed_crawl_continues_below_a_page_that_had_failed(shop, tmp_path):
     assert sorted(page.url for page in crawl(shop.pages(1), resume=tmp_path)) == sorted(shop.pages())
 
 
-def test_a_changed_keyword_repeats_no_write(shop, tmp_path):
+@pytest.mark.parametrize("flags", [{"headers": {"Accept": "a/b"}}, {"arg": {"headers": {"Accept": "a/b"}}}])
+def test_a_changed_keyword_repeats_no_write(shop, tmp_path, flags):
     (tmp_path / "results-mine").touch()
     list(fetch(shop.orders(2), resume=tmp_path))
     with pytest.warns(JobWarning, match="old results of 2 rows"):
-        assert len(list(fetch(shop.orders(3), resume=tmp_path, headers={"Accept-Language": "de"}))) == 3
+        assert len(list(fetch(shop.orders(3), resume=tmp_path, **flags))) == 3
+    assert shop.requests[-1].headers["Accept"] == "a/b"
     assert len(shop.requests) == 3 and (tmp_path / "results-mine").exists()
 
 
@@ -156,3 +158,91 @@ def test_unread_results_take_no_memory(shop):
     until(lambda: len(shop.requests) == count)
     assert sum(map(resident, processes)) - before < count * size / 2
     assert [len(result.content) for result in results] == [size] * (count - 1)
+
+
+@pytest.mark.parametrize("id_column", [None, "id"])
+def test_integers_that_became_floats_repeat_no_write(shop, tmp_path, id_column):
+    def orders(number):
+        return [{"id": number(n), "url": f"{shop.url}/orders", "json": {"n": number(n)}} for n in (1, 2)]
+
+    list(fetch(orders(int), method="POST", resume=tmp_path, id_column=id_column))
+    with pytest.warns(JobWarning, match="only in spelling"):
+        results = list(fetch(orders(float), method="POST", resume=tmp_path, id_column=id_column))
+    assert len(results) == len(shop.requests) == 2
+
+
+def test_resume_does_not_ignore_the_state_of_an_output(shop, tmp_path):
+    list(fetch(shop.orders(1), output=tmp_path / "out.csv"))
+    with pytest.raises(ValueError, match="only_new="):
+        list(fetch(shop.orders(1), output=tmp_path / "out.csv", resume=tmp_path))
+    assert len(list(fetch(shop.orders(2), output=tmp_path / "out.csv", only_new=True))) == len(shop.requests) == 2
+
+
+def test_a_remembered_job_outlives_a_local_cluster(shop, tmp_path):
+    with Cluster.local() as cluster:
+        next(fetch(shop.orders(3), limit="1/s", resume=tmp_path, cluster=cluster))
+    with Cluster.local() as cluster:
+        assert [order.ok for order in fetch(shop.orders(3), resume=tmp_path, cluster=cluster)] == [True] * 3
+    assert len(shop.requests) == 3
+
+
+def test_a_widened_crawl_warns_of_the_links_that_it_had_skipped(shop, tmp_path):
+    list(crawl(shop.pages(1), resume=tmp_path, depth=1))
+    with pytest.warns(JobWarning, match="fresh="):
+        list(crawl(shop.pages(1), resume=tmp_path))
+    assert len(list(crawl(shop.pages(1), resume=tmp_path, fresh=True))) == PAGES
+
+
+def test_a_later_chunk_knows_what_the_earlier_ones_did(shop, monkeypatch):
+    monkeypatch.setattr(inputs, "CHUNK", 2)
+    with pytest.raises(ValueError, match=r"(?s)up to number 2 were sent.*input 3"):
+        list(fetch(iter([*shop.orders(2), None])))
+    shop.statuses, shop.requests = {f"/page/{n}": 401 for n in range(PAGES)}, []
+    with pytest.raises(JobError, match="credentials"):
+        list(fetch(iter(shop.pages()), stop_after=5))
+    assert len(shop.requests) == 6
+
+
+def test_an_async_input_may_wait_for_results_and_reuse_its_dictionary(shop, monkeypatch):
+    monkeypatch.setattr(inputs, "CHUNK_S", 0.05)
+
+    async def main():
+        has_result, results = asyncio.Event(), []
+
+        async def requests():
+            request = {}
+            for number, request["url"] in enumerate(shop.pages(4)):
+                if number == 2:
+                    await has_result.wait()
+                yield request
+
+        async for result in fetch(requests()):
+            has_result.set()
+            results.append((result.input["url"], result.url))
+        return results
+
+    assert sorted(asyncio.run(asyncio.wait_for(main(), 60))) == [(url, url) for url in shop.pages(4)]
+
+
+def test_a_second_reader_gets_an_error(shop):
+    results = fetch(shop.pages())
+
+    async def read():
+        return [result async for result in results]
+
+    async def main():
+        return await asyncio.gather(read(), read(), return_exceptions=True)
+
+    first, second = asyncio.run(main())
+    assert isinstance(second, RuntimeError) and (isinstance(first, JobError) or len(first) == PAGES)
+
+
+def test_a_comprehension_that_fails_in_a_notebook_stops_its_job(shop, tmp_path):
+    script = f"""
+from IPython import InteractiveShell
+from conftest import job_processes
+cell = "import ignareo; [1 / 0 for _ in enumerate(ignareo.fetch({shop.pages(2)}, limit='1/min'))]"
+result = InteractiveShell.instance().run_cell(cell)
+assert isinstance(result.error_in_exec, ZeroDivisionError) and not job_processes()
+"""
+    python(Path(__file__).parent, "-c", script, IPYTHONDIR=str(tmp_path))

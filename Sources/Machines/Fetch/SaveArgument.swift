@@ -26,7 +26,7 @@ package struct SaveArgument: Sendable {
   }
 
   /// The members that it adds to a value.
-  static let fieldNames = ["path", "sha256"]
+  package static let fieldNames = ["path", "sha256"]
 
   package let store: String
   /// Validated when the task runs, so that one bad row does not refuse the whole input.

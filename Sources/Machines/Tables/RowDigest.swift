@@ -36,6 +36,23 @@ struct RowDigest: Sendable {
     return normalized
   }
 
+  /// The cells of a task are its scalars at any depth.
+  static func normalized(task: JSONValue, _ order: inout DateOrder) -> NormalizedRow {
+    var normalized = NormalizedRow()
+    func add(_ value: JSONValue, path: UInt64) {
+      func inner(_ name: String) -> UInt64 { TaskKey.mix(path ^ seed(name.utf8)) }
+      switch value.kind {
+      case .object: for (key, member) in value.members ?? [] { add(member, path: inner(key.string)) }
+      case .array: for (index, element) in (value.elements ?? []).enumerated() { add(element, path: inner("\(index)")) }
+      case .string, .number, .bool:
+        normalized.add(value.string.map { ArraySlice($0.utf8) } ?? value.bytes, seed: path, order: &order)
+      case .null: break
+      }
+    }
+    add(task, path: 0)
+    return normalized
+  }
+
   private func forEachCell(of row: borrowing TableRow, _ body: (ArraySlice<UInt8>, _ seed: UInt64) -> Void) {
     for index in 0..<row.count {
       let cell = TextMark.removed(from: Blank.trimmed(row[index]))

@@ -190,7 +190,8 @@ struct RowSource: Sendable {
   func content(_ digest: RowDigest) -> OnceKey { isJSON ? digest.of(value) : digest.of(cells.row) }
 
   func normalized(_ digest: RowDigest, _ order: inout DateOrder) -> NormalizedRow {
-    isJSON ? digest.normalized(value, &order) : digest.normalized(cells.row, &order)
+    if kind == .tasks { return RowDigest.normalized(task: value, &order) }
+    return isJSON ? digest.normalized(value, &order) : digest.normalized(cells.row, &order)
   }
 
   /// The key of a list's only column in `allCells`.

@@ -65,7 +65,8 @@ package struct TaskMaker: Sendable {
   /// Of the latest row, in the file.
   package var line: Int { source.line }
 
-  /// The content of the row of each line that `next` has just returned. Mostly empty for a file of tasks.
+  /// The content of the row of each line that `next` has just returned.
+  /// Empty for a file of tasks, unless the order `treatsTasksAsRows`.
   package private(set) var rowDigests: [OnceKey] = []
   /// Like `rowDigests`, but empty if the tasks only read.
   package private(set) var normalizedRows: [NormalizedRow] = []
@@ -105,7 +106,9 @@ package struct TaskMaker: Sendable {
       isNamedTable: isNamedTable)
     if kind == .json || kind == .tasks {
       if order.rewritesTasks, !isWhole || !Blank.isAll(text) { taskFile = try TaskFile(layers) }
-      if kind == .tasks, order.treatsTasksAsRows, order.digestsRows { digest = RowDigest(columns: []) }
+      if kind == .tasks, order.treatsTasksAsRows, order.digestsRows {
+        (digest, normalizesRows) = (RowDigest(columns: []), true)
+      }
     } else if let template {
       rowTasks = try RowTasks(template, order, &source, text, isWhole)
       if order.digestsRows { digest = RowDigest(columns: source.columns.headings) }

@@ -54,6 +54,8 @@ package struct RerunSummary: Equatable, Sendable {
   /// Rows with a result that have left the input since the last run.
   package internal(set) var removed = 0
   package internal(set) var changedSettings: [String] = []
+  /// Those of a crawl, whose skipped links stay skipped.
+  package internal(set) var hasNewFilters = false
 }
 
 /// The results in a job's output.

@@ -242,7 +242,7 @@ package final class JobRunner {
     async throws -> Ending
   {
     let totals = try export(partial, committed: &committed, to: output)
-    // The next run emits what an interruption leaves out here.
+    // The export has read these results, so only an interruption can end this. The next run then emits them.
     try? await feed?.replay(partial, input)
     return .suspended(output.isFile ? totals : nil, cause: cause)
   }

@@ -56,4 +56,9 @@ import Testing
   func olderNodesGetOnlyWhatTheyKnow(type: String, args: String, version: Int) throws {
     #expect(FetchOutline(type: type, args: try JSONValue.parse(args))?.version == version)
   }
+
+  @Test func onlyACrawlCanWantHTML() throws {
+    #expect(try plan(#""crawl":{},"want":["html"]"#).wants.showsBody)
+    #expect(throws: (any Error).self) { try plan(#""want":["html"]"#) }
+  }
 }

@@ -24,4 +24,9 @@ import Testing
     let outline = try #require(FetchOutline(type: "flow", args: flow))
     #expect(outline.readStores == ["s"] && outline.stores.isEmpty && outline.forbidsHedging)
   }
+
+  @Test func onlyNewNodesKnowTheWantHTML() throws {
+    #expect(FetchOutline(type: "http", args: try JSONValue.parse(#"{"want":["body"]}"#))?.version == 1)
+    #expect(FetchOutline(type: "http", args: try JSONValue.parse(#"{"want":["html"]}"#))?.version == 8)
+  }
 }

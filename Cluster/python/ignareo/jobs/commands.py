@@ -19,6 +19,9 @@ WHOLE_JOB = ("resume", "output", "fail_if", "idempotency_key")
 
 
 class ClusterAccess(Protocol):
+    @property
+    def token(self) -> str | None: ...
+
     def command_environment(self) -> dict[str, str]: ...
 
 
@@ -53,10 +56,14 @@ def fetch(
     are_rows = not given.isdisjoint(TEMPLATES)
     if "format" in given:
         raise TypeError("format= describes a file, but fetch takes URLs or dictionaries")
+    if "json" in given:
+        raise TypeError('json= belongs to each request: {"url": url, "method": "POST", "json": value}')
+    if hasattr(requests, "columns") and hasattr(requests, "to_dict"):
+        raise TypeError('pass a DataFrame\'s column of URLs, or its rows as to_dict("records")')
     flags["format"] = "rows" if are_rows else "tasks"
     inputs = Inputs(
         [requests] if isinstance(requests, (str, Mapping)) else requests,
-        (lambda row: row) if are_rows else http_task(flags.pop("arg", None) or flags.pop("args", None) or {}),
+        (lambda row: row) if are_rows else http_task,
         whole_for=next((name for name in WHOLE_JOB if name in given), None),
         first=flags.get("first"),
     )
@@ -93,12 +100,19 @@ def command(
     environment: dict[str, str] = {}
     for keyword in ("secret", "secrets"):
         if isinstance(flags.get(keyword), Mapping):
+            if not all(isinstance(value, str) and value for value in flags[keyword].values()):
+                raise ValueError(f"{keyword}=: each value must be a string that is not empty")
             environment.update(flags[keyword])
             flags[keyword] = list(flags[keyword])
+    # A `Path` drops the final slash that marks a directory.
+    if isinstance(flags.get("save"), os.PathLike) and "{{" not in (path := os.fspath(flags["save"])):
+        flags["save"] = f"{path}/" if os.path.isdir(path) or not os.path.splitext(path)[1] else path
     if isinstance(cluster, Sequence):
         flags["coordinator"] = cluster if isinstance(cluster, str) else ",".join(cluster)
     elif cluster is not None:
         if not hasattr(cluster, "command_environment"):
             raise TypeError(f"cluster= takes a Cluster or a coordinator's address, not {type(cluster).__name__}")
-        environment.update(cluster.command_environment())
+        # Only a local cluster shows its token. It forgets its batches at its end, so a remembered job runs without it.
+        is_bypassed = cluster.token and (flags["resume"] or flags.get("output"))
+        environment.update({"IGNAREO_COORDINATOR": ""} if is_bypassed else cluster.command_environment())
     return Command(name, operands, flags, environment, keeps=cluster)

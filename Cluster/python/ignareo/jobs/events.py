@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import logging
+import math
 import time
 from typing import Any
 
@@ -21,6 +22,10 @@ class Events:
 
     def __init__(self, inputs: list[Any] | None, previous: Events | None) -> None:
         """A crawl has no inputs. `previous` is the run of the chunk before."""
+        self._denied: int = previous._denied if previous else 0
+        if previous and self._denied >= previous._stop_after:
+            raise JobError(f"stopped: the last {self._denied} responses were 401, 402 or 403; check the credentials")
+        self._stop_after: float = math.inf
         self._inputs = inputs
         self._listings: dict[str, Any] = {}
         self._known: set[str] = previous._known | previous._warned if previous else set()
@@ -49,6 +54,8 @@ class Events:
             )
         elif kind == "end":
             self.next_start = time.monotonic() + event.get("interval_s", 0)
+            self._stop_after = event.get("stop_after", math.inf)
+            self._denied = self._denied + len(self._inputs or ()) if "stop_after" in event else 0
         return []
 
     def _input(self, details: dict[str, Any]) -> Any:

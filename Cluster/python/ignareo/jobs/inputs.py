@@ -2,33 +2,34 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import math
 import tempfile
 import time
 from collections.abc import AsyncIterable, AsyncIterator, Callable, Iterable, Iterator, Mapping, Sized
-from typing import Any
+from typing import TYPE_CHECKING, Any
+
+from ignareo.jobs import messages
+
+if TYPE_CHECKING:
+    import asyncio
 
 CHUNK = 10_000
 CHUNK_S = 1.0
-"""A chunk of a slow iterator ends with the first input after this time."""
+"""A chunk of a slow iterator ends after this time, or with the next input if the iterator blocks."""
 WHOLE = 1_000_000
 """An iterator that must be read whole counts as endless beyond this."""
 
 to_json = json.JSONEncoder(separators=(",", ":"), allow_nan=False).encode
 
 
-def http_task(defaults: Mapping[str, Any]) -> Callable[[Any], Any]:
-    if not isinstance(defaults, Mapping):
-        raise TypeError("arg= takes a dictionary of `http` arguments, such as {'verify_tls': False}")
-
-    def task(request: Any) -> dict[str, Any]:
-        if not isinstance(request, (str, Mapping)):
-            raise TypeError(f"a request is a URL or a dictionary of `http` arguments, not {type(request).__name__}")
-        args = {"url": request.strip(), **defaults} if isinstance(request, str) else {**defaults, **request}
+def http_task(request: Any) -> dict[str, Any]:
+    if isinstance(request, Mapping):
+        args = dict(request)
         return {"task": "http", **({"id": str(args.pop("id"))} if "id" in args else {}), "args": args}
-
-    return task
+    # The program judges the URL, and so also a table's empty cell, which is None or NaN.
+    return {"task": "http", "args": {"url": str(request).strip()}}
 
 
 class Chunk:
@@ -63,7 +64,8 @@ class Inputs:
         # A remembered job must also see the inputs that it leaves for later.
         self._limit = int(str(first)) if str(first).isdecimal() and not whole_for else math.inf
         self._chunk: Chunk | None = None
-        self._count = 0
+        self._filling: asyncio.Task[None] | None = None
+        self._count = self._taken = 0
         self._is_exhausted = False
 
     def take(self) -> Chunk | None:
@@ -77,6 +79,25 @@ class Inputs:
     async def take_async(self) -> Chunk | None:
         import asyncio  # noqa: PLC0415 - It takes longer to import than a small job takes to run.
 
+        # The task outlives a chunk that ends while the source waits, and then fills the next one.
+        filling = self._filling = self._filling or asyncio.create_task(self._fill())
+        while not filling.done():
+            await asyncio.wait([filling], timeout=CHUNK_S)
+            if self._chunk and not (filling.done() or self._is_sized or self._whole_for):
+                return self._finish()
+        self._filling = None
+        if not filling.cancelled():
+            filling.result()
+        return self._finish()
+
+    def close(self) -> None:
+        if filling := self._filling:
+            with contextlib.suppress(RuntimeError):  # Its event loop is closed.
+                filling.get_loop().call_soon_threadsafe(filling.cancel)
+
+    async def _fill(self) -> None:
+        import asyncio  # noqa: PLC0415
+
         while self._wants_more():
             try:
                 source = self._source
@@ -86,7 +107,6 @@ class Inputs:
             self._add(item)
             if self._count % 1000 == 0:
                 await asyncio.sleep(0)
-        return self._finish()
 
     def _wants_more(self) -> bool:
         if self._is_exhausted or self._count >= self._limit:
@@ -109,13 +129,14 @@ class Inputs:
         try:
             line = to_json(self._line(item))
         except (TypeError, ValueError) as error:
-            raise type(error)(f"input {self._count}: {error}") from None
+            raise type(error)(messages.after_chunks(f"input {self._count}: {error}", self._taken)) from None
         self._chunk = self._chunk or Chunk()
-        self._chunk.inputs.append(item)
+        # A generator may fill one dictionary over and over.
+        self._chunk.inputs.append(item.copy() if isinstance(item, dict) and not self._is_sized else item)
         self._chunk.file.write(b"%b\n" % line.encode())
 
     def _finish(self) -> Chunk | None:
-        chunk, self._chunk = self._chunk, None
+        chunk, self._chunk, self._taken = self._chunk, None, self._count
         if chunk:
             chunk.file.seek(0)
         return chunk

@@ -21,6 +21,15 @@ def with_keywords(message: str) -> str:
     return re.sub(r"`[^`]*`|(?<![^\s(])(?:flag )?--(\w[\w-]*)", keyword, message)
 
 
+def after_chunks(message: str, sent: int) -> str:
+    """The program knows only its own chunk, so its "nothing was sent" would mislead."""
+    if not sent:
+        return message
+    return (
+        f"the inputs up to number {sent} were sent, and another call would send them again. Of the next ones: {message}"
+    )
+
+
 def failure(command: str, status: int, output: str, offset: int = 0) -> Exception:
     """For a run that has ended without its `end` event. `offset` counts the inputs of earlier chunks."""
     _, found, message = f"\n{output.strip()}".partition(f"\nignareo {command}: ")
@@ -34,6 +43,7 @@ def failure(command: str, status: int, output: str, offset: int = 0) -> Exceptio
         message = re.sub(r"\bline (\d+)", lambda match: f"input {int(match[1]) + offset}", message)
         message = message.replace("standard input", "the input", 1)
     message = with_keywords(message.replace("; --help lists", f"; `ignareo {command} --help` lists"))
+    message = after_chunks(message, offset)
     if unknown := re.match(r"(\w+)=: unknown(;.*)", message):
         return TypeError(f"unexpected keyword argument {unknown[1]!r}{unknown[2]}")
     return (ValueError if is_input or status == USAGE else Unreachable if status == UNREACHABLE else JobError)(message)

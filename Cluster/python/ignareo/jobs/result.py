@@ -72,7 +72,7 @@ class Result(Mapping[str, Any]):
     def url(self) -> str:
         """The last one, after redirects."""
         given = self.input.get("url") if isinstance(self.input, Mapping) else self.input
-        return str(self._response.get("url") or given or "").strip()
+        return str(self._response.get("url") or given or self.details.get("id") or "").strip()
 
     @property
     def status_code(self) -> int | None:

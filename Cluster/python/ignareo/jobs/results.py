@@ -3,13 +3,14 @@
 from __future__ import annotations
 
 import contextlib
+import threading
 import time
 from collections import deque
 from collections.abc import AsyncIterator, Awaitable, Iterator
 from typing import Any
 
 from ignareo.errors import JobError
-from ignareo.jobs import messages
+from ignareo.jobs import messages, notebooks
 from ignareo.jobs.events import Events
 from ignareo.jobs.inputs import Chunk, Inputs
 from ignareo.jobs.process import Command, Process
@@ -20,7 +21,7 @@ class Results(Iterator[Result], AsyncIterator[Result]):
     """The results of a job, for one `for` or `async for` loop.
 
     The job stops when that loop is left, at `close()` or the end of a `with` block, and with the last reference.
-    Guarded by: one loop reads it at a time; any thread may close it.
+    Guarded by: `_is_reading`; any thread may close it.
     """
 
     def __init__(self, command: Command, inputs: Inputs | None) -> None:
@@ -29,6 +30,7 @@ class Results(Iterator[Result], AsyncIterator[Result]):
         self._events: Events | None = None
         self._unread: deque[dict[str, Any]] = deque()
         self._ready: deque[Result] = deque()
+        self._is_reading = threading.Lock()
         self._is_async = self._is_closed = self._is_cut_short = False
 
     def __iter__(self) -> Iterator[Result]:
@@ -41,7 +43,7 @@ class Results(Iterator[Result], AsyncIterator[Result]):
 
     def __next__(self) -> Result:
         if not self._ready:
-            with self._stopping_on_error():
+            with self._reading():
                 while self._needs_events():
                     if process := self._process:
                         self._read(process)
@@ -56,7 +58,7 @@ class Results(Iterator[Result], AsyncIterator[Result]):
 
         self._is_async = True
         if not self._ready:
-            with self._stopping_on_error():
+            with self._reading():
                 while self._needs_events():
                     if process := self._process:
                         await process.readable()
@@ -90,6 +92,7 @@ class Results(Iterator[Result], AsyncIterator[Result]):
         """Starts the next run, if there is one. A crawl has one, without a chunk."""
         has_run = not self._is_closed and (chunk is not None if self._inputs else self._events is None)
         if has_run:
+            notebooks.watch_cells()
             self._events = Events(chunk.inputs if chunk else None, self._events)
             self._process = Process(self._command, chunk.file if chunk else None)
             # For a later chunk, the same time of day would mean tomorrow.
@@ -128,6 +131,16 @@ class Results(Iterator[Result], AsyncIterator[Result]):
             self._abandon()
             raise
 
+    @contextlib.contextmanager
+    def _reading(self) -> Iterator[None]:
+        if not self._is_reading.acquire(blocking=False):
+            raise RuntimeError("another thread or task is reading these results; pass them on from one loop")
+        try:
+            with self._stopping_on_error():
+                yield
+        finally:
+            self._is_reading.release()
+
     def _abandon(self) -> None:
         """Another loop must not mistake the missing results for the job's end."""
         self._is_cut_short |= not self._is_closed
@@ -136,6 +149,8 @@ class Results(Iterator[Result], AsyncIterator[Result]):
     def close(self) -> None:
         """Stops the job. Requests that it has sent ahead of the loop are not reported."""
         self._is_closed = True
+        if self._inputs:
+            self._inputs.close()
         self._stop_process()
 
     async def aclose(self) -> None:

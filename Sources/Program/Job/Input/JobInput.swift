@@ -116,7 +116,7 @@ package struct JobInput: Sendable {
     var row = try identify(task, content: content)
     (row.shown, row.fetched, row.hasSideEffects) = (wants.shown, wants.fetched, task.hasSideEffects || isKeyed)
     everything = everything.appending(Digest(bits: UInt64(wants.fetched.rawValue)))
-    if let normalized { row.normalized = normalized }
+    if let normalized, task.isWrite || !job.emitsResults { row.normalized = normalized }
     hasUploads = hasUploads || task.mayUpload && !task.uploads.isEmpty
     rows.append(row)
   }

@@ -175,6 +175,7 @@ struct RerunPlan {
   func apply(to ledger: inout JobLedger) -> RerunSummary {
     var summary = RerunSummary(
       matchedByRequest: matching.matchedByRequest, changedSettings: input.settings.changes(since: old.settings))
+    summary.hasNewFilters = input.settings.differs(in: .filters, from: old.settings)
     for number in ledger.rows.indices {
       update(&ledger.rows[number], number, &summary)
     }

@@ -28,12 +28,14 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
     (self.store, self.backend, self.emit) = (store, backend, emit)
   }
 
-  /// Emits what the ledger has, except for the rows that are still to run.
+  /// Emits what the ledger has, except for the rows whose results may still change.
   func replay(_ ledger: JobLedger, _ input: JobInput) async throws {
     var (export, bytes) = (ResultExport(input, results: try store.results()), 0)
     for (index, number) in ledger.outputOrder.enumerated() {
       let row = ledger.rows[number]
-      guard row.resultOffset >= 0, !row.isDue(first: input.job.first), claim(index),
+      // Another client may have retried a failure, which the job finds out only when no round is open.
+      let mayChange = row.isDue(first: input.job.first) || row.batch != 0 && ledger.record.round != nil
+      guard row.resultOffset >= 0, !mayChange, claim(index),
         let result = try export.stored(row, at: index)
       else { continue }
       emit(.result(result))

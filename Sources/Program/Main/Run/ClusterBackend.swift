@@ -32,8 +32,8 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   private let attemptLog = AttemptLog()
   private var cluster: EmbeddedCluster?
   private var isConnected = false
-  /// Nil until the job is suspended.
-  private var isDrained: Bool?
+  private var isSuspended = false
+  private var isDrained = false
   private var scratch: String?
   private var submitted: (batch: String, at: Instant)?
   /// The last batch that was followed to its end, and how long it took if this command submitted it.
@@ -304,12 +304,13 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     } catch let cause as Failure where cause.status == .interrupted || cause.code == ProgressFollower.stopped {
       if !isRemembered, cluster == nil { await discard(id, at: client.group.text) }
       if isRemembered { await suspend(id) }
-      return .suspended(cause: cause, isDrained: isDrained ?? false)
+      return .suspended(cause: cause, isDrained: isDrained)
     }
   }
 
   private func suspend(_ id: String) async {
-    if isDrained == nil { isDrained = await pause(id, waits: cluster != nil || plan.job.stateDirectory == nil) }
+    guard !exchange(&isSuspended, with: true) else { return }
+    isDrained = await pause(id, waits: cluster != nil || plan.job.stateDirectory == nil)
   }
 
   /// Stops sending.

@@ -99,6 +99,12 @@ struct JobMessages: Sendable {
         + "kept the earlier result; to send such a row again, use --id-column NAME --resend @FILE"
       warnings.append(("respelled_row", text))
     }
+    // A terminal shows the changed settings, and a program would not.
+    if summary.hasNewFilters, job.emitsResults {
+      let text =
+        "the crawl's filters have changed, but links that were skipped stay skipped; --fresh crawls all pages again"
+      warnings.append(("filters_changed", text))
+    }
     if summary.unassessed > 0 {
       let text =
         "the new --ok-if cannot be applied to the stored results of \(rows(summary.unassessed)), which keep their "

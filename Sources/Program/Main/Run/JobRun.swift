@@ -63,7 +63,7 @@ struct JobRun: Sendable {
       if let failure = events?.failure { throw failure }
       return try outcome.get()
     }
-    events?.end(interval: plan.job.limit["rate_per_s"]?.double.map { 1 / $0 })
+    events?.end(limit: plan.job.limit, stopAfter: plan.stopAfter(isRetry: false))
     return status
   }
 

@@ -2,7 +2,7 @@ import Clockwork
 import Glibc
 import Loop
 
-/// `--resume DIR`. The state has a subdirectory of its own, because a job deletes the files there that it does not need.
+/// `--resume DIR`. The state has its own subdirectory, because a job deletes the files there that it does not need.
 struct ResumeDirectory: Sendable {
   /// The run of a program that was just killed may still be storing its last results.
   private static let patience = Duration.seconds(10)
@@ -14,7 +14,7 @@ struct ResumeDirectory: Sendable {
 
   var state: String { path + "/state.ignareo" }
 
-  /// Creates it, and keeps other runs out of it until the process ends.
+  /// Creates it, and keeps other runs out of it until the process ends, if its file system has locks.
   func lock(on loop: EventLoop) async throws {
     let directory = path + "/"
     for end in directory.indices.dropFirst() where directory[end] == "/" {
@@ -25,7 +25,9 @@ struct ResumeDirectory: Sendable {
     let deadline = MonotonicClock.now + Self.patience
     while flock(descriptor, LOCK_EX | LOCK_NB) != 0, errno == EWOULDBLOCK {
       guard MonotonicClock.now < deadline else {
-        throw Failure("another run is using \(Table.printable(path)); wait for it to finish, or stop it")
+        throw Failure(
+          "another run is using \(Table.printable(path)); try again when it has ended. One that was stopped first "
+            + "waits for the responses to its writes")
       }
       try await loop.sleep(for: .milliseconds(20))
     }

@@ -13,7 +13,8 @@ struct RunPlan: Sendable {
     ClusterClient.flags + SubmitPlan.flags + RerunFlags.flags + NodeConfiguration.tuningDeclarations + [
       Flag("events", .toggle, "write results, warnings and messages as JSON lines", isFromEnvironment: false),
       Flag(
-        "resume", .value("DIR"), "with --events: remember the job in DIR; implies --only-new", isFromEnvironment: false),
+        "resume", .value("DIR"), "the directory that remembers a job with --events; implies --only-new",
+        isFromEnvironment: false),
       FlagDocument.flag,
     ]
 
@@ -68,6 +69,10 @@ struct RunPlan: Sendable {
     }
     if submit.output.path != nil, job.stateDirectory == nil { throw flags.error("output", "must be a regular file") }
     if flags.text("resume") == "" { throw flags.error("resume", "needs the name of a directory") }
+    if resumeDirectory != nil, let state = job.stateDirectory, access(state, F_OK) == 0 {
+      throw flags.error(
+        "resume", "would ignore the rows that \(Table.printable(state)) remembers; use --only-new instead")
+    }
     (job.emitsResults, job.showsResponses) = (true, submit.output.path == nil)
     job.stateDirectory = resumeDirectory?.state ?? job.stateDirectory
   }

@@ -30,7 +30,8 @@ struct SourcePlan: Sendable {
         "template", .value("JSON|FILE"), "the task for each row of FILE, with placeholders like {{Heading}} or {{3}}"),
       Flag("task", .value("TYPE"), "instead of a template: the task's type; without FILE, one task is sent"),
       Flag(
-        "arg", .repeated("K=V"), "with --task: an argument; numbers, true, false, {…} and […] are JSON"),
+        "arg", .repeated("K=V"),
+        "with --task or --format tasks: an argument; numbers, true, false, {…} and […] are JSON"),
     ] + fileFlags
 
   /// - Parameters:
@@ -66,6 +67,10 @@ struct SourcePlan: Sendable {
     (order.overrides, order.keepsColumns) = (request.overrides, flags.has("keep-columns"))
     if isEmbedded { order.overrides = SaveJob.marking(request.overrides, template: task, flags) }
     (order.skipsInvalid, order.defaults) = (flags.has("skip-invalid"), request.defaults)
+    for (key, text) in order.format == .tasks ? try flags.pairs("arg") : [] {
+      let arguments = (order.defaults?["args"] ?? .null).setting(key, to: Self.argument(text))
+      order.defaults = (order.defaults ?? .null).setting("args", to: arguments)
+    }
     if areURLs { (urls, order.format) = (flags.operands, .urls) }
   }
 
@@ -102,7 +107,11 @@ struct SourcePlan: Sendable {
     }
     let arguments = try flags.pairs("arg")
     guard let type = flags.text("task") else {
-      guard arguments.isEmpty else { throw flags.error("arg", "needs --task: the type of the task, such as http") }
+      // For complete tasks, the commands that have request flags take them as defaults.
+      let areDefaults = flags.text("format") == "tasks" && flags.isDeclared("header")
+      guard arguments.isEmpty || areDefaults else {
+        throw flags.error("arg", "needs --task: the type of the task, such as http")
+      }
       return nil
     }
     let value = JSONValue.object { task in

@@ -23,6 +23,8 @@ final class EventWriter: JobView, @unchecked Sendable {
   private var selectors: SelectorWatch
   private var resultWarnings = WarningCounts()
   private var reportedCodes: Set<String> = []
+  /// Nil before the first result.
+  private var isAllDenied: Bool?
   private var watch: Watch?
 
   /// - Parameter onClose: called, perhaps repeatedly, once nobody reads the events.
@@ -30,7 +32,8 @@ final class EventWriter: JobView, @unchecked Sendable {
     let choice = plan.output
     (output, isCrawl, self.onClose) = (try OutputFile("-"), choice.isCrawl, onClose)
     let reserved = choice.isCrawl ? CrawlArgument.fieldNames : plan.request.paginates ? PageOutcome.fieldNames : []
-    fields = ResultFields(extracted: choice.extracted, reserved: reserved)
+    let saved = plan.request.save == nil ? [] : SaveArgument.fieldNames
+    fields = ResultFields(expected: choice.extracted + saved, reserved: reserved)
     (pages, selectors) = (choice.elements.map { PageReader(rowsAt: $0) }, SelectorWatch(choice.extracted))
     // A job may write nothing for hours. epoll refuses a regular file, which has no reader to lose.
     watch = try? loop.watch(STDOUT_FILENO, .failed) { [self] _ in
@@ -46,8 +49,13 @@ final class EventWriter: JobView, @unchecked Sendable {
 
   func start(rows: Int) { write("start") { $0.member("rows", rows) } }
 
-  /// - Parameter interval: in seconds, the time that the rate limit leaves between two requests.
-  func end(interval: Double?) { write("end") { $0.member("interval_s", ifPresent: interval) } }
+  /// Has what a caller needs to continue the job in another run.
+  func end(limit: JSONValue, stopAfter: Int) {
+    write("end") {
+      $0.member("interval_s", ifPresent: limit["rate_per_s"]?.double.map { 1 / $0 })
+      if stopAfter > 0, isAllDenied == true { $0.member("stop_after", stopAfter) }
+    }
+  }
 
   func show(_ notice: Notice) {
     switch notice {
@@ -71,6 +79,7 @@ final class EventWriter: JobView, @unchecked Sendable {
       for text in setup.remarks { warn("robots_unreachable", text) }
       return
     }
+    isAllDenied = isAllDenied != false && (401...403).contains(result["error"]?["http"]?["status"]?.int ?? 0)
     for text in selectors.observe(result) { warn("no_match", text) }
     let rows = pages?.page(of: result)?.rows
     let event = JSONValue.object { event in

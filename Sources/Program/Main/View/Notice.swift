@@ -5,7 +5,7 @@ enum Notice {
   case alert(String)
   /// The results may not be what the user wanted.
   case warning(code: String, String)
-  /// The same, but a terminal shows it without a label, and `--fail-if` does not count it.
+  /// The same, but a terminal shows it without a label, and a program gets each one of a code.
   case doubt(code: String, String)
   /// - Parameter isLogged: it is time for another line in a log.
   case progress(ProgressBar, isLogged: Bool, isHostDown: Bool)
