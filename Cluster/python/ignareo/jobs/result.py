@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import binascii
-import functools
 import json
 from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ignareo.errors import TaskError, UnknownOutcome
 from ignareo.jobs import messages
-
-COLUMNS = ("input", "url", "ok", "status_code", "error")
 
 
 class Headers(Mapping[str, str]):
@@ -34,10 +31,10 @@ class Headers(Mapping[str, str]):
         return repr(dict(self))
 
 
-class Result(Mapping[str, Any]):
+class Result(dict[str, Any]):
     """A response, or the reason why there is none.
 
-    As a mapping, it is a row for `pandas.DataFrame` or `csv.DictWriter`: `input`, `url`, `ok`, `status_code`, `error`,
+    As a dict, it is a row for `pandas.DataFrame` or `csv.DictWriter`: `input`, `url`, `ok`, `status_code`, `error`,
     and then its `fields`, or else its `text`.
     """
 
@@ -48,6 +45,10 @@ class Result(Mapping[str, Any]):
         """The result as the command writes it, with `attempts`, `duration_ms`, `meta` and `warnings`."""
         self.fields = fields
         """Those of `extract`, `rows` or `save`."""
+        error = self.error
+        self.update(input=input, url=self.url, ok=self.ok, status_code=self.status_code, error=error and str(error))
+        for name, value in (fields or {"text": self._response.get("body")}).items():
+            self[f"fields.{name}" if name in self else name] = value
 
     @property
     def ok(self) -> bool:
@@ -115,24 +116,6 @@ class Result(Mapping[str, Any]):
     def _response(self) -> dict[str, Any]:
         value = self.details.get("value")
         return value if isinstance(value, dict) else (self.details.get("error") or {}).get("http") or {}
-
-    @functools.cached_property
-    def _row(self) -> dict[str, Any]:
-        row = {name: getattr(self, name) for name in COLUMNS}
-        row["error"] = row["error"] and str(row["error"])
-        row.update((f"fields.{name}" if name in COLUMNS else name, value) for name, value in self.fields.items())
-        if not self.fields:
-            row["text"] = self._response.get("body")
-        return row
-
-    def __getitem__(self, name: str) -> Any:
-        return self._row[name]
-
-    def __iter__(self) -> Iterator[str]:
-        return iter(self._row)
-
-    def __len__(self) -> int:
-        return len(self._row)
 
     def __repr__(self) -> str:
         error = self.error
