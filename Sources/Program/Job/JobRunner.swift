@@ -207,7 +207,7 @@ package final class JobRunner {
       preconditionFailure("a round is followed before its submission")
     }
     let received = try rounds.receivedResults(of: ledger.record)
-    try feed?.expectRound(of: ledger, input, received: received)
+    try await feed?.expect(batch, of: ledger, input, received: received)
     switch try await backend.follow(batch, copyingTo: received, into: feed) {
     case .detached: return .detached(batch: batch)
     case .suspended(let cause, let isDrained):

@@ -15,6 +15,8 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
     let firstAdded: Int
     let export: ResultExport
     let received: ReceivedResults?
+    /// Another client may have retried its failures, whose rows then get that batch's results.
+    let mayBeRetried: Bool
   }
 
   private let store: JobStore
@@ -48,13 +50,16 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
   }
 
   /// Prepares for the results of the open round's batch.
-  func expectRound(of ledger: JobLedger, _ input: JobInput, received: ReceivedResults?) throws(JobError) {
+  func expect(_ batch: String, of ledger: JobLedger, _ input: JobInput, received: ReceivedResults?) async throws {
+    // An interruption must reach `follow`, which pauses the batch.
+    let retries = input.job.coordinator == nil ? [] : try? await backend.retries(of: batch)
     let (order, members) = (ledger.outputOrder, ledger.members)
     var indexes = [Int](repeating: StoredRow.absent, count: ledger.rows.count)
     for (index, number) in order.enumerated() { indexes[number] = index }
     round = Round(
       members: members.map { (ledger.rows[$0], indexes[$0]) }, addedRow: ledger.addedRow(after: members),
-      firstAdded: order.count, export: ResultExport(input, results: try store.results()), received: received)
+      firstAdded: order.count, export: ResultExport(input, results: try store.results()), received: received,
+      mayBeRetried: retries?.isEmpty != true)
   }
 
   func add(_ line: ArraySlice<UInt8>) {
@@ -64,7 +69,7 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
     let (row, index) = added < 0 ? round.members[task] : (round.addedRow, round.firstAdded + added)
     // As in `RoundFold`: a coordinator that was restored from a backup knows less than the job does.
     if result["status"]?.isString("ok") != true { result = (try? round.received?.result(at: task)) ?? result }
-    guard index >= 0, Self.isFinal(result, for: row), claim(index) else { return }
+    guard index >= 0, Self.isFinal(result, for: row, in: round), claim(index) else { return }
     round.export.adapt(&result, of: row, at: index)
     emit(.result(result.bytes))
   }
@@ -73,9 +78,10 @@ final class ResultFeed: ResultSink, @unchecked Sendable {
 
   /// Any other result waits for `replay`, because the attempt log may correct it, another round may repeat it, or the
   /// row may keep its earlier result.
-  private static func isFinal(_ result: JSONValue, for row: StoredRow) -> Bool {
+  private static func isFinal(_ result: JSONValue, for row: StoredRow, in round: Round) -> Bool {
     let status = result["status"] ?? .null
-    return status.isString("ok") || status.isString("error") && !row.flags[.mayHaveActed] && !row.key.isUnsettled
+    guard status.isString("error") else { return status.isString("ok") }
+    return !round.mayBeRetried && !row.flags[.mayHaveActed] && !row.key.isUnsettled
   }
 
   private func claim(_ index: Int) -> Bool {
