@@ -246,3 +246,15 @@ result = InteractiveShell.instance().run_cell(cell)
 assert isinstance(result.error_in_exec, ZeroDivisionError) and not job_processes()
 """
     python(Path(__file__).parent, "-c", script, IPYTHONDIR=str(tmp_path))
+
+
+def test_a_cancelled_input_is_not_taken_for_its_end(shop):
+    async def urls():
+        yield shop.pages(1)[0]
+        raise asyncio.CancelledError
+
+    async def read():
+        return [result async for result in fetch(urls())]
+
+    with pytest.raises(asyncio.CancelledError):
+        asyncio.run(read())

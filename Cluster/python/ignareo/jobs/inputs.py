@@ -66,7 +66,7 @@ class Inputs:
         self._chunk: Chunk | None = None
         self._filling: asyncio.Task[None] | None = None
         self._count = self._taken = 0
-        self._is_exhausted = False
+        self._is_exhausted = self._is_closed = False
 
     def take(self) -> Chunk | None:
         """None after the last one."""
@@ -86,11 +86,12 @@ class Inputs:
             if self._chunk and not (filling.done() or self._is_sized or self._whole_for):
                 return self._finish()
         self._filling = None
-        if not filling.cancelled():
+        if not self._is_closed:
             filling.result()
         return self._finish()
 
     def close(self) -> None:
+        self._is_closed = True
         if filling := self._filling:
             with contextlib.suppress(RuntimeError):  # Its event loop is closed.
                 filling.get_loop().call_soon_threadsafe(filling.cancel)
