@@ -116,7 +116,7 @@ package enum BatchEnding: Sendable {
 /// Takes results as they arrive.
 package protocol ResultSink: AnyObject, Sendable {
   func add(_ result: ArraySlice<UInt8>)
-  /// No more results are available for now.
+  /// All results that have arrived were passed on, so buffered ones should be written.
   func flush()
 }
 

@@ -5,7 +5,7 @@ package enum JobEvent: Sendable {
   /// The final result of a row, at most once: stored ones first, then the others as they arrive. Its `index` is the
   /// row's position in the input, or beyond the input for a task that a result added.
   case result(ArraySlice<UInt8>)
-  /// No more results are available for now.
+  /// All results that have arrived were passed on, so buffered ones should be written.
   case caughtUp
   case resuming(startedAt: String)
   case startingOver(Restart)
@@ -54,7 +54,7 @@ package struct RerunSummary: Equatable, Sendable {
   /// Rows with a result that have left the input since the last run.
   package internal(set) var removed = 0
   package internal(set) var changedSettings: [String] = []
-  /// Those of a crawl, whose skipped links stay skipped.
+  /// A crawl's filters have changed, but its skipped links stay skipped.
   package internal(set) var hasNewFilters = false
 }
 

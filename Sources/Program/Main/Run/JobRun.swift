@@ -199,7 +199,7 @@ struct JobRun: Sendable {
       .reduce(batch) { $0.setting($1.0, to: .int($1.1)) }
   }
 
-  /// Of the whole job. `JobRunner` has refused the conditions that only the last batch has figures for.
+  /// The whole job's status. `JobRunner` has refused the conditions that only the last batch has figures for.
   private func status(of totals: JobTotals, _ last: BatchStatus?, _ output: FinalResults, jobWarnings: WarningCounts)
     -> BatchStatus
   {

@@ -23,7 +23,7 @@ struct RunPlan: Sendable {
   let node: NodeConfiguration?
   let resumeDirectory: ResumeDirectory?
   var job = JobDescription()
-  /// What the user must know before a crawl starts.
+  /// The warning before a crawl with credentials.
   var caution: String?
 
   init(_ flags: ScannedFlags) throws(UsageError) {

@@ -1,4 +1,4 @@
-/// What a command has to say besides its results. A `NoticePrinter` or an `EventWriter` decides how.
+/// A command's log message, warning or progress report, which a `NoticePrinter` or an `EventWriter` formats.
 enum Notice {
   case info(String)
   /// Needs attention, but casts no doubt on any result: an unreachable coordinator, or a full disk.
