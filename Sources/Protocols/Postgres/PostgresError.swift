@@ -31,8 +31,13 @@ package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertibl
     let others = errors.filter { !$0.isReadOnly }
     let main = others.first(where: \.isAuthentication) ?? others.first { $0.sqlState != nil } ?? others.first
     var messages: [String] = []
-    for error in errors where !messages.contains(error.message) { messages.append(error.message) }
-    if main == nil { messages.append("no host is writable: add the primary to the URL, or promote a replica") }
+    for error in errors {
+      // The errors may be combinations themselves.
+      let advice = "; \(Self.promotionAdvice)"
+      let message = String(error.message.dropLast(error.message.hasSuffix(advice) ? advice.count : 0))
+      if !messages.contains(message) { messages.append(message) }
+    }
+    if main == nil { messages.append(Self.promotionAdvice) }
     self.init(
       sqlState: main == nil ? Self.readOnlyState : main?.sqlState, message: messages.joined(separator: "; "),
       isAuthentication: main?.isAuthentication ?? false)
@@ -55,6 +60,7 @@ package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertibl
     PostgresError(message: message, isAuthentication: true)
   }
 
+  private static let promotionAdvice = "no host is writable: add the primary to the URL, or promote a replica"
   private static let fixes = [
     "28P01": "check the user name, and the password in the URL or PGPASSWORD",
     "28000": "check the user name, sslmode and the server's pg_hba.conf",

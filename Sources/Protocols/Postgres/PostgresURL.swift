@@ -30,7 +30,7 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
   }
 
   /// At least one.
-  package let hosts: [Host]
+  package private(set) var hosts: [Host]
   package let user: String
   package let database: String
   package let sslMode: SSLMode
@@ -75,6 +75,12 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     guard ["any", "read-write", "primary"].contains(keywords["target_session_attrs"] ?? "any") else {
       throw Invalid(text: "target_session_attrs must be any, read-write or primary, because the client writes")
     }
+  }
+
+  package func restricted(to host: Host) -> PostgresURL {
+    var url = self
+    url.hosts = [host]
+    return url
   }
 
   private static func tls(_ keywords: ConnectionKeywords) throws(Invalid) -> (SSLMode, RootCertificates?) {

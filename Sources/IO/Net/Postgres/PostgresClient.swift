@@ -30,6 +30,9 @@ package final class PostgresClient: @unchecked Sendable {
     case closed
   }
 
+  /// If this returns a host, the next request goes to no other.
+  package var pinnedHost: () -> PostgresURL.Host? = { nil }
+
   private let url: PostgresURL
   private let loop: EventLoop
   private let context: TLSContext
@@ -112,9 +115,15 @@ package final class PostgresClient: @unchecked Sendable {
 
   private func startNext() {
     guard let request = queue.first else { return }
+    let pinned = pinnedHost()
+    if case .idle(let connection) = state, let pinned, connection.host != pinned {
+      connection.close()
+      state = .disconnected
+    }
     switch state {
     case .disconnected:
       queue.removeFirst().timer?.cancel()
+      let url = pinned.map(url.restricted) ?? url
       let search = PrimarySearch(url, startingAt: firstHost, context: context, deadline: request.deadline, on: loop) {
         [self] in searchEnded($0)
       }
@@ -171,5 +180,7 @@ package final class PostgresClient: @unchecked Sendable {
     loop.execute { request.completion(result) }
   }
 
-  private func error(_ message: String) -> PostgresError { PostgresError(message: message).at(url.hosts[firstHost]) }
+  private func error(_ message: String) -> PostgresError {
+    PostgresError(message: message).at(pinnedHost() ?? url.hosts[firstHost])
+  }
 }

@@ -13,6 +13,8 @@ import Net
 final class ClusterView: @unchecked Sendable {
   let service: CoordinatorService
   let membership: Membership
+  /// Nil with a journal on files.
+  var groupMetrics: GroupMetrics?
   private let board: LoadBoard
   private let nodes: NodesView
   private let keys: KeysView

@@ -24,6 +24,8 @@ final class Candidate: @unchecked Sendable {
   private let loop: EventLoop
   private var token = FencedWriter.makeToken()
   private var policy = ClaimPolicy()
+  /// False at the start, and after the database has failed.
+  private var hasSelectedHost = false
 
   /// - Parameter address: this coordinator's URL.
   init(_ database: JournalDatabase, _ follower: JournalFollower, address: String, keyID: String?, on loop: EventLoop) {
@@ -39,8 +41,8 @@ final class Candidate: @unchecked Sendable {
 
   private func followOrClaim() async throws -> Progress {
     let head: JournalHead
-    do throws(PostgresError) { head = try await database.head() } catch {
-      active = nil
+    do throws(PostgresError) { head = try await readHead() } catch {
+      (active, hasSelectedHost) = (nil, false)
       policy.recordOutage(at: loop.now)
       throw error
     }
@@ -49,10 +51,24 @@ final class Candidate: @unchecked Sendable {
     guard try await follower.follow(to: head, on: loop) else { return .catchingUp }
     if !head.isLeased { try await checkForObstacle() }
     guard policy.mayClaim(head, as: token, at: loop.now) else { return .waiting }
+    // The lease may have expired only because its owner has moved to another host.
+    let host = database.hosts.current
+    try await database.hosts.select()
+    guard database.hosts.current == host else { return .catchingUp }
     let claimed = try await database.claim(token: token, address: address, keyID: keyID)
     note(claimed)
     guard claimed.token == token else { return .waiting }
     return .elected(claimed, token: exchange(&token, with: FencedWriter.makeToken()))
+  }
+
+  /// Commits count as lost only if no other host has them.
+  private func readHead() async throws(PostgresError) -> JournalHead {
+    if hasSelectedHost, case let head = try await database.head(), head.contains(follower.cache.position) {
+      return head
+    }
+    try await database.hosts.select()
+    hasSelectedHost = true
+    return try await database.head()
   }
 
   private func checkForObstacle() async throws(PostgresError) {

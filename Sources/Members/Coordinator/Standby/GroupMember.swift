@@ -65,6 +65,7 @@ final class GroupMember: @unchecked Sendable {
     let candidate = Candidate(database, follower, address: address, keyID: options.key?.id, on: loop)
     (api.name, api.active) = (membership.name, { candidate.active })
     api.expiries = { membership.meta.expiries }
+    api.groupMetrics = GroupMetrics(journal: options.name, hosts: database.hosts)
     let life = loop.spawn { [self] in await live(candidate, membership, at: http) }
     while !hasSettled, (try? await loop.sleep(for: .milliseconds(5))) != nil {}
     // Batches need not end first: the next active coordinator continues them.
@@ -176,7 +177,7 @@ final class GroupMember: @unchecked Sendable {
     try await term.run { [self] in
       let succession = try await Succession(
         after: head, database, follower, opening, writer: writer, key: options.key, on: loop, log: log)
-      let collector = try GarbageCollector(options.url, journal: head.id, on: loop)
+      let collector = try GarbageCollector(database.hosts, journal: head.id, on: loop)
       let store = PostgresStore(writer, follower.cache, collector, on: loop)
       let service = CoordinatorService(
         try DurableEngine(store, on: loop, log: log), configuration, lifecycle, folder: opening.folder,
@@ -193,6 +194,7 @@ final class GroupMember: @unchecked Sendable {
       service.isOpen = lifecycle.isOpen(at: http)
       service.restore(succession.contents)
       let view = ClusterView(service: service, membership: membership, journalID: head.groupID)
+      view.groupMetrics = api.groupMetrics
       term.serve(view, succession.term, cache: opening.folder)
       log.info("active", ["journal": options.name, "epoch": "\(succession.term.epoch)"])
       (api.trouble, hasSettled) = (nil, true)

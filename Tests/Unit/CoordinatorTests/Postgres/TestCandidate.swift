@@ -40,7 +40,7 @@ final class TestCandidate: @unchecked Sendable {
       writer.onDeposed = { [weak self] in self?.deposedBecause = $0 }
       self.writer = writer
       while try await !follower.advance(to: head) {}
-      let collector = try GarbageCollector(database.url, journal: head.id, on: loop)
+      let collector = try GarbageCollector(database.hosts, journal: head.id, on: loop)
       let store = PostgresStore(writer, follower.cache, collector, on: loop)
       return TestEngine(try DurableEngine(store, on: loop, log: .silent), loop)
     }

@@ -3,7 +3,7 @@ import Clockwork
 import Glibc
 import Loop
 
-/// The files of a cache: a journal directory, plus the file `position`. Every call blocks.
+/// The files of a cache: a journal directory, plus the files `position` and `timeline`. Every call blocks.
 ///
 /// Changes are not synced. After a crash they are replayed from the stored position, which is harmless for those that
 /// had reached the disk.
@@ -11,8 +11,13 @@ struct CacheDirectory: Sendable {
   let folder: JournalFolder
 
   private var positionPath: String { "\(folder.path)/position" }
+  private var timelinePath: String { "\(folder.path)/timeline" }
 
   var position: CachePosition? { CachePosition(KernelFile.text(at: positionPath)) }
+
+  var timeline: Timeline? { Timeline(KernelFile.text(at: timelinePath)) }
+
+  func store(_ timeline: Timeline?) throws(JournalError) { try replace(timelinePath, with: timeline?.text ?? "") }
 
   func apply(_ changes: [JournalChange]) throws(JournalError) {
     for change in changes {
@@ -66,7 +71,7 @@ struct CacheDirectory: Sendable {
     try JournalFolder.sync(folder: folder.path)
     if let archive {
       guard mkdir(archive, 0o700) == 0 else { throw JournalError("create \(archive)", errno) }
-      for name in try JournalFolder.names(in: folder.path) where name != "lock" {
+      for name in try JournalFolder.names(in: folder.path) where !["lock", "timeline"].contains(name) {
         let (old, new) = ("\(folder.path)/\(name)", "\(archive)/\(name)")
         guard name != "format" else {
           try replace(new, with: KernelFile.text(at: old))

@@ -16,6 +16,10 @@ enum DatabaseLimits {
   static let timeout: Duration = .seconds(3)
   static let longestTimeout: Duration = .seconds(24)
   static let retry: Duration = .milliseconds(250)
+  /// Once one database host has all known commits, the others get this long to respond.
+  static let surveyGrace: Duration = .milliseconds(500)
+  /// A coordinator looks for a second writable host at this interval.
+  static let hostReview: Duration = .seconds(10)
   /// After the reserved space did not help a full database, it is not released again for this long.
   static let reserveInterval: Duration = .seconds(10)
   /// A starting coordinator waits this long for a database that it cannot reach.

@@ -35,6 +35,7 @@ final class FencedWriter: @unchecked Sendable {
   /// Until when no other coordinator can be elected.
   private(set) var leaseEnd: Instant
 
+  private let hosts: DatabaseHosts
   private let client: PostgresClient
   private let loop: EventLoop
   private let journal: (id: Int, name: String, losses: Int)
@@ -57,7 +58,7 @@ final class FencedWriter: @unchecked Sendable {
 
   /// - Parameter head: the result of a successful claim.
   init(_ database: JournalDatabase, head: JournalHead, token: String, on loop: EventLoop) throws(PostgresError) {
-    client = try PostgresClient(database.url, on: loop)
+    (hosts, client) = (database.hosts, try database.hosts.makeClient())
     (self.loop, self.token, journal) = (loop, token, (head.id, database.name, head.losses))
     (seq, usedSeq, workedTime, leaseEnd) = (head.seq, head.seq, head.workedTime, loop.now)
     watchLease(renewedAt: loop.now)
@@ -179,7 +180,14 @@ final class FencedWriter: @unchecked Sendable {
     lastError = cause
     pacing.recordFailure()
     if pacing.isFailing { setTrouble(cause) }
-    nextSend = loop.schedule(after: pacing.retryDelay) { [weak self] in self?.send(commit) }
+    nextSend = loop.schedule(after: pacing.retryDelay) { [weak self] in self?.resend(commit) }
+  }
+
+  private func resend(_ commit: FencedCommit) {
+    hosts.select { [self] failure in
+      guard end == nil else { return }
+      if let failure { retry(commit, cause: failure.advice) } else { send(commit) }
+    }
   }
 
   /// The database has rolled the commit back.

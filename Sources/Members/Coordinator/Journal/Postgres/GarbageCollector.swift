@@ -16,8 +16,8 @@ final class GarbageCollector: @unchecked Sendable {
   private var hasNewWork = false
   private var isClosed = false
 
-  init(_ url: PostgresURL, journal: Int, on loop: EventLoop) throws(PostgresError) {
-    (client, self.loop) = (try PostgresClient(url, on: loop), loop)
+  init(_ hosts: DatabaseHosts, journal: Int, on loop: EventLoop) throws(PostgresError) {
+    (client, self.loop) = (try hosts.makeClient(), loop)
     let oldest = "SELECT * FROM ignareo_garbage WHERE journal = $1 ORDER BY seq LIMIT \(DatabaseLimits.deletedRows)"
     let rowsOfDrop = """
       FROM ignareo_changes c WHERE c.journal = g.journal AND c.owner = g.owner AND c.seq <= g.seq AND c.kind <> 'drop'

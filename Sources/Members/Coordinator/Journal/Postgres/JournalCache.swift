@@ -11,6 +11,10 @@ final class JournalCache: @unchecked Sendable {
   private(set) var position: CachePosition?
   /// The free space on the disk after the last changes.
   private(set) var freeBytes = Int.max
+  /// The timeline of the database host that was used last. If storing it fails, only this process knows it.
+  var timeline: Timeline? {
+    didSet { if timeline != oldValue { janitor.run { [directory, timeline] in try? directory.store(timeline) } } }
+  }
 
   private let directory: CacheDirectory
   private let loop: EventLoop
@@ -29,7 +33,7 @@ final class JournalCache: @unchecked Sendable {
     (directory, self.loop, self.log) = (CacheDirectory(folder: folder), loop, log)
     (writer, janitor) = (try SideThread("cache-write"), try SideThread("cache-remove"))
     syncer = try SideThread("cache-sync")
-    position = directory.position
+    (position, timeline) = (directory.position, directory.timeline)
     janitor.run { try? folder.endRemovals() }
   }
 

@@ -17,15 +17,20 @@ final class JournalDatabase: @unchecked Sendable {
 
   let url: PostgresURL
   let name: String
+  let hosts: DatabaseHosts
   private let client: PostgresClient
   private let loop: EventLoop
 
   init(_ url: PostgresURL, name: String, on loop: EventLoop) throws(PostgresError) {
     (self.url, self.name, self.loop) = (url, name, loop)
-    client = try PostgresClient(url, on: loop)
+    hosts = try DatabaseHosts(url, journal: name, on: loop)
+    client = try hosts.makeClient()
   }
 
-  func close() { client.close() }
+  func close() {
+    client.close()
+    hosts.close()
+  }
 
   /// Runs the statements as one transaction, and returns the rows of the last.
   @discardableResult func run(
@@ -88,14 +93,7 @@ final class JournalDatabase: @unchecked Sendable {
 
   /// Limits its wait for a table lock: the session of a request that timed out would stay, and others pile up after it.
   func head() async throws(PostgresError) -> JournalHead {
-    try head(in: await run(.limitLockWait, JournalHead.query(name: name)))
-  }
-
-  private func head(in rows: [PostgresRow]) throws(PostgresError) -> JournalHead {
-    guard let head = rows.first.flatMap(JournalHead.init) else {
-      throw .journal("the database has no journal named '\(name)' any more; a restart creates an empty one")
-    }
-    return head
+    try JournalHead(await run(.limitLockWait, JournalHead.query(name: name)), name: name)
   }
 
   /// The next changes after a position, up to the head's last commit.
@@ -187,7 +185,8 @@ final class JournalDatabase: @unchecked Sendable {
       """, [.text(name), .text(token)])
     let head: JournalHead
     do throws(PostgresError) {
-      head = try self.head(in: await run(.limitLockWait, .awaitReplica, update, prune, JournalHead.query(name: name)))
+      let rows = try await run(.limitLockWait, .awaitReplica, update, prune, JournalHead.query(name: name))
+      head = try JournalHead(rows, name: name)
     } catch {
       if error.isLockTimeout { await evictLockHolder(token: token) }
       throw error

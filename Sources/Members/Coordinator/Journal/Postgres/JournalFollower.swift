@@ -19,6 +19,7 @@ final class JournalFollower: @unchecked Sendable {
 
   init(_ database: JournalDatabase, _ cache: JournalCache, dataDirectory: String, log: Log) {
     (self.database, self.cache, self.dataDirectory, self.log) = (database, cache, dataDirectory, log)
+    database.hosts.protect(cache, log: log)
   }
 
   /// Like `advance`, and also parses the running batches, until `takeScans` is called.

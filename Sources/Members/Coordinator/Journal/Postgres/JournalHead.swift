@@ -41,10 +41,12 @@ struct JournalHead: Sendable {
 }
 
 extension JournalHead {
-  init?(_ row: PostgresRow) {
-    guard let id = row.integer(0), let identity = row.text(1), let seq = row.integer(3), let isLeased = row.bool(4),
+  /// - Parameter rows: the result of `query`.
+  init(_ rows: [PostgresRow], name: String) throws(PostgresError) {
+    guard let row = rows.first, let id = row.integer(0), let identity = row.text(1), let seq = row.integer(3),
+      let isLeased = row.bool(4),
       let worked = row.integer(6)
-    else { return nil }
+    else { throw .journal("the database has no journal named '\(name)' any more; a restart creates an empty one") }
     let elections = (row.text(8) ?? "").split(separator: ",").compactMap { election -> Election? in
       let words = election.split(separator: " ")
       return words.count == 2 ? Int(words[1]).map { Election(token: String(words[0]), firstSeq: $0) } : nil
@@ -57,4 +59,12 @@ extension JournalHead {
 
   /// The token of the coordinator that made a commit; nil if it is too old to know.
   func author(of seq: Int) -> String? { elections.last { $0.firstSeq <= seq }?.token }
+
+  /// Whether this journal has every commit of another copy.
+  func contains(_ other: JournalHead) -> Bool {
+    other.seq == 0
+      || identity == other.identity && seq >= other.seq && author(of: other.seq) == other.author(of: other.seq)
+  }
+
+  func contains(_ cache: CachePosition?) -> Bool { cache?.standing(at: self) != .diverged }
 }

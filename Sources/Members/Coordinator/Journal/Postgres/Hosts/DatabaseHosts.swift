@@ -1,0 +1,110 @@
+import Clockwork
+import Loop
+import Net
+import Postgres
+
+/// Keeps all of a coordinator's connections on the database host that `HostChoice` selects.
+///
+/// Guarded by: the loop's thread.
+final class DatabaseHosts: @unchecked Sendable {
+  /// Nil before the first selection, and for a URL with one host.
+  private(set) var current: PostgresURL.Host?
+  /// The other writable hosts.
+  private(set) var conflicts: [PostgresURL.Host: HostChoice.Conflict] = [:]
+
+  private let url: PostgresURL
+  private let journal: String
+  private let loop: EventLoop
+  /// Empty if there is nothing to choose.
+  private var surveyClients: [PostgresURL.Host: PostgresClient] = [:]
+  private var cache: JournalCache?
+  private var log = Log.silent
+  private var reviewTimer: LoopTimer?
+
+  init(_ url: PostgresURL, journal: String, on loop: EventLoop) throws(PostgresError) {
+    (self.url, self.journal, self.loop) = (url, journal, loop)
+    guard case let hosts = Set(url.hosts), hosts.count > 1 else { return }
+    for host in hosts { surveyClients[host] = try PostgresClient(url.restricted(to: host), on: loop) }
+  }
+
+  /// The caller closes it.
+  func makeClient() throws(PostgresError) -> PostgresClient {
+    let client = try PostgresClient(url, on: loop)
+    client.pinnedHost = { [weak self] in self?.current }
+    return client
+  }
+
+  /// From now on, selections protect the commits in the cache, and conflicts are reported.
+  func protect(_ cache: JournalCache, log: Log) {
+    (self.cache, self.log) = (cache, log)
+    // An operator who lists one host has chosen it, whatever its timeline.
+    if surveyClients.isEmpty { cache.timeline = nil } else { scheduleReview() }
+  }
+
+  func close() {
+    reviewTimer?.cancel()
+    for client in surveyClients.values { client.close() }
+  }
+
+  /// Compares the hosts, and moves to the right one. After a failure, the caller must not write.
+  func select(_ completion: @escaping (PostgresError?) -> Void) {
+    guard !surveyClients.isEmpty else { return completion(nil) }
+    let position = cache?.position
+    HostSurvey(surveyClients, journal: journal, on: loop) { [self] report in
+      current != nil && report.head.contains(position) && cache?.timeline?.succeeds(report.timeline) != true
+    } completion: { [self] in
+      completion(move(after: $0, position))
+    }
+  }
+
+  func select() async throws(PostgresError) {
+    let failure = await withUnsafeContinuation { continuation in select { continuation.resume(returning: $0) } }
+    if let failure { throw failure }
+  }
+
+  private func move(after outcomes: HostSurvey.Outcomes, _ position: CachePosition?) -> PostgresError? {
+    // A locked table or a refused password is no reason to leave. The caller's own request reports it.
+    if let current, case .failure(let error)? = outcomes[current], !error.isHostFailure { return nil }
+    guard let choice = choice(among: outcomes) else {
+      return PostgresError(
+        combining: url.hosts.compactMap { if case .failure(let error)? = outcomes[$0] { error } else { nil } })
+    }
+    do throws(HostChoice.Refusal) {
+      let chosen = try choice.decide(cache: position, timeline: cache?.timeline)
+      if current != chosen.host { log.info("database_selected", ["host": "\(chosen.host)"]) }
+      current = chosen.host
+      cache?.timeline = chosen.timeline
+      reportConflicts(choice)
+      return nil
+    } catch {
+      return .journal(error.text)
+    }
+  }
+
+  private func choice(among outcomes: HostSurvey.Outcomes) -> HostChoice? {
+    HostChoice(among: url.hosts.compactMap { try? outcomes[$0]?.get() }, current: current)
+  }
+
+  /// A review never moves, because one slow response must not take a working group off its database.
+  private func scheduleReview() {
+    reviewTimer = loop.schedule(after: DatabaseLimits.hostReview) { [weak self] in
+      guard let self else { return }
+      scheduleReview()
+      HostSurvey(surveyClients, journal: journal, on: loop, suffices: { _ in false }) { [self] in
+        if let choice = self.choice(among: $0) { self.reportConflicts(choice) }
+      }
+    }
+  }
+
+  private func reportConflicts(_ choice: HostChoice) {
+    guard let current, let found = choice.conflicts(with: current) else { return }
+    for (host, conflict) in found where conflicts[host] != conflict {
+      let fields: Log.Fields = [
+        "host": "\(host)", "history": conflict.rawValue, "effect": "this coordinator stays on \(current)",
+        "way_out": "only one host may be writable; back up the other, and make it a replica or stop it",
+      ]
+      if conflict == .diverged { log.error("second_primary", fields) } else { log.warning("second_primary", fields) }
+    }
+    conflicts = found
+  }
+}

@@ -1,0 +1,85 @@
+import Postgres
+
+/// Decides which writable database host a coordinator uses. There are several if an old primary has started again
+/// after its replica was promoted.
+struct HostChoice {
+  /// How the journal on another writable host relates to the one in use.
+  enum Conflict: String, CaseIterable {
+    case behind
+    /// It has commits that the one in use lacks.
+    case diverged
+  }
+
+  /// Any choice could abandon acknowledged commits, so an operator has to make it.
+  enum Refusal: Error, Equatable {
+    case onlyFormerPrimary(PostgresURL.Host)
+    case diverged(PostgresURL.Host, PostgresURL.Host)
+  }
+
+  /// One report for each server.
+  private let servers: [HostReport]
+  private let current: PostgresURL.Host?
+
+  /// - Parameter current: the host that this process has used so far.
+  init?(among reports: [HostReport], current: PostgresURL.Host?) {
+    guard !reports.isEmpty else { return nil }
+    var seen: Set<String> = []
+    let ordered = reports.filter { $0.host == current } + reports.filter { $0.host != current }
+    servers = ordered.filter { report in report.startTime.map { seen.insert($0).inserted } ?? true }
+    self.current = current
+  }
+
+  /// - Parameters:
+  ///   - cache: this coordinator's position before the hosts were queried.
+  ///   - timeline: of the host that it used last, also in an earlier process.
+  func decide(cache: CachePosition?, timeline: Timeline?) throws(Refusal) -> HostReport {
+    if let timeline, servers.allSatisfy({ timeline.succeeds($0.timeline) }) {
+      throw .onlyFormerPrimary(servers[0].host)
+    }
+    var best = servers.preferring { $0.head.contains(cache) }
+    // A working group stays, even if a trial on a copy has extended the history there.
+    best = best.preferring { $0.host == current && $0.head.isLeased }
+    best = best.preferring { report in best.allSatisfy { report.head.contains($0.head) } }
+    best = best.preferring(\.head.isLeased)
+    if let rival = best.first(where: { !best[0].head.contains($0.head) }) {
+      guard best[0].host == current else { throw .diverged(best[0].host, rival.host) }
+      best = [best[0]]
+    }
+    let chosen = best.preferring { report in !best.contains { $0.wasPromoted(after: report) } }[0]
+    // A coordinator that has missed the failover must not start a second group on the old primary.
+    let successor = servers.first {
+      $0.head.isLeased && $0.wasPromoted(after: chosen) && !chosen.head.contains($0.head)
+    }
+    if let successor, !chosen.head.isLeased { throw .diverged(chosen.host, successor.host) }
+    return chosen
+  }
+
+  /// Nil if `host` has not responded.
+  func conflicts(with host: PostgresURL.Host) -> [PostgresURL.Host: Conflict]? {
+    guard let own = servers.first(where: { $0.host == host }) else { return nil }
+    return servers.filter { $0.host != host }.reduce(into: [:]) {
+      $0[$1.host] = own.head.contains($1.head) ? .behind : .diverged
+    }
+  }
+}
+
+extension HostChoice.Refusal {
+  var text: String {
+    switch self {
+    case .onlyFormerPrimary(let host):
+      "the only writable database host, \(host), is a former primary and may lack acknowledged commits; start the "
+        + "promoted one. If that is lost for good, restart with only \(host) in --journal"
+    case .diverged(let first, let second):
+      "the database hosts \(first) and \(second) are both writable, and each has commits that the other lacks; back "
+        + "up the one that you give up, and stop it"
+    }
+  }
+}
+
+extension [HostReport] {
+  /// The matching reports, or all if none matches.
+  fileprivate func preferring(_ matches: (HostReport) -> Bool) -> [HostReport] {
+    let matching = filter(matches)
+    return matching.isEmpty ? self : matching
+  }
+}
