@@ -217,3 +217,30 @@ def test_posts_that_were_journaled_as_sent_but_never_left_run_once(group, server
     new.wait_until_active()
     assert_ran_once(site, "order", 10, new.final_results(orders))
     assert "it never received the shard" in new.log
+
+
+def test_a_group_on_a_copy_of_the_database_leaves_the_live_one_alone(group, server, name):
+    live, site = group.coordinator("live"), Site()
+    group.node()
+    live.final_results(live.submit(ECHO))
+    server.sql(f"CREATE DATABASE {name}_copy OWNER ignareo")
+    server.sql(server.dump(name) + "\nUPDATE public.ignareo_journals SET expires = now()", f"{name}_copy")
+    for trial in [group.coordinator(each, journal=url(server, name=f"{name}_copy")) for each in "ab"]:
+        wait_until(lambda trial=trial: "twin_active" in trial.call("/readyz").text, "it finds the live coordinator")
+        assert_ran_once(site, trial.name, 3, live.final_results(live.submit(posts(site, trial.name, 3))))
+        trial.stop(signal.SIGTERM)
+    assert "deposed" not in live.log
+
+
+def test_a_predecessor_that_has_lost_only_the_database_is_no_twin(group, server, name):
+    proxy, shop = Proxy(server, b"cut-here", "stall"), Shop()
+    old = group.coordinator("a", journal=url(proxy, name=name))
+    group.node()
+    orders = old.submit(posts(shop, "order", 10))
+    shop.wait_for(10)
+    old.call("/batches?name=cut-here", {"tasks": ECHO}, timeout=0.5)
+    assert proxy.interrupted.wait(TIMEOUT_S)
+    new = group.coordinator("b")
+    shop.open_gate()
+    assert_ran_once(shop, "order", 10, new.final_results(orders))
+    assert new.call("/status").json["standing"] == "active"

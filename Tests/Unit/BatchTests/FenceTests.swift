@@ -186,6 +186,19 @@ private struct Bench {
     #expect(standby.see("a") == ["inspect a"])
   }
 
+  @Test("a possible copy of a database looks for the live group at every election, even after lost commits")
+  func copiedDatabase() throws {
+    var first = second
+    first.mayBeCopy = true
+    var next = term(3, after: JournalTerm(text: first.text))
+    (next.isElected, next.isRestored) = (true, true)
+    var (trial, alone) = (Bench(next), Bench(next))
+    _ = trial.see("a") + trial.respond("a", token: 1, isActive: true)
+    #expect(trial.fence.standing == .twin(node: "a"))
+    #expect(alone.see("a").contains("probe a") && alone.respond("a", token: 1) == ["store 1002"])
+    #expect(alone.fence.standing == .active && alone.stored?.mayBeCopy == false && !alone.holdsTasks)
+  }
+
   @Test("a restored backup without nodes sends no webhook")
   func restoredAlone() {
     var own = second

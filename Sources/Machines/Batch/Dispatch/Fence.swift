@@ -157,7 +157,8 @@ package struct Fence: Sendable {
     guard nodes[name]?.keepsClaims == true else { return }
     lastRequest += 1
     nodes[name]?.phase = .inspecting(request: lastRequest)
-    effects.append(.inspect(name, request: lastRequest, probes: standing != .active && term.mayHaveTwin))
+    let probes = standing != .active && (term.mayHaveTwin || term.mayBeCopy)
+    effects.append(.inspect(name, request: lastRequest, probes: probes))
   }
 
   private mutating func take(_ record: ClaimRecord?, of name: String, at now: Instant) {
@@ -208,7 +209,7 @@ package struct Fence: Sendable {
     }
     let highest = records.values.compactMap(\.holder?.epoch).max() ?? 0
     if hasRival { nextTerm.overrule(epoch: highest) } else { nextTerm.raise(above: highest) }
-    (standing, nextTerm.isImported) = (.active, false)
+    (standing, nextTerm.isImported, nextTerm.mayBeCopy) = (.active, false, false)
     if let choice = choice.take() { endDoubt(choice) }
   }
 

@@ -26,9 +26,11 @@ package struct JournalTerm: Sendable, Equatable {
   package var isRestored = false
   /// The data was copied into a database and has not been active there yet. Its original may still run elsewhere.
   package var isImported = false
+  /// The database may be a copy of one that a live group still uses. Lasts until the nodes have shown otherwise.
+  package var mayBeCopy = false
   /// Lasts until an operator takes over.
   package var doubt = DataDoubt()
-  /// A database has elected this coordinator, so it need not look for a twin. Not stored.
+  /// A database has elected this coordinator, and fences its other owners. Not stored.
   package var isElected = false
   /// Storing the term has failed, and must succeed before a node is claimed. Not stored.
   package var isUnsaved = false
@@ -41,7 +43,7 @@ package struct JournalTerm: Sendable, Equatable {
     epoch = max((previous?.epoch ?? 0) + 1, Int(now.milliseconds))
     guard let previous else { return }
     (horizon, isRestored, isImported) = (previous.horizon, previous.isRestored, previous.isImported)
-    doubt = previous.doubt
+    (doubt, mayBeCopy) = (previous.doubt, previous.mayBeCopy)
     earlier = previous.earlier + [Earlier(epoch: previous.epoch, token: previous.token)]
     guard earlier.count > Self.earlierKept else { return }
     earlier.removeFirst(earlier.count - Self.earlierKept)
@@ -55,7 +57,7 @@ package struct JournalTerm: Sendable, Equatable {
     return term
   }
 
-  /// Whether another process can still commit to a copy of the data.
+  /// Whether an earlier process that is frozen now could commit to its own files later.
   var mayHaveTwin: Bool { !isElected || isImported }
 
   /// Whether this term, or one that led to it, has the token.
@@ -79,6 +81,7 @@ package struct JournalTerm: Sendable, Equatable {
       object.member("horizon", horizon)
       if isRestored { object.member("restored", true) }
       if isImported { object.member("imported", true) }
+      if mayBeCopy { object.member("may_be_copy", true) }
       doubt.write(into: &object)
       object.array("earlier") { list in
         for term in earlier { list.object { Self.write(term.epoch, term.token, into: &$0) } }
@@ -95,6 +98,7 @@ package struct JournalTerm: Sendable, Equatable {
     horizon = value["horizon"]?.int ?? 0
     isRestored = value["restored"]?.bool ?? false
     isImported = value["imported"]?.bool ?? false
+    mayBeCopy = value["may_be_copy"]?.bool ?? false
     doubt = DataDoubt(term: value)
   }
 

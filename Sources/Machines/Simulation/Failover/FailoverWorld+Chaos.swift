@@ -41,7 +41,8 @@ extension FailoverWorld {
       heap.plan(
         .step(isRestored ? .restore(data) : .tryBackup(data)), at: time(upTo: generator.happens(0.3) ? 1 : 4_000))
     case .tryBackup(let data):
-      let trial = start(on: data)
+      let isDatabase = generator.happens(0.5)
+      let trial = start(on: data, isElected: isDatabase, mayBeCopy: isDatabase)
       trial.isTrial = true
       heap.plan(.step(.endTrial(trial.number)), at: time(upTo: 8_000))
     case .endTrial(let number):
@@ -132,7 +133,7 @@ extension FailoverWorld {
     let (first, isElected) = (processes[primary], generator.happens(0.25))
     trace.line(now, "-- \(first.name) freezes, and a successor starts from \(isElected ? "a database" : "a snapshot")")
     (first.backlog, first.hasLostStore) = ([], isElected)
-    let second = start(on: first.data, isElected: isElected)
+    let second = start(on: first.data, isElected: isElected, mayBeCopy: isElected && generator.happens(0.5))
     second.hasIntactData = isElected
     let thaw = time(upTo: [300, 2_500, 2_500, 6_000].randomElement(using: &generator)!)
     heap.plan(.step(.thaw(first.number)), at: thaw)

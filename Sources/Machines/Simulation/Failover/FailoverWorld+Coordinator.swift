@@ -9,13 +9,15 @@ extension FailoverWorld {
 
   /// Each machine's clock is wrong by up to an hour.
   @discardableResult
-  mutating func start(on directory: DataDirectory, isElected: Bool = false) -> FailoverProcess {
+  mutating func start(on directory: DataDirectory, isElected: Bool = false, mayBeCopy: Bool = false) -> FailoverProcess
+  {
     var data = directory
     data.sync()
     let skew = generator.happens(0.3) ? Int64.random(in: -3_600_000...3_600_000, using: &generator) : 0
     var term = JournalTerm(
       identity: "c", after: data.term, now: Timestamp(milliseconds: wallClock.milliseconds + skew),
       token: generator.next())
+    if mayBeCopy { term.mayBeCopy = true }
     data.term = term
     term.isElected = isElected
     let found = data.unfinished.compactMap { id in data.recover(id).map { (id: id, recovery: $0) } }

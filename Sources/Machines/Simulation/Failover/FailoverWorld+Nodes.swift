@@ -96,13 +96,13 @@ extension FailoverWorld {
     return true
   }
 
-  /// A dead holder has closed its connections. A frozen one makes the probe wait.
+  /// A dead holder has closed its connections. A frozen one, or one that has lost its database, makes the probe wait.
   private mutating func inspect(_ node: Int, _ number: Int, probes: Bool, for process: FailoverProcess) {
     var record = nodes[node].claims.record(of: process.sender.name)
     var due = now + process.latencies[node]
     let holder = processes.first { $0.sender.token == record.holder?.token }
     if probes, fault != .missesTwin, let holder, holder.isAlive, !holder.fence.standing.isDeposed {
-      record.isActive = holder.backlog == nil
+      record.isActive = holder.backlog == nil && !holder.hasLostStore
       due = due + (record.isActive ? holder.latencies[node] * 2 : generator.jitter(upTo: ClaimRequest.probeTimeout))
     }
     plan(.fence(.inspected(nodes[node].name, request: number, isLost(process) ? nil : record)), process, at: due)

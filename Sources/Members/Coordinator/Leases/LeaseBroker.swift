@@ -22,6 +22,9 @@ final class LeaseBroker {
   /// How long a coordinator that has started waits for a node to report the leases that it holds.
   private static let adoptionWait = Duration.seconds(5)
 
+  /// True while a database may have elected a successor.
+  var mayBeReplaced: () -> Bool = { false }
+
   private let loop: EventLoop
   private let client: HTTPClient
   private let calls: MemberCalls
@@ -87,6 +90,7 @@ final class LeaseBroker {
           calls.request("/leases?\(Query(items: $0.items).encoded)", of: name, at: authority, method: "POST")
         }
       }, onEvent: { [weak self] in self?.handle($0, of: number) })
+    channel.evadesProbes = { [weak self] in self?.mayBeReplaced() ?? false }
     (links[number], numbers[name]) = (Link(name: name, authority: authority, channel: channel), number)
     reopen(number)
     guard adoptionTimer == nil else { return }

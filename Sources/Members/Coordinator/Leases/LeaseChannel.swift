@@ -26,6 +26,11 @@ final class LeaseChannel: @unchecked Sendable {
   private static let longestBackoff = Duration.seconds(1)
   private static let refusalsOfEndedProcess = 3
   private static let notableFailures = 8
+  private static let evasivePause = ClaimRequest.probeTimeout + .seconds(1)
+
+  /// A node reports a coordinator as active if it polls again within the probe's timeout. While this is true it polls
+  /// later, so that an elected successor does not take it for a twin. The node's leases are still renewed.
+  var evadesProbes: () -> Bool = { false }
 
   private let client: HTTPClient
   private let loop: EventLoop
@@ -38,6 +43,7 @@ final class LeaseChannel: @unchecked Sendable {
   /// By batch, until the node has confirmed them.
   private var overrides: [String: BatchOverride] = [:]
   private var polls: [Int: HTTPTransfer] = [:]
+  private var lastResponse: Instant?
   private var lastPoll = 0
   private var failures = 0
   private var refusals = 0
@@ -78,7 +84,9 @@ final class LeaseChannel: @unchecked Sendable {
   private func pollSoon() {
     guard timer == nil, session != 0 else { return }
     let delay = failures == 0 ? .zero : min(Self.longestBackoff, Self.firstBackoff * (1 << min(failures - 1, 8)))
-    timer = loop.schedule(at: loop.now + delay) { [weak self] in
+    var due = loop.now + delay
+    if let lastResponse, evadesProbes() { due = max(due, lastResponse + Self.evasivePause) }
+    timer = loop.schedule(at: due) { [weak self] in
       self?.timer = nil
       self?.poll()
     }
@@ -118,7 +126,9 @@ final class LeaseChannel: @unchecked Sendable {
       failures += 1
       return onEvent(.reset)
     }
-    (failures, refusals, stamp) = (0, 0, max(stamp, response.stamp))
+    (failures, refusals, stamp, lastResponse) = (0, 0, max(stamp, response.stamp), loop.now)
+    // A poll that was scheduled before this response would follow it too soon.
+    if evadesProbes() { timer.take()?.cancel() }
     onEvent(.reports(stream.accept(response.reports, from: response.offset, acknowledging: response.received)))
   }
 

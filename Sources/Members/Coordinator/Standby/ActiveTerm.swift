@@ -56,6 +56,7 @@ final class ActiveTerm: @unchecked Sendable {
   /// The service is closed with the term.
   func adopt(_ service: CoordinatorService) {
     self.service = service
+    service.dispatcher.leases.mayBeReplaced = { [writer] in writer.mayBeReplaced }
     service.onDeposed = { [weak self] in self?.end() }
   }
 

@@ -10,7 +10,14 @@ final class Candidate: @unchecked Sendable {
     /// The cache is behind the database, and the next step should follow at once.
     case catchingUp
     case waiting
-    case elected(JournalHead, token: String)
+    case elected(Mandate)
+  }
+
+  struct Mandate {
+    let head: JournalHead
+    let token: String
+    /// The previous owner may still be active, on the original of this database.
+    let mayBeCopy: Bool
   }
 
   /// The URL of the active coordinator; nil if there is none, or the database cannot be asked.
@@ -47,6 +54,7 @@ final class Candidate: @unchecked Sendable {
       throw error
     }
     note(head)
+    policy.observe(head)
     // Before the claim, so that the standby with the warmest cache wins.
     guard try await follower.follow(to: head, on: loop) else { return .catchingUp }
     if !head.isLeased { try await checkForObstacle() }
@@ -54,11 +62,15 @@ final class Candidate: @unchecked Sendable {
     // The lease may have expired only because its owner has moved to another host.
     let host = database.hosts.current
     try await database.hosts.select()
-    guard database.hosts.current == host else { return .catchingUp }
+    guard database.hosts.current == host else {
+      policy.forgetObservations()
+      return .catchingUp
+    }
     let claimed = try await database.claim(token: token, address: address, keyID: keyID)
     note(claimed)
     guard claimed.token == token else { return .waiting }
-    return .elected(claimed, token: exchange(&token, with: FencedWriter.makeToken()))
+    defer { token = FencedWriter.makeToken() }
+    return .elected(Mandate(head: claimed, token: token, mayBeCopy: !policy.hasFencedPredecessor(claimed)))
   }
 
   /// Commits count as lost only if no other host has them.
@@ -68,6 +80,7 @@ final class Candidate: @unchecked Sendable {
     }
     try await database.hosts.select()
     hasSelectedHost = true
+    policy.forgetObservations()
     return try await database.head()
   }
 

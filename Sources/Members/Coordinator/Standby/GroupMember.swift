@@ -138,8 +138,8 @@ final class GroupMember: @unchecked Sendable {
         switch progress {
         case .catchingUp: pause = .zero
         case .waiting: hasSettled = true
-        case .elected(let head, let token):
-          try await serve(after: head, token: token, membership, at: http)
+        case .elected(let mandate):
+          try await serve(mandate, membership, at: http)
           // Another standby, whose term may last longer, has the first chance.
           pause = DatabaseLimits.renewal
           if !Task.isCancelled { try listen(http) }
@@ -166,17 +166,18 @@ final class GroupMember: @unchecked Sendable {
   // MARK: Serving
 
   /// Returns when the coordinator is deposed or the task is cancelled, with the lease released.
-  private func serve(after head: JournalHead, token: String, _ membership: Membership, at http: SocketAddress)
+  private func serve(_ mandate: Candidate.Mandate, _ membership: Membership, at http: SocketAddress)
     async throws
   {
-    let writer = try FencedWriter(database, head: head, token: token, on: loop)
+    let head = mandate.head
+    let writer = try FencedWriter(database, head: head, token: mandate.token, on: loop)
     // Until the store reports it. The writer needs a new connection, which a frozen postmaster never accepts.
     writer.onTrouble = { [self, weak writer] in if writer?.isOpen == true, let cause = writer?.trouble { report(cause) }
     }
     let term = ActiveTerm(writer, on: loop, log: log)
     try await term.run { [self] in
       let succession = try await Succession(
-        after: head, database, follower, opening, writer: writer, key: options.key, on: loop, log: log)
+        mandate, database, follower, opening, writer: writer, key: options.key, on: loop, log: log)
       let collector = try GarbageCollector(database.hosts, journal: head.id, on: loop)
       let store = PostgresStore(writer, follower.cache, collector, on: loop)
       let service = CoordinatorService(

@@ -12,9 +12,10 @@ struct Succession {
   ///
   /// - Parameter opening: the cache's.
   init(
-    after head: JournalHead, _ database: JournalDatabase, _ follower: JournalFollower, _ opening: JournalOpening,
+    _ mandate: Candidate.Mandate, _ database: JournalDatabase, _ follower: JournalFollower, _ opening: JournalOpening,
     writer: FencedWriter, key: JournalKey?, on loop: EventLoop, log: Log
   ) async throws {
+    let head = mandate.head
     var isInDoubt = head.hasUnhandledLoss
     let inventory = try await Self.catchUp(to: head, follower, on: loop)
     let scans = await follower.takeScans(on: loop)
@@ -36,6 +37,7 @@ struct Succession {
       identity: head.identity, after: try await database.lastTerm(of: head), now: WallClock.now,
       token: .random(in: .min ... .max))
     term.isElected = true
+    if mandate.mayBeCopy { term.mayBeCopy = true }
     // A database that has lost commits is like a restored backup: tasks may have run without a record.
     if isInDoubt { term.isRestored = true }
     self.term = term

@@ -27,6 +27,21 @@ import Testing
     #expect(policy.mayClaim(head("own", isLeased: true), as: "own", at: at(10)), "its claim's response was lost")
   }
 
+  @Test("only an owner that was seen renewing its lease in this database counts as fenced")
+  func witness() {
+    var policy = ClaimPolicy()
+    var head = JournalHead(
+      id: 1, identity: "j", token: "owner", seq: 5, isLeased: true, address: nil, workedTime: 0, keyID: nil,
+      elections: [.init(token: "owner", firstSeq: 1)])
+    for _ in 0..<2 { policy.observe(head) }
+    #expect(!policy.hasFencedPredecessor(head))
+    head.expiry = "later"
+    policy.observe(head)
+    #expect(policy.hasFencedPredecessor(head))
+    policy.forgetObservations()
+    #expect(!policy.hasFencedPredecessor(head))
+  }
+
   @Test("only a coordinator that reaches neither the database nor a node steps down for its network")
   func isolated() {
     var policy = StepDownPolicy()

@@ -32,11 +32,12 @@ final class TestCandidate: @unchecked Sendable {
   /// Waits for the lease, and returns an engine that writes under it.
   func win() async throws -> TestEngine {
     for _ in 0..<2_000 {
-      guard case .elected(let head, let token)? = try? await candidate.step() else {
+      guard case .elected(let mandate)? = try? await candidate.step() else {
         try await loop.sleep(for: .milliseconds(10))
         continue
       }
-      let writer = try FencedWriter(database, head: head, token: token, on: loop)
+      let head = mandate.head
+      let writer = try FencedWriter(database, head: head, token: mandate.token, on: loop)
       writer.onDeposed = { [weak self] in self?.deposedBecause = $0 }
       self.writer = writer
       while try await !follower.advance(to: head) {}
@@ -51,7 +52,8 @@ final class TestCandidate: @unchecked Sendable {
   func succeed() async throws -> Succession {
     guard let writer else { throw TestCoordinator.Missed(text: "the lease") }
     return try await Succession(
-      after: database.head(), database, follower, opening, writer: writer, key: nil, on: loop, log: .silent)
+      .init(head: database.head(), token: writer.token, mayBeCopy: false), database, follower, opening, writer: writer,
+      key: nil, on: loop, log: .silent)
   }
 
   func catchUp() async throws {

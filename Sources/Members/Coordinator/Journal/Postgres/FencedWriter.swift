@@ -69,6 +69,8 @@ final class FencedWriter: @unchecked Sendable {
   static func makeToken() -> String { String(UInt64.random(in: .min ... .max), radix: 36) }
 
   var isOpen: Bool { end == nil }
+  /// On a replica that was promoted meanwhile, the lease may end before `leaseEnd`, so failing commits count too.
+  var mayBeReplaced: Bool { !isOpen || pacing.isFailing || loop.now >= leaseEnd }
   var groupBytes: Int { pacing.groupBytes }
 
   func commit(_ operations: [FencedCommit.Operation], mayFail: Bool = false, _ completion: @escaping Completion) {
