@@ -45,6 +45,8 @@ package enum KeyLookup: Equatable, Sendable {
   /// The coordinator is a released one, which also cannot inherit or amend.
   case unsupported
   case unused
+  /// The submission was accepted, but its batch was deleted or lost.
+  case gone
   case batch(String)
 }
 

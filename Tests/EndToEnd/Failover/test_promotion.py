@@ -5,6 +5,8 @@ import signal
 
 import pytest
 from database import Database, url
+from group import posts
+from harness import Site, finish, ignareo, start, write
 from machine import wait_until
 
 ECHO = [{"task": "echo", "args": 1}]
@@ -90,3 +92,70 @@ def test_between_diverged_hosts_the_group_stays_and_alerts(group, hosts):
     old.stop()
     active.wait_until_active()
     assert active.call(f"/batches/{batch}").status == 200
+
+
+@pytest.mark.parametrize("witness", ["running", "crashed", "late"])
+def test_lost_requests_are_refused_by_every_later_coordinator(group, hosts, witness):
+    old, new = hosts
+    first, site = group.coordinator("a"), Site()
+    node = group.node()
+    kept = first.submit(open=True, key="kept")
+    assert first.call("/pools/p/items", [0], key="kept").status == 202
+    stop_replication(old, new)
+    requests = [
+        ("/batches", {"tasks": posts(site, "finished", 2)}, "finished"),
+        ("/batches", {"tasks": posts(site, "running", 2), "open": True}, "running"),
+        (f"/batches/{kept}/tasks", posts(site, "added", 2), "added"),
+        ("/pools/p/items", [1], "added"),
+        ("/pools/new/items", [1], "added"),
+    ]
+    assert {first.call(path, body, key=key).status for path, body, key in requests} == {202}
+    site.wait_for(6)
+    node.stop()
+    if witness == "running":
+        promote_with_loss(old, new, first)
+    else:
+        first.stop(signal.SIGKILL if witness == "crashed" else signal.SIGTERM)
+        old.stop()
+        new.start()
+        new.promote()
+        new.sql("UPDATE ignareo_journals SET expires = now()")
+        if witness == "late":
+            group.coordinator("b").wait_until_active()
+        first.start()
+        wait_until(lambda: "cache_diverged" in first.log, "it has found the loss")
+    first.stop(signal.SIGTERM)
+
+    second = group.members[-1] if witness == "late" else group.coordinator("b")
+    wait_until(lambda: second.call("/batches?idempotency_key=finished").status == 410, "it knows the lost keys")
+    for path, body, key in requests:
+        refusal = second.call(path, body, key=key)
+        assert (refusal.status, "database failover" in refusal.text) == (410, True), path
+    assert second.call("/batches", {"open": True}, key="kept").json["id"] == kept
+    assert second.call("/pools/p/items", [0], key="kept").status == 200
+    assert [batch["id"] for batch in second.call("/batches").json["batches"]] == [kept]
+    second.submit(ECHO, key="added")
+
+
+def test_run_leaves_a_doubt_to_the_operator(group, hosts):
+    active, site = group.coordinator("a"), Site()
+    urls = write("urls.txt", [f"{site.url}/{index}" for index in range(5)])
+    command = ["run", urls, "-X", "POST", "-o", "out.csv", "--coordinator", f"http://{active.http}"]
+    client = start(*command)
+    batch = wait_until(lambda: active.call("/batches").json["batches"], "the job is submitted")[0]["id"]
+    client.kill()
+    finish(client)
+    stop_replication(*hosts)
+    node = group.node()
+    active.final_results(batch)
+    # It would still have the results.
+    node.stop(signal.SIGTERM)
+    node.start()
+    promote_with_loss(*hosts, active)
+
+    done = ignareo(*command)
+    assert (done.returncode, "ignareo resume" in done.stderr) == (1, True), done.stderr
+    assert active.call(f"/batches/{batch}").json["in_doubt"] == "restored"
+    assert active.call(f"/batches/{batch}", {"paused": False}, "PATCH").status == 200
+    assert "unknown" in ignareo(*command).stderr
+    assert len(site.requests) == 5

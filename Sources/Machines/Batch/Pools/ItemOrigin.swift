@@ -9,7 +9,7 @@ package enum ItemOrigin: Sendable, Equatable {
   case results(of: UUIDv7, through: Int)
 
   /// Nil for a call that had no key.
-  init?(_ bytes: ArraySlice<UInt8>) {
+  package init?(_ bytes: ArraySlice<UInt8>) {
     if let addition = BatchManifest.Addition(bytes) {
       self = .call(addition)
     } else if !bytes.isEmpty, let json = try? JSONValue.parse(bytes), let seq = json["through"]?.int,

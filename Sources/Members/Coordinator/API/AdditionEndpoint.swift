@@ -31,7 +31,7 @@ final class AdditionEndpoint {
       switch intake.keys[key] {
       case .reading?: throw .keyInUse
       case .taken(let earlier)?: return compare(exchange, options, with: earlier, batch)
-      case nil: break
+      case nil: try dispatcher.book.lostKeys.check(key.within(batch: batch.id))
       }
     }
     guard intake.state == .open else { throw .closedBatch(batch) }

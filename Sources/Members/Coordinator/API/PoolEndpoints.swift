@@ -75,7 +75,7 @@ final class PoolEndpoints {
       switch book.use(ofKey: key, name) {
       case .reading?: throw .keyInUse
       case .taken(let earlier)?: return compare(exchange, options, with: earlier.digest, name)
-      case nil: break
+      case nil: try book.dispatcher.book.lostKeys.check(key.within(pool: name))
       }
     }
     let call = ItemCall(exchange, options, to: name, self)

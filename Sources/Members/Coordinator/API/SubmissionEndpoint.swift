@@ -36,8 +36,11 @@ final class SubmissionEndpoint {
     }
     // A coordinator with stale data may lack the batch.
     if let refusal = dispatcher.fencing.refusal { throw refusal }
-    switch dispatcher.book.use(ofKey: ScopedKey(key, owner: exchange.caller?.name)) {
-    case nil: respond(nil)
+    let scoped = ScopedKey(key, owner: exchange.caller?.name)
+    switch dispatcher.book.use(ofKey: scoped) {
+    case nil:
+      try dispatcher.book.lostKeys.check(scoped)
+      respond(nil)
     case .reading?: throw .keyInUse
     case .gone?: throw .batchGone(key)
     case .taken(_, let id)?:
@@ -168,7 +171,7 @@ final class SubmissionEndpoint {
       case .reading?: throw .keyInUse
       case .taken(let digest, let id)?: return compare(exchange, options, with: digest, of: id)
       case .gone?: throw .batchGone(key.text)
-      case nil: break
+      case nil: try dispatcher.book.lostKeys.check(key)
       }
     }
     if let caller = exchange.caller, caller.role < .operate,

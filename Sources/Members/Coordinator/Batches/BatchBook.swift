@@ -50,6 +50,7 @@ final class BatchBook {
   private var retention: RetentionQueue
   private var keys: [ScopedKey: KeyUse] = [:]
   private var keyOfBatch: [UUIDv7: ScopedKey] = [:]
+  var lostKeys = LostKeys()
   var retries = RetryBook()
   private(set) var activity = ActivityRoom(CoordinatorLimits.activityBytes)
   /// Keys whose batches are gone, and until when they are remembered: in that order, more or less.
@@ -301,6 +302,12 @@ final class BatchBook {
       // A later batch may have the key by now; what is left of this one goes all the same.
       if case .gone? = keys[first.key] { keys[first.key] = nil }
       journal.engine.drop(first.batch, leavesEnd: false) {}
+    }
+    // As long as the lost batch would have kept its key.
+    let lostBefore = min(oldest, now - CoordinatorLimits.keysKept)
+    while dropped < CoordinatorLimits.droppedAtOnce, let record = lostKeys.removeFirst(lostBefore: lostBefore) {
+      dropped += 1
+      journal.engine.drop(record, leavesEnd: false) {}
     }
     return dropped == CoordinatorLimits.droppedAtOnce
   }

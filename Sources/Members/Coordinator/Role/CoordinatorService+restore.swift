@@ -76,6 +76,7 @@ extension CoordinatorService {
       if let key { dispatcher.book.bind(key, to: batch.id) }
     case .gone(let key, let endedAt):
       dispatcher.book.remember(key.scoped, of: batch.id, until: endedAt + CoordinatorLimits.keysKept)
+    case .lost(let key, let time): dispatcher.book.lostKeys.insert(key, record: batch.id, lostAt: time)
     case .running(let recovery):
       guard let manifest = recovery.manifest else { return }
       let kept = journal.restore(batch.id, recovery)

@@ -75,7 +75,7 @@ final class Candidate: @unchecked Sendable {
 
   /// Commits count as lost only if no other host has them.
   private func readHead() async throws(PostgresError) -> JournalHead {
-    if hasSelectedHost, case let head = try await database.head(), head.contains(follower.cache.position) {
+    if hasSelectedHost, case let head = try await database.head(), head.contains(follower.cache.latest) {
       return head
     }
     try await database.hosts.select()

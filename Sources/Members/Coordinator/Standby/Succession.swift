@@ -15,7 +15,7 @@ struct Succession {
     _ mandate: Candidate.Mandate, _ database: JournalDatabase, _ follower: JournalFollower, _ opening: JournalOpening,
     writer: FencedWriter, key: JournalKey?, on loop: EventLoop, log: Log
   ) async throws {
-    let head = mandate.head
+    var head = mandate.head
     var isInDoubt = head.hasUnhandledLoss
     let inventory = try await Self.catchUp(to: head, follower, on: loop)
     let scans = await follower.takeScans(on: loop)
@@ -27,7 +27,11 @@ struct Succession {
       result = recovered
     } else {
       log.warning("cache_corrupt", ["path": opening.folder.path, "effect": "it is rebuilt from the database"])
-      if verdict == .hasExtraBytes { isInDoubt = true }
+      if verdict == .hasExtraBytes {
+        isInDoubt = true
+        for group in try await follower.lostKeys(at: head) { try await writer.commit(group) }
+        head = try await database.head()
+      }
       try await follower.reset(for: head, hasDiverged: verdict == .hasExtraBytes)
       result = try await Self.recover(opening, Self.catchUp(to: head, follower, on: loop), [:], head, on: loop)
     }
@@ -76,7 +80,7 @@ extension JournalOpening.Contents {
         switch $0.found {
         case .running(let recovery): !recovery.damage.isEmpty
         case .ended(let kept): kept.outcome.damage != nil
-        case .shelved, .gone: false
+        case .shelved, .gone, .lost: false
         }
       }
   }

@@ -44,7 +44,7 @@ struct JobRounds {
       return try foldMissing(round, into: &ledger, isDryRun: isDryRun)
     }
     switch try await backend.lookUp(key: round.key) {
-    case .unused where job.coordinator != nil && Self.mayBeForgotten(round):
+    case .unused where job.coordinator != nil && Self.mayBeForgotten(round), .gone:
       try foldMissing(round, into: &ledger, isDryRun: isDryRun)
     case .unused: ledger.closeRound()
     case .batch(let id): ledger.record.round?.batch = id

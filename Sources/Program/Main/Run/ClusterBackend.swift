@@ -84,9 +84,12 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   }
 
   func lookUp(key: String) async throws -> KeyLookup {
-    let page = try await interruption.allowed { [client] in
-      try await client.ask("/batches?limit=1&idempotency_key=\(PercentEncoding.encoded(key))")
-    }
+    let page: JSONValue
+    do {
+      page = try await interruption.allowed { [client] in
+        try await client.ask("/batches?limit=1&idempotency_key=\(PercentEncoding.encoded(key))")
+      }
+    } catch let failure as Failure where failure.code == "batch_gone" { return .gone }
     guard page["idempotency_key"] != nil else { return .unsupported }
     return page["batches"]?.elements?.first?["id"]?.string.map(KeyLookup.batch) ?? .unused
   }
@@ -203,7 +206,8 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       view.inform("\(Quantity.count(batch.done)) of \(total) have their results")
     }
     let change = JSONValue.object {
-      $0.member("paused", false)
+      // Resuming a batch in doubt gives up its writes and releases held webhooks, which an operator must decide.
+      if !batch.isInDoubt || cluster != nil { $0.member("paused", false) }
       $0.member("stop_after", plan.stopAfter(isRetry: isRetry))
       if !plan.submit.secrets.isEmpty { $0.member("secrets", plan.submit.secrets.json) }
       if changesLimit { $0.object("limits") { $0.member(BatchOverride.everyKey, plan.job.limit) } }

@@ -89,7 +89,8 @@ extension JournalOpening {
     guard !batch.isGone else {
       try folder.clearEmptied(id)
       guard let key else { return nil }
-      return Batch(id: id, found: .gone(key, endedAt: batch.outcome.workedAt), bytes: [:])
+      let (time, isLost) = (batch.outcome.workedAt, batch.outcome.damage == LostKeys.damage)
+      return Batch(id: id, found: isLost ? .lost(key.scoped, at: time) : .gone(key, endedAt: time), bytes: [:])
     }
     contents.poolsOfEnded.formUnion(batch.manifest.pools)
     contents.takenPools.formUnion(batch.manifest.joining?.sources.map(\.pool) ?? [])

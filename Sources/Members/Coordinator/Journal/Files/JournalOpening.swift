@@ -14,6 +14,8 @@ struct JournalOpening: Sendable {
     case shelved(ShelvedBatch, IdempotencyKey?, RetryRecord)
     /// It is no longer kept; since when, by the time that coordinators have worked.
     case gone(IdempotencyKey, endedAt: Int64)
+    /// Only the key of a request that the database has lost; see `LostKeys`.
+    case lost(ScopedKey, at: Int64)
     case running(BatchRecovery)
   }
 

@@ -3,7 +3,7 @@ import Clockwork
 import Glibc
 import Loop
 
-/// The files of a cache: a journal directory, plus the files `position` and `timeline`. Every call blocks.
+/// The files of a cache: a journal directory, plus the files `position`, `latest` and `timeline`. Every call blocks.
 ///
 /// Changes are not synced. After a crash they are replayed from the stored position, which is harmless for those that
 /// had reached the disk.
@@ -11,9 +11,22 @@ struct CacheDirectory: Sendable {
   let folder: JournalFolder
 
   private var positionPath: String { "\(folder.path)/position" }
+  private var latestPath: String { "\(folder.path)/latest" }
   private var timelinePath: String { "\(folder.path)/timeline" }
 
   var position: CachePosition? { CachePosition(KernelFile.text(at: positionPath)) }
+
+  var latest: CachePosition? { CachePosition(KernelFile.text(at: latestPath)) }
+
+  /// In place and unsynced, because it follows every commit. After a failure, an older position remains.
+  func store(latest: CachePosition) {
+    let file = open(latestPath, O_WRONLY | O_CREAT | O_CLOEXEC, 0o600)
+    guard file >= 0 else { return }
+    defer { close(file) }
+    // The padding overwrites the rest of a longer text.
+    try? JournalFolder.write(
+      ArraySlice((latest.text + String(repeating: "\n", count: 32)).utf8), at: 0, to: file, latestPath)
+  }
 
   var timeline: Timeline? { Timeline(KernelFile.text(at: timelinePath)) }
 
@@ -67,7 +80,9 @@ struct CacheDirectory: Sendable {
   /// - Parameter archive: a new directory to which the logs are moved; nil deletes them.
   func reset(identity: String, archive: String?) throws(JournalError) {
     // First, so that a crash in the middle leads to another reset.
-    guard unlink(positionPath) == 0 || errno == ENOENT else { throw JournalError("remove \(positionPath)", errno) }
+    for path in [positionPath, latestPath] where unlink(path) != 0 && errno != ENOENT {
+      throw JournalError("remove \(path)", errno)
+    }
     try JournalFolder.sync(folder: folder.path)
     if let archive {
       guard mkdir(archive, 0o700) == 0 else { throw JournalError("create \(archive)", errno) }

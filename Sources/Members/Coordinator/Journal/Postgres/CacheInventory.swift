@@ -7,8 +7,6 @@ import Postgres
 struct CacheInventory: Sendable {
   enum Verdict { case matches, lacksBytes, hasExtraBytes }
 
-  private static let logsPerQuery = 5_000
-
   /// Of an ended batch only the `ended` log, whose others recovery does not touch.
   private var lengths: [LogID: Int] = [:]
 
@@ -27,16 +25,12 @@ struct CacheInventory: Sendable {
   }
 
   func verify(with database: JournalDatabase, at head: JournalHead) async throws(PostgresError) -> Verdict {
-    let logs = Array(lengths.keys)
     var verdict = Verdict.matches
-    for start in stride(from: 0, to: logs.count, by: Self.logsPerQuery) {
-      let part = logs[start...].prefix(Self.logsPerQuery)
-      for (log, stored) in zip(part, try await database.lengths(of: part, in: head)) {
-        let cached = lengths[log] ?? 0
-        if cached < stored { verdict = .lacksBytes }
-        // The mark of an expired batch is appended in the cache alone.
-        if cached > stored, log.kind != .ended || stored == 0 { return .hasExtraBytes }
-      }
+    for (log, stored) in try await database.lengths(of: Array(lengths.keys), in: head) {
+      let cached = lengths[log] ?? 0
+      if cached < stored { verdict = .lacksBytes }
+      // The mark of an expired batch is appended in the cache alone.
+      if cached > stored, log.kind != .ended || stored == 0 { return .hasExtraBytes }
     }
     return verdict
   }

@@ -36,6 +36,8 @@ enum DatabaseLimits {
   static let groupChanges = 1_000
   /// A standby reads pages of about this size.
   static let page = (bytes: 4 << 20, rows: 2_000)
+  /// The most logs whose lengths one query reads.
+  static let logsPerQuery = 5_000
   /// Rows of a dropped batch that one statement deletes.
   static let deletedRows = 64
   /// The record of a drop is kept for this many commits. A cache that is further behind is rebuilt.

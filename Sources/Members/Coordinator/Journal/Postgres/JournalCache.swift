@@ -9,6 +9,9 @@ final class JournalCache: @unchecked Sendable {
   var folder: JournalFolder { directory.folder }
   /// Nil while the files belong to no known state of a journal.
   private(set) var position: CachePosition?
+  /// The newest commit that the files have held. After a crash it is ahead of `position`, by the same last seconds
+  /// that a promoted replica may lack.
+  private(set) var latest: CachePosition?
   /// The free space on the disk after the last changes.
   private(set) var freeBytes = Int.max
   /// The timeline of the database host that was used last. If storing it fails, only this process knows it.
@@ -34,15 +37,20 @@ final class JournalCache: @unchecked Sendable {
     (writer, janitor) = (try SideThread("cache-write"), try SideThread("cache-remove"))
     syncer = try SideThread("cache-sync")
     (position, timeline) = (directory.position, directory.timeline)
+    latest = [position, directory.latest].compactMap(\.self).max { $0.seq < $1.seq }
     janitor.run { try? folder.endRemovals() }
   }
 
   /// One call at a time. After a failure, the same changes must be applied again.
   func apply(_ changes: [JournalChange], reaching next: CachePosition, _ then: @escaping (JournalError?) -> Void) {
+    let isLatest = next != latest && next.seq >= latest?.seq ?? 0
     writer.run(on: loop) { [directory] in
-      (Self.failure { () throws(JournalError) in try directory.apply(changes) }, directory.folder.freeBytes)
+      let failure = Self.failure { () throws(JournalError) in try directory.apply(changes) }
+      if failure == nil, isLatest { directory.store(latest: next) }
+      return (failure, directory.folder.freeBytes)
     } then: { [self] failure, free in
       freeBytes = free
+      if failure == nil, isLatest { latest = next }
       if failure == nil, next != position {
         position = next
         planCheckpoint()
@@ -68,7 +76,7 @@ final class JournalCache: @unchecked Sendable {
       Self.failure { () throws(JournalError) in try directory.reset(identity: head.identity, archive: archive) }
     }
     if let failure { throw failure }
-    position = CachePosition(startingAt: head)
+    (position, latest) = (CachePosition(startingAt: head), nil)
   }
 
   /// Returns when no thread changes the logs any more.

@@ -18,8 +18,8 @@ final class JournalDatabase: @unchecked Sendable {
   let url: PostgresURL
   let name: String
   let hosts: DatabaseHosts
+  let loop: EventLoop
   private let client: PostgresClient
-  private let loop: EventLoop
 
   init(_ url: PostgresURL, name: String, on loop: EventLoop) throws(PostgresError) {
     (self.url, self.name, self.loop) = (url, name, loop)
@@ -122,7 +122,16 @@ final class JournalDatabase: @unchecked Sendable {
   }
 
   /// The length of each log, or 0 if it has no rows.
-  func lengths(of logs: ArraySlice<LogID>, in head: JournalHead) async throws(PostgresError) -> [Int] {
+  func lengths(of logs: [LogID], in head: JournalHead) async throws(PostgresError) -> [LogID: Int] {
+    var all: [LogID: Int] = [:]
+    for start in stride(from: 0, to: logs.count, by: DatabaseLimits.logsPerQuery) {
+      let part = logs[start...].prefix(DatabaseLimits.logsPerQuery)
+      all.merge(zip(part, try await lengths(ofPart: part, in: head))) { $1 }
+    }
+    return all
+  }
+
+  private func lengths(ofPart logs: ArraySlice<LogID>, in head: JournalHead) async throws(PostgresError) -> [Int] {
     let query = PostgresStatement(
       """
       SELECT (
@@ -162,8 +171,11 @@ final class JournalDatabase: @unchecked Sendable {
 
   /// Takes the lease if it has expired. After a failure, call it again with the same token: it may have succeeded.
   ///
+  /// - Parameter preempts: takes a lease that has not expired, too.
   /// - Returns: the head afterwards, which has the winner's token.
-  func claim(token: String, address: String, keyID: String?) async throws(PostgresError) -> JournalHead {
+  func claim(token: String, address: String?, keyID: String?, preempts: Bool = false) async throws(PostgresError)
+    -> JournalHead
+  {
     let update = PostgresStatement(
       """
       WITH won AS (
@@ -172,11 +184,11 @@ final class JournalDatabase: @unchecked Sendable {
             THEN key_id ELSE $4 END,
           election = election + CASE WHEN token = $2 THEN 0 ELSE 1 END,
           expires = clock_timestamp() + \(PostgresStatement.lease)
-        WHERE name = $1 AND (expires < clock_timestamp() OR token = $2)
+        WHERE name = $1 AND (expires < clock_timestamp() OR token = $2 OR \(preempts))
           AND (SELECT max(version) FROM ignareo_schema) = \(JournalSchema.version)
         RETURNING id, election, token, seq)
       INSERT INTO ignareo_elections SELECT id, election, token, seq + 1 FROM won ON CONFLICT DO NOTHING
-      """, [.text(name), .text(token), .text(address), keyID.map { .text($0) } ?? .null])
+      """, [.text(name), .text(token), address.map { .text($0) } ?? .null, keyID.map { .text($0) } ?? .null])
     let prune = PostgresStatement(
       """
       DELETE FROM ignareo_elections e USING ignareo_journals j
@@ -194,6 +206,19 @@ final class JournalDatabase: @unchecked Sendable {
     // Nobody has won: a newer version may have migrated the tables since this coordinator started.
     if head.token != token, !head.isLeased { try await migrate() }
     return head
+  }
+
+  /// Commits without owning the journal. That deposes the owner, whose successor reads the operations once the lease
+  /// has expired.
+  func interject(_ operations: [FencedCommit.Operation]) async throws(PostgresError) {
+    let token = FencedWriter.makeToken()
+    let head = try await claim(token: token, address: nil, keyID: nil, preempts: true)
+    let commit = FencedCommit(
+      journal: head.id, token: token, previous: head.seq, seq: head.seq + 1, operations: operations,
+      workedTime: head.workedTime)
+    let rows = try await client.execute([.limitLockWait] + commit.statements, timeout: DatabaseLimits.longestTimeout)
+      .rows
+    guard commit.outcome(rows) == .durable else { throw .journal("another coordinator is reporting lost commits") }
   }
 
   func evictLockHolder(token: String) async {

@@ -35,9 +35,10 @@ final class JournalFollower: @unchecked Sendable {
   ///
   /// - Returns: whether the cache has reached the head.
   func advance(to head: JournalHead) async throws -> Bool {
-    let standing = cache.position?.standing(at: head) ?? .outdated
-    if standing == .diverged, let position = cache.position, position.identity == head.identity {
+    let standing = head.contains(cache.latest) ? cache.position?.standing(at: head) ?? .outdated : .diverged
+    if standing == .diverged, let position = cache.latest, position.identity == head.identity {
       try await database.run(.limitLockWait, .reportLoss(of: head.id, after: position.losses))
+      for group in try await lostKeys(at: head) { try await database.interject(group) }
     }
     if standing == .outdated || standing == .diverged { try await reset(for: head, hasDiverged: standing == .diverged) }
     guard let position = cache.position, position.standing(at: head) == .behind else { return true }
@@ -45,6 +46,12 @@ final class JournalFollower: @unchecked Sendable {
     try await cache.apply(page.changes, reaching: page.end)
     readAhead?.note(page.changes)
     return page.end.standing(at: head) == .current
+  }
+
+  /// The commits that make the group refuse the requests which only this cache has. Store them before `reset`.
+  func lostKeys(at head: JournalHead) async throws -> [[FencedCommit.Operation]] {
+    await cache.settle()
+    return try await LostRequests.records(in: cache.folder, missingFrom: database, at: head, on: database.loop)
   }
 
   /// Empties the cache. One that has diverged is archived.

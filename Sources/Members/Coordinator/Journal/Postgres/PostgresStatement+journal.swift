@@ -18,13 +18,16 @@ extension PostgresStatement {
   static let awaitReplica = PostgresStatement("SELECT \(synchronousCommit)")
 
   /// Records that the database has lost commits, and deposes the owner: the next one pauses all batches. Several
-  /// coordinators may notice the same loss, which counts once.
+  /// coordinators may notice the same loss, which counts once. No election follows for the length of a lease, in which
+  /// they store the lost idempotency keys.
   ///
   /// - Parameter known: the count of losses that the lost commits knew.
   static func reportLoss(of journal: Int, after known: Int) -> PostgresStatement {
     PostgresStatement(
-      "UPDATE ignareo_journals SET losses = $2 + 1, token = NULL WHERE id = $1 AND losses <= $2",
-      [.integer(journal), .integer(known)])
+      """
+      UPDATE ignareo_journals SET losses = $2 + 1, token = NULL, address = NULL, expires = clock_timestamp() + \(lease)
+      WHERE id = $1 AND losses <= $2
+      """, [.integer(journal), .integer(known)])
   }
 
   /// Ends the session that holds the lock on a journal's row, if the lease has expired or is the caller's own. A client

@@ -49,7 +49,7 @@ final class DatabaseHosts: @unchecked Sendable {
   /// Compares the hosts, and moves to the right one. After a failure, the caller must not write.
   func select(_ completion: @escaping (PostgresError?) -> Void) {
     guard !surveyClients.isEmpty else { return completion(nil) }
-    let position = cache?.position
+    let position = cache?.latest
     HostSurvey(surveyClients, journal: journal, on: loop) { [self] report in
       current != nil && report.head.contains(position) && cache?.timeline?.succeeds(report.timeline) != true
     } completion: { [self] in

@@ -1,0 +1,43 @@
+import Batch
+import Clockwork
+import Net
+
+/// The idempotency keys of acknowledged requests that the database has lost. Their tasks may have run, so a repeated
+/// request is refused.
+struct LostKeys {
+  /// Marks the stored record of such a key, which is otherwise that of a deleted batch.
+  static let damage = "lost in a database failover"
+
+  private var recordCounts: [ScopedKey: Int] = [:]
+  /// Roughly in the order of their loss.
+  private var records = FIFO<(id: UUIDv7, key: ScopedKey, lostAt: Int64)>()
+
+  /// - Parameter lostAt: in worked time.
+  mutating func insert(_ key: ScopedKey, record id: UUIDv7, lostAt: Int64) {
+    recordCounts[key, default: 0] += 1
+    records.append((id, key, lostAt))
+  }
+
+  /// Forgets one key, and returns the ID of its record.
+  mutating func removeFirst(lostBefore time: Int64) -> UUIDv7? {
+    guard let first = records.first, first.lostAt < time else { return nil }
+    _ = records.popFirst()
+    recordCounts[first.key] = recordCounts[first.key].flatMap { $0 > 1 ? $0 - 1 : nil }
+    return first.id
+  }
+
+  func check(_ key: ScopedKey) throws(Problem) {
+    guard recordCounts[key] ?? recordCounts[key.unowned] != nil else { return }
+    throw Problem(
+      status: 410, code: "batch_gone", title: "The request with this key was lost in a database failover",
+      detail: "A request with this Idempotency-Key was accepted, and its tasks may have run, but the database has lost "
+        + "it in a failover or restore. Nothing was run now. Check the target, or the coordinator's `diverged-TIME` "
+        + "directory, and send only the missing tasks, with another key.")
+  }
+}
+
+/// Lost keys share one namespace. No client's key contains a line break.
+extension ScopedKey {
+  func within(batch: UUIDv7) -> ScopedKey { ScopedKey("batch \(batch.text)\n\(text)", owner: owner) }
+  func within(pool: String) -> ScopedKey { ScopedKey("pool \(pool)\n\(text)", owner: owner) }
+}

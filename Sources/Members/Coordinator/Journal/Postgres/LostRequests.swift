@@ -1,0 +1,105 @@
+import Batch
+import Clockwork
+import Digests
+import JSON
+import Loop
+
+/// Finds the keyed requests that a cache has and the database lacks, and encodes each key like that of a deleted batch.
+/// Released coordinators therefore refuse a lost submission too.
+struct LostRequests: Sendable {
+  private struct Request {
+    /// The batch or pool.
+    let owner: UUIDv7
+    let key: ScopedKey
+    let digest: BatchManifest.Digest
+  }
+
+  private let folder: JournalFolder
+  /// The lengths of the logs in the database.
+  private let stored: [LogID: Int]
+
+  /// The records that the database does not have yet, in groups that each fit into a commit.
+  static func records(
+    in folder: JournalFolder, missingFrom database: JournalDatabase, at head: JournalHead, on loop: EventLoop
+  ) async throws -> [[FencedCommit.Operation]] {
+    let (owners, logs) = try await BlockingCall.run("lost-keys", on: loop) {
+      Result { try folder.owners }.map {
+        ($0, $0.flatMap { [LogID($0, .tasks), LogID($0, .ended), LogID($0, .items)] })
+      }
+    }.get()
+    let search = LostRequests(folder: folder, stored: try await database.lengths(of: logs, in: head))
+    let (writes, ids) = try await BlockingCall.run("lost-keys", on: loop) {
+      Result { try owners.flatMap(search.requests(of:)).map { record(of: $0, at: head) } }.map { ($0, $0.map(\.log)) }
+    }.get()
+    let recorded = try await database.lengths(of: ids, in: head)
+    return try await BlockingCall.run("lost-keys", on: loop) {
+      let missing = writes.filter { recorded[$0.log] == 0 }.map { FencedCommit.Operation.change(.write($0)) }
+      return stride(from: 0, to: missing.count, by: DatabaseLimits.groupChanges).map {
+        Array(missing[$0...].prefix(DatabaseLimits.groupChanges))
+      }
+    }
+  }
+
+  private func requests(of owner: UUIDv7) throws -> [Request] {
+    guard stored[LogID(owner, .ended)] == 0 else { return [] }
+    // Retention may have deleted its tasks already.
+    if stored[LogID(owner, .tasks)] == 0, let ended = try folder.readEnded(owner) {
+      return submission(ended.batch.manifest)
+    }
+    return try requests(ofBatch: owner) + requests(ofPool: owner)
+  }
+
+  private func submission(_ manifest: BatchManifest) -> [Request] {
+    IdempotencyKey(manifest).map { [Request(owner: manifest.id, key: $0.scoped, digest: $0.digest)] } ?? []
+  }
+
+  private func requests(ofBatch id: UUIDv7) throws -> [Request] {
+    var (found, isFirst) = ([Request](), true)
+    try scan(LogID(id, .tasks)) { record, isLost in
+      guard case .accepted(_, let bytes) = record else { return }
+      defer { isFirst = false }
+      guard isLost, let manifest = (try? JSONValue.parse(bytes)).flatMap({ BatchManifest($0) }) else { return }
+      if isFirst { found += submission(manifest) }
+      guard let call = manifest.addition else { return }
+      found.append(Request(owner: id, key: call.scopedKey.within(batch: id), digest: call.digest))
+    }
+    return found
+  }
+
+  private func requests(ofPool id: UUIDv7) throws -> [Request] {
+    var (found, name) = ([Request](), "")
+    try scan(LogID(id, .items)) { record, isLost in
+      if case .pool(let bytes) = record { name = PoolManifest(bytes)?.name ?? name }
+      guard isLost, case .itemsAccepted(_, let bytes) = record, case .call(let call)? = ItemOrigin(bytes) else {
+        return
+      }
+      found.append(Request(owner: id, key: call.scopedKey.within(pool: name), digest: call.digest))
+    }
+    return found
+  }
+
+  /// Skips a log that has lost nothing.
+  private func scan(_ log: LogID, _ body: (JournalRecord, _ isLost: Bool) -> Void) throws {
+    guard let length = stored[log], try folder.byteCount(of: log) ?? 0 > length else { return }
+    _ = try folder.scan(log) { offset, payload in
+      if let record = JournalRecord(payload) { body(record, offset + RecordFrame.headBytes + payload.count > length) }
+      return true
+    }
+  }
+
+  /// Every coordinator derives the same ID, so a key that several of them report is stored once.
+  private static func record(of request: Request, at head: JournalHead) -> JournalWrite {
+    let hash = Digest.rawSHA256(Array("\(request.owner.text) \(request.key.owner ?? "") \(request.key.text)".utf8))
+    let words = [hash.prefix(8), hash.suffix(8)].map { $0.reduce(UInt64(0)) { $0 << 8 | UInt64($1) } }
+    let id = UUIDv7(at: request.owner.time, random: words[0], words[1])
+    var manifest = BatchManifest(id: id, createdAt: id.time, idempotencyKey: request.key.text, digest: request.digest)
+    manifest.owner = request.key.owner
+    let outcome = BatchOutcome(
+      progress: BatchProgress(), finishedAt: id.time, resultCount: 0, nodeCounts: [:], durations: Histogram(),
+      workedAt: head.workedTime, damage: LostKeys.damage)
+    var gone = RecordWriter()
+    JournalRecord.gone.write(into: &gone)
+    return JournalWrite(
+      log: LogID(id, .ended), offset: 0, parts: [(EndedBatch.record(manifest, outcome) + gone.bytes)[...]])
+  }
+}
