@@ -46,6 +46,34 @@ groups:
             `deposed`, `twin_active`: another coordinator has a copy of its data; stop this one.
             `stale`: start the coordinator with the newest data, or run `ignareo takeover`.
 
+      - alert: IgnareoNoActiveCoordinator
+        expr: |
+          max by (journal) (ignareo_group_active{job="ignareo"}) == 0
+            or on () absent(ignareo_standby{job="ignareo"} == 0)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No coordinator is active{{ with $labels.journal }} for the journal {{ . }}{{ end }}"
+          action: "Start a coordinator. If a standby is up, its /readyz says why it cannot take over."
+
+      - alert: IgnareoStandbyFailing
+        expr: ignareo_journal_failing{job="ignareo"} == 1 and ignareo_standby{job="ignareo"} == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The standby {{ $labels.instance }} could not take over"
+          action: "`journal_error` in its /status has the cause: usually the database, or the disk for --data."
+
+      - alert: IgnareoSecondPrimary
+        expr: ignareo_database_other_primaries{job="ignareo"} > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has found a second writable database host ({{ $labels.history }})"
+          action: >-
+            The log event `second_primary` names it. Check that no coordinator uses it, back it up if it has diverged,
+            and make it a replica or stop it.
+
       - alert: IgnareoTasksWithoutNode
         expr: sum by (instance, reason) (ignareo_batch_tasks_waiting{job="ignareo", reason=~"task_type|where"}) > 0
         for: 5m

@@ -1,10 +1,11 @@
 """The dashboard while its coordinator is replaced. Each test has a cluster of its own, behind a proxy."""
 
+import contextlib
 import importlib
 import json
 
 import pytest
-from conftest import Page
+from conftest import HERE, Page
 
 
 @pytest.fixture
@@ -55,3 +56,18 @@ def test_a_page_leaves_a_standby_for_the_active_coordinator(own, servers, driver
     cluster.restart_coordinator()
     page.until(lambda: driver.current_url == f"{cluster.url}/nodes")
     page.sees(".live", "live")
+
+
+def test_the_list_of_nodes_marks_the_standby(harness, driver, monkeypatch):
+    monkeypatch.syspath_prepend(HERE.parent / "Failover")
+    database = importlib.import_module("database")
+    with contextlib.closing(database.Database()) as server:
+        group = importlib.import_module("group").Group(database.url(server.create()))
+        with contextlib.closing(group):
+            page = Page(driver, f"http://{group.coordinator('first').http}")
+            group.coordinator("second")
+            group.node()
+            page.open("/nodes")
+            page.sees("main", "standby coordinator")
+            assert ["second" in row for row in page.texts("tr") if "standby" in row] == [True]
+            driver.get("about:blank")

@@ -106,6 +106,11 @@ class Group:
         self.journal, self.members = journal, []
         with open(os.open("journal.key", os.O_WRONLY | os.O_CREAT, 0o600), "wb") as file:
             file.write(base64.b64encode(os.urandom(32)))
+        self.partition_start = 0
+
+    def partition(self):
+        """Later members do not join the earlier ones."""
+        self.partition_start = len(self.members)
 
     def coordinator(self, name, *flags, journal=None, has_key=True, machine=LOOPBACK):
         """Its `--data` is the directory NAME."""
@@ -117,7 +122,7 @@ class Group:
         return self.member("node", name, [], machine)
 
     def member(self, role, name, flags, machine=LOOPBACK):
-        running = [member for member in self.members if member.process.poll() is None]
+        running = [member for member in self.members[self.partition_start :] if member.process.poll() is None]
         joins = [word for member in running for word in ("--join", member.gossip)]
         self.members.append(Member(role, name, [*flags, *joins], machine))
         return self.members[-1]

@@ -46,6 +46,11 @@ def test_a_standby_reports_on_itself_and_redirects_the_rest(group):
     assert active.call("/batches").json["batches"] == []
     assert "no_synchronous_replica" in active.log
     assert PASSWORD not in active.log + standby.log
+    wait_until(lambda: active.call("/nodes/b").json.get("standby"), "gossip marks the standby")
+    rows = ignareo("nodes", "--coordinator", f"http://{active.http}").stdout.splitlines()
+    assert [row.split()[0] for row in rows if "standby" in row] == ["b"]
+    for coordinator, value in [(active, 1), (standby, 0)]:
+        assert f'ignareo_group_active{{journal="default"}} {value}' in coordinator.call("/metrics").text
 
     refusal = active.call("/batches", {"tasks": ECHO, "secrets": {"KEY": SECRET}})
     assert 400 <= refusal.status < 500
@@ -244,3 +249,15 @@ def test_a_predecessor_that_has_lost_only_the_database_is_no_twin(group, server,
     shop.open_gate()
     assert_ran_once(shop, "order", 10, new.final_results(orders))
     assert new.call("/status").json["standing"] == "active"
+
+
+def test_a_coordinator_without_nodes_yields_to_the_standby_that_has_one(group, server, name):
+    old, site = group.coordinator("a"), Site()
+    group.coordinator("b")
+    group.partition()
+    new = group.coordinator("c")
+    group.node()
+    orders = old.submit(posts(site, "order", 10))
+    assert_ran_once(site, "order", 10, new.final_results(orders))
+    assert "it reaches no node" in old.log
+    assert server.sql("SELECT election FROM ignareo_journals", name) == "2"

@@ -102,6 +102,30 @@ def test_the_alert_for_an_ejected_node_names_it_and_the_cause():
     check_alerts(test)
 
 
+def test_the_failover_alerts():
+    def check(coordinators, *alerts):
+        series = []
+        for number, (journal, is_active, is_failing, primaries) in enumerate(coordinators):
+            labels = f'job="ignareo", instance="{number}"'
+            values = {
+                f"ignareo_standby{{{labels}}}": 1 - is_active,
+                f"ignareo_journal_failing{{{labels}}}": is_failing,
+                f'ignareo_group_active{{{labels}, journal="{journal}"}}': is_active,
+                f'ignareo_database_other_primaries{{{labels}, history="diverged"}}': primaries,
+            }
+            series += [{"series": name, "values": f"{value}x5"} for name, value in values.items()]
+        samples = [{"labels": f'{{alertname="Ignareo{name}"}}', "value": 1} for name in alerts]
+        query = {"expr": 'count by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "3m", "exp_samples": samples}
+        check_alerts({"interval": "1m", "input_series": series, "promql_expr_test": [query]})
+
+    active, standby = ("a", 1, 0, 0), ("a", 0, 0, 0)
+    check([active, standby])
+    check([active, ("a", 0, 1, 0)], "StandbyFailing")
+    check([("a", 1, 1, 1), standby], "SecondPrimary")
+    for coordinators in ([], [standby], [active, ("b", 0, 0, 0)]):
+        check(coordinators, "NoActiveCoordinator")
+
+
 def check_alerts(test):
     suite = {"rule_files": [str(ALERTS)], "evaluation_interval": test["interval"], "tests": [test]}
     pathlib.Path("suite.yml").write_text(json.dumps(suite))

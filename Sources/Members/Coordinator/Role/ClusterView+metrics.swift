@@ -45,8 +45,7 @@ extension ClusterView {
     metrics.histogram(
       "ignareo_journal_commit_duration_seconds", "Time to make a group of journal writes durable."
     ) { $0.sample(engine.commitTimes) }
-    metrics.gauge("ignareo_standby", "1 while the coordinator is a standby.", 0)
-    groupMetrics?.write(isActive: true, into: &metrics)
+    groupMetrics.write(isActive: true, into: &metrics)
     metrics.gauge("ignareo_journal_failing", "1 while the journal cannot be written.", engine.trouble == nil ? 0 : 1)
     metrics.gauge("ignareo_unready", "Why new batches are rejected: 1 for each reason that applies.") {
       $0.sample(membership.nameConflict == nil ? 0 : 1, ["reason": "name_taken"])

@@ -13,8 +13,7 @@ import Net
 final class ClusterView: @unchecked Sendable {
   let service: CoordinatorService
   let membership: Membership
-  /// Nil with a journal on files.
-  var groupMetrics: GroupMetrics?
+  var groupMetrics = GroupMetrics()
   private let board: LoadBoard
   private let nodes: NodesView
   private let keys: KeysView
@@ -44,6 +43,8 @@ final class ClusterView: @unchecked Sendable {
     }
     noteLag()
   }
+
+  var nodesSilentSince: Instant { board.lastResponse ?? startedAt }
 
   func close() {
     service.loop.execute { [self] in

@@ -7,16 +7,19 @@ import Loop
 /// Guarded by: the loop's thread.
 final class ActiveTerm: @unchecked Sendable {
   private let writer: FencedWriter
+  private let database: JournalDatabase
   private let loop: EventLoop
   private let log: Log
   private var service: CoordinatorService?
   private var view: ClusterView?
   private var watchdog: LoopTimer?
+  private var isOffering = false
+  private var offerAcceptedSince: Instant?
   private var isOver = false
   private var onOver: (() -> Void)?
 
-  init(_ writer: FencedWriter, on loop: EventLoop, log: Log) {
-    (self.writer, self.loop, self.log) = (writer, loop, log)
+  init(_ writer: FencedWriter, _ database: JournalDatabase, on loop: EventLoop, log: Log) {
+    (self.writer, self.database, self.loop, self.log) = (writer, database, loop, log)
     writer.onDeposed = { [weak self] in self?.stepDown($0) }
   }
 
@@ -24,10 +27,20 @@ final class ActiveTerm: @unchecked Sendable {
   func watch(_ store: PostgresStore, check: @escaping (StepDownPolicy.Health) -> StepDownPolicy.Reason?) {
     watchdog = loop.schedule(after: DatabaseLimits.renewal) { [weak self] in
       guard let self else { return }
+      let reachesNode = loop.now - (view?.nodesSilentSince ?? loop.now) < DatabaseLimits.lease
+      if reachesNode || writer.trouble != nil { offerAcceptedSince = nil } else { offerLease() }
       let health = StepDownPolicy.Health(
         leaseEnd: writer.leaseEnd, isObstructed: writer.obstacle != nil,
-        reachesNode: service?.dispatcher.expectedNodes() != nil, cacheStalledSince: store.cacheStalledSince)
+        reachesNode: reachesNode, offerAcceptedSince: offerAcceptedSince, cacheStalledSince: store.cacheStalledSince)
       if let reason = check(health) { stepDown(reason.rawValue) } else { watch(store, check: check) }
+    }
+  }
+
+  private func offerLease() {
+    guard !exchange(&isOffering, with: true) else { return }
+    loop.spawn { [self] in
+      let isAccepted = await database.record(.offered, owner: writer.token) == .accepted
+      (isOffering, offerAcceptedSince) = (false, isAccepted ? offerAcceptedSince ?? loop.now : nil)
     }
   }
 

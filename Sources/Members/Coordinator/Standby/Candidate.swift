@@ -24,6 +24,7 @@ final class Candidate: @unchecked Sendable {
   private(set) var active: String?
   /// The journal's row when it was last read.
   private(set) var head: JournalHead?
+  var reachesNode: () -> Bool = { false }
   private let database: JournalDatabase
   private let follower: JournalFollower
   private let address: String
@@ -58,7 +59,9 @@ final class Candidate: @unchecked Sendable {
     // Before the claim, so that the standby with the warmest cache wins.
     guard try await follower.follow(to: head, on: loop) else { return .catchingUp }
     if !head.isLeased { try await checkForObstacle() }
-    guard policy.mayClaim(head, as: token, at: loop.now) else { return .waiting }
+    let acceptsOffer = head.offer != nil && reachesNode()
+    if acceptsOffer, head.isLeased, let owner = head.token { await database.record(.accepted, owner: owner) }
+    guard policy.mayClaim(head, as: token, acceptsOffer: acceptsOffer, at: loop.now) else { return .waiting }
     // The lease may have expired only because its owner has moved to another host.
     let host = database.hosts.current
     try await database.hosts.select()

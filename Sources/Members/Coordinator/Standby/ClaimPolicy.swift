@@ -26,10 +26,13 @@ struct ClaimPolicy {
   /// The database is unreachable, or lets no coordinator commit.
   mutating func recordOutage(at now: Instant) { patientUntil = now + DatabaseLimits.renewalChance }
 
-  /// - Parameter token: the standby's own.
-  func mayClaim(_ head: JournalHead, as token: String, at now: Instant) -> Bool {
+  /// - Parameters:
+  ///   - token: the standby's own.
+  ///   - acceptsOffer: whether it is among the standbys for which the owner yields.
+  func mayClaim(_ head: JournalHead, as token: String, acceptsOffer: Bool = false, at now: Instant) -> Bool {
     // A claim whose response was lost may have succeeded.
     if head.token == token { return true }
+    if head.offer == .accepted, !acceptsOffer { return false }
     return !head.isLeased && (head.token == nil || patientUntil.map { now >= $0 } ?? true)
   }
 }

@@ -63,9 +63,12 @@ final class GroupMember: @unchecked Sendable {
       log: log)
     let address = membership.meta.http.map { lifecycle.locks.url(of: membership.name, at: $0) } ?? "http://\(http)"
     let candidate = Candidate(database, follower, address: address, keyID: options.key?.id, on: loop)
+    let nodes = NodeProbe(membership, calls: lifecycle.locks.calls, on: loop)
+    candidate.reachesNode = nodes.reachesNode
     (api.name, api.active) = (membership.name, { candidate.active })
     api.expiries = { membership.meta.expiries }
     api.groupMetrics = GroupMetrics(journal: options.name, hosts: database.hosts)
+    membership.updateMeta { $0.isStandby = true }
     let life = loop.spawn { [self] in await live(candidate, membership, at: http) }
     while !hasSettled, (try? await loop.sleep(for: .milliseconds(5))) != nil {}
     // Batches need not end first: the next active coordinator continues them.
@@ -76,6 +79,7 @@ final class GroupMember: @unchecked Sendable {
     return RoleLifecycle.Running(membership: membership, http: http, drain: handOver) { [self] in
       await handOver()
       server?.close()
+      nodes.close()
       database.close()
       await follower.cache.close()
       opening.close()
@@ -174,7 +178,8 @@ final class GroupMember: @unchecked Sendable {
     // Until the store reports it. The writer needs a new connection, which a frozen postmaster never accepts.
     writer.onTrouble = { [self, weak writer] in if writer?.isOpen == true, let cause = writer?.trouble { report(cause) }
     }
-    let term = ActiveTerm(writer, on: loop, log: log)
+    let term = ActiveTerm(writer, database, on: loop, log: log)
+    defer { membership.updateMeta { $0.isStandby = true } }
     try await term.run { [self] in
       let succession = try await Succession(
         mandate, database, follower, opening, writer: writer, key: options.key, on: loop, log: log)
@@ -197,6 +202,7 @@ final class GroupMember: @unchecked Sendable {
       let view = ClusterView(service: service, membership: membership, journalID: head.groupID)
       view.groupMetrics = api.groupMetrics
       term.serve(view, succession.term, cache: opening.folder)
+      membership.updateMeta { $0.isStandby = false }
       log.info("active", ["journal": options.name, "epoch": "\(succession.term.epoch)"])
       (api.trouble, hasSettled) = (nil, true)
     }

@@ -1,17 +1,18 @@
 import Net
 
-/// The metrics of a coordinator on PostgreSQL, whether it is active or stands by.
+/// A coordinator's metrics for failover. With a journal on files, it is a group of one that has no name.
 struct GroupMetrics {
-  let journal: String
-  let hosts: DatabaseHosts
+  var journal = ""
+  var hosts: DatabaseHosts?
 
   func write(isActive: Bool, into metrics: inout MetricsWriter) {
+    metrics.gauge("ignareo_standby", "1 while the coordinator is a standby.", isActive ? 0 : 1)
     metrics.gauge("ignareo_group_active", "1 for the active coordinator of a group, and 0 for its standbys.") {
       $0.sample(isActive ? 1 : 0, ["journal": journal])
     }
     metrics.gauge("ignareo_database_other_primaries", "Writable database hosts that are not in use, by history.") {
       for conflict in HostChoice.Conflict.allCases {
-        $0.sample(hosts.conflicts.values.count { $0 == conflict }, ["history": conflict.rawValue])
+        $0.sample(hosts?.conflicts.values.count { $0 == conflict } ?? 0, ["history": conflict.rawValue])
       }
     }
   }

@@ -17,7 +17,7 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
   /// Why this standby could not take over now.
   var trouble: String?
   var expiries: () -> [CertificateExpiry] = { [] }
-  var groupMetrics: GroupMetrics?
+  var groupMetrics = GroupMetrics()
   private lazy var description = CoordinatorDescription.json()
 
   func role(for request: HTTPRequestHead) -> AccessRole? {
@@ -73,9 +73,8 @@ final class StandbyAPI: HTTPHandler, @unchecked Sendable {
   }
 
   private func write(into metrics: inout MetricsWriter) {
-    metrics.gauge("ignareo_standby", "1 while the coordinator is a standby.", 1)
     metrics.gauge("ignareo_journal_failing", "1 while the journal cannot be written.", trouble == nil ? 0 : 1)
-    groupMetrics?.write(isActive: false, into: &metrics)
+    groupMetrics.write(isActive: false, into: &metrics)
     expiries().write(into: &metrics)
   }
 }

@@ -7,8 +7,8 @@ import Messages
 ///
 ///     {"ignareo":"0.1.0","role":"node","http":"10.0.0.7:55568","started":1767225600000000,"slow":true}
 ///
-/// `tags`, `draining`, `slow` and `open` are left out when empty or false. JSON, because other memberlist programs show
-/// meta as text. A member with TLS adds `"expires":{"member":1838505600,"ca":2082585600}`.
+/// `tags`, `draining`, `slow`, `standby` and `open` are left out when empty or false. JSON, because other memberlist
+/// programs show meta as text. A member with TLS adds `"expires":{"member":1838505600,"ca":2082585600}`.
 package struct MemberMeta: Hashable, Sendable {
   /// memberlist's bound on a member's meta.
   package static let limitBytes = 512
@@ -25,6 +25,8 @@ package struct MemberMeta: Hashable, Sendable {
   package var isDraining: Bool
   /// Its loops lag so much that it should get no new work. Slow is not suspect: it says so itself.
   package var isSlow = false
+  /// A coordinator of a PostgreSQL group that is not the active one.
+  package var isStandby = false
   /// Others reach its API, and it asks nobody who he is.
   package var isOpen = false
   /// Empty without TLS.
@@ -59,6 +61,7 @@ package struct MemberMeta: Hashable, Sendable {
     }
     isDraining = value["draining"]?.bool ?? false
     isSlow = value["slow"]?.bool ?? false
+    isStandby = value["standby"]?.bool ?? false
     isOpen = value["open"]?.bool ?? false
     expiries = CertificateExpiry.Kind.allCases.compactMap { kind in
       value["expires"]?[kind.rawValue]?.int.map { CertificateExpiry(kind, seconds: $0) }
@@ -87,6 +90,7 @@ package struct MemberMeta: Hashable, Sendable {
       }
       if isDraining { writer.member("draining", true) }
       if isSlow { writer.member("slow", true) }
+      if isStandby { writer.member("standby", true) }
       if isOpen { writer.member("open", true) }
       guard !expiries.isEmpty else { return }
       writer.object("expires") { for expiry in expiries { $0.member(expiry.kind.rawValue, expiry.seconds) } }

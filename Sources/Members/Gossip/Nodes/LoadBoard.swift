@@ -1,4 +1,4 @@
-import Clockwork
+package import Clockwork
 package import HTTP
 import Loop
 package import Messages
@@ -55,6 +55,8 @@ package final class LoadBoard: @unchecked Sendable {
   private var queue: [String] = []
   private var asking = 0
   private var isClosed = false
+  /// When any node last responded.
+  package private(set) var lastResponse: Instant?
   /// A node answered; its own words, not yet old.
   package var onLoad: ((ClusterMember, MemberLoad) -> Void)?
   /// A node that gossip calls alive did not answer, so many times in a row.
@@ -168,6 +170,7 @@ package final class LoadBoard: @unchecked Sendable {
       entries[name]?.load = load
       entries[name]?.silences = 0
       entries[name]?.answeredAt = loop.now
+      lastResponse = loop.now
       onLoad?(member, load)
     case .none(let reason):
       entries[name]?.silences += 1

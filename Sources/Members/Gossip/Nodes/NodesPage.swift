@@ -23,7 +23,9 @@ struct NodesPage {
   private func row(_ member: ClusterMember) -> String {
     let load = report.load(of: member)
     let isDraining = member.meta.isDraining || load?.isDraining == true
-    let marks = (report.isSlow(member) ? " slow" : "") + (isDraining ? " draining" : "")
+    let marks =
+      (report.isSlow(member) ? " slow" : "") + (isDraining ? " draining" : "")
+      + (member.isListening && member.meta.isStandby ? " standby" : "")
     let isAccused = member.state == .suspect || member.state == .dead
     let accusers =
       isAccused && !member.suspectedBy.isEmpty ? " by \(member.suspectedBy.joined(separator: ", "))" : ""

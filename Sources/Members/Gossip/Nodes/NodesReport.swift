@@ -135,6 +135,7 @@ package struct NodesReport: Sendable {
       if load != nil || (member.meta.role == .node && member.isListening) { object.member("slow", isSlow(member)) }
       for expiry in member.meta.expiries { object.member(expiry.kind.field, expiry.time.rfc3339) }
       if member.isListening, ejections[member.name] != nil { object.member("ejected", true) }
+      if member.isListening, member.meta.isStandby { object.member("standby", true) }
       if member.meta.isOpen { object.member("open", true) }
       if member.meta.role != nil { object.member("draining", member.meta.isDraining || load?.isDraining == true) }
     }

@@ -79,7 +79,7 @@ export function nodes(context, name) {
     const { parts } = made;
     const word = condition(member);
     const tags = Object.entries(member.tags ?? {}).map(pair => pair.join("="));
-    if (member.role !== "node") tags.unshift(t("role_" + member.role));
+    if (member.role !== "node") tags.unshift(t(member.standby ? "role_standby" : "role_" + member.role));
     text(parts.name.children[1], tags.join(" · "));
     parts.state.firstChild.className = "state " + word;
     text(parts.state.firstChild, t(word));

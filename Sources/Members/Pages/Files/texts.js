@@ -300,6 +300,7 @@ const texts = {
   any_state: ["any state", "所有状态"],
   find_node: ["Find a node", "查找节点"],
   role_coordinator: ["coordinator", "协调器"],
+  role_standby: ["standby coordinator", "备用协调器"],
   role_other: ["non-Ignareo member", "外部成员"],
   suspected_by: ["Has not responded to {nodes} for {time}", "无法联系到它：{nodes}，已 {time}"],
   dead_since: ["Dead for {time}", "已失联 {time}"],

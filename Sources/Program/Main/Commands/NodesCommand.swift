@@ -101,6 +101,7 @@ enum NodesCommand {
   /// `alive, slow`: what holds besides the state, and who suspects a suspect.
   private static func state(_ node: JSONValue) -> String {
     var words = [node["state"]?.string ?? "-"]
+    if node["standby"]?.bool == true { words.append("standby") }
     if node["slow"]?.bool == true { words.append("slow") }
     if node["ejected"]?.bool == true { words.append("ejected") }
     if node["draining"]?.bool == true { words.append("draining") }

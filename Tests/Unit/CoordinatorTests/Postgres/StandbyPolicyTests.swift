@@ -64,6 +64,21 @@ import Testing
     #expect(policy.check(.init(leaseEnd: at(1_000)), hasPeer: true, at: at(500)) == nil)
   }
 
+  @Test("a coordinator without nodes yields only to a standby that keeps reaching one, at most once a minute")
+  func noNode() {
+    var policy = StepDownPolicy()
+    var health = StepDownPolicy.Health(leaseEnd: at(1_000), reachesNode: false)
+    #expect(policy.check(health, hasPeer: true, at: at(100)) == nil)
+    health.offerAcceptedSince = at(100)
+    #expect((100..<200).filter { policy.check(health, hasPeer: false, at: at($0)) == .noNode } == [103, 164])
+    health.reachesNode = true
+    #expect(policy.check(health, hasPeer: true, at: at(500)) == nil)
+    var yielded = head(nil, isLeased: false)
+    yielded.offer = .accepted
+    #expect(
+      [true, false].map { ClaimPolicy().mayClaim(yielded, as: "own", acceptsOffer: $0, at: at(0)) } == [true, false])
+  }
+
   @Test("a failing commit gets more time and a pause, but a renewal stays well within the lease")
   func retries() {
     var pacing = CommitPacing()

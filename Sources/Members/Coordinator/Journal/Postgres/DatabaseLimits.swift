@@ -10,8 +10,10 @@ enum DatabaseLimits {
   static let poll: Duration = .milliseconds(200)
   /// After an outage of the database, a standby leaves the owner this long to renew an expired lease.
   static let renewalChance: Duration = .seconds(3)
-  /// The owner hands the lease to another coordinator at most this often because its own disk fails.
+  /// The owner hands the lease to another coordinator at most this often.
   static let yieldInterval: Duration = .seconds(60)
+  /// How long a step of a `LeaseOffer` holds.
+  static let offerLifetime: Duration = .seconds(3)
   /// The timeout of a request. It doubles with each retry of a commit, so that a slow database makes progress.
   static let timeout: Duration = .seconds(3)
   static let longestTimeout: Duration = .seconds(24)

@@ -208,6 +208,11 @@ final class JournalDatabase: @unchecked Sendable {
     return head
   }
 
+  /// Returns the offer's new state, or nil after a failure.
+  @discardableResult func record(_ step: LeaseOffer, owner token: String) async -> LeaseOffer? {
+    try? await run(.limitLockWait, step.statement(journal: name, owner: token)).first?.text(0).flatMap(LeaseOffer.init)
+  }
+
   /// Commits without owning the journal. That deposes the owner, whose successor reads the operations once the lease
   /// has expired.
   func interject(_ operations: [FencedCommit.Operation]) async throws(PostgresError) {

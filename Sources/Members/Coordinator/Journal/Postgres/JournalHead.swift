@@ -27,6 +27,7 @@ struct JournalHead: Sendable {
   var groupID = ""
   /// Changes with every renewal of the lease.
   var expiry = ""
+  var offer: LeaseOffer?
   /// Oldest first.
   let elections: [Election]
 
@@ -36,7 +37,8 @@ struct JournalHead: Sendable {
       SELECT id, identity, token, seq, expires > clock_timestamp(), address, worked, key_id,
         (SELECT string_agg(e.token || ' ' || e.first_seq, ',' ORDER BY e.number)
           FROM ignareo_elections e WHERE e.journal = id),
-        losses, losses > handled_losses, group_id::text, expires::text
+        losses, losses > handled_losses, group_id::text, expires::text,
+        (SELECT \(LeaseOffer.state) FROM ignareo_elections e WHERE e.journal = id AND e.number = election)
       FROM ignareo_journals WHERE name = $1
       """, [.text(name)])
   }
@@ -57,7 +59,7 @@ extension JournalHead {
       id: id, identity: identity, token: row.text(2), seq: seq, isLeased: isLeased, address: row.text(5),
       workedTime: Int64(worked), keyID: row.text(7), losses: row.integer(9) ?? 0,
       hasUnhandledLoss: row.bool(10) ?? false, groupID: row.text(11) ?? "", expiry: row.text(12) ?? "",
-      elections: elections)
+      offer: row.text(13).flatMap(LeaseOffer.init), elections: elections)
   }
 
   /// The token of the coordinator that made a commit; nil if it is too old to know.
