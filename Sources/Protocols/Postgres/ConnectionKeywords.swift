@@ -10,7 +10,25 @@ struct ConnectionKeywords {
     "host": "PGHOST", "port": "PGPORT", "user": "PGUSER", "password": "PGPASSWORD", "dbname": "PGDATABASE",
     "sslmode": "PGSSLMODE", "sslrootcert": "PGSSLROOTCERT", "channel_binding": "PGCHANNELBINDING",
     "connect_timeout": "PGCONNECT_TIMEOUT", "application_name": "PGAPPNAME", "target_session_attrs": nil,
+    "options": "PGOPTIONS", "passfile": "PGPASSFILE",
   ]
+
+  /// libpq's other keywords. In a URL they are errors. Their variables may be meant for other programs.
+  static let unsupported = [
+    "hostaddr": "PGHOSTADDR", "service": "PGSERVICE", "servicefile": "PGSERVICEFILE", "require_auth": "PGREQUIREAUTH",
+    "requirepeer": "PGREQUIREPEER", "requiressl": "PGREQUIRESSL", "sslcert": "PGSSLCERT", "sslkey": "PGSSLKEY",
+    "sslcertmode": "PGSSLCERTMODE", "sslcrl": "PGSSLCRL", "sslcrldir": "PGSSLCRLDIR", "sslsni": "PGSSLSNI",
+    "sslcompression": "PGSSLCOMPRESSION", "sslnegotiation": "PGSSLNEGOTIATION",
+    "ssl_min_protocol_version": "PGSSLMINPROTOCOLVERSION", "ssl_max_protocol_version": "PGSSLMAXPROTOCOLVERSION",
+    "min_protocol_version": "PGMINPROTOCOLVERSION", "max_protocol_version": "PGMAXPROTOCOLVERSION",
+    "gssencmode": "PGGSSENCMODE", "gsslib": "PGGSSLIB", "gssdelegation": "PGGSSDELEGATION",
+    "krbsrvname": "PGKRBSRVNAME",
+    "client_encoding": "PGCLIENTENCODING", "load_balance_hosts": "PGLOADBALANCEHOSTS", "sslpassword": nil,
+    "keepalives": nil, "keepalives_idle": nil, "keepalives_interval": nil, "keepalives_count": nil,
+    "tcp_user_timeout": nil, "fallback_application_name": nil, "replication": nil,
+  ]
+
+  static let ignoredVariables = (unsupported.values.compactMap(\.self) + ["PGTARGETSESSIONATTRS"]).sorted()
 
   private var values: [String: [UInt8]] = [:]
 
@@ -46,7 +64,10 @@ struct ConnectionKeywords {
       let keyword = String(decoding: name, as: UTF8.self)
       guard Self.variables.keys.contains(keyword), name.count < pair.count else {
         let supported = Self.variables.keys.sorted().joined(separator: ", ")
-        throw PostgresURL.Invalid(text: "the URL has an unsupported parameter; use NAME=VALUE with any of \(supported)")
+        // An unknown name may be a piece of the password.
+        let named = Self.unsupported.keys.contains(keyword) ? ", \(keyword)" : ""
+        throw PostgresURL.Invalid(
+          text: "the URL has an unsupported parameter\(named); use NAME=VALUE with any of \(supported)")
       }
       try set(keyword, value)
     }

@@ -46,7 +46,9 @@ package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertibl
   init(_ notice: ServerNotice) {
     // pgbouncer reports a wrong password as a protocol violation.
     let isPoolerRefusal = notice.code == "08P01" && notice.message.hasSuffix("authentication failed")
-    let fix = Self.fixes[isPoolerRefusal ? "28P01" : notice.code].map { "; \($0)" } ?? ""
+    let refusesOptions = notice.message.hasPrefix("unsupported startup parameter")
+    let fix =
+      (refusesOptions ? Self.poolerAdvice : Self.fixes[isPoolerRefusal ? "28P01" : notice.code]).map { "; \($0)" } ?? ""
     self.init(
       sqlState: notice.code, message: "\(notice.text) (SQLSTATE \(notice.code))\(fix)",
       isAuthentication: notice.code.hasPrefix("28") || isPoolerRefusal)
@@ -60,11 +62,13 @@ package struct PostgresError: Error, Sendable, Equatable, CustomStringConvertibl
     PostgresError(message: message, isAuthentication: true)
   }
 
+  package static let poolerAdvice = "behind a connection pooler, replace PGOPTIONS and ?options= with ALTER ROLE … SET"
   private static let promotionAdvice = "no host is writable: add the primary to the URL, or promote a replica"
   private static let fixes = [
-    "28P01": "check the user name, and the password in the URL or PGPASSWORD",
+    "28P01": "check the user name, and the password in the URL, PGPASSWORD or the password file",
     "28000": "check the user name, sslmode and the server's pg_hba.conf",
     "3D000": "create the database, or correct its name in the URL",
+    "3F000": "create the schema that search_path names, and grant the user USAGE and CREATE on it",
     "42501": "grant this privilege to the user",
     "53100": "free disk space on the database server",
     "53300": "raise the server's max_connections, or use a connection pooler",

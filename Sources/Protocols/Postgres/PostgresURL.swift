@@ -41,7 +41,13 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
   package let connectTimeout: Duration?
   let applicationName: String
   /// Need not be UTF-8. Empty if none was given.
-  let password: [UInt8]
+  private(set) var password: [UInt8]
+  /// In the format of `~/.pgpass`. Nil if a password was given.
+  package let passwordFile: String?
+  /// Command-line options for the server, such as `-c search_path=jobs`.
+  package var options: String?
+  /// libpq's variables that are set and have no effect.
+  package let ignoredVariables: [String]
 
   /// Never includes the password.
   package var description: String {
@@ -50,7 +56,9 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
   }
 
   /// The environment variables that `init` reads.
-  package static var variables: [String] { ConnectionKeywords.variables.values.compactMap(\.self) + ["USER"] }
+  package static var variables: [String] {
+    ConnectionKeywords.variables.values.compactMap(\.self) + ConnectionKeywords.ignoredVariables + ["USER", "HOME"]
+  }
 
   /// - Parameter environment: libpq's variables, such as `PGPASSWORD`, supply what the URL leaves out.
   package init(_ text: String, environment: [String: String]) throws(Invalid) {
@@ -62,6 +70,9 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     self.user = user
     database = keywords["dbname"] ?? user
     password = keywords.bytes("password")
+    passwordFile = password.isEmpty ? keywords["passfile"] ?? environment["HOME"].map { "\($0)/.pgpass" } : nil
+    options = keywords["options"]
+    ignoredVariables = ConnectionKeywords.ignoredVariables.filter { environment[$0]?.isEmpty == false }
     applicationName = keywords["application_name"] ?? "ignareo"
     channelBinding = try Self.choice("channel_binding", in: keywords) ?? .prefer
     (sslMode, rootCertificates) = try Self.tls(keywords)
@@ -81,6 +92,23 @@ package struct PostgresURL: Sendable, CustomStringConvertible {
     var url = self
     url.hosts = [host]
     return url
+  }
+
+  /// - Parameter file: the content of `passwordFile`.
+  package func withPassword(for host: Host, from file: [UInt8]) -> PostgresURL {
+    var url = self
+    url.password = PasswordFile.password(in: file, for: [host.name, "\(host.port)", database, user]) ?? []
+    return url
+  }
+
+  /// The `search_path` that `options` sets.
+  package var searchPath: String? {
+    let words = Array((options ?? "").utf8).split(atUnescaped: Array(" \t\n\r".utf8))
+    return words.compactMap { word in
+      let parts = String(decoding: word, as: UTF8.self).split(separator: "=", maxSplits: 1)
+      let name = parts.first?.lowercased() ?? ""
+      return parts.count == 2 && ["search_path", "search-path"].contains(where: name.hasSuffix) ? String(parts[1]) : nil
+    }.last
   }
 
   private static func tls(_ keywords: ConnectionKeywords) throws(Invalid) -> (SSLMode, RootCertificates?) {

@@ -107,14 +107,16 @@ class Database:
     def dump(self, name):
         return self.run("pg_dump", *self.superuser, name)
 
-    def start_pgbouncer(self):
+    def start_pgbouncer(self, setting=""):
         """In transaction mode. Returns its port."""
+        self.stop_pgbouncer()
         port = free_port()
         (self.directory / "users.txt").write_text(f'"ignareo" "{PASSWORD}"\n')
         (self.directory / "pgbouncer.ini").write_text(
             f"[databases]\n* = host={self.address} port={self.port}\n"
             f"[pgbouncer]\nlisten_addr = {self.address}\nlisten_port = {port}\nunix_socket_dir =\n"
             "auth_type = scram-sha-256\nauth_file = users.txt\npool_mode = transaction\nlogfile = pgbouncer.log\n"
+            f"{setting}\n"
         )
         program = shutil.which("pgbouncer") or "/usr/sbin/pgbouncer"
         self.pooler = subprocess.Popen([*AS_OWNER, program, "--quiet", "pgbouncer.ini"], cwd=self.directory)
@@ -122,10 +124,14 @@ class Database:
         wait_until(lambda: log.exists() and "process up" in log.read_text(), "pgbouncer listens")
         return port
 
-    def close(self):
+    def stop_pgbouncer(self):
         if self.pooler:
             self.pooler.kill()
             self.pooler.wait()
+            (self.directory / "pgbouncer.log").unlink(missing_ok=True)
+
+    def close(self):
+        self.stop_pgbouncer()
         self.run("pg_ctl", "stop", "-D", "data", "-m", "immediate", check=False)
         shutil.rmtree(self.directory)
 

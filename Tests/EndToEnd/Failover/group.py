@@ -30,8 +30,8 @@ class Response:
 class Member:
     """Logs to NAME.log in the working directory."""
 
-    def __init__(self, role, name, flags, machine):
-        self.name, self.machine = name, machine
+    def __init__(self, role, name, flags, machine, environment):
+        self.name, self.machine, self.environment = name, machine, {**ENVIRONMENT, **environment}
         if machine is LOOPBACK:
             addresses = ["--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0"]
         else:
@@ -41,8 +41,7 @@ class Member:
 
     def start(self):
         with open(f"{self.name}.log", "a") as log:
-            environment = {**ENVIRONMENT, "PGPASSWORD": PASSWORD}
-            self.process = subprocess.Popen(self.command, env=environment, stdout=subprocess.PIPE, stderr=log)
+            self.process = subprocess.Popen(self.command, env=self.environment, stdout=subprocess.PIPE, stderr=log)
         with self.process.stdout as output:
             line = output.readline()
         assert line, self.log
@@ -103,7 +102,7 @@ class Member:
 
 class Group:
     def __init__(self, journal):
-        self.journal, self.members = journal, []
+        self.journal, self.members, self.environment = journal, [], {"PGPASSWORD": PASSWORD}
         with open(os.open("journal.key", os.O_WRONLY | os.O_CREAT, 0o600), "wb") as file:
             file.write(base64.b64encode(os.urandom(32)))
         self.partition_start = 0
@@ -124,7 +123,7 @@ class Group:
     def member(self, role, name, flags, machine=LOOPBACK):
         running = [member for member in self.members[self.partition_start :] if member.process.poll() is None]
         joins = [word for member in running for word in ("--join", member.gossip)]
-        self.members.append(Member(role, name, [*flags, *joins], machine))
+        self.members.append(Member(role, name, [*flags, *joins], machine, self.environment))
         return self.members[-1]
 
     def close(self):

@@ -1,13 +1,17 @@
 import Postgres
 
-/// The input is a connection URL, and all that a server sends. A valid URL's description names the same hosts, user and
-/// database. A session has the same effects however the bytes are split, and none after it has failed.
+/// The input is a connection URL, its options, a password file, and all that a server sends. A valid URL's description
+/// names the same hosts, user and database. A session has the same effects however the bytes are split, and none after
+/// it has failed.
 func fuzzPostgresWire(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   if let url = try? PostgresURL(String(decoding: bytes, as: UTF8.self), environment: [:]) {
     let again = unwrap(try? PostgresURL(url.description, environment: [:]), "the description is not a valid URL")
     require(again.hosts == url.hosts && again.user == url.user && again.database == url.database, "another URL")
   }
+  var configured = url.withPassword(for: url.hosts[0], from: bytes)
+  configured.options = String(decoding: bytes, as: UTF8.self)
+  require(configured.searchPath?.isEmpty != true, "an empty search path")
   // The shell reacts between two reads, so each split must end a read where a message ends.
   let messages = frames(bytes)
   let effects = [Cut.whole, .uneven, .single].map { run(messages.flatMap($0.pieces)) }

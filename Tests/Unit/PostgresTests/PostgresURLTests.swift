@@ -29,6 +29,26 @@ import Testing
   }
 
   @Test(
+    "the last search_path in the options counts, in each of the server's spellings",
+    arguments: [
+      ("-c search_path=jobs", "jobs"), ("-csearch_path=a -c work_mem=1MB  --Search-Path=b,\\ c", "b, c"),
+      ("-c statement_timeout=0", nil),
+    ] as [(String, String?)])
+  func searchPath(options: String, path: String?) throws {
+    #expect(try parse("postgres://u@h", ["PGOPTIONS": options]).searchPath == path)
+  }
+
+  @Test("each host gets the first matching line of the password file, unless a password is given")
+  func passwordFile() throws {
+    let file = "# c:*:*:*:no\na:5432:d:other:no\na:*\na:5432:*:u:x\\:y\\\\\r\n\\:\\:1:7:d:u:six\na:*:*:*:late"
+    let url = try parse("postgres://u@a,[::1]:7,c/d", ["HOME": "/h"])
+    let passwords = url.hosts.map { url.withPassword(for: $0, from: Array(file.utf8)).password }
+    #expect(passwords == ["x:y\\", "six", ""].map { Array($0.utf8) } && url.passwordFile == "/h/.pgpass")
+    #expect(try parse("postgres://u@a", ["HOME": "/h", "PGPASSFILE": "f"]).passwordFile == "f")
+    #expect(try parse("postgres://u:p@a?passfile=f").passwordFile == nil)
+  }
+
+  @Test(
     "sslmode and sslrootcert decide together what is verified",
     arguments: [
       ("", .prefer, nil), ("sslmode=require", .require, nil), ("sslmode=verify-full", .verifyFull, .system),
@@ -47,7 +67,8 @@ import Testing
       ("postgres://u:1/secret@h/d", "percent-encode"), ("postgres://u:a@secret@h/d", "percent-encode"),
       ("postgres://u:1/?secret@h/d", "unsupported parameter"), ("postgres://u@h:0", "65535"),
       ("postgres://u@[::1", "IPv6"), ("postgres://u@h?sslmode=yes", "verify-full"),
-      ("postgres://u@h?options=-c", "sslrootcert"), ("postgres://u%00x@h", "NUL"),
+      ("postgres://u@h?option=-c", "sslrootcert"), ("postgres://u@h?sslkey=secret", "parameter, sslkey;"),
+      ("postgres://u%00x@h", "NUL"),
       ("postgres://u@h?sslmode=verify-ca", "sslrootcert=FILE"), ("postgres://u@%2Frun", "Unix sockets"),
       ("postgres://u@h?sslmode=require&sslrootcert=system", "verify-full"),
       ("postgres://u@h?sslmode=disable&channel_binding=require", "needs TLS"),

@@ -13,7 +13,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
     case failed(PostgresError, mayDependOnTLS: Bool)
   }
 
-  /// Nil if the process cannot start a thread; the loop then derives keys itself.
+  /// Reads the password file and derives keys. Nil if the process cannot start a thread; the loop then does both.
   private static let keyThread = try? SideThread("scram")
 
   let host: PostgresURL.Host
@@ -65,14 +65,23 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
     switch result {
     case .success(let socket):
       self.socket = socket
-      let nonce = (0..<18).map { _ in UInt8.random(in: .min ... .max) }
-      session = PostgresSession(url, encryption: encryption, isLoopback: socket.peer.isLoopback, nonce: nonce)
       socket.delegate = self
-      socket.startReading()
-      handle(.connected)
+      guard let path = url.passwordFile else { return startSession(url) }
+      // For each connection, so that a rotated password needs no restart.
+      let read = { @Sendable [url, host] in url.withPassword(for: host, from: KernelFile.bytes(at: path) ?? []) }
+      guard let thread = Self.keyThread else { return startSession(read()) }
+      thread.run(on: loop, read) { [self] in startSession($0) }
     case .failure(let error):
       fail(PostgresError(message: "\(error); check that the server is running and reachable"))
     }
+  }
+
+  private func startSession(_ url: PostgresURL) {
+    guard let socket else { return }
+    let nonce = (0..<18).map { _ in UInt8.random(in: .min ... .max) }
+    session = PostgresSession(url, encryption: encryption, isLoopback: socket.peer.isLoopback, nonce: nonce)
+    socket.startReading()
+    handle(.connected)
   }
 
   private func handle(_ input: PostgresSession.Input) {

@@ -52,6 +52,10 @@ final class GroupMember: @unchecked Sendable {
 
   private func start() async throws -> RoleLifecycle.Running {
     let http = try await lifecycle.listen { address throws(LoopError) in try listen(address) }
+    // Before connecting, because an ignored setting may be why that fails.
+    if let ignored = options.ignoredVariables {
+      log.warning("database_settings_ignored", ["variables": ignored, "cause": "this client does not support them"])
+    }
     try await database.prepare { cause in
       let seconds = Int(DatabaseLimits.startWait.inSeconds)
       log.warning("database_awaited", ["cause": cause, "effect": "it keeps trying for \(seconds) s, and then exits"])
@@ -87,7 +91,7 @@ final class GroupMember: @unchecked Sendable {
   }
 
   private func checkSetup() async throws {
-    if let path = options.keyFile { SecretFile.check(path, log: log) }
+    for case let path? in [options.keyFile, options.url.passwordFile] { SecretFile.check(path, log: log) }
     if try await database.lacksSynchronousReplica() {
       log.warning(
         "no_synchronous_replica",

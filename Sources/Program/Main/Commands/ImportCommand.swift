@@ -22,6 +22,7 @@ extension Command {
       throw UsageError("flag --journal: is missing; name the database, as in postgres://ignareo@database/ignareo")
     }
     let options = try DatabaseOptions(url: url, flags: flags)
+    if let ignored = options.ignoredVariables { Terminal.say("ignoring unsupported variables: \(ignored)") }
     let (batches, pools, bytes) = try runOnLoop { loop in
       try await JournalImport.run(directory: directory, into: options, on: loop) {
         Terminal.say("waiting for the database: \($0)")

@@ -95,7 +95,9 @@ struct Authenticator {
 
   private func password() throws(PostgresError) -> [UInt8] {
     guard url.password.isEmpty else { return url.password }
-    throw .authentication("the server requires a password; set PGPASSWORD, or put it in the URL")
+    throw .authentication(
+      "the server requires a password; set PGPASSWORD, or make \(url.passwordFile ?? "PGPASSFILE") a readable file "
+        + "with a matching line HOST:PORT:DATABASE:USER:PASSWORD")
   }
 
   private static let bindingUnavailable = PostgresError.authentication(

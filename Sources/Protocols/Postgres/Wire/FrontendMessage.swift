@@ -2,14 +2,15 @@
 enum FrontendMessage {
   static let sslRequest = message(nil) { $0.appendInteger(80_877_103, bytes: 4) }
 
-  /// Has only parameters that pgbouncer accepts.
+  /// Unless the URL has `options`, it has only parameters that pgbouncer accepts.
   static func startup(_ url: PostgresURL) -> [UInt8] {
     message(nil) { bytes in
       bytes.appendInteger(3 << 16, bytes: 4)
       let parameters = [
         "user", url.user, "database", url.database, "application_name", url.applicationName, "client_encoding", "UTF8",
       ]
-      for text in parameters + [""] { bytes.appendString(text) }
+      let options = url.options.map { ["options", $0] } ?? []
+      for text in parameters + options + [""] { bytes.appendString(text) }
     }
   }
 

@@ -13,6 +13,11 @@ package struct DatabaseOptions: Sendable {
   let key: JournalKey?
   let keyFile: String?
 
+  /// libpq's variables that are set and have no effect, as a list; nil if there are none.
+  package var ignoredVariables: String? {
+    url.ignoredVariables.isEmpty ? nil : url.ignoredVariables.joined(separator: ", ")
+  }
+
   package init(url text: String, flags: ScannedFlags) throws(UsageError) {
     var environment: [String: String] = [:]
     for variable in PostgresURL.variables { environment[variable] = FlagScanner.environment(variable) }

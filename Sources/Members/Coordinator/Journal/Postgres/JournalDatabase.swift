@@ -48,7 +48,10 @@ final class JournalDatabase: @unchecked Sendable {
     let deadline = loop.now + DatabaseLimits.startWait
     var hasWaited = false
     while true {
-      do throws(PostgresError) { return try await migrate() } catch {
+      do throws(PostgresError) {
+        try await JournalPlacement.check(self)
+        return try await migrate()
+      } catch {
         guard error.isTransientAtStart, loop.now < deadline else { throw await explain(error) }
         if !exchange(&hasWaited, with: true) { onWait(error.advice) }
         guard (try? await loop.sleep(for: DatabaseLimits.retry)) != nil else { throw error }

@@ -65,6 +65,8 @@ extension PostgresError {
 
   var isLockTimeout: Bool { sqlState == "55P03" }
   var isUniqueViolation: Bool { sqlState == "23505" }
+  var isUndefinedTable: Bool { sqlState == "42P01" }
+  var isPermissionDenied: Bool { sqlState == "42501" }
   var isDiskFull: Bool { sqlState == "53100" }
 
   /// The host is unreachable, read-only or shutting down, so that another one may have replaced it.

@@ -1,0 +1,43 @@
+import Postgres
+
+/// Checks that a journal goes into the schema that the operator has named, and that none is left behind in another.
+enum JournalPlacement {
+  /// Call it before creating tables or the journal.
+  static func check(_ database: JournalDatabase) async throws(PostgresError) {
+    if let wanted = database.url.searchPath {
+      let actual = try await database.run(PostgresStatement("SHOW search_path")).first?.text(0) ?? ""
+      guard schemas(in: actual) == schemas(in: wanted) else {
+        throw .journal("the server has ignored search_path=\(wanted); \(PostgresError.poolerAdvice)")
+      }
+    }
+    guard try await schema(of: database, in: "ignareo_journals") == nil else { return }
+    // Released coordinators ignore PGOPTIONS, so their journal is on the role's default search path.
+    var url = database.url
+    url.options = nil
+    let plain = try JournalDatabase(url, name: database.name, on: database.loop)
+    defer { plain.close() }
+    for table in ["ignareo_journals", "public.ignareo_journals"] {
+      guard let schema = try await schema(of: plain, in: table) else { continue }
+      // Another coordinator of the group may have created it just now.
+      guard try await self.schema(of: database, in: "ignareo_journals") == nil else { return }
+      throw .journal(
+        "the journal '\(database.name)' exists in the schema \(schema), but search_path leads elsewhere. To keep it, "
+          + "set search_path=\(schema) in PGOPTIONS or ?options=, or stop its coordinators and move each table "
+          + "ignareo_* with ALTER TABLE … SET SCHEMA. For an empty journal, pass another --journal-name")
+    }
+  }
+
+  /// A pooler may quote the names.
+  private static func schemas(in path: String) -> String { path.filter { !"\" ".contains($0) } }
+
+  /// Nil unless the table exists, is readable, and has the journal.
+  private static func schema(of database: JournalDatabase, in table: String) async throws(PostgresError) -> String? {
+    let query = PostgresStatement(
+      "SELECT relnamespace::regnamespace::text FROM \(table) j JOIN pg_class c ON c.oid = j.tableoid WHERE name = $1",
+      [.text(database.name)])
+    do throws(PostgresError) { return try await database.run(query).first?.text(0) } catch {
+      guard error.isUndefinedTable || error.isPermissionDenied else { throw error }
+      return nil
+    }
+  }
+}

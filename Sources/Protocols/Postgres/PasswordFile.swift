@@ -1,0 +1,27 @@
+/// libpq's password file: lines of `host:port:database:user:password`, in which `*` matches any value.
+enum PasswordFile {
+  /// The password of the first line that matches the four values.
+  static func password(in file: [UInt8], for values: [String]) -> [UInt8]? {
+    for line in file.split(whereSeparator: "\r\n".utf8.contains) where line.first != UInt8(ascii: "#") {
+      let fields = line.split(atUnescaped: [UInt8(ascii: ":")])
+      let matches = zip(fields, values).allSatisfy { $0.elementsEqual("*".utf8) || $0.elementsEqual($1.utf8) }
+      if matches, fields.count > values.count { return fields[values.count] }
+    }
+    return nil
+  }
+}
+
+extension Sequence<UInt8> {
+  /// A backslash makes the next byte literal, as in libpq's password file and `options`.
+  func split(atUnescaped separators: [UInt8]) -> [[UInt8]] {
+    var (fields, bytes): ([[UInt8]], Iterator) = ([[]], makeIterator())
+    while let byte = bytes.next() {
+      if separators.contains(byte) {
+        fields.append([])
+      } else {
+        fields[fields.count - 1].append(byte == UInt8(ascii: "\\") ? bytes.next() ?? byte : byte)
+      }
+    }
+    return fields
+  }
+}
