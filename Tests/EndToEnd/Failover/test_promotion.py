@@ -47,6 +47,7 @@ def other_primaries(coordinator, history):
 def test_a_returning_primary_is_never_used_unasked(group, hosts):
     old, new = hosts
     first = group.coordinator("a")
+    wait_until(lambda: old.sql("SELECT state FROM pg_stat_replication") == "streaming", "the replica is connected")
     old.stop("fast")
     new.promote()
     wait_until(lambda: f"host=127.0.0.1:{new.port}" in first.log and first.is_active(), "it has moved")
@@ -64,6 +65,7 @@ def test_a_returning_primary_is_never_used_unasked(group, hosts):
     assert "former primary" in first.call("/status").json["journal_error"]
     new.start()
     wait_until(lambda: 200 in (each.call(f"/batches/{batch}").status for each in (first, second)), "it has the batch")
+    group.coordinator("c", "--journal-name", "new").submit(ECHO)
     assert old.sql("SELECT * FROM ignareo_journals") == untouched
 
     group.close()
@@ -83,6 +85,7 @@ def test_between_diverged_hosts_the_group_stays_and_alerts(group, hosts):
     assert "second_primary" in active.log
     active.stop(signal.SIGTERM)
     active.start()
+    active.wait_until_active()
     assert active.call(f"/batches/{batch}").status == 200
 
     active.stop(signal.SIGTERM)
@@ -92,6 +95,47 @@ def test_between_diverged_hosts_the_group_stays_and_alerts(group, hosts):
     old.stop()
     active.wait_until_active()
     assert active.call(f"/batches/{batch}").status == 200
+
+
+def test_a_coordinator_that_boots_with_the_old_primary_starts_no_second_group(group, hosts):
+    old, new = hosts
+    first = group.coordinator("a")
+    stop_replication(old, new)
+    first.submit(ECHO)
+    first.stop()
+    old.stop()
+    new.start()
+    new.promote()
+    new.sql("UPDATE ignareo_journals SET expires = now()")
+    second = group.coordinator("b")
+    second.submit(ECHO)
+    second.stop(signal.SIGTERM)
+    old.start()
+    first.start()
+    wait_until(lambda: f"{old.port} is the former primary" in first.call("/readyz").text, "it refuses to choose")
+    assert other_primaries(first, "diverged")
+    new.stop()
+    wait_until(lambda: "the only writable" in first.call("/readyz").text, "it waits for the promoted host")
+    assert old.sql("SELECT election FROM ignareo_journals") == "1"
+
+
+def test_run_resends_nothing_of_a_lost_batch(group, hosts):
+    async def held(_):
+        await site.gate.wait()
+        return 200
+
+    active, site = group.coordinator("a"), Site(held)
+    stop_replication(*hosts)
+    urls = write("urls.txt", [f"{site.url}/{index}" for index in range(5)])
+    command = ["run", urls, "-X", "POST", "-o", "out.csv", "--coordinator", f"http://{active.http}"]
+    node, client = group.node(), start(*command)
+    site.wait_for(1)
+    node.stop()
+    promote_with_loss(*hosts, active)
+    assert "lost in a database failover" in finish(client).stderr
+    done = ignareo(*command)
+    assert (done.returncode, "unknown" in done.stderr) == (1, True), done.stderr
+    assert active.call("/batches").json["batches"] == []
 
 
 @pytest.mark.parametrize("witness", ["running", "crashed", "late"])
@@ -154,7 +198,7 @@ def test_run_leaves_a_doubt_to_the_operator(group, hosts):
     promote_with_loss(*hosts, active)
 
     done = ignareo(*command)
-    assert (done.returncode, "ignareo resume" in done.stderr) == (1, True), done.stderr
+    assert (done.returncode, f"ignareo resume {batch}" in done.stderr) == (1, True), done.stderr
     assert active.call(f"/batches/{batch}").json["in_doubt"] == "restored"
     assert active.call(f"/batches/{batch}", {"paused": False}, "PATCH").status == 200
     assert "unknown" in ignareo(*command).stderr

@@ -115,7 +115,8 @@ def test_the_failover_alerts():
             }
             series += [{"series": name, "values": f"{value}x5"} for name, value in values.items()]
         samples = [{"labels": f'{{alertname="Ignareo{name}"}}', "value": 1} for name in alerts]
-        query = {"expr": 'count by (alertname) (ALERTS{alertstate="firing"})', "eval_time": "3m", "exp_samples": samples}
+        firing = 'count by (alertname) (ALERTS{alertstate="firing"})'
+        query = {"expr": firing, "eval_time": "3m", "exp_samples": samples}
         check_alerts({"interval": "1m", "input_series": series, "promql_expr_test": [query]})
 
     active, standby = ("a", 1, 0, 0), ("a", 0, 0, 0)

@@ -14,7 +14,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
   }
 
   /// Reads the password file and derives keys. Nil if the process cannot start a thread; the loop then does both.
-  private static let keyThread = try? SideThread("scram")
+  private static let loginThread = try? SideThread("scram")
 
   let host: PostgresURL.Host
   /// Called after `init` has returned, and never after `close()`.
@@ -69,7 +69,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
       guard let path = url.passwordFile else { return startSession(url) }
       // For each connection, so that a rotated password needs no restart.
       let read = { @Sendable [url, host] in url.withPassword(for: host, from: KernelFile.bytes(at: path) ?? []) }
-      guard let thread = Self.keyThread else { return startSession(read()) }
+      guard let thread = Self.loginThread else { return startSession(read()) }
       thread.run(on: loop, read) { [self] in startSession($0) }
     case .failure(let error):
       fail(PostgresError(message: "\(error); check that the server is running and reachable"))
@@ -95,7 +95,7 @@ final class PostgresConnection: TCPConnectionDelegate, @unchecked Sendable {
           handle(.tlsEstablished(certificateHash: socket?.tls?.peerCertificateHash))
         }
       case .deriveKey(let derivation):
-        guard let thread = Self.keyThread else { return handle(.keyDerived(derivation.run())) }
+        guard let thread = Self.loginThread else { return handle(.keyDerived(derivation.run())) }
         thread.run(on: loop, { derivation.run() }, then: { [self] in handle(.keyDerived($0)) })
       case .ready: onEvent?(.ready)
       case .completed(let result): onEvent?(.completed(result.mapError { $0.at(host) }))

@@ -38,7 +38,9 @@ enum BatchDocument {
       $0.member("open", batch.isOpen)
       if progress.isPaused, batch.outcome == nil { $0.member("paused", true) }
       let doubt = batch.change.doubt.flatMap { $0.decision == .pending ? $0 : nil }
-      if batch.outcome == nil { $0.member("stop_reason", ifPresent: doubt?.stopReason ?? batch.stopReason) }
+      if batch.outcome == nil {
+        $0.member("stop_reason", ifPresent: doubt?.stopReason(of: batch.id.text) ?? batch.stopReason)
+      }
       $0.member("in_doubt", ifPresent: doubt?.cause.rawValue)
       if !batch.manifest.secretNames.isEmpty { $0.member("secret_names", batch.manifest.secretNames) }
       if batch.outcome == nil { batch.change.write(into: &$0) }

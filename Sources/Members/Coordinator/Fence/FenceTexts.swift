@@ -76,17 +76,20 @@ extension Problem {
 }
 
 extension BatchDoubt {
-  static let choices =
-    "`ignareo resume ID` ends its unfinished non-repeatable tasks as unknown and runs the others, "
-    + "`ignareo resume ID --resend` sends them all, and `ignareo cancel ID` sends none"
+  static func choices(for id: String = "ID") -> String {
+    "`ignareo resume \(id)` ends its unfinished non-repeatable tasks as unknown and runs the others; with --resend it "
+      + "sends them all, perhaps a second time; and `ignareo cancel \(id)` sends none"
+  }
 
-  var stopReason: String { "\(cause.text), so its unfinished tasks may have run already; \(Self.choices)" }
+  func stopReason(of id: String) -> String {
+    "\(cause.text), so its unfinished tasks may have run already; \(Self.choices(for: id))"
+  }
 }
 
 extension BatchDoubt.Cause {
   var text: String {
     switch self {
-    case .restored: "the data was restored from a backup"
+    case .restored: "the data was restored from a backup, or has lost commits in a database failover"
     case .stale: "the data is older than what a node has seen from this coordinator"
     case .twin: "another coordinator was active with a copy of the same data"
     }

@@ -164,7 +164,7 @@ final class Fencing: @unchecked Sendable {
     }.sorted { $0.id < $1.id }
     guard !batches.isEmpty else { return feed(.doubted) }
     dispatcher.log.warning(
-      "batches_in_doubt", ["batches": "\(batches.count)", "cause": cause.text, "way_out": BatchDoubt.choices])
+      "batches_in_doubt", ["batches": "\(batches.count)", "cause": cause.text, "way_out": BatchDoubt.choices()])
     var left = batches.count
     for batch in batches {
       var change = BatchChange()

@@ -309,6 +309,10 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       if !isRemembered, cluster == nil { await discard(id, at: client.group.text) }
       if isRemembered { await suspend(id) }
       return .suspended(cause: cause, isDrained: isDrained)
+    } catch let cause as Failure where cause.code == "no_batch" && isRemembered {
+      throw Failure(
+        "the batch \(id) was deleted, or lost in a database failover; repeating the command resends no write unasked",
+        code: cause.code)
     }
   }
 

@@ -49,6 +49,8 @@ import Testing
     #expect(choose(report(old, "aaa"), report(new, "ab"), current: new) == new)
     #expect(choose(report(old, "aaa"), report(new, "ab")) == nil)
     #expect(choose(report(old, "aaa"), report(new, "ab", isLeased: true), cache: "aaa") == nil)
+    #expect(choose(report(old, "aaa"), report(new, "ab"), cache: "aaa") == nil)
+    #expect(choose(report(old, "aaa"), report(new, "ab"), current: old, cache: "aaa") == old)
   }
 
   @Test("missing commits are accepted from a promoted replica or another server, but not from a former primary")
@@ -60,7 +62,7 @@ import Testing
 
   @Test("no choice abandons a cached commit that a host has")
   func cachedCommits() {
-    let histories = ["a", "aa", "ab", "aab", "abb"]
+    let histories = ["a", "aa", "ab", "aac", "abb"]
     let states = histories.flatMap { [($0, false), ($0, true)] }
     for (first, second) in states.flatMap({ first in states.map { (first, $0) } }) {
       for cache in histories where first.0.hasPrefix(cache) || second.0.hasPrefix(cache) {

@@ -49,7 +49,7 @@ final class JournalDatabase: @unchecked Sendable {
     var hasWaited = false
     while true {
       do throws(PostgresError) {
-        try await JournalPlacement.check(self)
+        try await JournalPlacement.prepare(self)
         return try await migrate()
       } catch {
         guard error.isTransientAtStart, loop.now < deadline else { throw await explain(error) }

@@ -1,9 +1,10 @@
 import Postgres
 
-/// Checks that a journal goes into the schema that the operator has named, and that none is left behind in another.
+/// Makes a new journal go to the right host and into the schema that the operator has named, and checks that none is
+/// left behind in another schema.
 enum JournalPlacement {
   /// Call it before creating tables or the journal.
-  static func check(_ database: JournalDatabase) async throws(PostgresError) {
+  static func prepare(_ database: JournalDatabase) async throws(PostgresError) {
     if let wanted = database.url.searchPath {
       let actual = try await database.run(PostgresStatement("SHOW search_path")).first?.text(0) ?? ""
       guard schemas(in: actual) == schemas(in: wanted) else {
@@ -11,6 +12,7 @@ enum JournalPlacement {
       }
     }
     guard try await schema(of: database, in: "ignareo_journals") == nil else { return }
+    await database.hosts.preferPromotedHost()
     // Released coordinators ignore PGOPTIONS, so their journal is on the role's default search path.
     var url = database.url
     url.options = nil

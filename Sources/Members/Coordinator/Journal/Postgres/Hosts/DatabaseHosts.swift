@@ -17,6 +17,8 @@ final class DatabaseHosts: @unchecked Sendable {
   private let loop: EventLoop
   /// Empty if there is nothing to choose.
   private var surveyClients: [PostgresURL.Host: PostgresClient] = [:]
+  /// Used until the first selection.
+  private var promoted: PostgresURL.Host?
   private var cache: JournalCache?
   private var log = Log.silent
   private var reviewTimer: LoopTimer?
@@ -30,7 +32,7 @@ final class DatabaseHosts: @unchecked Sendable {
   /// The caller closes it.
   func makeClient() throws(PostgresError) -> PostgresClient {
     let client = try PostgresClient(url, on: loop)
-    client.pinnedHost = { [weak self] in self?.current }
+    client.pinnedHost = { [weak self] in self?.current ?? self?.promoted }
     return client
   }
 
@@ -46,6 +48,16 @@ final class DatabaseHosts: @unchecked Sendable {
     for client in surveyClients.values { client.close() }
   }
 
+  /// A new journal has no history to compare, and must not go to a former primary.
+  func preferPromotedHost() async {
+    var latest: Timeline?
+    for host in url.hosts {
+      let rows = try? await surveyClients[host]?.execute([HostReport.serverQuery], timeout: DatabaseLimits.timeout).rows
+      guard let timeline = rows?.first?.text(1).flatMap(Timeline.init) else { continue }
+      if latest == nil || timeline.succeeds(latest) { (promoted, latest) = (host, timeline) }
+    }
+  }
+
   /// Compares the hosts, and moves to the right one. After a failure, the caller must not write.
   func select(_ completion: @escaping (PostgresError?) -> Void) {
     guard !surveyClients.isEmpty else { return completion(nil) }
@@ -54,7 +66,7 @@ final class DatabaseHosts: @unchecked Sendable {
       current != nil && report.head.contains(position) && cache?.timeline?.succeeds(report.timeline) != true
     } completion: { [self] in
       completion(move(after: $0, position))
-    }
+    }.start()
   }
 
   func select() async throws(PostgresError) {
@@ -77,6 +89,11 @@ final class DatabaseHosts: @unchecked Sendable {
       reportConflicts(choice)
       return nil
     } catch {
+      if case .diverged(let first, let second) = error {
+        conflicts = [first.host: .diverged]
+        // The refusal must outlast an outage of the promoted host.
+        if second.wasPromoted(after: first), current != first.host { cache?.timeline = second.timeline }
+      }
       return .journal(error.text)
     }
   }
@@ -92,15 +109,16 @@ final class DatabaseHosts: @unchecked Sendable {
       scheduleReview()
       HostSurvey(surveyClients, journal: journal, on: loop, suffices: { _ in false }) { [self] in
         if let choice = self.choice(among: $0) { self.reportConflicts(choice) }
-      }
+      }.start()
     }
   }
 
   private func reportConflicts(_ choice: HostChoice) {
     guard let current, let found = choice.conflicts(with: current) else { return }
+    let remark = choice.isFormerPrimary(current) ? ", which is a former primary: do not rewind it" : ""
     for (host, conflict) in found where conflicts[host] != conflict {
       let fields: Log.Fields = [
-        "host": "\(host)", "history": conflict.rawValue, "effect": "this coordinator stays on \(current)",
+        "host": "\(host)", "history": conflict.rawValue, "effect": "this coordinator stays on \(current)\(remark)",
         "way_out": "only one host may be writable; back up the other, and make it a replica or stop it",
       ]
       if conflict == .diverged { log.error("second_primary", fields) } else { log.warning("second_primary", fields) }

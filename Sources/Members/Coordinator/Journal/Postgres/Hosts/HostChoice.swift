@@ -11,9 +11,10 @@ struct HostChoice {
   }
 
   /// Any choice could abandon acknowledged commits, so an operator has to make it.
-  enum Refusal: Error, Equatable {
+  enum Refusal: Error {
     case onlyFormerPrimary(PostgresURL.Host)
-    case diverged(PostgresURL.Host, PostgresURL.Host)
+    /// If one of them has replaced the other, it is the second.
+    case diverged(HostReport, HostReport)
   }
 
   /// One report for each server.
@@ -42,16 +43,22 @@ struct HostChoice {
     best = best.preferring { report in best.allSatisfy { report.head.contains($0.head) } }
     best = best.preferring(\.head.isLeased)
     if let rival = best.first(where: { !best[0].head.contains($0.head) }) {
-      guard best[0].host == current else { throw .diverged(best[0].host, rival.host) }
+      guard best[0].host == current else {
+        throw best[0].wasPromoted(after: rival) ? .diverged(rival, best[0]) : .diverged(best[0], rival)
+      }
       best = [best[0]]
     }
     let chosen = best.preferring { report in !best.contains { $0.wasPromoted(after: report) } }[0]
     // A coordinator that has missed the failover must not start a second group on the old primary.
-    let successor = servers.first {
-      $0.head.isLeased && $0.wasPromoted(after: chosen) && !chosen.head.contains($0.head)
+    let successor = servers.first { $0.wasPromoted(after: chosen) && !chosen.head.contains($0.head) }
+    if let successor, chosen.host != current || successor.head.isLeased && !chosen.head.isLeased {
+      throw .diverged(chosen, successor)
     }
-    if let successor, !chosen.head.isLeased { throw .diverged(chosen.host, successor.host) }
     return chosen
+  }
+
+  func isFormerPrimary(_ host: PostgresURL.Host) -> Bool {
+    servers.contains { own in own.host == host && servers.contains { $0.wasPromoted(after: own) } }
   }
 
   /// Nil if `host` has not responded.
@@ -68,10 +75,11 @@ extension HostChoice.Refusal {
     switch self {
     case .onlyFormerPrimary(let host):
       "the only writable database host, \(host), is a former primary and may lack acknowledged commits; start the "
-        + "promoted one. If that is lost for good, restart with only \(host) in --journal"
+        + "promoted one. If that is lost for good, restart every coordinator with only \(host) in --journal"
     case .diverged(let first, let second):
-      "the database hosts \(first) and \(second) are both writable, and each has commits that the other lacks; back "
-        + "up the one that you give up, and stop it"
+      "the database hosts \(first.host) and \(second.host) are both writable, and each has commits that the other lacks"
+        + (second.wasPromoted(after: first) ? " (\(first.host) is the former primary)" : "")
+        + "; back up the one that you give up, and stop it"
     }
   }
 }

@@ -21,14 +21,15 @@ final class HostSurvey: @unchecked Sendable {
 
   /// - Parameter suffices: after such a report, the other hosts get only `DatabaseLimits.surveyGrace`, so that a lost
   ///   machine does not delay every takeover by a full timeout.
-  @discardableResult init(
+  init(
     _ clients: [PostgresURL.Host: PostgresClient], journal: String, on loop: EventLoop,
     suffices: @escaping (HostReport) -> Bool, completion: @escaping (Outcomes) -> Void
   ) {
     (self.clients, self.journal, self.loop) = (clients, journal, loop)
     (self.suffices, self.completion) = (suffices, completion)
-    for host in clients.keys { query(host) }
   }
+
+  func start() { for host in clients.keys { query(host) } }
 
   private func query(_ host: PostgresURL.Host) {
     guard completion != nil, let client = clients[host] else { return }
