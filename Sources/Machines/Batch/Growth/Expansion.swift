@@ -59,7 +59,7 @@ package struct Expansion: Sendable {
         continue
       }
       bytes += Self.append(additions.children, of: entry.parent, resolver(entry.parent), to: &offer)
-      offer.append(additions.skipped, context: additions.context)
+      offer.appendAllButChildren(of: additions)
     }
     return offer
   }

@@ -69,7 +69,8 @@ struct Outbox {
       if !unseen.isEmpty { skipped.append(TaskAdditions.Skipped(reason: group.reason, keys: unseen)) }
     }
     let new = TaskAdditions(
-      children: children, skipped: skipped, context: additions.context, isBreadthFirst: additions.isBreadthFirst)
+      children: children, skipped: skipped, context: additions.context, contextMembers: additions.contextMembers,
+      isBreadthFirst: additions.isBreadthFirst)
     guard !new.isEmpty else { return nil }
     var writer = JSONWriter()
     writer.bytes.reserveCapacity(new.byteCount + 64)

@@ -111,7 +111,8 @@ package struct TaskLog: IntakeLog {
     _ staged: inout StagedOffer, from start: Int, _ limits: JournalMachine.Limits, into output: inout JournalOutput
   ) -> Int? {
     if start == 0, let cursor = staged.offer.cursor {
-      (staged.update.growth, staged.update.context) = (frontier.growth, staged.offer.context)
+      staged.update.growth = frontier.growth
+      staged.update.context = staged.offer.context(after: frontier.context?.value)
       staged.update.growth?.advance(to: cursor)
     }
     let (last, offset) = (min(start + limits.tasksPerTurn, staged.offer.entries.count), writer.mark.offset)

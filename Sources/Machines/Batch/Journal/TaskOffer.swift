@@ -21,7 +21,8 @@ package struct TaskOffer: Sendable {
   package var taken: [[ItemUse]] = []
   /// For the children of results, the last of those results.
   var cursor: Expansion.Cursor?
-  private(set) var context: JSONValue?
+  private var context: JSONValue?
+  private var contextMembers: [JSONValue] = []
   /// For the batch's later tasks.
   package var code: ShippedCode?
 
@@ -41,9 +42,30 @@ package struct TaskOffer: Sendable {
     hasIDs = hasIDs || task.hasEcho
   }
 
-  mutating func append(_ skipped: [TaskAdditions.Skipped], context: JSONValue?) {
-    for group in skipped { entries += group.keys.map { .skipped($0, reason: group.reason) } }
-    self.context = context ?? self.context
+  mutating func appendAllButChildren(of additions: TaskAdditions) {
+    for group in additions.skipped { entries += group.keys.map { .skipped($0, reason: group.reason) } }
+    if let replacement = additions.context { (context, contextMembers) = (replacement, []) }
+    if let members = additions.contextMembers { contextMembers.append(members) }
+  }
+
+  /// The batch's context after this offer; nil if it stays the same.
+  func context(after current: JSONValue?) -> JSONValue? {
+    guard !contextMembers.isEmpty, let base = context ?? current, base.kind == .object else { return context }
+    var members = base.members?.map { (name: $0.key.string, value: $0.value) } ?? []
+    var indexes = Dictionary(members.enumerated().map { ($1.name, $0) }) { $1 }
+    var byteCount = base.bytes.count
+    for changes in contextMembers where byteCount + changes.bytes.count <= TaskAdditions.contextByteLimit {
+      byteCount += changes.bytes.count
+      changes.forEachMember { key, value in
+        if let index = indexes[key.string] {
+          byteCount -= exchange(&members[index].value, with: value).bytes.count
+        } else {
+          indexes[key.string] = members.count
+          members.append((key.string, value))
+        }
+      }
+    }
+    return .object(capacity: byteCount) { object in for (name, value) in members { object.member(name, value) } }
   }
 
   /// Frees the tasks once they are written.

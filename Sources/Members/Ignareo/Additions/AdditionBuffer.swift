@@ -12,7 +12,8 @@ final class AdditionBuffer {
   private var skippedKeys: [String: Set<OnceKey>] = [:]
   private var skippedCount = 0
   private var context: JSONValue?
-  /// As in `TaskAdditions`.
+  /// These two as in `TaskAdditions`.
+  var contextMembers: JSONValue?
   var isBreadthFirst = false
 
   /// Drops a child whose `once` key the attempt has already used.
@@ -71,7 +72,9 @@ final class AdditionBuffer {
       skipped.append(TaskAdditions.Skipped(reason: reason, keys: Array(keys.prefix(capacity))))
       capacity -= keys.count
     }
-    let all = TaskAdditions(children: children, skipped: skipped, context: context, isBreadthFirst: isBreadthFirst)
+    let all = TaskAdditions(
+      children: children, skipped: skipped, context: context, contextMembers: contextMembers,
+      isBreadthFirst: isBreadthFirst)
     return all.isEmpty ? nil : all
   }
 }

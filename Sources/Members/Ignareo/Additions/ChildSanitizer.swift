@@ -47,7 +47,7 @@ struct ChildSanitizer: Sendable {
     }
     return TaskAdditions(
       children: children, skipped: additions.skipped, context: additions.context.map(masked),
-      isBreadthFirst: additions.isBreadthFirst)
+      contextMembers: additions.contextMembers.map(masked), isBreadthFirst: additions.isBreadthFirst)
   }
 
   private func sanitized(task: JSONValue) -> JSONValue {

@@ -26,27 +26,34 @@ package final class TaskAdditions: Sendable {
   package let skipped: [Skipped]
   /// Replaces the batch's `BatchContext`, before any of the children runs.
   package let context: JSONValue?
+  /// An object whose members are set in the context at the same time. Unlike a replacement, it keeps what other
+  /// results have set meanwhile. The batch ignores it if the context would exceed its limit.
+  package let contextMembers: JSONValue?
   /// The children wait until all earlier tasks of the batch have ended, so that the shortest path finds each first.
   package let isBreadthFirst: Bool
   /// About the size of its JSON.
   package let byteCount: Int
 
   package init(
-    children: [ChildTask], skipped: [Skipped] = [], context: JSONValue? = nil, isBreadthFirst: Bool = false
+    children: [ChildTask], skipped: [Skipped] = [], context: JSONValue? = nil, contextMembers: JSONValue? = nil,
+    isBreadthFirst: Bool = false
   ) {
     (self.children, self.skipped, self.context, self.isBreadthFirst) = (children, skipped, context, isBreadthFirst)
-    let otherBytes = skipped.reduce(context?.bytes.count ?? 0) { $0 + $1.keys.count * 20 }
+    self.contextMembers = contextMembers
+    let otherBytes = skipped.reduce((context?.bytes.count ?? 0) + (contextMembers?.bytes.count ?? 0)) {
+      $0 + $1.keys.count * 20
+    }
     byteCount = children.reduce(otherBytes) { $0 + $1.json.bytes.count + 52 }
   }
 
   package var count: Int { skipped.reduce(children.count) { $0 + $1.keys.count } }
-  package var isEmpty: Bool { count == 0 && context == nil }
+  package var isEmpty: Bool { count == 0 && context == nil && contextMembers == nil }
 
   /// Nil if it is malformed or beyond the limits.
   package convenience init?(json: JSONValue) {
     guard json.kind == .object else { return nil }
     var (children, skipped) = ([ChildTask](), [Skipped]())
-    var (context, isBreadthFirst, isValid): (JSONValue?, Bool, Bool) = (nil, false, true)
+    var (context, members, isBreadthFirst, isValid): (JSONValue?, JSONValue?, Bool, Bool) = (nil, nil, false, true)
     json.forEachMember { key, value in
       switch key {
       case "tasks":
@@ -57,12 +64,15 @@ package final class TaskAdditions: Sendable {
           skipped.append(Skipped(reason: reason.string, keys: keys))
         }
       case "context": context = value
+      case "context_members": members = value
       case "breadth_first": isBreadthFirst = value.bool == true
       default: break
       }
     }
-    self.init(children: children, skipped: skipped, context: context, isBreadthFirst: isBreadthFirst)
+    self.init(
+      children: children, skipped: skipped, context: context, contextMembers: members, isBreadthFirst: isBreadthFirst)
     guard isValid, count <= Self.countLimit, context?.bytes.count ?? 0 <= Self.contextByteLimit,
+      members.map({ $0.kind == .object && $0.bytes.count <= Self.contextByteLimit }) != false,
       skipped.count <= Self.reasonLimit, skipped.allSatisfy({ $0.reason.utf8.count <= Self.reasonLimit })
     else { return nil }
   }
@@ -82,6 +92,7 @@ package final class TaskAdditions: Sendable {
         }
       }
       additions.member("context", ifPresent: context)
+      additions.member("context_members", ifPresent: contextMembers)
       if isBreadthFirst { additions.member("breadth_first", true) }
     }
   }

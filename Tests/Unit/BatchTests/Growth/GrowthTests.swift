@@ -83,6 +83,22 @@ import Testing
     #expect(next.machine.growth(of: batch)?.added == 2 && next.machine.isIdle)
   }
 
+  @Test("results set members of the context without undoing each other's, within its limit")
+  func contextMembers() throws {
+    accept(["a", "b", "c", "d", "e"])
+    end(0, TaskAdditions(children: [], context: try JSONValue.parse(#"{"x":1}"#)))
+    settle(bench)
+    let large = JSONValue.object {
+      $0.member("large", String(repeating: "x", count: TaskAdditions.contextByteLimit - 15))
+    }
+    let changes = try [#"{"y":2}"#, large.text, #"{"z":3}"#, #"{"y":4}"#].map { try JSONValue.parse($0) }
+    for (index, members) in changes.enumerated() {
+      end(index + 1, TaskAdditions(children: [], contextMembers: members))
+    }
+    settle(bench)
+    #expect(restart().machine.context(of: batch)?.value.text == #"{"x":1,"y":4,"z":3}"#)
+  }
+
   @Test("a result without new children writes nothing to the task log")
   func known() {
     accept(["a"])
