@@ -136,10 +136,21 @@ package final class HTTPClient: @unchecked Sendable {
   }
 
   /// Why a hop must not start. It is checked for each hop, with the addresses that would be dialled.
-  func denial(of route: Route, toMember: Bool, isOfCluster: Bool) -> String? {
-    if toMember, configuration.engines == .libcurl || route.dialled.addresses.all.isEmpty {
+  func denial(of route: Route, for transfer: HTTPTransfer) -> String? {
+    if transfer.request.member != nil, configuration.engines == .libcurl || route.dialled.addresses.all.isEmpty {
       return "the built-in HTTP client cannot connect to this member's address"
     }
-    return isOfCluster ? nil : configuration.targets?.denial(of: route)
+    if transfer.request.forbidsPrivateAddresses, PrivateAddresses.reach(of: route) != .public {
+      return PrivateAddresses.denial
+    }
+    return transfer.request.isOfCluster ? nil : configuration.targets?.denial(of: route)
+  }
+
+  /// The same for one address of the host or the proxy. The addresses may have changed since the hop started.
+  func denial(of host: String, at address: SocketAddress, for transfer: HTTPTransfer) -> String? {
+    if transfer.request.forbidsPrivateAddresses, transfer.request.proxy == nil, PrivateAddresses.contain(address) {
+      return PrivateAddresses.denial
+    }
+    return transfer.request.isOfCluster ? nil : configuration.targets?.denial(of: host, at: address)
   }
 }

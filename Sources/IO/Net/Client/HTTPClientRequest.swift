@@ -99,6 +99,9 @@ package struct HTTPClientRequest: Sendable {
   package var member: String?
   /// The cluster's own call, for which rules about targets do not hold.
   package var isOfCluster = false
+  /// No hop may go to one of the `PrivateAddresses`, whatever the rules about targets allow.
+  package var forbidsPrivateAddresses = false
+  package var addressLog: AddressLog?
   /// For servers that want to be told by `Digest` (RFC 7616), which takes a question first; other schemes are a field.
   package var digest: Credentials?
   /// Gives the `Authorization` header when the request is written, because a token may expire while it is queued.

@@ -32,6 +32,8 @@ package struct FetchRequest: Sendable {
   package var version: Version?
   /// Whether redirects use the strict `CredentialScope`.
   package var hasStrictScope = false
+  /// For a URL that a public site has chosen.
+  package var forbidsPrivateAddresses = false
   /// A page of a listing, which may advance a cursor at the server although it is a GET.
   package var isPage = false
   package var ignoredChecks = CheckSet()

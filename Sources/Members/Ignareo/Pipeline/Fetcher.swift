@@ -13,6 +13,7 @@ struct Fetcher {
   var cookies: CookieJar?
   /// The response becomes a file, which a login page must not replace.
   var isSaved = false
+  var addressLog: AddressLog?
 
   /// The layers that a `Session` shares with tasks. The attempt observes the transfer, which gives it the secrets.
   @inline(__always)
@@ -31,7 +32,7 @@ struct Fetcher {
   func response(to request: FetchRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
     var outgoing = HTTPClientRequest(request.target.url)
     outgoing.configure(for: request)
-    outgoing.cookies = cookies ?? CookieJar()
+    (outgoing.cookies, outgoing.addressLog) = (cookies ?? CookieJar(), addressLog)
     context.run.shared.pass?.obeysRetryAfter = !request.expected.contains(429) && !request.expected.contains(503)
     context.run.shared.pass?.willFetch(request)
     if request.method == "POST" { checkRedirects(of: request, in: &outgoing) }
@@ -106,6 +107,7 @@ extension HTTPClientRequest {
     (timeout, idleTimeout, maxBodyBytes) = (request.timeout, request.idleTimeout, request.maxBodyBytes)
     (followsRedirects, maxRedirects) = (request.followsRedirects, request.maxRedirects)
     (proxy, verifiesTLS, hasStrictScope) = (request.proxy, request.verifiesTLS, request.hasStrictScope)
+    forbidsPrivateAddresses = request.forbidsPrivateAddresses
     (authorities, clientCertificate) = (request.authorities, request.clientCertificate)
     if let wanted = request.version { version = wanted == .http1 ? .http1 : .http2 }
     let scheme = request.authorization

@@ -78,12 +78,11 @@ final class CurlExchange {
 
   /// libcurl is about to open a socket. After a denial it tries the next address.
   func mayDial(_ address: UnsafePointer<curl_sockaddr>) -> Bool {
-    guard let targets = transfer.client.configuration.targets, !transfer.request.isOfCluster else { return true }
     // Guarded by: libcurl, until its callback returns; an IPv6 address is longer than the type says.
     let start = UnsafeRawPointer(address) + MemoryLayout<curl_sockaddr>.offset(of: \.addr)!
     let bytes = UnsafeRawBufferPointer(start: start, count: Int(address.pointee.addrlen))
     guard let dialled = SocketAddress(kernelForm: bytes),
-      let denial = targets.denial(of: route.dialled.host, at: dialled)
+      let denial = transfer.client.denial(of: route.dialled.host, at: dialled, for: transfer)
     else { return true }
     dialProblem = .denied(denial)
     return false

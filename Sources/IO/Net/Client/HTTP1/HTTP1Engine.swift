@@ -67,8 +67,7 @@ final class HTTP1Engine {
   /// The origin's addresses that the target rules allow this transfer to dial.
   func addresses(of origin: Origin, for transfer: HTTPTransfer) -> [SocketAddress] {
     if configuration.isInProcess { return [.inProcess(port: origin.port)] }
-    guard let targets = configuration.targets, !transfer.request.isOfCluster else { return origin.addresses.all }
-    return origin.addresses.all.filter { targets.denial(of: origin.host, at: $0) == nil }
+    return origin.addresses.all.filter { transfer.client.denial(of: origin.host, at: $0, for: transfer) == nil }
   }
 
   func close() {

@@ -30,6 +30,11 @@ package struct TargetRules: Sendable, Equatable {
 
   package var isEmpty: Bool { denied.isEmpty && !guardsInner }
 
+  /// Whether an address is meant for one machine alone.
+  static func isInner(_ address: SocketAddress) -> Bool { inner.contains { $0.range.contains(address.meant) } }
+
+  static func isInner(host: String) -> Bool { innerHosts.contains { Pattern.host($0).covers(host.withoutLastDot) } }
+
   /// Why a host must not be reached at an address; nil when it may.
   ///
   /// - Parameters:
@@ -58,7 +63,7 @@ package struct TargetRules: Sendable, Equatable {
     let host = host.withoutLastDot
     if allowed.contains(where: { $0.covers(host) }) { return nil }
     if let rule = denied.first(where: { $0.covers(host) }) { return Self.text(rule) }
-    guard guardsInner, Self.innerHosts.contains(where: { Pattern.host($0).covers(host) }) else { return nil }
+    guard guardsInner, Self.isInner(host: host) else { return nil }
     return
       "tasks may not reach \(host), which is local to the proxy: start the member with --allow-target \(host) "
       + "to allow it"
@@ -115,7 +120,7 @@ extension String {
 
 extension SocketAddress {
   /// Whom it leads to: some addresses of IPv6 stand for one of IPv4 (RFC 6052, and `::a.b.c.d`).
-  fileprivate var meant: SocketAddress {
+  var meant: SocketAddress {
     guard isIPv6, ipBytes[12] != 0 else { return self }
     let isTranslated = ipBytes.starts(with: [0, 0x64, 0xff, 0x9b, 0, 0, 0, 0, 0, 0, 0, 0])
     let isCompatible = ipBytes.prefix(12).allSatisfy { $0 == 0 }

@@ -270,8 +270,8 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
   }
 
   private func requestAdmission(_ hop: Hop) {
-    let denial = client.denial(of: hop.route, toMember: request.member != nil, isOfCluster: request.isOfCluster)
-    if let denial { return failSoon(.forbidden, denial) }
+    if let denial = client.denial(of: hop.route, for: self) { return failSoon(.forbidden, denial) }
+    request.addressLog?.record(hop.route)
     hop.enter(request.gate)
     handle(!hop.isGated || hop.admit { self.handle(.admitted) } ? .admitted : .blocked)
   }
