@@ -3,16 +3,18 @@ struct LinkCollector {
   private var base: String?
   private var links: [PageLinks.Link] = []
   private var isPageNofollow = false
+  private var hasScript = false
 
   var result: PageLinks {
-    PageLinks(base: base, links: isPageNofollow ? links.map { .init(href: $0.href, isNofollow: true) } : links)
+    let links = isPageNofollow ? links.map { .init(href: $0.href, isNofollow: true) } : links
+    return PageLinks(base: base, links: links, hasScript: hasScript)
   }
 
   /// Whether `startTag` has a use for the tag.
   @inline(__always)
   static func reads(_ name: Bytes) -> Bool {
     name.equals("a") || name.equals("area") || name.equals("link") || name.equals("base") || name.equals("meta")
-      || name.equals("frame") || name.equals("iframe")
+      || name.equals("frame") || name.equals("iframe") || name.equals("script")
   }
 
   /// - Parameter tokenizer: has the tag's attributes.
@@ -25,6 +27,8 @@ struct LinkCollector {
       if lists("next", in: "rel", tokenizer) || lists("prev", in: "rel", tokenizer) {
         add(tokenizer.attribute("href"), tokenizer)
       }
+    } else if name.equals("script") {
+      hasScript = true
     } else if name.equals("base") {
       base = base ?? tokenizer.attribute("href").map(url)
     } else if name.equals("meta") {

@@ -15,7 +15,8 @@ package struct PageLinks: Sendable {
   /// The first `<base href>`, which applies to the links before it too.
   package let base: String?
   /// In source order, with duplicates.
-  package let links: [Link]
+  package var links: [Link]
+  package let hasScript: Bool
 }
 
 extension PageLinks {
@@ -59,19 +60,23 @@ private struct LinkScanner {
       foreignDepth += 1
       tokenizer.allowsCDATA = true
     }
-    if foreignDepth == 0 && !isXML || !isSelfClosing { tokenizer.state = Self.contentState(of: name) }
+    if foreignDepth == 0 && !isXML || !isSelfClosing { tokenizer.state = .inside(name) }
   }
 
   @inline(__always)
   private static func isRelevant(_ name: Bytes) -> Bool {
-    LinkCollector.reads(name) || isForeignRoot(name) || contentState(of: name) != .data
+    LinkCollector.reads(name) || isForeignRoot(name) || Tokenizer.State.inside(name) != .data
   }
 
   @inline(__always)
   private static func isForeignRoot(_ name: Bytes) -> Bool { name.equals("svg") || name.equals("math") }
 
+}
+
+extension Tokenizer.State {
+  /// For the content of an HTML element.
   @inline(__always)
-  private static func contentState(of name: Bytes) -> Tokenizer.State {
+  static func inside(_ name: Bytes) -> Tokenizer.State {
     guard name.count >= 3 else { return .data }
     if name.equals("script") { return .script }
     if name.equals("title") || name.equals("textarea") { return .rcdata }

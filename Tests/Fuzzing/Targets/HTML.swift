@@ -6,7 +6,9 @@ func fuzzHTML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   checkTree(of: bytes)
   if count % 64 == 0 { checkTree(of: Array(repeatElement(bytes.prefix(16), count: 600).joined()) + bytes) }
-  let size = PageLinks(bytes).links.reduce(0) { $0 + $1.href.unicodeScalars.count + 1 }
+  let found = PageLinks(bytes)
+  require(found.hasScript || !ScriptShell.matches(bytes, links: found), "a page without scripts is built by them")
+  let size = found.links.reduce(0) { $0 + $1.href.unicodeScalars.count + 1 }
   require(size <= count, "\(count) bytes have links of \(size)")
   checkSelector(String(decoding: bytes.prefix { $0 != 0x0a }, as: UTF8.self), on: bytes)
   return 0

@@ -1,0 +1,72 @@
+/// Recognizes a page whose content only its scripts would build, as that of a single-page application.
+///
+/// This is a heuristic: such a page has little text, and either an empty element for the application, or nothing at
+/// all that a reader could use.
+package struct ScriptShell {
+  /// Enough for a header and a footer around the application.
+  private static let textLimit = 200
+  private static let linkLimit = 20
+
+  private var tokenizer: Tokenizer
+  /// Without whitespace.
+  private var text: [UInt8] = []
+  private var hasScript = false
+  private var hasMedia = false
+  /// How many elements are open in the application's element, with that itself; 0 outside.
+  private var mountDepth = 0
+  private var textBeforeMount = 0
+  private var hasEmptyMount = false
+
+  /// - Parameter found: the links of the same page.
+  package static func matches(_ utf8: [UInt8], links found: PageLinks) -> Bool {
+    guard found.hasScript, found.links.count <= linkLimit else { return false }
+    return utf8.withUnsafeBufferPointer { source in
+      var shell = ScriptShell(tokenizer: Tokenizer(source))
+      guard shell.scan(), shell.hasScript else { return false }
+      return shell.hasEmptyMount || found.links.isEmpty && !shell.hasMedia && isPlaceholder(shell.text[...])
+    }
+  }
+
+  private init(tokenizer: Tokenizer) { self.tokenizer = tokenizer }
+
+  /// - Returns: false as soon as the page has too much text.
+  private mutating func scan() -> Bool {
+    while text.count <= Self.textLimit {
+      switch tokenizer.next() {
+      case .text(let range): text += tokenizer.source.part(range).lazy.filter { !$0.isSpace }.prefix(Self.textLimit + 1)
+      case .startTag(let name, let isSelfClosing): startTag(tokenizer.source.part(name), isSelfClosing: isSelfClosing)
+      case .endTag where mountDepth > 0:
+        mountDepth -= 1
+        if mountDepth == 0, Self.isPlaceholder(text[textBeforeMount...]) { hasEmptyMount = true }
+      case .end: return true
+      default: break
+      }
+    }
+    return false
+  }
+
+  private mutating func startTag(_ name: Bytes, isSelfClosing: Bool) {
+    if name.equals("script") { hasScript = hasScript || tokenizer.attribute("type").map(Self.isData) != true }
+    // Whatever `noscript` says is not the content.
+    if !isSelfClosing { tokenizer.state = name.equals("noscript") ? .rawText : .inside(name) }
+    if name.equals("img") || name.equals("video") || name.equals("audio") || name.equals("input") {
+      (hasMedia, mountDepth) = (true, 0)
+    } else if mountDepth > 0 {
+      if !isSelfClosing, !name.equals("br"), !name.equals("hr") { mountDepth += 1 }
+    } else if name.equals("app-root") || tokenizer.attribute("id").map(Self.isMountID) == true {
+      (mountDepth, textBeforeMount) = (1, text.count)
+    }
+  }
+
+  /// Such as `application/ld+json`.
+  private static func isData(_ type: Bytes) -> Bool { type.count >= 4 && type.has(word: "json", at: type.count - 4) }
+
+  /// Those of the templates of React, Vue, Next.js, Nuxt and Gatsby.
+  private static func isMountID(_ id: Bytes) -> Bool {
+    id.equals("root") || id.equals("app") || id.equals("__next") || id.equals("__nuxt") || id.equals("___gatsby")
+  }
+
+  private static func isPlaceholder(_ text: ArraySlice<UInt8>) -> Bool {
+    text.isEmpty || text.count <= 24 && text.withUnsafeBufferPointer { $0.has(word: "loading", at: 0) }
+  }
+}
