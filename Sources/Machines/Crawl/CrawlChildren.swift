@@ -5,6 +5,10 @@ package import Messages
 package struct CrawlChildren: Sendable {
   package private(set) var tasks: [ChildTask] = []
   package private(set) var skipped: [(key: OnceKey, reason: SkipReason)] = []
+  /// Nil unless the crawl lists its links.
+  package private(set) var report: LinkReport?
+  /// As in `LinkResolver`.
+  var doubtfulMerge: CrawlURL?
   /// The first few of the skipped action links.
   private var actions: [String] = []
   private var actionCount = 0
@@ -12,18 +16,27 @@ package struct CrawlChildren: Sendable {
   private let plan: CrawlPlan
   /// The children inherit the parent's limit.
   private let inheritedRate: Double?
+  /// False if the parent may have been added before the `Crawl-delay` of its site was known.
+  private let isInheritedRateKnown: Bool
   private var byteCount = 0
 
   /// - Parameter parent: nil for the crawl's first task.
-  init(_ plan: CrawlPlan, parent: CrawlURL?) {
-    (self.plan, inheritedRate) = (plan, plan.rate(atSite: parent.flatMap(plan.siteIndex)))
+  init(_ plan: CrawlPlan, parent: (url: CrawlURL, kind: CrawlStep.Kind)?) {
+    let index = parent.flatMap { plan.siteIndex(of: $0.url) }
+    (self.plan, inheritedRate, report) = (plan, plan.rate(atSite: index), plan.options.listsLinks ? LinkReport() : nil)
+    isInheritedRateKnown =
+      parent?.kind == .page || index.map { plan.sites[$0].aliasOf == nil || plan.sites[$0].delay == nil } != false
   }
 
   var isFull: Bool { tasks.count >= CrawlLimits.links || byteCount >= CrawlLimits.childBytes }
 
-  mutating func skip(_ key: OnceKey, _ reason: SkipReason) {
-    if skipped.count < TaskAdditions.countLimit - CrawlLimits.links { skipped.append((key, reason)) }
+  mutating func skip(_ link: FoundLink, _ reason: SkipReason) {
+    if skipped.count < TaskAdditions.countLimit - CrawlLimits.links { skipped.append((link.key, reason)) }
+    report?.add(link.url, to: reason.rawValue)
   }
+
+  /// For a link with the key of the page that has it.
+  mutating func recordDuplicate(_ link: FoundLink) { report?.add(link.url, to: LinkReport.offered) }
 
   mutating func recordAction(_ url: CrawlURL) {
     actionCount += 1
@@ -34,9 +47,19 @@ package struct CrawlChildren: Sendable {
   /// Nil if no action link was skipped.
   package var actionWarning: String? { actions.isEmpty ? nil : ActionLink.warning(count: actionCount, naming: actions) }
 
+  /// Nil unless different pages may have been taken for one. It omits the values, which may be credentials.
+  package var mergeWarning: String? {
+    guard let url = doubtfulMerge, let name = url.guessedSessionID?.prefix(while: { $0 != .equals }) else { return nil }
+    let (path, parameter) = (url.path.prefix { $0 != UInt8(ascii: ";") }, String(decoding: name, as: UTF8.self))
+    return "links to \(String(decoding: path.prefix(100), as: UTF8.self)) count as one page, because their values of "
+      + "\(parameter) look like session ids; if they are different pages, add --include '\(parameter)='"
+  }
+
   /// - Parameter meta: nil keeps the parent's.
-  mutating func add(_ url: CrawlURL, _ step: CrawlStep, once key: OnceKey, meta: JSONValue?) {
-    guard !isFull else { return skip(key, .tooManyLinks) }
+  mutating func add(_ link: FoundLink, _ step: CrawlStep, meta: JSONValue?) {
+    guard !isFull else { return skip(link, .tooManyLinks) }
+    let url = link.url
+    if step.kind != .sitemap { report?.add(url, to: link.isIncluded ? LinkReport.included : LinkReport.offered) }
     var buffer: [UInt8] = []
     buffer.reserveCapacity(2 * url.bytes.count + (meta?.bytes.count ?? 0) + 96)
     var writer = JSONWriter(appendingTo: buffer)
@@ -48,16 +71,16 @@ package struct CrawlChildren: Sendable {
       task.object { args in
         args.member("url", text)
         args.key("crawl")
-        step.write(into: &args)
+        step.write(plan.revision, into: &args)
       }
-      guard rate != inheritedRate else { return }
+      guard rate != inheritedRate || !isInheritedRateKnown else { return }
       if !plan.pace.hasCustomKey { task.member("key", "@host") }
       // An inherited member can be replaced, but not removed.
       task.object("limit") { $0.member("rate_per_s", rate ?? TaskLimit.rates.upperBound) }
     }
     byteCount += writer.bytes.count
     let quota = step.kind == .sitemap ? nil : plan.options.maxPages
-    tasks.append(ChildTask(.again(JSONValue(trusted: writer.bytes[...])), once: key, quota: quota))
+    tasks.append(ChildTask(.again(JSONValue(trusted: writer.bytes[...])), once: link.key, quota: quota))
   }
 
   static func meta(depth: Int, referrer: CrawlURL?) -> JSONValue {

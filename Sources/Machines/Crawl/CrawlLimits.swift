@@ -26,15 +26,26 @@ package enum CrawlLimits {
   /// Skipped action links that a page's warning names.
   static let namedActions = 5
 
+  /// Of the URLs in one task's `LinkReport`.
+  package static let reportBytes = 16 << 20
+
   static let urlBytes = 2_048
+  static let includedURLBytes = 32 << 10
   static let pathSegments = 20
   static let segmentRepeats = 3
   /// Pages in a row that differ only in a number and lead nowhere new.
   static let emptyRun = 1_000
   static let firstYear = 1990
   static let yearsAhead = 5
+  /// A chain of dated pages is a calendar only with so many pages, and so many years without other links.
+  static let calendarPages = 5
+  static let emptyYears = 5
+  /// In years. Ids that only look like dates are further apart than a calendar's links lead.
+  static let calendarJump = 20
+  /// From so many links to its own days or months on, a dated page shows a grid.
+  static let gridCells = 7
 
-  /// For matching robots.txt rules and `exclude` patterns: about one for each byte compared.
+  /// For matching robots.txt rules and the user's patterns: about one for each byte compared.
   static let stepsPerURL = 1 << 20
   static let actionStepsPerByte = 16
   package static let stepsPerPage = 1 << 28

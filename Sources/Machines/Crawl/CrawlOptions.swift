@@ -5,11 +5,15 @@ package struct CrawlOptions: Sendable {
   /// URLs that start with one of these are in scope.
   package var within: [CrawlURL] = []
   package var exclude: [Pattern] = []
+  /// URLs that match one of these are exempt from the rules for traps and duplicates.
+  package var include: [Pattern] = []
   package var depth: Int?
   package var maxPages = CrawlLimits.defaultPages
   package var readsSitemaps = false
   package var checksExternal = false
   package var ignoresRobots = false
+  /// Whether each value has a `LinkReport`.
+  package var listsLinks = false
   /// Whether links that match `ActionLink` are followed. Nil in a crawl that an older release began.
   package var followsActions: Bool?
   /// Whether a rerun has changed the filters, so that queued tasks may violate them.

@@ -1,3 +1,4 @@
+import HTTP
 package import JSON
 import Messages
 import Pattern
@@ -14,6 +15,9 @@ package final class CrawlPlan: Sendable {
     }
   }
 
+  /// Begins the names of the context's members for the aliases that later tasks have found.
+  private static let aliasPrefix = "alias "
+
   /// A batch has one context, so a task must notice if that is another crawl's.
   package let id: Int
   package let options: CrawlOptions
@@ -21,35 +25,55 @@ package final class CrawlPlan: Sendable {
   let pace: Pace
   /// In which it began.
   let year: Int
+  let revision: CrawlRevision
+  /// How many of `sites` are aliases.
+  package let aliasCount: Int
+  /// The user's prefixes, and the same paths at the aliases of their origins.
+  private let scope: [CrawlURL]
 
-  package init(id: Int, options: CrawlOptions, sites: [CrawlSite], pace: Pace, year: Int) {
+  package init(id: Int, options: CrawlOptions, sites: [CrawlSite], pace: Pace, year: Int, revision: CrawlRevision) {
     (self.id, self.options, self.sites, self.pace, self.year) = (id, options, sites, pace, year)
+    (self.revision, aliasCount) = (revision, sites.count { $0.aliasOf != nil })
+    scope = sites.reduce(into: options.within) { scope, site in
+      guard let original = site.aliasOf else { return }
+      scope += options.within.filter { $0.originBytes.elementsEqual(original) }
+        .compactMap { ParsedURL(site.origin + $0.pathAndQuery).flatMap { CrawlURL($0) } }
+    }
   }
 
   /// Nil for the context of anything else.
   package convenience init?(json: JSONValue) {
     let fields = json.fields
     guard let id = fields["crawl"]?.int, let year = fields["year"]?.int, (0...9_999).contains(year),
-      let sites = fields["sites"]?.elements
+      var sites = fields["sites"]?.elements, let revision = CrawlRevision(rawValue: fields["revision"]?.int ?? 1)
     else { return nil }
+    json.forEachMember { if $0.string.hasPrefix(Self.aliasPrefix) { sites.append($1) } }
+    func patterns(_ name: String) -> [Pattern] {
+      (fields[name]?.elements ?? []).compactMap { $0.string.flatMap { try? Pattern($0) } }
+    }
     var options = CrawlOptions()
     options.within = (fields["within"]?.elements ?? []).compactMap { $0.string.flatMap { CrawlURL($0) } }
-    options.exclude = (fields["exclude"]?.elements ?? []).compactMap { $0.string.flatMap { try? Pattern($0) } }
+    (options.exclude, options.include) = (patterns("exclude"), patterns("include"))
+    (options.readsSitemaps, options.listsLinks) = (fields["sitemap"]?.bool == true, fields["list_links"]?.bool == true)
     (options.depth, options.maxPages) = (fields["depth"]?.int, fields["max_pages"]?.int ?? options.maxPages)
     options.checksExternal = fields["check_external"]?.bool == true
     options.ignoresRobots = fields["ignore_robots"]?.bool == true
     options.followsActions = fields["follow_actions"]?.bool
     options.isAmended = fields["amended"]?.bool == true
     let pace = Pace(ratePerSecond: fields["rate_per_s"]?.double, hasCustomKey: fields["custom_key"]?.bool == true)
-    self.init(id: id, options: options, sites: sites.map(CrawlSite.init), pace: pace, year: year)
+    self.init(id: id, options: options, sites: sites.map(CrawlSite.init), pace: pace, year: year, revision: revision)
   }
 
   package var json: JSONValue {
     .object { plan in
       plan.member("crawl", id)
       plan.member("year", year)
+      plan.member("revision", revision.rawValue)
       plan.member("within", options.within.map(\.text))
       plan.member("exclude", options.exclude.map(\.text))
+      plan.member("include", options.include.map(\.text))
+      plan.member("sitemap", options.readsSitemaps)
+      plan.member("list_links", options.listsLinks)
       plan.member("depth", ifPresent: options.depth)
       plan.member("max_pages", options.maxPages)
       plan.member("check_external", options.checksExternal)
@@ -69,13 +93,31 @@ package final class CrawlPlan: Sendable {
     return sites.indices.first { sites[$0].origin.elementsEqual(origin) }
   }
 
-  func isInScope(_ url: CrawlURL) -> Bool { options.within.contains { url.bytes[...].hasPrefix($0.bytes) } }
+  func isInScope(_ url: CrawlURL) -> Bool { scope.contains(where: url.hasPrefix) }
+
+  /// The site that the plan must gain if a start URL redirects there.
+  package func unknownAlias(at url: CrawlURL) -> CrawlSite? {
+    guard revision != .first, siteIndex(of: url) == nil else { return nil }
+    return sites.lazy.compactMap { $0.alias(at: url) }.first
+  }
+
+  package func adding(_ alias: CrawlSite) -> CrawlPlan {
+    CrawlPlan(id: id, options: options, sites: sites + [alias], pace: pace, year: year, revision: revision)
+  }
+
+  /// What adds an alias to the batch's context. Each has its own member, because tasks may find several at once.
+  package static func contextMembers(for alias: CrawlSite) -> JSONValue {
+    .object { members in
+      members.key(aliasPrefix + alias.name)
+      alias.write(into: &members)
+    }
+  }
 
   /// What a queued task is under the current filters; nil if they forbid its URL.
   package func kind(of step: CrawlStep, at url: CrawlURL) -> CrawlStep.Kind? {
     guard options.isAmended, step.kind == .page || step.kind == .external else { return step.kind }
     var steps = CrawlLimits.stepsPerURL
-    guard step.depth <= options.depth ?? CrawlLimits.defaultDepth, !excludes(url, steps: &steps) else { return nil }
+    guard step.depth <= options.depth ?? .max, !excludes(url, decoder: nil, steps: &steps) else { return nil }
     return isInScope(url) ? .page : options.checksExternal ? .external : nil
   }
 
@@ -98,13 +140,7 @@ package final class CrawlPlan: Sendable {
   }
 
   /// A URL that exhausts the steps counts as excluded.
-  func excludes(_ url: CrawlURL, steps: inout Int) -> Bool {
-    let bytes = url.bytes
-    for pattern in options.exclude {
-      do {
-        if try pattern.firstMatch(in: bytes.span, groups: 0, stepsLeft: &steps) != nil { return true }
-      } catch { return true }
-    }
-    return false
+  func excludes(_ url: CrawlURL, decoder: CharsetDecoder?, steps: inout Int) -> Bool {
+    url.matches(options.exclude, decoder: decoder, steps: &steps) ?? true
   }
 }

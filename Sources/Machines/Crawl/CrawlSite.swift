@@ -1,10 +1,14 @@
+import HTTP
 import JSON
+import Messages
 
 /// An origin of a start URL or of the scope, with what its robots.txt says.
 package struct CrawlSite: Sendable {
   package let origin: [UInt8]
-  /// A start URL has this origin, so it gets the task's credentials.
+  /// It gets the task's credentials: a start URL has this origin, or has moved to it from `http`.
   package let isStart: Bool
+  /// For an alias, the origin of the start URL that has redirected to it. It has the scope of that origin.
+  package private(set) var aliasOf: [UInt8]?
   package var rules = RobotsRules([])
   /// `Crawl-delay`, in seconds.
   package var delay: Double?
@@ -15,14 +19,29 @@ package struct CrawlSite: Sendable {
 
   init(json: JSONValue) {
     self.init(origin: json["origin"]?.string ?? "", isStart: json["start"]?.bool == true)
+    aliasOf = json["alias_of"]?.string.map { Array($0.utf8) }
     rules = RobotsRules(text: json["rules"]?.string ?? "")
     (delay, failure) = (json["delay_s"]?.double, json["failure"]?.string)
   }
 
+  package var name: String { String(decoding: origin, as: UTF8.self) }
+
+  /// The same site under another origin: with or without `www`, or over `https`. Nil if the URL is not there.
+  package func alias(at url: CrawlURL) -> CrawlSite? {
+    guard isStart, aliasOf == nil, !url.originBytes.elementsEqual(origin), let source = ParsedURL(origin),
+      let target = ParsedURL(url.bytes), source.host.trimmingPrefix("www.") == target.host.trimmingPrefix("www."),
+      source.port == target.port || (source.scheme, target.scheme) == ("http", "https")
+    else { return nil }
+    var alias = CrawlSite(origin: url.origin, isStart: CredentialScope.extends(from: source, to: target))
+    alias.aliasOf = origin
+    return alias
+  }
+
   func write(into writer: inout JSONWriter) {
     writer.object { site in
-      site.member("origin", String(decoding: origin, as: UTF8.self))
+      site.member("origin", name)
       site.member("start", isStart)
+      site.member("alias_of", ifPresent: aliasOf.map { String(decoding: $0, as: UTF8.self) })
       site.member("rules", rules.text)
       site.member("delay_s", ifPresent: delay)
       site.member("failure", ifPresent: failure)

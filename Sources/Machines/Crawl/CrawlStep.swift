@@ -2,7 +2,8 @@ package import JSON
 package import Messages
 
 /// The `crawl` argument of a task that a crawl has added. Every such task carries one, so it is a short list:
-/// `["page",CRAWL,DEPTH,REDIRECTS,RUN,DIGEST,FIRST_KEY,FIRST_URL]`, where those after the depth may be missing.
+/// `[REVISION,"page",CRAWL,DEPTH,…]`, without the zeros at its end. The first `CrawlRevision` does not name itself,
+/// and has only the first seven numbers.
 package struct CrawlStep: Equatable, Sendable {
   package enum Kind: String, Sendable {
     /// A start URL, or where one redirects to.
@@ -12,6 +13,11 @@ package struct CrawlStep: Equatable, Sendable {
     case external
     case sitemap
   }
+
+  private static let numberCount = 12
+  private static let firstRevisionCount = 7
+  /// Of the longest list.
+  package static let elementLimit = numberCount + 2
 
   package var kind: Kind
   /// `CrawlPlan.id`.
@@ -25,41 +31,56 @@ package struct CrawlStep: Equatable, Sendable {
   /// After a redirect, 32-bit hashes of the chain's first URL: of its key, and as it was requested.
   var firstKey = 0
   var firstURL = 0
+  /// The same of the URL that redirected here.
+  var previousURL = 0
+  var calendar = CalendarChain()
+  /// For a sitemap: a site with a public address has led to it.
+  package internal(set) var isOfPublicSite = false
 
   init(_ kind: Kind, crawl: Int, depth: Int = 0) { (self.kind, self.crawl, self.depth) = (kind, crawl, depth) }
 
   package init?(json: JSONValue) {
-    var (kind, numbers, count) = (Kind?.none, SIMD8<UInt32>.zero, 0)
+    var (kind, numbers, count) = (Kind?.none, SIMD16<UInt32>.zero, 0)
+    var (isValid, isFirst) = (true, true)
     json.forEachElement { element in
-      defer { count += 1 }
-      guard count > 0 else { return kind = element.isString("page") ? .page : element.string.flatMap(Kind.init) }
-      guard count < numbers.scalarCount, let number = element.int.flatMap(UInt32.init(exactly:)) else {
-        return kind = nil
+      defer { isFirst = false }
+      if kind == nil {
+        if isFirst, element.int == CrawlRevision.second.rawValue { return }
+        kind = element.isString("page") ? .page : element.string.flatMap(Kind.init)
+        isValid = isValid && kind != nil
+      } else if count < Self.numberCount, let number = element.int.flatMap(UInt32.init(exactly:)) {
+        (numbers[count], count) = (number, count + 1)
+      } else {
+        isValid = false
       }
-      numbers[count] = number
     }
-    guard let kind, count > 1 else { return nil }
-    self.init(kind, crawl: Int(numbers[1]), depth: Int(numbers[2]))
-    (redirects, run, digest) = (Int(numbers[3]), Int(numbers[4]), Int(numbers[5]))
-    (firstKey, firstURL) = (Int(numbers[6]), Int(numbers[7]))
+    guard isValid, let kind, count > 0 else { return nil }
+    self.init(kind, crawl: Int(numbers[0]), depth: Int(numbers[1]))
+    (redirects, run, digest) = (Int(numbers[2]), Int(numbers[3]), Int(numbers[4]))
+    (firstKey, firstURL, previousURL) = (Int(numbers[5]), Int(numbers[6]), Int(numbers[7]))
+    calendar = CalendarChain(length: Int(numbers[8]), lastNews: Int(numbers[9]), digests: numbers[10])
+    isOfPublicSite = numbers[11] != 0
   }
 
-  /// The `once` key that a link to this task's URL gets. Nil for sitemaps and redirect targets, whose tasks may have
-  /// been added under another key.
-  package func onceKey(at url: CrawlURL) -> OnceKey? { kind == .sitemap || redirects > 0 ? nil : url.key }
+  /// Whether a `crawl` argument is a step of a later revision than the first.
+  package static func namesRevision(_ json: JSONValue) -> Bool {
+    json.kind == .array && json.bytes.dropFirst().first { !$0.isSpace }?.isDigit == true
+  }
 
-  func write(into writer: inout JSONWriter) {
+  /// Tells a node that the batch has a task for exactly this URL, and would drop a link to it. Nil for sitemaps and
+  /// redirect targets, whose tasks may have been added under another key than a link's.
+  package func onceKey(at url: CrawlURL) -> OnceKey? { kind == .sitemap || redirects > 0 ? nil : url.exactKey }
+
+  func write(_ revision: CrawlRevision, into writer: inout JSONWriter) {
+    let numbers = SIMD16<Int>(
+      crawl, depth, redirects, run, digest, firstKey, firstURL, previousURL, calendar.length, calendar.lastNews,
+      Int(calendar.digests), isOfPublicSite ? 1 : 0, 0, 0, 0, 0)
+    var count = revision == .first ? Self.firstRevisionCount : Self.numberCount
+    while count > 2, numbers[count - 1] == 0 { count -= 1 }
     writer.array { list in
+      if revision != .first { list.int(revision.rawValue) }
       list.string(kind.rawValue)
-      list.int(crawl)
-      list.int(depth)
-      guard redirects != 0 || digest != 0 || run != 0 else { return }
-      list.int(redirects)
-      list.int(run)
-      list.int(digest)
-      guard redirects != 0 else { return }
-      list.int(firstKey)
-      list.int(firstURL)
+      for index in 0..<count { list.int(numbers[index]) }
     }
   }
 }

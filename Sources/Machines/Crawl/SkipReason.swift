@@ -13,4 +13,7 @@ package enum SkipReason: String, Error, Sendable, CaseIterable {
   case secret
   /// It may log out or change data, and the crawl has credentials.
   case action
+
+  /// Whether it is a guess that an `include` pattern overrules.
+  package var isTrap: Bool { [.longURL, .deepPath, .repeatingPath, .calendar, .emptyPages].contains(self) }
 }

@@ -30,16 +30,17 @@ package enum CrawlArgument: Sendable {
   package static let fieldNames = ["content_type", "location", "truncated", "crawl"]
   static let schema =
     #"{"type":["object","array","null"],"additionalProperties":false,"properties":{"more_urls":\#(texts),"#
-    + #""within":\#(texts),"exclude":\#(texts),"depth":{"type":["integer","null"],"minimum":0},"#
+    + #""within":\#(texts),"exclude":\#(texts),"include":\#(texts),"#
+    + #""depth":{"type":["integer","null"],"minimum":0},"#
     + #""max_pages":{"type":["integer","null"],"minimum":1,"default":\#(CrawlLimits.defaultPages)},"#
     + #""sitemap":\#(toggle),"check_external":\#(toggle),"ignore_robots":\#(toggle),"#
-    + #""follow_actions":\#(toggle)},"#
-    + #""minItems":2,"maxItems":8,"items":{"type":["string","integer"]}}"#
+    + #""follow_actions":\#(toggle),"list_links":\#(toggle)},"#
+    + #""minItems":2,"maxItems":\#(CrawlStep.elementLimit),"items":{"type":["string","integer"]}}"#
   private static let texts = #"{"type":["array","null"],"items":{"type":"string"}}"#
   private static let toggle = #"{"type":["boolean","null"]}"#
   private static let names = [
     "more_urls", "within", "exclude", "depth", "max_pages", "sitemap", "check_external", "ignore_robots",
-    "follow_actions",
+    "follow_actions", "include", "list_links",
   ]
   private static let form = "must be an object of options, such as {} or {\"depth\":2}"
 
@@ -57,6 +58,8 @@ package enum CrawlArgument: Sendable {
       case "more_urls": seed.starts += try Self.list(member).map(Self.url)
       case "within": prefixes = try Self.list(member)
       case "exclude": seed.options.exclude = try Self.list(member).map(Self.pattern)
+      case "include": seed.options.include = try Self.list(member).map(Self.pattern)
+      case "list_links": seed.options.listsLinks = try member.bool()
       case "depth": seed.options.depth = try member.integer(in: 0...1_000_000_000)
       case "max_pages": seed.options.maxPages = try member.integer(in: 1...1_000_000_000)
       case "sitemap": seed.options.readsSitemaps = try member.bool()

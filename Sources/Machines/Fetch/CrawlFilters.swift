@@ -17,7 +17,7 @@ package struct CrawlFilters {
       case .seed(let seed) = try? CrawlArgument(Argument(crawl, at: "/crawl"), url: Argument(url, at: "/url"))
     else { return nil }
     let pace = CrawlPlan.Pace(ratePerSecond: nil, hasCustomKey: false)
-    let plan = CrawlPlan(id: seed.id, options: seed.options, sites: [], pace: pace, year: 0).json
+    let plan = CrawlPlan(id: seed.id, options: seed.options, sites: [], pace: pace, year: 0, revision: .second).json
     context = .object { context in
       for name in Self.names { context.member(name, plan[name] ?? .null) }
       context.member("amended", true)

@@ -39,7 +39,7 @@ struct FeatureRules {
 
   private func apply(crawl argument: Argument, to plan: inout FetchPlan) throws(ArgumentError) {
     let crawl = try CrawlArgument(argument, url: url)
-    if case .seed = crawl {
+    if case .seed(let seed) = crawl {
       if let other = Self.excludedByCrawl.compactMap({ given[$0] }).first(where: { !$0.value.isNull }) {
         throw other.refused("cannot be combined with crawl")
       }
@@ -47,7 +47,7 @@ struct FeatureRules {
       if let follows = given[.followRedirects] {
         throw follows.refused("cannot be combined with crawl, whose redirects are tasks")
       }
-      try plan.selectors?.check(against: CrawlArgument.fieldNames)
+      try plan.selectors?.check(against: CrawlArgument.fieldNames + (seed.options.listsLinks ? [LinkReport.field] : []))
     }
     applyPageDefaults(to: &plan)
     plan.follower = .links(crawl, hasCredentials: CrawlCredentials.are(in: given.json))

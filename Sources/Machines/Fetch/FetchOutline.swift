@@ -71,6 +71,8 @@ package struct FetchOutline {
         readsBody = readsBody || !value.isNull
         let isExtended = key == "next" && (value["total"] != nil || value["while"]?.string?.hasPrefix("!") == true)
         require(isExtended ? MessageVersion.pipeline : MessageVersion.scraping)
+      case "crawl" where CrawlStep.namesRevision(value) || (value["include"] ?? value["list_links"]) != nil:
+        require(MessageVersion.crawlRevision)
       case "crawl":
         // An older node would follow action links.
         let isGuarded =

@@ -10,6 +10,8 @@ package struct PageResponse: Sendable {
   let body: [UInt8]
   /// What pointers refer to: the parsed body, or the fields extracted from it.
   let document: JSONValue?
+  /// For a link that was extracted from a page that is not in UTF-8: puts its query into that charset.
+  package var encodingQuery: (@Sendable (String) -> String)?
 
   package init(status: Int, url: String, headers: HTTPHeaders, body: [UInt8], document: JSONValue?) {
     (self.status, self.url, self.headers, self.body, self.document) = (status, url, headers, body, document)

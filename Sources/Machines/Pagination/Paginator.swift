@@ -262,7 +262,8 @@ package struct Paginator: Sendable {
       guard let reference = position.string ?? position["href"]?.string, Self.isReference(reference) else {
         throw PagingError("the previous page's next URL is not a URL; for a cursor, write PARAMETER= before its source")
       }
-      position = .string(try FirstPageURL(first.url).stored(reference, base: response.url, isSecret: isSecret))
+      let link = response.encodingQuery?(reference) ?? reference
+      position = .string(try FirstPageURL(first.url).stored(link, base: response.url, isSecret: isSecret))
     }
     return position.detached
   }

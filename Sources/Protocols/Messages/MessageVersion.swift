@@ -13,8 +13,12 @@
 ///   reports warnings. It uploads stored files, and knows `save.sha256`, `save.job`, OAuth 2 `params`, `next.total`,
 ///   a negated `next.while` and `|raw`.
 /// - 8: a node knows `ignore_checks`, `ok_if`, and `html` in `want`.
+/// - 9: a node knows the second revision of the crawl rules, with `include` and `list_links`. A coordinator takes
+///   `context_members`.
 package enum MessageVersion {
-  package static let current = 8
+  package static let current = 9
+  /// The first version with the second revision of the crawl rules.
+  package static let crawlRevision = 9
   /// The first version with named checks.
   package static let checks = 8
   /// The first version with the fetch pipeline.

@@ -38,13 +38,13 @@ class Site:
 
     running: typing.ClassVar[list] = []
 
-    def __init__(self, script=lambda _: (200, "ok"), host="127.0.0.1"):
+    def __init__(self, script=lambda _: (200, "ok"), host="127.0.0.1", tls=None):
         self.script, self.requests = script, []
         self.changed = threading.Condition()
         self.loop = asyncio.new_event_loop()
         self.gate = asyncio.Event()
-        self.server = self.loop.run_until_complete(asyncio.start_server(self.serve, host, 0, backlog=4096))
-        self.url = f"http://{host}:{self.server.sockets[0].getsockname()[1]}"
+        self.server = self.loop.run_until_complete(asyncio.start_server(self.serve, host, 0, backlog=4096, ssl=tls))
+        self.url = f"{'https' if tls else 'http'}://{host}:{self.server.sockets[0].getsockname()[1]}"
         self.thread = threading.Thread(target=self.run, daemon=True)
         self.thread.start()
         Site.running.append(self)

@@ -17,7 +17,7 @@ func fuzzCrawl(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     require(copy.allow(url, steps: &steps[1]) == isAllowed, "the copy decides otherwise")
     require(copy.allow(escaped, steps: &steps[2]) == isAllowed, "an escape changes the verdict")
     require(steps[0] >= -1, "matching exceeds its budget")
-    require(url.key == escaped.key, "an escape changes the key")
+    require(url.key(.second) == escaped.key(.second), "an escape changes the key")
   }
   _ = RobotsTag.isNofollow(line, agents: ["ignareo"])
   let locations = (try? Sitemap(bytes))?.locations ?? []

@@ -15,7 +15,9 @@ struct LinkFilterTests {
     ("/a'", "/a%27"),
   ])
   func oneKeyForOnePage(first: String, second: String) {
-    #expect(CrawlURL(ModelCrawl.origin + first)?.key == CrawlURL(ModelCrawl.origin + second)?.key)
+    for revision in [CrawlRevision.first, .second] {
+      #expect(CrawlURL(ModelCrawl.origin + first)?.key(revision) == CrawlURL(ModelCrawl.origin + second)?.key(revision))
+    }
   }
 
   @Test(arguments: [
@@ -23,7 +25,9 @@ struct LinkFilterTests {
     ("/a;1", "/a;2"),
   ])
   func otherKeysForOtherPages(first: String, second: String) {
-    #expect(CrawlURL(ModelCrawl.origin + first)?.key != CrawlURL(ModelCrawl.origin + second)?.key)
+    for revision in [CrawlRevision.first, .second] {
+      #expect(CrawlURL(ModelCrawl.origin + first)?.key(revision) != CrawlURL(ModelCrawl.origin + second)?.key(revision))
+    }
   }
 
   @Test mutating func linksAreResolvedAndJudged() throws {
@@ -76,6 +80,45 @@ struct LinkFilterTests {
     #expect(crawl.skipped == [.redirects: 1])
   }
 
+  @Test mutating func aLoopAfterTheFirstHopIsNoticed() throws {
+    let hops = ["/old": "/a", "/a": "/a/", "/a/": "/a"]
+    try crawl.run(from: "/old") { .redirect(hops[$0] ?? "") }
+    let url = try #require(CrawlURL(ModelCrawl.origin + "/a/"))
+    let step = try #require(crawl.tasks.last?["args"]?["crawl"].flatMap(CrawlStep.init))
+    let plan = try #require(
+      CrawlPlan(json: JSONValue.parse(#"{"crawl":7,"year":2026,"sites":[],"check_external":true}"#)))
+    var filter = LinkFilter(plan, at: url, step: step, masks: [], steps: .max)
+    #expect(filter.redirect(to: try #require(CrawlURL(ModelCrawl.origin + "/a"))) == .redirects)
+  }
+
+  @Test(arguments: [
+    ("特殊:", "/w?title=%E7%89%B9%E6%AE%8A%3AX", true), ("特殊:", "/%e7%89%b9%e6%ae%8a:X", true), ("%E7%89", "/特", true),
+    ("green tea", "/?q=green+tea", true), ("a b", "/a+b", false), (#"\?"#, "/what%3F", false),
+    ("/admin", "/?next=%2Fadmin", false), ("z", "/%ff%7a", true),
+  ])
+  mutating func patternsMatchDecodedURLs(pattern: String, link: String, matches: Bool) throws {
+    crawl.options.exclude = [try Pattern(pattern)]
+    try crawl.run { _ in .links([link]) }
+    #expect(crawl.skipped == (matches ? [.excluded: 1] : [:]))
+  }
+
+  @Test mutating func aPrefixMatchesEscapesInEitherCase() throws {
+    crawl.options.within = [try #require(CrawlURL(ModelCrawl.origin + "/茶/"))]
+    try crawl.run { _ in .links(["/%e8%8c%b6/1", "/%e8%8c%b7/1"]) }
+    #expect(crawl.paths == ["/", "/%e8%8c%b6/1"])
+  }
+
+  @Test mutating func includeOverrulesTrapsAndDuplicatesOnly() throws {
+    (crawl.options.include, crawl.options.exclude) = (
+      [try Pattern("utm_|/a/a|private|b.example")], [try Pattern("zip")]
+    )
+    crawl.sites[0].rules = RobotsRules(text: "-/private")
+    let wanted = ["/p?utm_id=1", "/p?utm_id=2", "/p", "/a/a/a/a/a"]
+    try crawl.run { _ in .links(wanted + ["/p?utm_id=%31", "/b/b/b/b/b", "/private", "//b.example/", "/a/a.zip"]) }
+    #expect(crawl.paths == ["/"] + wanted)
+    #expect(crawl.skipped == [.repeatingPath: 1, .robots: 1, .scope: 1, .excluded: 1])
+  }
+
   @Test(arguments: [(nil, 0.5, 1_000_000), (0.1, nil, nil), (4, 0.5, 4)] as [(Double?, Double?, Double?)])
   mutating func aDelayOnlyTightensTheLimit(own: Double?, atSite: Double?, elsewhere: Double?) throws {
     (crawl.rate, crawl.sites[0].delay, crawl.options.checksExternal) = (own, 2, true)
@@ -99,21 +142,6 @@ struct LinkFilterTests {
     let padding = String(repeating: "x", count: 500)
     try crawl.run { .links($0 == "/" ? ["/d/", "/?q"] : [$0 + ($0.contains("?") ? padding : "\($0.count)/")]) }
     #expect(crawl.paths.count == 1 + 20 + 5 && crawl.skipped == [.deepPath: 1, .longURL: 1])
-  }
-
-  @Test(arguments: ["/c/Y/M", "/c?month=Y-M", "/c?m=M&year=Y", "/c/YM01"])
-  mutating func aCalendarEndsInBothDirections(form: String) throws {
-    func path(_ month: Int) -> String {
-      form.replacing("Y", with: "\(month / 12)").replacing("M", with: "\(101 + month % 12)".dropFirst())
-    }
-    let months = Dictionary(uniqueKeysWithValues: (1980 * 12..<2040 * 12).map { (path($0), $0) })
-    try crawl.run(from: path(2026 * 12)) { .links([-1, 1].map { [month = months[$0] ?? 0] in path(month + $0) }) }
-    #expect(crawl.paths.count == (2031 - 1989) * 12 && crawl.skipped == [.calendar: 2])
-  }
-
-  @Test mutating func anOldArchiveIsNoCalendar() throws {
-    try crawl.run { $0 == "/" ? .links(["/1950/1/a"]) : .links(["/\(min(Self.numbers(in: $0)[0] + 1, 2026))/1/a"]) }
-    #expect(crawl.paths.count == 78 && crawl.skipped.isEmpty)
   }
 
   @Test mutating func emptyPagesEnd() throws {

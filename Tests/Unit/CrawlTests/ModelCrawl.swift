@@ -15,11 +15,13 @@ struct ModelCrawl {
   static let origin = "http://a.example"
   var options = CrawlOptions()
   var sites = [CrawlSite(origin: origin, isStart: true)]
+  var revision = CrawlRevision.second
   var rate: Double?
   var masks: [SecretMask] = []
   /// The changes of each task, in order.
   private(set) var tasks: [JSONValue] = []
   private(set) var skipped: [SkipReason: Int] = [:]
+  private(set) var warnings: [String] = []
 
   var paths: [String] { tasks.map { String(($0["id"]?.string ?? "").trimmingPrefix(Self.origin)) } }
 
@@ -27,10 +29,10 @@ struct ModelCrawl {
 
   mutating func run(from path: String = "/", _ site: (String) -> Response) throws {
     let pace = CrawlPlan.Pace(ratePerSecond: rate, hasCustomKey: false)
-    let original = CrawlPlan(id: 7, options: options, sites: sites, pace: pace, year: 2026)
+    let original = CrawlPlan(id: 7, options: options, sites: sites, pace: pace, year: 2026, revision: revision)
     let plan = try #require(CrawlPlan(json: original.json))
     var (taken, reasons) = (Set<OnceKey>(), [OnceKey: SkipReason]())
-    var added: [JSONValue] = []
+    var (added, merges) = ([JSONValue](), [String]())
     // The keys of the tasks that a node has received.
     var received = Set<OnceKey>()
     /// Every modelled crawl also checks that leaving out received links changes nothing that the batch takes or counts.
@@ -38,16 +40,18 @@ struct ModelCrawl {
       var complete = filter
       complete.follow(PageLinks(Array(html.utf8)), isNofollow: false) { _ in false }
       filter.follow(PageLinks(Array(html.utf8)), isNofollow: false, isTaken: received.contains)
-      let expected = complete.children.tasks.filter { $0.once.map(received.contains) == false }
-      #expect(filter.children.tasks.map(\.json) == expected.map(\.json))
-      #expect(
-        filter.children.skipped.map(\.key) == complete.children.skipped.map(\.key).filter { !received.contains($0) })
+      func news(_ found: CrawlChildren) -> ([JSONValue], [OnceKey]) {
+        let tasks = found.tasks.filter { $0.once.map(taken.contains) == false }
+        return (tasks.map(\.json), found.skipped.map(\.key).filter { !taken.contains($0) })
+      }
+      #expect(news(filter.children) == news(complete.children))
     }
     func commit(_ filter: LinkFilter) {
       for task in filter.children.tasks where task.once.map({ taken.insert($0).inserted }) == true {
         added.append(task.json)
       }
       for (key, reason) in filter.children.skipped { reasons[key] = reason }
+      if let warning = filter.children.mergeWarning { merges.append(warning) }
     }
     let start = try #require(CrawlURL(Self.origin + path))
     var seed = LinkFilter(plan, at: start, step: nil, masks: masks, steps: .max)
@@ -56,13 +60,10 @@ struct ModelCrawl {
     var index = 0
     while index < added.count {
       defer { index += 1 }
-      try #require(index < 5_000, "the crawl does not end")
+      try #require(index < 20_000, "the crawl does not end")
       let url = try #require(added[index]["args"]?["url"]?.string.flatMap { CrawlURL($0) })
       let step = try #require(added[index]["args"]?["crawl"].flatMap(CrawlStep.init))
-      if let key = step.onceKey(at: url) {
-        #expect(taken.contains(key))
-        received.insert(key)
-      }
+      if let key = step.onceKey(at: url) { received.insert(key) }
       guard step.kind != .external else { continue }
       var filter = LinkFilter(plan, at: url, step: step, masks: masks, steps: .max)
       switch site(String(url.text.trimmingPrefix(Self.origin))) {
@@ -72,7 +73,7 @@ struct ModelCrawl {
       }
       commit(filter)
     }
-    tasks = added
+    (tasks, warnings) = (added, merges)
     for (key, reason) in reasons where !taken.contains(key) { skipped[reason, default: 0] += 1 }
   }
 }

@@ -13,7 +13,7 @@ import Testing
     let pairs = parts.flatMap { first in parts.map { first + $0 } }
     for href in pairs.flatMap({ first in pairs.map { first + $0 } }) {
       guard let key = links.key(of: href) else { continue }
-      #expect(key == ParsedURL(href, base: base).flatMap { CrawlURL($0) }?.key, "\(href)")
+      #expect(key == ParsedURL(href, base: base).flatMap { CrawlURL($0) }?.key(.second), "\(href)")
     }
     #expect(links.key(of: "/docs/a.html#top") != nil)
   }

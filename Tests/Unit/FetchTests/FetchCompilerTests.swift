@@ -50,6 +50,8 @@ import Testing
     ("http", #"{"crawl":{},"save":{"store":"s"},"headers":{"User-Agent":"a"}}"#, 6),
     ("http", #"{"crawl":["page",1],"headers":{"Cookie":"a"}}"#, 7), ("http", #"{"crawl":{"follow_actions":true}}"#, 7),
     ("http", #"{"save":{"store":"s"},"extract":{}}"#, 7), ("http", #"{"save":{"store":"s"},"next":"link"}"#, 7),
+    ("http", #"{"crawl":["page",1]}"#, 6), ("http", #"{"crawl":[2,"page",1]}"#, 9),
+    ("http", #"{"crawl":{"include":["a"]}}"#, 9), ("http", #"{"crawl":{"list_links":true}}"#, 9),
     ("flow", #"{"steps":[{"get":"http://h/"}]}"#, 1), ("flow", #"{"steps":[],"overrides":{}}"#, 7),
     ("flow", #"{"steps":[{"get":"http://h/","save":{"store":"s"}}]}"#, 7),
   ])

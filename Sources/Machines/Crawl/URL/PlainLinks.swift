@@ -1,6 +1,6 @@
 import Messages
 
-/// Computes the keys of a page's usual links, `next.html#top` and `/docs/`, without resolving them.
+/// Computes the exact keys of a page's usual links, `next.html#top` and `/docs/`, without resolving them.
 struct PlainLinks {
   private let origin: TaskKey.Builder
   /// Nil if a key would spell it differently.

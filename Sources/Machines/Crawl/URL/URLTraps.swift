@@ -36,35 +36,4 @@ extension CrawlURL {
     }
     return OnceKey(shape).hash
   }
-
-  /// Of its first date: `2031/5`, `2031-05`, `20310512`, `year=2031` or `y=2031`.
-  var year: Int? {
-    var rest = pathAndQuery
-    while let start = rest.firstIndex(where: \.isDigit) {
-      let digits = rest[start...].prefix(while: \.isDigit)
-      rest = rest[digits.endIndex...]
-      let year = Self.number(digits.prefix(4))
-      guard (1800...2199).contains(year) else { continue }
-      if digits.count == 8, Self.isMonth(digits.dropFirst(4).prefix(2)), Self.number(digits.suffix(2)) <= 31 {
-        return year
-      }
-      guard digits.count == 4 else { continue }
-      if let separator = rest.first, "/-_.".utf8.contains(separator),
-        Self.isMonth(rest.dropFirst().prefix(while: \.isDigit))
-      {
-        return year
-      }
-      guard bytes[start - 1] == .equals else { continue }
-      let nameStart = bytes[..<(start - 1)].lastIndex { !$0.isLetter } ?? 0
-      let name = bytes[(nameStart + 1)..<(start - 1)].lowercased
-      if name == "y" || name.hasSuffix("year") { return year }
-    }
-    return nil
-  }
-
-  private static func number(_ digits: ArraySlice<UInt8>) -> Int { digits.reduce(0) { $0 * 10 + Int($1 - 0x30) } }
-
-  private static func isMonth(_ digits: ArraySlice<UInt8>) -> Bool {
-    digits.count <= 2 && (1...12).contains(number(digits))
-  }
 }

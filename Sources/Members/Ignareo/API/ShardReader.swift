@@ -22,7 +22,10 @@ final class ShardReader: LineTaker {
   @exclusivity(unchecked) private var tasks: ShardedTaskReader
   private let takenKeys: TakenKeys.Scope
 
-  var batch: ShardBatch { ShardBatch(secrets: secrets, context: context, takenKeys: takenKeys) }
+  /// - Parameter version: the coordinator's `MessageVersion`.
+  func batch(version: Int) -> ShardBatch {
+    ShardBatch(secrets: secrets, context: context, takenKeys: takenKeys, version: version)
+  }
 
   /// - Parameter done: called once, when all lines are read, or with why they are not. No room is kept any more then.
   init(

@@ -3,8 +3,10 @@ final class ShardBatch: Sendable {
   let secrets: ShardSecrets?
   let context: SharedContext?
   let takenKeys: TakenKeys.Scope
+  /// The coordinator's `MessageVersion`.
+  let version: Int
 
-  init(secrets: ShardSecrets?, context: SharedContext?, takenKeys: TakenKeys.Scope) {
-    (self.secrets, self.context, self.takenKeys) = (secrets, context, takenKeys)
+  init(secrets: ShardSecrets?, context: SharedContext?, takenKeys: TakenKeys.Scope, version: Int) {
+    (self.secrets, self.context, self.takenKeys, self.version) = (secrets, context, takenKeys, version)
   }
 }

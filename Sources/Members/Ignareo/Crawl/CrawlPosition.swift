@@ -8,7 +8,7 @@ internal import Net
 struct CrawlPosition: Sendable {
   let step: CrawlStep
   let url: CrawlURL
-  let crawl: CrawlPlan
+  private(set) var crawl: CrawlPlan
   let takenKeys: TakenKeys.Scope?
   private let hasCredentials: Bool
 
@@ -25,14 +25,26 @@ struct CrawlPosition: Sendable {
       context.run.shared.warn(.actionLinks, ActionLink.warning(count: 1, naming: [ActionLink.name(of: url)]))
       return nil
     }
+    guard kind != .page || crawl.site(of: url) != nil else {
+      throw TaskFailure(.tooLarge, "the rules of all origins together are too large; crawl \(url.origin) separately")
+    }
     var step = step
     step.kind = kind
     takenKeys = context.run.shared.batch?.takenKeys
     (self.step, self.url, self.crawl, self.hasCredentials) = (step, url, crawl, hasCredentials)
   }
 
-  func checkRobots() throws(TaskFailure) {
-    guard step.kind == .start, crawl.robotsVerdict(on: url) != nil else { return }
+  /// For a start URL, which no `LinkFilter` has held against robots.txt, and whose origin may be new to the crawl.
+  mutating func arrive(with request: FetchRequest, _ context: TaskContext) async throws {
+    if let alias = crawl.unknownAlias(at: url) {
+      crawl = try await CrawlAlias.add(alias, to: crawl, at: url, step: step, request, context)
+    }
+    if hasCredentials, let site = crawl.site(of: url), site.aliasOf != nil, !site.isStart {
+      context.run.shared.warn(
+        .headersWithheld,
+        "a start URL redirects to \(site.name), which is crawled without the credentials; to send them, start there")
+    }
+    guard crawl.robotsVerdict(on: url) != nil else { return }
     let cause =
       crawl.site(of: url)?.failure.map { "is unreachable, which forbids the site: \($0)" } ?? "disallows this URL"
     throw TaskFailure(
@@ -49,11 +61,12 @@ struct CrawlPosition: Sendable {
       (plan.request.expected, plan.request.maxBodyBytes) = (.belowErrors, CrawlLimits.sitemapBytes)
       (plan.save, plan.selectors) = (nil, nil)
       plan.request.headers.remove("accept-encoding")
+      plan.request.forbidsPrivateAddresses = step.isOfPublicSite && crawl.site(of: url) == nil
     case .external: plan.save = nil
     case .page: break
     }
     var pipeline = FetchPipeline(plan, context)
-    pipeline.placement.layout = crawl.sites.count > 1 ? .hostTree : .tree
+    pipeline.placement.layout = crawl.sites.count - crawl.aliasCount > 1 ? .hostTree : .tree
     if step.kind == .sitemap {
       pipeline.add(SitemapStep(position: self), reading: .everything)
     } else {
@@ -87,7 +100,11 @@ struct CrawlPosition: Sendable {
     }
     // A loop is a dead link, whereas a long chain is a trap.
     let isLoop = reason == .redirects && step.redirects < CrawlLimits.redirects
-    if let reason, step.kind == .start || step.kind == .sitemap || isLoop {
+    if isLoop, step.kind == .external, head.headers.contains("set-cookie") {
+      // A browser would come back with the cookie, and so may get the page.
+      let link = URLTarget.forPeople(url.text)
+      output.warnings.append((.redirectLoop, "\(link) needs cookies, so it was not checked; open it in a browser"))
+    } else if let reason, step.kind == .start || step.kind == .sitemap || isLoop {
       var failure = TaskFailure(.httpStatus, "\(url.text) redirects to \(text), \(Self.explanation(reason, target))")
       failure.answer = TaskFailure.Answer(url: url.text, status: head.status)
       throw failure

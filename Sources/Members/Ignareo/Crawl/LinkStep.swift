@@ -1,5 +1,6 @@
 internal import Crawl
 internal import Fetch
+internal import HTML
 internal import HTTP
 internal import JSON
 internal import Messages
@@ -34,9 +35,26 @@ struct LinkStep: PageStep {
       RobotsTag.isNofollow($0, agents: page.request.robotsAgents)
     }
     var filter = position.filter(for: page, steps: page.budget(of: CrawlLimits.stepsPerPage))
-    filter.follow(try page.links(), isNofollow: isNofollow) { position.takenKeys?.contains($0) == true }
+    var links = try page.links()
+    let charset = try queryCharset(of: page, links)
+    charset?.encodeQueries(of: &links)
+    filter.follow(links, isNofollow: isNofollow, decoder: charset?.decoder) { position.takenKeys?.contains($0) == true }
     if filter.isOutOfSteps { try page.leaveLoop() }
     output.add(filter.children)
     output.isBreadthFirst = position.crawl.options.depth != nil
+    guard links.hasScript, ScriptShell.matches(try page.text() ?? [], links: links) else { return }
+    let url = URLTarget.forPeople(page.response.url)
+    let advice = "which do not run, so its text and links may be missing; try --sitemap, or the API that it calls"
+    output.warnings.append((.scriptPage, "\(url) seems to be built by scripts, \(advice)"))
+  }
+
+  /// Nil if it makes no difference.
+  private func queryCharset(of page: Page, _ found: PageLinks) throws -> QueryCharset? {
+    let options = position.crawl.options
+    let hasPatterns = !options.exclude.isEmpty || !options.include.isEmpty
+    let matters = found.links.contains {
+      QueryCharset.matters(to: $0.href) || hasPatterns && $0.href.utf8.contains(UInt8(ascii: "%"))
+    }
+    return matters ? try QueryCharset(of: page) : nil
   }
 }

@@ -93,7 +93,8 @@ struct FetchPipeline {
     let file = try await store?.finish(response.head, publishes: output.hasBody) ?? .null
     if reading == .markup, response.bodyBytes > response.body.count { warnOfUnreadBody(response) }
     try output.commit(to: context)
-    let value = described.appending(membersOf: file.appending(membersOf: output.trailingFields ?? .null))
+    var value = described.appending(membersOf: file.appending(membersOf: output.trailingFields ?? .null))
+    if let report = output.linkReport { value = value.appending(membersOf: report) }
     return Fetched(response: response, output: output, value: value)
   }
 

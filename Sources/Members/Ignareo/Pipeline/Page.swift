@@ -1,3 +1,4 @@
+internal import Charsets
 internal import Fetch
 internal import Flow
 internal import HTML
@@ -65,7 +66,20 @@ final class Page: @unchecked Sendable {
     return text
   }
 
-  /// The same by the charset rules of JSON.
+  /// That of `text()`. A page of ASCII alone has the one that it names.
+  func charset() throws -> Charset {
+    let (body, type) = (response.body, response.headers.firstValue("content-type"))
+    let isASCII = body.allSatisfy { $0 < 0x80 }
+    switch BodyText.of(body, type: type) {
+    // Text that was read as UTF-8 in spite of its label is unchanged.
+    case .coded(let charset, _): return try isASCII || text() != body ? charset : .utf8
+    case .plain where isASCII && type.flatMap({ CharsetName.value(of: "charset", in: $0) }) == nil:
+      return PageCharset.find(in: body, .first) ?? .utf8
+    case .plain, .none: return .utf8
+    }
+  }
+
+  /// `text()` by the charset rules of JSON.
   func jsonText() throws -> [UInt8]? {
     if let cachedJSONText { return cachedJSONText }
     let text = try decode(isJSON: true)

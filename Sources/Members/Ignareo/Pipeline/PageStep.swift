@@ -12,6 +12,8 @@ struct PageOutput: Sendable {
   /// Objects with members for the value, before and after those of the response.
   var fields: JSONValue?
   var trailingFields: JSONValue?
+  /// An object with a crawl's `LinkReport`, which ends the value.
+  var linkReport: JSONValue?
   /// Set by a step whose value does not describe the response.
   var value: JSONValue?
   /// False if the body belongs neither in the value nor in a file, like the repetition of a listing's last page.
@@ -28,6 +30,12 @@ struct PageOutput: Sendable {
     children = children.isEmpty ? found.tasks : children + found.tasks
     skipped += found.skipped.map { ($0.key, $0.reason.rawValue) }
     if let warning = found.actionWarning { warnings.append((.actionLinks, warning)) }
+    if let warning = found.mergeWarning { warnings.append((.mergedURLs, warning)) }
+    guard let report = found.report else { return }
+    linkReport = .object { $0.member(LinkReport.field, report.json) }
+    guard report.isTruncated else { return }
+    let limit = "\(CrawlLimits.reportBytes >> 20) MiB"
+    warnings.append((.truncated, "a page has more than \(limit) of URLs, and --skipped lacks the rest of them"))
   }
 
   /// Hands the added tasks and the warnings to the attempt.

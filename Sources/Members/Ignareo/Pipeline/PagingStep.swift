@@ -10,9 +10,12 @@ struct PagingStep: PageStep {
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
     let (response, extracted) = (page.response, output.fields)
-    let listed = PageResponse(
+    var listed = PageResponse(
       status: response.status, url: response.url, headers: response.headers, body: response.body,
       document: try extracted ?? document(of: page))
+    if extracted?.bytes.contains(where: { $0 >= 0x80 }) == true, let charset = try QueryCharset(of: page) {
+      listed.encodingQuery = { charset.encodingQuery(of: $0) }
+    }
     let outcome = paginator.outcome(of: listed, listing: .random(in: 0 ... .max)) { text in
       page.masks.contains { $0.matches(text) }
     }

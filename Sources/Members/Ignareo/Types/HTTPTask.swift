@@ -62,9 +62,9 @@ enum HTTPTask {
       seed.options.followsActions = seed.options.followsActions ?? (!hasCredentials && masks.isEmpty)
       return try await CrawlSeed(seed, plan.request, context).run()
     case .links(.step(let step, let url), let hasCredentials):
-      guard let position = try CrawlPosition(step, at: url, hasCredentials: hasCredentials || !masks.isEmpty, context)
+      guard var position = try CrawlPosition(step, at: url, hasCredentials: hasCredentials || !masks.isEmpty, context)
       else { return .object { $0.member("crawl", "skipped") } }
-      try position.checkRobots()
+      if step.kind == .start { try await position.arrive(with: plan.request, context) }
       return try await position.pipeline(for: plan, context).value()
     case .pages(let paginator):
       var pipeline = FetchPipeline(plan, context)

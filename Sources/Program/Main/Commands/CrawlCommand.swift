@@ -12,17 +12,19 @@ extension Command {
       It is `ignareo run`, following links: the same defaults, output files and state, with or without a cluster.
       Each result has id (the URL), value.status, meta.depth and meta.referrer. A redirect is a result of its own.
       It obeys robots.txt, Crawl-delay and nofollow, and avoids calendars and other traps; the summary counts the \
-      skipped URLs by reason. Headers and credentials go only to the origins of the start URLs.
+      skipped URLs by reason, and --skipped lists them. The scope follows a start URL that redirects to https or www.
+      Headers and credentials go only to the origins of the start URLs, and from http to https on their hosts.
       Exit status: 0 every result is ok, 1 one failed or the crawl was stopped, 130 interrupted. A link that gets 404 \
       or 410 is ok, unless you pass --arg 'expect_status=<400'.
       \(FailConditions.details)
       """,
     flags: CrawlFlags.flags
-  ) { flags in
-    let flags = try CrawlFlags.forRun(flags)
+  ) { given in
+    let flags = try CrawlFlags.forRun(given)
     var plan = try RunPlan(flags)
     plan.submit.output.isCrawl = true
     plan.caution = CrawlFlags.caution(for: plan, flags)
+    if !plan.submit.source.isDryRun { plan.coverage = try CrawlCoverage(given) }
     return try plan.perform(flags)
   }
 }

@@ -10,11 +10,17 @@ enum CrawlFlags {
     Flag(
       "within", .repeated("PREFIX"),
       "follow only URLs with this prefix: https://host/docs/ or /docs/ (default: each start URL's origin)"),
-    Flag("exclude", .repeated("REGEX"), "skip URLs that match this regular expression"),
+    Flag("exclude", .repeated("REGEX"), "skip URLs that match this regular expression, with or without their escapes"),
+    Flag(
+      "include", .repeated("REGEX"),
+      "crawl matching URLs even if they look like a trap or a duplicate; the scope and robots.txt still apply"),
+    Flag(
+      "skipped", .value("FILE"), "list each skipped or merged URL with its reason and referrer, as .csv or .ndjson",
+      isFromEnvironment: false),
     Flag("depth", .value("N"), "follow at most N links from a start URL"),
     Flag("max-pages", .value("N"), "request at most N URLs (default \(Quantity.count(CrawlLimits.defaultPages)))"),
     Flag("sitemap", .toggle, "also crawl the pages of the sitemaps that robots.txt names, or else of /sitemap.xml"),
-    Flag("check-external", .toggle, "request each link that leaves the scope once, without following its links"),
+    Flag("check-external", .toggle, "request each link that leaves the scope once, with its redirects"),
     Flag("ignore-robots", .toggle, "for your own site: ignore robots.txt, Crawl-delay and nofollow"),
     Flag(
       "follow-actions", .toggle, "with credentials: also follow links that may log out or DELETE DATA",
@@ -36,6 +42,7 @@ enum CrawlFlags {
     let (urls, credentials) = try startURLs(flags.operands)
     let arguments = try self.arguments(flags, urls, credentials)
     try check(arguments, url: urls[0], flags)
+    try checkSkipped(flags)
     var run = flags
     run.declareAbsent(RunPlan.flags)
     run.operands = [urls[0]]
@@ -92,7 +99,8 @@ enum CrawlFlags {
       if let credentials { args.object("auth") { $0.member("basic", credentials) } }
       args.object("crawl") { crawl in
         if urls.count > 1 { crawl.member("more_urls", Array(urls.dropFirst())) }
-        for name in ["within", "exclude"] where flags.has(name) { crawl.member(name, flags.texts(name)) }
+        for name in ["within", "exclude", "include"] where flags.has(name) { crawl.member(name, flags.texts(name)) }
+        if flags.has("skipped") { crawl.member("list_links", true) }
         crawl.member("depth", ifPresent: depth)
         crawl.member("max_pages", ifPresent: maxPages)
         for name in ["sitemap", "check-external", "ignore-robots", "follow-actions"] where flags.has(name) {
@@ -125,7 +133,7 @@ enum CrawlFlags {
     }
     let task = task(arguments, url: url, extract: try ExtractFlag.argument(flags))
     guard let fault = TaskCheck.fault(of: task.bytes).map(Table.printable) else { return }
-    for name in ["within", "exclude"] where fault.hasPrefix("/args/crawl/\(name)/") {
+    for name in ["within", "exclude", "include"] where fault.hasPrefix("/args/crawl/\(name)/") {
       let rest = fault.trimmingPrefix("/args/crawl/\(name)/")
       let text = flags.texts(name)[Int(rest.prefix(while: \.isNumber)) ?? 0]
       throw flags.error(name, "'\(Table.printable(text))'\(rest.drop(while: \.isNumber))")
@@ -134,6 +142,15 @@ enum CrawlFlags {
     throw fault.hasPrefix("/args/extract/")
       ? flags.error("extract", String(fault.trimmingPrefix("/args/extract/")))
       : flags.error("arg", String(fault.trimmingPrefix("/args/")))
+  }
+
+  private static func checkSkipped(_ flags: ScannedFlags) throws(UsageError) {
+    guard let path = flags.text("skipped") else { return }
+    if let refusal = ResultFormat.refusal(ofFileName: path) {
+      throw flags.error("skipped", "'\(Table.printable(path))': \(refusal.prefix { $0 != ";" }); use .csv or .ndjson")
+    }
+    guard path != "-", path != flags.text("output") else { throw flags.error("skipped", "needs a file of its own") }
+    guard !flags.has("detach") else { throw flags.error("skipped", "is written when the crawl ends; omit --detach") }
   }
 
   /// Of a table. They are named, because the first results may all lack some.

@@ -7,10 +7,12 @@ import Messages
 /// Guarded by: the loop's thread, on which the command runs.
 final class FinalResults: JobOutput {
   let file: AtomicOutput?
+  private let coverage: CrawlCoverage?
   private(set) var warnings = WarningCounts()
   @exclusivity(unchecked) private(set) var figures: ResultFigures?
 
-  init(_ plan: SubmitPlan, _ output: OutputFile?) {
+  init(_ plan: SubmitPlan, _ output: OutputFile?, coverage: CrawlCoverage?) {
+    self.coverage = coverage
     (file, figures) = (output.map { AtomicOutput(plan.output, $0) }, ResultFigures(for: plan.conditions))
   }
 
@@ -18,12 +20,17 @@ final class FinalResults: JobOutput {
   var isEmpty: Bool { file?.isEmpty ?? true }
 
   func add(_ result: ArraySlice<UInt8>) {
-    file?.add(result)
+    coverage?.add(result)
+    file?.add(coverage?.shown(result) ?? result)
     figures?.add(JSONValue(trusted: result))
     warnings.add(ofResult: result)
   }
 
-  func begin() throws { try file?.begin() }
+  func begin() throws {
+    coverage?.begin()
+    try file?.begin()
+  }
+
   func keepPrevious() throws { try file?.keepPrevious() }
   func publish() throws { try file?.publish() }
 }

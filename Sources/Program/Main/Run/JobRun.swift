@@ -80,7 +80,10 @@ struct JobRun: Sendable {
 
   private func show(_ event: JobEvent) {
     switch event {
-    case .result(let result): view.add(result)
+    case .result(let result):
+      // A remembered job has `FinalResults`, with those of its earlier runs.
+      if plan.job.stateDirectory == nil { plan.coverage?.add(result) }
+      view.add(plan.coverage?.shown(result) ?? result)
     case .caughtUp: view.flush()
     default: messages.notices(for: event).forEach(view.show)
     }
@@ -101,6 +104,7 @@ struct JobRun: Sendable {
     }
     guard plan.job.first != 0 else { return .well }
     let batch = try await job.submit()
+    plan.coverage?.begin()
     do {
       switch try await job.follow(batch) {
       case .detached: return Self.detach(from: batch)
@@ -109,11 +113,13 @@ struct JobRun: Sendable {
       }
     } catch {
       view.endResults()
+      _ = try? endCrawl(isComplete: false)
       throw error
     }
     var warnings = view.endResults()
     warnings.add(inputWarnings)
     if let failure = view.failure { throw failure }
+    warnings.add(try endCrawl(isComplete: true))
     guard let status = try await conclude(totals: nil, omitted: view.omittedResults, warnings) else { return .well }
     if status.unknown > 0 {
       view.alert("tasks with the status unknown may have taken effect; check them at the server")
@@ -122,7 +128,7 @@ struct JobRun: Sendable {
   }
 
   private func run(_ runner: JobRunner, planWarnings: () -> WarningCounts) async throws -> ExitCode {
-    let results = FinalResults(plan.submit, output)
+    let results = FinalResults(plan.submit, output, coverage: plan.coverage)
     let ending = try await outcome(of: runner, to: results)
     let (shownWarnings, omitted) = (view.endResults(), results.file?.written.omittedResults ?? view.omittedResults)
     switch ending {
@@ -131,6 +137,7 @@ struct JobRun: Sendable {
       view.alert(messages.nothingToResend)
       return .well
     case .suspended(let totals, let cause):
+      _ = try? endCrawl(isComplete: false)
       let fix = (cause as? Failure)?.status == .interrupted ? "Repeat" : "Fix the cause, then repeat"
       let resume = plan.job.isFresh ? "without --fresh to resume" : "to resume"
       let how = tasks.hasTimedFlows ? "with --fresh to start over, which sends every request again" : resume
@@ -143,6 +150,7 @@ struct JobRun: Sendable {
         events?.show(.warning(code: entry.code, entry.example))
       }
       warnings.add(planWarnings())
+      warnings.add(try endCrawl(isComplete: totals.pending == 0 && totals.cancelled == 0))
       let last = try await conclude(totals: all, omitted: omitted, warnings)
       for entry in results.warnings.entries where last == nil {
         let text = "\(Quantity.counted(entry.count, "stored result")): \(entry.example)"
@@ -155,6 +163,22 @@ struct JobRun: Sendable {
       }
       return try judge(status(of: totals, last, results, jobWarnings: warnings))
     }
+  }
+
+  /// - Returns: the warnings for the summary, in which a terminal shows them.
+  private func endCrawl(isComplete: Bool) throws(Failure) -> WarningCounts {
+    let last = backend.ended?.status
+    let isComplete = isComplete && last.map { $0.state == "done" && $0.cancelled == 0 } != false
+    var warnings = WarningCounts()
+    for notice in try plan.coverage?.end(isComplete: isComplete, skipped: last?.skipped ?? []) ?? [] {
+      if case .warning(let code, let text) = notice {
+        warnings.add(code: code, text)
+        events?.show(notice)
+      } else {
+        view.show(notice)
+      }
+    }
+    return warnings
   }
 
   private static func detach(from batch: String) -> ExitCode {

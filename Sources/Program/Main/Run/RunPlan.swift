@@ -25,6 +25,8 @@ struct RunPlan: Sendable {
   var job = JobDescription()
   /// The warning before a crawl with credentials.
   var caution: String?
+  /// Nil for anything but a crawl that runs.
+  var coverage: CrawlCoverage?
 
   init(_ flags: ScannedFlags) throws(UsageError) {
     let isEmbedded = !flags.has("coordinator")

@@ -9,11 +9,14 @@ package struct TaskWarnings: Equatable, Sendable {
     package static let errorInBody = Code(rawValue: "error_in_body")
     package static let headersWithheld = Code(rawValue: "headers_withheld")
     package static let listingChanged = Code(rawValue: "listing_changed")
+    package static let mergedURLs = Code(rawValue: "merged_urls")
     package static let nothingSaved = Code(rawValue: "nothing_saved")
     package static let notExtracted = Code(rawValue: "not_extracted")
+    package static let redirectLoop = Code(rawValue: "redirect_loop")
     package static let repeatedPage = Code(rawValue: "repeated_page")
     package static let savedCompressed = Code(rawValue: "saved_compressed")
     package static let savedSubstitute = Code(rawValue: "saved_substitute")
+    package static let scriptPage = Code(rawValue: "script_page")
     package static let unfollowedPage = Code(rawValue: "unfollowed_page")
 
     /// For a check that is ignored, overruled or unsure.

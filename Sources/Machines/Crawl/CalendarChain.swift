@@ -1,0 +1,55 @@
+import Messages
+
+/// What a path through dated pages of one subject has found. A calendar makes up such pages without end, and they
+/// lead to nothing else, whereas each page of an archive has links of its own.
+struct CalendarChain: Equatable, Sendable {
+  /// The pages so far, up to `CrawlLimits.calendarPages`.
+  var length = 0
+  /// The year of the last one with other links than the pages before it.
+  var lastNews = 0
+  /// A byte for each of the last four sets of other links, because the views of a calendar take turns.
+  var digests: UInt32 = 0
+
+  /// The chain after a page.
+  ///
+  /// - Parameter links: those in the scope.
+  func extended(by page: URLDate, links: [FoundLink], in present: Int) -> CalendarChain {
+    let digest = UInt32(Self.digest(of: links, on: page, in: present) % 255 + 1)
+    let isKnown = (0..<4).contains { digests >> (8 * $0) & 0xff == digest }
+    return CalendarChain(
+      length: min(length + 1, CrawlLimits.calendarPages), lastNews: isKnown ? lastNews : page.year,
+      digests: isKnown ? digests : digests << 8 | digest)
+  }
+
+  /// Whether a link of the chain's last page only continues a calendar.
+  func ends(before link: URLDate, from page: URLDate, in present: Int) -> Bool {
+    length >= CrawlLimits.calendarPages && abs(link.year - lastNews) > CrawlLimits.emptyYears
+      && abs(page.year - lastNews) >= CrawlLimits.emptyYears && Self.isRunaway(from: page, to: link, in: present)
+  }
+
+  /// Whether a link leads to a year that is out of bounds, and further from the present.
+  static func isRunaway(from page: URLDate, to link: URLDate, in present: Int) -> Bool {
+    link.year > max(page.year, present + CrawlLimits.yearsAhead) || link.year < min(page.year, CrawlLimits.firstYear)
+  }
+
+  /// Of the links that lead to something else than the chain.
+  private static func digest(of links: [FoundLink], on page: URLDate, in present: Int) -> UInt64 {
+    // `/report/1975-03` may be an archive's content. For the future, it is as empty as `/add?date=2031-05-12`, and
+    // so it counts for the earliest years, beyond which a calendar would escape this rule.
+    let mayBeArchive = page.year <= present && page.year > URLDate.years.lowerBound + 2 * CrawlLimits.emptyYears
+    var (others, details) = (Set<UInt64>(), Set<UInt64>())
+    for link in links {
+      guard let date = URLDate(link.url) else {
+        others.insert(link.key.hash)
+        continue
+      }
+      if date.subject != page.subject {
+        others.insert(mayBeArchive ? link.key.hash : date.subject)
+      } else if mayBeArchive, date.precision > page.precision {
+        details.insert(link.key.hash)
+      }
+    }
+    // A calendar has a grid of all its days, and an archive links those that have content.
+    return others.union(details.count < CrawlLimits.gridCells ? details : []).reduce(0, ^)
+  }
+}

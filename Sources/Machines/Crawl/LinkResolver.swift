@@ -1,0 +1,95 @@
+import HTML
+import HTTP
+import Messages
+import Pattern
+
+/// A URL that a task has found.
+struct FoundLink {
+  let url: CrawlURL
+  /// The batch takes one task for each key.
+  var key: OnceKey
+  let exactKey: OnceKey
+  /// An `include` pattern exempts it from the rules for traps and duplicates.
+  let isIncluded: Bool
+  var isNofollow = false
+}
+
+/// Turns the texts of links into URLs, and matches those against the user's patterns, within a budget of steps.
+struct LinkResolver: Sendable {
+  var stepsLeft: Int
+  var decoder: CharsetDecoder?
+  /// Two links of one page that differ in what was taken for a session id, although a page is made for one session.
+  private(set) var doubtfulMerge: CrawlURL?
+  private let include: [Pattern]
+  private let revision: CrawlRevision
+
+  init(_ plan: CrawlPlan, steps: Int) { (include, revision, stepsLeft) = (plan.options.include, plan.revision, steps) }
+
+  mutating func link(to url: CrawlURL) -> FoundLink {
+    var isIncluded = false
+    if !include.isEmpty, stepsLeft > 0 {
+      var steps = CrawlLimits.stepsPerURL
+      isIncluded = url.matches(include, decoder: decoder, steps: &steps) == true
+      stepsLeft -= CrawlLimits.stepsPerURL - steps
+    }
+    let exactKey = url.exactKey
+    let key = url.isPlain ? exactKey : isIncluded ? url.literalKey : url.key(revision)
+    return FoundLink(url: url, key: key, exactKey: exactKey, isIncluded: isIncluded)
+  }
+
+  mutating func resolve(_ texts: [String], against base: ParsedURL?) -> [FoundLink] {
+    resolve(texts.map { PageLinks.Link(href: $0, isNofollow: false) }, against: base)
+  }
+
+  /// Each `http` or `https` URL once, in order.
+  mutating func resolve(_ links: [PageLinks.Link], against base: ParsedURL?) -> [FoundLink] {
+    var resolved: [FoundLink] = []
+    resolved.reserveCapacity(min(links.count, 1_024))
+    var indexes = [UInt64: Int](minimumCapacity: min(links.count, 1_024))
+    // Every link is at least as long as its base, so a long one would multiply the page's size.
+    var bytesLeft = 2 * CrawlLimits.childBytes
+    // Navigation bars and tables of contents repeat their links, and parsing is most of a link's cost.
+    var spellings = [UInt64: Int?](minimumCapacity: min(links.count, 1_024))
+    for link in links where resolved.count < TaskAdditions.countLimit && bytesLeft > 0 {
+      let spelling = Self.spelling(of: link.href)
+      if let known = spellings[spelling] {
+        if let known, !link.isNofollow { resolved[known].isNofollow = false }
+        continue
+      }
+      var position: Int?
+      defer { spellings[spelling] = .some(position) }
+      guard let parsed = ParsedURL(link.href, base: base) else {
+        bytesLeft -= CrawlLimits.urlBytes
+        continue
+      }
+      bytesLeft -= parsed.bytes.count
+      guard let url = CrawlURL(parsed) else { continue }
+      var found = self.link(to: url)
+      found.isNofollow = link.isNofollow
+      let earlier = indexes[found.key.hash]
+      // Of two spellings of one page, robots.txt or a pattern may forbid only the first.
+      if let earlier, resolved[earlier].url == url {
+        if !link.isNofollow { resolved[earlier].isNofollow = false }
+        position = earlier
+      } else {
+        if let earlier { compareSessions(of: resolved[earlier].url, url) }
+        (indexes[found.key.hash], position) = (resolved.count, resolved.count)
+        resolved.append(found)
+      }
+    }
+    return resolved
+  }
+
+  private mutating func compareSessions(of first: CrawlURL, _ second: CrawlURL) {
+    guard doubtfulMerge == nil, let one = first.guessedSessionID, let other = second.guessedSessionID else { return }
+    if one != other { doubtfulMerge = second }
+  }
+
+  /// The same for links that differ only in their fragments.
+  private static func spelling(of href: String) -> UInt64 {
+    var href = href
+    return href.withUTF8 { bytes in
+      TaskKey(bytes[..<(bytes.firstIndex(of: UInt8(ascii: "#")).map { $0 + 1 } ?? bytes.count)]).hash
+    }
+  }
+}

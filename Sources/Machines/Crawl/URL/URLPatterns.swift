@@ -1,0 +1,54 @@
+import HTTP
+import JSON
+import Pattern
+
+/// Converts bytes from a page's charset to UTF-8.
+package typealias CharsetDecoder = @Sendable ([UInt8]) -> [UInt8]
+
+extension CrawlURL {
+  /// Whether a pattern matches the URL as it is requested, or as a browser's address bar shows it.
+  ///
+  /// - Parameter decoder: for the charset of the page that has the link, unless that is UTF-8.
+  /// - Returns: nil if the steps do not suffice.
+  func matches(_ patterns: [Pattern], decoder: CharsetDecoder?, steps: inout Int) -> Bool? {
+    guard !patterns.isEmpty else { return false }
+    for text in spellings(decoder) {
+      for pattern in patterns {
+        do {
+          if try pattern.firstMatch(in: text.span, groups: 0, stepsLeft: &steps) != nil { return true }
+        } catch { return nil }
+      }
+    }
+    return false
+  }
+
+  /// Servers write escapes in either case.
+  func hasPrefix(_ prefix: CrawlURL) -> Bool {
+    if bytes[...].hasPrefix(prefix.bytes) { return true }
+    return prefix.bytes.contains(.percent) && originBytes == prefix.originBytes
+      && PercentEncoding.normalized(pathAndQuery).starts(with: PercentEncoding.normalized(prefix.pathAndQuery))
+  }
+
+  private func spellings(_ decoder: CharsetDecoder?) -> [[UInt8]] {
+    guard pathAndQuery.contains(.percent) || query.contains(UInt8(ascii: "+")) else { return [bytes] }
+    let start = originBytes + Self.decoded(path, plusIsSpace: false)
+    let query = Self.decoded(pathAndQuery[path.endIndex...], plusIsSpace: true)
+    let utf8 = Array(String(decoding: start + query, as: UTF8.self).utf8)
+    guard let decoder else { return [bytes, utf8] }
+    // Browsers write a path in UTF-8 whatever the page's charset is, but servers need not.
+    let isPathUTF8 = String(validating: start, as: UTF8.self) != nil
+    return [bytes, utf8, (isPathUTF8 ? Array(start) : decoder(Array(start))) + decoder(query)]
+  }
+
+  /// `%2F` and `%3F` stay, so that `\?` matches only a query, and `/admin` does not match `?next=%2Fadmin`.
+  private static func decoded(_ text: ArraySlice<UInt8>, plusIsSpace: Bool) -> [UInt8] {
+    var guarded: [UInt8] = []
+    for index in text.indices {
+      guarded.append(text[index])
+      guard text[index] == .percent else { continue }
+      let code = text[index...].dropFirst().prefix(2).lowercased
+      if code == "2f" || code == "3f" { guarded += "25".utf8 }
+    }
+    return PercentEncoding.decoded(guarded, plusIsSpace: plusIsSpace)
+  }
+}

@@ -1,0 +1,82 @@
+internal import Clockwork
+internal import Crawl
+internal import Fetch
+internal import HTTP
+internal import JSON
+internal import Messages
+internal import Net
+
+/// What the request for a site's robots.txt has shown.
+struct RobotsFetch: Sendable {
+  /// Less than an attempt's default, so that one silent origin does not fail the others.
+  private static let timeout = Duration.seconds(30)
+
+  /// Nil if the site has none, which allows everything.
+  private(set) var file: RobotsFile?
+  /// The robots.txt of another origin, if the site's has redirected there.
+  private(set) var movedTo: CrawlURL?
+  /// True unless all its addresses are known to be private.
+  private(set) var isPublic = true
+
+  /// For a site that was not asked, or has not responded.
+  init() {}
+
+  /// - Parameter request: that of the crawl's pages.
+  init(of site: CrawlSite, like request: FetchRequest, _ options: CrawlOptions, _ context: TaskContext) async throws {
+    guard !options.ignoresRobots || options.readsSitemaps else { return }
+    var request = request
+    do { request.target = try URLRules.client.target(Argument(.string(site.name + "/robots.txt"), at: "/url")) } catch {
+      throw TaskFailure(error)
+    }
+    if !site.isStart { request.removeCredentials() }
+    request.headers.remove("accept-encoding")
+    (request.expected, request.hasStrictScope, request.maxBodyBytes) = (.robots, true, CrawlLimits.robotsBytes)
+    (request.followsRedirects, request.maxRedirects) = (true, CrawlLimits.robotsRedirects)
+    request.timeout = request.timeout ?? Self.timeout
+    let addresses = AddressLog()
+    let fetcher = Fetcher(context: context, addressLog: addresses)
+    let response: HTTPClientResponse
+    do {
+      response = try await fetcher.response(to: request, into: BufferSink(reading: .successes))
+    } catch let failure as TaskFailure where failure.code == .httpStatus && failure.answer?.status ?? 0 < 400 {
+      // Too many redirects (RFC 9309, section 2.3.1.2).
+      isPublic = !addresses.isPrivate
+      return
+    }
+    isPublic = !addresses.isPrivate
+    if let end = CrawlURL(response.url), end.origin != site.name, end.text == end.origin + "/robots.txt" {
+      movedTo = end
+    }
+    guard response.status / 100 == 2 else { return }
+    let (body, agents) = (response.body, request.robotsAgents)
+    let isTruncated = response.bodyBytes > body.count
+    file = try await context.offLoop { RobotsFile(body, agents: agents, isTruncated: isTruncated) }
+  }
+
+  /// Gives the site its rules.
+  ///
+  /// - Parameter bytesLeft: of the batch's context, which the rules of all sites must fit.
+  func apply(to site: inout CrawlSite, _ options: CrawlOptions, bytesLeft: inout Int) {
+    guard let file, !options.ignoresRobots else { return }
+    guard file.rules.byteCount <= bytesLeft else {
+      return site.failure = "the rules of all origins together are too large; crawl this one separately"
+    }
+    (site.rules, site.delay, bytesLeft) = (file.rules, file.delay, bytesLeft - file.rules.byteCount)
+  }
+
+  func addSitemaps(of site: CrawlSite, to filter: inout LinkFilter) {
+    filter.start(sitemaps: file?.sitemaps ?? [], of: site.name, isPublic: isPublic)
+  }
+
+  /// Whether another attempt may read the file.
+  static func isTransient(_ failure: TaskFailure) -> Bool { failure.isRetryable || failure.code == .httpStatus }
+
+  /// The failure of a task that cannot go without the file.
+  static func explained(_ failure: TaskFailure) -> TaskFailure {
+    var failure = failure
+    let cause = failure.answer.map { "\($0.url) responded with \($0.status)" } ?? failure.message
+    failure.message = "robots.txt is unreachable, which forbids the site: \(cause)"
+    if failure.code == .httpStatus { failure.message += "; for your own site, use --ignore-robots" }
+    return failure
+  }
+}

@@ -1,0 +1,72 @@
+import Crawl
+import Flags
+import JSON
+
+/// Reads all results of a crawl, to tell the user what it has not covered.
+///
+/// Guarded by: the loop's thread, on which the command runs.
+final class CrawlCoverage: @unchecked Sendable {
+  private static let reportSign = Array("\"\(LinkReport.field)\":".utf8)
+
+  private var skipped: SkippedList?
+  /// The user has asked for no more than the start URLs.
+  private let isBounded: Bool
+  /// Results that are not redirects, up to two.
+  private var pageCount = 0
+  private var hasFailure = false
+  private var hasBegun = false
+
+  init(_ flags: ScannedFlags) throws(UsageError) {
+    skipped = try flags.text("skipped").map { path throws(UsageError) in try SkippedList(path: path) }
+    isBounded = flags.text("depth") == "0" || flags.text("max-pages") == "1"
+  }
+
+  /// All results follow, even if some have come before.
+  func begin() {
+    (pageCount, hasFailure, hasBegun) = (0, false, true)
+    skipped?.removeAll()
+  }
+
+  func add(_ line: ArraySlice<UInt8>) {
+    guard skipped != nil || pageCount < 2, let result = try? JSONValue.parse(line) else { return }
+    skipped?.add(result)
+    guard result["value"]?["crawl"] == nil, result["value"]?["location"]?.isNull != false else { return }
+    pageCount = min(pageCount + 1, 2)
+    hasFailure = hasFailure || result["status"]?.isString("ok") != true
+  }
+
+  /// A result without its `LinkReport`.
+  func shown(_ line: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    guard skipped != nil, line.firstMatch(of: Self.reportSign) != nil, let result = try? JSONValue.parse(line),
+      let value = result["value"]
+    else { return line }
+    return result.setting("value", to: value.setting(LinkReport.field, to: nil)).bytes
+  }
+
+  /// Writes the file of `--skipped`.
+  ///
+  /// - Parameters:
+  ///   - isComplete: whether every task has its result.
+  ///   - counts: the skipped URLs of the last batch.
+  func end(isComplete: Bool, skipped counts: [(reason: String, count: Int)]) throws(Failure) -> [Notice] {
+    guard hasBegun else { return [] }
+    var notices: [Notice] = []
+    let traps = counts.reduce(0) { SkipReason(rawValue: $1.reason)?.isTrap == true ? $0 + $1.count : $0 }
+    let listing = skipped == nil ? "--skipped FILE lists them" : "the file of --skipped lists them"
+    if let count = try skipped?.write(isComplete: isComplete) {
+      notices.append(.info("--skipped: \(Quantity.counted(count, "URL")) listed\(isComplete ? "" : " so far")"))
+    }
+    if traps > 0 {
+      let advice = "\(listing), and --include REGEX crawls those that are real pages"
+      notices.append(.info("the rules for traps skipped \(Quantity.counted(traps, "URL")); \(advice)"))
+    }
+    guard isComplete, pageCount == 1, !hasFailure, !isBounded, !counts.contains(where: { $0.reason == "max_pages" })
+    else { return notices }
+    let reasons = counts.map { "\(Table.printable($0.reason)): \($0.count)" }.joined(separator: ", ")
+    let cause =
+      counts.isEmpty
+      ? "no link leads to another; if scripts build the site or it needs a cookie, try --sitemap or -H 'Cookie: …'"
+      : "its links were skipped (\(reasons)); \(listing)"
+    return notices + [.warning(code: "one_page", "the crawl found only one page, and \(cause)")]
+  }
+}

@@ -1,0 +1,97 @@
+import Crawl
+import Flags
+import JSON
+import Job
+import Messages
+
+/// `--skipped`: each URL that a crawl has found and that has no result, with the reason and a page that refers to it.
+///
+/// A node cannot know whether another page leads to a URL that it skips, or whether the batch takes one that it offers.
+/// So each result reports its URLs, and the list is what remains of them after the last result.
+struct SkippedList {
+  /// Beyond so many, URLs are not remembered, and are listed each time that they are found.
+  private static let rememberedLimit = 16_000_000
+
+  private let output: OutputFile
+  private let format: ResultFormat
+  private let isArray: Bool
+  /// A line `[URL,GROUP,REFERRER]` for each URL in `reported`.
+  private var spool = LineFile()
+  private var reported: Set<OnceKey> = []
+  /// The URLs with a result, as they were requested, and as the duplicate rules see them.
+  private var requested: Set<OnceKey> = []
+  private var requestedKeys: Set<OnceKey> = []
+
+  init(path: String) throws(UsageError) {
+    output = try OutputFile(path, flag: "skipped")
+    (format, isArray) = (ResultFormat(fileName: path) ?? .lines, path.lowercased().hasSuffix(".json"))
+  }
+
+  mutating func removeAll() { (spool, reported, requested, requestedKeys) = (LineFile(), [], [], []) }
+
+  mutating func add(_ result: JSONValue) {
+    guard let id = result["id"], let url = id.string else { return }
+    let (value, role) = (result["value"], result["value"]?["crawl"]?.string)
+    // The filters had changed when its task began.
+    guard role != "skipped" else { return append(id, SkipReason.excluded.rawValue, result["meta"]?["referrer"]) }
+    if role == nil {
+      requested.insert(OnceKey(url.utf8))
+      if let key = CrawlURL(url)?.key(.second) { requestedKeys.insert(key) }
+    }
+    value?[LinkReport.field]?.forEachMember { group, urls in
+      urls.forEachElement { if isNew($0) { append($0, group.string, role == "robots" ? nil : id) } }
+    }
+  }
+
+  /// - Parameter isComplete: if not, a URL that was offered may still get its result.
+  /// - Returns: how many URLs it has listed.
+  func write(isComplete: Bool) throws(Failure) -> Int {
+    var rows = ResultRows(format, columns: ["url", "reason", "referrer"], hasMark: format == .csv)
+    var (bytes, count) = ([UInt8](), 0)
+    output.begin()
+    let reader = LineFile.Reader(spool)
+    while let line = try Failure.wrapping(reader.nextLine) {
+      guard let entry = JSONValue(trusted: line).elements, let url = entry[0].string,
+        let reason = reason(of: url, in: entry[1].string ?? "", isComplete: isComplete)
+      else { continue }
+      let row = JSONValue.object {
+        $0.member("url", url)
+        $0.member("reason", reason)
+        $0.member("referrer", entry[2])
+      }
+      if isArray {
+        bytes += Array((count == 0 ? "[\n" : ",\n").utf8) + row.bytes
+      } else {
+        _ = rows.take(row.bytes, into: &bytes)
+      }
+      output.write(exchange(&bytes, with: []))
+      count += 1
+    }
+    if isArray { bytes += (count == 0 ? "[]\n" : "\n]\n").utf8 } else { _ = rows.end(into: &bytes) }
+    output.write(bytes)
+    try output.sync()
+    return count
+  }
+
+  /// Nil if the URL is not listed.
+  private func reason(of url: String, in group: String, isComplete: Bool) -> String? {
+    guard !requested.contains(OnceKey(url.utf8)) else { return nil }
+    guard group == LinkReport.offered || group == LinkReport.included else { return group }
+    if group == LinkReport.offered, let key = CrawlURL(url)?.key(.second), requestedKeys.contains(key) {
+      return "duplicate"
+    }
+    return isComplete ? "max_pages" : nil
+  }
+
+  private mutating func isNew(_ url: JSONValue) -> Bool {
+    let key = OnceKey(url.bytes)
+    return reported.count < Self.rememberedLimit ? reported.insert(key).inserted : !reported.contains(key)
+  }
+
+  private func append(_ url: JSONValue, _ group: String, _ referrer: JSONValue?) {
+    let entry = JSONValue.writing { writer in
+      writer.array { list in for cell in [url, .string(group), referrer ?? .null] { list.value(cell) } }
+    }
+    do { try Failure.wrapping { try spool.append(entry.bytes) } } catch { output.fail(error) }
+  }
+}
