@@ -70,7 +70,6 @@ private struct LinkScanner {
 
   @inline(__always)
   private static func isForeignRoot(_ name: Bytes) -> Bool { name.equals("svg") || name.equals("math") }
-
 }
 
 extension Tokenizer.State {

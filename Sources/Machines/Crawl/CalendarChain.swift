@@ -1,3 +1,5 @@
+import HTTP
+import JSON
 import Messages
 
 /// What a path through dated pages of one subject has found. A calendar makes up such pages without end, and they
@@ -13,11 +15,14 @@ struct CalendarChain: Equatable, Sendable {
   /// The chain after a page.
   ///
   /// - Parameter links: those in the scope.
-  func extended(by page: URLDate, links: [FoundLink], in present: Int) -> CalendarChain {
-    let digest = UInt32(Self.digest(of: links, on: page, in: present) % 255 + 1)
+  func extended(by page: URLDate, at url: CrawlURL, links: [FoundLink], in present: Int) -> CalendarChain {
+    let digest = UInt32(Self.digest(of: links, on: page, at: url, in: present) % 255 + 1)
     let isKnown = (0..<4).contains { digests >> (8 * $0) & 0xff == digest }
+    // A box of random links makes every page new, and such a calendar must end too.
+    let counts = (CrawlLimits.firstArchiveYear...present + CrawlLimits.plannedYears).contains(page.year)
     return CalendarChain(
-      length: min(length + 1, CrawlLimits.calendarPages), lastNews: isKnown ? lastNews : page.year,
+      length: min(length + 1, CrawlLimits.calendarPages),
+      lastNews: length == 0 || !isKnown && counts ? page.year : lastNews,
       digests: isKnown ? digests : digests << 8 | digest)
   }
 
@@ -33,10 +38,9 @@ struct CalendarChain: Equatable, Sendable {
   }
 
   /// Of the links that lead to something else than the chain.
-  private static func digest(of links: [FoundLink], on page: URLDate, in present: Int) -> UInt64 {
-    // `/report/1975-03` may be an archive's content. For the future, it is as empty as `/add?date=2031-05-12`, and
-    // so it counts for the earliest years, beyond which a calendar would escape this rule.
-    let mayBeArchive = page.year <= present && page.year > URLDate.years.lowerBound + 2 * CrawlLimits.emptyYears
+  private static func digest(of links: [FoundLink], on page: URLDate, at url: CrawlURL, in present: Int) -> UInt64 {
+    // `/report/1975-03` may be an archive's content, but for the future it is as empty as `/add?date=2031-05-12`.
+    let mayBeArchive = page.year <= present
     var (others, details) = (Set<UInt64>(), Set<UInt64>())
     for link in links {
       guard let date = URLDate(link.url) else {
@@ -44,12 +48,20 @@ struct CalendarChain: Equatable, Sendable {
         continue
       }
       if date.subject != page.subject {
-        others.insert(mayBeArchive ? link.key.hash : date.subject)
+        others.insert(mayBeArchive && !date.isExport && !link.url.leadsBack(to: url) ? link.key.hash : date.subject)
       } else if mayBeArchive, date.precision > page.precision {
         details.insert(link.key.hash)
       }
     }
-    // A calendar has a grid of all its days, and an archive links those that have content.
+    // A calendar has a grid of all its days. If they have content, they say so themselves: see `withheldLink`.
     return others.union(details.count < CrawlLimits.gridCells ? details : []).reduce(0, ^)
+  }
+}
+
+extension CrawlURL {
+  /// As in `/login?next=/events/2031/5`.
+  fileprivate func leadsBack(to page: CrawlURL) -> Bool {
+    let target = PercentEncoding.decoded(page.pathAndQuery, plusIsSpace: false)
+    return PercentEncoding.decoded(query, plusIsSpace: false)[...].firstMatch(of: target) != nil
   }
 }

@@ -3,40 +3,69 @@ import Messages
 /// Follows the chains that a page is part of, and ends those that are traps: pages that lead only to more of their
 /// kind.
 struct ChainRules {
+  /// Gives all links of the page that are in the scope. Most pages continue no chain, and so never resolve them all.
+  typealias Links = () -> [FoundLink]
+
   private let plan: CrawlPlan
+  private let url: CrawlURL
   private let step: CrawlStep
   private let shape: UInt64?
   private let date: URLDate?
-  /// Computed for the first link that continues a chain.
-  private var digest: Int?
-  private var calendar: CalendarChain?
+  private var cachedDigest: Int?
+  private var cachedCalendar: (chain: CalendarChain, end: CrawlURL?)?
 
   /// An explicit depth ends every chain, and so lets the user through what only looks like a trap.
   init(_ plan: CrawlPlan, at url: CrawlURL, step: CrawlStep) {
-    (self.plan, self.step) = (plan, step)
+    (self.plan, self.url, self.step) = (plan, url, step)
     (shape, date) = plan.options.depth == nil ? (url.shape, URLDate(url)) : (nil, nil)
   }
 
   /// Passes the page's chains on to the step of one of its links.
   ///
-  /// - Parameter links: gives all links of the page that are in the scope.
   /// - Returns: the trap that the link would continue.
-  mutating func extend(to url: CrawlURL, _ next: inout CrawlStep, links: () -> [FoundLink]) -> SkipReason? {
+  mutating func extend(to link: CrawlURL, _ next: inout CrawlStep, links: Links) -> SkipReason? {
     guard plan.options.depth == nil else { return nil }
     guard next.depth <= CrawlLimits.defaultDepth else { return .depth }
-    if let shape, url.shape == shape {
+    if let shape, link.shape == shape {
       // Pagination lists other items on each page, whereas an empty page has only the site's navigation.
-      let digest = digest ?? Int(links().reduce(0) { $1.url.shape != shape ? $0 ^ $1.key.hash : $0 } >> 32)
-      (next.run, next.digest, self.digest) = (digest == step.digest ? step.run + 1 : 1, digest, digest)
+      let digest = cachedDigest ?? Int(links().reduce(0) { $1.url.shape != shape ? $0 ^ $1.key.hash : $0 } >> 32)
+      (next.run, next.digest, cachedDigest) = (digest == step.digest ? step.run + 1 : 1, digest, digest)
       guard next.run <= CrawlLimits.emptyRun else { return .emptyPages }
     }
-    guard let date, plan.isInScope(url), let target = URLDate(url) else { return nil }
+    guard let date, plan.isInScope(link), let target = URLDate(link) else { return nil }
     guard plan.revision != .first else {
       return CalendarChain.isRunaway(from: date, to: target, in: plan.year) ? .calendar : nil
     }
-    guard target.subject == date.subject, abs(target.year - date.year) <= CrawlLimits.calendarJump else { return nil }
-    let chain = calendar ?? step.calendar.extended(by: date, links: links(), in: plan.year)
-    (next.calendar, calendar) = (chain, chain)
+    guard Self.continues(date, with: target) else { return nil }
+    let (chain, end) = calendar(at: date, links)
+    next.calendar = chain
+    if target.precision > date.precision { next.withheldLink = end ?? step.withheldLink }
     return chain.ends(before: target, from: date, in: plan.year) ? .calendar : nil
+  }
+
+  /// The link that an earlier page has withheld, if this one has content, which shows that the chain is an archive.
+  mutating func releasedLink(links: Links) -> (url: CrawlURL, step: CrawlStep)? {
+    guard let link = step.withheldLink, let date else { return nil }
+    var next = CrawlStep(.page, crawl: plan.id, depth: step.depth)
+    next.calendar = calendar(at: date, links).chain
+    return next.calendar.lastNews == step.calendar.lastNews ? nil : (link, next)
+  }
+
+  /// The chain after this page, and the page's first link to one of its own kind at which that ends.
+  private mutating func calendar(at date: URLDate, _ links: Links) -> (chain: CalendarChain, end: CrawlURL?) {
+    if let cachedCalendar { return cachedCalendar }
+    let all = links()
+    let chain = step.calendar.extended(by: date, at: url, links: all, in: plan.year)
+    let end = all.first { link in
+      guard !link.isNofollow || plan.options.ignoresRobots, let target = URLDate(link.url) else { return false }
+      return Self.continues(date, with: target) && target.precision == date.precision
+        && chain.ends(before: target, from: date, in: plan.year)
+    }
+    cachedCalendar = (chain, end?.url)
+    return (chain, end?.url)
+  }
+
+  private static func continues(_ page: URLDate, with link: URLDate) -> Bool {
+    link.subject == page.subject && abs(link.year - page.year) <= CrawlLimits.calendarJump
   }
 }

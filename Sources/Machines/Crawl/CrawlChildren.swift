@@ -7,8 +7,10 @@ package struct CrawlChildren: Sendable {
   package private(set) var skipped: [(key: OnceKey, reason: SkipReason)] = []
   /// Nil unless the crawl lists its links.
   package private(set) var report: LinkReport?
-  /// As in `LinkResolver`.
-  var doubtfulMerge: CrawlURL?
+  /// The children must wait until the batch's earlier tasks have ended.
+  package private(set) var mustWait = false
+  /// The first link that would be crawled, but `isDoubtfulDuplicate`.
+  private var doubtfulMerge: CrawlURL?
   /// The first few of the skipped action links.
   private var actions: [String] = []
   private var actionCount = 0
@@ -36,7 +38,12 @@ package struct CrawlChildren: Sendable {
   }
 
   /// For a link with the key of the page that has it.
-  mutating func recordDuplicate(_ link: FoundLink) { report?.add(link.url, to: LinkReport.offered) }
+  mutating func recordDuplicate(_ link: FoundLink) { recordOffer(of: link) }
+
+  private mutating func recordOffer(of link: FoundLink) {
+    report?.add(link.url, to: link.isIncluded ? LinkReport.included : LinkReport.offered)
+    if link.isDoubtfulDuplicate, doubtfulMerge == nil { doubtfulMerge = link.url }
+  }
 
   mutating func recordAction(_ url: CrawlURL) {
     actionCount += 1
@@ -52,14 +59,16 @@ package struct CrawlChildren: Sendable {
     guard let url = doubtfulMerge, let name = url.guessedSessionID?.prefix(while: { $0 != .equals }) else { return nil }
     let (path, parameter) = (url.path.prefix { $0 != UInt8(ascii: ";") }, String(decoding: name, as: UTF8.self))
     return "links to \(String(decoding: path.prefix(100), as: UTF8.self)) count as one page, because their values of "
-      + "\(parameter) look like session ids; if they are different pages, add --include '\(parameter)='"
+      + "\(parameter) look like session ids; if they are different pages, pass '\(parameter)=' to --include, "
+      + "with --max-pages in case the site makes up such values"
   }
 
   /// - Parameter meta: nil keeps the parent's.
   mutating func add(_ link: FoundLink, _ step: CrawlStep, meta: JSONValue?) {
     guard !isFull else { return skip(link, .tooManyLinks) }
-    let url = link.url
-    if step.kind != .sitemap { report?.add(url, to: link.isIncluded ? LinkReport.included : LinkReport.offered) }
+    let (url, hasRow) = (link.url, step.kind != .sitemap && step.kind != .moved)
+    if hasRow { recordOffer(of: link) }
+    mustWait = mustWait || step.kind == .moved
     var buffer: [UInt8] = []
     buffer.reserveCapacity(2 * url.bytes.count + (meta?.bytes.count ?? 0) + 96)
     var writer = JSONWriter(appendingTo: buffer)
@@ -79,7 +88,7 @@ package struct CrawlChildren: Sendable {
       task.object("limit") { $0.member("rate_per_s", rate ?? TaskLimit.rates.upperBound) }
     }
     byteCount += writer.bytes.count
-    let quota = step.kind == .sitemap ? nil : plan.options.maxPages
+    let quota = hasRow ? plan.options.maxPages : nil
     tasks.append(ChildTask(.again(JSONValue(trusted: writer.bytes[...])), once: link.key, quota: quota))
   }
 

@@ -40,6 +40,10 @@ package enum CrawlLimits {
   /// A chain of dated pages is a calendar only with so many pages, and so many years without other links.
   static let calendarPages = 5
   static let emptyYears = 5
+  /// Other links prolong a chain only from this year on, and up to so many years ahead. `URLDate` must still know the
+  /// year at which the chain then ends.
+  static let firstArchiveYear = 1810
+  static let plannedYears = 20
   /// In years. Ids that only look like dates are further apart than a calendar's links lead.
   static let calendarJump = 20
   /// From so many links to its own days or months on, a dated page shows a grid.

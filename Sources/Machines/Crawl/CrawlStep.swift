@@ -2,8 +2,8 @@ package import JSON
 package import Messages
 
 /// The `crawl` argument of a task that a crawl has added. Every such task carries one, so it is a short list:
-/// `[REVISION,"page",CRAWL,DEPTH,…]`, without the zeros at its end. The first `CrawlRevision` does not name itself,
-/// and has only the first seven numbers.
+/// `[REVISION,"page",CRAWL,DEPTH,…]`, without the last numbers if they are zero, and then any `withheldLink`. The first
+/// `CrawlRevision` does not name itself, and has only the first seven numbers.
 package struct CrawlStep: Equatable, Sendable {
   package enum Kind: String, Sendable {
     /// A start URL, or where one redirects to.
@@ -12,12 +12,15 @@ package struct CrawlStep: Equatable, Sendable {
     /// Outside the scope: requested, but not read.
     case external
     case sitemap
+    /// The target of a redirect to a possible alias. It is not requested, but judged again once the start URLs have
+    /// shown whether that origin joins the scope.
+    case moved
   }
 
   private static let numberCount = 12
   private static let firstRevisionCount = 7
   /// Of the longest list.
-  package static let elementLimit = numberCount + 2
+  package static let elementLimit = numberCount + 3
 
   package var kind: Kind
   /// `CrawlPlan.id`.
@@ -36,12 +39,14 @@ package struct CrawlStep: Equatable, Sendable {
   var calendar = CalendarChain()
   /// For a sitemap: a site with a public address has led to it.
   package internal(set) var isOfPublicSite = false
+  /// For a day of what looks like a calendar: the link at which the chain of its months was ended.
+  var withheldLink: CrawlURL?
 
   init(_ kind: Kind, crawl: Int, depth: Int = 0) { (self.kind, self.crawl, self.depth) = (kind, crawl, depth) }
 
   package init?(json: JSONValue) {
     var (kind, numbers, count) = (Kind?.none, SIMD16<UInt32>.zero, 0)
-    var (isValid, isFirst) = (true, true)
+    var (isValid, isFirst, withheld) = (true, true, CrawlURL?.none)
     json.forEachElement { element in
       defer { isFirst = false }
       if kind == nil {
@@ -51,7 +56,8 @@ package struct CrawlStep: Equatable, Sendable {
       } else if count < Self.numberCount, let number = element.int.flatMap(UInt32.init(exactly:)) {
         (numbers[count], count) = (number, count + 1)
       } else {
-        isValid = false
+        withheld = element.string.flatMap { CrawlURL($0) }
+        isValid = isValid && withheld != nil
       }
     }
     guard isValid, let kind, count > 0 else { return nil }
@@ -59,7 +65,7 @@ package struct CrawlStep: Equatable, Sendable {
     (redirects, run, digest) = (Int(numbers[2]), Int(numbers[3]), Int(numbers[4]))
     (firstKey, firstURL, previousURL) = (Int(numbers[5]), Int(numbers[6]), Int(numbers[7]))
     calendar = CalendarChain(length: Int(numbers[8]), lastNews: Int(numbers[9]), digests: numbers[10])
-    isOfPublicSite = numbers[11] != 0
+    (isOfPublicSite, withheldLink) = (numbers[11] != 0, withheld)
   }
 
   /// Whether a `crawl` argument is a step of a later revision than the first.
@@ -81,6 +87,7 @@ package struct CrawlStep: Equatable, Sendable {
       if revision != .first { list.int(revision.rawValue) }
       list.string(kind.rawValue)
       for index in 0..<count { list.int(numbers[index]) }
+      if let withheldLink { list.string(withheldLink.text) }
     }
   }
 }

@@ -54,10 +54,15 @@ package struct LinkFilter: Sendable {
     let declared = page.base.flatMap { ParsedURL($0, base: ParsedURL(url.bytes)) }
     let plain = (declared.map { CrawlURL($0) } ?? url).map(PlainLinks.init)
     let unknown = page.links.filter { plain?.key(of: $0.href).map(isTaken) != true }
-    guard !unknown.isEmpty else { return }
+    guard !unknown.isEmpty || step.withheldLink != nil else { return }
     resolver.decoder = decoder
     let (base, own) = (declared ?? ParsedURL(url.bytes), resolver.link(to: url))
+    let isPageNofollow = isNofollow && !plan.options.ignoresRobots
     let links = resolver.resolve(unknown, against: base)
+    func linksInScope() -> [FoundLink] {
+      let all = unknown.count == page.links.count ? links : resolver.resolve(page.links, against: base)
+      return all.filter { $0.key != own.key && plan.isInScope($0.url) }
+    }
     var (chains, meta) = (ChainRules(plan, at: url, step: step), JSONValue?.none)
     for link in links where link.exactKey != own.exactKey && !isTaken(link.exactKey) {
       guard link.key != own.key else {
@@ -65,12 +70,9 @@ package struct LinkFilter: Sendable {
         continue
       }
       var next = CrawlStep(.page, crawl: plan.id, depth: step.depth + 1)
-      let trap = chains.extend(to: link.url, &next) {
-        let all = unknown.count == page.links.count ? links : resolver.resolve(page.links, against: base)
-        return all.filter { $0.key != own.key && plan.isInScope($0.url) }
-      }
+      let trap = chains.extend(to: link.url, &next, links: linksInScope)
       let objection: SkipReason? =
-        if (isNofollow || link.isNofollow) && !plan.options.ignoresRobots {
+        if isPageNofollow || link.isNofollow && !plan.options.ignoresRobots {
           .nofollow
         } else if next.depth > plan.options.depth ?? .max {
           .depth
@@ -80,7 +82,9 @@ package struct LinkFilter: Sendable {
       meta = meta ?? CrawlChildren.meta(depth: next.depth, referrer: url)
       add(page: link, next, meta: meta, objection: objection)
     }
-    children.doubtfulMerge = resolver.doubtfulMerge.flatMap { plan.isInScope($0) ? $0 : nil }
+    // It keeps this page's depth and referrer, since the page that has withheld it links to both.
+    guard let (released, next) = chains.releasedLink(links: linksInScope) else { return }
+    add(page: resolver.link(to: released), next, meta: nil, objection: nil)
   }
 
   /// The target stands in for this task's URL, so it keeps the depth and the referrer.
@@ -98,8 +102,17 @@ package struct LinkFilter: Sendable {
     guard step.kind != .sitemap else {
       return add(sitemap: link, next, meta: nil, obeysRobots: true, objection: objection)
     }
-    // The target's own task reads the robots.txt of an alias, and adds it to the batch's plan.
-    if step.kind == .start, let alias = plan.unknownAlias(at: target) { plan = plan.adding(alias) }
+    if let alias = plan.unknownAlias(at: target) {
+      if step.kind == .start {
+        // The target's own task reads the robots.txt of the alias, and adds it to the batch's plan.
+        plan = plan.adding(alias)
+      } else if step.kind == .page, step.depth == 0, objection == nil, link.url.excess == nil {
+        // A sitemap's pages run at the same time as the start URLs.
+        (next.kind, link.key) = (.moved, OnceKey(Array("moved ".utf8) + target.bytes))
+        children.add(link, next, meta: nil)
+        return nil
+      }
+    }
     if step.kind == .external { next.kind = .page }
     // Redirects that only change a session id lead back to a key of their own chain, and the page would be lost.
     if link.key == own.key || short(link.key) == next.firstKey {
@@ -107,6 +120,13 @@ package struct LinkFilter: Sendable {
     }
     let verdict = add(page: link, next, meta: nil, objection: objection)
     return verdict ?? (plan.isInScope(target) ? nil : .scope)
+  }
+
+  /// For a task of the kind `moved`.
+  package mutating func judgeAgain() {
+    var next = step
+    next.kind = .page
+    add(page: resolver.link(to: url), next, meta: nil, objection: nil)
   }
 
   /// A sitemap's pages have depth 0, like start URLs.
@@ -124,7 +144,6 @@ package struct LinkFilter: Sendable {
         add(page: link, CrawlStep(.page, crawl: plan.id), meta: meta, objection: objection)
       }
     }
-    children.doubtfulMerge = resolver.doubtfulMerge
   }
 
   // MARK: Deciding
@@ -133,8 +152,14 @@ package struct LinkFilter: Sendable {
   private mutating func add(page link: FoundLink, _ step: CrawlStep, meta: JSONValue?, objection: SkipReason?)
     -> SkipReason?
   {
-    var step = step
-    if !plan.isInScope(link.url) { step.kind = .external }
+    var (step, link) = (step, link)
+    if !plan.isInScope(link.url) {
+      step.kind = .external
+      // Its origin may yet join the scope, and then the page needs a task that reads it.
+      if plan.options.checksExternal, plan.unknownAlias(at: link.url) != nil {
+        link.key = OnceKey(hash: TaskKey.mix(link.key.hash))
+      }
+    }
     let isUnwanted = step.kind == .external && !plan.options.checksExternal
     let reason = isUnwanted ? .scope : objection ?? verdict(on: link, isPage: true, obeysRobots: true)
     if let reason { children.skip(link, reason) } else { children.add(link, step, meta: meta) }

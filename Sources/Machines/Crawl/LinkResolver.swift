@@ -12,14 +12,14 @@ struct FoundLink {
   /// An `include` pattern exempts it from the rules for traps and duplicates.
   let isIncluded: Bool
   var isNofollow = false
+  /// An earlier link of its page differs only in what was taken for a session id, although a page has one session.
+  var isDoubtfulDuplicate = false
 }
 
 /// Turns the texts of links into URLs, and matches those against the user's patterns, within a budget of steps.
 struct LinkResolver: Sendable {
   var stepsLeft: Int
   var decoder: CharsetDecoder?
-  /// Two links of one page that differ in what was taken for a session id, although a page is made for one session.
-  private(set) var doubtfulMerge: CrawlURL?
   private let include: [Pattern]
   private let revision: CrawlRevision
 
@@ -72,17 +72,14 @@ struct LinkResolver: Sendable {
         if !link.isNofollow { resolved[earlier].isNofollow = false }
         position = earlier
       } else {
-        if let earlier { compareSessions(of: resolved[earlier].url, url) }
+        if let earlier, let session = resolved[earlier].url.guessedSessionID {
+          found.isDoubtfulDuplicate = url.guessedSessionID ?? session != session
+        }
         (indexes[found.key.hash], position) = (resolved.count, resolved.count)
         resolved.append(found)
       }
     }
     return resolved
-  }
-
-  private mutating func compareSessions(of first: CrawlURL, _ second: CrawlURL) {
-    guard doubtfulMerge == nil, let one = first.guessedSessionID, let other = second.guessedSessionID else { return }
-    if one != other { doubtfulMerge = second }
   }
 
   /// The same for links that differ only in their fragments.

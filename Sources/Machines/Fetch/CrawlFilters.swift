@@ -23,7 +23,10 @@ package struct CrawlFilters {
       context.member("amended", true)
     }
     rest = .object { rest in
-      crawl.forEachMember { if !Self.names.contains($0.string) { rest.member($0.string, $1) } }
+      // `list_links` is a choice of output.
+      crawl.forEachMember {
+        if !Self.names.contains($0.string), $0.string != "list_links" { rest.member($0.string, $1) }
+      }
       rest.member("origins", seed.origins)
     }
   }

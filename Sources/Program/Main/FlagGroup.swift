@@ -5,7 +5,7 @@ import Ignareo
 struct FlagGroup {
   private static let common = FlagGroup("Flags", "output header limit save extract columns timeout first dry-run")
   private static let scope = FlagGroup(
-    "Scope", "within exclude depth max-pages sitemap check-external ignore-robots follow-actions")
+    "Scope", "within exclude include skipped depth max-pages sitemap check-external ignore-robots follow-actions")
   private static let topics = [
     FlagGroup("Input", "template curl task arg format sheet no-headings encoding skip-invalid"),
     FlagGroup("Requests", "method data data-binary form upload-file read-store sha256 proxy at"),

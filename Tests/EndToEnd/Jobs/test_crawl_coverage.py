@@ -88,10 +88,26 @@ def test_the_list_is_complete_after_an_interruption_and_a_kill():
     assert listed("s.csv", site) == [(f"/{n}", "excluded", f"/{(n - 1) // 3}") for n in (100, 105, 110, 115)]
 
 
+@pytest.mark.parametrize("first", [True, False])
+def test_adding_or_dropping_the_flag_keeps_an_unfinished_crawl(first):
+    site = Tree(40)
+    site.allowed = 0
+    command, flag = ("crawl", site.url + "/0", "-o", "out.ndjson", "--limit", 2), ("--skipped", "s.csv")
+    process = start(*command, *flag * first)
+    site.run_until(20)
+    process.send_signal(signal.SIGINT)
+    finish(process)
+    site.allowed = 1000
+    done = ignareo(*command, *flag * (not first))
+    text = pathlib.Path("out.ndjson").read_text()
+    assert (done.returncode, len(results(text)), site.paths().count("/0")) == (0, 40, 1), done.stderr
+    assert ("crawl_links" in text, "began without it" in done.stdout + done.stderr) == (False, not first)
+
+
 def test_merged_pages_warn_and_the_advice_works():
     site = site_of({"/": page(*(f"/talk?session_id={TOKEN}{n}" for n in range(3)), "/talk?session_id=7")})
     rows, summary = crawl(site)
-    assert (len(rows), "--include 'session_id='" in warnings(summary)["merged_urls"]) == (3, True)
+    assert (len(rows), "'session_id=' to --include" in warnings(summary)["merged_urls"]) == (3, True)
     rows, summary = crawl(site, "--include", "session_id=")
     assert (len(rows), warnings(summary)) == (5, {})
 
@@ -177,10 +193,38 @@ def test_the_robots_txt_of_www_is_obeyed(robots, fix):
     assert "http://www.a.test/" not in proxy.paths()
 
 
+def test_pages_that_meet_www_before_the_start_url_does_are_not_lost():
+    """The start URL of late.test responds only after both have met its alias: a sitemap's page, and another site."""
+    responses = {
+        "http://late.test/robots.txt": (200, "Sitemap: http://late.test/map.txt"),
+        "http://late.test/map.txt": (200, "http://late.test/listed"),
+        "http://late.test/listed": moved("http://www.late.test/listed"),
+        "http://late.test/": moved("http://www.late.test/"),
+        "http://blog.test/": page("http://www.late.test/"),
+        "http://www.late.test/": page("a"),
+        "http://www.late.test/listed": page("b"),
+    }
+
+    async def script(request):
+        if {"http://late.test/listed", "http://www.late.test/"} <= set(proxy.paths()):
+            proxy.gate.set()
+        if request.path == "http://late.test/":
+            await proxy.gate.wait()
+        return responses.get(request.path, (200, ""))
+
+    proxy = Site(script)
+    flags = "--sitemap", "--check-external", "--limit", "none", "--proxy", proxy.url, "--skipped", "s.csv"
+    code, rows, _ = crawl_web("http://blog.test/", "http://late.test/", *flags)
+    assert (code, table("s.csv")) == (0, [])
+    assert {"http://www.late.test/a", "http://www.late.test/b"} <= set(rows)
+
+
 def test_only_a_start_url_moves_the_scope():
-    responses = {"http://a.test/": page("old"), "http://a.test/old": moved("http://www.a.test/")}
-    _, flags = web(lambda url: responses.get(url.geturl(), 404))
-    assert crawl_web("http://a.test/", *flags)[2]["skipped"] == {"scope": 1}
+    responses = {"/": page("old"), "/sitemap.xml": (200, "http://a.test/listed"), "/robots.txt": 404}
+    _, flags = web(lambda url: responses.get(url.path, moved(f"http://www.a.test{url.path}")))
+    _, rows, summary = crawl_web("http://a.test/", "--sitemap", "--skipped", "s.csv", *flags)
+    assert (len(rows), summary["total"], summary["skipped"]) == (3, 3, {"scope": 2})
+    assert sorted(row["url"] for row in table("s.csv")) == ["http://www.a.test/listed", "http://www.a.test/old"]
 
 
 def test_a_sitemap_on_another_origin_is_read_without_credentials():
@@ -250,15 +294,17 @@ def test_external_redirects_are_followed_to_their_end():
         "/loop": moved("/a"),
         "/a": moved("/a/"),
         "/a/": moved("/a"),
+        "/broken": moved("http://[bad"),
+        **{f"/hop/{n}": moved(f"/hop/{n + 1}") for n in range(20)},
         "/cookie": (302, "", {"Location": "/cookie", "Set-Cookie": "seen=1"}),
     }
     other = site_of(responses)
-    links = [other.url + path for path in ("/gone", "/alive", "/loop", "/cookie", "/back")]
+    links = [other.url + path for path in ("/gone", "/alive", "/loop", "/cookie", "/back", "/broken", "/hop/0")]
     site = site_of({"/": page(*links), "/hidden": page("/deeper"), "/deeper": page()})
     responses["/back"] = moved(site.url + "/hidden")
     rows, summary = crawl(site, "--check-external", "--arg", "expect_status=<400")
     dead = {url.removeprefix(other.url): row["meta"]["referrer"] for url, row in rows.items() if row["status"] != "ok"}
-    assert dead == {"/gone/3": site.url + "/", "/a/": site.url + "/"}
+    assert dead == dict.fromkeys(["/gone/3", "/a/", "/broken", "/hop/10"], site.url + "/")
     assert ("/deeper" in rows, "/further" in other.paths(), list(warnings(summary))) == (True, False, ["redirect_loop"])
 
 
@@ -269,6 +315,7 @@ def test_external_redirects_are_followed_to_their_end():
         ({"/": moved("/en"), "/en": page("http://b.example/")}, [], {"one_page": "scope: 1"}),
         ({"/": page(text="<div id=root></div><script src=a.js></script>")}, [], {"script_page": "/", "one_page": ""}),
         ({"/": page("app"), "/app": page(text="<script></script>")}, ["--extract", "a=h1"], {"script_page": "/app"}),
+        ({"/": page("a", "b/b/b/b")}, [], {"traps": "--include"}),
         ({"/": page("a")}, ["--depth", 0], {}),
         ({"/": page("a")}, ["--max-pages", 1], {}),
         ({"/": page("a"), "/a": page(text="Tea<script></script>")}, [], {}),
@@ -293,7 +340,7 @@ def test_one_page_can_fail_the_crawl(output):
     ("flags", "message"),
     [
         (["--include", "("], "flag --include: '(' is not a valid regular expression"),
-        (["--skipped", "a.csv", "-o", "a.csv"], "needs a file of its own"),
+        (["--skipped", "a.csv", "-o", "./a.csv"], "needs a file of its own"),
         (["--skipped", "a.xlsx"], "use .csv"),
         (["--skipped", "missing/a.csv"], "cannot be written"),
     ],

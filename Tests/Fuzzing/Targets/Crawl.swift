@@ -1,7 +1,11 @@
 import Crawl
+import HTML
+import JSON
+import Messages
 
 /// robots.txt and sitemaps: rules survive their text form and keep to their budget, and the first line, as a path, has
-/// one key and one verdict however it is escaped.
+/// one key and one verdict however it is escaped. As a page at that path, the input yields only steps
+/// that a node can read.
 func fuzzCrawl(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   let file = RobotsFile(bytes, agents: ["ignareo"])
@@ -18,9 +22,20 @@ func fuzzCrawl(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     require(copy.allow(escaped, steps: &steps[2]) == isAllowed, "an escape changes the verdict")
     require(steps[0] >= -1, "matching exceeds its budget")
     require(url.key(.second) == escaped.key(.second), "an escape changes the key")
+    follow(bytes, at: url)
   }
   _ = RobotsTag.isNofollow(line, agents: ["ignareo"])
   let locations = (try? Sitemap(bytes))?.locations ?? []
   require(bytes.first == 0x1f || locations.count <= bytes.count / 4, "a sitemap has more URLs than text")
   return 0
+}
+
+private func follow(_ page: [UInt8], at url: CrawlURL) {
+  let context = #"{"crawl":1,"year":2026,"revision":2,"sites":[],"within":["http://a.example/"],"exclude":["é x"]}"#
+  guard let plan = (try? JSONValue.parse(context)).flatMap(CrawlPlan.init) else { return require(false, "no plan") }
+  var filter = LinkFilter(plan, at: url, step: nil, masks: [], steps: CrawlLimits.stepsPerPage)
+  filter.follow(PageLinks(page), isNofollow: false) { _ in false }
+  for task in filter.children.tasks {
+    require(task.json["args"]?["crawl"].flatMap(CrawlStep.init) != nil, "a node cannot read a step")
+  }
 }

@@ -43,12 +43,32 @@ struct CalendarTests {
     #expect((1980...1990).contains(years.lowerBound) && (2031...2041).contains(years.upperBound))
   }
 
-  @Test mutating func aCalendarWithADatedLinkOnEachPageEnds() throws {
+  @Test(arguments: [("/login?next=%2Fc%2FD", 1990), ("/ical/D.ics", 1990), ("/add?date=D", 1805)])
+  mutating func aCalendarWithADatedLinkOnEachPageEnds(link: String, firstYear: Int) throws {
     try crawl.run(from: "/c/2026/1") { path in
       guard path.hasPrefix("/c/"), case let month = Self.month(of: path) else { return .links([]) }
-      return .links([-1, 1].map { "/c/\(Self.date(month + $0))" } + ["/login?next=%2Fc%2F\(Self.date(month))"])
+      return .links([-1, 1].map { "/c/\(Self.date(month + $0))" } + [link.replacing("D", with: Self.date(month))])
     }
-    #expect(crawl.skipped == [.calendar: 2] && crawl.paths.count < 6_000)
+    let months = crawl.paths.filter { $0.hasPrefix("/c/") }.map(Self.month)
+    #expect(months.min() == firstYear * 12 && months.max() ?? 0 < 2033 * 12 && crawl.skipped == [.calendar: 2])
+  }
+
+  @Test mutating func aCalendarWithRandomLinksEnds() throws {
+    try crawl.run(from: "/c/2026/1") { path in
+      guard path.hasPrefix("/c/"), case let month = Self.month(of: path) else { return .links([]) }
+      return .links(
+        [-1, 1].map { "/c/\(Self.date(month + $0))" } + ["/post/" + String(repeating: "x", count: month % 11)])
+    }
+    #expect(years == 1805...2051 && crawl.skipped == [.calendar: 2])
+  }
+
+  @Test mutating func aGridOfDaysWithArticlesIsAnArchive() throws {
+    try crawl.run(from: "/paper/2000/1") { path in
+      guard path.hasPrefix("/paper/"), case let month = Self.month(of: path) else { return .links([]) }
+      guard Self.numbers(in: path).count == 2 else { return .links(month >= 1970 * 12 ? ["/story/\(month)"] : []) }
+      return .links((1...7).map { "\(path)/\($0)" } + ["/paper/\(Self.date(month - 1))"])
+    }
+    #expect(crawl.paths.contains("/story/\(1970 * 12)") && years.lowerBound > 1955 && crawl.skipped == [.calendar: 1])
   }
 
   @Test(arguments: ["/article/N", "/archive/D/story", "/issue/D", "/archive/D/15"], [1, 30])
@@ -84,7 +104,7 @@ struct CalendarTests {
     #expect(crawl.paths.count == 1 + ids.count && crawl.skipped.isEmpty)
   }
 
-  @Test mutating func includeLetsAChainGoOn() throws {
+  @Test mutating func includeContinuesAChain() throws {
     crawl.options.include = [try Pattern("/weather/19[5-9]")]
     try crawl.run(from: "/weather/2000/1") { .links(["/weather/\(Self.date(Self.month(of: $0) - 1))"]) }
     #expect(years == 1950...2000 && crawl.skipped == [.calendar: 1])

@@ -44,8 +44,11 @@ struct SessionIDTests {
     var crawl = ModelCrawl()
     try crawl.run { .links($0 == "/" ? ["/talk?sid=1000000001", "/talk?sid=1000000002"] : []) }
     #expect(crawl.paths.count == 2 && crawl.warnings.count == 1)
-    #expect(crawl.warnings.allSatisfy { $0.contains("--include 'sid='") && !$0.contains("10000") })
+    #expect(crawl.warnings.allSatisfy { $0.contains("'sid=' to --include") && !$0.contains("10000") })
     try crawl.run { _ in .links(["/talk?sid=1000000001", "/talk?sid=1000000001&utm_source=x", "/talk"]) }
+    #expect(crawl.warnings.isEmpty)
+    crawl.options.depth = 0
+    try crawl.run { _ in .links(["/talk?sid=1000000001", "/talk?sid=1000000002"]) }
     #expect(crawl.warnings.isEmpty)
   }
 }

@@ -4,17 +4,20 @@ import Messages
 /// The first date in a URL, and what the URL says apart from dates.
 struct URLDate {
   /// Other numbers of four digits are more often ids.
-  static let years = 1800...2199
+  private static let years = 1800...2199
   /// They choose a calendar's view, and say nothing of its subject.
   private static let viewWords: Set = [
     "y", "m", "d", "w", "year", "month", "week", "day", "date", "yearly", "monthly", "weekly", "daily", "view",
   ]
+  private static let exportWords: Set = ["ics", "ical", "icalendar"]
 
   let year: Int
   /// The same for URLs that differ only in dates and views: `/events/2031/5` and `/events/day/2031-05-12`.
   let subject: UInt64
   /// How many of its numbers may be parts of a date. A day has more than its month.
   let precision: Int
+  /// It names an iCalendar file.
+  private(set) var isExport = false
 
   /// Nil without a date such as `2031/5`, `2031-05`, `20310512`, `year=2031` or `y=2031`.
   init?(_ url: CrawlURL) {
@@ -34,6 +37,7 @@ struct URLDate {
       } else if !Self.viewWords.contains(word.lowercased) {
         for byte in word { subject.append(byte) }
         subject.append(.slash)
+        isExport = isExport || Self.exportWords.contains(word.lowercased)
       }
     }
     (self.year, self.subject, self.precision) = (year, subject.hash, precision)

@@ -1,6 +1,7 @@
 internal import Crawl
 internal import Fetch
 internal import HTTP
+internal import JSON
 internal import Messages
 internal import Net
 
@@ -51,6 +52,17 @@ struct CrawlPosition: Sendable {
       .rejected, "\(url.origin)/robots.txt \(cause); for your own site, use --ignore-robots", isRetryable: false)
   }
 
+  /// The whole task of a `moved` step.
+  func judgeAgain(_ context: TaskContext) throws -> JSONValue {
+    var filter = LinkFilter(crawl, at: url, step: step, masks: context.run.shared.masks, steps: .max)
+    filter.judgeAgain()
+    context.run.shared.begin()
+    var output = PageOutput()
+    output.add(filter.children)
+    try output.commit(to: context)
+    return JSONValue.object { $0.member("crawl", "moved") }.appending(membersOf: output.linkReport ?? .null)
+  }
+
   func pipeline(for plan: FetchPlan, _ context: TaskContext) -> FetchPipeline {
     var plan = plan
     if crawl.site(of: url)?.isStart != true { plan.request.removeCredentials() }
@@ -63,7 +75,7 @@ struct CrawlPosition: Sendable {
       plan.request.headers.remove("accept-encoding")
       plan.request.forbidsPrivateAddresses = step.isOfPublicSite && crawl.site(of: url) == nil
     case .external: plan.save = nil
-    case .page: break
+    case .page, .moved: break
     }
     var pipeline = FetchPipeline(plan, context)
     pipeline.placement.layout = crawl.sites.count - crawl.aliasCount > 1 ? .hostTree : .tree
@@ -87,7 +99,8 @@ struct CrawlPosition: Sendable {
     guard [301, 302, 303, 307, 308].contains(head.status), let location = head.headers.firstValue("location") else {
       return nil
     }
-    let target = ParsedURL(location, base: ParsedURL(url.text)).flatMap { CrawlURL($0) }
+    let parsed = ParsedURL(location, base: ParsedURL(url.text))
+    let target = parsed.flatMap { CrawlURL($0) }
     var filter = filter(for: page, steps: .max)
     let reason = target.map { filter.redirect(to: $0) } ?? .scope
     let text = target?.text ?? head.headers.texts("location")[0]
@@ -100,11 +113,13 @@ struct CrawlPosition: Sendable {
     }
     // A loop is a dead link, whereas a long chain is a trap.
     let isLoop = reason == .redirects && step.redirects < CrawlLimits.redirects
+    // Where a dead link is an error, so is one whose redirects have no end that could be checked.
+    let isUnchecked = (reason == .redirects || parsed == nil) && !page.request.expected.contains(404)
     if isLoop, step.kind == .external, head.headers.contains("set-cookie") {
       // A browser would come back with the cookie, and so may get the page.
       let link = URLTarget.forPeople(url.text)
       output.warnings.append((.redirectLoop, "\(link) needs cookies, so it was not checked; open it in a browser"))
-    } else if let reason, step.kind == .start || step.kind == .sitemap || isLoop {
+    } else if let reason, step.kind == .start || step.kind == .sitemap || isLoop || isUnchecked {
       var failure = TaskFailure(.httpStatus, "\(url.text) redirects to \(text), \(Self.explanation(reason, target))")
       failure.answer = TaskFailure.Answer(url: url.text, status: head.status)
       throw failure

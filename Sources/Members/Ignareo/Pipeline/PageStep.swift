@@ -28,6 +28,7 @@ struct PageOutput: Sendable {
 
   mutating func add(_ found: CrawlChildren) {
     children = children.isEmpty ? found.tasks : children + found.tasks
+    isBreadthFirst = isBreadthFirst || found.mustWait
     skipped += found.skipped.map { ($0.key, $0.reason.rawValue) }
     if let warning = found.actionWarning { warnings.append((.actionLinks, warning)) }
     if let warning = found.mergeWarning { warnings.append((.mergedURLs, warning)) }

@@ -64,6 +64,7 @@ enum HTTPTask {
     case .links(.step(let step, let url), let hasCredentials):
       guard var position = try CrawlPosition(step, at: url, hasCredentials: hasCredentials || !masks.isEmpty, context)
       else { return .object { $0.member("crawl", "skipped") } }
+      guard step.kind != .moved else { return try position.judgeAgain(context) }
       if step.kind == .start { try await position.arrive(with: plan.request, context) }
       return try await position.pipeline(for: plan, context).value()
     case .pages(let paginator):

@@ -1,5 +1,6 @@
 import Crawl
 import Flags
+import Glibc
 import JSON
 
 /// Reads all results of a crawl, to tell the user what it has not covered.
@@ -18,7 +19,16 @@ final class CrawlCoverage: @unchecked Sendable {
 
   init(_ flags: ScannedFlags) throws(UsageError) {
     skipped = try flags.text("skipped").map { path throws(UsageError) in try SkippedList(path: path) }
+    if let path = flags.text("skipped"), let output = flags.text("output"), Self.isSameFile(path, output) {
+      throw flags.error("skipped", "needs a file of its own")
+    }
     isBounded = flags.text("depth") == "0" || flags.text("max-pages") == "1"
+  }
+
+  private static func isSameFile(_ first: String, _ second: String) -> Bool {
+    var (one, other) = (stat(), stat())
+    return stat(first, &one) == 0 && stat(second, &other) == 0
+      && (one.st_dev, one.st_ino) == (other.st_dev, other.st_ino)
   }
 
   /// All results follow, even if some have come before.
@@ -35,10 +45,10 @@ final class CrawlCoverage: @unchecked Sendable {
     hasFailure = hasFailure || result["status"]?.isString("ok") != true
   }
 
-  /// A result without its `LinkReport`.
+  /// A result without its `LinkReport`, which it has if the crawl began with `--skipped`.
   func shown(_ line: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-    guard skipped != nil, line.firstMatch(of: Self.reportSign) != nil, let result = try? JSONValue.parse(line),
-      let value = result["value"]
+    guard line.firstMatch(of: Self.reportSign) != nil, let result = try? JSONValue.parse(line),
+      let value = result["value"], value[LinkReport.field]?.kind == .object
     else { return line }
     return result.setting("value", to: value.setting(LinkReport.field, to: nil)).bytes
   }
@@ -54,18 +64,22 @@ final class CrawlCoverage: @unchecked Sendable {
     let traps = counts.reduce(0) { SkipReason(rawValue: $1.reason)?.isTrap == true ? $0 + $1.count : $0 }
     let listing = skipped == nil ? "--skipped FILE lists them" : "the file of --skipped lists them"
     if let count = try skipped?.write(isComplete: isComplete) {
-      notices.append(.info("--skipped: \(Quantity.counted(count, "URL")) listed\(isComplete ? "" : " so far")"))
+      let cause = "the file of --skipped is incomplete, because this crawl began without it; --fresh crawls all again"
+      notices.append(
+        skipped?.lacksReports == true
+          ? .warning(code: "skipped_unknown", cause)
+          : .info("--skipped: \(Quantity.counted(count, "URL")) listed\(isComplete ? "" : " so far")"))
     }
     if traps > 0 {
-      let advice = "\(listing), and --include REGEX crawls those that are real pages"
-      notices.append(.info("the rules for traps skipped \(Quantity.counted(traps, "URL")); \(advice)"))
+      let advice = "\(listing), and --include REGEX crawls such pages and those after them"
+      notices.append(.warning(code: "traps", "\(Quantity.counted(traps, "URL")) looked like a trap; \(advice)"))
     }
     guard isComplete, pageCount == 1, !hasFailure, !isBounded, !counts.contains(where: { $0.reason == "max_pages" })
     else { return notices }
     let reasons = counts.map { "\(Table.printable($0.reason)): \($0.count)" }.joined(separator: ", ")
     let cause =
       counts.isEmpty
-      ? "no link leads to another; if scripts build the site or it needs a cookie, try --sitemap or -H 'Cookie: …'"
+      ? "no link leads to another; if scripts build the site, try --sitemap, and if it needs a cookie, send that"
       : "its links were skipped (\(reasons)); \(listing)"
     return notices + [.warning(code: "one_page", "the crawl found only one page, and \(cause)")]
   }

@@ -149,7 +149,7 @@ enum CrawlFlags {
     if let refusal = ResultFormat.refusal(ofFileName: path) {
       throw flags.error("skipped", "'\(Table.printable(path))': \(refusal.prefix { $0 != ";" }); use .csv or .ndjson")
     }
-    guard path != "-", path != flags.text("output") else { throw flags.error("skipped", "needs a file of its own") }
+    guard path != "-" else { throw flags.error("skipped", "needs a file of its own") }
     guard !flags.has("detach") else { throw flags.error("skipped", "is written when the crawl ends; omit --detach") }
   }
 

@@ -1,7 +1,7 @@
 import JSON
 
-/// The successful result of a task that read robots.txt or a sitemap. It is no page, so `crawl` leaves it out of its
-/// output and its counts.
+/// The successful result of a task that read robots.txt or a sitemap, or requested nothing. It is no page, so `crawl`
+/// leaves it out of its output and its counts.
 struct CrawlSetup {
   private let value: JSONValue
 

@@ -12,13 +12,15 @@ struct SkippedList {
   /// Beyond so many, URLs are not remembered, and are listed each time that they are found.
   private static let rememberedLimit = 16_000_000
 
+  /// The crawl began without `--skipped`, and its tasks keep the options of the first.
+  private(set) var lacksReports = false
   private let output: OutputFile
   private let format: ResultFormat
   private let isArray: Bool
   /// A line `[URL,GROUP,REFERRER]` for each URL in `reported`.
   private var spool = LineFile()
   private var reported: Set<OnceKey> = []
-  /// The URLs with a result, as they were requested, and as the duplicate rules see them.
+  /// The URLs with a result, as they were requested and as the duplicate rules see them. `max_pages` bounds both.
   private var requested: Set<OnceKey> = []
   private var requestedKeys: Set<OnceKey> = []
 
@@ -38,8 +40,10 @@ struct SkippedList {
       requested.insert(OnceKey(url.utf8))
       if let key = CrawlURL(url)?.key(.second) { requestedKeys.insert(key) }
     }
+    if role == "robots", value?[LinkReport.field] == nil { lacksReports = true }
+    let referrer = role == nil || role == "sitemap" ? id : result["meta"]?["referrer"]
     value?[LinkReport.field]?.forEachMember { group, urls in
-      urls.forEachElement { if isNew($0) { append($0, group.string, role == "robots" ? nil : id) } }
+      urls.forEachElement { if isNew($0) { append($0, group.string, referrer) } }
     }
   }
 
