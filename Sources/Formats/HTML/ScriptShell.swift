@@ -61,7 +61,7 @@ package struct ScriptShell {
   /// Such as `application/ld+json`.
   private static func isData(_ type: Bytes) -> Bool { type.count >= 4 && type.has(word: "json", at: type.count - 4) }
 
-  /// Those of the templates of React, Vue, Next.js, Nuxt and Gatsby.
+  /// The ids in the project templates of React, Vue, Next.js, Nuxt and Gatsby.
   private static func isMountID(_ id: Bytes) -> Bool {
     id.equals("root") || id.equals("app") || id.equals("__next") || id.equals("__nuxt") || id.equals("___gatsby")
   }

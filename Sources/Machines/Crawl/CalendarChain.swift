@@ -2,8 +2,8 @@ import HTTP
 import JSON
 import Messages
 
-/// What a path through dated pages of one subject has found. A calendar makes up such pages without end, and they
-/// lead to nothing else, whereas each page of an archive has links of its own.
+/// The state of a path through dated pages of one subject. A calendar generates such pages without end, and they lead
+/// to nothing else, whereas each page of an archive has links of its own.
 struct CalendarChain: Equatable, Sendable {
   /// The pages so far, up to `CrawlLimits.calendarPages`.
   var length = 0
@@ -37,7 +37,7 @@ struct CalendarChain: Equatable, Sendable {
     link.year > max(page.year, present + CrawlLimits.yearsAhead) || link.year < min(page.year, CrawlLimits.firstYear)
   }
 
-  /// Of the links that lead to something else than the chain.
+  /// A digest of the page's links that leave the chain.
   private static func digest(of links: [FoundLink], on page: URLDate, at url: CrawlURL, in present: Int) -> UInt64 {
     // `/report/1975-03` may be an archive's content, but for the future it is as empty as `/add?date=2031-05-12`.
     let mayBeArchive = page.year <= present

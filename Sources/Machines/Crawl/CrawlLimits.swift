@@ -26,7 +26,7 @@ package enum CrawlLimits {
   /// Skipped action links that a page's warning names.
   static let namedActions = 5
 
-  /// Of the URLs in one task's `LinkReport`.
+  /// The total size of the URLs in one task's `LinkReport`.
   package static let reportBytes = 16 << 20
 
   static let urlBytes = 2_048

@@ -105,7 +105,7 @@ package final class CrawlPlan: Sendable {
     CrawlPlan(id: id, options: options, sites: sites + [alias], pace: pace, year: year, revision: revision)
   }
 
-  /// What adds an alias to the batch's context. Each has its own member, because tasks may find several at once.
+  /// The context member for an alias. Each has its own, because tasks may find several at once.
   package static func contextMembers(for alias: CrawlSite) -> JSONValue {
     .object { members in
       members.key(aliasPrefix + alias.name)

@@ -19,7 +19,7 @@ package struct CrawlStep: Equatable, Sendable {
 
   private static let numberCount = 12
   private static let firstRevisionCount = 7
-  /// Of the longest list.
+  /// The number of elements in the longest step.
   package static let elementLimit = numberCount + 3
 
   package var kind: Kind

@@ -6,7 +6,7 @@ internal import JSON
 internal import Messages
 internal import Net
 
-/// What the request for a site's robots.txt has shown.
+/// The outcome of the request for a site's robots.txt.
 struct RobotsFetch: Sendable {
   /// Less than an attempt's default, so that one silent origin does not fail the others.
   private static let timeout = Duration.seconds(30)
