@@ -6,16 +6,11 @@ import Pagination
 
 /// How `extract`, `crawl`, `next` and `save` change a plan's defaults, and which combinations have no meaning.
 struct FeatureRules {
-  /// Each request of a crawl inherits the arguments of the first.
-  private static let excludedByCrawl: [FetchArgument] = [
-    .query, .body, .bodyBase64, .bodyFile, .json, .form, .files, .maxRedirects, .next, .okIf,
-  ]
-
   let given: GivenArguments
   let url: Argument
 
   func apply(to plan: inout FetchPlan, _ urls: URLRules) throws(ArgumentError) {
-    if plan.request.method == "HEAD", let reader = given[.extract] ?? given[.next] ?? given[.save] ?? given[.okIf] {
+    if plan.request.method == "HEAD", let reader = given.first(with: .readsBody) {
       throw reader.refused("needs a response body, which HEAD does not have")
     }
     if plan.wants.contains(.html), given[.crawl] == nil, let want = given[.want] {
@@ -40,7 +35,7 @@ struct FeatureRules {
   private func apply(crawl argument: Argument, to plan: inout FetchPlan) throws(ArgumentError) {
     let crawl = try CrawlArgument(argument, url: url)
     if case .seed(let seed) = crawl {
-      if let other = Self.excludedByCrawl.compactMap({ given[$0] }).first(where: { !$0.value.isNull }) {
+      if let other = given.first(with: .notInCrawls) {
         throw other.refused("cannot be combined with crawl")
       }
       if let method = given[.method], plan.request.method != "GET" { throw method.refused("must be GET in a crawl") }

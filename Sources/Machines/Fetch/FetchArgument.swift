@@ -1,108 +1,103 @@
-import JSON
+package import JSON
+import Messages
 
-/// The arguments of `http`.
+/// The arguments of `http`, and the one table that declares them.
+///
+/// A new argument needs a case and a row here, code in `FetchCompiler`, and a description in `Schemas`.
 package enum FetchArgument: UInt8, CaseIterable, Sendable {
   case url, method, query, headers, auth, body, bodyBase64, json, form, files, timeout, followRedirects
   case maxRedirects, maxBodyBytes, proxy, verifyTLS, authorities, clientCertificate, httpVersion, expectStatus
   case want, save, extract, crawl, next, bodyFile, ignoreChecks, okIf
 
-  /// In the order of the cases. As raw values, they would make each comparison of cases one of strings.
-  static let names = [
-    "url", "method", "query", "headers", "auth", "body", "body_base64", "json", "form", "files", "timeout_s",
-    "follow_redirects", "max_redirects", "max_body_bytes", "proxy", "verify_tls", "ca", "client_cert", "http_version",
-    "expect_status", "want", "save", "extract", "crawl", "next", "body_file", "ignore_checks", "ok_if",
-  ]
-  /// Those of a flow's request. A flow extracts and follows links in steps of its own.
-  package static let namesInFlows = allCases.filter { ![.extract, .crawl, .next].contains($0) }.map(\.text)
+  /// What a change of the argument means when a job is repeated. Stored rows depend on it, so a role never changes.
+  package enum Role: Sendable {
+    /// Part of a row's identity. `TaskParts` takes credentials and settings out of some, such as `headers`.
+    case request
+    case credential
+    /// A setting with a member of its own in `TaskAmendment`.
+    case proxy
+    /// A setting that error messages advise, so that a rerun also passes it on to added tasks.
+    case remedy
+    case setting
+  }
 
-  init?(_ key: JSONKey) {
+  package struct Traits: OptionSet, Sendable {
+    /// Compiling the argument reads or changes the URL.
+    static var dependsOnURL: Traits { Traits(rawValue: 1 << 0) }
+    /// A flow has steps for this.
+    static var notInFlows: Traits { Traits(rawValue: 1 << 1) }
+    /// Each request of a crawl would inherit the argument.
+    static var notInCrawls: Traits { Traits(rawValue: 1 << 2) }
+    /// The argument has no meaning with HEAD.
+    static var readsBody: Traits { Traits(rawValue: 1 << 3) }
+    /// By default, the value has fields in place of the body.
+    package static var parsesBody: Traits { Traits(rawValue: 1 << 4) }
+    /// A job leaves the parts of the value to the task.
+    package static var choosesValue: Traits { Traits(rawValue: 1 << 5) }
+    package static var addsTasks: Traits { Traits(rawValue: 1 << 6) }
+
+    package let rawValue: UInt8
+
+    package init(rawValue: UInt8) { self.rawValue = rawValue }
+  }
+
+  struct Row: Sendable {
+    let argument: FetchArgument
+    let name: String
+    let role: Role
+    let traits: Traits
+    /// Nil if every node knows the argument.
+    let feature: NodeFeature?
+
+    init(_ argument: FetchArgument, _ name: String, _ role: Role, _ traits: Traits = [], needs: NodeFeature? = nil) {
+      (self.argument, self.name, self.role, self.traits, feature) = (argument, name, role, traits, needs)
+    }
+  }
+
+  /// In the order of the cases. As raw values, the names would make each comparison of cases one of strings.
+  static let table = [
+    Row(.url, "url", .request, .dependsOnURL),
+    Row(.method, "method", .request),
+    Row(.query, "query", .request, [.dependsOnURL, .notInCrawls]),
+    Row(.headers, "headers", .request),
+    Row(.auth, "auth", .credential, needs: .oauth),
+    Row(.body, "body", .request, .notInCrawls),
+    Row(.bodyBase64, "body_base64", .request, .notInCrawls),
+    Row(.json, "json", .request, .notInCrawls),
+    Row(.form, "form", .request, .notInCrawls),
+    Row(.files, "files", .request, .notInCrawls, needs: .storedParts),
+    Row(.timeout, "timeout_s", .setting),
+    Row(.followRedirects, "follow_redirects", .remedy),
+    Row(.maxRedirects, "max_redirects", .remedy, .notInCrawls),
+    Row(.maxBodyBytes, "max_body_bytes", .remedy),
+    Row(.proxy, "proxy", .proxy),
+    Row(.verifyTLS, "verify_tls", .remedy),
+    Row(.authorities, "ca", .remedy),
+    Row(.clientCertificate, "client_cert", .credential),
+    Row(.httpVersion, "http_version", .remedy),
+    Row(.expectStatus, "expect_status", .setting),
+    Row(.want, "want", .setting, .choosesValue, needs: .wantedHTML),
+    Row(.save, "save", .request, [.readsBody, .choosesValue], needs: .downloads),
+    Row(.extract, "extract", .request, [.notInFlows, .readsBody, .parsesBody], needs: .selectors),
+    Row(.crawl, "crawl", .request, [.dependsOnURL, .notInFlows, .parsesBody, .addsTasks], needs: .crawls),
+    Row(.next, "next", .request, [.dependsOnURL, .notInFlows, .notInCrawls, .readsBody, .addsTasks], needs: .paging),
+    Row(.bodyFile, "body_file", .request, [.dependsOnURL, .notInCrawls], needs: .since(MessageVersion.pipeline)),
+    Row(.ignoreChecks, "ignore_checks", .remedy, needs: .since(MessageVersion.checks)),
+    Row(.okIf, "ok_if", .remedy, [.notInCrawls, .readsBody], needs: .since(MessageVersion.checks)),
+  ]
+
+  static let names = table.map(\.name)
+  package static let namesInFlows = table.filter { !$0.traits.contains(.notInFlows) }.map(\.name)
+  private static let pointers = names.map { "/" + $0 }
+
+  package init?(_ key: JSONKey) {
     guard let index = Self.names.firstIndex(where: { $0.utf8.count == key.count && key == $0 }) else { return nil }
     self.init(rawValue: UInt8(index))
   }
 
-  private static let pointers = names.map { "/" + $0 }
-
   var pointer: String { Self.pointers[Int(rawValue)] }
-  var text: String { Self.names[Int(rawValue)] }
-
-  /// Whether compiling it reads or changes the URL.
-  var dependsOnURL: Bool {
-    switch self {
-    case .url, .query, .crawl, .next, .bodyFile: true
-    case .method, .headers, .auth, .body, .bodyBase64, .json, .form, .files, .timeout, .followRedirects, .maxRedirects,
-      .maxBodyBytes, .proxy, .verifyTLS, .authorities, .clientCertificate, .httpVersion, .expectStatus, .want, .save,
-      .extract, .ignoreChecks, .okIf:
-      false
-    }
-  }
-
-  /// For the schema, and for `ignareo help tasks http`.
-  var prose: (description: String, example: String) {
-    switch self {
-    case .url: ("the request URL, http:// or https://", #""https://shop.example/items/42""#)
-    case .method: ("any HTTP method except CONNECT", #""POST""#)
-    case .query:
-      ("query parameters, encoded and appended to the URL; a list repeats the name", #"{"q":"tea & milk","page":2}"#)
-    case .headers: ("request headers; a list repeats the header", #"{"Accept-Language":"de"}"#)
-    case .auth:
-      (
-        "basic or digest with user and password, bearer with a token, or oauth2 with client credentials",
-        #"{"basic":["ann","secret"]}"#
-      )
-    case .body: ("the request body as a string", #""sku=42""#)
-    case .bodyBase64: ("the request body as Base64", #""iVBORw0KGgo=""#)
-    case .bodyFile: ("streams the request body from a node's readable store", #"{"store":"scans","path":"a.pdf"}"#)
-    case .json: ("a JSON body; sets Content-Type", #"{"sku":"42"}"#)
-    case .form: ("a URL-encoded form body", #"{"user":"ann","remember":true}"#)
-    case .files:
-      ("multipart file uploads; can be combined with form", #"[{"name":"note","filename":"a.txt","text":"hello"}]"#)
-    case .timeout:
-      (
-        "timeout from connection to last byte, including redirects; the task's timeout_s also applies",
-        "10"
-      )
-    case .followRedirects: ("whether to follow redirects", "false")
-    case .maxRedirects: ("maximum number of redirects to follow", "3")
-    case .maxBodyBytes: ("maximum decompressed body size; a larger body fails the task with too_large", "10485760")
-    case .proxy: ("a proxy for this request: http, https, socks4a or socks5h", #""socks5h://proxy.example:1080""#)
-    case .verifyTLS: ("false accepts any certificate, so anyone can impersonate the host", "false")
-    case .authorities:
-      (
-        "CA certificates to trust instead of the system's, as PEM text (not a file name)",
-        #""-----BEGIN CERTIFICATE-----\n…""#
-      )
-    case .clientCertificate:
-      ("client certificate followed by its private key, as PEM text (mTLS)", #""-----BEGIN CERTIFICATE-----\n…""#)
-    case .httpVersion: ("1.1, or 2 if the server supports it", #""2""#)
-    case .expectStatus:
-      ("status codes that count as success; any other fails the task with http_status", #"["200-299",404]"#)
-    case .ignoreChecks: ("checks that only warn instead of failing the task", #"["login_page"]"#)
-    case .okIf: ("what the JSON of a successful response has: POINTER, POINTER=VALUE or !POINTER", #""/status=done""#)
-    case .want:
-      (
-        "fields to return in addition to url and http_version; omit body to save space",
-        #"["status","headers","json"]"#
-      )
-    case .save:
-      (
-        "streams the body to a file in a node's store; a path that ends in / takes the name from the URL",
-        #"{"store":"images","path":"cats/"}"#
-      )
-    case .crawl:
-      (
-        "follows links, each as a task of the same batch; the tasks that it adds have a list here",
-        #"{"within":["/docs/"],"depth":3}"#
-      )
-    case .next:
-      (
-        "adds the task for the next page: by link, a URL's JSON pointer, cursor=/meta/cursor or page=+1",
-        #""cursor=/meta/cursor""#
-      )
-    case .extract:
-      (
-        "fields of the value by CSS selector, instead of the body; a name that ends in [] lists all matches",
-        #"{"title":"h1::text","links[]":"a::attr(href)"}"#
-      )
-    }
-  }
+  package var text: String { Self.names[Int(rawValue)] }
+  package var role: Role { Self.table[Int(rawValue)].role }
+  package var traits: Traits { Self.table[Int(rawValue)].traits }
+  var feature: NodeFeature? { Self.table[Int(rawValue)].feature }
 }

@@ -1,4 +1,3 @@
-import Crawl
 import Flow
 import HTTP
 package import JSON
@@ -46,46 +45,27 @@ package struct FetchOutline {
   }
 
   private mutating func read(storedFile: JSONValue) {
-    require(MessageVersion.pipeline)
     forbidsHedging = forbidsHedging || !storedFile.isNull
     Self.add(storeOf: storedFile, to: &readStores)
   }
 
   private mutating func read(request: JSONValue) {
-    var (saves, readsBody) = (false, false)
     request.forEachMember { key, value in
-      switch key {
-      case "url": url = value
-      case "method" where !value.isNull:
+      guard let argument = FetchArgument(key) else { return }
+      if let feature = argument.feature { require(feature.version(for: value, in: request)) }
+      switch argument {
+      case .url: url = value
+      case .method where !value.isNull:
         let method = value.string?.uppercased() ?? ""
         isRepeatable = HTTPMethod.isIdempotent(method)
         forbidsHedging = forbidsHedging || method == "POST" || method == "PATCH"
-      case "auth" where value["oauth2"] != nil:
-        require(value["oauth2"]?["params"] == nil ? MessageVersion.jobs : MessageVersion.pipeline)
-      case "ignore_checks", "ok_if": require(MessageVersion.checks)
-      case "want": value.forEachElement { if $0.isString("html") { require(MessageVersion.checks) } }
-      case "body_file": read(storedFile: value)
-      case "files":
-        value.forEachElement { if UploadedFile.needsPipeline($0) { read(storedFile: $0["file"] ?? .null) } }
-      case "extract", "next":
-        readsBody = readsBody || !value.isNull
-        let isExtended = key == "next" && (value["total"] != nil || value["while"]?.string?.hasPrefix("!") == true)
-        require(isExtended ? MessageVersion.pipeline : MessageVersion.scraping)
-      case "crawl" where CrawlStep.namesRevision(value) || (value["include"] ?? value["list_links"]) != nil:
-        require(MessageVersion.crawlRevision)
-      case "crawl":
-        // An older node would follow action links.
-        let isGuarded =
-          value["follow_actions"] != nil || CrawlCredentials.are(in: request) || Secrets.areUsed(in: request.bytes)
-        require(isGuarded && !value.isNull ? MessageVersion.pipeline : MessageVersion.scraping)
-      case "save":
-        (saves, forbidsHedging) = (!value.isNull, true)
-        let isBasic = (value["keep_body"] ?? value["sha256"] ?? value["job"]) == nil
-        require(isBasic ? MessageVersion.jobs : MessageVersion.pipeline)
+      case .bodyFile: read(storedFile: value)
+      case .files: value.forEachElement { if let file = $0["file"] { read(storedFile: file) } }
+      case .save:
+        forbidsHedging = true
         Self.add(storeOf: value, to: &stores)
       default: break
       }
     }
-    if saves, readsBody { require(MessageVersion.pipeline) }
   }
 }

@@ -25,6 +25,10 @@ struct GivenArguments {
 
   private func isWritten(_ name: FetchArgument) -> Bool { written & 1 << name.rawValue != 0 }
 
+  func first(with trait: FetchArgument.Traits) -> Argument? {
+    all.first { $0.name.traits.contains(trait) && !$0.argument.value.isNull }?.argument
+  }
+
   subscript(name: FetchArgument) -> Argument? {
     guard isWritten(name) else { return nil }
     for index in all.indices where all[index].name == name { return all[index].argument }

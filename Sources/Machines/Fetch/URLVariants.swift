@@ -86,7 +86,7 @@ package struct URLVariants: Sendable {
     }
     args?.forEachMember { key, value in
       let name = FetchArgument(key)
-      if name == .url { url = value } else if name?.dependsOnURL != false { isReusable = false }
+      if name == .url { url = value } else if name?.traits.contains(.dependsOnURL) != false { isReusable = false }
     }
     guard isReusable, type?.isString("http") == true, let args, let url, url.kind == .string else { return nil }
     return (id, args, url)

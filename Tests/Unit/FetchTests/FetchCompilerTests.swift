@@ -13,11 +13,6 @@ import Testing
     try compiler.plan(JSONValue.parse(#"{"url":"http://h/",\#(members)}"#))
   }
 
-  @Test func everyArgumentHasOneName() {
-    let arguments = JSONValue.object { for name in FetchArgument.names { $0.member(name, true) } }
-    #expect(arguments.members?.compactMap { FetchArgument($0.key) } == FetchArgument.allCases)
-  }
-
   @Test func equalTextIsCompiledOnce() throws {
     var (cache, compilations) = (CompileCache<Int>(), 0)
     for number in [1, 2, 1, 1, 2] {

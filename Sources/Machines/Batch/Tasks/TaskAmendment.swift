@@ -6,10 +6,7 @@ import Messages
 package struct TaskAmendment: Sendable {
   private static let mostMembers = 64
   /// The arguments of `http` that `args` may set.
-  package static let argumentNames = [
-    "follow_redirects", "max_redirects", "max_body_bytes", "verify_tls", "ca", "http_version", CheckSet.argument,
-    SuccessCondition.argument, totalName,
-  ]
+  package static let argumentNames = FetchArgument.allCases.filter { $0.role == .remedy }.map(\.text) + [totalName]
   package static let totalName = "next.total"
 
   /// An object. It is not part of `json`, because a released coordinator refuses an unknown member there.
@@ -91,9 +88,9 @@ package struct TaskAmendment: Sendable {
     }
     return .object { object in
       Self.setting("proxy", proxy, in: settingArguments(in: args)).forEachMember { key, value in
-        switch key {
-        case "auth", "client_cert": object.member(key.string, replaced(key.string, value))
-        case "headers" where value.kind == .object:
+        switch FetchArgument(key) {
+        case let argument? where argument.role == .credential: object.member(key.string, replaced(key.string, value))
+        case .headers where value.kind == .object:
           object.object("headers") { headers in
             value.forEachMember { headers.member($0.string, replaced("headers.\($0.string.lowercased())", $1)) }
           }

@@ -28,10 +28,8 @@ struct TaskOutline {
   private(set) var hasBodyLimit = false
   /// It has `ok_if`.
   private(set) var hasCondition = false
-  /// It has `want` or `save`.
-  private(set) var choosesValue = false
-  /// By default, its value has fields in place of the body.
-  private(set) var parsesBody = false
+  /// Those of all its `http` arguments.
+  private var traits: FetchArgument.Traits = []
   /// GET or HEAD.
   private(set) var isRead = true
   /// Nil if only the nodes know.
@@ -41,6 +39,8 @@ struct TaskOutline {
   private var addsSideEffects = false
   private var hasWritingStep = false
 
+  var choosesValue: Bool { traits.contains(.choosesValue) }
+  var parsesBody: Bool { traits.contains(.parsesBody) }
   var hasSideEffects: Bool { isRepeatable != true || addsSideEffects }
   /// Includes PUT and DELETE, which may run twice, but would undo later edits on the server.
   var isWrite: Bool { hasSideEffects || !isRead || hasWritingStep }
@@ -98,20 +98,19 @@ struct TaskOutline {
 
   private mutating func readRequest() {
     args?.forEachMember { key, value in
-      switch key {
-      case "url": hasURL = true
-      case "method": isRead = ["GET", "HEAD"].contains(value.string?.uppercased() ?? "GET")
-      case "want", "save": choosesValue = true
-      case "files": hasFiles = true
-      case "next": mayAddTasks = true
-      case "crawl": (mayAddTasks, parsesBody) = (true, true)
-      case "body_file": uploadedPath = value["path"]?.string
-      case "extract": parsesBody = true
-      case "ok_if": hasCondition = true
-      case "max_body_bytes": hasBodyLimit = true
+      guard let argument = FetchArgument(key) else { return }
+      traits.formUnion(argument.traits)
+      switch argument {
+      case .url: hasURL = true
+      case .method: isRead = ["GET", "HEAD"].contains(value.string?.uppercased() ?? "GET")
+      case .files: hasFiles = true
+      case .bodyFile: uploadedPath = value["path"]?.string
+      case .okIf: hasCondition = true
+      case .maxBodyBytes: hasBodyLimit = true
       default: break
       }
     }
+    mayAddTasks = traits.contains(.addsTasks)
   }
 
   private mutating func readFlow() {

@@ -54,38 +54,45 @@ struct TaskParts {
 
   private mutating func forEach(ofRequest args: JSONValue, _ task: TaskOutline, _ visit: Visitor) {
     args.forEachMember { key, value in
-      switch key {
+      guard let argument = FetchArgument(key) else { return visit(.request, key.raw, value) }
+      switch argument {
       // Added tasks get their URLs from responses, so a new credential would not reach them.
-      case "url" where !task.mayAddTasks: visit(.request, key.raw, Self.withoutCredentials(url: value, visit))
-      case "method":
+      case .url where !task.mayAddTasks: visit(.request, key.raw, Self.withoutCredentials(url: value, visit))
+      case .method:
         let method = value.string?.uppercased() ?? "GET"
         if method != "GET" { visit(.request, key.raw, .string(method)) }
-      case "headers" where value.kind == .object: forEach(ofHeaders: value, task, visit)
-      case "query" where value.kind == .object && !task.mayAddTasks:
+      case .headers where value.kind == .object: forEach(ofHeaders: value, task, visit)
+      case .query where value.kind == .object && !task.mayAddTasks:
         value.forEachMember {
           let isCredential = Sensitivity.isCredential(parameter: $0.string)
           visit(isCredential ? .credentials : .request, Self.name("query.\($0.string)"), $1)
         }
-      case "auth", "client_cert": Self.credential(key.raw, value, of: task, visit)
-      case "proxy": visit(.proxy, key.raw, value)
-      case "want", "timeout_s", "expect_status": visit(.other, key.raw, value)
-      case "follow_redirects", "max_redirects", "max_body_bytes", "verify_tls", "ca", "http_version", "ignore_checks",
-        "ok_if":
-        Self.remedy(key.raw, value, visit)
-      case "save" where value.kind == .object:
+      case .save where value.kind == .object:
         visit(.request, key.raw, .string((saveLocation ?? "") + (value["path"]?.string ?? "")))
         if let sum = value["sha256"] { visit(.request, Self.name("sha256"), sum) }
         visit(saveLocation == nil ? .request : .other, Self.name("store"), value["store"] ?? .null)
       // `rows` comes from `--rows`, which is a choice of columns.
-      case "next" where value.kind == .object:
+      case .next where value.kind == .object:
         visit(.request, key.raw, value.setting("rows", to: nil).setting("total", to: nil))
         if let total = value["total"] { Self.remedy(Self.name(TaskAmendment.totalName), total, visit) }
-      case "crawl":
+      case .crawl:
         let crawl = CrawlFilters(args)
         visit(.request, key.raw, crawl?.rest ?? value)
         if let crawl { visit(.filters, Self.name("context"), crawl.context) }
-      default: visit(.request, key.raw, value)
+      default: Self.whole(key.raw, value, as: argument.role, of: task, visit)
       }
+    }
+  }
+
+  private static func whole(
+    _ name: ArraySlice<UInt8>, _ value: JSONValue, as role: FetchArgument.Role, of task: TaskOutline, _ visit: Visitor
+  ) {
+    switch role {
+    case .request: visit(.request, name, value)
+    case .credential: credential(name, value, of: task, visit)
+    case .proxy: visit(.proxy, name, value)
+    case .remedy: remedy(name, value, visit)
+    case .setting: visit(.other, name, value)
     }
   }
 

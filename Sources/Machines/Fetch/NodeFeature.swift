@@ -1,0 +1,43 @@
+import Crawl
+import JSON
+import Messages
+
+/// What a node must know to run an argument of `http`. Many arguments have gained forms since their first release.
+enum NodeFeature: Sendable {
+  /// A `MessageVersion`, for any value. An older node refuses the name even with null.
+  case since(Int)
+  case oauth, storedParts, wantedHTML, downloads, selectors, crawls, paging
+
+  /// The lowest `MessageVersion` for this value of the argument. Nothing is validated.
+  func version(for value: JSONValue, in request: JSONValue) -> Int {
+    switch self {
+    case .since(let version): return version
+    case .oauth: return value["oauth2"].map { $0["params"] == nil ? MessageVersion.jobs : MessageVersion.pipeline } ?? 1
+    case .storedParts:
+      return value.elements?.contains(where: UploadedFile.needsPipeline) == true ? MessageVersion.pipeline : 1
+    case .wantedHTML:
+      var version = 1
+      value.forEachElement { if $0.isString("html") { version = MessageVersion.checks } }
+      return version
+    case .downloads:
+      let isParsed = !value.isNull && (request["extract"]?.isNull == false || request["next"]?.isNull == false)
+      let isBasic = !isParsed && (value["keep_body"] ?? value["sha256"] ?? value["job"]) == nil
+      return isBasic ? MessageVersion.jobs : MessageVersion.pipeline
+    case .selectors: return MessageVersion.scraping
+    case .crawls: return Self.version(forCrawl: value, in: request)
+    case .paging:
+      let isExtended = value["total"] != nil || value["while"]?.string?.hasPrefix("!") == true
+      return isExtended ? MessageVersion.pipeline : MessageVersion.scraping
+    }
+  }
+
+  private static func version(forCrawl crawl: JSONValue, in request: JSONValue) -> Int {
+    guard !CrawlStep.namesRevision(crawl), (crawl["include"] ?? crawl["list_links"]) == nil else {
+      return MessageVersion.crawlRevision
+    }
+    // An older node would follow action links.
+    let isGuarded =
+      crawl["follow_actions"] != nil || CrawlCredentials.are(in: request) || Secrets.areUsed(in: request.bytes)
+    return isGuarded && !crawl.isNull ? MessageVersion.pipeline : MessageVersion.scraping
+  }
+}
