@@ -53,5 +53,37 @@ package struct HTMLDocument: Sendable {
   /// The content of a text or comment node, with character references decoded. A whole page merges adjacent text.
   package func data(of node: Node) -> ArraySlice<UInt8> { tree.bytes[tree[node].data] }
 
+  /// The first `<base href>`. Takes time in proportion to the number of nodes.
+  package var baseReference: String? {
+    guard let href = nameID("href") else { return nil }
+    let base = (0..<Node(nodeCount)).first { name(of: $0) == Tag.base.name && attribute(href, of: $0) != nil }
+    return base.flatMap { attribute(href, of: $0) }.map { String(decoding: $0, as: UTF8.self) }
+  }
+
+  enum Visit { case start, end }
+
+  /// Visits `root` and its descendants in document order, without recursion.
+  ///
+  /// - Parameter visit: at a node's start, returns whether its children and then its end are visited.
+  @inline(__always)
+  func walk(_ root: Node, _ visit: (Node, Visit) -> Bool) {
+    var node = root
+    while true {
+      if visit(node, .start) {
+        if let child = firstChild(of: node) {
+          node = child
+          continue
+        }
+        _ = visit(node, .end)
+      }
+      while node != root, nextSibling(of: node) == nil {
+        node = parent(of: node) ?? root
+        _ = visit(node, .end)
+      }
+      guard node != root, let sibling = nextSibling(of: node) else { return }
+      node = sibling
+    }
+  }
+
   private func present(_ node: Node) -> Node? { node < 0 ? nil : node }
 }

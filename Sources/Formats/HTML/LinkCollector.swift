@@ -7,7 +7,7 @@ struct LinkCollector {
 
   var result: PageLinks {
     let links = isPageNofollow ? links.map { .init(href: $0.href, isNofollow: true) } : links
-    return PageLinks(base: base, links: links, hasScript: hasScript)
+    return PageLinks(base: base, links: links, hasScript: hasScript, isNofollow: isPageNofollow)
   }
 
   /// Whether `startTag` has a use for the tag.

@@ -17,6 +17,8 @@ package struct PageLinks: Sendable {
   /// In source order, with duplicates.
   package var links: [Link]
   package let hasScript: Bool
+  /// Whether the page has `<meta name=robots>` with `nofollow` or `none`.
+  package let isNofollow: Bool
 }
 
 extension PageLinks {

@@ -10,8 +10,25 @@ func fuzzHTML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   require(found.hasScript || !ScriptShell.matches(bytes, links: found), "a page without scripts is built by them")
   let size = found.links.reduce(0) { $0 + $1.href.unicodeScalars.count + 1 }
   require(size <= count, "\(count) bytes have links of \(size)")
-  checkSelector(String(decoding: bytes.prefix { $0 != 0x0a }, as: UTF8.self), on: bytes)
+  let line = String(decoding: bytes.prefix { $0 != 0x0a }, as: UTF8.self)
+  checkSelector(line, on: bytes)
+  checkField(line, on: bytes)
   return 0
+}
+
+/// With every element as an item, the first value is the same as in a search that remembers nothing.
+private func checkField(_ text: String, on page: [UInt8]) {
+  var work = 1_000_000
+  guard let field = try? ItemSelector(text), let items = try? Selector("*").items(in: HTMLDocument(page), work: &work)
+  else { return }
+  var shared = ItemSearch(field, in: items, limit: 1)
+  for item in items.elements {
+    var fresh = ItemSearch(field, in: items, limit: .max)
+    guard let first = shared.values(of: item, work: &work), let all = fresh.values(of: item, work: &work) else {
+      return
+    }
+    require(first == Array(all.prefix(1)), "an item's value depends on the items before it")
+  }
 }
 
 private func checkSelector(_ text: String, on page: [UInt8]) {
@@ -21,6 +38,8 @@ private func checkSelector(_ text: String, on page: [UInt8]) {
     var work = work
     return (try? Selector(text))?.values(in: document, limit: limit, work: &work)
   }
+  var work = 1_000_000
+  _ = try? Selector(text).links(in: document, work: &work)
   guard let all = values(text) else { return }
   require(values(text, limit: 1) == Array(all.prefix(1)), "the first value depends on the limit")
   checkStart(text, on: page)

@@ -32,29 +32,27 @@ struct ElementText {
   init(_ document: HTMLDocument) { self.document = document }
 
   /// Incomplete if `work` becomes negative.
-  func text(of element: HTMLDocument.Node, work: inout Int) -> String {
-    let isVerbatim = role(of: element).map { $0 != .block } ?? false
+  ///
+  /// - Parameter isOwn: leaves out the text of child elements.
+  func text(of element: HTMLDocument.Node, isOwn: Bool = false, work: inout Int) -> String {
     var text: [UInt8] = []
-    var next = document.firstChild(of: element)
-    while var node = next, work >= 0 {
-      work -= 1
-      let role = role(of: node)
+    document.walk(element) { node, visit in
+      guard node != element else { return true }
+      guard work >= 0 else { return false }
+      if visit == .start { work -= 1 + document.data(of: node).count }
       if document.kind(of: node) == .text {
-        work -= document.data(of: node).count
         text += document.data(of: node)
+        return false
       }
-      if role != nil, role != .hidden { Self.endLine(&text) }
-      next = role == .hidden ? nil : document.firstChild(of: node)
-      while next == nil, node != element {
-        next = document.nextSibling(of: node)
-        guard next == nil else { break }
-        node = document.parent(of: node) ?? element
-        if node != element, self.role(of: node) != nil { Self.endLine(&text) }
-      }
+      if separatesWords(node) { Self.endLine(&text) }
+      return !isOwn && !isHidden(node)
     }
-    if !isVerbatim { Self.collapseWhitespace(&text) }
+    if role(of: element) ?? .block == .block { Self.collapseWhitespace(&text) }
     return String(decoding: text, as: UTF8.self)
   }
+
+  func separatesWords(_ node: HTMLDocument.Node) -> Bool { role(of: node) ?? .hidden != .hidden }
+  func isHidden(_ node: HTMLDocument.Node) -> Bool { role(of: node) == .hidden }
 
   private func role(of node: HTMLDocument.Node) -> Role? {
     document.kind(of: node) == .element ? Self.roles[document.name(of: node)] : nil

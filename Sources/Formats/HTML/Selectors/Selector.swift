@@ -1,19 +1,13 @@
-/// A list of CSS selectors, each of which may end in `::text` or `::attr(name)`.
+/// A list of CSS selectors, each of which may end in a pseudo-element such as `::text` or `::attr(name)`.
 package struct Selector: Sendable {
-  /// What a matching element contributes.
-  enum Output: Equatable, Sendable {
-    case text
-    case attribute(name: Int)
-  }
-
   /// The selectors of the list that have the same output. An element that several of them match counts once.
   struct Group: Sendable {
-    let output: Output
+    let output: SelectorOutput
     var subjects: [SelectorProgram.Compound]
   }
 
-  private let program: SelectorProgram
-  private let groups: [Group]
+  let program: SelectorProgram
+  let groups: [Group]
 
   package init(_ text: String) throws(SelectorError) {
     var parser = SelectorParser(text)
@@ -21,12 +15,27 @@ package struct Selector: Sendable {
     program = parser.program
   }
 
-  /// If false, the values in the tree of a page's start are also the first ones of the whole page.
-  package var looksAhead: Bool { program.looksAhead }
+  /// If false, the values in the tree of a page's start are also the first ones of the whole page. A late `<base>`
+  /// changes the URLs before it.
+  package var looksAhead: Bool { program.looksAhead || hasURLs }
+
+  package var hasURLs: Bool { groups.contains(where: \.output.isURL) }
+
+  /// Whether it has no pseudo-element but `::text`, which is the default.
+  package var selectsElements: Bool { groups.allSatisfy { $0.output == .text } }
+
+  /// Whether a text is a selector with `:contains()`, `::own-text`, `::html` or `::url()`, which older nodes lack.
+  package static func isExtended(_ text: String) -> Bool {
+    guard text.utf8.contains(UInt8(ascii: ":")), let selector = try? Selector(text) else { return false }
+    return selector.program.readsText || selector.groups.contains { [.ownText, .html].contains($0.output) }
+      || selector.hasURLs
+  }
 
   /// In document order, at most `limit`. Subtracts its steps from `work`, and returns nil when that is used up, or at
-  /// the text of an element that is still open.
-  package func values(in document: HTMLDocument, limit: Int, work: inout Int) -> [String]? {
+  /// the content of an element that is still open.
+  package func values(in document: HTMLDocument, limit: Int, work: inout Int, resolve: URLResolver = { $0 })
+    -> [String]?
+  {
     var matcher = SelectorMatcher(program, in: document, work: work)
     var values: [String] = []
     var next = document.firstChild(of: 0)
@@ -35,22 +44,29 @@ package struct Selector: Sendable {
       matcher.work -= 1
       guard document.kind(of: node) == .element else { continue }
       for group in groups where values.count < limit && matcher.matches(anyOf: group.subjects, node) {
-        switch group.output {
-        case .text:
-          guard !document.isOpen(node, work: &matcher.work) else {
-            work = max(0, matcher.work)
-            return nil
-          }
-          values.append(ElementText(document).text(of: node, work: &matcher.work))
-        case .attribute(let name):
-          guard let value = matcher.attribute(name, of: node) else { continue }
-          matcher.work -= value.count
-          values.append(String(decoding: value, as: UTF8.self))
+        if group.output.attribute == nil, document.isOpen(node, work: &matcher.work) {
+          work = max(0, matcher.work)
+          return nil
         }
+        if let value = group.output.value(of: node, &matcher, resolve) { values.append(value) }
       }
     }
     work = max(0, matcher.work)
     return matcher.work >= 0 ? values : nil
+  }
+
+  /// The matching elements in document order; nil when `work` is used up.
+  package func items(in document: HTMLDocument, work: inout Int) -> PageItems? {
+    var matcher = SelectorMatcher(program, in: document, work: work)
+    let subjects = groups.flatMap(\.subjects)
+    var elements: [HTMLDocument.Node] = []
+    document.walk(0) { node, visit in
+      guard visit == .start, matcher.work >= 0 else { return false }
+      if matcher.matches(anyOf: subjects, node) { elements.append(node) }
+      return matcher.firstChild(of: node) != nil
+    }
+    work = max(0, matcher.work)
+    return matcher.work >= 0 ? PageItems(elements, in: document) : nil
   }
 }
 

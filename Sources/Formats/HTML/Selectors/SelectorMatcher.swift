@@ -8,7 +8,7 @@ struct SelectorMatcher {
 
   /// The steps that are left. Once it is negative, results are meaningless.
   var work: Int
-  private let document: HTMLDocument
+  let document: HTMLDocument
   private let compounds: [[SelectorProgram.Condition]]
   /// Nil for a name that the document does not have.
   private let names: [NameID?]
@@ -18,6 +18,8 @@ struct SelectorMatcher {
   /// By compound and node: the result of the one search that looks for this compound. Allocated on first use.
   private var searches: [[Bool?]]
   private var positions = SiblingPositions()
+  /// Built on first use.
+  private var texts: TextIndex?
 
   init(_ program: SelectorProgram, in document: HTMLDocument, work: Int) {
     (self.document, self.work, compounds) = (document, work, program.compounds)
@@ -42,7 +44,7 @@ struct SelectorMatcher {
     return false
   }
 
-  private mutating func matches(_ compound: Compound, _ node: Node) -> Bool {
+  mutating func matches(_ compound: Compound, _ node: Node) -> Bool {
     work -= 1
     if let type = types[compound], type != document.name(of: node) { return false }
     guard work >= 0, document.kind(of: node) == .element else { return false }
@@ -61,6 +63,9 @@ struct SelectorMatcher {
       return position.contains(positions.index(of: element, position, in: document, work: &work))
     case .root: return document.parent(of: element) == 0
     case .empty: return isEmpty(element)
+    case .contains(let phrase):
+      if texts == nil { texts = TextIndex(document, work: &work) }
+      return texts?.text(of: element, contains: phrase, work: &work) == true
     case .language(let test, let name):
       return search(from: element, along: .ancestor, for: compound) { matcher, node in
         guard matcher.document.kind(of: node) == .element else { return nil }

@@ -1,4 +1,5 @@
 /// Parses Selectors level 3, and of level 4 `:is`, `:where`, `:has`, lists in `:not`, and the flags `i` and `s`.
+/// It also has the `:contains()` of jQuery and Scrapy.
 struct SelectorParser {
   private typealias Compound = SelectorProgram.Compound
   private typealias Condition = SelectorProgram.Condition
@@ -13,42 +14,64 @@ struct SelectorParser {
   init(_ text: String) { scanner = SelectorScanner(text) }
 
   mutating func groups() throws(SelectorError) -> [Selector.Group] {
-    guard scanner.count <= SelectorLimits.bytes else {
-      throw SelectorError(message: "it has more than \(SelectorLimits.bytes) bytes; shorten it")
-    }
-    scanner.skipWhitespace()
-    if scanner.next == "/" { throw scanner.error("XPath is not supported; write CSS, such as div > a::attr(href)") }
     var groups: [Selector.Group] = []
-    repeat {
-      let (subject, output) = (try complex(), try output())
+    try forEachSelector { parser throws(SelectorError) in
+      let (subject, output) = (try parser.complex(), try parser.output())
       if let index = groups.firstIndex(where: { $0.output == output }) {
         groups[index].subjects.append(subject)
       } else {
         groups.append(Selector.Group(output: output, subjects: [subject]))
       }
+    }
+    return groups
+  }
+
+  /// For selectors that are relative to an item.
+  mutating func paths() throws(SelectorError) -> [ItemSelector.Path] {
+    var paths: [ItemSelector.Path] = []
+    try forEachSelector { parser throws(SelectorError) in paths.append(try parser.path()) }
+    return paths
+  }
+
+  private mutating func forEachSelector(_ parse: (inout Self) throws(SelectorError) -> Void) throws(SelectorError) {
+    guard scanner.count <= SelectorLimits.bytes else {
+      throw SelectorError(message: "it has more than \(SelectorLimits.bytes) bytes; shorten it")
+    }
+    scanner.skipWhitespace()
+    if scanner.next == "/" || scanner.next == "." && scanner.peek(1) == "/" {
+      throw scanner.error("XPath is not supported; write CSS, such as div > a::attr(href)")
+    }
+    repeat {
+      try parse(&self)
       scanner.skipWhitespace()
     } while scanner.skip(",")
     guard scanner.next == nil else { throw scanner.expected("',' or the end") }
-    return groups
   }
 
   private var isAtPseudoElement: Bool { scanner.next == ":" && scanner.peek(1) == ":" }
 
-  private mutating func output() throws(SelectorError) -> Selector.Output {
+  private mutating func output() throws(SelectorError) -> SelectorOutput {
     let start = scanner.offset
     guard scanner.skip(":"), scanner.skip(":") else { return .text }
-    let name = scanner.keyword()
-    if name == "text" { return .text }
-    guard name == "attr", scanner.skip("(") else {
-      throw scanner.error("unknown pseudo-element; use ::text or ::attr(name)", at: start)
+    switch scanner.keyword() {
+    case "text": return .text
+    case "own-text": return .ownText
+    case "html": return .html
+    case "attr" where scanner.skip("("): return .attribute(name: try attributeArgument())
+    case "url" where scanner.skip("("): return .url(name: try attributeArgument())
+    default:
+      throw scanner.error(
+        "unknown pseudo-element; use ::text or ::attr(name), or else ::url(href), ::own-text or ::html", at: start)
     }
+  }
+
+  private mutating func attributeArgument() throws(SelectorError) -> Int {
     scanner.skipWhitespace()
     guard let attribute = try scanner.string() ?? scanner.identifier() else {
       throw scanner.expected("an attribute name, as in ::attr(href)")
     }
     try scanner.expect(")")
-    return .attribute(
-      name: program.index(ofName: String(decoding: attribute.map(\.lowercased), as: UTF8.self)))
+    return program.index(ofName: String(decoding: attribute.map(\.lowercased), as: UTF8.self))
   }
 
   // MARK: Combinators
@@ -60,6 +83,18 @@ struct SelectorParser {
       subject = try add(compound() + [.related(combinator.backward, subject)])
     }
     return subject
+  }
+
+  private mutating func path() throws(SelectorError) -> ItemSelector.Path {
+    scanner.skipWhitespace()
+    var lookahead = scanner
+    let namesItem = lookahead.skip(":") && lookahead.keyword() == "scope"
+    if namesItem { scanner = lookahead }
+    let isAtItem = namesItem || isAtPseudoElement || [">", "+", "~"].contains(scanner.next)
+    let first = isAtItem ? try subclasses() : try compound()
+    var steps: [(axis: SelectorProgram.Axis?, compound: Compound)] = [(isAtItem ? nil : .descendant, try add(first))]
+    while let axis = combinator()?.forward { steps.append((axis, try add(compound()))) }
+    return ItemSelector.Path(steps: steps, output: try output())
   }
 
   /// An argument of `:has`, which is matched from left to right.
@@ -100,6 +135,16 @@ struct SelectorParser {
     var conditions: [Condition] = []
     if !scanner.skip("*"), let name = scanner.keyword() { conditions.append(.type(name: program.index(ofName: name))) }
     if scanner.next == "|" { throw scanner.error("namespaces are not supported; write the name alone") }
+    conditions += try subclasses()
+    guard scanner.offset > start || isAtPseudoElement else {
+      throw scanner.expected("a selector such as h1, .price or #main")
+    }
+    return conditions
+  }
+
+  /// What may follow the element name in a compound.
+  private mutating func subclasses() throws(SelectorError) -> [Condition] {
+    var conditions: [Condition] = []
     while !isAtPseudoElement {
       if scanner.skip("#") {
         conditions.append(try shorthand(for: "id", .equals))
@@ -110,7 +155,6 @@ struct SelectorParser {
       } else if scanner.skip(":") {
         conditions += try pseudoClass()
       } else {
-        guard scanner.offset > start else { throw scanner.expected("a selector such as h1, .price or #main") }
         return conditions
       }
     }
@@ -190,6 +234,12 @@ struct SelectorParser {
       var position = try formula()
       (position.isFromEnd, position.isOfType) = (name.hasPrefix("nth-last"), name.hasSuffix("type"))
       return .position(position)
+    case "contains":
+      let quoted = try scanner.string()
+      var phrase: [UInt8] = []
+      TextIndex.append((quoted ?? scanner.unquotedArgument())[...], to: &phrase)
+      guard quoted != nil || !phrase.isEmpty else { throw scanner.expected("a text, as in :contains(\"Next page\")") }
+      return .contains(phrase)
     case "lang":
       guard let language = try scanner.string() ?? scanner.identifier() else {
         throw scanner.expected("a language, as in :lang(en)")
@@ -257,9 +307,11 @@ struct SelectorParser {
     let fix =
       switch name {
       case "text", "attr": "write ::text or ::attr(name), with two colons"
+      case "own-text", "html", "url": "write ::\(name), with two colons"
       case "first", "last", "eq": "use :first-child, :last-child or :nth-of-type(2)"
-      case "contains": "CSS cannot select by text; select by attribute or position"
-      case "is", "where", "not", "has", "lang", "nth-child", "nth-last-child", "nth-of-type", "nth-last-of-type":
+      case "scope": "it can only begin the selector of an item's field"
+      case "is", "where", "not", "has", "lang", "contains", "nth-child", "nth-last-child", "nth-of-type",
+        "nth-last-of-type":
         "it needs an argument in parentheses"
       default: "use one of CSS level 3, :is() or :has(), or write a colon in a name as \\:"
       }

@@ -15,6 +15,8 @@ struct SelectorProgram: Sendable {
     case attribute(name: Int, AttributeTest?)
     case position(Position)
     case root, empty
+    /// A phrase whose whitespace is collapsed.
+    case contains([UInt8])
     /// A test of the nearest `lang` attribute, at the element or above it. It is alone in its compound.
     case language(AttributeTest, name: Int)
     case any([Compound])
@@ -44,13 +46,15 @@ struct SelectorProgram: Sendable {
   var looksAhead: Bool {
     compounds.joined().contains { condition in
       switch condition {
-      case .empty: true
+      case .empty, .contains: true
       case .position(let position): position.isFromEnd
       case .related(let axis, _): [.child, .descendant, .nextSibling, .laterSibling].contains(axis)
       case .type, .attribute, .root, .language, .any, .not: false
       }
     }
   }
+
+  var readsText: Bool { compounds.joined().contains { if case .contains = $0 { true } else { false } } }
 
   mutating func add(_ conditions: [Condition]) -> Compound {
     compounds.append(conditions)

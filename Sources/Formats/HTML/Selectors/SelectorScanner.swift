@@ -95,6 +95,14 @@ struct SelectorScanner {
     return value
   }
 
+  /// The bytes before the next `)`, without whitespace at their end.
+  mutating func unquotedArgument() -> [UInt8] {
+    var text = bytes[offset...].prefix { $0 != UInt8(ascii: ")") }
+    offset += text.count
+    while text.last?.isSpace == true { text.removeLast() }
+    return Array(text)
+  }
+
   /// Without a sign. It saturates at a number that no position reaches.
   mutating func integer() -> Int? {
     var number: Int?

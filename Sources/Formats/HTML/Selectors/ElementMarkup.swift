@@ -1,0 +1,83 @@
+/// An element as HTML, with its own tags (HTML standard, section 13.3). Names are in lower case.
+struct ElementMarkup {
+  private static let voidTags: Set<Tag> = [
+    .area, .base, .basefont, .bgsound, .br, .col, .embed, .frame, .hr, .img, .input, .keygen, .link, .meta, .param,
+    .source, .track, .wbr,
+  ]
+  /// `noscript` is not among them, because scripts do not run.
+  private static let rawTextTags: Set<Tag> = [.style, .script, .xmp, .iframe, .noembed, .noframes, .plaintext]
+
+  private let document: HTMLDocument
+  private var markup: [UInt8] = []
+
+  /// Incomplete if `work` becomes negative.
+  static func of(_ element: HTMLDocument.Node, in document: HTMLDocument, work: inout Int) -> String {
+    var writer = ElementMarkup(document: document)
+    document.walk(element) { node, visit in
+      guard work >= 0 else { return false }
+      let start = writer.markup.count
+      let hasEnd = writer.write(node, visit, work: &work)
+      work -= 1 + writer.markup.count - start
+      return hasEnd
+    }
+    return String(decoding: writer.markup, as: UTF8.self)
+  }
+
+  private mutating func write(_ node: HTMLDocument.Node, _ visit: HTMLDocument.Visit, work: inout Int) -> Bool {
+    switch document.kind(of: node) {
+    case .element where visit == .end: markup += "</\(document.text(of: document.name(of: node)))>".utf8
+    case .element:
+      writeStartTag(of: node)
+      return !Self.voidTags.contains(Tag(document.name(of: node))) || isForeign(node, work: &work)
+    case .text where isRawText(node, work: &work): markup += document.data(of: node)
+    case .text: write(escaping: document.data(of: node), isAttribute: false)
+    case .comment: markup += Array("<!--".utf8) + document.data(of: node) + Array("-->".utf8)
+    case .document: break
+    }
+    return false
+  }
+
+  private mutating func writeStartTag(of element: HTMLDocument.Node) {
+    markup += "<\(document.text(of: document.name(of: element)))".utf8
+    for (name, value) in document.attributes(of: element) {
+      markup += " \(document.text(of: name))=\"".utf8
+      write(escaping: value, isAttribute: true)
+      markup.append(UInt8(ascii: "\""))
+    }
+    markup.append(UInt8(ascii: ">"))
+  }
+
+  private mutating func write(escaping text: ArraySlice<UInt8>, isAttribute: Bool) {
+    for byte in text {
+      switch Unicode.Scalar(byte) {
+      case "&": markup += "&amp;".utf8
+      case "<": markup += "&lt;".utf8
+      case ">": markup += "&gt;".utf8
+      case "\"" where isAttribute: markup += "&quot;".utf8
+      // The second byte of U+00A0.
+      case "\u{a0}" where markup.last == 0xc2: markup.replaceSubrange((markup.count - 1)..., with: "&nbsp;".utf8)
+      default: markup.append(byte)
+      }
+    }
+  }
+
+  private func isRawText(_ text: HTMLDocument.Node, work: inout Int) -> Bool {
+    guard let parent = document.parent(of: text) else { return false }
+    return Self.rawTextTags.contains(Tag(document.name(of: parent))) && !isForeign(parent, work: &work)
+  }
+
+  /// The tree has no namespaces. In SVG and MathML, `style` has escaped text, and `link` an end tag.
+  private func isForeign(_ element: HTMLDocument.Node, work: inout Int) -> Bool {
+    // Parsers treat these names alike in every namespace.
+    guard ![.br, .embed, .hr, .img, .meta].contains(Tag(document.name(of: element))) else { return false }
+    var next = document.parent(of: element)
+    while let node = next, node != 0 {
+      switch Tag(document.name(of: node)) {
+      case .svg, .math: return true
+      case .foreignobject, .desc, .mi, .mo, .mn, .ms, .mtext, .div, .p, .li, .table: return false
+      default: (next, work) = (document.parent(of: node), work - 1)
+      }
+    }
+    return false
+  }
+}

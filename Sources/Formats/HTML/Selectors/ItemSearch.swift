@@ -1,0 +1,106 @@
+/// The elements of a page that are its items.
+package struct PageItems {
+  /// In document order. One may be inside another.
+  package let elements: [HTMLDocument.Node]
+  fileprivate let document: HTMLDocument
+  /// By node.
+  private var isItem: [Bool]
+
+  init(_ elements: [HTMLDocument.Node], in document: HTMLDocument) {
+    (self.elements, self.document) = (elements, document)
+    isItem = Array(repeating: false, count: document.nodeCount)
+    for element in elements { isItem[Int(element)] = true }
+  }
+
+  fileprivate func contains(_ node: HTMLDocument.Node) -> Bool { isItem[Int(node)] }
+}
+
+/// Finds one field in each item of a page, in time linear in the page.
+///
+/// It walks forward from the item, and carries the steps that may match next. `~` ends at the next item: what follows
+/// there belongs to that one.
+package struct ItemSearch {
+  private typealias Node = HTMLDocument.Node
+  private typealias Steps = ItemSelector.Steps
+
+  /// An element whose descendants are being searched.
+  private struct Frame {
+    let element: Node
+    /// The steps that may match at each of its children.
+    let below: Steps
+    /// The steps that it and its earlier siblings pass to the next one.
+    let after: Steps
+    let valuesBefore: Int
+  }
+
+  private let selector: ItemSelector
+  private let items: PageItems
+  private let limit: Int
+  private var matcher: SelectorMatcher
+  private var frames: [Frame] = []
+  /// What the search of an outer item has found in an inner one. Without it, unclosed items would take quadratic time.
+  private var searched: [Node: (below: Steps, value: String?)] = [:]
+
+  /// - Parameter limit: the most values of one item.
+  package init(_ selector: ItemSelector, in items: PageItems, limit: Int) {
+    (self.selector, self.items, self.limit) = (selector, items, limit)
+    matcher = SelectorMatcher(selector.program, in: items.document, work: 0)
+  }
+
+  /// In document order. Subtracts its steps from `work`, and returns nil when that is used up.
+  package mutating func values(of item: HTMLDocument.Node, work: inout Int, resolve: URLResolver = { $0 }) -> [String]?
+  {
+    var (values, next, passed) = ([String](), Node?.some(item), selector.firstSteps)
+    matcher.work = work
+    while values.count < limit, matcher.work >= 0 {
+      let inherited = frames.last?.below ?? 0
+      guard let node = next, passed | inherited != 0 else {
+        guard let frame = frames.popLast() else { break }
+        if values.count == frame.valuesBefore { remember(nil, in: frame, of: item) }
+        (next, passed) = (matcher.document.nextSibling(of: frame.element), frame.after)
+        continue
+      }
+      next = matcher.document.nextSibling(of: node)
+      matcher.work -= 1
+      guard matcher.document.kind(of: node) == .element else { continue }
+      if frames.isEmpty, node != item, items.contains(node) { passed &= ~selector.laterSiblingSteps }
+      let steps = passed | inherited
+      let matched = matching(steps, at: node)
+      if matched & selector.lastSteps != 0 { collect(matched, at: node, into: &values, resolve) }
+      let enabled = (matched & ~selector.lastSteps) << 1
+      let below = (steps | enabled) & selector.descendantSteps | enabled & selector.childSteps
+      passed = (steps | enabled) & selector.laterSiblingSteps | enabled & selector.nextSiblingSteps
+      guard values.count < limit, below != 0, let child = matcher.firstChild(of: node) else { continue }
+      if items.contains(node), let known = searched[node], known.below == below {
+        if let value = known.value { values.append(value) }
+      } else {
+        frames.append(Frame(element: node, below: below, after: passed, valuesBefore: values.count))
+        (next, passed) = (child, 0)
+      }
+    }
+    while let frame = frames.popLast() { if limit == 1 { remember(values.first, in: frame, of: item) } }
+    work = max(0, matcher.work)
+    return matcher.work >= 0 ? values : nil
+  }
+
+  private mutating func matching(_ steps: Steps, at element: Node) -> Steps {
+    var (left, matched) = (steps, Steps.zero)
+    while left != 0 {
+      let step = left.trailingZeroBitCount
+      left &= left - 1
+      if matcher.matches(selector.compounds[step], element) { matched |= 1 << step }
+    }
+    return matched
+  }
+
+  private mutating func collect(_ matched: Steps, at element: Node, into values: inout [String], _ resolve: URLResolver)
+  {
+    for (output, steps) in selector.outputs where matched & steps != 0 && values.count < limit {
+      if let value = output.value(of: element, &matcher, resolve) { values.append(value) }
+    }
+  }
+
+  private mutating func remember(_ value: String?, in frame: Frame, of item: Node) {
+    if frame.element != item, items.contains(frame.element) { searched[frame.element] = (frame.below, value) }
+  }
+}

@@ -1,0 +1,45 @@
+extension Selector {
+  private static let nofollow = AttributeTest(.word, Array("nofollow".utf8), ignoresCase: true)
+
+  /// The links that it selects, in document order: the attribute of `::attr()` or `::url()`, or else the `href` of a
+  /// matching element and the links inside it. Nil when `work` is used up.
+  package func links(in document: HTMLDocument, work: inout Int) -> [PageLinks.Link]? {
+    var matcher = SelectorMatcher(program, in: document, work: work)
+    let (href, src, rel) = (document.nameID("href"), document.nameID("src"), document.nameID("rel"))
+    var links: [PageLinks.Link] = []
+    /// The outermost match around the current node.
+    var container: HTMLDocument.Node?
+
+    func add(_ value: ArraySlice<UInt8>?, of element: HTMLDocument.Node) {
+      guard var value = value?.drop(while: \.isSpace) else { return }
+      matcher.work -= value.count + document.attributes(of: element).count
+      while value.last?.isSpace == true { value.removeLast() }
+      let relation = rel.flatMap { document.attribute($0, of: element) }
+      let isNofollow = relation.map { Self.nofollow.matches($0, work: &matcher.work) } ?? false
+      links.append(.init(href: String(decoding: value, as: UTF8.self), isNofollow: isNofollow))
+    }
+
+    document.walk(0) { node, visit in
+      if visit == .end, node == container { container = nil }
+      guard visit == .start, matcher.work >= 0, document.kind(of: node) == .element else { return node == 0 }
+      var isMatch = false
+      for group in groups where matcher.matches(anyOf: group.subjects, node) {
+        if let name = group.output.attribute {
+          add(matcher.attribute(name, of: node), of: node)
+        } else {
+          isMatch = true
+        }
+      }
+      let tag = Tag(document.name(of: node))
+      if isMatch, tag != .template { container = container ?? node }
+      let name = tag == .frame || tag == .iframe ? src : isMatch || tag == .a || tag == .area ? href : nil
+      if container != nil, let name {
+        matcher.work -= document.attributes(of: node).count / 4
+        add(document.attribute(name, of: node), of: node)
+      }
+      return tag != .template
+    }
+    work = max(0, matcher.work)
+    return matcher.work >= 0 ? links : nil
+  }
+}

@@ -1,0 +1,39 @@
+/// Makes a URL of a page absolute. The caller provides it, because it depends on the page's own URL and charset.
+package typealias URLResolver = (_ reference: String) -> String
+
+/// What a matching element contributes: a selector's pseudo-element.
+enum SelectorOutput: Equatable, Sendable {
+  case text, ownText, html
+  /// Names are indexes of `SelectorProgram.names`.
+  case attribute(name: Int)
+  case url(name: Int)
+
+  /// Parsing a URL costs more than copying it.
+  private static let urlSteps = 32
+
+  var attribute: Int? {
+    switch self {
+    case .attribute(let name), .url(let name): name
+    case .text, .ownText, .html: nil
+    }
+  }
+
+  var isURL: Bool { if case .url = self { true } else { false } }
+
+  /// Nil if the element lacks the attribute.
+  func value(of element: HTMLDocument.Node, _ matcher: inout SelectorMatcher, _ resolve: URLResolver) -> String? {
+    switch self {
+    case .text, .ownText:
+      return ElementText(matcher.document).text(of: element, isOwn: self == .ownText, work: &matcher.work)
+    case .html: return ElementMarkup.of(element, in: matcher.document, work: &matcher.work)
+    case .attribute(let name), .url(let name):
+      guard let bytes = matcher.attribute(name, of: element) else { return nil }
+      matcher.work -= bytes.count
+      let text = String(decoding: bytes, as: UTF8.self)
+      guard isURL else { return text }
+      let url = resolve(text)
+      matcher.work -= Self.urlSteps + url.utf8.count
+      return url
+    }
+  }
+}

@@ -1,0 +1,68 @@
+/// Answers `:contains()` in time linear in the page, however deep its elements are nested.
+///
+/// The text of an element is a range of its parent's, unless the element is hidden, like a script. So the page's text
+/// is written and searched once.
+struct TextIndex {
+  /// What `ElementText` gives for the page and then for each hidden element, with all whitespace collapsed.
+  private var text: [UInt8] = []
+  /// By node.
+  private var ranges: [Range<Int32>]
+  /// By phrase: the offsets of its occurrences, in ascending order.
+  private var occurrences: [[UInt8]: [Int32]] = [:]
+
+  init(_ document: HTMLDocument, work: inout Int) {
+    ranges = Array(repeating: 0..<0, count: document.nodeCount)
+    let roles = ElementText(document)
+    var roots: [HTMLDocument.Node] = [0]
+    while let root = roots.popLast() {
+      document.walk(root) { node, visit in
+        guard document.kind(of: node) != .text else {
+          Self.append(document.data(of: node), to: &text)
+          return false
+        }
+        if node != root, roles.isHidden(node) {
+          roots.append(node)
+          return false
+        }
+        if roles.separatesWords(node) { Self.append([0x20], to: &text) }
+        let offset = Int32(text.count)
+        ranges[Int(node)] = (visit == .start ? offset : ranges[Int(node)].lowerBound)..<offset
+        return true
+      }
+    }
+    work -= 2 * document.nodeCount + text.count / 4
+  }
+
+  /// Appends with each run of whitespace as one space.
+  static func append(_ bytes: ArraySlice<UInt8>, to text: inout [UInt8]) {
+    for byte in bytes where !byte.isSpace || text.last != 0x20 { text.append(byte.isSpace ? 0x20 : byte) }
+  }
+
+  mutating func text(of element: HTMLDocument.Node, contains phrase: [UInt8], work: inout Int) -> Bool {
+    guard !phrase.isEmpty else { return true }
+    var range = Int(ranges[Int(element)].lowerBound)..<Int(ranges[Int(element)].upperBound)
+    if let first = range.first, text[first] == 0x20 { range.removeFirst() }
+    if let last = range.last, text[last] == 0x20 { range.removeLast() }
+    guard range.count >= phrase.count else { return false }
+    work -= 8 + phrase.count / 4
+    let offsets = occurrences[phrase] ?? search(phrase, work: &work)
+    var (low, high) = (0, offsets.count)
+    while low < high, case let middle = (low + high) / 2 {
+      if offsets[middle] < range.lowerBound { low = middle + 1 } else { high = middle }
+    }
+    return low < offsets.count && Int(offsets[low]) + phrase.count <= range.upperBound
+  }
+
+  private mutating func search(_ phrase: [UInt8], work: inout Int) -> [Int32] {
+    var offsets: [Int32] = []
+    work -= text.count / 4
+    for start in 0...(text.count - phrase.count) where text[start] == phrase[0] && work >= 0 {
+      var length = 1
+      while length < phrase.count, text[start + length] == phrase[length] { length += 1 }
+      work -= length
+      if length == phrase.count { offsets.append(Int32(start)) }
+    }
+    occurrences[phrase] = offsets
+    return offsets
+  }
+}

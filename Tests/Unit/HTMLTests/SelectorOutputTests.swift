@@ -1,0 +1,69 @@
+import Clockwork
+import HTML
+import Testing
+
+private func select(_ selector: String, _ page: String) throws -> [String] {
+  var work = Int.max
+  let document = HTMLDocument(Array(page.utf8))
+  return try #require(try Selector(selector).values(in: document, limit: .max, work: &work) { "<\($0)>" })
+}
+
+@Suite struct SelectorOutputTests {
+  @Test func ownTextOmitsChildElements() throws {
+    #expect(try select("p::own-text", "<p> Price: <b>5</b>\n EUR<br>net<script>x</script>!") == ["Price: EUR net!"])
+  }
+
+  @Test(arguments: [
+    #"<div class="a &quot;b&quot;" hidden="">1 &lt; 2 &amp;&nbsp;à<br><!-- c --><img src="x"><b></b></div>"#,
+    "<div><script>a < b && c</script><template><p>x</p></template><textarea>&lt;</textarea></div>",
+    "<div><svg><style>&lt;img&gt;</style><link></link><foreignobject><style>a>b</style></foreignobject></svg></div>",
+  ])
+  func htmlIsTheElementWithItsTags(markup: String) throws {
+    #expect(try select("div::html", "<p>before</p>\(markup)after") == [markup])
+  }
+
+  @Test func onlyURLsAreResolved() throws {
+    #expect(try select("a::url(HREF), a::attr(href)", "<a>1</a><a href=x>2</a>") == ["<x>", "x"])
+    #expect(try Selector("a::url(href)").looksAhead)
+    #expect(HTMLDocument(Array("<base target=a><p><base href=/b><base href=/c>".utf8)).baseReference == "/b")
+  }
+
+  @Test(arguments: [
+    (#"p:contains("Next page")"#, "1"), ("p:contains( Next  page )", "1"), ("p:contains(next)", ""),
+    ("p:contains(é)", "2"), ("p:contains(price)", ""), ("script:contains(price)", "s"), ("p:contains('')", "1 2"),
+    ("p:not(:contains(Next))", "2"), ("p:contains(Next) + p", "2"), (":contains('page café')", "d"),
+    ("p:contains('page ')", ""),
+  ])
+  func containsReadsTheVisibleText(selector: String, ids: String) throws {
+    let page = "<div id=d><p id=1>Next\n <b>pa</b>ge <p id=2>café<script id=s>price</script></div>"
+    #expect(try select(selector + "::attr(id)", page).joined(separator: " ") == ids)
+  }
+
+  @Test(arguments: 0..<200 as Range<UInt64>)
+  func containsAgreesWithText(seed: UInt64) throws {
+    var random = SplitMix64(seed: seed)
+    let pieces = ["a", "b", "a", " ", "\n", "<div>", "</div>", "<i>", "</i>", "<br>", "<style>ab</style>", "<!--a-->"]
+    let page = (0..<40).compactMap { _ in pieces.randomElement(using: &random) }.joined()
+    let phrase = ["ab", "a b", "aa", "b ", " a"][Int(seed % 5)]
+    #expect(try select(":contains('\(phrase)')", page) == select("*", page).filter { $0.contains(phrase) })
+  }
+
+  @Test(arguments: [
+    ("a.next", "/2"), ("nav", "/1 /2 /f"), ("nav, nav a", "/1 /2 /f"), ("link[rel=next]", "/n"), ("p", ""),
+    ("button::attr(data-url)", "/more"), ("a:contains(Out)", "!/out"), ("template", ""),
+  ])
+  func linksAreThoseOfAMatchAndInsideIt(selector: String, expected: String) throws {
+    let page = """
+      <link rel=next href=/n><nav><a href=" /1 ">1</a><a class=next href=/2></a><iframe src=/f></iframe></nav><p></p>
+      <template><a href=/t></a></template><button data-url=/more></button><a rel="x NOFOLLOW" href=/out>Out</a>
+      """
+    var work = Int.max
+    let links = try Selector(selector).links(in: HTMLDocument(Array(page.utf8)), work: &work)
+    #expect(links?.map { ($0.isNofollow ? "!" : "") + $0.href }.joined(separator: " ") == expected)
+  }
+
+  @Test func onlyNewSyntaxIsExtended() throws {
+    for text in ["a::url(href)", "p::HTML", "p::own-text", ":not(:contains(x))"] { #expect(Selector.isExtended(text)) }
+    #expect(!Selector.isExtended(#"a[title=":contains(x)"]::attr(html), .md\:html::text"#))
+  }
+}
