@@ -91,3 +91,14 @@ def test_an_old_coordinator_fails_the_new_flags_before_any_request(released):
     with mixed_cluster(released, "old") as cluster:
         done = ignareo("crawl", site.url, "--include", "talk", "--coordinator", cluster.url)
     assert (done.returncode, site.requests, "include" in done.stderr) == (1, [], True)
+
+
+@pytest.mark.parametrize("words", [("--each", "a"), ("--follow", "a"), ("--extract", "to=a::url(href)")])
+def test_an_old_node_gets_no_task_with_items_or_new_selectors(released, words):
+    site = Shop(calendar)
+    with mixed_cluster(released, "new") as cluster:
+        urls = [f"{site.url}/c/1995/{month}" for month in range(1, 13)]
+        job = ("crawl", urls[0]) if "--follow" in words else ("run", *urls)
+        done = ignareo(*job, *words, "--events", "--coordinator", cluster.url)
+    events = map(json.loads, done.stdout.splitlines())
+    assert {(e["result"]["node"], e["result"]["status"]) for e in events if e["event"] == "result"} == {("new", "ok")}

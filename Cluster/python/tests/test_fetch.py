@@ -52,6 +52,16 @@ def test_a_second_crawl_yields_each_page_too(shop, place):
     ]
 
 
+def test_each_item_is_a_result(shop, place):
+    first, second, third = shop.pages(3)
+    links = list(fetch(first, each="a", extract={"to": "::url(href)"}, cluster=place))
+    assert [(link.url, link.fields) for link in links] == [(first, {"to": second}), (first, {"to": third})]
+    titles = list(crawl(first, follow="a:first-of-type", each="h1", depth=1, cluster=place))
+    assert [(title.url, title["text"]) for title in titles] == [(first, "Tée 0"), (second, "Tée 1")]
+    with pytest.warns(JobWarning, match="matched no link"):
+        assert [page.fields for page in crawl(first, follow=["a.nope"], cluster=place)] == [{}]
+
+
 def test_a_crawl_downloads_only_pages(shop):
     assert [(page.ok, page.text[:2]) for page in crawl(f"{shop.url}/link?/binary/70000")] == [(True, "<a"), (True, "")]
 

@@ -11,13 +11,17 @@ struct ChainRules {
   private let step: CrawlStep
   private let shape: UInt64?
   private let date: URLDate?
+  private let hasItems: Bool
   private var cachedDigest: Int?
   private var cachedCalendar: (chain: CalendarChain, end: CrawlURL?)?
 
   /// An explicit depth ends every chain, and so lets the user through what only looks like a trap.
-  init(_ plan: CrawlPlan, at url: CrawlURL, step: CrawlStep) {
-    (self.plan, self.url, self.step) = (plan, url, step)
-    (shape, date) = plan.options.depth == nil ? (url.shape, URLDate(url)) : (nil, nil)
+  ///
+  /// - Parameter itemsHash: for a page with items whose links the user has chosen. It is a trap only if they repeat.
+  init(_ plan: CrawlPlan, at url: CrawlURL, step: CrawlStep, itemsHash: UInt64?) {
+    (self.plan, self.url, self.step, hasItems) = (plan, url, step, itemsHash != nil)
+    (shape, date) = plan.options.depth == nil ? (url.shape, hasItems ? nil : URLDate(url)) : (nil, nil)
+    cachedDigest = itemsHash.map { Int($0 >> 32) }
   }
 
   /// Passes the page's chains on to the step of one of its links.
@@ -25,7 +29,7 @@ struct ChainRules {
   /// - Returns: the trap that the link would continue.
   mutating func extend(to link: CrawlURL, _ next: inout CrawlStep, links: Links) -> SkipReason? {
     guard plan.options.depth == nil else { return nil }
-    guard next.depth <= CrawlLimits.defaultDepth else { return .depth }
+    guard next.depth <= CrawlLimits.defaultDepth || hasItems else { return .depth }
     if let shape, link.shape == shape {
       // Pagination lists other items on each page, whereas an empty page has only the site's navigation.
       let digest = cachedDigest ?? Int(links().reduce(0) { $1.url.shape != shape ? $0 ^ $1.key.hash : $0 } >> 32)

@@ -46,24 +46,27 @@ package struct LinkFilter: Sendable {
   // MARK: Responses
 
   /// - Parameters:
+  ///   - selection: nil follows all links. The others still show whether the page continues a trap.
   ///   - decoder: for the page's charset, unless that is UTF-8.
   ///   - isTaken: true only for a `CrawlStep.onceKey` of one of the batch's tasks. Such a link is left out.
   package mutating func follow(
-    _ page: PageLinks, isNofollow: Bool, decoder: CharsetDecoder? = nil, isTaken: (OnceKey) -> Bool
+    _ page: PageLinks, only selection: LinkSelection? = nil, isNofollow: Bool, decoder: CharsetDecoder? = nil,
+    isTaken: (OnceKey) -> Bool
   ) {
     let declared = page.base.flatMap { ParsedURL($0, base: ParsedURL(url.bytes)) }
     let plain = (declared.map { CrawlURL($0) } ?? url).map(PlainLinks.init)
-    let unknown = page.links.filter { plain?.key(of: $0.href).map(isTaken) != true }
+    let unknown = (selection?.links ?? page.links).filter { plain?.key(of: $0.href).map(isTaken) != true }
     guard !unknown.isEmpty || step.withheldLink != nil else { return }
     resolver.decoder = decoder
     let (base, own) = (declared ?? ParsedURL(url.bytes), resolver.link(to: url))
     let isPageNofollow = isNofollow && !plan.options.ignoresRobots
     let links = resolver.resolve(unknown, against: base)
     func linksInScope() -> [FoundLink] {
-      let all = unknown.count == page.links.count ? links : resolver.resolve(page.links, against: base)
+      let all =
+        selection == nil && unknown.count == page.links.count ? links : resolver.resolve(page.links, against: base)
       return all.filter { $0.key != own.key && plan.isInScope($0.url) }
     }
-    var (chains, meta) = (ChainRules(plan, at: url, step: step), JSONValue?.none)
+    var (chains, meta) = (ChainRules(plan, at: url, step: step, itemsHash: selection?.itemsHash), JSONValue?.none)
     for link in links where link.exactKey != own.exactKey && !isTaken(link.exactKey) {
       guard link.key != own.key else {
         children.recordDuplicate(link)
@@ -71,6 +74,9 @@ package struct LinkFilter: Sendable {
       }
       var next = CrawlStep(.page, crawl: plan.id, depth: step.depth + 1)
       let trap = chains.extend(to: link.url, &next, links: linksInScope)
+      if selection != nil, let withheld = next.withheldLink, !links.contains(where: { $0.url == withheld }) {
+        next.withheldLink = step.withheldLink
+      }
       let objection: SkipReason? =
         if isPageNofollow || link.isNofollow && !plan.options.ignoresRobots {
           .nofollow

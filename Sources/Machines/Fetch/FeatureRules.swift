@@ -4,10 +4,11 @@ import JSON
 import Messages
 import Pagination
 
-/// How `extract`, `crawl`, `next` and `save` change a plan's defaults, and which combinations have no meaning.
+/// How `extract`, `each`, `crawl`, `next` and `save` change a plan's defaults, and which combinations have no meaning.
 struct FeatureRules {
   let given: GivenArguments
   let url: Argument
+  let followed: LinkSelectors?
 
   func apply(to plan: inout FetchPlan, _ urls: URLRules) throws(ArgumentError) {
     if plan.request.method == "HEAD", let reader = given.first(with: .readsBody) {
@@ -16,10 +17,13 @@ struct FeatureRules {
     if plan.wants.contains(.html), given[.crawl] == nil, let want = given[.want] {
       throw want.refused("can have html only in a crawl; use body")
     }
-    if plan.selectors != nil { applyPageDefaults(to: &plan) }
+    if let follow = given[.follow], given[.crawl] == nil { throw follow.refused("needs crawl, such as \"crawl\":{}") }
+    if plan.extraction != nil { applyPageDefaults(to: &plan) }
     if let crawl = given[.crawl] { try apply(crawl: crawl, to: &plan) }
     if let next = given[.next] { try apply(next: next, to: &plan, urls) }
     if let save = given[.save] { try apply(save: save, to: &plan) }
+    // Part of a list is of no use, and 100,000 items may exceed the other defaults.
+    if plan.extraction?.hasItems == true { plan.request.maxBodyBytes = FetchLimits.bodyBytes }
     if let limit = try given[.maxBodyBytes]?.integer(in: 0...(plan.save == nil ? FetchLimits.bodyBytes : .max)) {
       plan.request.maxBodyBytes = min(limit, FetchLimits.bodyBytes)
       plan.save?.maxBytes = limit
@@ -42,10 +46,11 @@ struct FeatureRules {
       if let follows = given[.followRedirects] {
         throw follows.refused("cannot be combined with crawl, whose redirects are tasks")
       }
-      try plan.selectors?.check(against: CrawlArgument.fieldNames + (seed.options.listsLinks ? [LinkReport.field] : []))
+      let reports = (seed.options.listsLinks ? [LinkReport.field] : []) + (followed == nil ? [] : [LinkSelectors.field])
+      try plan.extraction?.fields?.check(against: CrawlArgument.fieldNames + reports)
     }
     applyPageDefaults(to: &plan)
-    plan.follower = .links(crawl, hasCredentials: CrawlCredentials.are(in: given.json))
+    plan.follower = .links(crawl, followed, hasCredentials: CrawlCredentials.are(in: given.json))
     plan.request.followsRedirects = false
     if given[.expectStatus] == nil { plan.request.expected = .crawled }
     if !plan.request.headers.contains("user-agent") { plan.request.headers.add("User-Agent", CrawlArgument.userAgent) }
@@ -53,7 +58,7 @@ struct FeatureRules {
 
   /// Turns the first page's request into this page's.
   private func apply(next: Argument, to plan: inout FetchPlan, _ urls: URLRules) throws(ArgumentError) {
-    if let name = plan.selectors?.names.first(where: PageOutcome.fieldNames.contains) {
+    if let name = plan.extraction?.fields?.names.first(where: PageOutcome.fieldNames.contains) {
       throw next.refused("sets \(name) in the value; give the extracted field another name")
     }
     guard plan.request.fileBody == nil else { throw next.refused("would upload the file again for each page") }
@@ -84,7 +89,7 @@ struct FeatureRules {
     guard plan.follower == nil || plan.save?.sha256 == nil else {
       throw argument.refused("cannot have sha256 with crawl or next, which save many files")
     }
-    try plan.selectors?.check(against: SaveArgument.fieldNames)
+    try plan.extraction?.fields?.check(against: SaveArgument.fieldNames)
     // A file has the server's exact bytes, and ranges count those.
     plan.request.headers.remove("accept-encoding")
     plan.request.headers.add("Accept-Encoding", "identity")

@@ -7,7 +7,7 @@ import Messages
 package enum FetchArgument: UInt8, CaseIterable, Sendable {
   case url, method, query, headers, auth, body, bodyBase64, json, form, files, timeout, followRedirects
   case maxRedirects, maxBodyBytes, proxy, verifyTLS, authorities, clientCertificate, httpVersion, expectStatus
-  case want, save, extract, crawl, next, bodyFile, ignoreChecks, okIf
+  case want, save, extract, crawl, next, bodyFile, ignoreChecks, okIf, each, follow
 
   /// What a change of the argument means when a job is repeated. Stored rows depend on it, so a role never changes.
   package enum Role: Sendable {
@@ -84,6 +84,8 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
     Row(.bodyFile, "body_file", .request, [.dependsOnURL, .notInCrawls], needs: .since(MessageVersion.pipeline)),
     Row(.ignoreChecks, "ignore_checks", .remedy, needs: .since(MessageVersion.checks)),
     Row(.okIf, "ok_if", .remedy, [.notInCrawls, .readsBody], needs: .since(MessageVersion.checks)),
+    Row(.each, "each", .request, [.notInFlows, .readsBody, .parsesBody], needs: .since(MessageVersion.items)),
+    Row(.follow, "follow", .request, .notInFlows, needs: .since(MessageVersion.items)),
   ]
 
   static let names = table.map(\.name)

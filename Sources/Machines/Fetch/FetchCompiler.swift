@@ -17,6 +17,9 @@ package final class FetchCompiler {
   private var statuses = CompileCache<ExpectedStatus>()
   private var wants = CompileCache<FetchPlan.Wants>()
   private var fields = CompileCache<FieldSelectors>()
+  private var items = CompileCache<Selector>()
+  private var itemFields = CompileCache<[ExtractedField<ItemSelector>]>()
+  private var links = CompileCache<LinkSelectors>()
   private var conditions = CompileCache<SuccessCondition>()
   private var flowSelectors: [[UInt8]: Selector] = [:]
 
@@ -30,7 +33,11 @@ package final class FetchCompiler {
     for (name, argument) in given.all { try read(name, argument, into: &plan, &content) }
     try content.write(into: &plan.request)
     if let argument = given[.auth] { try authorize(&plan.request, argument) }
-    try FeatureRules(given: given, url: url).apply(to: &plan, urls)
+    plan.extraction = try extraction(given)
+    let followed = try given[.follow].map { argument throws(ArgumentError) in
+      try links.value(of: argument, compile: LinkSelectors.init)
+    }
+    try FeatureRules(given: given, url: url, followed: followed).apply(to: &plan, urls)
     return plan
   }
 
@@ -55,7 +62,7 @@ package final class FetchCompiler {
   ) throws(ArgumentError) {
     switch name {
     // These depend on other arguments.
-    case .url, .auth, .maxBodyBytes, .crawl, .next: break
+    case .url, .auth, .maxBodyBytes, .crawl, .next, .extract, .each, .follow: break
     case .method: plan.request.method = try HTTPFields.method(argument)
     case .query:
       plan.request.target.url = URLTarget.adding(try FormBody.pairs(argument, isQuery: true), to: plan.request.url)
@@ -76,9 +83,18 @@ package final class FetchCompiler {
     case .ignoreChecks: plan.request.ignoredChecks = try CheckSet(parsing: argument)
     case .okIf: plan.condition = try conditions.value(of: argument, compile: SuccessCondition.init)
     case .want: plan.wants = try wants.value(of: argument, compile: Self.wants)
-    case .extract: plan.selectors = try fields.value(of: argument, compile: FieldSelectors.init)
     case .save: plan.save = try SaveArgument(argument)
     }
+  }
+
+  private func extraction(_ given: GivenArguments) throws(ArgumentError) -> PageExtraction? {
+    guard let each = given[.each] else {
+      guard let argument = given[.extract] else { return nil }
+      return .fields(try fields.value(of: argument, compile: FieldSelectors.init))
+    }
+    let selector = try items.value(of: each, compile: ItemSelectors.items)
+    let fields = try itemFields.value(of: given[.extract] ?? ItemSelectors.defaultFields, compile: ItemSelectors.fields)
+    return .items(ItemSelectors(items: selector, fields: fields))
   }
 
   private func authorize(_ request: inout FetchRequest, _ argument: Argument) throws(ArgumentError) {

@@ -11,6 +11,10 @@ package enum FetchLimits {
   static func extractedBytes(pageBytes: Int) -> Int { 4 * pageBytes + (1 << 20) }
   /// Of all selectors on one page.
   package static let selectorSteps = 64 << 20
+  /// The same with `each`, whose limits leave room for 100,000 items with a dozen fields.
+  static let itemSteps = 256 << 20
+  /// The JSON of a page's items. A value has at most 64 MiB.
+  static let itemBytes = 60 << 20
   /// Stores of one flow by which it is routed.
   static let stores = 4
   /// Origins that a flow's `overrides` may send credentials to.

@@ -32,6 +32,7 @@ package struct FetchOutline {
       forbidsHedging = forbidsHedging || flow.forbidsHedging
       if flow.hasTimedStep { require(MessageVersion.jobs) }
       if flow.usesScraping { require(MessageVersion.scraping) }
+      for selector in flow.selectors { require(NodeFeature.version(forSelector: selector)) }
       if overrides != nil || flow.requests.contains(where: { $0["save"] != nil }) { require(MessageVersion.pipeline) }
       if let args, TextFunction.raw.isUsed(in: args.bytes) { require(MessageVersion.pipeline) }
     }

@@ -28,13 +28,13 @@ package struct FetchPlan: Sendable {
   /// What turns a response into further tasks.
   package indirect enum Follower: Sendable {
     case pages(Paginator)
-    case links(CrawlArgument, hasCredentials: Bool)
+    case links(CrawlArgument, LinkSelectors?, hasCredentials: Bool)
   }
 
   package var request: FetchRequest
   package var wants = Wants.status.union(.body)
   package var save: SaveArgument?
-  package var selectors: FieldSelectors?
+  package var extraction: PageExtraction?
   package var condition: SuccessCondition?
   package var follower: Follower?
 

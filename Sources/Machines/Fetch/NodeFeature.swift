@@ -1,4 +1,5 @@
 import Crawl
+import HTML
 import JSON
 import Messages
 
@@ -23,12 +24,19 @@ enum NodeFeature: Sendable {
       let isParsed = !value.isNull && (request["extract"]?.isNull == false || request["next"]?.isNull == false)
       let isBasic = !isParsed && (value["keep_body"] ?? value["sha256"] ?? value["job"]) == nil
       return isBasic ? MessageVersion.jobs : MessageVersion.pipeline
-    case .selectors: return MessageVersion.scraping
+    case .selectors:
+      var version = MessageVersion.scraping
+      value.forEachMember { version = max(version, Self.version(forSelector: $1.string ?? "")) }
+      return version
     case .crawls: return Self.version(forCrawl: value, in: request)
     case .paging:
       let isExtended = value["total"] != nil || value["while"]?.string?.hasPrefix("!") == true
       return isExtended ? MessageVersion.pipeline : MessageVersion.scraping
     }
+  }
+
+  static func version(forSelector text: String) -> Int {
+    Selector.isExtended(text) ? MessageVersion.items : MessageVersion.scraping
   }
 
   private static func version(forCrawl crawl: JSONValue, in request: JSONValue) -> Int {

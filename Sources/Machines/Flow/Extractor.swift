@@ -1,4 +1,5 @@
 internal import HTML
+internal import HTTP
 internal import JSON
 internal import Pattern
 internal import Substitution
@@ -26,8 +27,10 @@ struct Extractor {
     switch search {
     case .regex(let pattern):
       (matches, description) = (try Self.matches(of: pattern, in: text, limit, &variables), ("regex", pattern.text))
-    case .css(let selector, let written):
-      (matches, description) = (try self.matches(of: selector, in: text, limit, &variables), ("selector", written))
+    case .css(let selector, let written, let page):
+      let url = try page.flatMap { page throws(FlowFailure) in try variables.find(page)?.searchable }
+      matches = try self.matches(of: selector, in: text, at: url, limit, &variables)
+      description = ("selector", written)
     }
     guard matches.count <= FlowLimits.elements else {
       throw FlowFailure(.tooLarge, "'\(name)' has more than \(FlowLimits.elements) matches")
@@ -64,7 +67,7 @@ struct Extractor {
   }
 
   private mutating func matches(
-    of selector: Selector, in text: [UInt8], _ limit: Int, _ variables: inout Variables
+    of selector: Selector, in text: [UInt8], at url: [UInt8]?, _ limit: Int, _ variables: inout Variables
   ) throws(FlowFailure) -> [String] {
     let document: HTMLDocument
     if let parsed, parsed.text == text {
@@ -74,7 +77,9 @@ struct Extractor {
       document = HTMLDocument(text)
       parsed = (text, document)
     }
-    guard let matches = selector.values(in: document, limit: limit, work: &variables.workLeft) else {
+    let base = url.map { BaseURL(page: String(decoding: $0, as: UTF8.self), declared: document.baseReference) }
+    let found = selector.values(in: document, limit: limit, work: &variables.workLeft) { base?.resolve($0) ?? $0 }
+    guard let matches = found else {
       throw FlowFailure(.tooLarge, "the selector takes too long on this page of \(text.count) bytes; simplify it")
     }
     try variables.spendOnCopy(of: matches.reduce(0) { $0 + $1.utf8.count })

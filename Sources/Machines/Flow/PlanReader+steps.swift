@@ -157,7 +157,7 @@ extension PlanReader {
         throw refused(member, "needs a regex, a pointer or a css selector")
       }
       let reference = try source(fields, of: member)
-      let search = try search(fields)
+      let search = try search(fields, in: reference)
       if let all = fields["all"], all.value.bool == nil || search == nil {
         throw refused(all, "must be true or false, and needs a regex or css")
       }
@@ -168,14 +168,22 @@ extension PlanReader {
     return extractions
   }
 
-  private mutating func search(_ fields: [String: Field]) throws(FlowRefusal) -> Extraction.Search? {
+  private mutating func search(_ fields: [String: Field], in source: Reference) throws(FlowRefusal) -> Extraction
+    .Search?
+  {
     guard let css = fields["css"] else {
       return try fields["regex"].map { regex throws(FlowRefusal) in .regex(try pattern(regex)) }
     }
     guard fields["regex"] == nil else { throw refused(css, "cannot be combined with regex; use two extractions") }
     let text = try string(css)
-    do throws(SelectorError) { return .css(try rules.selector(text), text: text) } catch {
+    let selector: Selector
+    do throws(SelectorError) { selector = try rules.selector(text) } catch {
       throw refused(css, "is not a valid selector: \(error.message)")
     }
+    guard selector.hasURLs else { return .css(selector, text: text, page: nil) }
+    guard case .response? = names[source.name], let url = try? Reference("\(source.name).url") else {
+      throw refused(css, "has ::url(), so from must name a response, as in page.body; elsewhere use ::attr()")
+    }
+    return .css(selector, text: text, page: try resolved(url, in: css))
   }
 }

@@ -94,7 +94,8 @@ struct Extraction: Sendable {
   enum Search: Sendable {
     /// Its first group, or the whole match of a pattern without groups.
     case regex(Pattern)
-    case css(Selector, text: String)
+    /// `page` is the URL that `::url()` resolves against.
+    case css(Selector, text: String, page: Reference?)
   }
 
   let name: String

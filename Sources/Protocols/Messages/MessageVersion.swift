@@ -15,8 +15,11 @@
 /// - 8: a node knows `ignore_checks`, `ok_if`, and `html` in `want`.
 /// - 9: a node knows the second revision of the crawl rules, with `include` and `list_links`. A coordinator takes
 ///   `context_members`.
+/// - 10: a node knows `each`, `follow`, `:contains()`, `::own-text`, `::html` and `::url()`.
 package enum MessageVersion {
-  package static let current = 9
+  package static let current = 10
+  /// The first version with items.
+  package static let items = 10
   /// The first version with the second revision of the crawl rules.
   package static let crawlRevision = 9
   /// The first version with named checks.

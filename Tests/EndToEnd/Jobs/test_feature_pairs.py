@@ -12,14 +12,17 @@ from harness import Site, ignareo, results, write
 FLAGS = {
     "save": ["--save", "out/"],
     "extract": ["--extract", "title=h1::text"],
+    "each": ["--each", "h1"],
+    "follow": ["--follow", "a"],
     "next": ["--next", "link"],
     "header": ["-H", "X-Team: blue"],
     "secret": ["-H", "X-Api-Key: {{$secret.KEY}}", "--secret", "KEY"],
     "post": ["-X", "POST"],
 }
 FEATURES = [*FLAGS, "crawl", "flow", "proxy", "oauth", "gzip", "redirect", "charset"]
-MEANINGLESS = [{"crawl", other} for other in ("next", "post", "flow")]
-MEANINGLESS += [{"flow", other} for other in ("extract", "next", "post")]
+CRAWLS = {"crawl", "follow"}
+MEANINGLESS = [{crawl, other} for crawl in CRAWLS for other in ("next", "post", "flow")]
+MEANINGLESS += [{"flow", other} for other in ("extract", "each", "next", "post")]
 
 
 def path_of(request):
@@ -56,7 +59,7 @@ def command(features, site):
     if "flow" in features:
         steps = [{"get": url, "as": "page", **arguments}]
         task = {"task": "flow", "args": {"steps": steps, "return": {"body": "{{page.body}}"}}}
-    if "crawl" not in features:
+    if not features & CRAWLS:
         return ["run", write("tasks.ndjson", [json.dumps(task)])]
     words = ["crawl", url, *(f"--arg={name}={json.dumps(value)}" for name, value in arguments.items())]
     return words + (["--template", json.dumps(task)] if "flow" in features else [])
@@ -74,7 +77,7 @@ def test_pair(pair):
         return
     assert done.returncode == 0, done.stderr
     used, unused = (proxy, site) if "proxy" in features else (site, proxy)
-    numbers = [1, 2] if features & {"next", "crawl"} else [1]
+    numbers = [1, 2] if features & {"next", *CRAWLS} else [1]
     requests = [request for request in used.requests if path_of(request)[1].isdigit()]
     assert ([path_of(request) for request in requests], unused.requests) == ([f"/{n}.html" for n in numbers], [])
     for request in requests:
@@ -82,11 +85,16 @@ def test_pair(pair):
         assert request.headers.get("x-team") == ("blue" if "header" in features else None)
         assert request.headers.get("x-api-key") == ("planted-key" if "secret" in features else None)
         assert request.headers.get("authorization") == ("Bearer issued-token" if "oauth" in features else None)
+    files = [path.read_bytes() for path in pathlib.Path().glob("out/*.html")]
+    assert sorted(files) == [page(number, features) for number in numbers if "save" in features]
+    if "each" in features:
+        field = "title" if "extract" in features else "text"
+        rows = [json.loads(line) for line in done.stdout.splitlines()]
+        assert rows == [{field: f"café {number}", "url": f"{site.url}/{number}.html"} for number in numbers]
+        return
     values = [result["value"] for result in results(done.stdout) if result["value"].get("status") != 307]
     for number, value in zip(numbers, values, strict=True):
         if "extract" in features:
             assert value["title"] == f"café {number}"
-        elif "flow" in features or not features & {"save", "crawl"}:
+        elif "flow" in features or not features & {"save", *CRAWLS}:
             assert f"café {number}" in value["body"]
-    files = [path.read_bytes() for path in pathlib.Path().glob("out/*.html")]
-    assert sorted(files) == [page(number, features) for number in numbers if "save" in features]

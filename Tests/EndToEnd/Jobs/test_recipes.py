@@ -159,3 +159,19 @@ def test_the_load_test_passes_a_healthy_server_and_fails_a_frozen_one_and_a_clos
     assert [job.returncode for job in done.values()] == [0, 1, 1], done
     assert "the rate was missed" in done["frozen"].stderr
     assert "✗  failed>1%" in done["closed"].stderr
+
+
+@with_and_without_kill
+def test_one_row_for_each_product(is_killed):
+    def shop(request):
+        if not request.path.startswith("/catalog"):
+            return 404
+        n = int(request.path.partition("page=")[2] or 0)
+        price, link = f"<b class=price>{n}</b>" * (n % 2), f"<a class=next href=?page={n + 1}></a>" * (n + 1 < ROWS)
+        return 200, f"<ul><li class=product><h3>tea {n}</h3>{price}<a href=/{n}></a></ul>{link}"
+
+    site, done = run("One row for each product", shop, is_killed)
+    assert done.returncode == 0, done.stderr
+    assert [(row["name"], row["price"], row["link"]) for row in table("products.csv")] == [
+        (f"tea {n}", str(n) * (n % 2), f"{site.url}/{n}") for n in range(ROWS)
+    ]

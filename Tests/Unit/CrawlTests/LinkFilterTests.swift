@@ -158,4 +158,25 @@ struct LinkFilterTests {
     }
     #expect(crawl.paths.last == "/p/1100" && crawl.skipped.isEmpty)
   }
+
+  @Test(arguments: ["items", "links", "equal items", "nothing"])
+  mutating func selectedLinksRunWhileThePagesDiffer(content: String) throws {
+    try crawl.run(from: "/p/0") { path in
+      let page = Self.numbers(in: path)[0]
+      let hash = ["items": UInt64(page + 1) << 32, "equal items": 1 << 32][content]
+      let others = content == "links" ? ["/item/\(page)"] : ["/"]
+      return .listing(next: page < 1_100 ? "/p/\(page + 1)" : nil, others: others, itemsHash: hash)
+    }
+    let isTrap = content == "equal items" || content == "nothing"
+    #expect(crawl.paths == (0...(isTrap ? 1_000 : 1_100)).map { "/p/\($0)" })
+    #expect(crawl.skipped == (isTrap ? [.emptyPages: 1] : [:]))
+  }
+
+  @Test mutating func datedPagesWithItemsAreNoCalendar() throws {
+    try crawl.run(from: "/1995/01") { path in
+      let year = Self.numbers(in: path)[0]
+      return .listing(next: year > 1950 ? "/\(year - 1)/01" : nil, itemsHash: UInt64(year) << 32)
+    }
+    #expect(crawl.paths.last == "/1950/01")
+  }
 }

@@ -10,6 +10,8 @@ struct ModelCrawl {
     case links([String])
     case html(String)
     case redirect(String)
+    /// A page of a crawl with `follow`, which selects only the link to the next one.
+    case listing(next: String?, others: [String] = [], itemsHash: UInt64?)
   }
 
   static let origin = "http://a.example"
@@ -69,6 +71,11 @@ struct ModelCrawl {
       switch site(String(url.text.trimmingPrefix(Self.origin))) {
       case .html(let text): follow(text, &filter)
       case .links(let links): follow(links.map { "<a href='\($0)'>" }.joined(), &filter)
+      case .listing(let next, let others, let itemsHash):
+        let selected = next.map { [PageLinks.Link(href: $0, isNofollow: false)] } ?? []
+        let page = PageLinks(Array((others + selected.map(\.href)).map { "<a href='\($0)'>" }.joined().utf8))
+        let selection = LinkSelection(links: selected, itemsHash: itemsHash)
+        filter.follow(page, only: selection, isNofollow: false, isTaken: received.contains)
       case .redirect(let path): filter.redirect(to: try #require(CrawlURL(Self.origin + path)))
       }
       commit(filter)

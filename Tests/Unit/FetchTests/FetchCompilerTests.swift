@@ -34,6 +34,8 @@ import Testing
     (#""save":{"store":"s","path":"one.json"},"next":"link""#, "/save"),
     (#""save":{"store":"s"},"extract":{"path":"h1"}"#, "/extract/path"),
     (#""crawl":{},"next":"link""#, "/next"), (#""method":"HEAD","save":{"store":"s"}"#, "/save"),
+    (#""follow":"a""#, "/follow"), (#""crawl":{},"follow":["a","["]"#, "/follow/1"), (#""each":"a::html""#, "/each"),
+    (#""method":"HEAD","each":"a""#, "/each"), (#""extract":{"a":"> b"}"#, "/extract/a"),
   ])
   func meaninglessCombinationsAreRefused(members: String, pointer: String) {
     let error = #expect(throws: ArgumentError.self) { try plan(members) }
@@ -47,6 +49,9 @@ import Testing
     ("http", #"{"save":{"store":"s"},"extract":{}}"#, 7), ("http", #"{"save":{"store":"s"},"next":"link"}"#, 7),
     ("http", #"{"crawl":["page",1]}"#, 6), ("http", #"{"crawl":[2,"page",1]}"#, 9),
     ("http", #"{"crawl":{"include":["a"]}}"#, 9), ("http", #"{"crawl":{"list_links":true}}"#, 9),
+    ("http", #"{"each":"a"}"#, 10), ("http", #"{"crawl":[2,"page",1],"follow":"a"}"#, 10),
+    ("http", #"{"extract":{"a":"a::text"}}"#, 6), ("http", #"{"extract":{"a":"a","b":"a::url(href)"}}"#, 10),
+    ("flow", #"{"steps":[{"extract":{"a":{"css":"a:contains(b)"}}}]}"#, 10),
     ("flow", #"{"steps":[{"get":"http://h/"}]}"#, 1), ("flow", #"{"steps":[],"overrides":{}}"#, 7),
     ("flow", #"{"steps":[{"get":"http://h/","save":{"store":"s"}}]}"#, 7),
   ])

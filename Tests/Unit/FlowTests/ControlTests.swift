@@ -122,6 +122,12 @@ import Testing
     #expect(missing.failure?.message.contains("the selector for 't' finds nothing") == true)
   }
 
+  @Test func aURLIsRelativeToItsResponse() throws {
+    let get = #"{"get":"http://h/a/","as":"page"},{"extract":{"t":{"from":"page.body","css":"a::url(href)"}}}"#
+    let run = try run(get, returning: #""{{t}}""#, pages: ["http://h/a/": "<base href=b/><a href=c>"])
+    #expect(run.value?.string == "http://h/a/b/c")
+  }
+
   @Test("consecutive extract steps parse a page once, so they need no pause for other tasks")
   func sharedParse() throws {
     let step = #",{"extract":{"t":{"from":"page.body","css":"h1::text"}}}"#
@@ -143,6 +149,7 @@ import Testing
       (#"{"repeat":[{"sleep_s":0}],"until":{},"most":0}"#, "/steps/1/most must be an integer"),
       (#"{"for_each":[1],"as":"x","do":[{"set":{"page":1}}]}"#, "/steps/1/do/0 uses 'page' for both"),
       (#"{"links":"{{page}}","as":"x"}"#, "/steps/1 needs the name of a response"),
+      (#"{"set":{"v":""}},{"extract":{"t":{"from":"v","css":"a::url(b)"}}}"#, "/steps/2/extract/t/css has ::url()"),
       (#"{"extract":{"t":{"from":"page.body","css":"a["}}}"#, "/steps/1/extract/t/css is not a valid selector"),
       (#"{"extract":{"t":{"from":"page.json","pointer":"/a","all":true}}}"#, "/steps/1/extract/t/all must be"),
     ])

@@ -85,6 +85,8 @@ def crawl(
         for page in ignareo.crawl("https://docs.example/", extract={"title": "h1"}):
             print(page.url, page.fields["title"])
 
+    With `each="li.product"`, it yields one for each matching element instead, and `follow="a.next"` chooses the links.
+
     Args:
         url: the start URL, or several.
         flags: any flag of `ignareo crawl --help`: `depth=2`, `within="/docs/"`, `sitemap=True`. The other arguments are

@@ -44,7 +44,7 @@ class Result(dict[str, Any]):
         self.details = details
         """The result as the command writes it, with `attempts`, `duration_ms`, `meta` and `warnings`."""
         self.fields = fields
-        """Those of `extract`, `rows` or `save`."""
+        """Those of `extract`, `each`, `rows` or `save`."""
         error = self.error
         self.update(input=input, url=self.url, ok=self.ok, status_code=self.status_code, error=error and str(error))
         for name, value in (fields or {"text": self._response.get("body")}).items():

@@ -14,6 +14,7 @@ extension NodeTag {
     ),
     (MessageVersion.checks, "ignore_checks (--ignore-check) or ok_if (--ok-if)"),
     (MessageVersion.crawlRevision, "--include, --skipped, or the rules of a crawl that a newer node has begun"),
+    (MessageVersion.items, "--each, --follow, :contains(), ::own-text, ::html or ::url()"),
   ].map { (number: $0.0, tag: NodeTag(name: "@messages:\($0.0)", value: ""), features: $0.1) }
 
   private static func store(_ name: String) -> NodeTag { NodeTag(name: storePrefix + name, value: "") }

@@ -20,10 +20,7 @@ extension FetchArgument {
     case .files:
       ("multipart file uploads; can be combined with form", #"[{"name":"note","filename":"a.txt","text":"hello"}]"#)
     case .timeout:
-      (
-        "timeout from connection to last byte, including redirects; the task's timeout_s also applies",
-        "10"
-      )
+      ("timeout from connection to last byte, including redirects; the task's timeout_s also applies", "10")
     case .followRedirects: ("whether to follow redirects", "false")
     case .maxRedirects: ("maximum number of redirects to follow", "3")
     case .maxBodyBytes: ("maximum decompressed body size; a larger body fails the task with too_large", "10485760")
@@ -61,6 +58,9 @@ extension FetchArgument {
         "adds the task for the next page: by link, a URL's JSON pointer, cursor=/meta/cursor or page=+1",
         #""cursor=/meta/cursor""#
       )
+    case .each:
+      ("a CSS selector; items in the value has one object for each match, with the fields of extract", #""li.product""#)
+    case .follow: ("with crawl: CSS selectors for the only links to follow", #"["a.next"]"#)
     case .extract:
       (
         "fields of the value by CSS selector, instead of the body; a name that ends in [] lists all matches",

@@ -53,7 +53,8 @@ package enum FetchSchema {
     case .followRedirects, .verifyTLS: #"{"type":["boolean","null"],"default":true}"#
     case .maxRedirects: #"{"type":["integer","null"],"minimum":0,"maximum":100,"default":10}"#
     case .maxBodyBytes: #"{"type":["integer","null"],"minimum":0,"default":1048576}"#
-    case .proxy: #"{"type":["string","null"]}"#
+    case .follow: #"{"type":["string","array","null"],"minItems":1,"items":{"type":"string"}}"#
+    case .proxy, .each: #"{"type":["string","null"]}"#
     case .authorities, .clientCertificate:
       #"{"type":["string","null"],"pattern":"-----BEGIN "}"#
     case .httpVersion: #"{"enum":["1.1","2",null]}"#

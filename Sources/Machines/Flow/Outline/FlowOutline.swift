@@ -20,6 +20,8 @@ package struct FlowOutline {
   package private(set) var hasTimedStep = false
   /// Whether it needs nodes of message version 6.
   package private(set) var usesScraping = false
+  /// The `css` of its extractions.
+  package private(set) var selectors: [String] = []
   private var isIdempotent = true
   private var isWellFormed = true
 
@@ -79,7 +81,11 @@ package struct FlowOutline {
     case "poll" where depth <= Self.depthLimit: read(step: value, depth: depth + 1)
     case "poll": isWellFormed = false
     case "wait_until": hasTimedStep = true
-    case "extract": value.forEachMember { usesScraping = usesScraping || $1["css"] != nil || $1["all"] != nil }
+    case "extract":
+      value.forEachMember { _, extraction in
+        usesScraping = usesScraping || extraction["css"] != nil || extraction["all"] != nil
+        if let selector = extraction["css"]?.string { selectors.append(selector) }
+      }
     default: break
     }
   }

@@ -63,7 +63,7 @@ struct CrawlPosition: Sendable {
     return JSONValue.object { $0.member("crawl", "moved") }.appending(membersOf: output.linkReport ?? .null)
   }
 
-  func pipeline(for plan: FetchPlan, _ context: TaskContext) -> FetchPipeline {
+  func pipeline(for plan: FetchPlan, following selectors: LinkSelectors?, _ context: TaskContext) -> FetchPipeline {
     var plan = plan
     if crawl.site(of: url)?.isStart != true { plan.request.removeCredentials() }
     switch step.kind {
@@ -71,7 +71,7 @@ struct CrawlPosition: Sendable {
     case .start: if plan.request.expected == .crawled { plan.request.expected = .belowErrors }
     case .sitemap:
       (plan.request.expected, plan.request.maxBodyBytes) = (.belowErrors, CrawlLimits.sitemapBytes)
-      (plan.save, plan.selectors) = (nil, nil)
+      (plan.save, plan.extraction) = (nil, nil)
       plan.request.headers.remove("accept-encoding")
       plan.request.forbidsPrivateAddresses = step.isOfPublicSite && crawl.site(of: url) == nil
     case .external: plan.save = nil
@@ -82,7 +82,8 @@ struct CrawlPosition: Sendable {
     if step.kind == .sitemap {
       pipeline.add(SitemapStep(position: self), reading: .everything)
     } else {
-      pipeline.add(LinkStep(position: self), reading: step.kind == .external ? .headsOnly : .pages)
+      pipeline.add(
+        LinkStep(position: self, selectors: selectors), reading: step.kind == .external ? .headsOnly : .pages)
     }
     return pipeline
   }

@@ -9,11 +9,15 @@ internal import Net
 /// Turns a crawled page's links, or its redirect, into tasks.
 struct LinkStep: PageStep {
   let position: CrawlPosition
+  /// Nil follows all links.
+  let selectors: LinkSelectors?
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
     let response = page.response
     let location = try position.followRedirect(page, &output)
-    if !response.body.isEmpty, response.head.isPage { try followLinks(of: page, &output) }
+    let hasLinks = !response.body.isEmpty && response.head.isPage
+    let selected = hasLinks ? try selectedLinks(of: page) : nil
+    if hasLinks { try followLinks(of: page, only: selected?.flatMap(\.self), &output) }
     let isTruncated = !response.body.isEmpty && response.bodyBytes > response.body.count
     if isTruncated {
       let part = "the first \(response.body.count) bytes of \(URLTarget.forPeople(response.url))"
@@ -27,18 +31,32 @@ struct LinkStep: PageStep {
       }
       $0.member("location", location.map(JSONValue.string) ?? .null)
       if isTruncated { $0.member("truncated", true) }
+      if let selected { $0.array(LinkSelectors.field) { for links in selected { $0.int(links.count) } } }
     }
   }
 
-  private func followLinks(of page: Page, _ output: inout PageOutput) throws {
+  private func selectedLinks(of page: Page) throws -> [[PageLinks.Link]]? {
+    guard let selectors else { return nil }
+    let document = try page.document(for: nil)
+    return try page.select(steps: FetchLimits.selectorSteps) { work throws(SelectionTooLarge) in
+      try selectors.links(in: document, work: work)
+    }
+  }
+
+  private func followLinks(of page: Page, only selected: [PageLinks.Link]?, _ output: inout PageOutput) throws {
     let isNofollow = page.response.headers.values("x-robots-tag").contains {
       RobotsTag.isNofollow($0, agents: page.request.robotsAgents)
     }
     var filter = position.filter(for: page, steps: page.budget(of: CrawlLimits.stepsPerPage))
     var links = try page.links()
-    let charset = try queryCharset(of: page, links)
-    charset?.encodeQueries(of: &links)
-    filter.follow(links, isNofollow: isNofollow, decoder: charset?.decoder) { position.takenKeys?.contains($0) == true }
+    let charset = try queryCharset(of: page, selected ?? links.links)
+    if let charset { links.links = charset.encodingQueries(of: links.links) }
+    let selection = selected.map {
+      LinkSelection(links: charset?.encodingQueries(of: $0) ?? $0, itemsHash: output.itemsHash)
+    }
+    filter.follow(links, only: selection, isNofollow: isNofollow || links.isNofollow, decoder: charset?.decoder) {
+      position.takenKeys?.contains($0) == true
+    }
     if filter.isOutOfSteps { try page.leaveLoop() }
     output.add(filter.children)
     output.isBreadthFirst = position.crawl.options.depth != nil
@@ -49,10 +67,10 @@ struct LinkStep: PageStep {
   }
 
   /// Nil if it makes no difference.
-  private func queryCharset(of page: Page, _ found: PageLinks) throws -> QueryCharset? {
+  private func queryCharset(of page: Page, _ links: [PageLinks.Link]) throws -> QueryCharset? {
     let options = position.crawl.options
     let hasPatterns = !options.exclude.isEmpty || !options.include.isEmpty
-    let matters = found.links.contains {
+    let matters = links.contains {
       QueryCharset.matters(to: $0.href) || hasPatterns && $0.href.utf8.contains(UInt8(ascii: "%"))
     }
     return matters ? try QueryCharset(of: page) : nil

@@ -20,8 +20,8 @@ struct FetchPipeline {
       steps.append(ConditionStep(condition: condition, follower: plan.follower))
     }
     if isWrite, plan.save == nil { reading = .errors }
-    guard let selectors = plan.selectors else { return }
-    add(ExtractStep(selectors: selectors), reading: plan.save == nil ? .everything : .markup)
+    guard let extraction = plan.extraction else { return }
+    add(ExtractStep(extraction: extraction), reading: plan.save == nil ? .everything : .markup)
   }
 
   /// Unless `ok_if` needs them all, the last step decides which bodies are read.

@@ -58,6 +58,14 @@ final class Page: @unchecked Sendable {
   /// Returns only off the event loop.
   func leaveLoop() throws { if isOnLoop { throw TooSlow() } }
 
+  /// Runs selectors with a budget. Only off the event loop is a page too large for them.
+  func select<Found>(steps: Int, _ search: (_ work: Int) throws(SelectionTooLarge) -> Found) throws -> Found {
+    do { return try search(budget(of: steps)) } catch {
+      try leaveLoop()
+      throw TaskFailure(.tooLarge, error.message)
+    }
+  }
+
   /// In UTF-8; nil if the body is not text.
   func text() throws -> [UInt8]? {
     if let cachedText { return cachedText }
@@ -94,10 +102,13 @@ final class Page: @unchecked Sendable {
   }
 
   /// Without the rest of the page, if its start decides the fields. A page has one set of selectors.
-  func document(for selectors: FieldSelectors) throws -> HTMLDocument {
+  func document(for selectors: FieldSelectors?) throws -> HTMLDocument {
     if let cachedDocument { return cachedDocument }
     var work = budget(of: FetchLimits.selectorSteps)
-    let isEnough = collectsLinks || selectors.needsWholePage ? nil : { selectors.areDecided(by: $0, work: &work) }
+    var isEnough: ((HTMLDocument) -> Bool)?
+    if let selectors, !collectsLinks, !selectors.needsWholePage {
+      isEnough = { selectors.areDecided(by: $0, work: &work) }
+    }
     let document = try HTMLDocument(text() ?? [], collectsLinks: collectsLinks && !isXHTML, until: isEnough)
     cachedDocument = document
     return document

@@ -12,6 +12,8 @@ struct PageOutput: Sendable {
   /// Objects with members for the value, before and after those of the response.
   var fields: JSONValue?
   var trailingFields: JSONValue?
+  /// Nil unless `each` has found items.
+  var itemsHash: UInt64?
   /// An object with a crawl's `LinkReport`, which ends the value.
   var linkReport: JSONValue?
   /// Set by a step whose value does not describe the response.

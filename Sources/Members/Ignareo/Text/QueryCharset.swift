@@ -21,13 +21,16 @@ struct QueryCharset: Sendable {
 
   var decoder: CharsetDecoder { { [charset] in BodyText.coded(charset, from: 0).decode($0) ?? $0 } }
 
-  func encodeQueries(of page: inout PageLinks) {
-    guard let writer = CharsetWriter(charset) else { return }
-    page.links = page.links.map { .init(href: Self.encodingQuery(of: $0.href, writer), isNofollow: $0.isNofollow) }
+  func encodingQueries(of links: [PageLinks.Link]) -> [PageLinks.Link] {
+    links.map { [encoder] in .init(href: encoder($0.href), isNofollow: $0.isNofollow) }
   }
 
-  func encodingQuery(of href: String) -> String {
-    CharsetWriter(charset).map { Self.encodingQuery(of: href, $0) } ?? href
+  func encodingQuery(of href: String) -> String { encoder(href) }
+
+  /// `encodingQuery` for many links.
+  var encoder: (String) -> String {
+    guard let writer = CharsetWriter(charset) else { return { $0 } }
+    return { Self.encodingQuery(of: $0, writer) }
   }
 
   private static func encodingQuery(of href: String, _ writer: CharsetWriter) -> String {

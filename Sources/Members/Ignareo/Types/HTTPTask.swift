@@ -35,7 +35,7 @@ enum HTTPTask {
         return try await pipeline.value()
       }
       task.observesStartTime = true
-      if case .links(.step(let step, let url), _) = plan.follower { task.onceKey = step.onceKey(at: url) }
+      if case .links(.step(let step, let url), _, _) = plan.follower { task.onceKey = step.onceKey(at: url) }
       // No total limit suits files of any size. The request's idle timeout ends a stalled transfer.
       if transfersFile { task.timeout = Limits.longestTimeout }
       return task
@@ -45,8 +45,8 @@ enum HTTPTask {
   private static func isDownload(_ plan: FetchPlan) -> Bool {
     guard plan.save != nil else { return false }
     return switch plan.follower {
-    case .links(.seed, _): false
-    case .links(.step(let step, _), _): step.kind == .start || step.kind == .page
+    case .links(.seed, _, _): false
+    case .links(.step(let step, _), _, _): step.kind == .start || step.kind == .page
     case .pages, nil: true
     }
   }
@@ -58,15 +58,15 @@ enum HTTPTask {
     _ = try context.additions()
     let masks = context.run.shared.masks
     switch follower {
-    case .links(.seed(var seed), let hasCredentials):
+    case .links(.seed(var seed), _, let hasCredentials):
       seed.options.followsActions = seed.options.followsActions ?? (!hasCredentials && masks.isEmpty)
       return try await CrawlSeed(seed, plan.request, context).run()
-    case .links(.step(let step, let url), let hasCredentials):
+    case .links(.step(let step, let url), let followed, let hasCredentials):
       guard var position = try CrawlPosition(step, at: url, hasCredentials: hasCredentials || !masks.isEmpty, context)
       else { return .object { $0.member("crawl", "skipped") } }
       guard step.kind != .moved else { return try position.judgeAgain(context) }
       if step.kind == .start { try await position.arrive(with: plan.request, context) }
-      return try await position.pipeline(for: plan, context).value()
+      return try await position.pipeline(for: plan, following: followed, context).value()
     case .pages(let paginator):
       var pipeline = FetchPipeline(plan, context)
       pipeline.add(

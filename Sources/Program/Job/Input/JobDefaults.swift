@@ -84,7 +84,7 @@ struct JobDefaults {
   /// The response parts that are shown without named columns; nil for the task's own default.
   private func unnamed(for task: TaskOutline) -> Wants? {
     guard job.showsResponses else { return job.isTable && task.isRead ? summed.union(.bytes) : nil }
-    let body: Wants = !task.parsesBody ? .body : task.args?["extract"] == nil ? .html : []
+    let body: Wants = !task.parsesBody ? .body : (task.args?["extract"] ?? task.args?["each"]) == nil ? .html : []
     return summed.union(body).union(.headers)
   }
 

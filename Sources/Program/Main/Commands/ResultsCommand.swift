@@ -59,7 +59,7 @@ struct ResultsPlan {
     (statuses, choice) = (flags.texts("status"), try OutputChoice(flags))
     isInOrder = flags.has("in-order") || choice.needsInputOrder && !flags.has("after")
     conditions = try FailConditions(flags)
-    mayBeTable = !flags.has("json") && choice.path == nil && choice.format == .lines && choice.elements == nil
+    mayBeTable = !flags.has("json") && choice.path == nil && choice.format == .lines && choice.split == nil
     if flags.has("json"), choice.format != .lines {
       throw flags.error("json", "the results cannot be JSON and a table of \(choice.format) at once")
     }
@@ -146,7 +146,7 @@ struct ResultsPlan {
   private func finish(_ writer: ResultWriter, _ output: OutputFile) throws(Failure) {
     writer.end()
     if let failure = output.failure { throw failure }
-    guard !output.isStandardOutput, choice.elements == nil, let path = choice.path else { return }
+    guard !output.isStandardOutput, choice.split == nil, let path = choice.path else { return }
     Terminal.say("\(Quantity.counted(writer.count, "result")) in \(Table.printable(path))")
   }
 }

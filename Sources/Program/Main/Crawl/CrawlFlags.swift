@@ -10,6 +10,9 @@ enum CrawlFlags {
     Flag(
       "within", .repeated("PREFIX"),
       "follow only URLs with this prefix: https://host/docs/ or /docs/ (default: each start URL's origin)"),
+    Flag(
+      "follow", .repeated("SELECTOR"), "follow only the links that this CSS selector matches or contains: 'a.next'",
+      isFromEnvironment: false),
     Flag("exclude", .repeated("REGEX"), "skip URLs that match this regular expression, with or without their escapes"),
     Flag(
       "include", .repeated("REGEX"),
@@ -49,7 +52,9 @@ enum CrawlFlags {
     run.set("template", [task(arguments, url: "{{url}}").text])
     for name in ["arg", "max-pages"] { run.set(name, []) }
     if !run.has("summary-by"), !run.has("detach") { run.set("summary-by", ["value.status"]) }
-    if !run.has("columns"), try OutputChoice(run).format != .lines { run.set("columns", columns(flags, arguments)) }
+    if !run.has("columns"), !run.has("each"), try OutputChoice(run).format != .lines {
+      run.set("columns", columns(flags, arguments))
+    }
     return run
   }
 
@@ -88,7 +93,7 @@ enum CrawlFlags {
     -> JSONValue
   {
     let others = try flags.pairs("arg")
-    let taken = ["url", "crawl"] + (credentials == nil ? [] : ["auth"])
+    let taken = ["url", "crawl"] + ["follow"].filter(flags.has) + (credentials == nil ? [] : ["auth"])
     if let name = others.map(\.key).first(where: taken.contains) {
       throw flags.error("arg", "\(name) is already set by the start URLs and the other flags")
     }
@@ -97,6 +102,7 @@ enum CrawlFlags {
     return .object { args in
       for (key, text) in others { args.member(key, SourcePlan.argument(text)) }
       if let credentials { args.object("auth") { $0.member("basic", credentials) } }
+      if flags.has("follow") { args.member("follow", flags.texts("follow")) }
       args.object("crawl") { crawl in
         if urls.count > 1 { crawl.member("more_urls", Array(urls.dropFirst())) }
         for name in ["within", "exclude", "include"] where flags.has(name) { crawl.member(name, flags.texts(name)) }
@@ -120,7 +126,7 @@ enum CrawlFlags {
       }
       task.object("args") { args in
         args.member("url", url)
-        args.member("extract", ifPresent: extract)
+        extract?.forEachMember { args.member($0, $1) }
         arguments.forEachMember { args.member($0.string, $1) }
       }
     }
@@ -131,10 +137,12 @@ enum CrawlFlags {
     if let save = try SavePattern(flags, isEmbedded: !flags.has("coordinator")), !save.isDirectory {
       throw flags.error("save", "needs a directory in a crawl, such as site/")
     }
-    let task = task(arguments, url: url, extract: try ExtractFlag.argument(flags))
+    let task = task(arguments, url: url, extract: try ExtractFlag.arguments(flags))
     guard let fault = TaskCheck.fault(of: task.bytes).map(Table.printable) else { return }
-    for name in ["within", "exclude", "include"] where fault.hasPrefix("/args/crawl/\(name)/") {
-      let rest = fault.trimmingPrefix("/args/crawl/\(name)/")
+    for name in ["within", "exclude", "include", "follow"] where flags.has(name) {
+      guard case let pointer = name == "follow" ? "/args/follow/" : "/args/crawl/\(name)/", fault.hasPrefix(pointer)
+      else { continue }
+      let rest = fault.trimmingPrefix(pointer)
       let text = flags.texts(name)[Int(rest.prefix(while: \.isNumber)) ?? 0]
       throw flags.error(name, "'\(Table.printable(text))'\(rest.drop(while: \.isNumber))")
     }

@@ -1,5 +1,4 @@
 import Flags
-import Pagination
 
 /// Where results go and in which form: `--output`, `--columns` and their kind, for every command that writes results.
 struct OutputChoice: Equatable {
@@ -14,9 +13,9 @@ struct OutputChoice: Equatable {
   let keepsColumns: Bool
   /// One JSON array instead of a value per line.
   let isArray: Bool
-  /// `--rows`: each element there is a row, instead of each result.
-  let elements: PagePointer?
-  /// The members of the value that `--extract` fills.
+  /// Nil if each result is a row.
+  let split: ResultSplit?
+  /// The members of the value, or of each item, that `--extract` fills.
   let extracted: [String]
 
   static let flags = [
@@ -43,8 +42,12 @@ struct OutputChoice: Equatable {
       flags.has("semicolons")
       ? .semicolons : flags.has("csv") ? .csv : path.flatMap(ResultFormat.init(fileName:)) ?? .lines
     let names = flags.texts("columns").map { String($0.trimmed) }.filter { !$0.isEmpty }
-    elements = try flags.pointer("rows")
-    for name in names where elements == nil {
+    let each = flags.isDeclared("each") ? flags.text("each") : nil
+    if each != nil, flags.has("rows") {
+      throw flags.error("rows", "cannot be combined with --each, which makes the rows")
+    }
+    split = try flags.pointer("rows").map(ResultSplit.elements) ?? each.map(ResultSplit.items)
+    for name in names where split == nil {
       if let problem = ResultField.problem(of: name) { throw flags.error("columns", Table.printable(problem)) }
     }
     extracted =
@@ -54,7 +57,7 @@ struct OutputChoice: Equatable {
   }
 
   /// Rows keep the order of the input, so that repeating a job gives the same file.
-  var needsInputOrder: Bool { keepsColumns || elements != nil && path ?? "-" != "-" }
+  var needsInputOrder: Bool { keepsColumns || split != nil && path ?? "-" != "-" }
 
   /// A file is opened by double-clicking it, and what comes through a pipe is read by a program, for which a mark would
   /// be part of the first heading.

@@ -11,7 +11,7 @@ final class ResultWriter: @unchecked Sendable {
   private var pages: PageWriter?
   @exclusivity(unchecked) private var rows: ResultRows?
   @exclusivity(unchecked) private var table: ResultTable?
-  @exclusivity(unchecked) private var selectors = SelectorWatch([])
+  @exclusivity(unchecked) private var selectors = SelectorWatch()
   /// A buffer that all rows reuse.
   @exclusivity(unchecked) private var row: [UInt8] = []
   private var hasEnded = false
@@ -21,10 +21,10 @@ final class ResultWriter: @unchecked Sendable {
 
   init(_ choice: OutputChoice, _ output: OutputFile) {
     (self.output, elements) = (output, choice.isArray ? 0 : nil)
-    pages = choice.elements.map { PageWriter(rowsAt: $0, choice) }
+    pages = choice.split.map { PageWriter($0, choice) }
     rows = pages == nil ? choice.rows : nil
     if let note = choice.formatNote { Terminal.say(note) }
-    (isCrawl, selectors) = (choice.isCrawl, SelectorWatch(choice.extracted))
+    (isCrawl, selectors) = (choice.isCrawl, SelectorWatch(choice))
   }
 
   /// For the person at a terminal so many columns wide.

@@ -1,32 +1,68 @@
+import Fetch
 import JSON
 
-/// Notices a field of `--extract` whose selector matches on no page.
+/// Notices a selector of `--extract` or `--each` that matches on no page.
 struct SelectorWatch {
-  /// The fields without a match so far, and on how many pages each was looked for.
-  private var unmatched: [(name: String, pages: Int)]
+  private struct Watched {
+    /// The member of a value or an item that it fills.
+    let name: String
+    /// As the user knows it.
+    let flag: String
+    let isInItems: Bool
+    /// On how many pages it was looked for.
+    var pages = 0
 
-  init(_ names: [String]) { unmatched = names.map { ($0, 0) } }
+    /// Nil if the page was not searched for it.
+    func hasMatch(in value: JSONValue) -> Bool? {
+      guard isInItems else { return value[name].map(Self.isMatch) }
+      var hasMatch: Bool?
+      value[ItemSelectors.field]?.forEachElement { item in
+        if hasMatch != true { hasMatch = item[name].map(Self.isMatch) }
+      }
+      return hasMatch
+    }
+
+    private static func isMatch(_ field: JSONValue) -> Bool { !field.isNull && field.elements?.isEmpty != true }
+
+    var warning: String {
+      let place = (isInItems ? "in the items of " : "on ") + Quantity.counted(pages, "page")
+      let advice = isInItems ? ", which is relative to an item," : ""
+      return
+        "\(Table.printable(flag)) matched nothing \(place); check its selector\(advice) against the page's source, "
+        + "because scripts do not run"
+    }
+  }
+
+  /// Those without a match so far.
+  private var unmatched: [Watched] = []
+
+  init() {}
+
+  init(_ choice: OutputChoice) {
+    if case .items(let selector) = choice.split {
+      unmatched = [Watched(name: ItemSelectors.field, flag: "--each '\(selector)'", isInItems: false)]
+    }
+    let hasItems = !unmatched.isEmpty
+    unmatched += choice.extracted.map { Watched(name: $0, flag: "--extract \($0)", isInItems: hasItems) }
+  }
 
   var isWatching: Bool { !unmatched.isEmpty }
-  var warnings: [String] { unmatched.filter { $0.pages > 0 }.map(Self.warning) }
+  var warnings: [String] { unmatched.filter { $0.pages > 0 }.map(\.warning) }
   /// Those that `observe` has not returned.
-  var unreported: [String] { unmatched.filter { (1..<FieldWatch.enough).contains($0.pages) }.map(Self.warning) }
+  var unreported: [String] { unmatched.filter { (1..<FieldWatch.enough).contains($0.pages) }.map(\.warning) }
 
   /// - Returns: the warnings that are due now.
   mutating func observe(_ result: JSONValue) -> [String] {
     guard isWatching, let value = result["value"] else { return [] }
     var due: [String] = []
-    unmatched = unmatched.compactMap { name, pages in
-      guard let field = value[name] else { return (name, pages) }
-      guard field.isNull || field.elements?.isEmpty == true else { return nil }
-      if pages + 1 == FieldWatch.enough { due.append(Self.warning(name, pages + 1)) }
-      return (name, pages + 1)
+    unmatched = unmatched.compactMap { watched in
+      guard let hasMatch = watched.hasMatch(in: value) else { return watched }
+      guard !hasMatch else { return nil }
+      var watched = watched
+      watched.pages += 1
+      if watched.pages == FieldWatch.enough { due.append(watched.warning) }
+      return watched
     }
     return due
-  }
-
-  private static func warning(_ name: String, _ pages: Int) -> String {
-    "--extract \(Table.printable(name)) matched nothing on \(Quantity.counted(pages, "page")); check its selector "
-      + "against the page's source, because scripts do not run"
   }
 }

@@ -1,11 +1,12 @@
 import JSON
-import Pagination
 
-/// Finds the rows of `--rows` in results, and keeps track of the results that have none.
+/// Turns results into the rows of `--rows` or `--each`, and keeps track of the results that have failed.
 struct PageReader {
   struct Page {
     /// An array, on one line.
     let rows: JSONValue
+    /// An object with the members that a file adds to each row, or null.
+    let shared: JSONValue
     let meta: JSONValue?
     /// Nil for a task without `next`.
     let listing: String?
@@ -15,15 +16,17 @@ struct PageReader {
   private static let shownFailures = 5
   private static let longestMessage = 500
 
-  private let pointer: PagePointer
-  private var doubts = RowDoubts()
+  private var finder: any RowFinder
   private var failed = 0
   private var failures: [String] = []
-  private var lacking = 0
-  /// About the first result that lacks the pointer.
-  private var hint: String?
 
-  init(rowsAt pointer: PagePointer) { self.pointer = pointer }
+  init(_ source: ResultSplit, isCrawl: Bool) {
+    finder =
+      switch source {
+      case .elements(let pointer): ElementFinder(at: pointer)
+      case .items: ItemFinder(isCrawl: isCrawl)
+      }
+  }
 
   /// Nil for a result that is no page of rows.
   mutating func page(of result: JSONValue) -> Page? {
@@ -36,39 +39,14 @@ struct PageReader {
     // A stored failure that a rerun has turned into a warning.
     if value.isNull, members["warnings"] != nil { return nil }
     let fields = value.fields
-    let isResponse = fields["http_version"] != nil
-    let hasBody = fields["json"] != nil || fields["body"] != nil
-    // The value itself has the rows of other task types, and the fields of `extract`.
-    let document: JSONValue? =
-      if isResponse, hasBody {
-        fields["json"] ?? fields["body"]?.string.flatMap { try? JSONValue.parse($0) }
-      } else {
-        isResponse && pointer.tokens.isEmpty ? nil : value
-      }
-    guard let found = document.flatMap(pointer.value) else {
-      if hasBody || fields["page_end"] == nil || fields["page"]?.int == 1 {
-        lacking += 1
-        hint = hint ?? "\(Self.name(members)) \(Self.hint(document, wasKept: hasBody || !isResponse))"
-      }
-      return nil
-    }
-    // The writer removes the line breaks that a body may have.
-    let rows = JSONValue.writing { writer in
-      if found.kind == .array { writer.value(found) } else { writer.array { if !found.isNull { $0.value(found) } } }
-    }
-    doubts.add(rows, at: pointer, in: document ?? .null, value: fields)
+    guard let rows = finder.rows(in: value, members: fields, of: Self.name(members)) else { return nil }
     return Page(
-      rows: rows, meta: members["meta"], listing: fields["listing"]?.string, isLast: fields["page_end"] != nil)
+      rows: rows, shared: finder.shared(by: rows, members: fields), meta: members["meta"],
+      listing: fields["listing"]?.string, isLast: fields["page_end"] != nil)
   }
 
-  var hasMismatch: Bool { lacking > 0 }
-
-  var warnings: [String] {
-    let mismatch = hint.map {
-      [Table.printable("\(Quantity.counted(lacking, "response")) had nothing at \(pointer); \($0)")]
-    }
-    return (mismatch ?? []) + doubts.warnings
-  }
+  var hasMismatch: Bool { finder.hasMismatch }
+  var warnings: [String] { finder.warnings }
 
   var remarks: [String] {
     var remarks: [String] = []
@@ -88,14 +66,5 @@ struct PageReader {
 
   private static func name(_ result: [String: JSONValue]) -> String {
     result["id"]?.string ?? "task \(result["index"]?.int ?? 0)"
-  }
-
-  private static func hint(_ document: JSONValue?, wasKept: Bool) -> String {
-    let arrays = (document.map(PagePointer.outline) ?? []).filter { $0.value.kind == .array }
-    if let largest = arrays.max(by: { $0.value.bytes.count < $1.value.bytes.count }) {
-      return "has an array for --rows \(largest.pointer.description.prefix(longestMessage))"
-    }
-    guard wasKept else { return "has no body: its task did not want json" }
-    return document.map { "has \($0.text.prefix(longestMessage))" } ?? "has a body that is not JSON"
   }
 }

@@ -18,7 +18,7 @@ struct PageSpool {
     let rank = page.listing.flatMap { ranks[$0] } ?? nextRank(for: page.listing)
     if let listing = page.listing { ranks[listing] = page.isLast ? nil : rank }
     let start = file.byteCount
-    for line in [page.meta ?? .null, page.rows] { try Failure.wrapping { try file.append(line.bytes) } }
+    for line in [page.meta ?? .null, page.shared, page.rows] { try Failure.wrapping { try file.append(line.bytes) } }
     if let last = extents.last, last.rank == rank {
       extents[extents.count - 1].bytes = last.bytes.lowerBound..<file.byteCount
     } else {
@@ -26,12 +26,11 @@ struct PageSpool {
     }
   }
 
-  func forEach(_ body: (_ rows: JSONValue, _ meta: JSONValue) -> Void) throws(Failure) {
+  func forEach(_ body: (_ rows: JSONValue, _ shared: JSONValue, _ meta: JSONValue) -> Void) throws(Failure) {
     for extent in extents.sorted(by: { ($0.rank, $0.bytes.lowerBound) < ($1.rank, $1.bytes.lowerBound) }) {
       let reader = LineFile.Reader(file, bytes: extent.bytes)
-      while let meta = try Failure.wrapping(reader.nextLine), let rows = try Failure.wrapping(reader.nextLine) {
-        body(JSONValue(trusted: rows), JSONValue(trusted: meta))
-      }
+      func next() throws(Failure) -> JSONValue? { try Failure.wrapping(reader.nextLine).map { JSONValue(trusted: $0) } }
+      while let meta = try next(), let shared = try next(), let rows = try next() { body(rows, shared, meta) }
     }
   }
 

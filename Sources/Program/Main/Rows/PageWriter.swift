@@ -1,13 +1,14 @@
 import JSON
-import Pagination
 
-/// Writes the rows of `--rows`.
+/// Writes the rows of `--rows` or `--each`.
 ///
 /// A file, and a table whose columns the rows decide, is written at the end, so that it has the columns of all pages.
 /// Anything else streams.
 ///
 /// Guarded by: the loop's thread, on which the command runs.
 final class PageWriter {
+  private static let chunkBytes = 64 << 10
+
   private let choice: OutputChoice
   private var reader: PageReader
   private var columns: RowColumns
@@ -17,10 +18,14 @@ final class PageWriter {
   private var pageCount = 0
   private var rowCount = 0
 
-  init(rowsAt pointer: PagePointer, _ choice: OutputChoice) {
-    (self.choice, reader) = (choice, PageReader(rowsAt: pointer))
-    columns = RowColumns(named: choice.columns, keepsInput: choice.keepsColumns)
-    let knowsColumns = choice.format == .lines || choice.columns != nil && !choice.keepsColumns
+  init(_ source: ResultSplit, _ choice: OutputChoice) {
+    (self.choice, reader) = (choice, PageReader(source, isCrawl: choice.isCrawl))
+    var named = choice.columns
+    if case .items = source, named == nil, choice.format != .lines, !choice.extracted.isEmpty {
+      named = choice.extracted + [ItemFinder.urlColumn(besides: choice.extracted)]
+    }
+    columns = RowColumns(named: named, keepsInput: choice.keepsColumns)
+    let knowsColumns = choice.format == .lines || named != nil && !choice.keepsColumns
     spool = knowsColumns && choice.path ?? "-" == "-" ? nil : PageSpool()
   }
 
@@ -29,17 +34,17 @@ final class PageWriter {
     guard let page = reader.page(of: JSONValue(trusted: line)) else { return }
     let before = rowCount
     page.rows.forEachElement { element in
-      columns.observe(element, meta: page.meta)
+      columns.observe(Self.row(element, page.shared), meta: page.meta)
       rowCount += 1
     }
     if rowCount > before { pageCount += 1 }
-    guard spool != nil else { return write(bytes(of: page.rows, meta: page.meta)) }
+    guard spool != nil else { return self.write(page.rows, page.shared, meta: page.meta, to: write) }
     try spool?.append(page)
   }
 
   func end(write: ([UInt8]) -> Void) throws(Failure) {
     write(heading())
-    try spool.take()?.forEach { write(bytes(of: $0, meta: $1)) }
+    try spool.take()?.forEach { self.write($0, $1, meta: $2, to: write) }
   }
 
   var remarks: [String] {
@@ -48,7 +53,7 @@ final class PageWriter {
     return [counts] + reader.remarks + columns.remarks(isTable: choice.format != .lines)
   }
 
-  /// No response had rows at the pointer, which is probably misspelled.
+  /// No response had rows at the pointer or selector, which is probably misspelled.
   var hasMissedRows: Bool { rowCount == 0 && reader.hasMismatch }
 
   /// The remarks that count as warnings.
@@ -62,12 +67,22 @@ final class PageWriter {
     return bytes
   }
 
-  private func bytes(of rows: JSONValue, meta: JSONValue?) -> [UInt8] {
+  private static func row(_ element: JSONValue, _ shared: JSONValue) -> JSONValue {
+    shared.isNull ? element : element.appending(membersOf: shared)
+  }
+
+  private func write(_ rows: JSONValue, _ shared: JSONValue, meta: JSONValue?, to write: ([UInt8]) -> Void) {
     var bytes = heading()
     rows.forEachElement { element in
-      guard let delimiter = choice.format.delimiter else { return columns.appendLine(element, meta: meta, to: &bytes) }
-      columns.appendRow(element, meta: meta, delimiter: delimiter, to: &bytes)
+      if let delimiter = choice.format.delimiter {
+        columns.appendRow(Self.row(element, shared), meta: meta, delimiter: delimiter, to: &bytes)
+      } else {
+        columns.appendLine(Self.row(element, shared), meta: meta, to: &bytes)
+      }
+      guard bytes.count >= Self.chunkBytes else { return }
+      write(bytes)
+      bytes.removeAll(keepingCapacity: true)
     }
-    return bytes
+    write(bytes)
   }
 }

@@ -1,7 +1,7 @@
 import Coordinator
 import JSON
 
-/// The columns of `--rows`: the input's, if they are kept, and then the members of the elements.
+/// The columns of `--rows` and `--each`: the input's, if they are kept, and then the members of the elements.
 ///
 /// An element that is not an object is the column `value`.
 struct RowColumns {

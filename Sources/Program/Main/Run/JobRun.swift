@@ -165,18 +165,14 @@ struct JobRun: Sendable {
     }
   }
 
-  /// - Returns: the warnings for the summary, in which a terminal shows them.
+  /// - Returns: the warnings for the summary.
   private func endCrawl(isComplete: Bool) throws(Failure) -> WarningCounts {
     let last = backend.ended?.status
     let isComplete = isComplete && last.map { $0.state == "done" && $0.cancelled == 0 } != false
     var warnings = WarningCounts()
     for notice in try plan.coverage?.end(isComplete: isComplete, skipped: last?.skipped ?? []) ?? [] {
-      if case .warning(let code, let text) = notice {
-        warnings.add(code: code, text)
-        events?.show(notice)
-      } else {
-        view.show(notice)
-      }
+      if case .warning(let code, let text) = notice { warnings.add(code: code, text) }
+      view.show(notice)
     }
     return warnings
   }

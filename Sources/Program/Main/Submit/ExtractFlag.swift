@@ -1,10 +1,10 @@
 import Flags
 import JSON
 
-/// `--extract 'NAME=SELECTOR'`
+/// `--extract 'NAME=SELECTOR'` and `--each SELECTOR`
 enum ExtractFlag {
-  /// The `extract` of `http`; nil without the flag.
-  static func argument(_ flags: ScannedFlags) throws(UsageError) -> JSONValue? {
+  /// An object with the `extract` and `each` of `http`, as far as the flags are given.
+  static func arguments(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
     var fields: [(name: String, selector: String)] = []
     for text in flags.texts("extract") {
       // In `a[rel=next]`, the first `=` belongs to the selector.
@@ -15,29 +15,29 @@ enum ExtractFlag {
       }
       fields.append((String(name), String(text[text.index(after: sign)...])))
     }
-    guard !fields.isEmpty else { return nil }
-    // A selector with a placeholder is checked with its row.
-    if let fault = fault(in: fields.map { ($0.name, $0.selector.contains("{{") ? "*" : $0.selector) }, flags) {
-      throw flags.error("extract", Table.printable(fault))
+    func arguments(_ selector: (String) -> String) -> JSONValue {
+      .object { args in
+        args.member("each", ifPresent: flags.text("each").map(selector))
+        guard !fields.isEmpty else { return }
+        args.object("extract") { for field in fields { $0.member(field.name, selector(field.selector)) } }
+      }
     }
-    return object(fields)
+    // A selector with a placeholder is checked with its row.
+    if !fields.isEmpty || flags.has("each") { try check(arguments { $0.contains("{{") ? "*" : $0 }, flags) }
+    return arguments { $0 }
   }
 
-  private static func fault(in fields: [(name: String, selector: String)], _ flags: ScannedFlags) -> String? {
+  private static func check(_ arguments: JSONValue, _ flags: ScannedFlags) throws(UsageError) {
     let task = JSONValue.object { task in
       task.member("task", "http")
       task.object("args") { args in
         args.member("url", "http://example.invalid/")
-        args.member("extract", object(fields))
+        arguments.forEachMember { args.member($0, $1) }
         if flags.has("save") { args.object("save") { $0.member("store", "any") } }
       }
     }
-    return TaskCheck.fault(of: task.bytes).map { String($0.trimmingPrefix("/args/extract").dropFirst()) }
-  }
-
-  private static func object(_ fields: [(name: String, selector: String)]) -> JSONValue {
-    .object { object in
-      for field in fields { object.member(field.name, field.selector) }
-    }
+    guard let fault = TaskCheck.fault(of: task.bytes).map(Table.printable) else { return }
+    let flag = fault.hasPrefix("/args/each") ? "each" : "extract"
+    throw flags.error(flag, String(fault.trimmingPrefix("/args/\(flag)").dropFirst()))
   }
 }

@@ -83,8 +83,8 @@ struct FollowedBatch: Sendable {
   }
 
   private func checkFields(of choice: OutputChoice) async throws {
-    var columns = FieldWatch(ResultColumns(choice.elements == nil ? choice.columns ?? [] : []))
-    var selectors = SelectorWatch(choice.extracted)
+    var columns = FieldWatch(ResultColumns(choice.split == nil ? choice.columns ?? [] : []))
+    var selectors = SelectorWatch(choice)
     guard columns.isWatching || selectors.isWatching else { return }
     try await client.loop.sleep(for: Self.sampleDelay)
     // Some results, such as a crawl's redirects, count for neither.

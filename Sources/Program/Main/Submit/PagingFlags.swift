@@ -1,3 +1,4 @@
+import Fetch
 import Flags
 import JSON
 import Pagination
@@ -25,6 +26,10 @@ enum PagingFlags {
     }
     _ = try flags.parsed("next", NextRule.init)
     _ = try flags.parsed("next-total", NextArgument.Total.init)
+    if flags.has("each"), rule.contains("/"), !rule.contains("/\(ItemSelectors.field)/") {
+      throw flags.error(
+        "next", "with --each, fields belong to the items; to follow a link, use `ignareo crawl --follow SELECTOR`")
+    }
     let (rows, condition) = (try flags.pointer("rows"), try flags.parsed("next-while", PageCondition.init))
     let maxPages = try flags.integer("max-pages", in: NextArgument.maxPagesRange)
     return .object {

@@ -30,6 +30,9 @@ struct RequestFlags: Sendable {
         "extract", .repeated("'NAME=SELECTOR'"),
         "a field by CSS selector, instead of the body: 'title=h1::text', or a list: 'links[]=a::attr(href)'"),
       Flag(
+        "each", .value("SELECTOR"), "one row for each matching element, with the fields of --extract relative to it",
+        isFromEnvironment: false),
+      Flag(
         "ok-if", .repeated("POINTER[=VALUE]"),
         "a response is a success only if its JSON has this: /data/id, /status=done, or negated, '!/errors'",
         isFromEnvironment: false),
@@ -70,12 +73,12 @@ struct RequestFlags: Sendable {
     let oauth = try OAuthFlag.argument(flags)
     if oauth != nil, flags.has("user") { throw flags.error("user", "cannot be used with --oauth2") }
     let save = try SavePattern(flags, isEmbedded: isEmbedded, keepsBody: PagingFlags.defaults(flags) != nil)
-    let (extract, next) = (try ExtractFlag.argument(flags), try PagingFlags.argument(flags))
+    let (extract, next) = (try ExtractFlag.arguments(flags), try PagingFlags.argument(flags))
     paginates = next != nil
     if paginates, save?.isDirectory == false {
       throw flags.error("save", "needs a directory with --next, such as pages/")
     }
-    flowConflict = (["extract", "next", "ok-if", "method", "user", "oauth2"] + CurlFlags.bodyNames).first(
+    flowConflict = (["extract", "each", "next", "ok-if", "method", "user", "oauth2"] + CurlFlags.bodyNames).first(
       where: flags.isOnCommandLine
     ).map {
       "--\($0) has no meaning for a flow, whose steps choose their methods, extract fields and repeat requests"
@@ -92,7 +95,7 @@ struct RequestFlags: Sendable {
       args.member("method", ifPresent: flags.text("method")?.uppercased())
       args.member("proxy", ifPresent: flags.text("proxy"))
       if let save { args.member("save", save.argument) }
-      if let extract { args.member("extract", extract) }
+      extract.forEachMember { args.member($0, $1) }
       args.member("next", ifPresent: next)
       if !ignored.isEmpty { args.member(CheckSet.argument, ignored.json) }
       args.member(SuccessCondition.argument, ifPresent: condition)

@@ -31,10 +31,12 @@ final class EventWriter: JobView, @unchecked Sendable {
   init(_ plan: SubmitPlan, on loop: EventLoop, onClose: @escaping () -> Void) throws(UsageError) {
     let choice = plan.output
     (output, isCrawl, self.onClose) = (try OutputFile("-"), choice.isCrawl, onClose)
-    let reserved = choice.isCrawl ? CrawlArgument.fieldNames : plan.request.paginates ? PageOutcome.fieldNames : []
+    let reserved =
+      choice.isCrawl
+      ? CrawlArgument.fieldNames + [LinkSelectors.field] : plan.request.paginates ? PageOutcome.fieldNames : []
     let saved = plan.request.save == nil ? [] : SaveArgument.fieldNames
     fields = ResultFields(expected: choice.extracted + saved, reserved: reserved)
-    (pages, selectors) = (choice.elements.map { PageReader(rowsAt: $0) }, SelectorWatch(choice.extracted))
+    (pages, selectors) = (choice.split.map { PageReader($0, isCrawl: choice.isCrawl) }, SelectorWatch(choice))
     // A job may write nothing for hours. epoll refuses a regular file, which has no reader to lose.
     watch = try? loop.watch(STDOUT_FILENO, .failed) { [self] _ in
       close()

@@ -1,0 +1,74 @@
+import HTML
+import JSON
+import Messages
+
+/// A page on which selectors exceed a limit.
+package struct SelectionTooLarge: Error {
+  package let message: String
+
+  init(_ pointer: String, _ problem: String) { message = "\(pointer) \(problem); use a more specific selector" }
+
+  init(outOfStepsAt pointer: String) { self.init(pointer, "takes too many steps on this page") }
+}
+
+/// One member of `extract`.
+struct ExtractedField<Compiled: Sendable>: Sendable {
+  let name: String
+  let isList: Bool
+  let selector: Compiled
+  let pointer: String
+
+  static func all(in argument: Argument, compile: (String) throws(SelectorError) -> Compiled) throws(ArgumentError)
+    -> [Self]
+  {
+    guard let count = argument.value.members?.count, (1...FetchLimits.extractedFields).contains(count) else {
+      throw argument.refused(
+        "must be an object of 1 to \(FetchLimits.extractedFields) names with CSS selectors, "
+          + "such as {\"title\":\"h1::text\"}"
+      )
+    }
+    var fields: [Self] = []
+    for (key, member) in try argument.members() {
+      let isList = key.hasSuffix("[]")
+      let name = isList ? String(key.dropLast(2)) : key
+      guard !name.isEmpty, !name.utf8.contains(where: ".[]".utf8.contains) else {
+        throw member.refused("needs a name without dots or brackets, such as title, or tags[] for a list")
+      }
+      let field = Self(name: name, isList: isList, selector: try member.selector(compile), pointer: member.pointer)
+      guard !fields.contains(where: { $0.name == name }) else { throw field.collision }
+      fields.append(field)
+    }
+    return fields
+  }
+
+  var collision: ArgumentError {
+    Argument(.null, at: pointer).refused("collides with another field of the value; use a name such as page_\(name)")
+  }
+
+  /// How many values to look for. One more than a list may have shows that there are too many.
+  var limit: Int { isList ? FetchLimits.extractedValues + 1 : 1 }
+
+  /// - Parameter values: nil if the selector has run out of steps.
+  func write(_ values: [String]?, into object: inout JSONWriter, bytesLeft: inout Int) throws(SelectionTooLarge) {
+    guard let values else { throw SelectionTooLarge(outOfStepsAt: pointer) }
+    guard values.count <= FetchLimits.extractedValues else {
+      throw SelectionTooLarge(pointer, "has more than \(FetchLimits.extractedValues) matches")
+    }
+    bytesLeft -= values.reduce(0) { $0 + $1.utf8.count }
+    guard bytesLeft >= 0 else { throw SelectionTooLarge(pointer, "selects several times the page's size") }
+    if isList {
+      object.member(name, values)
+    } else if let value = values.first {
+      object.member(name, value)
+    } else {
+      object.member(name, JSONValue.null)
+    }
+  }
+}
+
+extension Argument {
+  func selector<Compiled>(_ compile: (String) throws(SelectorError) -> Compiled) throws(ArgumentError) -> Compiled {
+    let text = try string()
+    do { return try compile(text) } catch { throw refused("is not a valid CSS selector: \(error.message)") }
+  }
+}

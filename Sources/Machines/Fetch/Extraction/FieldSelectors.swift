@@ -1,0 +1,44 @@
+package import HTML
+import JSON
+import Messages
+
+/// The argument `extract` of `http`: fields of the value, selected from the page by CSS selectors.
+package struct FieldSelectors: Sendable {
+  package static let reservedNames = [
+    "status", "url", "http_version", "headers", "body", "body_base64", "json", "bytes", "timing_ms",
+  ]
+
+  private let fields: [ExtractedField<Selector>]
+  /// If false, the start of a page may decide all fields.
+  package let needsWholePage: Bool
+  let hasURLs: Bool
+
+  init(_ argument: Argument) throws(ArgumentError) {
+    fields = try ExtractedField.all(in: argument, compile: Selector.init)
+    needsWholePage = fields.contains { $0.isList || $0.selector.looksAhead }
+    hasURLs = fields.contains(where: \.selector.hasURLs)
+    try check(against: Self.reservedNames)
+  }
+
+  var names: [String] { fields.map(\.name) }
+
+  /// Throws if a field has the name of a member that another argument adds to the value.
+  func check(against names: [String]) throws(ArgumentError) {
+    if let field = fields.first(where: { names.contains($0.name) }) { throw field.collision }
+  }
+
+  /// Whether each field has its match in the tree of a page's start.
+  package func areDecided(by start: HTMLDocument, work: inout Int) -> Bool {
+    fields.allSatisfy { $0.selector.values(in: start, limit: 1, work: &work)?.isEmpty == false }
+  }
+
+  func write(
+    from document: HTMLDocument, into object: inout JSONWriter, bytes: Int, work: Int, resolve: URLResolver
+  ) throws(SelectionTooLarge) {
+    var (bytesLeft, work) = (bytes, work)
+    for field in fields {
+      let values = field.selector.values(in: document, limit: field.limit, work: &work, resolve: resolve)
+      try field.write(values, into: &object, bytesLeft: &bytesLeft)
+    }
+  }
+}

@@ -1,0 +1,30 @@
+package import HTML
+import JSON
+import Messages
+
+/// The argument `follow` of `http`: the only links that a crawl follows.
+package struct LinkSelectors: Sendable {
+  /// The member of a page's value that counts the links of each selector.
+  package static let field = "follow_matches"
+
+  private let selectors: [Selector]
+
+  init(_ argument: Argument) throws(ArgumentError) {
+    let texts = argument.value.kind == .array ? try argument.elements() : [argument]
+    guard (1...FetchLimits.extractedFields).contains(texts.count) else {
+      throw argument.refused("must be a CSS selector, or a list of 1 to \(FetchLimits.extractedFields)")
+    }
+    selectors = try texts.map { text throws(ArgumentError) in try text.selector(Selector.init) }
+  }
+
+  /// For each selector, its links.
+  package func links(in document: HTMLDocument, work: Int) throws(SelectionTooLarge) -> [[PageLinks.Link]] {
+    var work = work
+    return try selectors.map { selector throws(SelectionTooLarge) in
+      guard let links = selector.links(in: document, work: &work) else {
+        throw SelectionTooLarge(outOfStepsAt: FetchArgument.follow.pointer)
+      }
+      return links
+    }
+  }
+}

@@ -1,0 +1,41 @@
+package import HTML
+package import JSON
+import Messages
+
+/// What a task selects from its page.
+package indirect enum PageExtraction: Sendable {
+  case fields(FieldSelectors)
+  case items(ItemSelectors)
+
+  /// Nil for items, whose names cannot collide with other members of the value.
+  package var fields: FieldSelectors? { if case .fields(let fields) = self { fields } else { nil } }
+
+  package var hasItems: Bool { fields == nil }
+
+  /// The most steps on one page.
+  package var steps: Int { hasItems ? FetchLimits.itemSteps : FetchLimits.selectorSteps }
+
+  package var hasURLs: Bool {
+    switch self {
+    case .fields(let fields): fields.hasURLs
+    case .items(let items): items.hasURLs
+    }
+  }
+
+  /// An object with the members for the value.
+  package func select(from document: HTMLDocument, pageBytes: Int, work: Int, resolve: URLResolver)
+    throws(SelectionTooLarge) -> JSONValue
+  {
+    // An absolute URL may be many times as long as its link.
+    let bytes = hasURLs ? FetchLimits.itemBytes : FetchLimits.extractedBytes(pageBytes: pageBytes)
+    var writer = JSONWriter()
+    try writer.object { object throws(SelectionTooLarge) in
+      switch self {
+      case .fields(let fields):
+        try fields.write(from: document, into: &object, bytes: bytes, work: work, resolve: resolve)
+      case .items(let items): try items.write(from: document, into: &object, bytes: bytes, work: work, resolve: resolve)
+      }
+    }
+    return JSONValue(trusted: writer.bytes[...])
+  }
+}

@@ -1,0 +1,25 @@
+import JSON
+import Pagination
+
+/// How one result gives several rows.
+enum ResultSplit: Equatable {
+  /// `--rows`
+  case elements(PagePointer)
+  /// `--each`, with its selector.
+  case items(String)
+}
+
+/// Finds the rows in the values of successful results, and notices what they may lack.
+protocol RowFinder {
+  /// An array on one line; nil for a value that is no page of rows.
+  ///
+  /// - Parameter name: of the task, for a message.
+  mutating func rows(in value: JSONValue, members: [String: JSONValue], of name: String) -> JSONValue?
+
+  /// See `PageReader.Page.shared`.
+  func shared(by rows: JSONValue, members: [String: JSONValue]) -> JSONValue
+
+  /// Whether a page had nothing where the user expects rows.
+  var hasMismatch: Bool { get }
+  var warnings: [String] { get }
+}
