@@ -10,7 +10,7 @@ from typing import Any
 from urllib.parse import urldefrag, urljoin
 
 import scrapy  # type: ignore[import-not-found]
-from scrapy.crawler import CrawlerProcess  # type: ignore[import-not-found]
+from scrapy_runner import run  # type: ignore[import-not-found]
 
 STYLE, START, OUTPUT = sys.argv[1:]
 ORIGIN = urljoin(START, "/")
@@ -41,18 +41,4 @@ class Titles(scrapy.Spider):  # type: ignore[misc]
                 yield scrapy.Request(url, dont_filter=True)
 
 
-process = CrawlerProcess(
-    {
-        "CONCURRENT_REQUESTS": 16,
-        "CONCURRENT_REQUESTS_PER_DOMAIN": 16,
-        "COOKIES_ENABLED": False,
-        "DOWNLOAD_DELAY": 0,
-        "FEEDS": {OUTPUT: {"format": "csv"}},
-        "LOG_LEVEL": "ERROR",
-        "REMOTE_CONTROL_ENABLED": False,
-        "ROBOTSTXT_OBEY": True,
-        "TELNETCONSOLE_ENABLED": False,
-    }
-)
-process.crawl(Titles)
-process.start()
+run(Titles, OUTPUT)

@@ -1,14 +1,16 @@
 """`ignareo crawl` and its HTML parser, compared with other crawlers and parsers on Debian's PostgreSQL manual.
 
-CRAWL=site,extract,html,frontier in the environment chooses some of the parts:
+CRAWL=site,extract,items,html,frontier in the environment chooses some of the parts:
 
 site      the manual from nginx, in pages per CPU second, compared with wget2
 extract   the same with each page's title, compared with Scrapy
+items     one CSV row for each row of a Datasette table of 500 pages, from nginx, in CPU time, compared with Scrapy
 html      links and selectors without any I/O, compared with selectolax and lxml; PAGES=DIRECTORY takes other pages
 frontier  time and memory until 1 and 10 million URLs are discovered, once each; FRONTIER=0.1,1 takes other millions
 """
 
 import csv
+import itertools
 import json
 import os
 import string
@@ -24,6 +26,7 @@ from peers.processor import processor_seconds
 from . import workshop
 from .cluster import Cluster
 from .contest import Contest
+from .datasette_pages import ROW_COUNT, TABLE, DatasettePages
 from .figure import Figure, Goal
 from .jobs import Measures, timed
 
@@ -64,7 +67,7 @@ def page_of(links: list[str]) -> str:
 
 
 def measure(rounds: int, quiet: bool) -> list[Figure]:
-    parts = {"site": site, "extract": extract, "html": html, "frontier": frontier}
+    parts = {"site": site, "extract": extract, "items": items, "html": html, "frontier": frontier}
     chosen = os.environ.get("CRAWL", ",".join(parts)).split(",")
     if unknown := [name for name in chosen if name not in parts]:
         raise SystemExit(f"CRAWL has no part {unknown[0]}; there are {', '.join(parts)}")
@@ -149,6 +152,44 @@ def extract(nginx: Sites, contest: Contest) -> list[Figure]:
     }
     contest.run(workshop.available(contenders))
     return [contest.figure("crawl-extract", "rate", "pages/CPU s", [Goal("scrapy", 15)], higher_is_better=True)]
+
+
+def items(_nginx: Sites, contest: Contest) -> list[Figure]:
+    if need := needs_module("datasette"):
+        workshop.Missing.note("crawl-items", need)
+        return []
+    expected: list[list[str]] = []
+
+    def contender(command: list[str]) -> Callable[[], Measures]:
+        """Checks that each run writes the same header and rows as the first, in the same order."""
+
+        def once() -> Measures:
+            with tempfile.TemporaryDirectory() as directory:
+                measures = timed(command, directory)
+                with Path(directory, "pages.csv").open(newline="", encoding="utf-8-sig") as file:
+                    rows = list(csv.reader(file))
+            expected[:] = expected or rows
+            if len(rows) - 1 != ROW_COUNT or rows != expected:
+                differing = [pair for pair in itertools.zip_longest(rows, expected) if pair[0] != pair[1]]
+                raise SystemExit(f"{' '.join(command)} wrote {len(rows) - 1} of {ROW_COUNT} rows: {differing[:3]}")
+            return measures
+
+        return once
+
+    flags = ["--follow", 'a:contains("Next page")', "--each", "table.rows-and-columns tbody tr"]
+    flags += [f"--extract={name}=td.col-{name}" for name in ("character", "name", "decomposition")]
+    with DatasettePages() as nginx:
+        url = nginx.url(TABLE)
+        scrapy = [workshop.PYTHON, f"{workshop.PEERS}/items_scrapy.py", url, "pages.csv"]
+        contenders = {
+            "ignareo": (None, contender(ours(url, *flags, "--extract=link=td.col-code a::url(href)"))),
+            "scrapy": (needs_module("scrapy"), contender(scrapy)),
+        }
+        contest.run(workshop.available(contenders))
+    return [
+        contest.figure("crawl-items", "cpu", "CPU ms", [Goal("scrapy", 5)]),
+        contest.figure("crawl-items-wall", "wall", "ms"),
+    ]
 
 
 def html(_nginx: Sites, contest: Contest) -> list[Figure]:
