@@ -30,7 +30,7 @@ struct ChainRules {
   mutating func extend(to link: CrawlURL, _ next: inout CrawlStep, links: Links) -> SkipReason? {
     guard plan.options.depth == nil else { return nil }
     guard next.depth <= CrawlLimits.defaultDepth || hasItems else { return .depth }
-    if let shape, link.shape == shape {
+    if hasItems || shape != nil && link.shape == shape {
       // Pagination lists other items on each page, whereas an empty page has only the site's navigation.
       let digest = cachedDigest ?? Int(links().reduce(0) { $1.url.shape != shape ? $0 ^ $1.key.hash : $0 } >> 32)
       (next.run, next.digest, cachedDigest) = (digest == step.digest ? step.run + 1 : 1, digest, digest)

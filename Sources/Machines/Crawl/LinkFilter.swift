@@ -74,6 +74,7 @@ package struct LinkFilter: Sendable {
       }
       var next = CrawlStep(.page, crawl: plan.id, depth: step.depth + 1)
       let trap = chains.extend(to: link.url, &next, links: linksInScope)
+      // A link that is released later must be among the chosen ones too.
       if selection != nil, let withheld = next.withheldLink, !links.contains(where: { $0.url == withheld }) {
         next.withheldLink = step.withheldLink
       }

@@ -3,9 +3,10 @@ import Ignareo
 
 /// A section of the help pages of `run`, `crawl` and `submit`, which have too many flags for one list.
 struct FlagGroup {
-  private static let common = FlagGroup("Flags", "output header limit save extract columns timeout first dry-run")
+  private static let common = FlagGroup("Flags", "output header limit save extract each columns timeout first dry-run")
   private static let scope = FlagGroup(
-    "Scope", "within exclude include skipped depth max-pages sitemap check-external ignore-robots follow-actions")
+    "Scope", "follow within exclude include skipped depth max-pages sitemap check-external ignore-robots follow-actions"
+  )
   private static let topics = [
     FlagGroup("Input", "template curl task arg format sheet no-headings encoding skip-invalid"),
     FlagGroup("Requests", "method data data-binary form upload-file read-store sha256 proxy at"),

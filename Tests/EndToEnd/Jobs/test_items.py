@@ -2,6 +2,7 @@
 
 import json
 import pathlib
+import re
 import signal
 import urllib.parse
 
@@ -140,7 +141,7 @@ def test_urls_are_those_that_a_browser_requests():
         (("--each", "li.nope", *FIELDS), "--each 'li.nope' matched nothing on 2 pages"),
         ((*ITEMS, "--extract", "sku=.sku"), "--extract sku matched nothing in the items of 2 pages"),
         ((*ITEMS, "--follow", "a.nope"), "--follow 'a.nope' matched no link on 2 pages"),
-        ((*ITEMS, "--follow", "a[href='/about']"), "/about, could not be found"),
+        ((*ITEMS, "--follow", "a[href='/about']"), "/about could not be found"),
     ],
 )
 def test_a_doubt_warns_but_does_not_fail(words, warning):
@@ -174,9 +175,46 @@ def test_a_next_link_that_is_skipped_warns(link, cause):
 
 
 def test_one_list_under_two_urls_warns():
-    page = "<p>1<p>2<nav><a href=/?page=1></a></nav>"
-    done = ignareo("crawl", serve({"/": page, "/?page=1": page}).url, "--follow", "nav", "--each", "p")
-    assert len(rows(done)) == 4 and "had the same items as an earlier one" in done.stderr
+    page = "<p>1<p>2<nav><a href=/?page=1></a><a href=/?page=10></a></nav>"
+    site = serve({"/": page, "/?page=1": page, "/?page=10": "<p>3"})
+    command = "crawl", site.url, "--follow", "nav", "--each", "p"
+    done = ignareo(*command)
+    assert len(rows(done)) == 5 and "had the same items as an earlier page" in done.stderr
+    advised = re.search(r"--exclude '(.*?)'", done.stderr)[1]
+    assert [row["text"] for row in rows(ignareo(*command, "--exclude", advised))] == ["1", "2", "3"]
+
+
+@pytest.mark.parametrize("href", ["#", "javascript:next()", "/#page=2"])
+def test_a_pager_that_needs_scripts_warns(href):
+    done = ignareo("crawl", serve({"/": f"<p>1<a href='{href}'>"}).url, "--follow", "a", "--each", "p")
+    assert len(rows(done)) == 1 and "--follow 'a' matched no link" in done.stderr
+
+
+def test_a_list_that_ends_at_a_login_warns():
+    responses = {"/": (200, "<p>1<a href=/2>"), "/2": (302, "", {"Location": "/login"}), "/login": (200, "<form>")}
+    site = Site(lambda request: responses.get(request.path, 404))
+    done = ignareo("crawl", site.url, "--follow", "a", "--each", "p")
+    assert len(rows(done)) == 1 and "/login had neither items nor a link to follow" in done.stderr
+
+
+def test_run_names_an_input_without_items():
+    site = serve({"/a": "<p>1", "/b": "nothing"})
+    done = ignareo("run", site.url + "/a", site.url + "/b", "--each", "p", "--fail-if", "warnings>0")
+    assert len(rows(done)) == 1 and f"{site.url}/b had no items" in done.stderr
+
+
+def test_stored_results_without_items_warn_and_keep_their_table():
+    command = "run", serve({"/": "<p>1"}).url, "--extract", "n=p", "-o", "out.csv", "--only-new"
+    assert ignareo(*command).returncode == 0
+    assert "ran without --each, and gave no rows" in ignareo(*command, "--each", "p").stderr
+    assert [row["value.n"] for row in table("out.previous.csv")] == ["1"]
+
+
+def test_a_detached_crawl_gives_the_same_table(cluster):
+    site, place = shop(3), ("--coordinator", cluster().url)
+    batch = ignareo(*crawl(site, "--follow", "a.next", *ITEMS, "--detach", *place)).stdout.strip()
+    done = ignareo("results", batch, "--follow", "--items", "-o", "out.csv", "--fail-if", "warnings>0", *place)
+    assert (done.returncode, table("out.csv")) == (0, products(site, 3)), done.stderr
 
 
 def test_a_page_that_fails_or_is_cut_off_fails_the_job():

@@ -172,6 +172,11 @@ struct LinkFilterTests {
     #expect(crawl.skipped == (isTrap ? [.emptyPages: 1] : [:]))
   }
 
+  @Test mutating func equalItemsEndAChainOfCursors() throws {
+    try crawl.run(from: "/x") { .listing(next: $0 + "x", itemsHash: 1 << 32) }
+    #expect(crawl.paths.count == 1_001 && crawl.skipped == [.emptyPages: 1])
+  }
+
   @Test mutating func datedPagesWithItemsAreNoCalendar() throws {
     try crawl.run(from: "/1995/01") { path in
       let year = Self.numbers(in: path)[0]

@@ -35,7 +35,9 @@ private func cells(_ field: String, ofEach each: String, in page: String, limit:
     #expect(try cells(field, ofEach: "li", in: shop) == expected)
   }
 
-  @Test(arguments: [("+ dd", ["1", "", "3"]), ("dt + dd i", ["", "", "3"]), ("~ dd", ["1 2", "", "3"])])
+  @Test(arguments: [
+    ("+ dd", ["1", "", "3"]), (":scope + dd i", ["", "", "3"]), ("* + *", ["", "", ""]), ("~ dd", ["1 2", "", "3"]),
+  ])
   func siblingsEndAtTheNextItem(field: String, expected: [String]) throws {
     #expect(try cells(field, ofEach: "dt", in: shop) == expected)
   }

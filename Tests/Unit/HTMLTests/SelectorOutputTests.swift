@@ -35,7 +35,7 @@ private func select(_ selector: String, _ page: String) throws -> [String] {
     ("p:contains('page ')", ""),
   ])
   func containsReadsTheVisibleText(selector: String, ids: String) throws {
-    let page = "<div id=d><p id=1>Next\n <b>pa</b>ge <p id=2>café<script id=s>price</script></div>"
+    let page = "<div id=d><p id=1>Next\n&nbsp;<b>pa</b>ge <p id=2>café<script id=s>price</script></div>"
     #expect(try select(selector + "::attr(id)", page).joined(separator: " ") == ids)
   }
 

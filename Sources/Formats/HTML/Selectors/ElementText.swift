@@ -47,11 +47,12 @@ struct ElementText {
       if separatesWords(node) { Self.endLine(&text) }
       return !isOwn && !isHidden(node)
     }
-    if role(of: element) ?? .block == .block { Self.collapseWhitespace(&text) }
+    let isVerbatim = role(of: element).map { $0 != .block } ?? false
+    if !isVerbatim { Self.collapseWhitespace(&text) }
     return String(decoding: text, as: UTF8.self)
   }
 
-  func separatesWords(_ node: HTMLDocument.Node) -> Bool { role(of: node) ?? .hidden != .hidden }
+  func separatesWords(_ node: HTMLDocument.Node) -> Bool { role(of: node).map { $0 != .hidden } ?? false }
   func isHidden(_ node: HTMLDocument.Node) -> Bool { role(of: node) == .hidden }
 
   private func role(of node: HTMLDocument.Node) -> Role? {

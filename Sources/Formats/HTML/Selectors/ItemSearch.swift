@@ -70,6 +70,7 @@ package struct ItemSearch {
       let enabled = (matched & ~selector.lastSteps) << 1
       let below = (steps | enabled) & selector.descendantSteps | enabled & selector.childSteps
       passed = (steps | enabled) & selector.laterSiblingSteps | enabled & selector.nextSiblingSteps
+      if node == item { passed &= selector.anchoredSteps }
       guard values.count < limit, below != 0, let child = matcher.firstChild(of: node) else { continue }
       if items.contains(node), let known = searched[node], known.below == below {
         if let value = known.value { values.append(value) }

@@ -1,7 +1,8 @@
 /// A list of selectors that are relative to an item, such as one product of a list.
 ///
 /// As in Scrapy, a selector begins at the item or at one of its descendants. It begins at the item alone if it starts
-/// with `:scope`, a combinator or a pseudo-element.
+/// with `:scope`, a combinator or a pseudo-element. Only such a one leaves the item, or `div + div` would give the
+/// next item to one that lacks the field.
 package struct ItemSelector: Sendable {
   /// A set of steps. Those of one selector have consecutive bits.
   typealias Steps = UInt64
@@ -17,6 +18,8 @@ package struct ItemSelector: Sendable {
   /// By step.
   private(set) var compounds: [SelectorProgram.Compound] = []
   private(set) var firstSteps: Steps = 0
+  /// The steps of the selectors that begin at the item alone. Only these may continue at its siblings.
+  private(set) var anchoredSteps: Steps = 0
   private(set) var lastSteps: Steps = 0
   /// The steps by the axis that leads to them.
   private(set) var descendantSteps: Steps = 0
@@ -43,6 +46,7 @@ package struct ItemSelector: Sendable {
     for (axis, compound) in path.steps {
       let step: Steps = 1 << compounds.count
       compounds.append(compound)
+      if path.steps[0].axis == nil { anchoredSteps |= step }
       if axis == .descendant { descendantSteps |= step }
       if axis == .child { childSteps |= step }
       if axis == .nextSibling { nextSiblingSteps |= step }

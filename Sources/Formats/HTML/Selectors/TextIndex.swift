@@ -30,12 +30,17 @@ struct TextIndex {
         return true
       }
     }
-    work -= 2 * document.nodeCount + text.count / 4
+    // Charging for the size makes `work` a bound on memory too.
+    work -= 4 * document.nodeCount + text.count / 2
   }
 
-  /// Appends with each run of whitespace as one space.
+  /// Appends with each run of whitespace as one space. A reader cannot tell a no-break space from that either.
   static func append(_ bytes: ArraySlice<UInt8>, to text: inout [UInt8]) {
-    for byte in bytes where !byte.isSpace || text.last != 0x20 { text.append(byte.isSpace ? 0x20 : byte) }
+    for byte in bytes {
+      let isNoBreakSpace = byte == 0xa0 && text.last == 0xc2
+      if isNoBreakSpace { text.removeLast() }
+      if !byte.isSpace, !isNoBreakSpace { text.append(byte) } else if text.last != 0x20 { text.append(0x20) }
+    }
   }
 
   mutating func text(of element: HTMLDocument.Node, contains phrase: [UInt8], work: inout Int) -> Bool {

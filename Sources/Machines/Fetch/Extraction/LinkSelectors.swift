@@ -4,7 +4,7 @@ import Messages
 
 /// The argument `follow` of `http`: the only links that a crawl follows.
 package struct LinkSelectors: Sendable {
-  /// The member of a page's value that counts the links of each selector.
+  /// The member of a page's value that says for each selector whether it has a link to another page.
   package static let field = "follow_matches"
 
   private let selectors: [Selector]

@@ -8,6 +8,8 @@ internal import Net
 
 /// Turns a crawled page's links, or its redirect, into tasks.
 struct LinkStep: PageStep {
+  private static let probedLinks = 1_000
+
   let position: CrawlPosition
   /// Nil follows all links.
   let selectors: LinkSelectors?
@@ -23,6 +25,7 @@ struct LinkStep: PageStep {
       let part = "the first \(response.body.count) bytes of \(URLTarget.forPeople(response.url))"
       output.warnings.append((.truncated, "only \(part) were searched for links and fields; raise max_body_bytes"))
     }
+    let matches = try selected.map { try leadElsewhere($0, from: page) }
     output.trailingFields = .object {
       if let type = response.head.mediaType {
         $0.member("content_type", type)
@@ -31,7 +34,7 @@ struct LinkStep: PageStep {
       }
       $0.member("location", location.map(JSONValue.string) ?? .null)
       if isTruncated { $0.member("truncated", true) }
-      if let selected { $0.array(LinkSelectors.field) { for links in selected { $0.int(links.count) } } }
+      if let matches { $0.array(LinkSelectors.field) { for isMatch in matches { $0.bool(isMatch) } } }
     }
   }
 
@@ -40,6 +43,14 @@ struct LinkStep: PageStep {
     let document = try page.document(for: nil)
     return try page.select(steps: FetchLimits.selectorSteps) { work throws(SelectionTooLarge) in
       try selectors.links(in: document, work: work)
+    }
+  }
+
+  /// A pager that needs scripts has links such as `#` or `javascript:next()`, which do not count.
+  private func leadElsewhere(_ selected: [[PageLinks.Link]], from page: Page) throws -> [Bool] {
+    let base = BaseURL(page: page.response.url, declared: try page.links().base)
+    return selected.map { links in
+      links.prefix(Self.probedLinks).contains { CrawlURL(base.resolve($0.href)).map { $0 != position.url } == true }
     }
   }
 

@@ -5,6 +5,7 @@ extension Command {
     "crawl", "URL...", "crawls a site, with one result for each URL; repeat the command to resume it",
     examples: [
       "ignareo crawl https://docs.example/ --extract 'title=h1::text' -o pages.csv",
+      "ignareo crawl https://shop.example/ --follow a.next --each li --extract name=h3 -o items.csv",
       "ignareo crawl https://docs.example/ --check-external -o links.csv",
       "ignareo crawl https://docs.example/guide/ --within /guide/ --save site/ -o saved.csv",
     ],

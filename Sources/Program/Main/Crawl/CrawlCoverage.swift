@@ -1,5 +1,4 @@
 import Crawl
-import Fetch
 import Flags
 import Glibc
 import JSON
@@ -13,10 +12,7 @@ final class CrawlCoverage: @unchecked Sendable {
   private var skipped: SkippedList?
   /// The user has asked for no more than the start URLs.
   private let isBounded: Bool
-  /// The selectors of `--follow`, the indexes of those without a link so far, and on how many pages they were tried.
-  private let followed: [String]
-  private var unmatched: [Int] = []
-  private var searchedPages = 0
+  private var follow: FollowWatch
   /// Results that are not redirects, up to two.
   private var pageCount = 0
   private var hasFailure = false
@@ -28,7 +24,7 @@ final class CrawlCoverage: @unchecked Sendable {
       throw flags.error("skipped", "needs a file of its own")
     }
     isBounded = flags.text("depth") == "0" || flags.text("max-pages") == "1"
-    followed = flags.texts("follow")
+    follow = FollowWatch(flags)
   }
 
   private static func isSameFile(_ first: String, _ second: String) -> Bool {
@@ -40,16 +36,13 @@ final class CrawlCoverage: @unchecked Sendable {
   /// All results follow, even if some have come before.
   func begin() {
     (pageCount, hasFailure, hasBegun) = (0, false, true)
-    (unmatched, searchedPages) = (Array(followed.indices), 0)
+    follow.reset()
     skipped?.removeAll()
   }
 
   func add(_ line: ArraySlice<UInt8>) {
-    guard skipped != nil || pageCount < 2 || !unmatched.isEmpty, let result = try? JSONValue.parse(line) else { return }
-    if let counts = result["value"]?[LinkSelectors.field]?.elements, counts.count == followed.count {
-      searchedPages += 1
-      unmatched.removeAll { counts[$0].int != 0 }
-    }
+    guard skipped != nil || pageCount < 2 || follow.isWatching, let result = try? JSONValue.parse(line) else { return }
+    follow.observe(result)
     skipped?.add(result)
     guard result["value"]?["crawl"] == nil, result["value"]?["location"]?.isNull != false else { return }
     pageCount = min(pageCount + 1, 2)
@@ -85,7 +78,9 @@ final class CrawlCoverage: @unchecked Sendable {
       let advice = "\(listing), and --include REGEX crawls such pages and those after them"
       notices.append(.warning(code: "traps", "\(Quantity.counted(traps, "URL")) looked like a trap; \(advice)"))
     }
-    guard followed.isEmpty else { return notices + followWarnings(isComplete: isComplete, counts, listing: listing) }
+    if follow.searchedPages > 0 {
+      return notices + follow.warnings(isComplete: isComplete, skipped: counts, listing: listing)
+    }
     guard isComplete, pageCount == 1, !hasFailure, !isBounded, !counts.contains(where: { $0.reason == "max_pages" })
     else { return notices }
     let reasons = counts.map { "\(Table.printable($0.reason)): \($0.count)" }.joined(separator: ", ")
@@ -94,26 +89,5 @@ final class CrawlCoverage: @unchecked Sendable {
       ? "no link leads to another; if scripts build the site, try --sitemap, and if it needs a cookie, send that"
       : "its links were skipped (\(reasons)); \(listing)"
     return notices + [.warning(code: "one_page", "the crawl found only one page, and \(cause)")]
-  }
-
-  private func followWarnings(isComplete: Bool, _ counts: [(reason: String, count: Int)], listing: String) -> [Notice] {
-    var notices: [Notice] = []
-    if isComplete, searchedPages > 0, !unmatched.isEmpty {
-      let flags = unmatched.map { "--follow '\(Table.printable(followed[$0]))'" }.joined(separator: " and ")
-      let advice = "check the selector against the page's source, because scripts do not run"
-      notices.append(
-        .warning(code: "no_link", "\(flags) matched no link on \(Quantity.counted(searchedPages, "page")); \(advice)"))
-    }
-    // The user has asked for these links, and each may be the only way to the rest of a list.
-    let fixes: [(SkipReason, String)] = [
-      (.scope, "--within widens the scope"), (.nofollow, "for your own site, use --ignore-robots"),
-      (.robots, "for your own site, use --ignore-robots"),
-    ]
-    let causes = fixes.compactMap { reason, fix in
-      counts.first { $0.reason == reason.rawValue }.map { "\($0.reason): \($0.count), \(fix)" }
-    }
-    guard !causes.isEmpty else { return notices }
-    let text = "links of --follow were skipped (\(causes.joined(separator: "; "))); \(listing)"
-    return notices + [.warning(code: "unfollowed_links", text)]
   }
 }

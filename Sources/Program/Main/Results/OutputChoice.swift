@@ -42,11 +42,7 @@ struct OutputChoice: Equatable {
       flags.has("semicolons")
       ? .semicolons : flags.has("csv") ? .csv : path.flatMap(ResultFormat.init(fileName:)) ?? .lines
     let names = flags.texts("columns").map { String($0.trimmed) }.filter { !$0.isEmpty }
-    let each = flags.isDeclared("each") ? flags.text("each") : nil
-    if each != nil, flags.has("rows") {
-      throw flags.error("rows", "cannot be combined with --each, which makes the rows")
-    }
-    split = try flags.pointer("rows").map(ResultSplit.elements) ?? each.map(ResultSplit.items)
+    split = try Self.split(flags)
     for name in names where split == nil {
       if let problem = ResultField.problem(of: name) { throw flags.error("columns", Table.printable(problem)) }
     }
@@ -54,6 +50,17 @@ struct OutputChoice: Equatable {
       flags.isDeclared("extract") ? flags.texts("extract").map { String($0.prefix { !"=[".contains($0) }) } : []
     columns = names.isEmpty ? nil : names
     isArray = isJob && format == .lines && path?.lowercased().hasSuffix(".json") == true
+  }
+
+  private static func split(_ flags: ScannedFlags) throws(UsageError) -> ResultSplit? {
+    let isSelected = flags.isDeclared("each") && flags.has("each")
+    guard isSelected || flags.isDeclared("items") && flags.has("items") else {
+      return try flags.pointer("rows").map(ResultSplit.elements)
+    }
+    guard !flags.has("rows") else {
+      throw flags.error("rows", "cannot be combined with --\(isSelected ? "each" : "items"), which makes the rows")
+    }
+    return .items(isSelected ? flags.text("each") : nil)
   }
 
   /// Rows keep the order of the input, so that repeating a job gives the same file.

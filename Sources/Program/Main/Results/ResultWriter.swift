@@ -43,7 +43,7 @@ final class ResultWriter: @unchecked Sendable {
     for message in selectors.warnings { counts.add(code: "no_match", message) }
     for message in rows?.emptyColumns ?? [] { counts.add(code: "empty_column", message) }
     for message in rows?.omittedColumns ?? [] { counts.add(code: "omitted_columns", message) }
-    for message in pages?.warnings ?? [] { counts.add(code: "rows_mismatch", message) }
+    for (code, message) in pages?.warnings ?? [] { counts.add(code: code, message) }
     return counts
   }
 

@@ -39,11 +39,12 @@ struct SelectorWatch {
   init() {}
 
   init(_ choice: OutputChoice) {
+    var isInItems = false
     if case .items(let selector) = choice.split {
-      unmatched = [Watched(name: ItemSelectors.field, flag: "--each '\(selector)'", isInItems: false)]
+      let flag = "--each" + (selector.map { " '\($0)'" } ?? "")
+      (unmatched, isInItems) = ([Watched(name: ItemSelectors.field, flag: flag, isInItems: false)], true)
     }
-    let hasItems = !unmatched.isEmpty
-    unmatched += choice.extracted.map { Watched(name: $0, flag: "--extract \($0)", isInItems: hasItems) }
+    unmatched += choice.extracted.map { Watched(name: $0, flag: "--extract \($0)", isInItems: isInItems) }
   }
 
   var isWatching: Bool { !unmatched.isEmpty }

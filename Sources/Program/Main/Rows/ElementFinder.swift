@@ -40,13 +40,14 @@ struct ElementFinder: RowFinder {
 
   func shared(by rows: JSONValue, members: [String: JSONValue]) -> JSONValue { .null }
 
-  var hasMismatch: Bool { lacking > 0 }
+  var hasResultWithoutRows: Bool { lacking > 0 }
+  var notes: [String] { [] }
 
-  var warnings: [String] {
+  var warnings: [(code: String, text: String)] {
     let mismatch = hint.map {
       [Table.printable("\(Quantity.counted(lacking, "response")) had nothing at \(pointer); \($0)")]
     }
-    return (mismatch ?? []) + doubts.warnings
+    return ((mismatch ?? []) + doubts.warnings).map { ("rows_mismatch", $0) }
   }
 
   private static func hint(_ document: JSONValue?, wasKept: Bool) -> String {

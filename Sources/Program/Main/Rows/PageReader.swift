@@ -45,8 +45,8 @@ struct PageReader {
       listing: fields["listing"]?.string, isLast: fields["page_end"] != nil)
   }
 
-  var hasMismatch: Bool { finder.hasMismatch }
-  var warnings: [String] { finder.warnings }
+  var hasResultWithoutRows: Bool { finder.hasResultWithoutRows }
+  var warnings: [(code: String, text: String)] { finder.warnings }
 
   var remarks: [String] {
     var remarks: [String] = []
@@ -54,7 +54,7 @@ struct PageReader {
       remarks.append("the rows are incomplete: \(Quantity.counted(failed, "page")) failed")
       remarks += failures + (failed > failures.count ? ["  and \(Quantity.count(failed - failures.count)) more"] : [])
     }
-    return warnings + remarks.map(Table.printable)
+    return finder.notes + warnings.map(\.text) + remarks.map(Table.printable)
   }
 
   private mutating func recordFailure(_ result: [String: JSONValue]) {

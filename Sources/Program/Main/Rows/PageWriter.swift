@@ -54,10 +54,12 @@ final class PageWriter {
   }
 
   /// No response had rows at the pointer or selector, which is probably misspelled.
-  var hasMissedRows: Bool { rowCount == 0 && reader.hasMismatch }
+  var hasMissedRows: Bool { rowCount == 0 && reader.hasResultWithoutRows }
 
   /// The remarks that count as warnings.
-  var warnings: [String] { reader.warnings + columns.remarks(isTable: choice.format != .lines) }
+  var warnings: [(code: String, text: String)] {
+    reader.warnings + columns.remarks(isTable: choice.format != .lines).map { ("rows_mismatch", $0) }
+  }
 
   /// Empty after the first call.
   private func heading() -> [UInt8] {

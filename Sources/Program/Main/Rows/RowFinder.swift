@@ -5,8 +5,8 @@ import Pagination
 enum ResultSplit: Equatable {
   /// `--rows`
   case elements(PagePointer)
-  /// `--each`, with its selector.
-  case items(String)
+  /// `--each`, with its selector. `results` does not know that.
+  case items(String?)
 }
 
 /// Finds the rows in the values of successful results, and notices what they may lack.
@@ -19,7 +19,9 @@ protocol RowFinder {
   /// See `PageReader.Page.shared`.
   func shared(by rows: JSONValue, members: [String: JSONValue]) -> JSONValue
 
-  /// Whether a page had nothing where the user expects rows.
-  var hasMismatch: Bool { get }
-  var warnings: [String] { get }
+  /// Whether a result had nothing where the user expects rows.
+  var hasResultWithoutRows: Bool { get }
+  var warnings: [(code: String, text: String)] { get }
+  /// What is no cause for doubt, but the output does not show.
+  var notes: [String] { get }
 }

@@ -105,9 +105,9 @@ final class EventWriter: JobView, @unchecked Sendable {
     var counts = WarningCounts()
     for text in selectors.unreported { warn("no_match", text) }
     for text in selectors.warnings { counts.add(code: "no_match", text) }
-    for text in pages?.warnings ?? [] {
-      warn("rows_mismatch", text)
-      counts.add(code: "rows_mismatch", text)
+    for (code, text) in pages?.warnings ?? [] {
+      warn(code, text)
+      counts.add(code: code, text)
     }
     flush()
     return counts
