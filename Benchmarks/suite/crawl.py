@@ -1,10 +1,11 @@
 """`ignareo crawl` and its HTML parser, compared with other crawlers and parsers on Debian's PostgreSQL manual.
 
-CRAWL=site,extract,items,html,frontier in the environment chooses some of the parts:
+CRAWL=site,extract,items,long,html,frontier in the environment chooses some of the parts:
 
 site      the manual from nginx, in pages per CPU second, compared with wget2
 extract   the same with each page's title, compared with Scrapy
 items     one CSV row for each row of a Datasette table of 500 pages, from nginx, in CPU time, compared with Scrapy
+long      CPU time per item on one page of 100,000, compared with one of 25,000
 html      links and selectors without any I/O, compared with selectolax and lxml; PAGES=DIRECTORY takes other pages
 frontier  time and memory until 1 and 10 million URLs are discovered, once each; FRONTIER=0.1,1 takes other millions
 """
@@ -33,13 +34,17 @@ from .jobs import Measures, timed
 MANUAL = Path("/usr/share/doc/postgresql-doc-15/html")
 SELECTORS = ["title", "div.sect1 h2.title", "table tr > td:first-child", "a[href^='sql-']", "p + pre", "dl dt code"]
 LINKS_PER_SECTION = 5_000
+LIST_LENGTHS = 25_000, 100_000
 
 # The title of each page, by its path. It is empty where none was asked for.
 Pages = dict[str, str]
 
 
 class Sites(workshop.Nginx):
-    """The manual at /, and at /N/index.html a site of N sections, each with links to its own items."""
+    """The manual at /, and at /N/index.html a site of N sections, each with links to its own items.
+
+    /list-N.html is one list of N items.
+    """
 
     def __init__(self, section_counts: list[int]) -> None:
         self.section_counts = section_counts
@@ -54,10 +59,13 @@ class Sites(workshop.Nginx):
             (root / str(count)).mkdir()
             sections = [f"/section-{str(n).translate(letters)}/" for n in range(count)]
             (root / str(count) / "index.html").write_text(page_of(sections))
+        for length in LIST_LENGTHS:
+            (root / f"list-{length}.html").write_text(page_of([f"item-{100_000 + n}.html" for n in range(length)]))
         (root / "section.html").write_text(page_of([f"item-{100_000 + n}.html" for n in range(LINKS_PER_SECTION)]))
         return f"""server {{ listen 127.0.0.1:{self.port} backlog=4096; root {MANUAL}; sendfile on;
           types {{ text/html html; text/css css; image/svg+xml svg; }} default_type text/html;
           location ~ ^/[0-9]+/index.html$ {{ root {root}; }}
+          location ~ ^/list-[0-9]+.html$ {{ root {root}; }}
           location ~ ^/section-[a-z]+/$ {{ root {root}; try_files /section.html =404; }}
           location ~ ^/section- {{ return 200 "<title>Item</title>"; }} }}"""
 
@@ -67,7 +75,7 @@ def page_of(links: list[str]) -> str:
 
 
 def measure(rounds: int, quiet: bool) -> list[Figure]:
-    parts = {"site": site, "extract": extract, "items": items, "html": html, "frontier": frontier}
+    parts = {"site": site, "extract": extract, "items": items, "long": long_list, "html": html, "frontier": frontier}
     chosen = os.environ.get("CRAWL", ",".join(parts)).split(",")
     if unknown := [name for name in chosen if name not in parts]:
         raise SystemExit(f"CRAWL has no part {unknown[0]}; there are {', '.join(parts)}")
@@ -190,6 +198,21 @@ def items(_nginx: Sites, contest: Contest) -> list[Figure]:
         contest.figure("crawl-items", "cpu", "CPU ms", [Goal("scrapy", 5)]),
         contest.figure("crawl-items-wall", "wall", "ms"),
     ]
+
+
+def long_list(nginx: Sites, _contest: Contest) -> list[Figure]:
+    flags = ["--follow", "a.next", "--each", "li", "--extract=link=a::url(href)", "--extract=absent=ul .price"]
+    flags += ["--extract=odd=:scope:nth-child(odd)", "--extract=seven=a:contains(7)"]
+
+    def time_per_item(length: int) -> float:
+        with tempfile.TemporaryDirectory() as directory:
+            measures = timed(ours(nginx.url(f"/list-{length}.html"), *flags), directory)
+            if (count := Path(directory, "pages.csv").read_text().count("\n") - 1) != length:
+                raise SystemExit(f"a list of {length} items gave {count} rows")
+        return measures["cpu"] / length
+
+    short, long = (min(time_per_item(length) for _ in range(3)) for length in LIST_LENGTHS)
+    return [Figure("crawl-long-growth", "x the CPU time per item", long / short, {}, goals=[Goal(limit=1.25)])]
 
 
 def html(_nginx: Sites, contest: Contest) -> list[Figure]:
