@@ -9,7 +9,7 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
   case maxRedirects, maxBodyBytes, proxy, verifyTLS, authorities, clientCertificate, httpVersion, expectStatus
   case want, save, extract, crawl, next, bodyFile, ignoreChecks, okIf, each, follow
 
-  /// What a change of the argument means when a job is repeated. Stored rows depend on it, so a role never changes.
+  /// Decides how a rerun treats a changed argument. Stored rows depend on it, so a role never changes.
   package enum Role: Sendable {
     /// Part of a row's identity. `TaskParts` takes credentials and settings out of some, such as `headers`.
     case request

@@ -3,7 +3,7 @@ import HTML
 import JSON
 import Messages
 
-/// What a node must know to run an argument of `http`. Many arguments have gained forms since their first release.
+/// The node feature that an argument of `http` requires. Many arguments have gained forms since their first release.
 enum NodeFeature: Sendable {
   /// A `MessageVersion`, for any value. An older node refuses the name even with null.
   case since(Int)

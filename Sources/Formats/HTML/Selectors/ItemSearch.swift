@@ -38,7 +38,7 @@ package struct ItemSearch {
   private let limit: Int
   private var matcher: SelectorMatcher
   private var frames: [Frame] = []
-  /// What the search of an outer item has found in an inner one. Without it, unclosed items would take quadratic time.
+  /// Results for inner items, cached by an outer item's search. Without them, unclosed items take quadratic time.
   private var searched: [Node: (below: Steps, value: String?)] = [:]
 
   /// - Parameter limit: the most values of one item.

@@ -1,7 +1,7 @@
 /// Makes a URL of a page absolute. The caller provides it, because it depends on the page's own URL and charset.
 package typealias URLResolver = (_ reference: String) -> String
 
-/// What a matching element contributes: a selector's pseudo-element.
+/// A selector's pseudo-element, which chooses the value of a matching element.
 enum SelectorOutput: Equatable, Sendable {
   case text, ownText, html
   /// Names are indexes of `SelectorProgram.names`.

@@ -142,7 +142,7 @@ struct SelectorParser {
     return conditions
   }
 
-  /// What may follow the element name in a compound.
+  /// The id, class, attribute and pseudo-class selectors after the element name of a compound.
   private mutating func subclasses() throws(SelectorError) -> [Condition] {
     var conditions: [Condition] = []
     while !isAtPseudoElement {

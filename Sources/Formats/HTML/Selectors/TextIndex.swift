@@ -3,7 +3,7 @@
 /// The text of an element is a range of its parent's, unless the element is hidden, like a script. So the page's text
 /// is written and searched once.
 struct TextIndex {
-  /// What `ElementText` gives for the page and then for each hidden element, with all whitespace collapsed.
+  /// The text of the page and then of each hidden element, as in `ElementText`, with all whitespace collapsed.
   private var text: [UInt8] = []
   /// By node.
   private var ranges: [Range<Int32>]

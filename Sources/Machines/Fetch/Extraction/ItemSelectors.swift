@@ -7,7 +7,7 @@ package struct ItemSelectors: Sendable {
   /// The member of the value that lists the items.
   package static let field = "items"
   /// The one field of an item without `extract`.
-  package static let defaultField = "text"
+  private static let defaultField = "text"
   static let defaultFields = Argument(.object { $0.member(defaultField, "::text") }, at: FetchArgument.each.pointer)
 
   let items: Selector

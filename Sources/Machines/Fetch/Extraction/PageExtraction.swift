@@ -2,7 +2,7 @@ package import HTML
 package import JSON
 import Messages
 
-/// What a task selects from its page.
+/// A task's compiled `extract` and `each`.
 package indirect enum PageExtraction: Sendable {
   case fields(FieldSelectors)
   case items(ItemSelectors)

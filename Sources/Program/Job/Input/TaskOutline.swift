@@ -28,7 +28,7 @@ struct TaskOutline {
   private(set) var hasBodyLimit = false
   /// It has `ok_if`.
   private(set) var hasCondition = false
-  /// Those of all its `http` arguments.
+  /// The union of the traits of the task's `http` arguments.
   private var traits: FetchArgument.Traits = []
   /// GET or HEAD.
   private(set) var isRead = true

@@ -33,7 +33,7 @@ struct SelectorWatch {
     }
   }
 
-  /// Those without a match so far.
+  /// The selectors without a match so far.
   private var unmatched: [Watched] = []
 
   init() {}
@@ -49,7 +49,7 @@ struct SelectorWatch {
 
   var isWatching: Bool { !unmatched.isEmpty }
   var warnings: [String] { unmatched.filter { $0.pages > 0 }.map(\.warning) }
-  /// Those that `observe` has not returned.
+  /// The warnings that `observe` has not returned.
   var unreported: [String] { unmatched.filter { (1..<FieldWatch.enough).contains($0.pages) }.map(\.warning) }
 
   /// - Returns: the warnings that are due now.

@@ -83,7 +83,7 @@ struct ItemFinder: RowFinder {
       ),
       (
         "repeated_items",
-        repeated.text("had the same items as an earlier page; --exclude '^\(exactly.joined())$' skips that one")
+        repeated.text("had the same items as an earlier page; --exclude '^\(exactly.joined())$' skips it and its links")
       ),
     ]
     return findings.compactMap { code, text in text.map { (code, $0) } }

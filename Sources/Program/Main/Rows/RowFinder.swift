@@ -22,6 +22,6 @@ protocol RowFinder {
   /// Whether a result had nothing where the user expects rows.
   var hasResultWithoutRows: Bool { get }
   var warnings: [(code: String, text: String)] { get }
-  /// What is no cause for doubt, but the output does not show.
+  /// Messages about the rows that do not count as warnings.
   var notes: [String] { get }
 }

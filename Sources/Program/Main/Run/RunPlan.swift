@@ -47,7 +47,7 @@ struct RunPlan: Sendable {
     (job.columns, job.isTable, job.summaryField) = (
       submit.output.columns, submit.output.format != .lines, submit.summaryBy
     )
-    // Those of `--each` are the fields of items, even if one is called `value`.
+    // The columns of `--each` are the fields of items, even if one is called `value`.
     if flags.has("each") { job.columns = nil }
     job.batchCondition = submit.conditions.all.first { !ResultFigures.covers($0.measure) }?.text
     job.splitsResponses = flags.has("rows")
