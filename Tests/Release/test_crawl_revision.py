@@ -7,7 +7,7 @@ import signal
 
 import harness
 import pytest
-from harness import Cluster, ignareo, results, table, until
+from harness import Cluster, Site, ignareo, results, table, until, write
 from test_crawl import page
 from test_reruns import Shop, ok
 
@@ -102,3 +102,40 @@ def test_an_old_node_gets_no_task_with_items_or_new_selectors(released, words):
         done = ignareo(*job, *words, "--events", "--coordinator", cluster.url)
     events = map(json.loads, done.stdout.splitlines())
     assert {(e["result"]["node"], e["result"]["status"]) for e in events if e["event"] == "result"} == {("new", "ok")}
+
+
+def members(request):
+    """Every page but the first of a listing needs the cookie."""
+    page = int(request.path.partition("page=")[2] or 0)
+    if page and "session=abc123" not in request.headers.get("cookie", ""):
+        return 403
+    link = {"Link": f"<?page={page + 1}>; rel=next"} if page < 20 else {}
+    return 200, {"rows": [page]}, link | {"Set-Cookie": "session=abc123; Path=/"}
+
+
+def test_an_old_node_gets_no_task_with_a_login(released):
+    site = Site(members)
+    flow = write("login.json", [json.dumps({"task": "flow", "args": {"steps": [{"post": site.url}]}})])
+    with mixed_cluster(released, "new") as cluster:
+        urls = [f"{site.url}/?page={page}" for page in range(1, 20)]
+        done = ignareo("run", *urls, "--login", flow, "--coordinator", cluster.url)
+    assert {(row["node"], row["status"]) for row in results(done.stdout)} == {("new", "ok")}
+
+
+def test_a_listing_that_has_cookies_stays_on_new_nodes(released):
+    async def respond(request):
+        if "page=" not in request.path:
+            await site.gate.wait()
+        return members(request)
+
+    site = Site(respond)
+    with contextlib.closing(Cluster(node_flags=("--name", "new"))) as cluster:
+        urls = [f"{site.url}/{number}" for number in range(8)]
+        job = harness.start("run", *urls, "--next", "link", "--limit", "none", "--coordinator", cluster.url)
+        site.wait_for(len(urls))
+        with released():
+            cluster.member("node", "--join", cluster.gossip, "--name", "old")
+        until(lambda: len(json.loads(cluster.call("/nodes")[1])["nodes"]) == 3)
+        site.open_gate()
+        done = harness.finish(job)
+    assert [(row["node"], row["status"]) for row in results(done.stdout)] == [("new", "ok")] * 21 * len(urls)

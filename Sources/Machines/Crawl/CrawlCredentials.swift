@@ -9,7 +9,7 @@ package enum CrawlCredentials {
     var found = false
     arguments.forEachMember { key, value in
       switch key {
-      case "auth", "client_cert": found = found || !value.isNull
+      case "auth", "client_cert", "cookies": found = found || !value.isNull
       case "headers": value.forEachMember { name, _ in found = found || Sensitivity(header: name.string) != .public }
       case "crawl" where value.kind == .object: found = found || hasKey(arguments["url"]?.string)
       default: break
@@ -25,7 +25,6 @@ package enum CrawlCredentials {
   }
 
   private static func hasKey(_ url: String?) -> Bool {
-    guard let query = url.flatMap({ ParsedURL($0) })?.query else { return false }
-    return Query(query.utf8).items.contains { Sensitivity(parameter: $0.name, value: $0.value) != .public }
+    url.flatMap { ParsedURL($0) }.map(Sensitivity.mayHaveKey) == true
   }
 }

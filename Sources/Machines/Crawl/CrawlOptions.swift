@@ -16,6 +16,8 @@ package struct CrawlOptions: Sendable {
   package var listsLinks = false
   /// Whether links that match `ActionLink` are followed. Nil in a crawl that an older release began.
   package var followsActions: Bool?
+  /// Whether the tasks have `cookies`, which any of the crawl's origins may receive.
+  package var hasLogin = false
   /// Whether a rerun has changed the filters, so that queued tasks may violate them.
   package var isAmended = false
 

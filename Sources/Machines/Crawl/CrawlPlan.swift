@@ -22,6 +22,7 @@ package final class CrawlPlan: Sendable {
   package let id: Int
   package let options: CrawlOptions
   package let sites: [CrawlSite]
+  package let cookieSources: CookieSources
   let pace: Pace
   /// In which it began.
   let year: Int
@@ -31,7 +32,11 @@ package final class CrawlPlan: Sendable {
   /// The user's prefixes, and the same paths at the aliases of their origins.
   private let scope: [CrawlURL]
 
-  package init(id: Int, options: CrawlOptions, sites: [CrawlSite], pace: Pace, year: Int, revision: CrawlRevision) {
+  package init(
+    id: Int, options: CrawlOptions, sites: [CrawlSite], pace: Pace, year: Int, revision: CrawlRevision,
+    cookieSources: CookieSources = CookieSources()
+  ) {
+    self.cookieSources = cookieSources
     (self.id, self.options, self.sites, self.pace, self.year) = (id, options, sites, pace, year)
     (self.revision, aliasCount) = (revision, sites.count { $0.aliasOf != nil })
     scope = sites.reduce(into: options.within) { scope, site in
@@ -59,9 +64,11 @@ package final class CrawlPlan: Sendable {
     options.checksExternal = fields["check_external"]?.bool == true
     options.ignoresRobots = fields["ignore_robots"]?.bool == true
     options.followsActions = fields["follow_actions"]?.bool
-    options.isAmended = fields["amended"]?.bool == true
+    (options.isAmended, options.hasLogin) = (fields["amended"]?.bool == true, fields["login"]?.bool == true)
     let pace = Pace(ratePerSecond: fields["rate_per_s"]?.double, hasCustomKey: fields["custom_key"]?.bool == true)
-    self.init(id: id, options: options, sites: sites.map(CrawlSite.init), pace: pace, year: year, revision: revision)
+    self.init(
+      id: id, options: options, sites: sites.map(CrawlSite.init), pace: pace, year: year, revision: revision,
+      cookieSources: CookieSources(context: json))
   }
 
   package var json: JSONValue {
@@ -79,6 +86,7 @@ package final class CrawlPlan: Sendable {
       plan.member("check_external", options.checksExternal)
       plan.member("ignore_robots", options.ignoresRobots)
       if let follows = options.followsActions { plan.member("follow_actions", follows) }
+      if options.hasLogin { plan.member("login", true) }
       if options.isAmended { plan.member("amended", true) }
       plan.member("rate_per_s", ifPresent: pace.ratePerSecond)
       plan.member("custom_key", pace.hasCustomKey)
@@ -87,6 +95,11 @@ package final class CrawlPlan: Sendable {
   }
 
   package func site(of url: CrawlURL) -> CrawlSite? { siteIndex(of: url).map { sites[$0] } }
+
+  /// Headers go only to the origins of the start URLs, whereas a login's cookies have domains of their own.
+  package func sendsCredentials(to url: CrawlURL) -> Bool {
+    site(of: url).map { $0.isStart || options.hasLogin } ?? false
+  }
 
   func siteIndex(of url: CrawlURL) -> Int? {
     let origin = url.originBytes
@@ -102,7 +115,9 @@ package final class CrawlPlan: Sendable {
   }
 
   package func adding(_ alias: CrawlSite) -> CrawlPlan {
-    CrawlPlan(id: id, options: options, sites: sites + [alias], pace: pace, year: year, revision: revision)
+    CrawlPlan(
+      id: id, options: options, sites: sites + [alias], pace: pace, year: year, revision: revision,
+      cookieSources: cookieSources)
   }
 
   /// The context member for an alias. Each has its own, because tasks may find several at once.

@@ -77,6 +77,15 @@ package struct CrawlStep: Equatable, Sendable {
   /// redirect targets, whose tasks may have been added under another key than a link's.
   package func onceKey(at url: CrawlURL) -> OnceKey? { kind == .sitemap || redirects > 0 ? nil : url.exactKey }
 
+  /// The step for following the redirect of `url` within its own task.
+  package func redirected(from url: CrawlURL) -> CrawlStep {
+    var next = self
+    (next.redirects, next.previousURL) = (redirects + 1, Self.short(url.exactKey))
+    return next
+  }
+
+  static func short(_ key: OnceKey) -> Int { Int(key.hash >> 32) }
+
   func write(_ revision: CrawlRevision, into writer: inout JSONWriter) {
     let numbers = SIMD16<Int>(
       crawl, depth, redirects, run, digest, firstKey, firstURL, previousURL, calendar.length, calendar.lastNews,

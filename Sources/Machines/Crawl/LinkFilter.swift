@@ -99,9 +99,8 @@ package struct LinkFilter: Sendable {
   /// - Returns: why the target is not crawled, if it is not.
   @discardableResult
   package mutating func redirect(to target: CrawlURL) -> SkipReason? {
-    func short(_ key: OnceKey) -> Int { Int(key.hash >> 32) }
-    var (next, link, own) = (step, resolver.link(to: target), resolver.link(to: url))
-    (next.redirects, next.previousURL) = (step.redirects + 1, short(own.exactKey))
+    let short = CrawlStep.short
+    var (next, link, own) = (step.redirected(from: url), resolver.link(to: target), resolver.link(to: url))
     if step.redirects == 0 { (next.firstKey, next.firstURL) = (short(own.key), short(own.exactKey)) }
     let isLoop = target == url || [next.firstURL, step.previousURL].contains(short(link.exactKey))
     let isTrap = next.redirects > CrawlLimits.redirects && !link.isIncluded
@@ -199,8 +198,7 @@ package struct LinkFilter: Sendable {
     defer { resolver.stepsLeft -= CrawlLimits.stepsPerURL - steps }
     if isPage, plan.excludes(url, decoder: resolver.decoder, steps: &steps) { return .excluded }
     if obeysRobots, let reason = plan.robotsVerdict(on: url, steps: &steps) { return reason }
-    // Only the origins of the start URLs receive credentials.
-    guard isPage, plan.options.followsActions == false, plan.site(of: url)?.isStart == true else { return nil }
+    guard isPage, plan.options.followsActions == false, plan.sendsCredentials(to: url) else { return nil }
     steps -= CrawlLimits.actionStepsPerByte * url.bytes.count
     guard ActionLink.matches(url, on: self.url) else { return nil }
     children.recordAction(url)

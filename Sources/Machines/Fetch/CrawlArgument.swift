@@ -25,7 +25,7 @@ package enum CrawlArgument: Sendable {
 
   /// The crawler's name in robots.txt.
   package static let agent = "ignareo"
-  static let userAgent = "\(agent)/\(Release.version) (crawler)"
+  package static let userAgent = "\(agent)/\(Release.version) (crawler)"
   /// The members that a crawl adds to a value.
   package static let fieldNames = ["content_type", "location", "truncated", "crawl"]
   static let schema =

@@ -14,6 +14,7 @@ package final class FetchCompiler {
   private var proxies = CompileCache<String>()
   private var authorities = CompileCache<String>()
   private var certificates = CompileCache<String>()
+  private var logins = CompileCache<LoginCookies>()
   private var statuses = CompileCache<ExpectedStatus>()
   private var wants = CompileCache<FetchPlan.Wants>()
   private var fields = CompileCache<FieldSelectors>()
@@ -76,6 +77,7 @@ package final class FetchCompiler {
     case .authorities: plan.request.authorities = try authorities.value(of: argument, compile: PEMText.authorities)
     case .clientCertificate:
       plan.request.clientCertificate = try certificates.value(of: argument, compile: PEMText.clientCertificate)
+    case .cookies: plan.request.login = try logins.value(of: argument, compile: LoginCookies.init)
     case .httpVersion:
       plan.request.version = argument.value.string.flatMap(FetchRequest.Version.init)
       if plan.request.version == nil { throw argument.refused("must be \"1.1\" or \"2\"") }

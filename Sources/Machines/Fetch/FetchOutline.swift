@@ -1,3 +1,4 @@
+import Crawl
 import Flow
 import HTTP
 package import JSON
@@ -37,6 +38,9 @@ package struct FetchOutline {
       if let args, TextFunction.raw.isUsed(in: args.bytes) { require(MessageVersion.pipeline) }
     }
   }
+
+  /// Whether the task is a page of a crawl, whose node needs `meta.referrer`. No node that refuses `meta` gets one.
+  package static func readsMeta(_ args: JSONValue) -> Bool { args["crawl"].map(CrawlStep.namesRevision) == true }
 
   private mutating func require(_ needed: Int) { version = max(version, needed) }
 

@@ -3,17 +3,17 @@ package import HTTP
 package import JSON
 package import Messages
 
-/// A flow's `overrides`: what `-H`, `--proxy`, `--save` and `--ignore-check` do to its requests and added tasks.
+/// A flow's `overrides`: what `-H`, `--proxy`, `--save`, `--login` and `--ignore-check` do to its requests and added tasks.
 ///
 /// Credentials among the headers go only to the origins that the submitted flow requests. Added flows inherit those
 /// as `origins`, because their own variables may come from a response.
 package final class FlowOverrides: Sendable {
   package static let name = "overrides"
   /// The arguments of `http` that can be overridden.
-  package static let arguments = ["headers", "proxy", "save", CheckSet.argument]
+  package static let arguments = ["headers", "proxy", "save", "cookies", CheckSet.argument]
   static let schema =
     #"{"type":"object","properties":{"headers":{"type":"object"},"proxy":{"type":"string"},"save":{"type":"object"},"#
-    + #""ignore_checks":\#(CheckSet.schema),"#
+    + #""cookies":{"type":"string"},"ignore_checks":\#(CheckSet.schema),"#
     + #""origins":{"type":"array","items":{"type":"string"}}},"additionalProperties":false}"#
 
   /// Headers that a request did not get, because its origin is outside the `CredentialScope`.
@@ -26,6 +26,7 @@ package final class FlowOverrides: Sendable {
 
   package let headers: HTTPHeaders
   package let save: SaveArgument?
+  package let login: LoginCookies?
   /// Whether one of the flow's own requests is meant to be saved.
   package let expectsFile: Bool
   private let ignoredChecks: CheckSet
@@ -54,6 +55,7 @@ package final class FlowOverrides: Sendable {
       throw ArgumentError("/\(Self.name)\(error.message)", pointer: "/\(Self.name)\(error.pointer)")
     }
     (headers, save, ignoredChecks) = (compiled.request.headers, compiled.save, compiled.request.ignoredChecks)
+    login = compiled.request.login
     let urls =
       written["origins"]?.elements?.compactMap(\.string)
       ?? (written["headers"] == nil ? [] : WrittenURLs.of(flow: flow))
@@ -81,7 +83,8 @@ package final class FlowOverrides: Sendable {
     case .flow: return child.task.setting("args", to: arguments.setting(Self.name, to: inherited))
     case .http:
       let saves = arguments["save"] == nil && arguments["method"]?.string?.uppercased() != "HEAD"
-      return child.task.setting("args", to: applied(to: arguments, save: saves ? directory : nil, masks, &withheld))
+      let own = literal["cookies"].map { arguments.setting("cookies", to: $0) } ?? arguments
+      return child.task.setting("args", to: applied(to: own, save: saves ? directory : nil, masks, &withheld))
     case nil: return child.task
     }
   }

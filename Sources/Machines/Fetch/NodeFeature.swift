@@ -30,6 +30,7 @@ enum NodeFeature: Sendable {
       return version
     case .crawls: return Self.version(forCrawl: value, in: request)
     case .paging:
+      if value["state"]?["cookies"] != nil { return MessageVersion.cookies }
       let isExtended = value["total"] != nil || value["while"]?.string?.hasPrefix("!") == true
       return isExtended ? MessageVersion.pipeline : MessageVersion.scraping
     }

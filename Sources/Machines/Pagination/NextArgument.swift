@@ -54,6 +54,9 @@ package struct NextArgument: Sendable {
   /// From 1.
   package var pageNumber: Int { state.number }
 
+  /// Identifies the listing; nil on its first page.
+  package var listing: UInt64? { state.number > 1 ? state.listing : nil }
+
   /// Whether the rule follows previous pages, so that a next page is one that the listing already has.
   var runsBackward: Bool {
     let text = ruleText.lowercased()

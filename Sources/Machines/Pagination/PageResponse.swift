@@ -12,6 +12,8 @@ package struct PageResponse: Sendable {
   let document: JSONValue?
   /// For a link that was extracted from a page that is not in UTF-8: puts its query into that charset.
   package var encodingQuery: (@Sendable (String) -> String)?
+  /// Whether the response, or a redirect before it, has set a cookie.
+  package var hasCookies = false
 
   package init(status: Int, url: String, headers: HTTPHeaders, body: [UInt8], document: JSONValue?) {
     (self.status, self.url, self.headers, self.body, self.document) = (status, url, headers, body, document)

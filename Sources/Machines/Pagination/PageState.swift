@@ -22,6 +22,10 @@ struct PageState: Sendable {
   /// How many pages in a row were empty.
   var emptyPages = 0
   var tally = ListingTally()
+  /// Whether the first page has set a cookie.
+  var hasCookies = false
+  /// The previous page, if it linked to this one; stored like `position`.
+  var referrer: String?
 }
 
 extension PageState {
@@ -33,7 +37,8 @@ extension PageState {
       number: number, listing: listing, position: json["position"], problem: json["problem"]?.string,
       visited: json["visited"]?.elements?.compactMap(hash) ?? [],
       contents: json["contents"]?.elements?.compactMap(hash) ?? [], rowCount: count("rows"),
-      emptyPages: count("empty") ?? 0, tally: ListingTally(json: json["tally"] ?? .null))
+      emptyPages: count("empty") ?? 0, tally: ListingTally(json: json["tally"] ?? .null),
+      hasCookies: json["cookies"]?.bool == true, referrer: json["referrer"]?.string)
     guard position != nil || problem != nil else { return nil }
   }
 
@@ -48,6 +53,8 @@ extension PageState {
       $0.member("rows", ifPresent: rowCount)
       $0.member("empty", emptyPages)
       $0.member("tally", tally.json)
+      if hasCookies { $0.member("cookies", true) }
+      $0.member("referrer", ifPresent: referrer)
     }
   }
 }

@@ -13,6 +13,7 @@ package struct Paginator: Sendable {
   /// Of consecutive empty pages, unless the arguments state an end or a cap.
   static let emptyPageLimit = 100
   static let positionByteLimit = 64 << 10
+  private static let referrerByteLimit = 4 << 10
   static let anonymousPageAdvice =
     "later pages are on another origin, which gets no credentials; if you trust it, start with its URL"
   /// Longer cycles end by their once keys.
@@ -45,6 +46,15 @@ package struct Paginator: Sendable {
     }
   }
 
+  /// The URL of the page that linked to this one.
+  package var referrer: String? { argument.state.referrer.flatMap { try? FirstPageURL(first.url).resolved($0).url } }
+
+  /// The URL that gives a node the listing's cookies; nil if it must not be requested again. A server that returns
+  /// new rows for one URL would skip a page.
+  package var cookieSource: String? {
+    argument.state.hasCookies && !request.isForeign && request.url != first.url ? first.url : nil
+  }
+
   /// Statuses that succeed on this page, besides those that the task expects.
   package var extraStatuses: [Int] {
     (Self.endStatuses + (followsLastPage ? Self.refusalStatuses : [])).filter(isPastEnd)
@@ -72,6 +82,7 @@ package struct Paginator: Sendable {
       state.tally = ListingTally(
         startingAt: current.map(Self.text), of: first.url, rule: argument.rule, hasPrevious: claims.hasPrevious)
       state.tally.recordFirstPage(claims, rule: argument.rule)
+      state.hasCookies = response.hasCookies
     }
     var outcome = PageOutcome(number: state.number, listing: state.listing)
     if state.number > 1, !state.tally.hasAnonymousPage, lacksCredentials(response, isSecret) {
@@ -116,8 +127,15 @@ package struct Paginator: Sendable {
       conclude(&outcome, ending)
       return outcome
     }
+    state.referrer = storedReferrer(response, isSecret)
     outcome.child = child(at: position, after: state, content, hashes: (contentHash, positionHash))
     return outcome
+  }
+
+  /// Nil unless the next page is reached by a link.
+  private func storedReferrer(_ response: PageResponse, _ isSecret: (String) -> Bool) -> String? {
+    guard case .url = argument.rule, response.url.utf8.count <= Self.referrerByteLimit else { return nil }
+    return try? FirstPageURL(first.url).stored(response.url, base: response.url, isSecret: isSecret)
   }
 
   private func lacksCredentials(_ response: PageResponse, _ isSecret: (String) -> Bool) -> Bool {

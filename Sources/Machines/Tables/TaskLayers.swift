@@ -1,15 +1,17 @@
 import Fetch
-import JSON
+package import JSON
 import Messages
 
 /// Partial tasks from the command line: overrides win over a task or template, which wins over defaults.
-struct TaskLayers: Sendable {
+package struct TaskLayers: Sendable {
   private typealias Member = (name: String, value: JSONValue)
 
   private enum Level { case task, arguments, headers }
 
   let defaults: JSONValue?
   let overrides: JSONValue?
+
+  package init(defaults: JSONValue?, overrides: JSONValue?) { (self.defaults, self.overrides) = (defaults, overrides) }
 
   /// For task files, which have no rows.
   ///
@@ -27,7 +29,7 @@ struct TaskLayers: Sendable {
     return TaskLayers(defaults: try defaults.map(literal), overrides: try overrides.map(literal))
   }
 
-  func applied(to task: JSONValue) -> JSONValue {
+  package func applied(to task: JSONValue) -> JSONValue {
     guard task.kind == .object, defaults != nil || overrides != nil else { return task }
     let kind = FetchKind(type: (overrides?["task"] ?? task["task"] ?? defaults?["task"])?.string)
     var members = Self.members(of: task, .task)
@@ -57,7 +59,7 @@ struct TaskLayers: Sendable {
   }
 
   /// A task with the `defaults` of its batch document, as the coordinator merges them: `headers` is one argument.
-  static func task(_ task: JSONValue, inheriting defaults: JSONValue?) -> JSONValue {
+  package static func task(_ task: JSONValue, inheriting defaults: JSONValue?) -> JSONValue {
     guard task.kind == .object, let defaults else { return task }
     var members = members(of: task, .task)
     for member in Self.members(of: defaults, .task) { merge(member, into: &members, wins: false, .task, .arguments) }

@@ -10,7 +10,7 @@ struct FlagGroup {
   private static let topics = [
     FlagGroup("Input", "template curl task arg format sheet no-headings encoding skip-invalid"),
     FlagGroup("Requests", "method data data-binary form upload-file read-store sha256 proxy at"),
-    FlagGroup("Credentials", "secret user cookie oauth2"),
+    FlagGroup("Credentials", "secret login user cookie oauth2"),
     FlagGroup("Pagination", "next next-while next-total max-pages rows"),
     FlagGroup("Output", "keep-columns csv semicolons summary-by json name"),
     FlagGroup("Failures", "attempts outage-timeout stop-after fail-if ok-if ignore-check"),

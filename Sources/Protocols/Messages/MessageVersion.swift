@@ -16,8 +16,11 @@
 /// - 9: a node knows the second revision of the crawl rules, with `include` and `list_links`. A coordinator takes
 ///   `context_members`.
 /// - 10: a node knows `each`, `follow`, `:contains()`, `::own-text`, `::html` and `::url()`.
+/// - 11: a node knows `cookies`, and keeps those of a listing.
 package enum MessageVersion {
-  package static let current = 10
+  package static let current = 11
+  /// The first version with logins.
+  package static let cookies = 11
   /// The first version with items.
   package static let items = 10
   /// The first version with the second revision of the crawl rules.

@@ -19,7 +19,7 @@ FLAGS = {
     "secret": ["-H", "X-Api-Key: {{$secret.KEY}}", "--secret", "KEY"],
     "post": ["-X", "POST"],
 }
-FEATURES = [*FLAGS, "crawl", "flow", "proxy", "oauth", "gzip", "redirect", "charset"]
+FEATURES = [*FLAGS, "crawl", "flow", "proxy", "oauth", "login", "gzip", "redirect", "charset"]
 CRAWLS = {"crawl", "follow"}
 MEANINGLESS = [{crawl, other} for crawl in CRAWLS for other in ("next", "post", "flow")]
 MEANINGLESS += [{"flow", other} for other in ("extract", "each", "next", "post")]
@@ -40,6 +40,8 @@ def respond(request, features):
             return 404
         case "/token":
             return 200, {"access_token": "issued-token"}
+        case "/session":
+            return 204, "", {"Set-Cookie": "session=issued-cookie"}
         case "/moved.html":
             return 307, "", {"Location": "/1.html"}
     number = int(path_of(request)[1])
@@ -69,7 +71,8 @@ def command(features, site):
 def test_pair(pair):
     features = set(pair)
     site, proxy = (Site(lambda request: respond(request, features)) for _ in range(2))
-    flags = {**FLAGS, "proxy": ["--proxy", proxy.url]}
+    login = write("login.json", [json.dumps({"task": "flow", "args": {"steps": [{"post": site.url + "/session"}]}})])
+    flags = {**FLAGS, "proxy": ["--proxy", proxy.url], "login": ["--login", login]}
     words = [word for name in pair for word in flags.get(name, [])]
     done = ignareo(*command(features, site), *words, env={"KEY": "planted-key"})
     if features in MEANINGLESS:
@@ -85,6 +88,7 @@ def test_pair(pair):
         assert request.headers.get("x-team") == ("blue" if "header" in features else None)
         assert request.headers.get("x-api-key") == ("planted-key" if "secret" in features else None)
         assert request.headers.get("authorization") == ("Bearer issued-token" if "oauth" in features else None)
+        assert request.headers.get("cookie") == ("session=issued-cookie" if "login" in features else None)
     files = [path.read_bytes() for path in pathlib.Path().glob("out/*.html")]
     assert sorted(files) == [page(number, features) for number in numbers if "save" in features]
     if "each" in features:

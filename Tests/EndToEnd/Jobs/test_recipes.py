@@ -175,3 +175,28 @@ def test_one_row_for_each_product(is_killed):
     assert [(row["name"], row["price"], row["link"]) for row in table("products.csv")] == [
         (f"tea {n}", str(n) * (n % 2), f"{site.url}/{n}") for n in range(ROWS)
     ]
+
+
+@with_and_without_kill
+def test_an_export_from_behind_a_login(is_killed):
+    sessions = []
+
+    def shop(request):
+        html = {"Content-Type": "text/html"}
+        if request.path == "/login" and request.method == "GET":
+            return 200, "<input name=csrf value=t0ken><input type=password>", html | {"Set-Cookie": "csrf=t0ken"}
+        if request.path == "/login":
+            assert request.body == b"user=ann&password=example-password&csrf=t0ken"
+            sessions.append(f"session={os.urandom(16).hex()}")
+            return 302, "", {"Location": "/orders", "Set-Cookie": sessions[-1]}
+        if request.path == "/robots.txt":
+            return 404
+        if sessions[-1] not in request.headers["cookie"]:
+            return 302, "", {"Location": "/login?next=/orders"}
+        page = int(request.path.partition("=")[2] or 0)
+        link = f"<a class=next href='?page={page + 1}'>next</a>" if page + 1 < ROWS else ""
+        return 200, f"<table><tr class=order><td class=number>{page}</table>{link}", html
+
+    _, done = run("Export from behind a login", shop, is_killed)
+    assert done.returncode == 0, done.stderr
+    assert ([int(row["number"]) for row in table("orders.csv")], len(sessions)) == (list(range(ROWS)), 1 + is_killed)

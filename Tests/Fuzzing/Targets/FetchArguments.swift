@@ -9,6 +9,7 @@ func fuzzFetchArguments(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   guard let arguments = try? JSONValue.parse(input(start, count)) else { return 0 }
   let compiler = FetchCompiler(urls: URLRules(target: { URLTarget(url: $0, host: "h:80") }, proxy: { $0 }))
   _ = (FetchOutline(type: "flow", args: arguments), TaskWarnings(json: arguments))
+  _ = CrawlPlan(json: arguments)
   _ = CheckFailure(message: arguments.string ?? "")
   if let flow = try? compiler.flow(arguments) { _ = try? FlowOverrides(flow: arguments, flow, compiler) }
   let (cold, warm) = (try? compiler.plan(arguments), try? compiler.plan(arguments))
@@ -21,7 +22,12 @@ func fuzzFetchArguments(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   precondition(outline?.isRepeatable == cold.isRepeatable, "the coordinator and the node disagree on resending")
   if let target = cold.request.headers["location"] {
     _ = LoginRedirect(cold.request, endedAt: target, status: 200)
+    _ = LoginDenial(cold.request, status: 302, end: cold.request.url, redirects: 0, location: target)
     _ = WriteRedirect(cold.request, status: 301, from: cold.request.url, to: target)
+  }
+  if let login = cold.request.login, login.text.utf8.count <= Secrets.maximumBytes {
+    let again = try? compiler.plan(arguments.setting("cookies", to: .string(login.text))).request.login
+    precondition(again?.cookies == login.cookies && again?.tokens == login.tokens, "a cookie file changed its cookies")
   }
   if let url = CrawlURL(cold.request.url), ActionLink.matches(url) { _ = ActionLink.name(of: url) }
   return 0

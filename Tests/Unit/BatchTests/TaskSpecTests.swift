@@ -122,6 +122,13 @@ import Testing
     #expect(try !spec(#"{"task":"echo","key":"delay_s"}"#).concernsCoordinator)
   }
 
+  @Test(arguments: [(#"[2,"page",7,1]"#, true), (#"["page",7,1]"#, false), ("{}", false)])
+  func onlyAPageForANewNodeKeepsItsReferrer(_ crawl: String, _ keeps: Bool) throws {
+    let spec = try spec(
+      #"{"task":"http","meta":{"referrer":"http://h/"},"args":{"url":"http://h/a","crawl":\#(crawl)}}"#)
+    #expect((JSONValue(trusted: TaskSpec.forNodes(spec.bytes))["meta"] != nil) == keeps)
+  }
+
   @Test("a task over a mebibyte is refused as too large, before and after its defaults")
   func tooLarge() throws {
     let long = String(repeating: "x", count: 1 << 20)

@@ -7,8 +7,8 @@ import Loop
 ///
 /// It costs no more than an empty object until there is a cookie: most jars never see one.
 ///
-/// Guarded by: the loop of the client whose requests carry it.
-package final class CookieJar: @unchecked Sendable {
+/// Guarded by: the loop of the client whose requests carry it, or its owner's lock.
+package final class CookieJar: CookieSource, @unchecked Sendable {
   /// What the latest answer sets, as it came: most jars are never asked for it.
   @exclusivity(unchecked) private var unread: Unread?
   /// Nil until there is a cookie.
@@ -33,6 +33,12 @@ package final class CookieJar: @unchecked Sendable {
   package var cookies: [StoredCookie] {
     read()
     return store?.cookies(at: WallClock.now) ?? []
+  }
+
+  /// The memory that its cookies take.
+  package var byteCount: Int {
+    read()
+    return store?.byteCount ?? 0
   }
 
   private func read() {

@@ -109,10 +109,12 @@ package struct HTTPClientRequest: Sendable {
   package var authorization: (@Sendable () -> String?)?
   /// Whether redirects use the strict `CredentialScope`.
   package var hasStrictScope = false
+  /// The `Referer` header is not the user's own, so redirects apply the `Referrer` policy to it.
+  package var hasAutomaticReferrer = false
   /// Asks for a compressed answer and decodes it. When false, a compressed answer comes as it is.
   package var acceptsCompression = false
   package var version = VersionPolicy.automatic
-  package var cookies: CookieJar?
+  package var cookies: (any CookieSource)?
   /// Whether the request may be sent a second time when a kept-alive connection turns out to be dead after it was
   /// sent; nil: as RFC 9110, section 9.2.2, says of its method.
   package var isIdempotent: Bool?

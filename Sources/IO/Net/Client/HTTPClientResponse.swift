@@ -19,9 +19,11 @@ package struct HTTPClientResponse: Sendable {
   package var timing: HTTPClientTiming
   /// What a long body takes of its client's budget, as long as somebody holds on to this.
   package var share: BodyShare?
-  /// If so, a server may have acted on the request, whatever the final status is.
-  package var wasRedirected = false
+  /// How many were followed.
+  package var redirects: UInt8 = 0
 
+  /// If so, a server may have acted on the request, whatever the final status is.
+  package var wasRedirected: Bool { redirects > 0 }
   package var status: Int { head.status }
   package var url: String { head.url }
   package var httpVersion: String { head.httpVersion }

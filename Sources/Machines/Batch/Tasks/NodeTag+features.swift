@@ -15,6 +15,7 @@ extension NodeTag {
     (MessageVersion.checks, "ignore_checks (--ignore-check) or ok_if (--ok-if)"),
     (MessageVersion.crawlRevision, "--include, --skipped, or the rules of a crawl that a newer node has begun"),
     (MessageVersion.items, "--each, --follow, :contains(), ::own-text, ::html or ::url()"),
+    (MessageVersion.cookies, "--login, or the cookies of a listing that a newer node has begun"),
   ].map { (number: $0.0, tag: NodeTag(name: "@messages:\($0.0)", value: ""), features: $0.1) }
 
   private static func store(_ name: String) -> NodeTag { NodeTag(name: storePrefix + name, value: "") }

@@ -62,7 +62,7 @@ package struct RedactedTask: Sendable {
     if let (name, list) = FlowMember.loopVariable(of: arguments) { definitions[name, default: []].append(list) }
     return arguments.mapChildren { name, value in
       switch name {
-      case "ca": return .null
+      case "ca", "cookies": return .null
       case "auth", "client_cert":
         // The first element of `[user, password]` is not a secret.
         _ = mask(value.mapChildren { $1.elements?.last ?? $1 })

@@ -138,10 +138,13 @@ package struct TaskSpec: Sendable {
   /// The task as nodes get it: what only its coordinator heeds, those of the first release would refuse.
   package static func forNodes(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
     JSONValue.object(capacity: bytes.count) { writer in
+      var (meta, args): (JSONValue?, JSONValue?)
       JSONValue(trusted: bytes).forEachMember { key, value in
-        guard TaskField(key)?.isForCoordinator != true, !value.isNull || key == "args" else { return }
-        writer.member(key, value)
+        let field = TaskField(key)
+        if field == .meta, !value.isNull { meta = value } else if field == .args { args = value }
+        if field?.isForCoordinator != true, !value.isNull || field == .args { writer.member(key, value) }
       }
+      if let meta, let args, FetchOutline.readsMeta(args) { writer.member("meta", meta) }
     }.bytes
   }
 

@@ -1,7 +1,7 @@
 import HTTP
 
 /// Whether a URL's `name=value` identifies the page or the visit.
-enum ParameterRole {
+package enum ParameterRole {
   case content
   /// Its name belongs to a tracker, or to the sessions of a web framework.
   case visit
@@ -22,13 +22,16 @@ enum ParameterRole {
       let isSession =
         switch revision {
         case .first: name != "sid" && name != "session" || Self.isLongEnough(value)
-        case .second: Self.isLongEnough(value) && Self.looksRandom(value)
+        case .second: Self.isRandom(value)
         }
       self = isSession ? .guessedSession : .content
     } else {
       self = .content
     }
   }
+
+  /// Whether a value looks like a session id.
+  package static func isRandom(_ value: ArraySlice<UInt8>) -> Bool { isLongEnough(value) && looksRandom(value) }
 
   /// Unlike `10000001` or `2026-spring`.
   private static func isLongEnough(_ value: ArraySlice<UInt8>) -> Bool {

@@ -18,6 +18,8 @@ package struct LoginRedirect: Sendable {
   /// The login page would return to the request's URL, or the request had a JSON body. Otherwise it may have succeeded:
   /// a sign-up form ends on a login page too.
   package let isRefusal: Bool
+  /// The login page would return to the request's URL.
+  let leadsBack: Bool
   package let isRead: Bool
   package let url: String
   package let status: Int
@@ -31,11 +33,11 @@ package struct LoginRedirect: Sendable {
     guard let source = ParsedURL(request.url.utf8.prefix(Self.examinedBytes)),
       let target = ParsedURL(url.utf8.prefix(Self.examinedBytes))
     else { return nil }
-    let (isNamed, returns) = (Self.hasSegment(Self.logins, target), Self.parameters(of: target, naming: source))
+    let (isNamed, returns) = (Self.isLoginPage(target), Self.parameters(of: target, naming: source))
     // What a write has created is below its collection, and may well link back to that.
     let (parent, segments) = (source.path.split(separator: "/"), target.path.split(separator: "/"))
     let isChild = !parent.isEmpty && segments.starts(with: parent) && target.hasSameOrigin(as: source)
-    let leadsBack =
+    leadsBack =
       !returns.isEmpty
       && (isNamed
         || !isChild && (returns.contains(where: Self.isDestination) || Self.mentions(Self.logins, target.path)))
@@ -60,6 +62,9 @@ package struct LoginRedirect: Sendable {
     guard isRefusal, !isIgnored, !isRead || hasCredentials || needsContent else { return nil }
     return CheckFailure([.loginPage], "\(cause); check or renew the credentials")
   }
+
+  /// Judges by the path alone.
+  static func isLoginPage(_ url: ParsedURL) -> Bool { hasSegment(logins, url) }
 
   private static func hasSegment(_ names: [String], _ url: ParsedURL) -> Bool {
     url.path.lowercased().split(separator: "/").contains { segment in
@@ -101,7 +106,9 @@ package struct LoginRedirect: Sendable {
 
   private static func hasCredentials(_ request: FetchRequest, _ url: ParsedURL, _ masks: [SecretMask]) -> Bool {
     func isSecret(_ text: String) -> Bool { masks.contains { $0.matches(text) } }
-    if request.authorization != nil || request.clientCertificate != nil || url.hasCredentials { return true }
+    if request.authorization != nil || request.clientCertificate != nil || request.login != nil || url.hasCredentials {
+      return true
+    }
     let headers = request.headers.all.filter { $0.name.lowercased() != "proxy-authorization" }
     return headers.contains { Sensitivity(header: $0.name) == .credential || isSecret($0.value) }
       || Query((url.query ?? "").utf8).items.contains {

@@ -16,6 +16,8 @@ package struct FetchRequest: Sendable {
   package var fileBody: FileBody?
   /// A scheme that takes more than a fixed header.
   package var authorization: Authorization?
+  /// Their own domains and paths decide where these cookies go, so `removeCredentials` leaves them.
+  package var login: LoginCookies?
   package var expected = ExpectedStatus.belowErrors
   /// Nil leaves the limit to the attempt.
   package var timeout: Duration?

@@ -12,6 +12,8 @@ extension FetchArgument {
         "basic or digest with user and password, bearer with a token, or oauth2 with client credentials",
         #"{"basic":["ann","secret"]}"#
       )
+    case .cookies:
+      ("a login's cookies, as the text of a curl cookie file", #""shop.example\tFALSE\t/\tTRUE\t0\tid\t7""#)
     case .body: ("the request body as a string", #""sku=42""#)
     case .bodyBase64: ("the request body as Base64", #""iVBORw0KGgo=""#)
     case .bodyFile: ("streams the request body from a node's readable store", #"{"store":"scans","path":"a.pdf"}"#)
@@ -39,10 +41,7 @@ extension FetchArgument {
     case .ignoreChecks: ("checks that only warn instead of failing the task", #"["login_page"]"#)
     case .okIf: ("what the JSON of a successful response has: POINTER, POINTER=VALUE or !POINTER", #""/status=done""#)
     case .want:
-      (
-        "fields to return in addition to url and http_version; omit body to save space",
-        #"["status","headers","json"]"#
-      )
+      ("fields to return besides url and http_version; omit body to save space", #"["status","headers","json"]"#)
     case .save:
       (
         "streams the body to a file in a node's store; a path that ends in / takes the name from the URL",

@@ -22,7 +22,7 @@ package enum FlowSchema {
         "return", "the task's value, with placeholders substituted; null if omitted", #"{"orders":"{{orders.json}}"}"#,
         raw: "{}")
       properties.described(
-        "overrides", "headers, proxy, save and ignore_checks for the flow's requests, as the flags of run set them",
+        "overrides", "headers, proxy, save, cookies and ignore_checks for its requests, as the flags of run set them",
         #"{"proxy":"http://proxy.example:3128"}"#, raw: FlowOverrides.schema)
     }
     schema.member("required", ["steps"])

@@ -60,10 +60,10 @@ extension Dispatcher {
     }
     let done = acknowledgements.take(for: shard.node)
     let override = leases.enforcesLimits(shard.node) ? override(of: shard.batch) : nil
-    // Such tasks go only to nodes that know the line. Without it, they would send their placeholders.
-    let secrets = body.usesSecrets ? (secrets[shard.batch] ?? Secrets()).line : []
     let knowsContexts = machine.version(of: shard.node) >= MessageVersion.scraping
     let context = knowsContexts ? writer.machine.context(of: shard.batch) : nil
+    // Such tasks go only to nodes that know the line. Without it, they would send their placeholders.
+    let secrets = body.usesSecrets || context?.usesSecrets == true ? (secrets[shard.batch] ?? Secrets()).line : []
     let preamble = (override?.line ?? []) + secrets + (context?.line ?? [])
     let request = ask(shard.node, at: authority).post(
       preamble.isEmpty ? body.bytes : preamble + body.bytes, id: wireID, batch: shard.batch, done: done,

@@ -14,6 +14,7 @@ final class ShardEndpoints {
   private let shelf: ShardShelf
   private let contexts = ContextCache()
   private let takenKeys = TakenKeys()
+  private let cookieJars = CookieJarCache()
   private var compilers = BatchCompilers()
   let claims: CoordinatorClaims
   /// By coordinator: each one counts its own limits.
@@ -31,6 +32,7 @@ final class ShardEndpoints {
     }
     contexts.expire(at: pool.loop.now)
     compilers.expire(at: pool.loop.now)
+    cookieJars.expire(at: pool.loop.now)
     guard !shelf.shards.isEmpty else { return }
     var load = load()
     load.coordinators = coordinators
@@ -85,7 +87,9 @@ final class ShardEndpoints {
     }
     let compiler = compilers.compiler(for: heading.batch ?? "", at: pool.loop.now)
     let keys = takenKeys.scope(batch: heading.batch, from: heading.sender)
-    let reader = ShardReader(pool, contexts: contexts, compiler: compiler, takenKeys: keys) { [self] reader, problem in
+    let jars = cookieJars.scope(batch: heading.batch)
+    let reader = ShardReader(pool, contexts: contexts, compiler: compiler, takenKeys: keys, cookieJars: jars) {
+      [self] reader, problem in
       if let problem { exchange.respond(problem) } else { start(heading, reader, exchange) }
     }
     reader.read(exchange)

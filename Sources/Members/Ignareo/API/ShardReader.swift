@@ -21,20 +21,22 @@ final class ShardReader: LineTaker {
   private let contexts: ContextCache
   @exclusivity(unchecked) private var tasks: ShardedTaskReader
   private let takenKeys: TakenKeys.Scope
+  private let cookieJars: CookieJarCache.Scope
 
   /// - Parameter version: the coordinator's `MessageVersion`.
   func batch(version: Int) -> ShardBatch {
-    ShardBatch(secrets: secrets, context: context, takenKeys: takenKeys, version: version)
+    ShardBatch(secrets: secrets, context: context, takenKeys: takenKeys, cookieJars: cookieJars, version: version)
   }
 
   /// - Parameter done: called once, when all lines are read, or with why they are not. No room is kept any more then.
   init(
     _ pool: TaskPool, contexts: ContextCache, compiler: FetchCompiler, takenKeys: TakenKeys.Scope,
+    cookieJars: CookieJarCache.Scope,
     done: @escaping (ShardReader, Problem?) -> Void
   ) {
     (self.pool, self.contexts, self.done) = (pool, contexts, done)
     tasks = ShardedTaskReader(types: pool.types, compiler: compiler)
-    (self.takenKeys, reservation) = (takenKeys, Reservation(pool))
+    (self.takenKeys, self.cookieJars, reservation) = (takenKeys, cookieJars, Reservation(pool))
   }
 
   /// Its sender may not rest: nobody else can have the room that is kept for him.

@@ -13,8 +13,12 @@ final class AdditionBuffer {
   private var skippedCount = 0
   private var context: JSONValue?
   /// These two as in `TaskAdditions`.
-  var contextMembers: JSONValue?
+  private var contextMembers: JSONValue?
   var isBreadthFirst = false
+
+  func addContextMembers(_ members: JSONValue) {
+    contextMembers = contextMembers?.appending(membersOf: members) ?? members
+  }
 
   /// Drops a child whose `once` key the attempt has already used.
   func add(_ child: ChildTask) throws(TaskFailure) {

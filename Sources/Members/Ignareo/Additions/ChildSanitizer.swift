@@ -4,7 +4,7 @@ internal import Messages
 
 /// Makes an attempt's additions safe to store and to run.
 ///
-/// A secret's value in a child's `args` becomes its placeholder, and is masked anywhere else. A placeholder that is
+/// A secret's value in a child's `args` or in a context member becomes its placeholder, and is masked anywhere else. A placeholder that is
 /// already there becomes plain text: it may come from a response, whose server would receive the secret.
 struct ChildSanitizer: Sendable {
   private struct Spelling {
@@ -47,7 +47,8 @@ struct ChildSanitizer: Sendable {
     }
     return TaskAdditions(
       children: children, skipped: additions.skipped, context: additions.context.map(masked),
-      contextMembers: additions.contextMembers.map(masked), isBreadthFirst: additions.isBreadthFirst)
+      contextMembers: additions.contextMembers.map { rewritten($0, restoresSecrets: true) },
+      isBreadthFirst: additions.isBreadthFirst)
   }
 
   private func sanitized(task: JSONValue) -> JSONValue {

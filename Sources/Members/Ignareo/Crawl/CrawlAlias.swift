@@ -21,7 +21,7 @@ enum CrawlAlias {
     var bytesLeft = CrawlSeed.rulesBytes - plan.sites.reduce(0) { $0 + $1.rules.byteCount }
     fetch.apply(to: &site, plan.options, bytesLeft: &bytesLeft)
     let extended = plan.adding(site)
-    try context.additions().contextMembers = CrawlPlan.contextMembers(for: site)
+    try context.additions().addContextMembers(CrawlPlan.contextMembers(for: site))
     // The crawl already has the sitemaps of a known alias, to which this origin only redirects.
     guard plan.options.readsSitemaps, fetch.movedTo.flatMap(plan.site)?.aliasOf == nil else { return extended }
     var output = PageOutput()

@@ -7,10 +7,12 @@ internal import Net
 
 /// Where a task is in its crawl, which decides what it may request and which steps read the response.
 struct CrawlPosition: Sendable {
-  let step: CrawlStep
-  let url: CrawlURL
+  private(set) var step: CrawlStep
+  private(set) var url: CrawlURL
   private(set) var crawl: CrawlPlan
   let takenKeys: TakenKeys.Scope?
+  /// Set while a redirect loop may still be a `CrawlVisit.CookieTest`.
+  var jar: SharedCookieJar?
   private let hasCredentials: Bool
 
   /// Nil if the rules have changed since the task was added, and now forbid its URL.
@@ -35,12 +37,23 @@ struct CrawlPosition: Sendable {
     (self.step, self.url, self.crawl, self.hasCredentials) = (step, url, crawl, hasCredentials)
   }
 
+  /// Whether the request gets the crawl's cookies even as an action link. A logged-in crawl has such a task only with
+  /// `follow_actions`.
+  var mayAct: Bool { step.kind == .start || hasCredentials && crawl.sendsCredentials(to: url) }
+
+  /// The position after a redirect that this task follows itself.
+  func returning(to target: CrawlURL) -> CrawlPosition {
+    var next = self
+    (next.step, next.url) = (step.redirected(from: url), target)
+    return next
+  }
+
   /// For a start URL, which no `LinkFilter` has held against robots.txt, and whose origin may be new to the crawl.
   mutating func arrive(with request: FetchRequest, _ context: TaskContext) async throws {
     if let alias = crawl.unknownAlias(at: url) {
       crawl = try await CrawlAlias.add(alias, to: crawl, at: url, step: step, request, context)
     }
-    if hasCredentials, let site = crawl.site(of: url), site.aliasOf != nil, !site.isStart {
+    if hasCredentials, let site = crawl.site(of: url), site.aliasOf != nil, !crawl.sendsCredentials(to: url) {
       context.run.shared.warn(
         .headersWithheld,
         "a start URL redirects to \(site.name), which is crawled without the credentials; to send them, start there")
@@ -66,6 +79,7 @@ struct CrawlPosition: Sendable {
   func pipeline(for plan: FetchPlan, following selectors: LinkSelectors?, _ context: TaskContext) -> FetchPipeline {
     var plan = plan
     if crawl.site(of: url)?.isStart != true { plan.request.removeCredentials() }
+    if crawl.site(of: url) == nil { plan.request.login = nil }
     switch step.kind {
     // A missing page is a finding, but without its start URL or a sitemap, a crawl has failed.
     case .start: if plan.request.expected == .crawled { plan.request.expected = .belowErrors }
@@ -114,6 +128,9 @@ struct CrawlPosition: Sendable {
     }
     // A loop is a dead link, whereas a long chain is a trap.
     let isLoop = reason == .redirects && step.redirects < CrawlLimits.redirects
+    if isLoop, let target, jar?.hasReceived == true, crawl.site(of: target) != nil {
+      throw CrawlVisit.CookieTest(target: target)
+    }
     // Where a dead link is an error, so is one whose redirects have no end that could be checked.
     let isUnchecked = (reason == .redirects || parsed == nil) && !page.request.expected.contains(404)
     if isLoop, step.kind == .external, head.headers.contains("set-cookie") {
@@ -135,7 +152,7 @@ struct CrawlPosition: Sendable {
     case .scope: "which is outside the scope; start there, or add --within \(target.origin)/"
     case .robots, .robotsUnreachable: "which robots.txt forbids; for your own site, use --ignore-robots"
     case .excluded: "which --exclude matches"
-    case .redirects: "in a loop or after too many redirects; if the site needs a cookie, pass it with -H 'Cookie: …'"
+    case .redirects: "in a loop or after too many redirects; if a script sets a cookie there, pass it with -b"
     case .action: "which looks like an action link; if it changes nothing, start there"
     default: "which is skipped as \(reason.rawValue)"
     }

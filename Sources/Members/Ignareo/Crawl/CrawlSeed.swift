@@ -39,6 +39,9 @@ struct CrawlSeed: Sendable {
       return filter.children
     }
     try additions.setContext(plan.json)
+    if seed.options.readsSitemaps {
+      additions.addContextMembers(CookieSources.announcing(seed.starts.filter { plan.robotsVerdict(on: $0) == nil }))
+    }
     var output = PageOutput()
     output.add(children)
     try output.commit(to: context)

@@ -34,7 +34,9 @@ struct RobotsFetch: Sendable {
     (request.followsRedirects, request.maxRedirects) = (true, CrawlLimits.robotsRedirects)
     request.timeout = request.timeout ?? Self.timeout
     let addresses = AddressLog()
-    let fetcher = Fetcher(context: context, addressLog: addresses)
+    // A login page in place of the file says nothing about the login.
+    let visit = request.login.take().map { Visit(cookies: CookieJar($0), acceptsLoginPage: true) }
+    let fetcher = Fetcher(context: context, visit: visit, addressLog: addresses)
     let response: HTTPClientResponse
     do {
       response = try await fetcher.response(to: request, into: BufferSink(reading: .successes))

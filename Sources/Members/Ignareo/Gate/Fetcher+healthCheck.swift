@@ -3,10 +3,6 @@ internal import HTTP
 internal import Net
 
 extension Fetcher {
-  private struct DroppingSink: BodySink {
-    func route(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyRoute { BodyRoute(.dropped) }
-  }
-
   /// Requests a URL that has worked, if the gate cannot tell whether `failed` is broken or its host is down. Only the
   /// gate uses the outcome.
   @inline(never)
@@ -19,6 +15,6 @@ extension Fetcher {
     request.target = URLTarget(url: url, host: failed.host)
     pass.isCheckingHealth = true
     defer { pass.isCheckingHealth = false }
-    _ = try? await response(to: request, into: DroppingSink())
+    _ = try? await response(to: request, into: BufferSink(reading: .headsOnly))
   }
 }

@@ -97,7 +97,7 @@ public final class Session: @unchecked Sendable {
       }
     }
     request.cookies = jar
-    return Fetcher.transfer(for: request, in: shared)
+    return Transport.transfer(for: request, in: shared)
   }
 
   @inline(never)

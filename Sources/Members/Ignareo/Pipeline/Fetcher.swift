@@ -5,34 +5,21 @@ internal import Loop
 internal import Messages
 internal import Net
 
-/// Request in, response out. Requests of `http` and `flow` pass these layers in order: cookies, OAuth 2, tracing,
-/// and then, for each hop, the credential scope and the host gate. A `Session` shares only `transfer`.
+/// Request in, response out. Requests of `http` and `flow` pass the `FetchLayer`s that they need, in a fixed order.
+/// The client then applies the credential scope and the host gate to each hop.
 struct Fetcher {
   let context: TaskContext
-  /// The session's. Without one, a request keeps cookies only across its own redirects.
-  var cookies: CookieJar?
+  /// Without one, a request keeps cookies only across its own redirects.
+  var visit: Visit?
   /// The response becomes a file, which a login page must not replace.
   var isSaved = false
   var addressLog: AddressLog?
-
-  /// The layers that a `Session` shares with tasks. The attempt observes the transfer, which gives it the secrets.
-  @inline(__always)
-  static func transfer(for request: consuming HTTPClientRequest, in attempt: TaskRun.Shared) -> HTTPTransfer {
-    if let trace = attempt.trace, !request.headers.contains(TraceParent.field) {
-      request.headers.add(TraceParent.field, trace.next(.random(in: 1 ... .max)))
-    }
-    request.acceptsCompression = request.headers.acceptCompression
-    (request.gate, request.lookupGroup) = (attempt.pass, attempt.pass?.group ?? 0)
-    request.isIdempotent = attempt.saysRepeatable
-    if case .none = request.body {} else { request.requiresWholeBody = true }
-    return attempt.runner.client.transfer(for: request, observer: attempt)
-  }
 
   /// A response with an expected status.
   func response(to request: FetchRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
     var outgoing = HTTPClientRequest(request.target.url)
     outgoing.configure(for: request)
-    (outgoing.cookies, outgoing.addressLog) = (cookies ?? CookieJar(), addressLog)
+    (outgoing.cookies, outgoing.addressLog) = (CookieJar(), addressLog)
     context.run.shared.pass?.obeysRetryAfter = !request.expected.contains(429) && !request.expected.contains(503)
     context.run.shared.pass?.willFetch(request)
     if request.method == "POST" { checkRedirects(of: request, in: &outgoing) }
@@ -40,15 +27,10 @@ struct Fetcher {
     if let body = request.fileBody { upload = try await FileUpload.attach(body, to: &outgoing, context) }
     let response: HTTPClientResponse
     do {
-      if case .oauth2(let credentials) = request.authorization {
-        response = try await context.runner.tokens.authorize(
-          outgoing, as: OAuthClient(credentials: credentials), context
-        ) {
-          var authorized = $0
-          return try await send(&authorized, into: sink)
-        }
+      if visit == nil, request.authorization == nil, request.login == nil {
+        response = try await Transport(context: context).send(&outgoing, into: sink)
       } else {
-        response = try await send(&outgoing, into: sink)
+        response = try await layers(for: request).send(&outgoing, into: sink)
       }
     } catch let error as HTTPClientError {
       throw upload?.cause(of: error) ?? FetchFailure.of(error, request, hasTimedOut: context.cancellation == .timeout)
@@ -57,12 +39,29 @@ struct Fetcher {
       await checkHealth(after: request)
       throw FetchFailure.unexpected(response, request)
     }
-    // A flow may follow that redirect in order to log in.
-    if response.wasRedirected, cookies == nil || isSaved {
+    if response.wasRedirected, visit?.acceptsLoginPage != true || isSaved {
       try LoginRedirect(request, endedAt: response.url, status: response.status, masks: context.run.shared.masks)?
         .report(isSaved: isSaved, to: context.run.shared)
     }
     return response
+  }
+
+  /// From the innermost layer to the outermost.
+  @inline(never)
+  private func layers(for request: FetchRequest) -> any FetchLayer {
+    var layer: any FetchLayer = Transport(context: context)
+    if case .oauth2(let credentials) = request.authorization {
+      let source = context.runner.tokens.source(for: OAuthClient(credentials: credentials))
+      layer = OAuthLayer(source: source, context: context, next: layer)
+    }
+    if let login = request.login {
+      layer = LoginLayer(login: login, model: request, visit: visit, context: context, next: layer)
+    }
+    if let cookies = visit?.cookies ?? request.login.map(CookieJar.init) {
+      layer = CookieLayer(cookies: cookies, refill: visit?.refill, context: context, next: layer)
+    }
+    if let page = visit?.referrer { layer = ReferrerLayer(page: page, masks: context.run.shared.masks, next: layer) }
+    return layer
   }
 
   @inline(never)
@@ -75,27 +74,6 @@ struct Fetcher {
       }
       return nil
     }
-  }
-
-  private func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
-    let (attempt, pass) = (context.run.shared, context.run.shared.pass)
-    request.notBefore = attempt.startTime
-    var transfer: HTTPTransfer
-    repeat {
-      while attempt.whenBegun != nil, let pause = pass?.remainingPause {
-        pass?.noteHold(.backoff)
-        try await context.sleep(pause)
-      }
-      pass?.isWithdrawn = false
-      transfer = Self.transfer(for: request, in: attempt)
-      transfer.sink = sink
-      await context.runner.client.run(transfer)
-    } while pass?.isWithdrawn == true && context.cancellation == nil
-    if let late = transfer.lateness {
-      attempt.startTime = nil
-      attempt.remarks.recordLateness(late)
-    }
-    return try transfer.takeResponse()
   }
 }
 

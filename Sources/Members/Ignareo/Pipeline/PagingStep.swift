@@ -6,6 +6,8 @@ internal import Pagination
 /// `next`: adds the task for the following page. Its pointers refer to the extracted fields, if there are any.
 struct PagingStep: PageStep {
   let paginator: Paginator
+  let listing: UInt64
+  let jar: SharedCookieJar
   let wantsJSON: Bool
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
@@ -16,7 +18,8 @@ struct PagingStep: PageStep {
     if extracted?.bytes.contains(where: { $0 >= 0x80 }) == true, let charset = try QueryCharset(of: page) {
       listed.encodingQuery = { charset.encodingQuery(of: $0) }
     }
-    let outcome = paginator.outcome(of: listed, listing: .random(in: 0 ... .max)) { text in
+    listed.hasCookies = jar.hasReceived
+    let outcome = paginator.outcome(of: listed, listing: listing) { text in
       page.masks.contains { $0.matches(text) }
     }
     if let (message, isRetryable) = outcome.failure { throw TaskFailure(.assertion, message, isRetryable: isRetryable) }

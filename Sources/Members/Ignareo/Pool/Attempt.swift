@@ -42,7 +42,7 @@ package enum TaskOutcome: Sendable {
 
 /// One run of a task on one loop: the link between the pool, which counts it, and the loop, which runs it.
 ///
-/// Guarded by: the thread of its runner's loop, but for `record`, which the pool's loop alone looks into.
+/// Guarded by: the thread of its runner's loop, but for `record`, whose variables are the pool's.
 final class Attempt: @unchecked Sendable {
   enum Phase {
     /// Among those that its loop has yet to start, or waiting at the gate.

@@ -127,6 +127,8 @@ package final class LoopRunner: @unchecked Sendable {
 
     override var timeout: Duration? { attempt.timeout }
 
+    override var meta: JSONValue? { attempt.record.meta }
+
     override func run(_ isolation: isolated LoopIsolation) async {
       guard runner.begins(attempt, reportTo: delivery) else { return }
       let result: Result<JSONValue, any Error>

@@ -5,7 +5,7 @@ internal import Messages
 
 /// One task in the pool, from its registration until it is forgotten.
 ///
-/// Every field is guarded by the pool's loop; other loops only carry the reference.
+/// Every variable is guarded by the pool's loop.
 package final class TaskRecord: @unchecked Sendable {
   enum State {
     case queued

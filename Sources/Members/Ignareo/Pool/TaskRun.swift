@@ -1,4 +1,5 @@
 internal import Clockwork
+internal import JSON
 internal import Loop
 internal import Messages
 internal import Net
@@ -128,6 +129,8 @@ class TaskRun: Carried, @unchecked Sendable {
   var deadline: Instant { .distantFuture }
   /// That of an attempt, which is known before its time begins.
   var timeout: Duration? { nil }
+  /// The `meta` of an attempt's task.
+  var meta: JSONValue? { nil }
 
   final func isCarried(by carrier: Carrier) {
     self.carrier = carrier

@@ -16,7 +16,7 @@ final class FileOwner: Sendable {
     var fields: [String]
     var users = ["", ""]
     var body = ""
-    /// The names of secrets, and the client certificate.
+    /// The names of secrets, the client certificate, and the login.
     var account: [String]
 
     /// The hash without the account, which is the owner in stores of commit bcc77c34.
@@ -49,6 +49,7 @@ final class FileOwner: Sendable {
     if case .digest(let user, _) = request.authorization { exact.users[0] = user }
     if case .oauth2(let client) = request.authorization { exact.users[1] = client.account }
     if let certificate = request.clientCertificate { exact.account.append(certificate) }
+    exact.account += Self.account(of: request.login)
     var general = exact
     general.url = Self.masked(url, masks)
     general.account += Self.names(in: url, masks)
@@ -67,7 +68,8 @@ final class FileOwner: Sendable {
   /// - Parameter flowFile: from `FlowFiles`.
   convenience init(flowFile: String, _ overrides: FlowOverrides?, masks: [SecretMask]) {
     let (headers, job) = (overrides?.headers ?? HTTPHeaders(), overrides?.save?.job)
-    let exact = Self.traits(flowFile, headers, masks)
+    var exact = Self.traits(flowFile, headers, masks)
+    exact.account += Self.account(of: overrides?.login)
     var general = exact
     if let job { general.fields = Self.fields(headers, masks, omitting: job.headers) }
     self.init(exact, general, job)
@@ -98,6 +100,8 @@ final class FileOwner: Sendable {
     let names = masks.isEmpty ? [] : fields(headers, []).sorted().flatMap { Self.names(in: $0, masks) }
     return Traits(url: url, fields: fields(headers, masks), account: names)
   }
+
+  private static func account(of login: LoginCookies?) -> [String] { login.map { ["login \($0.account ?? "")"] } ?? [] }
 
   private static func fields(_ headers: HTTPHeaders, _ masks: [SecretMask], omitting: [String] = []) -> [String] {
     headers.all.compactMap { name, value in

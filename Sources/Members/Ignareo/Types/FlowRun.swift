@@ -182,6 +182,7 @@ extension TaskFailure {
     guard let request, request.code == code, request.answer == answer else { return self }
     var failure = self
     (failure.responseText, failure.isAccessDenied) = (request.responseText, request.isAccessDenied)
+    failure.pausesBatch = request.pausesBatch
     return failure
   }
 }

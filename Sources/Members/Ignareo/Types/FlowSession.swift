@@ -24,7 +24,9 @@ final class FlowSession {
 
   private let flow: JSONValue
   private let overrides: FlowOverrides?
-  private let cookies = CookieJar()
+  let cookies: CookieJar
+  /// Nil unless the flow is that of `--login`.
+  private(set) var trail: LoginTrail?
   /// Nil until a request is saved.
   private var files: FlowFiles?
   /// An added flow inherits `save`, and may be the one that saves the file.
@@ -32,14 +34,19 @@ final class FlowSession {
   /// Set if the latest request was refused. Only the end of the flow shows that no later step logs in.
   private var loginRedirect: LoginRedirect?
 
-  init(flow: JSONValue, overrides: FlowOverrides?) { (self.flow, self.overrides) = (flow, overrides) }
+  init(flow: JSONValue, overrides: FlowOverrides?, isLogin: Bool) {
+    (self.flow, self.overrides) = (flow, overrides)
+    (cookies, trail) = (CookieJar(overrides?.login), isLogin ? LoginTrail() : nil)
+  }
 
   /// - Parameter file: identifies the file, if the request is saved. Pass it again to repeat the request.
   func send(_ request: FlowRequest, file: inout String?, _ context: TaskContext) async throws -> FlowResponse {
     let pipeline = try pipeline(for: request, &file, context)
     loginRedirect = nil
+    let earlierCookies = trail == nil ? nil : cookies.cookies
     let fetched = try await pipeline.run()
     let (response, json) = (fetched.response, fetched.output.jsonText)
+    if let earlierCookies { record(response, to: pipeline.plan.request, after: earlierCookies) }
     if response.wasRedirected {
       loginRedirect = LoginRedirect(
         pipeline.plan.request, endedAt: response.url, status: response.status, masks: context.run.shared.masks)
@@ -48,6 +55,15 @@ final class FlowSession {
     return FlowResponse(
       members: fetched.value, body: body, json: json == body ? nil : json, status: response.status,
       contentType: response.headers["content-type"])
+  }
+
+  private func record(_ response: HTTPClientResponse, to request: FetchRequest, after earlier: [StoredCookie]) {
+    guard let url = ParsedURL(request.url), let end = ParsedURL(response.url) else { return }
+    let hasNewCookie = cookies.cookies.contains { new in !earlier.contains { $0.value == new.value } }
+    trail?.add(
+      LoginTrail.Step(
+        method: request.method, url: url, end: end, wasRedirected: response.wasRedirected,
+        hasPasswordField: PasswordField.isIn(response), changedCookies: hasNewCookie))
   }
 
   func task(of child: FlowChild, _ context: TaskContext) -> JSONValue {
@@ -84,8 +100,11 @@ final class FlowSession {
       let left = max(.milliseconds(1), deadline - MonotonicClock.now)
       plan.request.timeout = min(left, plan.request.timeout ?? left)
     }
+    plan.request.login = overrides?.login
     var pipeline = FetchPipeline(plan, context)
-    pipeline.fetcher.cookies = cookies
+    // Django and others refuse a login over HTTPS that has no `Referer`.
+    pipeline.fetcher.visit = Visit(
+      cookies: cookies, referrer: trail?.referrer, acceptsLoginPage: true, readsCookies: true)
     if let save = plan.save {
       if file == nil {
         files = files ?? FlowFiles(flow: flow, masks: masks)
@@ -94,7 +113,7 @@ final class FlowSession {
       }
       pipeline.placement.owner = file.map { FileOwner(flowFile: $0, overrides, masks: masks) }
     }
-    if request.needsText || request.needsJSON {
+    if request.needsText || request.needsJSON || trail != nil {
       pipeline.add(DecodeStep(needsText: request.needsText, needsJSON: request.needsJSON), reading: .everything)
     }
     return pipeline

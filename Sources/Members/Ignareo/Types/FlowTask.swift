@@ -5,21 +5,28 @@ internal import Messages
 
 /// `flow`: several requests in one session, as data. `FlowMachine` decides, and `FlowRun` performs.
 enum FlowTask {
-  static let type = TaskType(
-    name: "flow", summary: "makes several HTTP requests in one session, with conditions between them",
-    timeout: .seconds(3600), schema: FlowSchema.value
-  ) { value, compiler throws(ArgumentError) in
-    let plan = try compiler.flow(value)
-    let overrides = try FlowOverrides(flow: value, plan, compiler)
-    var task = PreparedTask(isRepeatable: plan.isRepeatable, waitsForPlace: true) { context in
-      // Fails before the first request, instead of after it.
-      if plan.addsTasks, context.run.shared.batch == nil { throw AdditionBuffer.noBatch }
-      var run = FlowRun(plan, FlowSession(flow: value, overrides: overrides), context)
-      return try await run.value()
+  static let type = type(isLogin: false) { _ in }
+
+  /// - Parameter observe: gets the session of each attempt, on its loop.
+  static func type(isLogin: Bool, observe: @escaping @Sendable (FlowSession) -> Void) -> TaskType {
+    TaskType(
+      name: "flow", summary: "makes several HTTP requests in one session, with conditions between them",
+      timeout: .seconds(3600), schema: FlowSchema.value
+    ) { value, compiler throws(ArgumentError) in
+      let plan = try compiler.flow(value)
+      let overrides = try FlowOverrides(flow: value, plan, compiler)
+      var task = PreparedTask(isRepeatable: plan.isRepeatable, waitsForPlace: true) { context in
+        // Fails before the first request, instead of after it.
+        if plan.addsTasks, context.run.shared.batch == nil { throw AdditionBuffer.noBatch }
+        let session = FlowSession(flow: value, overrides: overrides, isLogin: isLogin)
+        observe(session)
+        var run = FlowRun(plan, session, context)
+        return try await run.value()
+      }
+      task.observesStartTime = true
+      task.parsedBytes = plan.stepCount * Limits.flowStepBytes
+      return task
     }
-    task.observesStartTime = true
-    task.parsedBytes = plan.stepCount * Limits.flowStepBytes
-    return task
   }
 }
 

@@ -60,21 +60,16 @@ enum HTTPTask {
     switch follower {
     case .links(.seed(var seed), _, let hasCredentials):
       seed.options.followsActions = seed.options.followsActions ?? (!hasCredentials && masks.isEmpty)
+      seed.options.hasLogin = plan.request.login != nil
       return try await CrawlSeed(seed, plan.request, context).run()
     case .links(.step(let step, let url), let followed, let hasCredentials):
       guard var position = try CrawlPosition(step, at: url, hasCredentials: hasCredentials || !masks.isEmpty, context)
       else { return .object { $0.member("crawl", "skipped") } }
       guard step.kind != .moved else { return try position.judgeAgain(context) }
       if step.kind == .start { try await position.arrive(with: plan.request, context) }
-      return try await position.pipeline(for: plan, following: followed, context).value()
+      return try await CrawlVisit(plan: plan, selectors: followed, position: position, context: context).value()
     case .pages(let paginator):
-      var pipeline = FetchPipeline(plan, context)
-      pipeline.add(
-        PagingStep(paginator: paginator, wantsJSON: plan.wants.contains(.json)), reading: .everything)
-      do { return try await pipeline.value() } catch var failure as TaskFailure {
-        failure.message = "page \(paginator.argument.pageNumber): \(failure.message)"
-        throw failure
-      }
+      return try await ListingVisit(plan: plan, paginator: paginator, context: context).value()
     }
   }
 }

@@ -43,12 +43,18 @@ extension RunPlan {
     Signals.block(signals)
     let body: @Sendable (ClusterClient) async throws -> ExitCode = { client in
       try await client.untilSignal(of: signals) { client in
-        var job = job
+        var (plan, job) = (self, job)
         if node == nil { job.coordinator = client.group.text }
         let cluster = node == nil && !submit.source.isDryRun ? client : nil
         let preflight = Preflight(submit.request, idempotencyHeader: job.idempotencyHeader, cluster)
-        let tasks = try await JobReader(input, job, submit, preflight, on: client.loop).tasks
-        return try await JobRun(self, tasks, inputName: input.name, preflight.warnings, client, to: output).run()
+        if let login { plan.submit.secrets = try login.standIns() }
+        let reader = try await JobReader(input, job, plan.submit, preflight, on: client.loop)
+        var warnings = preflight.warnings
+        if let login, !submit.source.isDryRun {
+          let cookies = try await login.logIn(on: client.loop, like: node, warnings: &warnings)
+          plan.submit.secrets = try login.secrets(with: cookies, used: reader.usedSecrets)
+        }
+        return try await JobRun(plan, reader.tasks, inputName: input.name, warnings, client, to: output).run()
       }
     }
     return try node == nil ? ClusterClient.run(flags, body) : ClusterClient.runEmbedded(body)

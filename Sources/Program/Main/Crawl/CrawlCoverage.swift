@@ -84,10 +84,11 @@ final class CrawlCoverage: @unchecked Sendable {
     guard isComplete, pageCount == 1, !hasFailure, !isBounded, !counts.contains(where: { $0.reason == "max_pages" })
     else { return notices }
     let reasons = counts.map { "\(Table.printable($0.reason)): \($0.count)" }.joined(separator: ", ")
+    let ownSite = counts.contains { $0.reason == "nofollow" } ? ", and for your own site, use --ignore-robots" : ""
     let cause =
       counts.isEmpty
-      ? "no link leads to another; if scripts build the site, try --sitemap, and if it needs a cookie, send that"
-      : "its links were skipped (\(reasons)); \(listing)"
+      ? "no link leads to another; if scripts build the site, try --sitemap, and if it needs a login, --login"
+      : "its links were skipped (\(reasons)); \(listing)\(ownSite)"
     return notices + [.warning(code: "one_page", "the crawl found only one page, and \(cause)")]
   }
 }

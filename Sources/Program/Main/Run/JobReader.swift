@@ -10,6 +10,8 @@ struct JobReader {
   private static let reportedFaults = 5
 
   private(set) var tasks: JobInput
+  /// The names of the secrets that the tasks use.
+  private(set) var usedSecrets: Set<String> = []
   private let input: InputFile
   private let submit: SubmitPlan
   private let preflight: Preflight
@@ -128,7 +130,7 @@ struct JobReader {
     throws(Failure)
   {
     if Secrets.areUsed(in: task.bytes), let args = task["args"] {
-      try SecretFlag.check(args.bytes, against: submit.secrets)
+      usedSecrets.formUnion(try SecretFlag.check(args.bytes, against: submit.secrets))
     }
     let before = tasks.count
     do { try tasks.add(task, content: content, normalized: normalized) } catch { throw failure(error) }

@@ -15,13 +15,14 @@ struct RunPlan: Sendable {
       Flag(
         "resume", .value("DIR"), "the directory that remembers a job with --events; implies --only-new",
         isFromEnvironment: false),
-      FlagDocument.flag,
+      LoginFlag.flag, FlagDocument.flag,
     ]
 
   var submit: SubmitPlan
   /// That of the embedded node; nil on a cluster.
   let node: NodeConfiguration?
   let resumeDirectory: ResumeDirectory?
+  let login: LoginFlag?
   var job = JobDescription()
   /// The warning before a crawl with credentials.
   var caution: String?
@@ -41,6 +42,7 @@ struct RunPlan: Sendable {
     }
     submit = try SubmitPlan(flags, isEmbedded: isEmbedded, isJob: true, defaultLimit: "auto")
     node = isEmbedded ? try NodeConfiguration(tuning: flags) : nil
+    login = try LoginFlag(flags, submit)
     resumeDirectory = flags.text("resume").map(ResumeDirectory.init)
     (job.limit, job.hasExplicitLimit) = (submit.limit ?? .null, flags.has("limit"))
     (job.batchKey, job.saveLocation) = (submit.idempotencyKey, submit.request.save?.location)

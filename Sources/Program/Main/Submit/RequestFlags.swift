@@ -100,6 +100,7 @@ struct RequestFlags: Sendable {
       if !ignored.isEmpty { args.member(CheckSet.argument, ignored.json) }
       args.member(SuccessCondition.argument, ifPresent: condition)
       args.member("auth", ifPresent: oauth)
+      if flags.isDeclared("login"), flags.has("login") { args.member("cookies", LoginFlag.placeholder) }
       curl.request.arguments.forEachMember { args.member($0.string, $1) }
       args.member("headers", ifPresent: CurlRequest.object(Self.grouped(headers + curl.request.headers)))
     }

@@ -32,10 +32,13 @@ enum SecretFlag {
   }
 
   /// Refuses tasks that would fail, one by one, for a secret that was not passed.
-  static func check(_ tasks: ArraySlice<UInt8>, against secrets: Secrets) throws(Failure) {
-    guard Secrets.areUsed(in: tasks), let name = Secrets.names(usedIn: tasks).subtracting(secrets.names).min() else {
-      return
-    }
+  ///
+  /// - Returns: the names that the tasks use.
+  @discardableResult
+  static func check(_ tasks: ArraySlice<UInt8>, against secrets: Secrets) throws(Failure) -> Set<String> {
+    guard Secrets.areUsed(in: tasks) else { return [] }
+    let used = Secrets.names(usedIn: tasks)
+    guard let name = used.subtracting(secrets.names).min() else { return used }
     throw Failure("the tasks use {{$secret.\(name)}}; export \(name) and add --secret \(name)", status: .usage)
   }
 }

@@ -9,7 +9,7 @@ import Tables
 struct SubmitPlan: Sendable {
   let source: SourcePlan
   let request: RequestFlags
-  let secrets: Secrets
+  var secrets: Secrets
   let stopAfter: Int?
   let name: String?
   let idempotencyKey: String?

@@ -52,6 +52,8 @@ struct CookieDomain: Sendable {
 
   init(_ name: [UInt8]) { self.name = name }
 
+  var byteCount: Int { name.count + text.count + entries.count * MemoryLayout<Entry>.stride }
+
   /// Below zero where it stands before the other: the shortest name is the first one.
   func order(to other: Span<UInt8>) -> Int {
     if name.count != other.count { return name.count - other.count }

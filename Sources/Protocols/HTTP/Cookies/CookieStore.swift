@@ -28,6 +28,8 @@ package struct CookieStore: Sendable {
 
   package func cookies(at now: Timestamp) -> [StoredCookie] { domains.flatMap { $0.cookies(at: now) } }
 
+  package var byteCount: Int { domains.reduce(0) { $0 + $1.byteCount } }
+
   // MARK: Setting
 
   /// Takes in what an answer sets.

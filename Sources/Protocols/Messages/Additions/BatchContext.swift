@@ -6,13 +6,15 @@ package struct BatchContext: Sendable {
   private static let prefix = Array("{\"context\":".utf8)
 
   package let value: JSONValue
+  /// Whether it has a placeholder, as the start URL of a crawl may.
+  package let usesSecrets: Bool
 
-  package init(_ value: JSONValue) { self.value = value }
+  package init(_ value: JSONValue) { (self.value, usesSecrets) = (value, Secrets.areUsed(in: value.bytes)) }
 
   /// Nil for any other line.
   package init?(line: ArraySlice<UInt8>) {
     guard line.starts(with: Self.prefix), let value = (try? JSONValue.parse(line))?["context"] else { return nil }
-    self.value = value.detached
+    self.init(value.detached)
   }
 
   /// With its line break.

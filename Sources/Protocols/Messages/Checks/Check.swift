@@ -12,10 +12,11 @@ package enum Check: String, CaseIterable, Sendable {
   case sharedIdempotencyKey = "shared_idempotency_key"
   case unfilledPlaceholder = "unfilled_placeholder"
   case oldCoordinator = "old_coordinator"
+  case loginForm = "login_form"
 
   /// The command applies these before it submits, so ignoring them needs no support from a node.
   package static let preflight = CheckSet(of: [
-    .sharedUploadURL, .sharedIdempotencyKey, .unfilledPlaceholder, .oldCoordinator,
+    .sharedUploadURL, .sharedIdempotencyKey, .unfilledPlaceholder, .oldCoordinator, .loginForm,
   ])
   package static let names = allCases.map(\.rawValue)
 }

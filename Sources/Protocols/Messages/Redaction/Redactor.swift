@@ -18,6 +18,9 @@ package struct Redactor: Sendable {
   /// One that knows no values; `RedactedTask.redactor` knows those of a task.
   package init() {}
 
+  /// Whether a part of the text has been masked.
+  package static func hasMask(_ text: String) -> Bool { text.utf8.contains(0xe2) && text.contains(mask) }
+
   /// Learns a credential, its percent-encodings, and its parts: `Bearer TOKEN`, `a=COOKIE; b=COOKIE`, `user:PASSWORD`.
   package mutating func learn(_ credential: String) {
     guard valueCount < Self.mostValues else { return }

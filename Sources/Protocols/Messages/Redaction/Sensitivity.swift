@@ -1,3 +1,5 @@
+package import HTTP
+
 /// Whether a request's header or query parameter authenticates the client.
 ///
 /// APIs put keys under any name, so precautions (masking, skipping action links) distrust what is `unknown`, whereas
@@ -41,6 +43,12 @@ package enum Sensitivity {
     } else {
       self = CredentialName(name.utf8) == .unrelated ? .public : .unknown
     }
+  }
+
+  /// Whether a parameter of the URL is not `public`.
+  package static func mayHaveKey(_ url: ParsedURL) -> Bool {
+    guard let query = url.query else { return false }
+    return Query(query.utf8).items.contains { Sensitivity(parameter: $0.name, value: $0.value) != .public }
   }
 
   /// The name alone decides that, at a fraction of the cost of a full classification.

@@ -11,6 +11,9 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
   /// Carries the secrets of a request whose body is NDJSON or empty, as percent-encoded JSON.
   package static let header = "Ignareo-Secrets"
 
+  /// Replaces each secret where a task is checked without them.
+  package static let standIn = "secret"
+
   private static let marker = SecretPlaceholder.marker
   private static let linePrefix = Array("{\"secrets\":".utf8)
 
@@ -43,6 +46,12 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
   package var json: JSONValue { .object { object in for name in names { object.member(name, values[name] ?? "") } } }
 
   package func merging(_ newer: Secrets) throws(Invalid) -> Secrets { try Secrets(values.merging(newer.values) { $1 }) }
+
+  package func removing(_ names: Set<String>) -> Secrets {
+    var rest = self
+    for name in names { rest.values[name] = nil }
+    return rest
+  }
 
   // MARK: In a shard
 
@@ -81,7 +90,7 @@ package struct Secrets: Sendable, Equatable, CustomStringConvertible {
 
   /// For checking a task's arguments without its secrets.
   package static func withStandIns(_ arguments: JSONValue) -> JSONValue {
-    (try? replacePlaceholders(in: arguments.bytes) { _, _ in "secret" }) ?? arguments
+    (try? replacePlaceholders(in: arguments.bytes) { _, _ in standIn }) ?? arguments
   }
 
   /// In valid JSON, the marker can only be inside a string.

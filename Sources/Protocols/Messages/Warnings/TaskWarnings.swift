@@ -10,6 +10,7 @@ package struct TaskWarnings: Equatable, Sendable {
     package static let headersWithheld = Code(rawValue: "headers_withheld")
     package static let listingChanged = Code(rawValue: "listing_changed")
     package static let mergedURLs = Code(rawValue: "merged_urls")
+    package static let missingCookies = Code(rawValue: "missing_cookies")
     package static let nothingSaved = Code(rawValue: "nothing_saved")
     package static let notExtracted = Code(rawValue: "not_extracted")
     package static let redirectLoop = Code(rawValue: "redirect_loop")

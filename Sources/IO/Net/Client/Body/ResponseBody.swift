@@ -96,10 +96,10 @@ final class ResponseBody {
     if share != nil { transfer.client.throttle?.remove(transfer) }
   }
 
-  func response(_ head: HTTPClientResponse.Head, _ timing: HTTPClientTiming, wasRedirected: Bool) -> HTTPClientResponse
-  {
+  func response(_ head: HTTPClientResponse.Head, _ timing: HTTPClientTiming, redirects: Int) -> HTTPClientResponse {
     HTTPClientResponse(
-      head: head, body: collected, bodyBytes: byteCount, timing: timing, share: share, wasRedirected: wasRedirected)
+      head: head, body: collected, bodyBytes: byteCount, timing: timing, share: share,
+      redirects: UInt8(clamping: redirects))
   }
 
   private func endDecoding(atConnectionEnd: Bool, ignoringPause: Bool) -> Bool {

@@ -78,7 +78,7 @@ package final class HTTPTransfer: ListElement, @unchecked Sendable {
     guard case .notified(let outcome) = owner else { preconditionFailure("the transfer has not ended") }
     let timing = try outcome.get()
     guard let head, let body = body.take() else { preconditionFailure("the transfer has no response to take") }
-    return body.response(head, timing, wasRedirected: followUps.redirects > 0)
+    return body.response(head, timing, redirects: followUps.redirects)
   }
 
   // MARK: For the client and its queues

@@ -48,7 +48,7 @@ final class Hop {
   var awaitsDelivery: Bool { if case .connection(let connection) = holder { connection.awaitsDelivery } else { false } }
 
   /// Runs after the queues, so that the jar is read as late as possible.
-  func loadCookies(from jar: CookieJar?, for url: String, adding headers: HTTPHeaders) {
+  func loadCookies(from jar: (any CookieSource)?, for url: String, adding headers: HTTPHeaders) {
     let stored = jar?.field(for: route.cookiePlace(url))
     cookies = stored == nil && headers.isEmpty ? nil : CookieField.value(headers, jar: stored)
   }

@@ -67,6 +67,9 @@ enum Redirect {
       scope.removeCredentials(from: &next.headers, hasProxy: next.proxy != nil)
       (next.digest, next.clientCertificate, next.authorization) = (nil, nil, nil)
     }
+    if next.hasAutomaticReferrer, let source = next.headers[Referrer.field].flatMap({ ParsedURL($0) }) {
+      next.headers[Referrer.field] = ParsedURL(url.address).flatMap { Referrer.value(from: source, to: $0) }
+    }
     next.ask(for: url, isSentOn: true)
     return .request(next)
   }

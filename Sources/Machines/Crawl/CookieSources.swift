@@ -1,0 +1,73 @@
+package import JSON
+
+/// The start URLs of a crawl that have set cookies. A node requests these again to fill its jar, so a site without
+/// cookies gets no extra request, and no cookie is stored in the batch.
+///
+/// Each is a member of the batch's context, `"cookies REDIRECTS ORIGIN": URL`. An origin thus has at most one for each
+/// position in a chain of redirects.
+package struct CookieSources: Sendable {
+  private struct Source {
+    let redirects: Int
+    let origin: [UInt8]
+    let url: JSONValue
+  }
+
+  private static let prefix = "cookies "
+  /// In place of the redirects, for a start URL that has not responded yet.
+  private static let pending = -1
+
+  /// By their redirects.
+  private var sources: [Source] = []
+
+  package init() {}
+
+  init(context: JSONValue) {
+    context.forEachMember { key, url in
+      guard url.kind == .string, key.string.hasPrefix(Self.prefix) else { return }
+      let words = key.string.split(separator: " ", maxSplits: 2)
+      guard words.count == 3, let redirects = Int(words[1]) else { return }
+      sources.append(Source(redirects: redirects, origin: Array(words[2].utf8), url: url.detached))
+    }
+    sources.sort { $0.redirects < $1.redirects }
+  }
+
+  /// The context members for start URLs that other pages do not wait for, as those of a sitemap.
+  package static func announcing(_ starts: [CrawlURL]) -> JSONValue {
+    var origins: Set<String> = []
+    return .object { members in
+      for url in starts where origins.insert(url.origin).inserted { members.member(name(pending, url), url.text) }
+    }
+  }
+
+  /// The URLs whose cookies a task on this site needs, as strings that may have placeholders for secrets.
+  package func urls(for site: CrawlSite, before step: CrawlStep) -> [JSONValue] {
+    urls(for: site, redirects: 0..<(step.kind == .start ? step.redirects : .max))
+  }
+
+  /// The same for the start URLs that may yet set cookies.
+  package func pendingURLs(for site: CrawlSite, before step: CrawlStep) -> [JSONValue] {
+    step.kind == .start ? [] : urls(for: site, redirects: Self.pending..<0)
+  }
+
+  private func urls(for site: CrawlSite, redirects: Range<Int>) -> [JSONValue] {
+    sources.compactMap {
+      redirects.contains($0.redirects) && ($0.origin == site.origin || $0.origin == site.aliasOf) ? $0.url : nil
+    }
+  }
+
+  /// The context members that a task sets; nil if there are none.
+  ///
+  /// - Parameter hasCookies: whether its response has set a cookie.
+  package func changes(after step: CrawlStep, at url: CrawlURL, hasCookies: Bool) -> JSONValue? {
+    guard step.kind == .start else { return nil }
+    let known = sources.filter { $0.origin.elementsEqual(url.originBytes) }.map(\.redirects)
+    let (isNew, wasPending) = (hasCookies && !known.contains(step.redirects), known.contains(Self.pending))
+    guard isNew || wasPending else { return nil }
+    return .object { members in
+      if isNew { members.member(Self.name(step.redirects, url), url.text) }
+      if wasPending { members.member(Self.name(Self.pending, url), JSONValue.null) }
+    }
+  }
+
+  private static func name(_ redirects: Int, _ url: CrawlURL) -> String { "\(prefix)\(redirects) \(url.origin)" }
+}

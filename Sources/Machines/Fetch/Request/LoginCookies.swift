@@ -1,0 +1,94 @@
+import Crawl
+package import HTTP
+import JSON
+package import Messages
+
+/// The argument `cookies` of `http`: a login's cookies, as a cookie file of curl and wget ("Netscape format").
+///
+/// Expiry is left to the server, which may prolong a session with each request.
+package final class LoginCookies: Sendable {
+  private static let httpOnly = "#HttpOnly_"
+  private static let shortestNamedToken = 6
+
+  package let cookies: [StoredCookie]
+  /// Keeps the saved files of different users apart.
+  package let account: String?
+  /// The page that asked for the password.
+  package let formURL: String?
+  /// A page that was requested with the login and had no password field. It shows whether the login still works.
+  package let landingURL: String?
+  /// Differs for each login.
+  package let identity: OnceKey
+
+  package init(cookies: [StoredCookie], account: String? = nil, formURL: String? = nil, landingURL: String? = nil) {
+    (self.cookies, self.account, self.formURL, self.landingURL) = (cookies, account, formURL, landingURL)
+    identity = OnceKey(cookies.flatMap { $0.value + [0] })
+  }
+
+  /// Errors quote nothing, since any part of a line may be a credential.
+  convenience init(_ argument: Argument) throws(ArgumentError) {
+    let text = argument.value.string == Secrets.standIn ? "" : try argument.string()
+    var (cookies, comments) = ([StoredCookie](), [Substring: String]())
+    guard text.utf8.count <= Secrets.maximumBytes else { throw argument.refused("is longer than 64 KiB") }
+    for (index, bytes) in text.utf8.split(separator: 0x0a, omittingEmptySubsequences: false).enumerated() {
+      let line = Array(bytes.dropLast(bytes.last == 0x0d ? 1 : 0))[...]
+      if line.first == UInt8(ascii: "#"), !line.starts(with: Self.httpOnly.utf8) {
+        let words = String(decoding: line, as: UTF8.self).split(separator: " ")
+        if words.count == 3 { comments[words[1]] = String(words[2]) }
+      } else if let cookie = Self.cookie(line) {
+        cookies.append(cookie)
+      } else if !line.isEmpty {
+        throw argument.refused(
+          "must be the text of a cookie file, as curl -c writes it; line \(index + 1) is not a valid cookie. "
+            + "For name=value, use a Cookie header")
+      }
+    }
+    self.init(
+      cookies: cookies, account: comments["Account:"], formURL: comments["Form:"], landingURL: comments["Landing:"])
+  }
+
+  private static func cookie(_ line: ArraySlice<UInt8>) -> StoredCookie? {
+    let isHTTPOnly = line.starts(with: httpOnly.utf8)
+    let fields = line.dropFirst(isHTTPOnly ? httpOnly.utf8.count : 0)
+      .split(separator: 0x09, maxSplits: 6, omittingEmptySubsequences: false)
+    guard fields.count == 7, line.allSatisfy({ $0 == 0x09 || $0 >= 0x20 && $0 != 0x7f }),
+      case let domain = fields[0].drop(while: { $0 == UInt8(ascii: ".") }), !domain.isEmpty,
+      fields[2].first == UInt8(ascii: "/")
+    else { return nil }
+    let cookie = StoredCookie(
+      name: fields[5], value: fields[6], domain: domain, includesSubdomains: fields[1].elementsEqual("TRUE".utf8),
+      path: Array(fields[2]), isSecure: fields[3].elementsEqual("TRUE".utf8), isHTTPOnly: isHTTPOnly, expiresAt: nil)
+    return cookie.flaw == nil ? cookie : nil
+  }
+
+  package var text: String {
+    func string(_ bytes: some Collection<UInt8>) -> String { String(decoding: bytes, as: UTF8.self) }
+    func flag(_ isSet: Bool) -> String { isSet ? "TRUE" : "FALSE" }
+    let comments = [("Account", account), ("Form", formURL), ("Landing", landingURL)].compactMap { name, value in
+      value.map { "# \(name): \($0)" }
+    }
+    let lines = cookies.map { cookie in
+      [
+        (cookie.isHTTPOnly ? Self.httpOnly : "") + (cookie.includesSubdomains ? "." : "") + string(cookie.domain),
+        flag(cookie.includesSubdomains), string(cookie.path), flag(cookie.isSecure), "0", string(cookie.name),
+        string(cookie.value),
+      ].joined(separator: "\t")
+    }
+    return (comments + lines).map { $0 + "\n" }.joined()
+  }
+
+  /// The cookies whose values are to be masked. Masking `en`, `true` or a user's name would corrupt the results.
+  package var tokens: [StoredCookie] {
+    cookies.filter {
+      Self.isCredential(name: $0.name, value: $0.value)
+        || $0.value.first != UInt8(ascii: "/") && ParameterRole.isRandom($0.value)
+    }
+  }
+
+  /// Judges by the name, as in `sessionid` or `csrftoken`.
+  package static func isCredential(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) -> Bool {
+    // `cookie_consent` and `cookietest` name no credential.
+    value.count >= shortestNamedToken && CredentialName(name) != .unrelated
+      && CredentialName.words(of: name).first?.starts(with: "cookie".utf8) != true
+  }
+}

@@ -1,0 +1,25 @@
+internal import HTTP
+internal import Net
+
+/// Passes the cookies of one request through, and remembers those that its hops have sent or received. A shared jar
+/// may have replaced them by the time of the response.
+///
+/// Guarded by: the loop of the request's task.
+final class CookieRecorder: CookieSource, @unchecked Sendable {
+  /// Each as `name=value`.
+  private(set) var pairs: Set<String> = []
+  private let source: (any CookieSource)?
+
+  init(_ source: (any CookieSource)?) { self.source = source }
+
+  func take(_ headers: HTTPHeaders, from place: @autoclosure () -> CookiePlace) {
+    pairs.formUnion(headers.values("set-cookie").map { String($0.prefix { $0 != ";" }) })
+    source?.take(headers, from: place())
+  }
+
+  func field(for place: @autoclosure () -> CookiePlace) -> [UInt8]? {
+    guard let field = source?.field(for: place()) else { return nil }
+    pairs.formUnion(field.split(separator: UInt8(ascii: ";")).map { String(decoding: $0, as: UTF8.self) })
+    return field
+  }
+}

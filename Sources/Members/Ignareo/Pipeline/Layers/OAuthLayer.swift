@@ -1,0 +1,63 @@
+internal import Clockwork
+internal import Messages
+internal import Net
+
+/// Sends a request with the OAuth 2 client's token, and once more with a new token after a 401.
+struct OAuthLayer: FetchLayer {
+  /// A request whose queue takes longer than any token lasts must still be sent.
+  private static let withdrawals = 2
+
+  let source: TokenSource
+  let context: TaskContext
+  let next: any FetchLayer
+
+  func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
+    let (response, token) = try await sendWithToken(request, into: sink)
+    let isRefused = response.status == 401
+    if isRefused, let pause = source.pause(afterRefusalOf: token) { try await context.sleep(pause) }
+    guard source.record(token, isRefused: isRefused), !response.wasRedirected || request.method == "GET" else {
+      return response
+    }
+    let (second, renewed) = try await sendWithToken(request, into: sink)
+    if second.status != 401 { _ = source.record(renewed, isRefused: false) }
+    return second
+  }
+
+  /// A request whose token expired in a queue is withdrawn until there is a new one: some APIs report an expired token
+  /// with status 200.
+  private func sendWithToken(_ model: HTTPClientRequest, into sink: any BodySink) async throws
+    -> (HTTPClientResponse, BearerToken)
+  {
+    let (source, runner, shared) = (source, context.runner, context.run.shared)
+    var (request, withdrawn) = (model, 0)
+    while true {
+      let use = TokenUse(try await source.token(like: model, context), mayWithdraw: withdrawn < Self.withdrawals)
+      request.authorization = {
+        guard use.proceeds(with: source.current(renewingLike: model, on: runner)) else { return nil }
+        if !shared.masks.contains(use.token.mask) { shared.masks.append(use.token.mask) }
+        return use.token.header
+      }
+      do {
+        let response = try await next.send(&request, into: sink)
+        return (response, use.token)
+      } catch is HTTPClientError where use.isWithdrawn && context.cancellation == nil { withdrawn += 1 }
+    }
+  }
+}
+
+/// The token that a request was last sent with.
+///
+/// Guarded by: the loop of the request's task.
+private final class TokenUse: @unchecked Sendable {
+  private(set) var token: BearerToken
+  private(set) var isWithdrawn = false
+  private var mayWithdraw: Bool
+
+  init(_ token: BearerToken, mayWithdraw: Bool) { (self.token, self.mayWithdraw) = (token, mayWithdraw) }
+
+  /// Only the first hop can be withdrawn. After it, the server may have acted.
+  func proceeds(with current: BearerToken?) -> Bool {
+    (token, isWithdrawn, mayWithdraw) = (current ?? token, current == nil && mayWithdraw, false)
+    return !isWithdrawn
+  }
+}

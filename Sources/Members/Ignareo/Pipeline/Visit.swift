@@ -1,0 +1,21 @@
+internal import Net
+
+/// The state that a request shares with the others of its flow, crawl or listing, as a browser tab would.
+final class Visit: Sendable {
+  let cookies: any CookieSource
+  let refill: CookieLayer.Refill?
+  /// The URL of the page that linked to the request.
+  let referrer: String?
+  /// The caller judges a redirect to a login page: a flow may follow it in order to log in.
+  let acceptsLoginPage: Bool
+  /// A flow may need the value of a `Set-Cookie` header, and chooses itself what its result shows.
+  let readsCookies: Bool
+
+  init(
+    cookies: any CookieSource, refill: CookieLayer.Refill? = nil, referrer: String? = nil,
+    acceptsLoginPage: Bool = false, readsCookies: Bool = false
+  ) {
+    (self.cookies, self.refill, self.referrer) = (cookies, refill, referrer)
+    (self.acceptsLoginPage, self.readsCookies) = (acceptsLoginPage, readsCookies)
+  }
+}

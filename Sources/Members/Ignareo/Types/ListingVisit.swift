@@ -1,0 +1,35 @@
+internal import Fetch
+internal import JSON
+internal import Messages
+internal import Pagination
+
+/// Requests one page of a listing, with the listing's cookies.
+struct ListingVisit {
+  let plan: FetchPlan
+  let paginator: Paginator
+  let context: TaskContext
+
+  func value() async throws -> JSONValue {
+    guard let batch = context.run.shared.batch else { throw AdditionBuffer.noBatch }
+    let listing = paginator.argument.listing ?? .random(in: 1 ... .max)
+    return try await batch.cookieJars.withJar(listing: listing, login: plan.request.login) { jar in
+      var pipeline = FetchPipeline(plan, context)
+      pipeline.fetcher.visit = Visit(cookies: jar, refill: refill(of: jar), referrer: paginator.referrer)
+      pipeline.add(
+        PagingStep(paginator: paginator, listing: listing, jar: jar, wantsJSON: plan.wants.contains(.json)),
+        reading: .everything)
+      do { return try await pipeline.value() } catch var failure as TaskFailure {
+        failure.message = "page \(paginator.argument.pageNumber): \(failure.message)"
+        throw failure
+      }
+    }
+  }
+
+  private func refill(of jar: SharedCookieJar) -> CookieLayer.Refill? {
+    guard plan.request.method == "GET", plan.request.body == nil, context.run.shared.saysRepeatable != false else {
+      return nil
+    }
+    guard paginator.argument.pageNumber > 1 else { return CookieLayer.Refill(jar: jar, ownURL: paginator.request.url) }
+    return paginator.cookieSource.map { CookieLayer.Refill(jar: jar, urls: [$0]) }
+  }
+}

@@ -1,0 +1,145 @@
+import Batch
+import Fetch
+import Flags
+import Flow
+import HTTP
+import Ignareo
+import JSON
+import Loop
+import Messages
+import Tables
+
+/// `--login FLOW`: logs in before the job, and gives the cookies to its batches as secrets.
+///
+/// Tasks hold only a placeholder, so a new login changes nothing that a job remembers.
+struct LoginFlag: Sendable {
+  static let flag = Flag(
+    "login", .value("FLOW"), "first run the one flow of this file, and send its cookies with every request",
+    isFromEnvironment: false)
+  /// The value of the tasks' `cookies`.
+  static let placeholder = "{{$secret.\(secretName)}}"
+
+  private static let secretName = "IGNAREO_LOGIN"
+  private static let defaultTimeout = JSONValue.int(60)
+
+  private let task: JSONValue
+  private let account: String
+  private let ignoresForm: Bool
+  private let secrets: Secrets
+  /// The start URLs and the scope. An id that is both in these and in a cookie is no secret.
+  private let publicText: String
+
+  /// Nil without the flag.
+  init?(_ flags: ScannedFlags, _ submit: SubmitPlan) throws(UsageError) {
+    guard let path = flags.text("login") else { return nil }
+    func error(_ why: String) -> UsageError { flags.error("login", Table.printable("'\(path)' \(why)")) }
+    let text = try TemplateFile.read(path) { cause, _ in error("cannot be read: \(cause)") }
+    let flow: JSONValue
+    do throws(Failure) { flow = try Self.flow(in: text) } catch let failure { throw error(failure.text) }
+    task = Self.applying(submit.request.overrides, to: flow, isCrawl: flags.isDeclared("within"))
+    if let fault = TaskCheck.fault(of: task.bytes) { throw error("is not a valid flow: \(fault)") }
+    if FlowOutline(flow["args"]).addsTasks { throw error("adds tasks, which a login cannot do") }
+    if let name = Secrets.names(usedIn: task.bytes).subtracting(submit.secrets.names).min() {
+      throw error("uses {{$secret.\(name)}}; export \(name) and add --secret \(name)")
+    }
+    account = String(OnceKey(RedactedTask(flow).document.bytes).hash, radix: 16)
+    (ignoresForm, secrets) = (submit.request.ignoredChecks.has(.loginForm), submit.secrets)
+    let scope = ["template", "within", "exclude", "include"].filter(flags.isDeclared).flatMap(flags.texts)
+    publicText = (flags.operands + scope).joined(separator: " ")
+  }
+
+  private static func flow(in text: [UInt8]) throws(Failure) -> JSONValue {
+    let text = text.dropFirst(text.starts(with: [0xef, 0xbb, 0xbf]) ? 3 : 0)
+    let example = #"it must have one task, such as {"task":"flow","args":{"steps":[…]}}"#
+    let document: JSONValue
+    do throws(JSONError) { document = try JSONValue.parse(text) } catch {
+      let isLines = (try? JSONValue.parse(text.prefix { $0 != 0x0a }))?["task"] != nil
+      throw Failure(
+        isLines
+          ? "has several lines; \(example)" : "is not valid JSON: \(error.position(in: Array(text))): \(error.cause)")
+    }
+    let tasks = document.elements ?? document["tasks"]?.elements ?? [document]
+    guard tasks.count == 1 else { throw Failure("has \(Quantity.counted(tasks.count, "task")); \(example)") }
+    let task = TaskLayers.task(tasks[0], inheriting: document["defaults"])
+    guard FetchKind(task: task) == .flow, task["args"]?.kind == .object else {
+      throw Failure("has no flow; \(example)")
+    }
+    return task
+  }
+
+  /// Some sites bind a session to the client's address or its `User-Agent`, so the login must look like the job.
+  private static func applying(_ flags: JSONValue?, to flow: JSONValue, isCrawl: Bool) -> JSONValue {
+    let arguments = flags?["args"]
+    var headers = (arguments?["headers"]?.members ?? []).filter {
+      !Secrets.withStandIns($0.value).text.contains("{{")
+    }.map { (name: $0.key.string, value: $0.value) }
+    if isCrawl, !headers.contains(where: { $0.name.lowercased() == "user-agent" }) {
+      headers.append(("User-Agent", .string(CrawlArgument.userAgent)))
+    }
+    let overrides = JSONValue.object { task in
+      task.object("args") { args in
+        if !headers.isEmpty { args.object("headers") { for (name, value) in headers { $0.member(name, value) } } }
+        args.member("proxy", ifPresent: arguments?["proxy"])
+        args.member(CheckSet.argument, ifPresent: arguments?[CheckSet.argument])
+      }
+    }
+    let defaults = JSONValue.object { $0.member("timeout_s", flags?["timeout_s"] ?? defaultTimeout) }
+    return TaskLayers(defaults: defaults, overrides: overrides).applied(to: flow)
+  }
+
+  /// The job's secrets before the login, with which its tasks can be checked.
+  func standIns() throws(Failure) -> Secrets { try Self.adding([Self.secretName: Secrets.standIn], to: secrets) }
+
+  func logIn(on loop: EventLoop, like node: NodeConfiguration?, warnings all: inout WarningCounts) async throws(Failure)
+    -> LoginCookies
+  {
+    func failure(_ cause: String) -> Failure {
+      Failure(
+        "the login failed, so the job did not start: \(Table.printable(secrets.mask.text(cause, mayBeCut: true)))")
+    }
+    let outcome: LoginRun.Outcome
+    do { outcome = try await LoginRun(on: loop).run(task, as: account, secrets: secrets, like: node) } catch let error
+      as TaskFailure
+    {
+      let hint = "; if only the page after the login is missing, post the form's hidden fields too, such as next"
+      throw failure(RedactedTask(task).redactor.text(error.message) + (error.answer?.status == 404 ? hint : ""))
+    } catch { throw Failure("interrupted during the login; the job did not start", status: .interrupted) }
+    let login = outcome.cookies
+    var warnings = outcome.warnings
+    switch outcome.verdict {
+    case .rejected(let rejection) where !ignoresForm: throw failure(rejection.message)
+    case _ where login.cookies.isEmpty: throw failure("the site set no cookie; check the user name and the password")
+    case .rejected(let rejection): warnings.add(.check(.loginForm), secrets.mask.text(rejection.cause))
+    case .doubtful(let doubt): warnings.add(.check(.loginForm), secrets.mask.text(doubt))
+    case .accepted: break
+    }
+    for warning in warnings.all {
+      let text = Table.printable("--login: \(warning.message)")
+      Terminal.say("warning: \(text)")
+      all.add(code: warning.code, text)
+    }
+    return login
+  }
+
+  /// The secrets of the job's batches, without a password that only the login needs. Each token is a secret of its own,
+  /// so that it is masked wherever a page repeats it, and a link with it still works.
+  ///
+  /// - Parameter used: the names that the job's tasks use.
+  func secrets(with login: LoginCookies, used: Set<String>) throws(Failure) -> Secrets {
+    let kept = secrets.removing(Secrets.names(usedIn: task.bytes).subtracting(used))
+    var values = [Self.secretName: login.text]
+    for cookie in login.tokens where values.count + kept.names.count < Secrets.maximumCount {
+      let value = String(decoding: cookie.value, as: UTF8.self)
+      guard !publicText.contains(value) else { continue }
+      let key = OnceKey(Array(cookie.name) + [0] + cookie.domain + cookie.path)
+      values["\(Self.secretName)_\(String(key.hash >> 32, radix: 16))"] = value
+    }
+    return try Self.adding(values, to: kept)
+  }
+
+  private static func adding(_ values: [String: String], to secrets: Secrets) throws(Failure) -> Secrets {
+    do { return try secrets.merging(Secrets(values)) } catch {
+      throw Failure("the cookies of --login do not fit: \(error.message)")
+    }
+  }
+}

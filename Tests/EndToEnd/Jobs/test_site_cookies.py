@@ -1,0 +1,209 @@
+"""A crawl or a listing keeps the cookies that its site sets, and names the page that linked to each request."""
+
+import collections
+import itertools
+import json
+
+import pytest
+from harness import Site, finish, ignareo, results, start, table, write
+
+HTML = {"Content-Type": "text/html"}
+ITEMS = [f"/item/{number}" for number in range(60)]
+
+
+def links(paths):
+    return "".join(f'<a href="{path}">link</a>' for path in paths)
+
+
+def shop(home="/", paths=ITEMS, sets_cookie=True):
+    """Its pages send a visitor without the cookie of `home` back there."""
+
+    def respond(request):
+        path = request.path.partition("?")[0]
+        if path == "/robots.txt":
+            return 404
+        if path == "/sitemap.xml":
+            return 200, "\n".join(f"http://{request.headers['host']}{item}" for item in paths)
+        if path == home:
+            return 200, links(paths), HTML | ({"Set-Cookie": "visit=1; Path=/"} if sets_cookie else {})
+        if sets_cookie and "visit=1" not in request.headers.get("cookie", ""):
+            return 302, "", {"Location": home}
+        return 200, "<h1>Tea</h1>", HTML
+
+    return respond
+
+
+def teas(done):
+    assert done.returncode == 0, done.stderr
+    return sum(result["value"].get("title") == "Tea" for result in results(done.stdout))
+
+
+def crawl(*words, **options):
+    return ignareo("crawl", *words, "--extract", "title=h1", **options)
+
+
+def where(cluster, nodes):
+    return ("--coordinator", cluster(nodes, ("--capacity", "4")).url) if nodes else ()
+
+
+@pytest.mark.parametrize("nodes", [0, 3])
+@pytest.mark.parametrize("sets_cookie", [True, False])
+def test_each_node_requests_the_start_url_once_and_only_if_that_sets_cookies(cluster, nodes, sets_cookie):
+    site = Site(shop(sets_cookie=sets_cookie))
+    done = crawl(site.url, *where(cluster, nodes))
+    assert teas(done) == len(ITEMS)
+    used = {result["node"] for result in results(done.stdout)}
+    assert (len(used) > 1, site.paths().count("/")) == (nodes > 0, len(used) if sets_cookie else 1)
+    assert "logged" not in done.stderr
+
+
+@pytest.mark.parametrize("start", ["/", "/en?key={{$secret.KEY}}"])
+def test_a_node_finds_the_cookie_after_a_redirect_or_behind_a_secret(cluster, start):
+    def respond(request):
+        return (302, "", {"Location": "/en"}) if request.path == "/" else shop("/en")(request)
+
+    site, running = Site(respond), cluster(3, ("--capacity", "4"))
+    task = {"task": "http", "args": {"url": site.url + start, "crawl": {}, "extract": {"title": "h1"}}}
+    flags = "--coordinator", running.url, "--secret", "KEY"
+    done = ignareo("run", write("crawl.ndjson", [json.dumps(task)]), *flags, env={"KEY": "s3cret-key"})
+    assert teas(done) == len(ITEMS)
+    assert {path for path in site.paths() if "/en" in path} == {"/en" if start == "/" else "/en?key=s3cret-key"}
+    assert not any("key=" in request.headers.get("referer", "") for request in site.requests)
+
+
+@pytest.mark.parametrize("nodes", [0, 3])
+def test_a_page_of_a_sitemap_that_overtakes_the_cookie_is_requested_again(cluster, nodes):
+    async def respond(request):
+        if request.path == "/":
+            await site.gate.wait()
+            return 200, "", HTML | {"Set-Cookie": "visit=1"}
+        return shop()(request)
+
+    site = Site(respond)
+    process = start("crawl", site.url, "--sitemap", "--extract", "title=h1", "--limit", "none", *where(cluster, nodes))
+    site.wait_for(4)
+    site.open_gate()
+    assert teas(finish(process)) == len(ITEMS)
+
+
+def test_a_resumed_crawl_gets_its_cookie_again():
+    async def respond(request):
+        if request.path == ITEMS[9]:
+            await site.gate.wait()
+        return shop()(request)
+
+    site = Site(respond)
+    words = "crawl", site.url, "--extract", "title=h1", "--limit", "1", "-o", "out.csv"
+    process = start(*words)
+    site.wait_for(12)
+    process.kill()
+    finish(process)
+    site.open_gate()
+    assert ignareo(*words).returncode == 0
+    assert (sum(row["value.title"] == "Tea" for row in table("out.csv")), site.paths().count("/")) == (len(ITEMS), 2)
+
+
+def test_a_start_url_that_has_broken_warns_and_fails_no_page(cluster):
+    visits = itertools.count()
+    site = Site(lambda request: 500 if request.path == "/" and next(visits) else shop()(request))
+    done = crawl(site.url, "--attempts", "1", "--limit", "100", *where(cluster, 3))
+    assert (done.returncode, "could not get the cookies" in done.stderr) == (0, True)
+
+
+def test_an_action_link_neither_gets_nor_ends_the_session():
+    def respond(request):
+        if request.path == "/logout":
+            return 200, links(ITEMS), HTML | {"Set-Cookie": "visit=; Max-Age=0"}
+        return shop(paths=["/logout", "/items/7/delete"])(request)
+
+    site = Site(respond)
+    assert teas(crawl(site.url)) == len(ITEMS)
+    actions = [request for request in site.requests if request.path in ("/logout", "/items/7/delete")]
+    assert [request.headers.get("cookie") for request in actions] == [None, None]
+
+
+@pytest.mark.parametrize("nodes", [0, 3])
+@pytest.mark.parametrize("check", ["/", "/check"])
+def test_a_site_may_test_for_cookies_with_a_redirect(cluster, nodes, check):
+    def respond(request):
+        if "cookie" not in request.headers and request.path != "/robots.txt":
+            fields = {"Location": "/", "Set-Cookie": "visit=1"} if request.path == check else {"Location": check}
+            return 302, "", fields
+        return shop(sets_cookie=False)(request)
+
+    done = crawl(Site(respond).url, *where(cluster, nodes))
+    assert teas(done) == len(ITEMS)
+    assert max(collections.Counter(result["id"] for result in results(done.stdout)).values()) == 1
+
+
+def test_a_loop_that_no_cookie_ends_still_fails():
+    site = Site(lambda request: 404 if "robots" in request.path else (302, "", {"Location": "/", "Set-Cookie": "a=1"}))
+    done = crawl(site.url)
+    assert (done.returncode, "in a loop" in done.stdout, site.paths().count("/")) == (1, True, 2)
+
+
+def test_another_origin_gets_no_cookie_and_only_the_origin_as_referrer():
+    other = Site()
+    site = Site(shop("/shop", paths=["/a?page=2", other.url + "/b"]))
+    assert crawl(site.url + "/shop?lang=en", "--check-external").returncode == 0
+    assert [request.headers.get("referer") for request in site.requests] == [None, None, site.url + "/shop?lang=en"]
+    assert [(r.headers["referer"], r.headers.get("cookie")) for r in other.requests] == [(site.url + "/", None)]
+
+
+@pytest.mark.parametrize(("query", "flags", "expected"), [("?api_key=k", (), "/"), ("", ("-H", "Referer: /x"), None)])
+def test_the_referrer_has_no_key_and_yields_to_the_users(query, flags, expected):
+    site = Site(shop("/shop", paths=["/a"]))
+    assert crawl(f"{site.url}/shop{query}", *flags).returncode == 0
+    assert site.requests[-1].headers["referer"] == (site.url + expected if expected else "/x")
+
+
+def listings(request):
+    """Each listing's first page starts a session for its user."""
+    user, page = request.path.removeprefix("/").split("/")
+    fields = {"Link": f"</{user}/{int(page) + 1}>; rel=next"} if int(page) < 6 else {}
+    if page == "1":
+        assert "cookie" not in request.headers
+        fields["Set-Cookie"] = f"user={user}; Path=/"
+    elif request.headers.get("cookie") != f"user={user}":
+        return 403
+    return 200, {"rows": [{"id": f"{user}{page}"}]}, fields
+
+
+@pytest.mark.parametrize("nodes", [0, 3])
+def test_each_listing_has_cookies_of_its_own(cluster, nodes):
+    site, users = Site(listings), [f"user{letter}" for letter in "abcdefgh"]
+    done = ignareo("run", *(f"{site.url}/{user}/1" for user in users), "--next", "link", *where(cluster, nodes))
+    assert (done.returncode, len(results(done.stdout))) == (0, 6 * len(users)), done.stderr
+    assert all(1 <= site.paths().count(f"/{user}/1") <= max(1, nodes) for user in users)
+    assert [r.headers["referer"] for r in site.requests if r.path == "/usera/3"] == [site.url + "/usera/2"]
+
+
+@pytest.mark.parametrize("is_write", [True, False])
+def test_a_first_page_that_advances_the_server_is_not_sent_again(cluster, is_write):
+    """As a POST, or as the one URL of a scroll."""
+    counters = collections.defaultdict(itertools.count)
+
+    def respond(request):
+        number = next(counters[request.path.partition("?")[0]])
+        cursor = None if number == 5 else f"c{number}" if is_write else "same"
+        return 200, {"rows": [{"id": number}], "next": cursor}, {"Set-Cookie": "route=1"}
+
+    site = Site(respond)
+    urls = [f"{site.url}/{user}?cursor=same" for user in "abcdefgh"]
+    done = ignareo("run", *urls, "--next", "cursor=/next", "-X", "POST" if is_write else "GET", *where(cluster, 3))
+    assert (done.returncode, len(results(done.stdout)), len(site.requests)) == (0, 48, 48), done.stderr
+
+
+def test_a_redirect_to_another_origin_shortens_the_referrer():
+    other = Site(lambda _: (200, {"rows": []}))
+    pages = {"/1": (200, {"rows": [1]}, {"Link": "</2>; rel=next"}), "/2": (302, "", {"Location": other.url})}
+    site = Site(lambda request: pages[request.path])
+    assert ignareo("run", site.url + "/1", "--next", "link").returncode == 0
+    assert other.requests[0].headers["referer"] == site.url + "/"
+
+
+def test_the_rows_of_run_share_no_cookie():
+    site = Site(lambda _: (200, "", {"Set-Cookie": "user=ann"}))
+    tasks = [json.dumps({"task": "http", "args": {"url": f"{site.url}/{number}"}}) for number in range(5)]
+    assert ignareo("run", write("tasks.ndjson", tasks), "--limit", "1").returncode == 0
+    assert not any("cookie" in request.headers or "referer" in request.headers for request in site.requests)
