@@ -9,7 +9,8 @@ package enum CrawlCredentials {
     var found = false
     arguments.forEachMember { key, value in
       switch key {
-      case "auth", "client_cert", "cookies": found = found || !value.isNull
+      case "auth", "client_cert": found = found || !value.isNull
+      case "cookies": found = found || value.kind == .string
       case "headers": value.forEachMember { name, _ in found = found || Sensitivity(header: name.string) != .public }
       case "crawl" where value.kind == .object: found = found || hasKey(arguments["url"]?.string)
       default: break

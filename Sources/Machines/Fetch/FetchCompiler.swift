@@ -77,6 +77,7 @@ package final class FetchCompiler {
     case .authorities: plan.request.authorities = try authorities.value(of: argument, compile: PEMText.authorities)
     case .clientCertificate:
       plan.request.clientCertificate = try certificates.value(of: argument, compile: PEMText.clientCertificate)
+    case .cookies where argument.value.bool == false: plan.request.keepsCookies = false
     case .cookies: plan.request.login = try logins.value(of: argument, compile: LoginCookies.init)
     case .httpVersion:
       plan.request.version = argument.value.string.flatMap(FetchRequest.Version.init)

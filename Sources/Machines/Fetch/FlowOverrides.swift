@@ -3,7 +3,7 @@ package import HTTP
 package import JSON
 package import Messages
 
-/// A flow's `overrides`: what `-H`, `--proxy`, `--save`, `--login` and `--ignore-check` do to its requests and added tasks.
+/// A flow's `overrides`: what flags such as `-H`, `--proxy` and `--save` do to its requests and added tasks.
 ///
 /// Credentials among the headers go only to the origins that the submitted flow requests. Added flows inherit those
 /// as `origins`, because their own variables may come from a response.

@@ -12,10 +12,12 @@ from harness import Site, ignareo, post, results, table, write
 
 HTML = {"Content-Type": "text/html"}
 PASSWORD = "correct-horse-7"
+SECRETS = {"PW": PASSWORD, "WHO": "ann"}
 PAGES = [f"/members/{number}" for number in range(30)]
 DENIALS = {
     "next": lambda path: (302, "", {"Location": f"/login?next={path}"}),
     "plain": lambda _: (302, "", {"Location": "/login"}),
+    "home": lambda _: (302, "", {"Location": "/"}),
     "401": lambda _: 401,
     "403": lambda _: 403,
     "form": lambda _: (200, "<input type=password name=password>", HTML),
@@ -23,9 +25,9 @@ DENIALS = {
 
 
 class Members:
-    def __init__(self, denial="next", lifetime=None, rejection=None, extra=(), attributes="Path=/"):
+    def __init__(self, denial="next", lifetime=None, rejection=None, extra=(), attributes="Path=/", landing="/index"):
         self.denial, self.lifetime, self.rejection = DENIALS[denial], lifetime, rejection
-        self.extra, self.attributes = extra, attributes
+        self.extra, self.attributes, self.landing = extra, attributes, landing
         self.sessions, self.served = {}, collections.Counter()
         self.site = Site(self.respond)
         self.url = self.site.url
@@ -38,9 +40,11 @@ class Members:
         if path == "/login":
             return self.log_in(request, cookies)
         session = cookies.get("sessionid")
+        if path == "/":
+            return 200, "Welcome", HTML
         if self.sessions.get(session, 0) <= 0 or path == "/staff":
             return self.denial(path)
-        if path == "/":
+        if path == "/index":
             links = "".join(f'<a href="{link}">link</a>' for link in [*PAGES, "/logout", *self.extra])
             return 200, links.replace("SESSION", session), HTML
         self.sessions[session] -= 1
@@ -62,20 +66,24 @@ class Members:
             return self.rejection or (200, form, HTML)
         session = secrets.token_hex(16)
         self.sessions[session] = self.lifetime or 10_000
-        return 302, "", {"Location": "/", "Set-Cookie": f"sessionid={session}; {self.attributes}"}
+        return 302, "", {"Location": self.landing, "Set-Cookie": f"sessionid={session}; {self.attributes}"}
 
-    def flags(self, user="ann"):
+    def flags(self):
         steps = [
             {"get": self.url + "/login", "as": "form"},
             {"extract": {"csrf": {"from": "form.body", "css": "[name=csrf]::attr(value)"}}},
-            {"post": self.url + "/login", "form": {"user": user, "password": "{{$secret.PW}}", "csrf": "{{csrf}}"}},
+            {
+                "post": self.url + "/login",
+                "form": {"user": "{{$secret.WHO}}", "password": "{{$secret.PW}}", "csrf": "{{csrf}}"},
+            },
         ]
         pathlib.Path("login.json").write_text(json.dumps({"task": "flow", "args": {"steps": steps}}, indent=1))
-        return "--login", "login.json", "--secret", "PW"
+        return "--login", "login.json", "--secret", "PW,WHO"
 
     def job(self, command, *words, password=PASSWORD, user="ann"):
-        source = self.url if command == "crawl" else write("urls.txt", [self.url + path for path in PAGES])
-        return ignareo(command, source, *self.flags(user), *words, env={"PW": password})
+        urls = [self.url + path for path in PAGES]
+        source = self.url + "/index" if command == "crawl" else write("urls.txt", urls)
+        return ignareo(command, source, *self.flags(), *words, env={"PW": password, "WHO": user})
 
 
 def where(cluster, nodes):
@@ -133,20 +141,65 @@ def test_each_write_is_performed_once_across_a_lost_login(denial):
     members = Members(denial, lifetime=20)
     tasks = write("tasks.ndjson", [post(members.url + path, form={"a": 1}) for path in PAGES])
     words = "run", tasks, *members.flags(), "-o", "out.csv"
-    assert [ignareo(*words, env={"PW": PASSWORD}).returncode for _ in range(2)] == [1, 0]
+    assert [ignareo(*words, env=SECRETS).returncode for _ in range(2)] == [1, 0]
     assert members.served == collections.Counter(PAGES)
 
 
-@pytest.mark.parametrize(("denial", "status"), [("next", 0), ("plain", 0), ("401", 1), ("403", 1)])
+@pytest.mark.parametrize(
+    ("denial", "status"), [("next", 0), ("plain", 0), ("home", 0), ("form", 0), ("401", 1), ("403", 1)]
+)
 def test_a_page_that_the_account_may_not_read_is_no_lost_login(denial, status):
     done = Members(denial, extra=["/staff", "/password"]).job("crawl", "--extract", "title=h1", "-o", "out.csv")
-    assert (done.returncode, "was lost" in done.stderr, titles()) == (status, False, sorted([*PAGES, "/password"]))
+    assert (done.returncode, " lost" in done.stderr, titles()) == (status, False, sorted([*PAGES, "/password"]))
+
+
+@pytest.mark.parametrize("denial", ["home", "form"])
+def test_a_suspicion_that_no_page_can_confirm_warns(denial):
+    done = Members(denial, lifetime=20, landing="/").job("run", "--fail-if", "warnings>0")
+    assert (done.returncode, "the login may be lost" in done.stderr) == (1, True)
+
+
+def test_a_login_form_replaces_no_file():
+    members = Members("form")
+    words = "run", "--save", "out/", "-o", "out.csv"
+    assert members.job(*words).returncode == 0
+    members.lifetime = 20
+    assert members.job(*words).returncode == 1
+    assert [path.read_text()[:4] for path in pathlib.Path("out").glob("[!.]*")] == ["<h1>"] * len(PAGES)
+
+
+def test_a_large_page_keeps_its_size():
+    site = Site(lambda _: (200, "x" * 200_000, HTML | {"Set-Cookie": "session=abc123"}))
+    flow = write("login.json", [json.dumps({"task": "flow", "args": {"steps": [{"post": site.url}]}})])
+    task = json.dumps({"task": "http", "args": {"url": site.url, "want": ["bytes"], "max_body_bytes": 10}})
+    done = ignareo("run", write("tasks.ndjson", [task]), "--login", flow)
+    assert results(done.stdout)[0]["value"]["bytes"] == 200_000
+
+
+def test_a_site_of_one_script_names_its_login_page_in_the_query():
+    left = [0]
+
+    def respond(request):
+        if request.method == "POST":
+            left[0] = 6
+            return 302, "", {"Location": "/index.php?page=home", "Set-Cookie": f"id={secrets.token_hex(13)}"}
+        if request.path == "/robots.txt" or "page=login" in request.path:
+            return 200, "<input type=password>", HTML
+        if left[0] == 0:
+            return 302, "", {"Location": "/index.php?page=login"}
+        left[0] -= "order" in request.path
+        return 200, "".join(f"<a href='?page=order&amp;id={number}'>order</a>" for number in range(10)), HTML
+
+    url = Site(respond).url + "/index.php?page="
+    flow = write("login.json", [json.dumps({"task": "flow", "args": {"steps": [{"post": url + "login"}]}})])
+    assert [ignareo("crawl", url + "home", "--login", flow, "-o", "out.csv").returncode for _ in range(2)] == [1, 0]
+    assert [row["value.status"] for row in table("out.csv")] == ["200"] * 11
 
 
 def test_a_cookie_keeps_its_path_and_its_host():
     members, other = Members(attributes="Path=/members"), Site(host="127.0.0.2")
     urls = [members.url + "/members/1", members.url + "/robots.txt", other.url + "/members/1"]
-    ignareo("run", *urls, *members.flags(), "--ignore-check", "login_form", env={"PW": PASSWORD})
+    ignareo("run", *urls, *members.flags(), "--ignore-check", "login_form", env=SECRETS)
     cookies = {request.path: request.headers.get("cookie", "") for request in members.site.requests}
     assert ("sessionid" in cookies["/members/1"], "sessionid" in cookies["/robots.txt"]) == (True, False)
     assert "cookie" not in other.requests[0].headers
@@ -164,7 +217,7 @@ def test_flows_their_added_tasks_and_listings_get_the_login():
     steps = [{"get": members.url + PAGES[0]}, {"add": {"task": "http", "args": {"url": members.url + PAGES[1]}}}]
     listing = {"url": members.url + PAGES[2], "next": "link"}
     tasks = [json.dumps({"task": "flow", "args": {"steps": steps}}), json.dumps({"task": "http", "args": listing})]
-    done = ignareo("run", write("tasks.ndjson", tasks), *members.flags(), env={"PW": PASSWORD})
+    done = ignareo("run", write("tasks.ndjson", tasks), *members.flags(), env=SECRETS)
     assert (done.returncode, members.served) == (0, collections.Counter(PAGES[:3])), done.stderr
 
 

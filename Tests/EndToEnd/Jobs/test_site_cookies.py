@@ -103,11 +103,37 @@ def test_a_resumed_crawl_gets_its_cookie_again():
     assert (sum(row["value.title"] == "Tea" for row in table("out.csv")), site.paths().count("/")) == (len(ITEMS), 2)
 
 
-def test_a_start_url_that_has_broken_warns_and_fails_no_page(cluster):
+@pytest.mark.parametrize("hangs", [False, True])
+def test_a_start_url_that_has_broken_warns_and_fails_no_page(cluster, hangs):
     visits = itertools.count()
-    site = Site(lambda request: 500 if request.path == "/" and next(visits) else shop()(request))
-    done = crawl(site.url, "--attempts", "1", "--limit", "100", *where(cluster, 3))
-    assert (done.returncode, "could not get the cookies" in done.stderr) == (0, True)
+
+    async def respond(request):
+        if request.path != "/" or next(visits) == 0:
+            return shop(sets_cookie=request.path == "/")(request)
+        if hangs:
+            await site.gate.wait()
+        return 500
+
+    site = Site(respond)
+    done = crawl(site.url, "--timeout", "2", "--limit", "100", *where(cluster, 3))
+    assert (teas(done), "could not get the cookies" in done.stderr) == (len(ITEMS), True)
+
+
+def test_a_crawl_can_do_without_cookies():
+    site = Site(shop(paths=["/a", "/items/7/delete"]))
+    assert crawl(site.url, "--arg", "cookies=false").returncode == 0
+    assert (len(site.requests), any("cookie" in request.headers for request in site.requests)) == (4, False)
+
+
+def test_a_cookie_for_each_page_does_not_outgrow_the_header():
+    def respond(request):
+        if request.path == "/robots.txt" or len(request.headers.get("cookie", "")) > 8_000:
+            return 400
+        status, body, fields = shop()(request)
+        return status, body, {"Set-Cookie": f"seen{len(site.requests)}={'x' * 300}; Path=/"} | fields
+
+    site = Site(respond)
+    assert teas(crawl(site.url, "--limit", "1")) == len(ITEMS)
 
 
 def test_an_action_link_neither_gets_nor_ends_the_session():

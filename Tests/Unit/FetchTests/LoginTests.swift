@@ -17,7 +17,7 @@ private func request(cookies: String, method: String = "GET") throws -> FetchReq
 @Suite struct LoginCookiesTests {
   @Test func readsAFileOfCurl() throws {
     let file =
-      "# Netscape HTTP Cookie File\r\n\r\n#HttpOnly_.Shop.test\tTRUE\t/a\tTRUE\t1\tid\tx\ty\r\nh\tFALSE\t/\tFALSE\t0\te\t\n"
+      "# Netscape\r\n\r\n#HttpOnly_.Shop.test\tTRUE\t/a\tTRUE\t1\tid\tx\ty\r\nh\tFALSE\t/\tFALSE\t0\te\t\n"
     let login = try #require(try request(cookies: file).login)
     #expect(
       login.text == "#HttpOnly_.shop.test\tTRUE\t/a\tTRUE\t0\tid\tx\ty\nh\tFALSE\t/\tFALSE\t0\te\t\n")
@@ -66,7 +66,7 @@ private func request(cookies: String, method: String = "GET") throws -> FetchReq
 
   @Test(arguments: [
     "GET /login form cookie, POST /login form", "GET /anmelden form, POST /sitzung >/anmelden form cookie",
-    "POST /login >/login?error=1", "GET /login form, POST /login form, GET /",
+    "POST /login >/login?error=1", "POST /login >/?failed=1 form", "GET /login form, POST /login form, GET /",
     "GET /login form, POST /check cookie, GET /orders >/login?next=/orders form",
   ])
   func rejections(_ steps: String) throws {
@@ -75,15 +75,16 @@ private func request(cookies: String, method: String = "GET") throws -> FetchReq
   }
 
   @Test(arguments: [
-    "GET /login form, POST /login >/ cookie", "GET /login form cookie, POST /login >/home", "POST /api/login cookie",
-    "GET / form, POST / >/", "GET /login form, POST /login >/login/success",
+    "GET /login form, POST /login >/ cookie", "POST /api/login cookie",
+    "GET / form, POST / >/ cookie", "GET /login form, POST /login >/login/success cookie",
     "GET /login form, POST /login >/settings form cookie", "POST /login >/login cookie",
     "POST /login form, POST /login >/ cookie",
   ])
   func successes(_ steps: String) throws { #expect(try trail(steps).verdict == .accepted) }
 
-  @Test func aResponseWithoutAnySignOnlyWarns() throws {
-    guard case .doubtful(let doubt) = try trail("GET /login form cookie, POST /login").verdict else {
+  @Test(arguments: ["POST /login", "POST /login >/home"])
+  func aResponseWithoutACookieOnlyWarns(_ step: String) throws {
+    guard case .doubtful(let doubt) = try trail("GET /login form cookie, " + step).verdict else {
       throw CancellationError()
     }
     #expect(doubt.hasPrefix("POST http://h/login set no cookie"))
@@ -105,11 +106,12 @@ private func request(cookies: String, method: String = "GET") throws -> FetchReq
   }
 
   @Test(arguments: [
-    ("http://h/login", true), ("http://sso/?next=/orders", true), ("http://h/anmelden", false),
-    ("http://other/login", false), ("http://h/orders/", nil),
+    ("http://h/login", LoginDenial.Kind.conventional), ("http://sso/?next=/orders", .conventional),
+    ("http://h/anmelden", .suspicious), ("http://h/", .suspicious), ("http://other/login", nil),
+    ("http://h/orders/", nil),
   ])
-  func redirects(_ end: String, _ isConventional: Bool?) throws {
-    #expect(try denial("GET", to: end)?.isConventional == isConventional)
+  func redirects(_ end: String, _ kind: LoginDenial.Kind?) throws {
+    #expect(try denial("GET", to: end)?.kind == kind)
   }
 
   @Test func aWriteIsRepeatedOnlyIfItWasItselfRefused() throws {

@@ -4,15 +4,27 @@ import Messages
 /// A response to a logged-in request that may mean that the login is lost, or only that the account may not read the
 /// page.
 package struct LoginDenial: Equatable, Sendable {
-  /// True for a 401 or a redirect to a login page, which count as a lost login unless there is evidence against that.
-  /// Anything else needs evidence for it.
-  package let isConventional: Bool
+  /// What the response means while nothing else is known about the login.
+  package enum Kind: Sendable {
+    /// A 401 or a redirect to a login page: the login is lost.
+    case conventional
+    /// The result may not be the requested page, which is worth a warning.
+    case suspicious
+    /// A 403, which fails anyway, or a write that leads to the home page.
+    case ordinary
+  }
+
+  package static let passwordField = LoginDenial(.suspicious, "got a page that asks for a password")
+
+  package let kind: Kind
   /// Whether a write was refused before it could act.
-  package let hadNoEffect: Bool
+  package private(set) var hadNoEffect = false
   /// Completes a sentence whose subject is the request.
   package let cause: String
 
-  /// Nil for an ordinary response. Only the caller can look for a password field in its body.
+  private init(_ kind: Kind, _ cause: String) { (self.kind, self.cause) = (kind, cause) }
+
+  /// Nil for any other response. Only the caller can look for a password field in its body.
   ///
   /// - Parameters:
   ///   - end: the URL after the redirects that were followed.
@@ -20,25 +32,36 @@ package struct LoginDenial: Equatable, Sendable {
   package init?(_ request: FetchRequest, status: Int, end: String, redirects: Int, location: String?) {
     if status == 401 || status == 403 {
       guard !request.expected.contains(status) else { return nil }
-      (isConventional, hadNoEffect, cause) = (status == 401, redirects == 0, "got status \(status)")
+      self.init(status == 401 ? .conventional : .ordinary, "got status \(status)")
+      hadNoEffect = redirects == 0
       return
     }
     guard redirects > 0 || location != nil, let source = ParsedURL(request.url),
-      let target = ParsedURL(location ?? "", base: ParsedURL(end))
+      let target = ParsedURL(location ?? "", base: ParsedURL(end)), !LoginRedirect.isLoginPage(source)
     else { return nil }
-    let form = request.login?.formURL.flatMap { ParsedURL($0) }
+    let forms = (request.login?.formURLs ?? []).compactMap { ParsedURL($0) }
     let redirect = LoginRedirect(request, endedAt: target.text, status: status)
-    let isForm = form?.host == target.host && form?.path == target.path && source.path != target.path
-    guard redirect != nil || isForm else { return nil }
     // A link to another site's login page says nothing about this one's.
-    let isOwn = target.host == source.host || target.host == form?.host
-    isConventional = redirect.map { $0.isRefusal || isOwn && LoginRedirect.isLoginPage(target) } ?? false
+    let isOwn = target.host == source.host || forms.contains { $0.host == target.host }
+    let page = URLTarget.forPeople(target.text)
+    if let redirect, redirect.isRefusal || isOwn && LoginRedirect.isLoginPage(target) {
+      self.init(.conventional, "was redirected to the login page \(page)")
+    } else if isOwn && redirect != nil || forms.contains(where: { Self.leads(source, to: target, page: $0) }) {
+      self.init(HTTPMethod.isSafe(request.method) ? .suspicious : .ordinary, "was redirected to \(page)")
+    } else if target.host == source.host, target.path == "/", source.path != "/" {
+      self.init(HTTPMethod.isSafe(request.method) ? .suspicious : .ordinary, "was redirected to the home page")
+    } else {
+      return nil
+    }
     // After a second redirect, it may be the page with the write's result that was refused.
     hadNoEffect = redirect?.leadsBack == true && redirects + (location == nil ? 0 : 1) == 1
-    cause = "was redirected to the login page \(URLTarget.forPeople(target.text))"
   }
 
-  package static let passwordField = LoginDenial(cause: "got a page that asks for a password")
-
-  private init(cause: String) { (isConventional, hadNoEffect, self.cause) = (false, false, cause) }
+  /// Where one script serves all pages, as `index.php?page=login`, a parameter tells them apart.
+  private static func leads(_ source: ParsedURL, to target: ParsedURL, page: ParsedURL) -> Bool {
+    func parameters(_ url: ParsedURL) -> Set<Substring> { Set((url.query ?? "").split(separator: "&")) }
+    guard (page.host, page.path) == (target.host, target.path) else { return false }
+    return (source.host, source.path) != (target.host, target.path)
+      || !parameters(page).subtracting(parameters(source)).isDisjoint(with: parameters(target))
+  }
 }

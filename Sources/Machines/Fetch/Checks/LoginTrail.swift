@@ -30,20 +30,30 @@ package struct LoginTrail: Sendable {
     case rejected(CheckFailure)
   }
 
-  /// The first page with a password field, up to the last write.
-  package private(set) var form: ParsedURL?
+  static let formLimit = 8
+
+  /// The pages that the flow has requested or was sent to, up to the URL of its last write.
+  package private(set) var forms: [ParsedURL] = []
+  private var visited: [ParsedURL] = []
   /// The last write, which has sent the password or completed the login.
   private var submission: Step?
   private var latest: Step?
-  private var firstPasswordPage: ParsedURL?
 
   package init() {}
 
   package mutating func add(_ step: Step) {
-    if !HTTPMethod.isSafe(step.method) { (submission, form) = (step, firstPasswordPage) }
-    if step.hasPasswordField, firstPasswordPage == nil { firstPasswordPage = step.end }
+    visit(step.url)
+    if !HTTPMethod.isSafe(step.method) { (submission, forms) = (step, visited) }
+    visit(step.end)
     latest = step
   }
+
+  private mutating func visit(_ url: ParsedURL) {
+    if visited.count < Self.formLimit, !visited.contains(url) { visited.append(url) }
+  }
+
+  /// Whether the flow has ended on a page with a password field, as one in the site's header.
+  package var endsWithPasswordField: Bool { latest?.hasPasswordField == true }
 
   /// The URL of the latest response.
   package var referrer: String? { latest?.end.text }
@@ -64,7 +74,8 @@ package struct LoginTrail: Sendable {
       let cause = "\(step.summary) ended on the login form again (\(page)); check the user name and the password"
       return .rejected(CheckFailure([.loginForm], cause))
     }
-    guard !decisive.wasRedirected, !decisive.changedCookies else { return .accepted }
+    // Most sites renew the session's id at a login, but not all.
+    guard !decisive.changedCookies else { return .accepted }
     return .doubtful("\(decisive.summary) set no cookie, so the login may have failed; end the flow with an assert")
   }
 
@@ -74,10 +85,10 @@ package struct LoginTrail: Sendable {
       return isNamed && step.wasRedirected && !step.changedCookies && isFormPage(step)
     }
     // Any other page with a password field may be the account's settings.
-    return isNamed || isFormPage(step)
+    return isNamed || isFormPage(step) || !step.changedCookies && submission?.changedCookies != true
   }
 
   private func isFormPage(_ step: Step) -> Bool {
-    [form, submission?.url].contains { $0?.host == step.end.host && $0?.path == step.end.path }
+    (forms + [submission?.url].compactMap(\.self)).contains { $0.host == step.end.host && $0.path == step.end.path }
   }
 }

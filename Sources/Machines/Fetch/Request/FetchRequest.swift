@@ -18,6 +18,8 @@ package struct FetchRequest: Sendable {
   package var authorization: Authorization?
   /// Their own domains and paths decide where these cookies go, so `removeCredentials` leaves them.
   package var login: LoginCookies?
+  /// Whether a crawl or a listing keeps the cookies that its site sets.
+  package var keepsCookies = true
   package var expected = ExpectedStatus.belowErrors
   /// Nil leaves the limit to the attempt.
   package var timeout: Duration?

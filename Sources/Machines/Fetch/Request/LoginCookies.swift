@@ -13,28 +13,33 @@ package final class LoginCookies: Sendable {
   package let cookies: [StoredCookie]
   /// Keeps the saved files of different users apart.
   package let account: String?
-  /// The page that asked for the password.
-  package let formURL: String?
+  /// The pages that the login went through until it sent the password. A lost login leads back to one of them.
+  package let formURLs: [String]
+  /// Whether a password field says nothing on this site, because a logged-in page has had one.
+  package let hasFormEverywhere: Bool
   /// A page that was requested with the login and had no password field. It shows whether the login still works.
   package let landingURL: String?
   /// Differs for each login.
   package let identity: OnceKey
 
-  package init(cookies: [StoredCookie], account: String? = nil, formURL: String? = nil, landingURL: String? = nil) {
-    (self.cookies, self.account, self.formURL, self.landingURL) = (cookies, account, formURL, landingURL)
+  package init(
+    cookies: [StoredCookie], account: String?, formURLs: [String], landingURL: String?, hasFormEverywhere: Bool
+  ) {
+    (self.cookies, self.account, self.formURLs, self.landingURL) = (cookies, account, formURLs, landingURL)
+    self.hasFormEverywhere = hasFormEverywhere
     identity = OnceKey(cookies.flatMap { $0.value + [0] })
   }
 
   /// Errors quote nothing, since any part of a line may be a credential.
   convenience init(_ argument: Argument) throws(ArgumentError) {
     let text = argument.value.string == Secrets.standIn ? "" : try argument.string()
-    var (cookies, comments) = ([StoredCookie](), [Substring: String]())
+    var (cookies, comments) = ([StoredCookie](), [Substring: [String]]())
     guard text.utf8.count <= Secrets.maximumBytes else { throw argument.refused("is longer than 64 KiB") }
     for (index, bytes) in text.utf8.split(separator: 0x0a, omittingEmptySubsequences: false).enumerated() {
       let line = Array(bytes.dropLast(bytes.last == 0x0d ? 1 : 0))[...]
       if line.first == UInt8(ascii: "#"), !line.starts(with: Self.httpOnly.utf8) {
         let words = String(decoding: line, as: UTF8.self).split(separator: " ")
-        if words.count == 3 { comments[words[1]] = String(words[2]) }
+        if words.count == 3 { comments[words[1], default: []].append(String(words[2])) }
       } else if let cookie = Self.cookie(line) {
         cookies.append(cookie)
       } else if !line.isEmpty {
@@ -44,7 +49,9 @@ package final class LoginCookies: Sendable {
       }
     }
     self.init(
-      cookies: cookies, account: comments["Account:"], formURL: comments["Form:"], landingURL: comments["Landing:"])
+      cookies: cookies, account: comments["Account:"]?.last,
+      formURLs: Array(comments["Form:", default: []].prefix(LoginTrail.formLimit)),
+      landingURL: comments["Landing:"]?.last, hasFormEverywhere: comments["Form-Everywhere:"] != nil)
   }
 
   private static func cookie(_ line: ArraySlice<UInt8>) -> StoredCookie? {
@@ -64,8 +71,8 @@ package final class LoginCookies: Sendable {
   package var text: String {
     func string(_ bytes: some Collection<UInt8>) -> String { String(decoding: bytes, as: UTF8.self) }
     func flag(_ isSet: Bool) -> String { isSet ? "TRUE" : "FALSE" }
-    let comments = [("Account", account), ("Form", formURL), ("Landing", landingURL)].compactMap { name, value in
-      value.map { "# \(name): \($0)" }
+    let notes = [("Account", account), ("Landing", landingURL), ("Form-Everywhere", hasFormEverywhere ? "TRUE" : nil)]
+    let comments = (notes + formURLs.map { ("Form", $0) }).compactMap { name, value in value.map { "# \(name): \($0)" }
     }
     let lines = cookies.map { cookie in
       [
@@ -78,15 +85,21 @@ package final class LoginCookies: Sendable {
   }
 
   /// The cookies whose values are to be masked. Masking `en`, `true` or a user's name would corrupt the results.
-  package var tokens: [StoredCookie] {
-    cookies.filter {
-      Self.isCredential(name: $0.name, value: $0.value)
-        || $0.value.first != UInt8(ascii: "/") && ParameterRole.isRandom($0.value)
-    }
+  package var tokens: [StoredCookie] { cookies.filter { Self.isToken(name: $0.name, value: $0.value) } }
+
+  /// The same for a value that the site has set since. A random value under a new name may be the id of a page.
+  package func isRenewedToken(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) -> Bool {
+    guard !cookies.contains(where: { $0.value == value }) else { return false }
+    let isKnown = cookies.contains { $0.name == name }
+    return isKnown ? Self.isToken(name: name, value: value) : Self.isCredential(name: name, value: value)
+  }
+
+  private static func isToken(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) -> Bool {
+    isCredential(name: name, value: value) || value.first != UInt8(ascii: "/") && ParameterRole.isRandom(value)
   }
 
   /// Judges by the name, as in `sessionid` or `csrftoken`.
-  package static func isCredential(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) -> Bool {
+  private static func isCredential(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) -> Bool {
     // `cookie_consent` and `cookietest` name no credential.
     value.count >= shortestNamedToken && CredentialName(name) != .unrelated
       && CredentialName.words(of: name).first?.starts(with: "cookie".utf8) != true

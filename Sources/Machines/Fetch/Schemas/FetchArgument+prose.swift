@@ -13,7 +13,7 @@ extension FetchArgument {
         #"{"basic":["ann","secret"]}"#
       )
     case .cookies:
-      ("a login's cookies, as the text of a curl cookie file", #""shop.example\tFALSE\t/\tTRUE\t0\tid\t7""#)
+      ("a login's cookies, as the text of a curl cookie file; with false, a crawl or a listing keeps none", "false")
     case .body: ("the request body as a string", #""sku=42""#)
     case .bodyBase64: ("the request body as Base64", #""iVBORw0KGgo=""#)
     case .bodyFile: ("streams the request body from a node's readable store", #"{"store":"scans","path":"a.pdf"}"#)

@@ -54,7 +54,8 @@ package enum FetchSchema {
     case .maxRedirects: #"{"type":["integer","null"],"minimum":0,"maximum":100,"default":10}"#
     case .maxBodyBytes: #"{"type":["integer","null"],"minimum":0,"default":1048576}"#
     case .follow: #"{"type":["string","array","null"],"minItems":1,"items":{"type":"string"}}"#
-    case .proxy, .each, .cookies: #"{"type":["string","null"]}"#
+    case .cookies: #"{"anyOf":[{"type":["string","null"]},{"const":false}]}"#
+    case .proxy, .each: #"{"type":["string","null"]}"#
     case .authorities, .clientCertificate:
       #"{"type":["string","null"],"pattern":"-----BEGIN "}"#
     case .httpVersion: #"{"enum":["1.1","2",null]}"#

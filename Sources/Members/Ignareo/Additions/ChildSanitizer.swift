@@ -4,8 +4,9 @@ internal import Messages
 
 /// Makes an attempt's additions safe to store and to run.
 ///
-/// A secret's value in a child's `args` or in a context member becomes its placeholder, and is masked anywhere else. A placeholder that is
-/// already there becomes plain text: it may come from a response, whose server would receive the secret.
+/// A secret's value in a child's `args` or in a context member becomes its placeholder, and is masked anywhere else. A
+/// placeholder that is already there becomes plain text: it may come from a response, whose server would receive the
+/// secret.
 struct ChildSanitizer: Sendable {
   private struct Spelling {
     let text: [UInt8]

@@ -92,8 +92,8 @@ final class CookieJarCache: Sendable {
   }
 
   private func update(_ jar: SharedCookieJar, for key: Key, keepsUnchanged: Bool) {
-    guard jar.hasReceived else {
-      if !keepsUnchanged { state.withLock { _ = $0.remove(key) } }
+    guard jar.takeChange() else {
+      if !keepsUnchanged, !jar.hasReceived { state.withLock { _ = $0.remove(key) } }
       return
     }
     let entry = Entry(jar)

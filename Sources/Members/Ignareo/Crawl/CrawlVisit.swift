@@ -18,7 +18,9 @@ struct CrawlVisit {
   private var referrer: String? { context.run.meta?["referrer"]?.string }
 
   func value() async throws -> JSONValue {
-    guard let site = position.crawl.site(of: position.url), let batch = context.run.shared.batch else {
+    guard plan.request.keepsCookies, let site = position.crawl.site(of: position.url),
+      let batch = context.run.shared.batch
+    else {
       return try await fetch(position, Visit(cookies: CookieJar(), referrer: referrer))
     }
     return try await batch.cookieJars.withJar(login: plan.request.login) { jar in

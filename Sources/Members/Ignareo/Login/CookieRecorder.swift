@@ -19,7 +19,8 @@ final class CookieRecorder: CookieSource, @unchecked Sendable {
 
   func field(for place: @autoclosure () -> CookiePlace) -> [UInt8]? {
     guard let field = source?.field(for: place()) else { return nil }
-    pairs.formUnion(field.split(separator: UInt8(ascii: ";")).map { String(decoding: $0, as: UTF8.self) })
+    pairs.formUnion(
+      field.split(separator: UInt8(ascii: ";")).map { String(decoding: $0.drop { $0 == 0x20 }, as: UTF8.self) })
     return field
   }
 }

@@ -48,9 +48,16 @@ package final class LoginRun: @unchecked Sendable {
     guard case .ended(let ending) = record.state else { preconditionFailure("a task has ended twice") }
     if case .error(let failure) = ending.outcome { throw failure }
     guard case .ok = ending.outcome, let session, let trail = session.trail else { throw CancellationError() }
-    let urls = [trail.form, trail.landing].map { $0.flatMap { secrets.mask.matches($0.text) ? nil : $0.text } }
+    let mask = secrets.mask
+    func texts(_ urls: [ParsedURL?]) -> [String] {
+      urls.compactMap { $0?.withoutCredentials.text }.filter { !mask.matches($0) }
+    }
+    // A password in the flow itself may be in a URL too.
+    let forms = trail.forms.map { Sensitivity.mayHaveKey($0) ? ParsedURL($0.path, base: $0) : $0 }
     let cookies = LoginCookies(
-      cookies: session.cookies.cookies, account: account, formURL: urls[0], landingURL: urls[1])
+      cookies: session.cookies.cookies, account: account, formURLs: texts(forms),
+      landingURL: texts([trail.landing]).first,
+      hasFormEverywhere: trail.endsWithPasswordField)
     return Outcome(cookies: cookies, verdict: trail.verdict, warnings: record.remarks.warnings ?? TaskWarnings())
   }
 }

@@ -4,15 +4,16 @@ internal import Net
 
 /// Finds the field by which a login form is recognized.
 enum PasswordField {
-  private static let selector = try? Selector(#"input[type="password" i]"#)
-  private static let spellings = ["password", "Password", "PASSWORD"].map { Array($0.utf8) }
-  /// Of a page. This much is parsed on the event loop, and only if it has the word.
+  private static let selector = try? Selector("input[type=password]")
+  private static let signs = [#"type="password"#, "type='password", "type=password"].map { Array($0.utf8) }
+  /// Of a page. This much is parsed on the event loop, and only if it has one of the signs.
   static let searchedBytes = Limits.answerReadAtOnce
 
   static func isIn(_ response: HTTPClientResponse) -> Bool {
-    let start = response.body.prefix(searchedBytes)
-    guard response.head.isPage, spellings.contains(where: { start.firstMatch(of: $0) != nil }) else { return false }
+    guard response.head.isPage else { return false }
+    let start = response.body.prefix(searchedBytes).map { $0 &- 0x41 < 26 ? $0 | 0x20 : $0 }
+    guard signs.contains(where: { start[...].firstMatch(of: $0) != nil }) else { return false }
     var work = Limits.pageStepsOnLoop
-    return selector?.values(in: HTMLDocument(Array(start)), limit: 1, work: &work)?.isEmpty == false
+    return selector?.values(in: HTMLDocument(start), limit: 1, work: &work)?.isEmpty == false
   }
 }

@@ -22,8 +22,15 @@ struct BufferSink: BodySink {
 
   var wants: FetchPlan.Wants = []
   var reading = Reading.nothing
+  /// Also keeps a page that nothing else reads, because it may be a login form.
+  var isLoggedIn = false
 
-  func route(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyRoute { BodyRoute(use(of: head)) }
+  func route(_ head: HTTPClientResponse.Head, of transfer: HTTPTransfer) -> BodyRoute {
+    var route = BodyRoute(use(of: head))
+    // With a tee, a body is counted to its end although only its start is kept.
+    if isLoggedIn, route.use == .truncated, wantedUse == .counted, reading != .pages { route.tee = { _ in } }
+    return route
+  }
 
   func use(of head: HTTPClientResponse.Head) -> HTTPClientRequest.BodyUse {
     switch reading {
@@ -33,6 +40,7 @@ struct BufferSink: BodySink {
     case .markup where head.mayBeMarkup && !wants.hasContent: .truncated
     case .pages where head.isPage, .successes where head.status / 100 == 2: .truncated
     case .errors where wantedUse == .dropped && head.mediaType?.hasSuffix("json") == true: .sampled
+    case _ where isLoggedIn && !wants.hasContent && head.mayBeLoginForm: .truncated
     default: wantedUse
     }
   }
@@ -52,6 +60,10 @@ extension HTTPClientResponse.Head {
 
   /// Servers also send HTML as plain text, or without a type.
   fileprivate var mayBeMarkup: Bool { status / 100 != 2 || mediaType?.hasPrefix("text/") != false && fitsPage }
+
+  fileprivate var mayBeLoginForm: Bool {
+    isPage && headers["content-length"].flatMap { Int($0) } ?? 0 <= PasswordField.searchedBytes
+  }
 
   private var fitsPage: Bool { headers["content-length"].flatMap { Int($0) } ?? 0 <= CrawlLimits.pageBytes }
 

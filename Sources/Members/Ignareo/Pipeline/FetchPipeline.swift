@@ -32,7 +32,8 @@ struct FetchPipeline {
 
   private var context: TaskContext { fetcher.context }
   private var buffer: BufferSink {
-    BufferSink(wants: plan.wants, reading: plan.condition == nil ? reading : .everything)
+    BufferSink(
+      wants: plan.wants, reading: plan.condition == nil ? reading : .everything, isLoggedIn: plan.request.login != nil)
   }
   /// A listing has checks of its own.
   private var isWrite: Bool { plan.request.method != "GET" && plan.follower == nil }

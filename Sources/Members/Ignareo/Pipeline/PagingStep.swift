@@ -7,7 +7,7 @@ internal import Pagination
 struct PagingStep: PageStep {
   let paginator: Paginator
   let listing: UInt64
-  let jar: SharedCookieJar
+  let jar: SharedCookieJar?
   let wantsJSON: Bool
 
   func apply(to page: Page, _ output: inout PageOutput) throws {
@@ -18,7 +18,7 @@ struct PagingStep: PageStep {
     if extracted?.bytes.contains(where: { $0 >= 0x80 }) == true, let charset = try QueryCharset(of: page) {
       listed.encodingQuery = { charset.encodingQuery(of: $0) }
     }
-    listed.hasCookies = jar.hasReceived
+    listed.hasCookies = jar?.hasReceived == true
     let outcome = paginator.outcome(of: listed, listing: listing) { text in
       page.masks.contains { $0.matches(text) }
     }

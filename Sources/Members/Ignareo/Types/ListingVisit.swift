@@ -1,6 +1,7 @@
 internal import Fetch
 internal import JSON
 internal import Messages
+internal import Net
 internal import Pagination
 
 /// Requests one page of a listing, with the listing's cookies.
@@ -12,16 +13,22 @@ struct ListingVisit {
   func value() async throws -> JSONValue {
     guard let batch = context.run.shared.batch else { throw AdditionBuffer.noBatch }
     let listing = paginator.argument.listing ?? .random(in: 1 ... .max)
-    return try await batch.cookieJars.withJar(listing: listing, login: plan.request.login) { jar in
-      var pipeline = FetchPipeline(plan, context)
-      pipeline.fetcher.visit = Visit(cookies: jar, refill: refill(of: jar), referrer: paginator.referrer)
-      pipeline.add(
-        PagingStep(paginator: paginator, listing: listing, jar: jar, wantsJSON: plan.wants.contains(.json)),
-        reading: .everything)
-      do { return try await pipeline.value() } catch var failure as TaskFailure {
-        failure.message = "page \(paginator.argument.pageNumber): \(failure.message)"
-        throw failure
-      }
+    guard plan.request.keepsCookies else { return try await fetch(listing, with: nil) }
+    return try await batch.cookieJars.withJar(listing: listing, login: plan.request.login) {
+      try await fetch(listing, with: $0)
+    }
+  }
+
+  private func fetch(_ listing: UInt64, with jar: SharedCookieJar?) async throws -> JSONValue {
+    var pipeline = FetchPipeline(plan, context)
+    pipeline.fetcher.visit = Visit(
+      cookies: jar ?? CookieJar(), refill: jar.flatMap(refill), referrer: paginator.referrer)
+    pipeline.add(
+      PagingStep(paginator: paginator, listing: listing, jar: jar, wantsJSON: plan.wants.contains(.json)),
+      reading: .everything)
+    do { return try await pipeline.value() } catch var failure as TaskFailure {
+      failure.message = "page \(paginator.argument.pageNumber): \(failure.message)"
+      throw failure
     }
   }
 

@@ -22,8 +22,7 @@ extension Command {
     flags: CrawlFlags.flags
   ) { given in
     let flags = try CrawlFlags.forRun(given)
-    var plan = try RunPlan(flags)
-    plan.submit.output.isCrawl = true
+    var plan = try RunPlan(flags, isCrawl: true)
     plan.caution = CrawlFlags.caution(for: plan, flags)
     if !plan.submit.source.isDryRun { plan.coverage = try CrawlCoverage(given) }
     return try plan.perform(flags)

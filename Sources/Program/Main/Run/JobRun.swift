@@ -142,7 +142,8 @@ struct JobRun: Sendable {
       let resume = plan.job.isFresh ? "without --fresh to resume" : "to resume"
       let how = tasks.hasTimedFlows ? "with --fresh to start over, which sends every request again" : resume
       let progress = totals.map { messages.progress($0.omitting(omitted)) + " " } ?? ""
-      throw Self.failure(cause, "\(progress)\(fix) the command \(how).")
+      let login = plan.login == nil ? "" : " It logs in again."
+      throw Self.failure(cause, "\(progress)\(fix) the command \(how).\(login)")
     case .done(let all):
       let totals = all.omitting(omitted)
       var warnings = results.file?.outputWarnings ?? shownWarnings

@@ -30,19 +30,21 @@ struct LoginFlag: Sendable {
   private let publicText: String
 
   /// Nil without the flag.
-  init?(_ flags: ScannedFlags, _ submit: SubmitPlan) throws(UsageError) {
+  init?(_ flags: ScannedFlags, _ submit: SubmitPlan, isCrawl: Bool) throws(UsageError) {
     guard let path = flags.text("login") else { return nil }
     func error(_ why: String) -> UsageError { flags.error("login", Table.printable("'\(path)' \(why)")) }
     let text = try TemplateFile.read(path) { cause, _ in error("cannot be read: \(cause)") }
     let flow: JSONValue
     do throws(Failure) { flow = try Self.flow(in: text) } catch let failure { throw error(failure.text) }
-    task = Self.applying(submit.request.overrides, to: flow, isCrawl: flags.isDeclared("within"))
+    task = Self.applying(submit.request.overrides, to: flow, isCrawl: isCrawl)
     if let fault = TaskCheck.fault(of: task.bytes) { throw error("is not a valid flow: \(fault)") }
     if FlowOutline(flow["args"]).addsTasks { throw error("adds tasks, which a login cannot do") }
     if let name = Secrets.names(usedIn: task.bytes).subtracting(submit.secrets.names).min() {
       throw error("uses {{$secret.\(name)}}; export \(name) and add --secret \(name)")
     }
-    account = String(OnceKey(RedactedTask(flow).document.bytes).hash, radix: 16)
+    // The user's name may be a secret too, so it is the field's name that marks a password.
+    let filled = (try? submit.secrets.fill(flow, isTemplate: true)) ?? flow
+    account = String(OnceKey(RedactedTask(filled).document.bytes).hash, radix: 16)
     (ignoresForm, secrets) = (submit.request.ignoredChecks.has(.loginForm), submit.secrets)
     let scope = ["template", "within", "exclude", "include"].filter(flags.isDeclared).flatMap(flags.texts)
     publicText = (flags.operands + scope).joined(separator: " ")
@@ -87,6 +89,8 @@ struct LoginFlag: Sendable {
     return TaskLayers(defaults: defaults, overrides: overrides).applied(to: flow)
   }
 
+  private var hasOwnCheck: Bool { [#""assert""#, #""ok_if""#].contains(where: task.text.contains) }
+
   /// The job's secrets before the login, with which its tasks can be checked.
   func standIns() throws(Failure) -> Secrets { try Self.adding([Self.secretName: Secrets.standIn], to: secrets) }
 
@@ -110,11 +114,11 @@ struct LoginFlag: Sendable {
     case .rejected(let rejection) where !ignoresForm: throw failure(rejection.message)
     case _ where login.cookies.isEmpty: throw failure("the site set no cookie; check the user name and the password")
     case .rejected(let rejection): warnings.add(.check(.loginForm), secrets.mask.text(rejection.cause))
-    case .doubtful(let doubt): warnings.add(.check(.loginForm), secrets.mask.text(doubt))
-    case .accepted: break
+    case .doubtful(let doubt) where !hasOwnCheck: warnings.add(.check(.loginForm), secrets.mask.text(doubt))
+    case .doubtful, .accepted: break
     }
     for warning in warnings.all {
-      let text = Table.printable("--login: \(warning.message)")
+      let text = Table.printable("--login: \(warning.message.replacing("--ok-if", with: "ok_if in its step"))")
       Terminal.say("warning: \(text)")
       all.add(code: warning.code, text)
     }

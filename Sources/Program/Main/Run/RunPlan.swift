@@ -29,7 +29,7 @@ struct RunPlan: Sendable {
   /// Nil for anything but a crawl that runs.
   var coverage: CrawlCoverage?
 
-  init(_ flags: ScannedFlags) throws(UsageError) {
+  init(_ flags: ScannedFlags, isCrawl: Bool = false) throws(UsageError) {
     let isEmbedded = !flags.has("coordinator")
     if isEmbedded, let flag = ["detach", "open", "results-to", "secure", "ca"].first(where: flags.isOnCommandLine) {
       throw flags.error(flag, "needs a cluster; name its coordinator with --coordinator")
@@ -42,7 +42,8 @@ struct RunPlan: Sendable {
     }
     submit = try SubmitPlan(flags, isEmbedded: isEmbedded, isJob: true, defaultLimit: "auto")
     node = isEmbedded ? try NodeConfiguration(tuning: flags) : nil
-    login = try LoginFlag(flags, submit)
+    login = try LoginFlag(flags, submit, isCrawl: isCrawl)
+    submit.output.isCrawl = isCrawl
     resumeDirectory = flags.text("resume").map(ResumeDirectory.init)
     (job.limit, job.hasExplicitLimit) = (submit.limit ?? .null, flags.has("limit"))
     (job.batchKey, job.saveLocation) = (submit.idempotencyKey, submit.request.save?.location)

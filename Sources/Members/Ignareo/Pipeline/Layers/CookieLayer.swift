@@ -1,6 +1,7 @@
 internal import Clockwork
 internal import Fetch
 internal import HTTP
+internal import Loop
 internal import Messages
 internal import Net
 
@@ -31,19 +32,29 @@ struct CookieLayer: FetchLayer {
     request.cookies = cookies
     guard let refill else { return try await next.send(&request, into: sink) }
     let jar = refill.jar
-    for url in refill.urls where url != refill.ownURL { try await fill(jar, from: url, like: request) }
-    if let url = refill.ownURL, jar.claim(url) == .granted {
-      var isFilled = false
-      defer { jar.release(url, isFilled: isFilled) }
+    var obstacle: String?
+    for url in refill.urls where url != refill.ownURL {
+      obstacle = try await fill(jar, from: url, like: request) ?? obstacle
+    }
+    if let url = refill.ownURL, jar.claim(url, at: MonotonicClock.now) == .granted {
+      var outcome: SharedCookieJar.Claim?
+      defer { jar.release(url, as: outcome) }
       let response = try await next.send(&request, into: sink)
-      isFilled = !Self.isTransient(response.status)
+      if !Self.isTransient(response.status) { outcome = .filled }
       return response
     }
     let pending = refill.pendingURLs.filter { !jar.isFilled(from: $0) }
     let response = try await next.send(&request, into: sink)
+    if let obstacle { try report(obstacle, despite: response) }
     guard !pending.isEmpty, Self.mayLackCookie(response) else { return response }
-    for url in pending { try await fill(jar, from: url, like: request) }
+    for url in pending { _ = try await fill(jar, from: url, like: request) }
     return jar.hasReceived ? try await next.send(&request, into: sink) : response
+  }
+
+  /// A page that seems to miss the cookies is retried while the task has attempts.
+  private func report(_ obstacle: String, despite response: HTTPClientResponse) throws(TaskFailure) {
+    if Self.mayLackCookie(response), context.run.shared.attemptsLeft > 0 { throw TaskFailure(.lost, obstacle) }
+    context.run.shared.warn(.missingCookies, "\(obstacle); pages that need them may be missing")
   }
 
   private static func mayLackCookie(_ response: HTTPClientResponse) -> Bool {
@@ -53,15 +64,13 @@ struct CookieLayer: FetchLayer {
     return response.headers["location"].flatMap { ParsedURL($0, base: source) }?.hasSameOrigin(as: source) == true
   }
 
-  /// Polls, because the claim's holder may be on another loop, and a sleep ends when this task is cancelled. The
-  /// holder's timeout bounds the wait, which does not count toward this attempt's.
-  ///
-  /// - Returns: false once the jar has the URL's cookies.
-  private func claim(_ url: String, in jar: SharedCookieJar) async throws -> Bool {
+  /// Polls, because the claim's holder may be on another loop, and a sleep ends when this task is cancelled. The wait
+  /// lasts for one request, and does not count toward this attempt's timeout.
+  private func claim(_ url: String, in jar: SharedCookieJar) async throws -> SharedCookieJar.Claim {
     var pause = Self.firstPause
     while true {
-      let claim = jar.claim(url)
-      guard claim == .taken else { return claim == .granted }
+      let claim = jar.claim(url, at: MonotonicClock.now)
+      guard claim == .taken else { return claim }
       context.run.shared.noteHeld(true)
       defer { context.run.shared.noteHeld(false) }
       context.run.shared.pass?.noteHold(.backoff)
@@ -70,25 +79,28 @@ struct CookieLayer: FetchLayer {
     }
   }
 
-  /// A failure costs an attempt. The last attempt continues without the cookies, since the page may not need them.
-  private func fill(_ jar: SharedCookieJar, from url: String, like model: HTTPClientRequest) async throws {
-    guard try await claim(url, in: jar) else { return }
-    var (request, isFilled) = (model.sideRequest(for: url), false)
-    request.cookies = jar
-    defer { jar.release(url, isFilled: isFilled) }
-    let cause: String
-    do {
-      let status = try await next.send(&request, into: BufferSink(reading: .headsOnly)).status
-      isFilled = !Self.isTransient(status)
-      if isFilled { return }
-      cause = "status \(status)"
-    } catch let error as HTTPClientError where context.cancellation == nil {
-      cause = TaskFailure(error)?.message ?? "no response"
+  /// - Returns: why the jar lacks the URL's cookies, if it does.
+  private func fill(_ jar: SharedCookieJar, from url: String, like model: HTTPClientRequest) async throws -> String? {
+    switch try await claim(url, in: jar) {
+    case .granted: break
+    case .failed(let obstacle, _): return obstacle
+    case .filled, .taken: return nil
     }
-    let message = "this node could not get the cookies of \(URLTarget.forPeople(url)): \(cause)"
-    guard context.run.shared.attemptsLeft == 0 else { throw TaskFailure(.lost, message, mayHaveTakenEffect: false) }
-    isFilled = true
-    context.run.shared.warn(.missingCookies, "\(message); pages that need them may be missing")
+    var (request, outcome) = (model.sideRequest(for: url), SharedCookieJar.Claim?.none)
+    request.cookies = jar
+    defer { jar.release(url, as: outcome) }
+    let start = MonotonicClock.now
+    let (response, failure) = try await next.sendAside(request, into: BufferSink(reading: .headsOnly), context)
+    if let response, !Self.isTransient(response.status) {
+      outcome = .filled
+      return nil
+    }
+    let cause = response.map { "status \($0.status)" } ?? failure ?? "no response"
+    let obstacle = "this node could not get the cookies of \(URLTarget.forPeople(url)): \(cause)"
+    // The tasks then spend at most a fifth of their time on a start URL that is broken.
+    let now = MonotonicClock.now
+    outcome = .failed(obstacle, until: now + max(Self.longestPause, (now - start) * 4))
+    return obstacle
   }
 
   private static func isTransient(_ status: Int) -> Bool { status >= 500 || status == 429 }

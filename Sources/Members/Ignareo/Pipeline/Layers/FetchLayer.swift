@@ -7,6 +7,25 @@ protocol FetchLayer {
   func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse
 }
 
+extension FetchLayer {
+  /// Sends a `sideRequest`. It has a timeout of its own and takes none of the attempt's time, so that it cannot fail
+  /// the task's own request.
+  ///
+  /// - Returns: the response, or why there is none.
+  func sendAside(_ side: HTTPClientRequest, into sink: any BodySink, _ context: TaskContext) async throws
+    -> (response: HTTPClientResponse?, failure: String?)
+  {
+    var side = side
+    side.timeout = [side.timeout, context.run.timeout, Limits.sideRequestTimeout].compactMap(\.self).min()
+    context.run.shared.noteHeld(true)
+    defer { context.run.shared.noteHeld(false) }
+    do { return (try await send(&side, into: sink), nil) } catch let error as HTTPClientError {
+      guard context.cancellation == nil else { throw error }
+      return (nil, TaskFailure(error)?.message)
+    }
+  }
+}
+
 extension HTTPClientRequest {
   private static let headersOfOneRequest = [
     "content-type", "content-encoding", "expect", "idempotency-key", "range", "if-range", "if-match", "if-none-match",

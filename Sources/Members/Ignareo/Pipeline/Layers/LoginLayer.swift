@@ -1,4 +1,3 @@
-internal import Crawl
 internal import Fetch
 internal import HTTP
 internal import Messages
@@ -6,12 +5,7 @@ internal import Net
 
 /// Watches the responses to a request with `cookies`. It keeps the session out of the result, and pauses the batch when
 /// the login is lost, so that the task runs again with the next one.
-///
-/// A site responds alike to a lost login and to a page that the account may not read. The layer tells them apart by
-/// requesting a witness: a page that the login has opened before.
 struct LoginLayer: FetchLayer {
-  private static let witnessRedirects = 5
-
   let login: LoginCookies
   let model: FetchRequest
   let visit: Visit?
@@ -27,75 +21,48 @@ struct LoginLayer: FetchLayer {
     }
     var response = try await next.send(&request, into: sink)
     if visit?.readsCookies != true { Self.hideCookieValues(in: &response.head.headers) }
-    guard !model.ignoredChecks.has(.loginPage), let denial = denial(of: request, response, mayShowForm: true),
-      try await isLost(after: denial, of: request)
-    else { return response }
-    let cause =
-      "the login was lost: \(request.method) \(URLTarget.forPeople(request.url)) \(denial.cause). The same command "
-      + "logs in again; if it stops here again, the account may not read this page"
-    var failure = TaskFailure(
-      .httpStatus, CheckFailure([.loginPage], cause).message, isRetryable: false,
-      mayHaveTakenEffect: !denial.hadNoEffect && !HTTPMethod.isSafe(request.method))
-    (failure.answer, failure.pausesBatch) = (TaskFailure.Answer(url: response.url, status: response.status), true)
-    throw failure
+    if !model.ignoredChecks.has(.loginPage) { try await check(response, to: request) }
+    return response
   }
 
-  /// - Parameter mayShowForm: whether a password field counts. The landing page is the only one known to have none.
-  private func denial(of request: HTTPClientRequest, _ response: HTTPClientResponse, mayShowForm: Bool) -> LoginDenial?
-  {
-    var asked = model
-    (asked.target.url, asked.method) = (request.url, request.method)
-    let location = response.status / 100 == 3 ? response.headers["location"] : nil
-    return LoginDenial(
-      asked, status: response.status, end: response.url, redirects: Int(response.redirects), location: location)
-      ?? (mayShowForm && login.landingURL != nil && PasswordField.isIn(response) ? .passwordField : nil)
-  }
-
-  // MARK: Witnesses
-
-  private func isLost(after denial: LoginDenial, of request: HTTPClientRequest) async throws -> Bool {
-    for url in witnesses(of: request) {
-      var probe = request.sideRequest(for: url)
-      (probe.followsRedirects, probe.maxRedirects) = (true, Self.witnessRedirects)
-      (probe.maxBodyBytes, probe.hasStrictScope) = (PasswordField.searchedBytes, true)
-      guard let isDenied = try await isDenied(probe) else { continue }
-      if isDenied { return true }
-      guard denial.isConventional else { continue }
-      // A public page proves nothing.
-      probe.cookies = CookieJar()
-      if try await self.isDenied(probe) == true { return false }
-    }
-    return denial.isConventional
-  }
-
-  /// They get the request's headers, so they must have its origin.
-  private func witnesses(of request: HTTPClientRequest) -> [String] {
-    let linking = model.isPage || visit?.referrer == login.landingURL ? nil : visit?.referrer
-    let origin = ParsedURL(request.url)?.origin
-    return [login.landingURL, linking].compactMap(\.self).filter { text in
-      !Redactor.hasMask(text) && CrawlURL(text).map { $0.origin == origin && !ActionLink.matches($0) } == true
+  /// A site responds alike to a lost login and to a page that the account may not read, so a witness decides.
+  private func check(_ response: HTTPClientResponse, to request: HTTPClientRequest) async throws {
+    let redirected = LoginDenial(request, like: model, response)
+    let hasForm = redirected == nil && !login.hasFormEverywhere && PasswordField.isIn(response)
+    guard let denial = hasForm ? .passwordField : redirected else { return warnIfSentBack(response, request) }
+    let witness = LoginWitness(
+      login: login, model: model, referrer: hasForm ? nil : visit?.referrer, context: context, next: next)
+    let event = "\(request.method) \(URLTarget.forPeople(request.url)) \(denial.cause)"
+    switch (try await witness.finding(after: request, needsProof: denial.kind != .ordinary), denial.kind) {
+    case (.alive, _), (.unknown, .ordinary): break
+    case (.unknown, .suspicious):
+      let fix = "to have that checked, end the login's flow with a GET of a page that only members see"
+      context.run.shared.warn(.check(.loginPage), "\(event), so the login may be lost; \(fix)")
+    case (.lost, _), (.unknown, .conventional):
+      let cause =
+        "the login was lost: \(event). If that happens at the same page after a new login, leave out that page, or a "
+        + "link that logs out"
+      var failure = TaskFailure(
+        .httpStatus, CheckFailure([.loginPage], cause).message, isRetryable: false,
+        mayHaveTakenEffect: !denial.hadNoEffect && !HTTPMethod.isSafe(request.method))
+      (failure.answer, failure.pausesBatch) = (TaskFailure.Answer(url: response.url, status: response.status), true)
+      throw failure
     }
   }
 
-  /// Nil if the response says neither.
-  private func isDenied(_ probe: HTTPClientRequest) async throws -> Bool? {
-    var probe = probe
-    do {
-      let response = try await next.send(&probe, into: BufferSink(reading: .pages))
-      if denial(of: probe, response, mayShowForm: probe.url == login.landingURL) != nil { return true }
-      return response.status < 300 ? false : nil
-    } catch is HTTPClientError { return nil }
+  /// A site that still wants a second factor sends every request back to that step.
+  private func warnIfSentBack(_ response: HTTPClientResponse, _ request: HTTPClientRequest) {
+    guard response.wasRedirected, request.method == "GET", response.url == login.landingURL else { return }
+    let (url, landing) = (URLTarget.forPeople(request.url), URLTarget.forPeople(response.url))
+    context.run.shared.warn(
+      .check(.loginPage), "GET \(url) was redirected to \(landing), where the login ended; it may lack a step")
   }
-
-  // MARK: Secrets
 
   /// The batch's secrets mask only the values that the login began with.
   private func maskRenewedCookies(among pairs: Set<String>) {
     let renewed = pairs.compactMap { pair -> String? in
       let parts = Array(pair.utf8).split(separator: UInt8(ascii: "="), maxSplits: 1)
-      guard parts.count == 2, !login.cookies.contains(where: { $0.value == parts[1] }),
-        LoginCookies.isCredential(name: parts[0], value: parts[1])
-      else { return nil }
+      guard parts.count == 2, login.isRenewedToken(name: parts[0], value: parts[1]) else { return nil }
       return String(decoding: parts[1], as: UTF8.self)
     }
     if !renewed.isEmpty { context.run.shared.masks.append(SecretMask(renewed)) }
