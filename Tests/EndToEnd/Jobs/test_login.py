@@ -25,7 +25,9 @@ DENIALS = {
 
 
 class Members:
-    def __init__(self, denial="next", lifetime=None, rejection=None, extra=(), attributes="Path=/", landing="/index"):
+    def __init__(
+        self, denial="next", *, lifetime=None, rejection=None, extra=(), attributes="Path=/", landing="/index"
+    ):
         self.denial, self.lifetime, self.rejection = DENIALS[denial], lifetime, rejection
         self.extra, self.attributes, self.landing = extra, attributes, landing
         self.sessions, self.served = {}, collections.Counter()
@@ -157,6 +159,19 @@ def test_a_page_that_the_account_may_not_read_is_no_lost_login(denial, status):
 def test_a_suspicion_that_no_page_can_confirm_warns(denial):
     done = Members(denial, lifetime=20, landing="/").job("run", "--fail-if", "warnings>0")
     assert (done.returncode, "the login may be lost" in done.stderr) == (1, True)
+
+
+def test_a_link_that_logs_out_can_be_excluded_after_it_has_stopped_the_crawl():
+    def respond(request):
+        if request.path == "/exit":
+            members.sessions.clear()
+        return Members.respond(members, request)
+
+    members = Members(extra=["/exit"])
+    members.site.script = respond
+    words = "crawl", "--extract", "title=h1", "-o", "out.csv"
+    assert [members.job(*words, *more).returncode for more in [(), (), ("--exclude", "/exit")]] == [1, 1, 0]
+    assert titles() == sorted(PAGES)
 
 
 def test_a_login_form_replaces_no_file():
