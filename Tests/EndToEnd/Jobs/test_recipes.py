@@ -199,4 +199,4 @@ def test_an_export_from_behind_a_login(is_killed):
 
     _, done = run("Export from behind a login", shop, is_killed)
     assert done.returncode == 0, done.stderr
-    assert ([int(row["number"]) for row in table("orders.csv")], len(sessions)) == (list(range(ROWS)), 1 + is_killed)
+    assert ([int(row["number"]) for row in table("export.csv")], len(sessions)) == (list(range(ROWS)), 1 + is_killed)

@@ -18,6 +18,7 @@ FILES = {
     "more.ndjson": '{"task":"echo","args":2}\n',
     "pages.ndjson": '"a.html"\n"b.html"\n',
     "accounts.csv": "user,age\nann,31\nbob,27\n",
+    "login.json": '{"task":"flow","args":{"steps":[{"post":"http://shop.example/login","form":{"user":"ann"}}]}}',
 }
 ANSWERS = {
     "/items/42": {"available": True, "sku": "42", "stock": 3},
@@ -37,6 +38,10 @@ class Page(http.server.BaseHTTPRequestHandler):
         found = path in ANSWERS
         body = (json.dumps(ANSWERS[path]) if found else f"<title>Page {path}</title>").encode()
         self.send_response(200)
+        if path == "/login":
+            body += b"<input name=csrf value=example-token>"
+            if self.command == "POST":
+                self.send_header("Set-Cookie", "session=example-session")
         self.send_header("Content-Type", "application/json" if found else "text/html")
         self.send_header("Content-Length", str(len(body)))
         self.end_headers()

@@ -116,7 +116,7 @@ struct ArgumentTests {
     "a misspelt name is told with the one that was meant",
     arguments: [
       ("qurey", "query"), ("header", "headers"), ("max_body", "max_body_bytes"), ("timeout", "timeout_s"),
-      ("URL2", nil), ("cookies", nil), ("formdata", nil),
+      ("URL2", nil), ("session", nil), ("formdata", nil),
     ])
   func nearest(name: String, meant: String?) {
     let message = Self.prepare("http", #"{"url":"http://h","\#(name)":1}"#)?.message ?? ""

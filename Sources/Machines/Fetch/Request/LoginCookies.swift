@@ -9,6 +9,8 @@ package import Messages
 package final class LoginCookies: Sendable {
   private static let httpOnly = "#HttpOnly_"
   private static let shortestNamedToken = 6
+  private static let form = "must be the text of a cookie file, as curl -c writes it"
+  private static let advice = "For name=value, use a Cookie header"
 
   package let cookies: [StoredCookie]
   /// Keeps the saved files of different users apart.
@@ -32,7 +34,8 @@ package final class LoginCookies: Sendable {
 
   /// Errors quote nothing, since any part of a line may be a credential.
   convenience init(_ argument: Argument) throws(ArgumentError) {
-    let text = argument.value.string == Secrets.standIn ? "" : try argument.string()
+    guard let given = argument.value.string else { throw argument.refused("\(Self.form), or false. \(Self.advice)") }
+    let text = given == Secrets.standIn ? "" : given
     var (cookies, comments) = ([StoredCookie](), [Substring: [String]]())
     guard text.utf8.count <= Secrets.maximumBytes else { throw argument.refused("is longer than 64 KiB") }
     for (index, bytes) in text.utf8.split(separator: 0x0a, omittingEmptySubsequences: false).enumerated() {
@@ -43,9 +46,7 @@ package final class LoginCookies: Sendable {
       } else if let cookie = Self.cookie(line) {
         cookies.append(cookie)
       } else if !line.isEmpty {
-        throw argument.refused(
-          "must be the text of a cookie file, as curl -c writes it; line \(index + 1) is not a valid cookie. "
-            + "For name=value, use a Cookie header")
+        throw argument.refused("\(Self.form); line \(index + 1) is not a valid cookie. \(Self.advice)")
       }
     }
     self.init(
