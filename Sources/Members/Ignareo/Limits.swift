@@ -33,7 +33,7 @@ package enum Limits {
   static let valueBytesCopied = 64 << 10
   /// An answer of more is read beside the loop.
   static let answerReadAtOnce = 256 << 10
-  /// Of a request that a `FetchLayer` sends for its own use.
+  /// The longest timeout of a request that a `FetchLayer` sends for its own use.
   static let sideRequestTimeout = Duration.seconds(30)
   /// Steps of matching selectors or link rules against one page that may run on the event loop.
   static let pageStepsOnLoop = 1 << 20

@@ -4,7 +4,7 @@ import Messages
 /// A response to a logged-in request that may mean that the login is lost, or only that the account may not read the
 /// page.
 package struct LoginDenial: Equatable, Sendable {
-  /// What the response means while nothing else is known about the login.
+  /// The response's meaning without other evidence about the login.
   package enum Kind: Sendable {
     /// A 401 or a redirect to a login page: the login is lost.
     case conventional

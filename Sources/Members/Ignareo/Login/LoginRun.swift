@@ -18,7 +18,7 @@ package final class LoginRun: @unchecked Sendable {
   }
 
   private let loop: EventLoop
-  /// That of the latest attempt.
+  /// The session of the latest attempt.
   private var session: FlowSession?
 
   package init(on loop: EventLoop) { self.loop = loop }

@@ -6,7 +6,7 @@ internal import Net
 enum PasswordField {
   private static let selector = try? Selector("input[type=password]")
   private static let signs = [#"type="password"#, "type='password", "type=password"].map { Array($0.utf8) }
-  /// Of a page. This much is parsed on the event loop, and only if it has one of the signs.
+  /// The size of the start of a page that is parsed on the event loop, if it contains one of the `signs`.
   static let searchedBytes = Limits.answerReadAtOnce
 
   static func isIn(_ response: HTTPClientResponse) -> Bool {
