@@ -17,10 +17,10 @@ package struct BatchGrowth: Sendable, Equatable {
 
   package init?(_ json: JSONValue) {
     guard let through = json["through"]?.int, let added = json["added"]?.int, let used = json["quota_used"]?.int,
-      [through, added, used].allSatisfy((0...Int(UInt32.max)).contains)
+      case let breadthFirstThrough = json["breadth_first_through"]?.int ?? 0,
+      [through, breadthFirstThrough, added, used].allSatisfy((0...Int(UInt32.max)).contains)
     else { return nil }
-    (self.through, self.added, quotaUsed) = (through, added, used)
-    breadthFirstThrough = json["breadth_first_through"]?.int ?? 0
+    (self.through, self.breadthFirstThrough, self.added, quotaUsed) = (through, breadthFirstThrough, added, used)
     json["skipped"]?.forEachMember { reason, count in
       if let count = count.int, (1...1 << 48).contains(count) { countSkipped(count, for: reason.string) }
     }
@@ -32,6 +32,9 @@ package struct BatchGrowth: Sendable, Equatable {
     growth.quotaUsed = quotaUsed
     return growth
   }
+
+  /// The greatest `seq` whose additions are in the task log.
+  var lastExpanded: Int { max(through, breadthFirstThrough) }
 
   func hasExpanded(_ seq: Int, isBreadthFirst: Bool) -> Bool { seq <= (isBreadthFirst ? breadthFirstThrough : through) }
 

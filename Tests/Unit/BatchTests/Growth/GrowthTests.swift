@@ -44,9 +44,12 @@ import Testing
 
   /// A coordinator that starts on what is durable now.
   private func restart() -> JournalBench {
-    let recovery = bench.recover(batch)
-    let logs = [LogID.Kind.tasks, .results].map { (LogID(batch, $0), bench.durable(batch, $0)) }
-    let next = JournalBench(logs: Dictionary(uniqueKeysWithValues: logs))
+    restart(tasks: bench.durable(batch, .tasks), results: bench.durable(batch, .results))
+  }
+
+  private func restart(tasks: [UInt8], results: [UInt8]) -> JournalBench {
+    let recovery = JournalBench.recover(tasks: tasks, results: results)
+    let next = JournalBench(logs: [LogID(batch, .tasks): tasks, LogID(batch, .results): results])
     next.feed(.batchRestored(RestoredBatch(id: batch, recovery: recovery, acceptedAt: .zero, losses: [])))
     settle(next)
     return next
@@ -81,6 +84,34 @@ import Testing
     let next = restart()
     #expect(names(next) == ["a", "b", "c"] && next.machine.context(of: batch)?.value.int == 7)
     #expect(next.machine.growth(of: batch)?.added == 2 && next.machine.isIdle)
+  }
+
+  @Test("children outlive a corrupt tail of the result log and a second crash", arguments: [false, true])
+  func corruptTail(isBreadthFirst: Bool) {
+    func run(_ index: Int, adding name: String, on bench: JournalBench) {
+      let additions = TaskAdditions(children: [Self.child(name)], isBreadthFirst: isBreadthFirst)
+      let end = TaskEnd(
+        batch: batch, index: index, status: .ok, detail: .value([0x31]), node: "n1", attempts: 1, additions: additions)
+      bench.feed(.results(batch, ResultGroup([end])))
+      bench.respond()
+    }
+    accept(["a"])
+    run(0, adding: "b", on: bench)
+    settle(bench)
+    var results = bench.durable(batch, .results)
+    results[results.count - 3] ^= 4
+    let second = restart(tasks: bench.durable(batch, .tasks), results: results)
+    #expect(names(second) == ["a", "b"] && second.recover(batch).resultCount == 0)
+
+    // The child's result is durable, but the crash comes before its own child is.
+    run(1, adding: "c", on: second)
+    second.commit(.results)
+    #expect(names(second) == ["a", "b"])
+    let third = restart(tasks: second.durable(batch, .tasks), results: second.durable(batch, .results))
+    #expect(!isBreadthFirst || names(third) == ["a", "b"], "a level waits for the task that lost its result")
+    run(0, adding: "b", on: third)
+    settle(third)
+    #expect(names(third) == ["a", "b", "c"])
   }
 
   @Test("results set members of the context without undoing each other's, within its limit")
