@@ -138,7 +138,8 @@ private func takeOver(_ recovery: BatchRecovery) {
   table.isOpen = recovery.isOpen
   table.losses = recovery.losses.map {
     NodeLossReport(
-      batch: manifest.id, node: $0.node, life: $0.life, at: .zero, trialSize: Int($0.trialSize), indexes: $0.indexes)
+      batch: manifest.id, node: $0.node, life: $0.life, at: .zero, trialSize: Int($0.trialSize), indexes: $0.indexes,
+      survived: $0.survived)
   }
   let total = table.count
   var (results, seen) = (given(recovery) + ends.count, Set(ends.map(\.index)))

@@ -12,6 +12,23 @@ struct BatchSimulationTests {
   @Test("work leaves a broken node and returns after its repair, on 200 seeds")
   func brokenNode() throws { try expectSuccess("broken-node", (1...200).map { ($0, 3) }) }
 
+  @Test("a node that restarts as a release without a gate takes no shard that relies on one")
+  func rollback() throws { try expectSuccess("chaos", [(76, 3)]) }
+
+  @Test("long tasks keep their throughput while nodes are replaced, and one that crashes nodes late is found")
+  func churn() throws {
+    for name in ["spot", "late-poison"] { try expectSuccess(name, (1...20).map { ($0, 5) }) }
+  }
+
+  @Test("a batch that is slower than its scenario demands fails the throughput checker")
+  func tooSlow() throws {
+    func failures(_ rate: String) throws -> [String] {
+      let scenario = try BatchScenario(name: "slow", text: "fleet 2 5\nthroughput \(rate)\nat 1s work 40 10s\nuntil 2s")
+      return BatchSimulation.run(seed: 1, nodes: 1, scenario: scenario).failures.map(\.checker)
+    }
+    #expect(try failures("0.9/s").isEmpty && failures("1.1/s") == ["throughput"])
+  }
+
   private func expectSuccess(_ name: String, _ runs: [(seed: Int, nodes: Int)]) throws {
     for (seed, nodes) in runs {
       let scenario = try #require(BatchScenario.named(name, seed: UInt64(seed)))

@@ -17,6 +17,6 @@ extension JournalRecord {
     self = .lost(
       LossRecord(
         node: loss.node, life: loss.life, at: time.milliseconds, trialSize: UInt32(clamping: loss.trialSize),
-        indexes: loss.indexes))
+        indexes: loss.indexes, survived: loss.survived))
   }
 }

@@ -77,10 +77,12 @@ package enum JournalRecord: Sendable {
     /// How many suspects were on trial there together; 0 for no trial.
     package var trialSize: UInt32
     package var indexes: [UInt32]
+    /// The seconds for which the node survived their start. Older records lack it, which counts as 0.
+    package var survived: UInt32
 
-    package init(node: String, life: UInt64, at: Int64, trialSize: UInt32, indexes: [UInt32]) {
+    package init(node: String, life: UInt64, at: Int64, trialSize: UInt32, indexes: [UInt32], survived: UInt32 = 0) {
       (self.node, self.life, self.at) = (node, life, at)
-      (self.trialSize, self.indexes) = (trialSize, indexes)
+      (self.trialSize, self.indexes, self.survived) = (trialSize, indexes, survived)
     }
   }
 
@@ -114,11 +116,7 @@ package enum JournalRecord: Sendable {
     case .cancelled: self = .cancelled
     case .suspended: self = .suspended(reader.uint8() != 0)
     case .changed: self = .changed(reader.rest)
-    case .lost:
-      let (node, life, at) = (reader.text(), reader.uint64(), Int64(bitPattern: reader.uint64()))
-      let trialSize = reader.uint32()
-      self = .lost(
-        LossRecord(node: node, life: life, at: at, trialSize: trialSize, indexes: Self.indexes(&reader)))
+    case .lost: self = .lost(Self.loss(&reader))
     case .paused:
       let (index, until) = (reader.uint32(), Int64(bitPattern: reader.uint64()))
       self =
@@ -135,6 +133,13 @@ package enum JournalRecord: Sendable {
       self = .itemsSettled(Self.list(&reader, bytes: ItemSettlement.byteCount) { ItemSettlement(&$0) })
     }
     if reader.isShort { return nil }
+  }
+
+  private static func loss(_ reader: inout RecordReader) -> LossRecord {
+    let (node, life, at) = (reader.text(), reader.uint64(), Int64(bitPattern: reader.uint64()))
+    let (trialSize, indexes) = (reader.uint32(), indexes(&reader))
+    let survived = reader.rest.isEmpty ? 0 : reader.uint32()
+    return LossRecord(node: node, life: life, at: at, trialSize: trialSize, indexes: indexes, survived: survived)
   }
 
   private static func indexes(_ reader: inout RecordReader) -> [UInt32] {
@@ -243,6 +248,7 @@ extension JournalRecord.LossRecord {
       $0.uint64(UInt64(bitPattern: at))
       $0.uint32(trialSize)
       $0.indexes(indexes)
+      if survived > 0 { $0.uint32(survived) }
     }
   }
 }

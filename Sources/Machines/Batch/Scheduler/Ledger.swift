@@ -198,7 +198,7 @@ struct Ledger: Sendable {
     guard task.stage != stage, !task.isHedged else { return }
     batches[batch].setStage(stage, of: index)
     apply(Transition(from: task.stage, to: stage), batches[batch].profile(of: task.lane), shard)
-    if stage == .started { shards[shard].endRecall(of: index) }
+    if stage == .started { shards[shard].started(index, at: now) }
   }
 
   /// Takes an outstanding task off its node. The caller then ends it, queues it, or drops this copy.

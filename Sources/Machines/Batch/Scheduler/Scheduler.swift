@@ -192,7 +192,7 @@ package struct Scheduler: Sendable {
     hedger.unblock(&ledger)
     if let node = ledger.nodes.id(of: report.name) {
       let process = ledger.nodes[node].process
-      let affectsRouting = ledger.nodes.update(node, report)
+      let affectsRouting = ledger.nodes.update(node, report, at: ledger.now)
       if process != nil, process != ledger.nodes[node].process { ledger.outliers.restarted(node, at: ledger.now) }
       guard affectsRouting else { return ledger.recheck(node) }
     } else {

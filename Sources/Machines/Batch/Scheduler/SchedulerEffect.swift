@@ -69,10 +69,9 @@ package struct Shard: Sendable {
   package let node: String
   package let batch: UUIDv7
   package var entries: [Entry]
-  /// The `ShardHistory` of the node process that it goes to. The dispatch machine sets it, for the journal.
-  var history: UInt64?
-  /// With non-repeatable tasks, no other process may take it.
-  package var requiredHistory: UInt64? { entries.allSatisfy(\.isRepeatable) ? nil : history }
+  /// The `ShardHistory` of the node process that it goes to; the dispatch machine sets it. No other process may take
+  /// it: a successor cannot know what has been proven about the shard, and may be a release that lacks its features.
+  package internal(set) var history: UInt64?
 
   package init(id: ShardID, node: String, batch: UUIDv7, entries: [Entry]) {
     self.id = id

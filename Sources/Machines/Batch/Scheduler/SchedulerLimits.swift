@@ -108,9 +108,16 @@ enum SchedulerLimits {
 
   // MARK: Quarantine
 
-  static let lossesOfSuspect: UInt32 = 2
-  static let lossesOfConvict: UInt32 = 3
-  /// Up to so many suspects of a batch are tried one by one, and more of them in so many groups.
+  /// A loss is late if the node still reported so many seconds after the task began.
+  static let lateLossSeconds: UInt32 = 3
+  /// A late loss weighs 1 and an early one 2; either weighs 1 less once the task has outlived it.
+  static let weightOfSuspect = 4
+  static let weightOfConvict = 6
+  /// A task that runs this many times as long as it had at a loss has outlived that loss.
+  static let survivalFactor: UInt32 = 2
+  /// A task that starts within this time counts as started when its shard was sent.
+  static let promptStart: Duration = .seconds(1)
+  /// Up to so many suspects with early losses are tried one by one, and more of them in so many groups.
   static let suspectsTriedAlone = 64
   /// For one node, in one input.
   static let suspectsExamined = 1_000

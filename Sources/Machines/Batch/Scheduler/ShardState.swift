@@ -28,6 +28,9 @@ struct ShardState: Sendable {
   private(set) var windowUse: Int?
   /// Tasks that the node was asked to hand back, until it does or reports them as started.
   private var recalled: Set<Int> = []
+  /// By index, when the tasks started that their node had held for a while.
+  private var delayedStarts: [Int: Instant] = [:]
+  private var latestDelayedStart = Instant.zero
 
   init(batch: BatchID, node: NodeID, hasGate: Bool, process: ProcessTag? = nil, at now: Instant) {
     (self.batch, self.node, self.hasGate, self.process, sentAt) = (batch, node, hasGate, process, now)
@@ -36,6 +39,17 @@ struct ShardState: Sendable {
   var isAcknowledged: Bool { windowUse == nil }
   /// The moment from which its node counts the times in its results.
   var origin: Instant { adoptedFrom ?? sentAt }
+
+  /// When the last task started, of those that have.
+  var latestStart: Instant { max(sentAt, latestDelayedStart) }
+
+  /// For a task that has started.
+  func start(of index: Int) -> Instant { delayedStarts[index] ?? sentAt }
+
+  mutating func started(_ index: Int, at now: Instant) {
+    endRecall(of: index)
+    if now - sentAt > SchedulerLimits.promptStart { (delayedStarts[index], latestDelayedStart) = (now, now) }
+  }
 
   mutating func fill(_ entries: [Shard.Entry], windowUse: Int) {
     (self.entries, remaining, self.windowUse) = (entries, entries.count, windowUse)

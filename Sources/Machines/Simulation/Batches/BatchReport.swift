@@ -17,6 +17,10 @@ package struct BatchRunFigures: Sendable, Equatable {
   package var peakArrivals = 0
   /// In virtual time, from the first step to the last result.
   package var seconds = 0.0
+  /// Results per second; nil unless the scenario demands a throughput.
+  package var throughput: Double?
+  /// The most nodes that one task took down.
+  package var nodesTakenDown = 0
 
   package init() {}
 }

@@ -28,6 +28,15 @@ extension BatchScenario {
       guard let count = Int(words[1]), Self.coordinatorCounts ~= count else { return false }
       coordinators = count
       return true
+    case ("fleet", 3):
+      guard let nodes = Int(words[1]), let capacity = Int(words[2]), BatchSimulation.sizes ~= nodes,
+        1...BatchSimulation.tasksInBatch ~= capacity
+      else { return false }
+      fleet = (nodes, capacity)
+      return true
+    case ("throughput", 2):
+      throughput = Self.limit(words[1])?.ratePerSecond
+      return throughput != nil
     case ("at", 3...):
       guard let time = Scenario.duration(words[1]) else { return false }
       return add(Array(words.dropFirst(2)), at: time)
@@ -57,6 +66,9 @@ extension BatchScenario {
       let sizes = 1...BatchSimulation.tasksInBatch
       guard let tasks = Int(words[1]), let hosts = Int(words[2]), sizes ~= tasks, sizes ~= hosts else { return nil }
       return .sweep(tasks: tasks, hosts: hosts)
+    case ("work", 3):
+      guard let tasks = Int(words[1]), 1...BatchSimulation.tasksInBatch ~= tasks else { return nil }
+      return Scenario.duration(words[2]).map { .work(tasks: tasks, each: $0) }
     case ("stall", 3):
       guard let length = Scenario.duration(words[2]) else { return nil }
       return Scenario.reference(words[1]).map { .stall($0, length) }

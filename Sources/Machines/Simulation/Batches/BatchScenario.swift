@@ -19,6 +19,7 @@ package struct BatchScenario: Sendable {
     case submit(tasks: Int)
     case fetch(tasks: Int, TaskLimit)
     case sweep(tasks: Int, hosts: Int)
+    case work(tasks: Int, each: Duration)
     case join(items: Int)
     case crawl(pages: Int)
     case cancel(batch: Int)
@@ -51,6 +52,10 @@ package struct BatchScenario: Sendable {
   /// How many there are; each has every so many of the batches.
   package var coordinators = 1
   package static let coordinatorCounts = 1...4
+  /// Equal nodes, in place of those that the seed and the command line choose.
+  package var fleet: (nodes: Int, capacity: Int)?
+  /// The results per second that `work` must reach.
+  var throughput: Double?
 
   package init(name: String, steps: [Step], end: Duration) {
     (self.name, self.steps, self.end) = (name, steps, end)

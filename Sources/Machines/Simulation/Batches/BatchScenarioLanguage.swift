@@ -18,11 +18,14 @@ extension BatchScenario {
       latency 1ms 20ms         minimum and maximum network latency; `sync 1ms 8ms`: disk latency
       coordinators 2           coordinators, each with its own disk (default 1); they get the batches
                                round-robin
+      fleet 10 50              10 equal nodes with 50 slots each, whatever --nodes says
+      throughput 20/s          the least results per second of `work`; none of its tasks may fail
       drift 2%                 maximum clock drift of the coordinator
       at 2s submit 60          submits a batch of up to 60 tasks; `cancel 0` cancels the first batch
       at 2s fetch 200 5/s,2    submits 200 HTTP tasks with this limit per host; some have redirects or
                                several steps
       at 2s sweep 60 20        submits 60 GETs and POSTs for 20 new hosts, with the defaults of `run`
+      at 2s work 60 20s        submits 60 repeatable tasks that take 20 s each
       at 2s pause 0            pauses the first batch, until `resume 0`
       at 2s join 60            submits a batch that takes its input from pools of up to 60 items
       at 2s crawl 60           submits a crawl of up to 60 pages that link to each other

@@ -18,6 +18,10 @@ extension BatchWorld {
       submit(Workload.batch(batches.count, upTo: tasks, poison: chance(.poison), using: &generator))
     case .fetch(let tasks, let limit): submit(Workload.fetch(batches.count, tasks, limit, using: &generator))
     case .sweep(let tasks, let hosts): submit(Workload.sweep(batches.count, tasks, hosts: hosts, using: &generator))
+    case .work(let tasks, let each):
+      let batch = Workload.work(batches.count, tasks, each: each, poison: chance(.poison), using: &generator)
+      checkers.throughput.submitted(batch, at: now)
+      submit(batch)
     case .crawl(let pages): submit(crawl(upTo: pages))
     case .join(let items): submitJoined(upTo: items)
     case .cancel(let batch):
@@ -107,7 +111,7 @@ extension BatchWorld {
   mutating func poison(_ run: VirtualRun) {
     let node = run.node
     trace.line(now, "task \(run.index) of batch \(run.batch) takes \(workers[node].name) down")
-    checkers.quarantine.tookDown(run.index, of: run.batch, during: seats[batches[run.batch].seat].life, at: now)
+    checkers.quarantine.tookDown(run, during: seats[batches[run.batch].seat].life, at: now)
     crash(node, isHostGone: false)
     heap.plan(
       .comesBack(node, life: workers[node].life), at: now + .milliseconds(500) + generator.jitter(upTo: .seconds(4)))

@@ -118,7 +118,8 @@ extension BatchWorld {
     let age = Duration.milliseconds(max(0, wallClock.milliseconds - manifest.createdAt.milliseconds))
     let losses = recovery.losses.map {
       NodeLossReport(
-        batch: id, node: $0.node, life: $0.life, at: time, trialSize: Int($0.trialSize), indexes: $0.indexes)
+        batch: id, node: $0.node, life: $0.life, at: time, trialSize: Int($0.trialSize), indexes: $0.indexes,
+        survived: $0.survived)
     }
     return RestoredBatch(
       id: id, recovery: recovery, acceptedAt: Instant(nanoseconds: time.nanoseconds - age.inNanoseconds),

@@ -9,6 +9,7 @@ extension BatchWorld {
     for end in ends {
       checkers.attempts.ended(end, of: number, at: now)
       checkers.ejection.ended(end, of: batches[number], at: now)
+      checkers.throughput.ended(end, of: number, at: now)
       checkers.losses.ended(end, of: number, at: now)
       checkers.takeovers.ended(end, of: number, during: life, runs: runs(end, of: number), at: now)
       if end.status == .unknown, case .failure(.deadline, _) = end.detail { figures.overdue += 1 }

@@ -66,6 +66,11 @@ extension BatchWorld {
       return refuse(number, 503, retryAfter: .seconds(1))
     }
     guard !workers[node].denied.contains(request.wireID) else { return refuse(number, 409) }
+    if let history = shard.history {
+      // A released node ignores the history, but cannot read the shard's first line.
+      guard workers[node].enforcesLimits else { return refuse(number, 400) }
+      guard history == workers[node].history.id else { return refuse(number, 409) }
+    }
     let tasks = numbers[shard.batch].map { batches[$0].tasks } ?? []
     var kept = VirtualShard(
       shard, seat: seat(ofLife: request.life), owner: identity(ofLife: request.life), life: request.life,

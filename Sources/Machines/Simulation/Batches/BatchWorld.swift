@@ -97,22 +97,17 @@ struct BatchWorld {
 
   init(seed: UInt64, nodes: Int, scenario: BatchScenario, fault: PlantedBatchFault?) {
     (self.seed, self.scenario, self.fault) = (seed, scenario, fault)
+    let nodes = scenario.fleet?.nodes ?? nodes
     generator = SplitMix64(seed: seed)
     seats = (0..<scenario.coordinators).map { _ in Seat() }
     checkers.take(seats.count)
     checkers.ejection.watch(scenario, nodes: nodes)
+    checkers.throughput.watch(scenario)
     drawable = (1..<max(nodes, 2)).map { $0 % nodes }.shuffled(using: &generator)
     membership = Self.membership(of: nodes, coordinators: seats.count, seed: generator.next())
     for number in 0..<nodes {
-      let capacity = [1, 4, 16, 100].randomElement(using: &generator)!
-      // Every type has a node.
-      let rare = number == 0 ? 3 : Int.random(in: 1...3, using: &generator)
-      let places = Bool.random(using: &generator) ? ["echo": Int.random(in: 1...4, using: &generator)] : [:]
-      workers.append(
-        VirtualWorker(
-          number: number, capacity: capacity, types: Array(Workload.types.prefix(rare)), places: places,
-          toHost: [nil, 1, 4].randomElement(using: &generator)!,
-          site: number == 0 ? Workload.site : [nil, Workload.site, "b"].randomElement(using: &generator)!))
+      let equal = scenario.fleet.map { VirtualWorker(number: number, capacity: $0.capacity) }
+      workers.append(equal ?? .drawn(number, using: &generator))
     }
     for step in scenario.steps { heap.plan(.step(step), at: .zero + step.time) }
     heap.plan(.calm, at: .zero + scenario.end)
@@ -134,6 +129,7 @@ struct BatchWorld {
     }
     figures.batches = batches.count
     figures.peakArrivals = checkers.arrivals.peak
+    (figures.throughput, figures.nodesTakenDown) = (checkers.throughput.ratePerSecond, checkers.quarantine.greatest)
     figures.tasks = batches.reduce(0) { $0 + $1.tasks.count }
     return BatchReport(
       seed: seed, nodes: workers.count, scenario: scenario, failures: checkers.failures, trace: trace.lines,

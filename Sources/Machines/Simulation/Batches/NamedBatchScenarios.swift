@@ -1,11 +1,12 @@
 extension BatchScenario {
   /// The scenarios that the command line knows by name.
-  package static let names = texts.map(\.name) + ["chaos"]
+  package static let names = texts.map(\.name) + Churn.all.map(\.name) + ["chaos"]
 
-  /// The scenario of that name; `chaos` is drawn from the seed.
+  /// The scenario of that name; the seed draws the faults of `chaos`, and the nodes that a `Churn` replaces.
   package static func named(_ name: String, seed: UInt64) -> BatchScenario? {
     if name == "chaos" { return chaos(seed: seed) }
-    guard let text = texts.first(where: { $0.name == name })?.text else { return nil }
+    let churn = Churn.all.first { $0.name == name }?.text(seed: seed)
+    guard let text = churn ?? texts.first(where: { $0.name == name })?.text else { return nil }
     do throws(ScenarioError) {
       return try BatchScenario(name: name, text: text)
     } catch {
@@ -67,6 +68,7 @@ extension BatchScenario {
         + "at 3s restart a\nat 3.2s power\nat 3.4s start\nuntil 6s"
     ),
     ("poison", "poison 2%\n" + submissions + "until 30s"),
+    ("late-poison", "fleet 5 50\npoison 1%\nat 1s work 100 8s\nat 1s work 50 12s\nuntil 200s"),
     ("slow", submissions + "straggles 4%\nat 0.2s slow a\nat 1.5s slow b\nat 6s fast a\nuntil 10s"),
     (
       "cancel",

@@ -166,6 +166,18 @@ struct Workload {
     return VirtualBatch(number: number, tasks: tasks, first: count)
   }
 
+  /// Equal tasks that need only a slot.
+  static func work(
+    _ number: Int, _ count: Int, each duration: Duration, poison: Double, using generator: inout SplitMix64
+  ) -> VirtualBatch {
+    let tasks = (0..<count).map { _ in
+      VirtualTask(
+        type: "echo", key: nil, limit: nil, attempts: 1, isRepeatable: true, priority: 0, route: [], delay: 0,
+        deadline: 0, site: nil, temper: generator.happens(poison) ? .poison : .good, duration: duration)
+    }
+    return VirtualBatch(number: number, tasks: tasks, first: count)
+  }
+
   /// All redirects lead to host 1, so several nodes need its lease.
   private static func route(among hosts: UInt32, redirects: Double, using generator: inout SplitMix64) -> [UInt32] {
     var route = [UInt32.random(in: 1...hosts, using: &generator)]

@@ -130,7 +130,7 @@ extension FailoverWorld {
   // MARK: Shards
 
   private mutating func run(_ shard: Shard, _ id: UUIDv7, _ exchange: FailoverNode.Exchange, on node: Int) {
-    if let history = shard.requiredHistory, history != nodes[node].history.id {
+    if let history = shard.history, history != nodes[node].history.id {
       let refusal = ShardAnswer.refused(status: 409, why: "another process", retryAfter: nil, knowledge: nil)
       return say(.over(refusal), on: exchange, from: node)
     }

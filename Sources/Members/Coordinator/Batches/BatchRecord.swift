@@ -180,7 +180,7 @@ final class BatchRecord {
     let sinceBirth = Duration.milliseconds(max(0, min(loss.at &- createdAt.milliseconds, 1 << 50)))
     return NodeLossReport(
       batch: id, node: loss.node, life: loss.life, at: createdInstant + sinceBirth, trialSize: Int(loss.trialSize),
-      indexes: loss.indexes)
+      indexes: loss.indexes, survived: loss.survived)
   }
 
   /// How it ended, as the journal keeps it.

@@ -59,7 +59,7 @@ extension Dispatcher {
       return feed(.heard(shard.id, .over(.unsent(why: "its node is gone", isRefused: false))))
     }
     let done = acknowledgements.take(for: shard.node)
-    let override = leases.enforcesLimits(shard.node) ? override(of: shard.batch) : nil
+    let override = leases.enforcesLimits(shard.node) ? override(of: shard.batch) ?? .unchanged : nil
     let knowsContexts = machine.version(of: shard.node) >= MessageVersion.scraping
     let context = knowsContexts ? writer.machine.context(of: shard.batch) : nil
     // Such tasks go only to nodes that know the line. Without it, they would send their placeholders.
@@ -68,7 +68,7 @@ extension Dispatcher {
     let request = ask(shard.node, at: authority).post(
       preamble.isEmpty ? body.bytes : preamble + body.bytes, id: wireID, batch: shard.batch, done: done,
       trace: book[shard.batch]?.manifest.trace,
-      beginWithin: beginWithin, durableBytes: durableBytes(of: shard.batch), history: shard.requiredHistory,
+      beginWithin: beginWithin, durableBytes: durableBytes(of: shard.batch), history: shard.history,
       from: sender)
     begin(request, at: ResultReceipts.Cursor(shard: shard, wireID: wireID), since: body.chosen) { [weak self] answer in
       switch answer {

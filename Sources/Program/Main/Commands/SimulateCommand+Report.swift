@@ -108,6 +108,8 @@ extension BatchReport: PrintableReport {
     writer.member("hedged", figures.hedged)
     writer.member("recoveries", figures.recoveries)
     writer.member("seconds", figures.seconds)
+    writer.member("throughput", ifPresent: figures.throughput)
+    writer.member("nodes_taken_down", figures.nodesTakenDown)
   }
 }
 

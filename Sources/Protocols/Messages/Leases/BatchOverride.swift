@@ -6,6 +6,10 @@ import JSON
 package struct BatchOverride: Equatable, Sendable {
   private static let linePrefix = Array(#"{"override":"#.utf8)
 
+  /// Changes no batch. A shard that relies on the node's gate starts with it, because a node without a gate refuses
+  /// such a line, and may have replaced the intended one before the coordinator has noticed.
+  package static let unchanged = BatchOverride(batch: "", revision: 0)
+
   package var batch: String
   /// Within one epoch of the coordinator, the highest revision wins.
   package var revision: Int

@@ -19,43 +19,19 @@ package struct NodeLossReport: Sendable {
   /// How many suspects were on trial there together; 0 for no trial.
   package let trialSize: Int
   package let indexes: [UInt32]
+  /// For how many seconds the node is known to have survived the start of these tasks.
+  package let survived: UInt32
 
-  package init(batch: UUIDv7, node: String, life: UInt64, at: Instant, trialSize: Int, indexes: [UInt32]) {
+  package init(
+    batch: UUIDv7, node: String, life: UInt64, at: Instant, trialSize: Int, indexes: [UInt32], survived: UInt32 = 0
+  ) {
     (self.batch, self.node, self.life, self.at) = (batch, node, life, at)
-    (self.trialSize, self.indexes) = (trialSize, indexes)
+    (self.trialSize, self.indexes, self.survived) = (trialSize, indexes, survived)
   }
 }
 
 /// The tasks of a batch whose node went down while it had them.
 struct LossHistory: Sendable {
-  /// One task's.
-  struct Record: Sendable {
-    /// Offsets in `losses`, the latest last.
-    private(set) var offsets: [UInt32] = []
-    /// How many suspects may be on trial together when it is one of them.
-    var company = UInt32.max
-    /// Whether a node went down while it was alone on trial there.
-    var wasTriedAlone = false
-
-    var count: UInt32 { UInt32(offsets.count) }
-
-    /// False for a loss that is counted already.
-    mutating func add(_ loss: UInt32) -> Bool {
-      guard !offsets.contains(loss) else { return false }
-      offsets.append(loss)
-      return true
-    }
-
-    /// False if it has none of these losses.
-    mutating func remove(_ retracted: [UInt32]) -> Bool {
-      guard let last = offsets.last, offsets.contains(where: retracted.contains) else { return false }
-      offsets.removeAll(where: retracted.contains)
-      // A trial that ended with a retracted loss has shown nothing.
-      if retracted.contains(last) { (company, wasTriedAlone) = (.max, false) }
-      return true
-    }
-  }
-
   private struct Process: Hashable, Sendable {
     let node: String
     let tag: ProcessTag
@@ -64,34 +40,29 @@ struct LossHistory: Sendable {
   private var losses: [NodeLoss] = []
   /// The offsets in `losses` that have not been retracted.
   private var standing: [Process: [UInt32]] = [:]
-  private var records: [UInt32: Record] = [:]
+  private var records: [UInt32: TaskLosses] = [:]
   /// Suspects that wait to be tried.
   private(set) var waiting = FIFO<UInt32>()
-  /// How many suspects are tried together: more while there are very many.
-  private(set) var trialSize = 1
+  /// How many suspects with early losses are tried together: more while there are very many.
+  private var trialSize = 1
 
-  subscript(index: Int) -> Record? { records[UInt32(index)] }
+  subscript(index: Int) -> TaskLosses? { records[UInt32(index)] }
 
   var isEmpty: Bool { records.isEmpty }
 
-  func isSuspect(_ index: Int) -> Bool { self[index].map { $0.count >= SchedulerLimits.lossesOfSuspect } ?? false }
+  func isSuspect(_ index: Int) -> Bool { self[index]?.isSuspect ?? false }
 
   /// Records that a task's node went down.
   ///
   /// - Parameter trialSize: how many suspects were on trial there, this one included; nil if it was not on trial.
-  mutating func record(_ index: Int, _ loss: NodeLoss, trialSize: Int?) {
+  mutating func record(_ index: Int, _ loss: NodeLoss, survived: UInt32, trialSize: Int?) {
     let process = Process(node: loss.node, tag: ProcessTag(life: loss.life))
     let offset = standing[process]?.last { losses[Int($0)].life == loss.life } ?? UInt32(losses.count)
     if offset == losses.count {
       losses.append(loss)
       standing[process, default: []].append(offset)
     }
-    var record = self[index] ?? Record()
-    if record.add(offset), let trialSize {
-      record.company = UInt32(max(1, trialSize / SchedulerLimits.suspectsTriedAlone))
-      record.wasTriedAlone = record.wasTriedAlone || trialSize == 1
-    }
-    records[UInt32(index)] = record
+    records[UInt32(index), default: TaskLosses()].add(.init(loss: offset, survived: survived), trialSize: trialSize)
   }
 
   /// The process is alive, so it did not go down with any task. The queue of suspects is the caller's to update.
@@ -102,7 +73,7 @@ struct LossHistory: Sendable {
     var affected: [Int] = []
     for (index, var record) in records {
       guard record.remove(offsets) else { continue }
-      records[index] = record.count == 0 ? nil : record
+      records[index] = record.entries.isEmpty ? nil : record
       affected.append(Int(index))
     }
     return affected.sorted()
@@ -124,8 +95,8 @@ struct LossHistory: Sendable {
   /// The first suspect cannot be tried now: it goes to the back.
   mutating func rotate() { if let first = waiting.popFirst() { waiting.append(first) } }
 
-  /// How many may be on trial together with this one.
-  func company(of index: Int) -> Int { min(trialSize, Int(self[index]?.company ?? .max)) }
+  /// How many suspects may be in this one's trial.
+  func company(of index: Int, share: Int) -> Int { self[index]?.company(strict: trialSize, share: share) ?? 1 }
 
   mutating func clearQueue() { waiting = FIFO() }
 
@@ -146,9 +117,9 @@ struct LossHistory: Sendable {
   /// The nodes that went down with a task, and when, as a sentence's end.
   func evidence(against index: Int, at now: Instant) -> String {
     guard let record = self[index] else { return "" }
-    return record.offsets.suffix(3).map { offset in
-      let loss = losses[Int(offset)]
-      return "\(loss.node) (\(TaskResult.rounded((now - loss.at).inSeconds)) s ago)"
+    return record.entries.suffix(3).map { entry in
+      let (loss, age) = (losses[Int(entry.loss)], entry.isLate ? ", about \(entry.survived) s into the task" : "")
+      return "\(loss.node) (\(TaskResult.rounded((now - loss.at).inSeconds)) s ago\(age))"
     }.joined(separator: ", ")
   }
 }

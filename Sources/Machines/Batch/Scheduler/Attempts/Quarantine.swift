@@ -5,14 +5,15 @@ import Messages
 ///
 /// - A task has a **loss** when its exchange breaks for good, or its node is given up, before its result arrives. Each
 ///   life of a node counts once (`CrashHistory`).
-/// - A task with two losses is a **suspect**, and so is every bystander: a node may have ten thousand tasks. A node
-///   has one **trial** at a time, a shard of suspects only: one while a batch has up to 64 waiting, else a 64th.
-/// - A suspect whose trial ends gets its result like any task. One that was alone on trial at its third or a later loss
-///   ends with `rejected` and the evidence. If other tasks with losses were on that node, that has to happen twice.
+/// - A task with two early losses or four late ones (`TaskLosses`) is a **suspect**, and so is every bystander: a node
+///   may have ten thousand tasks. A node has one **trial** at a time, a shard of suspects only.
+/// - A trial is over when its suspects have ended, or have outlived their losses; then they just keep running.
+/// - A suspect that was alone on trial at its third early or sixth late loss, or at any after that, ends with
+///   `rejected` and the evidence. If other tasks with losses were on that node, that has to happen twice.
 /// - A node that reports as the same process after a loss was only unreachable, so the loss is **retracted**.
 ///
-/// So a guilty task takes three nodes down among up to 64 suspects, and one more for every further factor of 64. A
-/// bystander is rejected only if a third node fails by itself while it is alone on trial there.
+/// So a task that crashes its node at once takes three nodes down among up to 64 suspects, and one more for every
+/// further factor of 64. A bystander is rejected only if a node fails by itself while it is alone on trial there.
 struct Quarantine: Sendable {
   /// Batches with suspects that wait for a trial.
   private var batches: [BatchID] = []
@@ -58,7 +59,8 @@ struct Quarantine: Sendable {
       let loss = NodeLoss(node: report.node, life: report.life, at: report.at)
       for index in report.indexes.map(Int.init) where batch.tasks.indices.contains(index) {
         guard batch.tasks[index].isRepeatable, !batch.tasks[index].state.hasEnded else { continue }
-        batch.recordLoss(of: index, loss, trialSize: report.trialSize == 0 ? nil : report.trialSize)
+        batch.recordLoss(
+          of: index, loss, survived: report.survived, trialSize: report.trialSize == 0 ? nil : report.trialSize)
       }
     }
   }
@@ -68,35 +70,45 @@ struct Quarantine: Sendable {
     guard !batches.isEmpty else { return }
     batches.removeAll { !ledger.batches.contains($0) || ledger.batches[$0].losses.waiting.isEmpty }
     for batch in batches where !ledger.batches[batch].isSuspended {
-      let free = ledger.nodes.ids.filter { node in
-        let trial = ledger.nodes[node].crashes.trial
-        let isTrying = trial.map { ledger.shards.contains($0) && ledger.shards[$0].remaining > 0 } ?? false
-        return !isTrying && ledger.nodes[node].acceptsShards(at: ledger.now)
-      }
+      let free = ledger.nodes.ids.filter { !isTrying($0, ledger) && ledger.nodes[$0].acceptsShards(at: ledger.now) }
       // A trial is conclusive only where no other task has losses.
       let sorted = free.sorted {
         (ledger.nodes[$0].crashes.marked, $0.slot) < (ledger.nodes[$1].crashes.marked, $1.slot)
       }
-      for node in sorted { sendTrial(of: batch, to: node, &ledger) }
+      for (served, node) in sorted.enumerated() {
+        let share = (ledger.batches[batch].losses.waiting.count - 1) / (sorted.count - served) + 1
+        sendTrial(of: batch, to: node, share: share, &ledger)
+      }
     }
   }
 
-  private func sendTrial(of batch: BatchID, to node: NodeID, _ ledger: inout Ledger) {
+  private func isTrying(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
+    let crashes = ledger.nodes[node].crashes
+    guard let trial = crashes.trial, ledger.shards.contains(trial), ledger.shards[trial].remaining > 0 else {
+      return false
+    }
+    let survival = crashes.survival(of: ledger.shards[trial].process, since: ledger.shards[trial].latestStart)
+    return ledger.shards[trial].unstarted > 0 || survival < crashes.trialLength
+  }
+
+  private func sendTrial(of batch: BatchID, to node: NodeID, share: Int, _ ledger: inout Ledger) {
     let shard = ledger.openShard(of: batch, on: node)
     var (entries, size) = ([Shard.Entry](), min(ledger.nodes[node].credit, SchedulerLimits.shardTasks))
+    var length = Duration.zero
     for _ in 0..<min(ledger.batches[batch].losses.waiting.count, SchedulerLimits.suspectsExamined) {
       guard entries.count < size, let index = ledger.batches[batch].losses.waiting.first.map(Int.init) else { break }
-      let company = ledger.batches[batch].losses.company(of: index)
+      let company = ledger.batches[batch].losses.company(of: index, share: share)
       guard company > entries.count, mayTry(index, of: batch, on: node, &ledger) else {
         ledger.batches[batch].losses.rotate()
         continue
       }
       size = min(size, company)
+      length = max(length, ledger.batches[batch].losses[index]?.trialLength ?? .zero)
       ledger.batches[batch].losses.dequeueFirst()
       entries.append(ledger.assign(suspect: index, to: shard))
     }
     guard let sent = ledger.commit(shard, entries) else { return }
-    ledger.nodes[node].crashes.beginTrial(shard)
+    ledger.nodes[node].crashes.beginTrial(shard, lasting: length)
     ledger.effects.append(.send(sent))
   }
 
@@ -118,7 +130,8 @@ struct Crash {
   private let trialSize: Int?
   /// False if another task with losses was on the node, or if the coordinator itself may be the one that is cut off.
   private let isConclusive: Bool
-  private var tasks: [UInt32] = []
+  /// By the seconds for which the node survived their start.
+  private var tasks: [UInt32: [UInt32]] = [:]
 
   /// - Parameter isConfirmed: whether the node's process is known to be gone.
   init(of shard: ShardID, isConfirmed: Bool, _ ledger: borrowing Ledger) {
@@ -140,18 +153,19 @@ struct Crash {
     let task = ledger.batches[batch].tasks[index]
     guard task.isRepeatable, !ledger.batches[batch].isCancelled else { return false }
     let wasTriedAlone = ledger.batches[batch].losses[index]?.wasTriedAlone ?? false
-    ledger.batches[batch].recordLoss(of: index, loss, trialSize: trialSize)
-    tasks.append(UInt32(index))
+    let survived = task.stage == .started ? survival(of: index, ledger) : 0
+    ledger.batches[batch].recordLoss(of: index, loss, survived: survived, trialSize: trialSize)
+    tasks[survived, default: []].append(UInt32(index))
     // The other copy of a straggler keeps running.
     if task.shardSlot != shard.slot, !task.hasLosses {
       ledger.nodes[ledger.shards[ledger.shard(of: task)].node].crashes.mark(1)
     }
     guard trialSize == 1, isConclusive || wasTriedAlone, let record = ledger.batches[batch].losses[index],
-      record.count >= SchedulerLimits.lossesOfConvict
+      record.sufficesToConvict
     else { return false }
     let evidence = ledger.batches[batch].losses.evidence(against: index, at: ledger.now)
     let message =
-      "\(record.count) nodes went down while it ran there, the last while it ran in isolation: \(evidence); "
+      "\(record.entries.count) nodes went down while it ran there, the last while it ran in isolation: \(evidence); "
       + "check their logs before you submit it again"
     ledger.batches[batch].markActed(index)
     ledger.batches[batch].countAttempt(of: index)
@@ -162,10 +176,19 @@ struct Crash {
   /// Has the losses written to the journal.
   func report(_ ledger: inout Ledger) {
     guard !tasks.isEmpty else { return }
-    let report = NodeLossReport(
-      batch: ledger.batches[ledger.shards[shard].batch].id, node: loss.node, life: loss.life, at: loss.at,
-      trialSize: trialSize ?? 0, indexes: tasks)
-    ledger.effects.append(.nodeLost(report))
+    for (survived, indexes) in tasks.sorted(by: { $0.key < $1.key }) {
+      let report = NodeLossReport(
+        batch: ledger.batches[ledger.shards[shard].batch].id, node: loss.node, life: loss.life, at: loss.at,
+        trialSize: trialSize ?? 0, indexes: indexes, survived: survived)
+      ledger.effects.append(.nodeLost(report))
+    }
     ledger.agenda.add(.hasLosses(ledger.shards[shard].batch))
+  }
+
+  /// Counts up to the node's last report, because a host that is gone is noticed only many seconds later.
+  private func survival(of index: Int, _ ledger: borrowing Ledger) -> UInt32 {
+    let crashes = ledger.nodes[ledger.shards[shard].node].crashes
+    let time = crashes.survival(of: ledger.shards[shard].process, since: ledger.shards[shard].start(of: index))
+    return UInt32(clamping: time.components.seconds)
   }
 }

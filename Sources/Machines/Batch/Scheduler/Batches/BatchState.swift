@@ -280,9 +280,9 @@ struct BatchState: Sendable {
     cancellations[index] = condition
   }
 
-  mutating func recordLoss(of index: Int, _ loss: NodeLoss, trialSize: Int?) {
+  mutating func recordLoss(of index: Int, _ loss: NodeLoss, survived: UInt32, trialSize: Int?) {
     tasks[index].hasLosses = true
-    losses.record(index, loss, trialSize: trialSize)
+    losses.record(index, loss, survived: survived, trialSize: trialSize)
   }
 
   /// - Returns: the tasks that had a loss with this process, in ascending order.

@@ -8,6 +8,11 @@ struct CrashHistory: Sendable {
   private var diedAt: Instant?
   /// The last shard of suspects that it was sent.
   private(set) var trial: ShardID?
+  /// How long the node has to survive the start of those suspects.
+  private(set) var trialLength = Duration.zero
+  /// The last report of its process, and of the one before, whose shards may not be known to be lost yet.
+  private var lastReport: (process: ProcessTag, at: Instant)?
+  private var predecessorsReport: (process: ProcessTag, at: Instant)?
   /// Its outstanding tasks that were on another node when that went down.
   private(set) var marked = 0
   /// Their number when an exchange broke; nil once one has finished again.
@@ -20,7 +25,19 @@ struct CrashHistory: Sendable {
 
   mutating func mark(_ tasks: Int) { marked += tasks }
 
-  mutating func beginTrial(_ shard: ShardID) { trial = shard }
+  mutating func beginTrial(_ shard: ShardID, lasting length: Duration) { (trial, trialLength) = (shard, length) }
+
+  mutating func heard(from process: ProcessTag, at now: Instant) {
+    if lastReport?.process != process { predecessorsReport = lastReport }
+    lastReport = (process, now)
+  }
+
+  /// For how long after that moment the process is known to have been alive.
+  func survival(of process: ProcessTag?, since start: Instant) -> Duration {
+    guard let report = lastReport?.process == process ? lastReport : predecessorsReport, report.process == process
+    else { return .zero }
+    return max(.zero, report.at - start)
+  }
 
   mutating func exchangeBroke() { markedWhenBroken = markedAtCrash }
 

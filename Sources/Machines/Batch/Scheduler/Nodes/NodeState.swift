@@ -89,10 +89,13 @@ struct NodeState: Sendable {
 
   // MARK: Reports
 
-  mutating func update(_ new: NodeReport) {
+  mutating func update(_ new: NodeReport, at now: Instant) {
     let hasOtherWorkers = new.workerSlots != report.workerSlots
     (report, withdrawnTypes) = (new, [])
-    process = new.process.map(ProcessTag.init(process:)) ?? process
+    if let reporter = new.process.map(ProcessTag.init(process:)) {
+      process = reporter
+      crashes.heard(from: reporter, at: now)
+    }
     otherCoordinators = max(0, new.coordinators - (outstanding > 0 ? 1 : 0))
     let seen = max(0, new.load - outstanding)
     (foreign, latestForeign) = (min(seen, latestForeign), seen)

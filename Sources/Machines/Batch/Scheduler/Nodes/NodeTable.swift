@@ -77,9 +77,9 @@ struct NodeTable: Sendable {
   }
 
   /// - Returns: whether anything changed that routing depends on. Most reports change only the load.
-  mutating func update(_ node: NodeID, _ report: NodeReport) -> Bool {
+  mutating func update(_ node: NodeID, _ report: NodeReport, at now: Instant) -> Bool {
     let old = states[node].report
-    states[node].update(report)
+    states[node].update(report, at: now)
     let hasOtherTypes = old.taskTypes != report.taskTypes || old.tags != report.tags
     if hasOtherTypes || old.repeatableTypes != report.repeatableTypes { match(node) }
     return hasOtherTypes || old.availability != report.availability || old.enforcesLimits != report.enforcesLimits

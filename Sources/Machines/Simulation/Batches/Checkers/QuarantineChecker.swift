@@ -10,19 +10,26 @@ struct QuarantineChecker {
   }
 
   /// Three; one more where other suspicious tasks run beside it, and its copies as a straggler.
-  private static let most = 5
+  private static let mostInARow = 5
+  /// A crash that comes later than this looks more like a replaced node.
+  private static let atOnce = Duration.seconds(2)
+  /// Six, those extra two, and one for each halving of the hundred tasks that may share a node.
+  private static let most = 15
 
   private(set) var failures: [Finding] = []
-  private var nodes: [Attempt: Int] = [:]
-  var greatest: Int { nodes.values.max() ?? 0 }
+  private var nodes: [Attempt: (all: Int, atOnce: Int)] = [:]
+  var greatest: Int { nodes.values.map(\.all).max() ?? 0 }
 
-  mutating func tookDown(_ index: Int, of batch: Int, during life: Int, at now: Instant) {
-    let task = Attempt(task: BatchTask(batch: batch, index: index), life: life)
-    nodes[task, default: 0] += 1
-    guard nodes[task] == Self.most + 1 else { return }
+  mutating func tookDown(_ run: VirtualRun, during life: Int, at now: Instant) {
+    let task = Attempt(task: BatchTask(batch: run.batch, index: run.index), life: life)
+    let isAtOnce = now - (run.beganAt ?? now) < Self.atOnce
+    var count = nodes[task] ?? (0, 0)
+    count = (count.all + 1, isAtOnce ? count.atOnce + 1 : 0)
+    nodes[task] = count
+    guard count.all == Self.most + 1 || count.atOnce == Self.mostInARow + 1 else { return }
     failures.append(
       Finding(
         checker: "quarantine",
-        text: "task \(index) of batch \(batch) has taken more than \(Self.most) nodes down by \(now.text)"))
+        text: "task \(run.index) of batch \(run.batch) has taken \(count.all) nodes down by \(now.text)"))
   }
 }

@@ -51,7 +51,7 @@ extension BatchWorld {
     withStartReporter(of: run.shard, on: node) { $0.taskBegan(at: $1) }
     var lasts = task.duration * workers[node].slowness
     if happens(.straggles) { lasts = lasts * Self.stragglerFactor }
-    run.serviceTime = min(lasts, Self.longestAttempt) / max(1, task.route.count)
+    run.serviceTime = min(lasts, max(task.duration, Self.longestAttempt)) / max(1, task.route.count)
   }
 
   private mutating func ending(of task: VirtualTask, on node: Int) -> VirtualRun.Ending {

@@ -57,11 +57,25 @@ struct VirtualWorker {
   /// Runs that use capacity, including those that wait at the gate or for a slot.
   private var pickedUp = 0
 
-  init(number: Int, capacity: Int, types: [String], places: [String: Int], toHost: Int?, site: String?) {
+  init(
+    number: Int, capacity: Int, types: [String] = Workload.types, places: [String: Int] = [:], toHost: Int? = nil,
+    site: String? = Workload.site
+  ) {
     (self.number, self.capacity, self.types, self.places) = (number, capacity, types, places)
     (self.toHost, self.site) = (toHost, site)
     name = "n\(number)"
     slots = VirtualSlots(processes: places, connectionsPerHost: toHost)
+  }
+
+  static func drawn(_ number: Int, using generator: inout SplitMix64) -> VirtualWorker {
+    let capacity = [1, 4, 16, 100].randomElement(using: &generator)!
+    // Every type has a node.
+    let rare = number == 0 ? 3 : Int.random(in: 1...3, using: &generator)
+    let places = Bool.random(using: &generator) ? ["echo": Int.random(in: 1...4, using: &generator)] : [:]
+    return VirtualWorker(
+      number: number, capacity: capacity, types: Array(Workload.types.prefix(rare)), places: places,
+      toHost: [nil, 1, 4].randomElement(using: &generator)!,
+      site: number == 0 ? Workload.site : [nil, Workload.site, "b"].randomElement(using: &generator)!)
   }
 
   var load: Int { runs.count }

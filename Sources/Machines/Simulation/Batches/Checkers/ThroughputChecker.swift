@@ -1,0 +1,35 @@
+import Batch
+import Clockwork
+
+/// The tasks of `work` all succeed, at the scenario's `throughput` from their submission to their last result.
+struct ThroughputChecker {
+  private(set) var failures: [Finding] = []
+  /// Nil until all tasks have ended.
+  private(set) var ratePerSecond: Double?
+  private var least: Double?
+  private var batches: Set<Int> = []
+  private var start: Instant?
+  private var tasks = 0
+  private var ended: Set<BatchTask> = []
+
+  mutating func watch(_ scenario: BatchScenario) { least = scenario.throughput }
+
+  mutating func submitted(_ batch: VirtualBatch, at now: Instant) {
+    guard least != nil else { return }
+    batches.insert(batch.number)
+    (start, tasks) = (start ?? now, tasks + batch.tasks.count)
+  }
+
+  mutating func ended(_ end: TaskEnd, of batch: Int, at now: Instant) {
+    guard let least, let start, batches.contains(batch) else { return }
+    if end.status != .ok { complain("task \(end.index) of batch \(batch) is harmless, but ends as \(end.status)") }
+    guard ended.insert(BatchTask(batch: batch, index: end.index)).inserted, ended.count == tasks else { return }
+    let rate = Double(tasks) / (now - start).inSeconds
+    ratePerSecond = rate
+    if rate < least { complain("\(tasks) tasks took until \(now.text): \(rate) a second, instead of \(least)") }
+  }
+
+  private mutating func complain(_ text: String) {
+    if failures.count < 3 { failures.append(Finding(checker: "throughput", text: text)) }
+  }
+}

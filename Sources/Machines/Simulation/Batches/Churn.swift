@@ -1,0 +1,40 @@
+import Clockwork
+
+/// A scenario in which nodes are killed at a fixed interval, and nodes of other names replace them.
+struct Churn {
+  static let all = [
+    // Without losses, 500 slots finish 25 of these tasks a second.
+    Churn(name: "churn", nodes: 10, capacity: 50, work: "10000 20s", throughput: 20, interval: 30, replacements: 16),
+    // Far more slots than tasks. The last loss comes within 125 s, and three tasks at a time would take 2,000 s.
+    Churn(name: "spot", nodes: 3, capacity: 10_000, work: "60 100s", throughput: 0.2, interval: 20, replacements: 6),
+  ]
+
+  /// A name returns only after so many other replacements, when the cluster has declared it dead.
+  private static let spares = 3
+  private static let startMilliseconds = 3_000
+
+  let name: String
+  let nodes: Int
+  let capacity: Int
+  let work: String
+  let throughput: Double
+  /// In seconds.
+  let interval: Int
+  let replacements: Int
+
+  func text(seed: UInt64) -> String {
+    var generator = SplitMix64(seed: seed ^ 0x63_6875_726e)
+    var (live, spares) = (Array(0..<nodes), Array(nodes..<nodes + Self.spares))
+    var lines = ["fleet \(nodes + spares.count) \(capacity)", "throughput \(throughput)/s"]
+    lines += spares.map { "at 0s crash \($0)" } + ["at \(Self.startMilliseconds)ms work \(work)"]
+    var time = Self.startMilliseconds + Int.random(in: 0..<interval * 1_000, using: &generator)
+    for _ in 0..<replacements {
+      let (slot, successor) = (Int.random(in: 0..<nodes, using: &generator), spares.removeFirst())
+      let boot = Int.random(in: 0...5_000, using: &generator)
+      lines += ["at \(time)ms crash \(live[slot])", "at \(time + boot)ms restart \(successor)"]
+      spares.append(exchange(&live[slot], with: successor))
+      time += interval * 1_000
+    }
+    return (lines + ["until \(time)ms"]).joined(separator: "\n")
+  }
+}
