@@ -21,6 +21,7 @@ enum NodeFeature: Sendable {
       value.forEachElement { if $0.isString("html") { version = MessageVersion.checks } }
       return version
     case .downloads:
+      if value[SaveArgument.sharedNamesKey] != nil { return MessageVersion.sharedNames }
       let isParsed = !value.isNull && (request["extract"]?.isNull == false || request["next"]?.isNull == false)
       let isBasic = !isParsed && (value["keep_body"] ?? value["sha256"] ?? value["job"]) == nil
       return isBasic ? MessageVersion.jobs : MessageVersion.pipeline

@@ -28,12 +28,16 @@ package struct SaveArgument: Sendable {
   /// The members that it adds to a value.
   package static let fieldNames = ["path", "sha256"]
 
+  package static let sharedNamesKey = "shared_names"
+
   package let store: String
   /// Validated when the task runs, so that one bad row does not refuse the whole input.
   package private(set) var path = ""
   /// The checksum that the file must have, as written. Validated like `path`.
   package private(set) var sha256: String?
   package private(set) var job: Job?
+  /// The derived names that other downloads of the job have too, perhaps in another node's directory.
+  package private(set) var sharedNames: [String] = []
   /// Whether the value also has the `body` or `json` that `want` names.
   private(set) var keepsBody = false
   /// Of the file.
@@ -48,7 +52,10 @@ package struct SaveArgument: Sendable {
       case "keep_body": keepsBody = member.value.isNull ? false : try member.bool()
       case "sha256": sha256 = member.value.isNull ? nil : member.value.string ?? member.value.text
       case "job": job = member.value.isNull ? nil : try Job(member)
-      default: throw member.unknown(among: ["store", "path", "keep_body", "sha256", "job"])
+      case Self.sharedNamesKey where !member.value.isNull:
+        for name in try member.elements() { sharedNames.append(try name.string()) }
+      case Self.sharedNamesKey: break
+      default: throw member.unknown(among: ["store", "path", "keep_body", "sha256", "job", Self.sharedNamesKey])
       }
     }
     guard let store else { throw argument.refused("needs store: a name that a node declares with --store") }

@@ -6,6 +6,8 @@ package enum GateLimits {
   package static let term = Duration.seconds(60) + poll
   /// When the coordinator regrants the leases of a silent node. The extra second covers clock drift.
   package static let expiry = term + .seconds(1)
+  /// A node that owes a response for so long is reported as silent.
+  static let silence = Duration.seconds(2)
   /// Reports or orders in one message.
   static let itemsPerMessage = 2_000
 

@@ -123,6 +123,8 @@ enum CoordinatorLimits {
   /// Of a callback's answer, of which the status alone is of use.
   static let callbackAnswerBytes = 64 << 10
   static let nameBytes = 256
-  /// Unreachable nodes that a batch or the dashboard names.
-  static let unreachableListed = 3
+  /// Unreachable or outdated nodes that a batch or the dashboard names.
+  static let nodesListed = 3
+  /// Leases that are examined for a silent holder when a batch is shown.
+  static let leasesExamined = 2_000
 }

@@ -17,8 +17,11 @@
 ///   `context_members`.
 /// - 10: a node knows `each`, `follow`, `:contains()`, `::own-text`, `::html` and `::url()`.
 /// - 11: a node knows `cookies`, and keeps those of a listing.
+/// - 12: a node knows `save.shared_names`.
 package enum MessageVersion {
-  package static let current = 11
+  package static let current = 12
+  /// The first version that keeps the names of downloads distinct across stores.
+  package static let sharedNames = 12
   /// The first version with logins.
   package static let cookies = 11
   /// The first version with items.
@@ -39,4 +42,20 @@ package enum MessageVersion {
   package static let leases = 3
   /// The parameter and the member under which it is told.
   package static let name = "messages"
+
+  /// By version, the features that a task cannot use on an older node, as users know them.
+  package static let features: KeyValuePairs = [
+    leases: "adaptive limits",
+    jobs: "secrets, start times, OAuth 2 or save",
+    scraping: "CSS selectors, or branches, loops and links in flows",
+    pipeline: "uploads, checksums, OAuth 2 params, next.total, a negated next.while, "
+      + "logged-in crawls, request flags for flows, or save with extract, next or a flow",
+    checks: "ignore_checks (--ignore-check) or ok_if (--ok-if)",
+    crawlRevision: "--include, --skipped, or the rules of a crawl that a newer node has begun",
+    items: "--each, --follow, :contains(), ::own-text, ::html or ::url()",
+    cookies: "--login, or the cookies of a listing that a newer node has begun",
+    sharedNames: "distinct paths for downloads of the same name",
+  ]
+
+  package static func features(after version: Int) -> [String] { features.filter { $0.key > version }.map(\.value) }
 }

@@ -41,3 +41,39 @@ def test_no_page_scrolls_sideways(solo, width):
             assert page.driver.execute_script(wider) == [], path
     finally:
         page.driver.execute_cdp_cmd("Emulation.clearDeviceMetricsOverride", {})
+
+
+# Replaces the cluster of the page's stream, and notes the texts that canvases draw from then on.
+SHOW_FLEET = """
+const [names, done] = arguments;
+const fillText = CanvasRenderingContext2D.prototype.fillText;
+window.drawn = new Set();
+CanvasRenderingContext2D.prototype.fillText = function (text, ...rest) {
+  if (this.textAlign === "left") window.drawn.add(text);
+  fillText.call(this, text, ...rest);
+};
+import("/assets/live.js").then(({ live }) => {
+  const outdated = { count: 33, names: names.slice(0, 3) };
+  const fleet = { names, nodes: names.map((_, slot) => [slot, 0, 100, 0]), cluster: { ...live.cluster, outdated } };
+  for (const [key, value] of Object.entries(fleet)) Object.defineProperty(live, key, { get: () => value, set() {} });
+  window.drawn.clear();
+  done();
+});
+"""
+
+
+@pytest.mark.parametrize("width", [1400, 390])
+def test_forty_nodes_have_distinct_tiles_and_the_outdated_ones_are_named(solo, width):
+    page, _ = solo
+    names = [f"host-10-0-{n % 3}-{n * 5}.internal-7947" for n in range(33)] + [f"gpu-{n}" for n in range(7)]
+    page.driver.set_window_size(width, 1000)
+    try:
+        page.open("/nodes")
+        page.sees("h1", "healthy")
+        page.driver.execute_async_script(SHOW_FLEET, names)
+        assert "and 30 more" in page.sees(".outdated", "33 nodes outdated")
+        labels = page.driver.execute_script("return [...window.drawn]")
+    finally:
+        page.driver.set_window_size(1400, 1000)
+    assert len(labels) == len(names)
+    assert width < 1400 or sorted(labels) == sorted(names)

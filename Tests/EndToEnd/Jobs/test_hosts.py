@@ -82,6 +82,25 @@ def test_an_unauthenticated_member_stays_on_loopback_and_warns(processes):
     until(lambda: "advertised_gossip=10.9.0.1:7947" in pathlib.Path("wildcard").read_text())
 
 
+@pytest.mark.parametrize(
+    ("flags", "warns"),
+    [
+        ("--advertise alias", True),
+        ("--advertise-http alias", True),
+        ("--gossip 0.0.0.0:0 --advertise localhost", True),
+        ("--advertise localhost", False),
+        ("--gossip 0.0.0.0:0 --advertise host-1", False),
+        ("--gossip 0.0.0.0:0 --advertise 127.0.0.1", False),
+    ],
+)
+def test_a_member_warns_when_it_advertises_a_name_of_loopback(processes, flags, warns):
+    (host,) = debian_hosts(processes, 1)
+    host.shell("echo 127.0.0.1 alias >> /etc/hosts")
+    processes.member("node", *flags.split(), on=host.enter)
+    until(lambda: "advertised_gossip=" in pathlib.Path("log").read_text())
+    assert ("advertising_loopback" in pathlib.Path("log").read_text()) == warns
+
+
 def forward(listener, target):
     """A mapped TCP port."""
 

@@ -1,3 +1,4 @@
+import Fetch
 import HTTP
 
 /// What a download parses: paths, URLs, range headers, S3's XML and AWS's files. No name leaves its store.

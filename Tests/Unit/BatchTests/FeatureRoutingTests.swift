@@ -20,6 +20,17 @@ import Testing
     #expect(try isOffered(flow, toVersion: version))
   }
 
+  @Test(arguments: [7, 11, 12])
+  func onlyNodesThatKnowSharedNamesGetThem(version: Int) throws {
+    let save = #""save":{"shared_names":["a"]}"#
+    for task in [
+      #"{"task":"http","args":{"url":"http://h/a",\#(save)}}"#,
+      #"{"task":"flow","args":{"steps":[{"get":"http://h/a"}],"overrides":{\#(save)}}}"#,
+    ] {
+      #expect(try isOffered(task, toVersion: version) == (version >= 12))
+    }
+  }
+
   @Test(arguments: [7, 8])
   func onlyNodesThatKnowChecksGetThem(version: Int) throws {
     for task in [

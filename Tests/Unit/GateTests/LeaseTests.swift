@@ -69,6 +69,33 @@ struct LeaseTests {
     #expect(table.keyCount == 1)
   }
 
+  @Test func silentHolderIsNamedWhileAnotherNodeWaits() {
+    var (table, effects, key) = (LeaseTable(), [LeaseTable.Effect](), TaskKey(hash: 1))
+    let sessions = [1, 2].map { table.open(node: $0, at: .zero, into: &effects) }
+    func receive(_ reports: [LeaseReport], from node: Int, at second: Int) {
+      table.receive(reports[...], from: sessions[node - 1], at: .zero + .seconds(second), into: &effects)
+    }
+    func holder(at second: Int) -> LeaseTable.SilentHolder? {
+      table.silentHolder(of: key, at: .zero + .seconds(second))
+    }
+    table.startGranting(at: .zero, into: &effects)
+    receive([.want(key, interval: .zero)], from: 1, at: 0)
+    #expect(holder(at: 20) == nil, "nobody waits")
+    receive([.want(key, interval: .zero)], from: 2, at: 1)
+    #expect(holder(at: 2) == nil && holder(at: 3)?.node == 1)
+    #expect(table.keysOfQuietNodes(at: .zero + .seconds(3), upTo: 1) == [key])
+
+    // It returns the lease, but keeps a slot.
+    receive([.release(key, SlotUsage(tasks: 1, requests: 1), debt: [])], from: 1, at: 4)
+    #expect(holder(at: 10) == nil && holder(at: 11)?.node == 1)
+    receive([], from: 2, at: 60)
+    let expiry = holder(at: 60)?.expiry ?? .zero
+    table.wake(at: expiry + .milliseconds(-1), into: &effects)
+    #expect(!effects.contains(.expired(sessions[0])))
+    table.wake(at: expiry, into: &effects)
+    #expect(effects.contains(.expired(sessions[0])) && holder(at: 80) == nil)
+  }
+
   @Test func slowBatchOnAnotherNodeDoesNotSlowAFastOne() {
     let world = GateWorld(nodes: 2)
     world.redirect(300, TaskLimit(ratePerSecond: 20), on: 0)

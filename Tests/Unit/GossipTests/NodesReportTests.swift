@@ -21,6 +21,12 @@ import Testing
       since: Timestamp(milliseconds: 1_767_225_600_000), meta: meta, suspectedBy: suspectedBy, roundTrip: roundTrip)
   }
 
+  private static func current(_ load: MemberLoad) -> MemberLoad {
+    var load = load
+    load.version = MessageVersion.current
+    return load
+  }
+
   private let report = NodesReport(
     members: [
       member("c1", .alive, role: .coordinator),
@@ -29,9 +35,10 @@ import Testing
       member("n4", .left), member("plain", .alive, role: nil),
     ],
     loads: [
-      "n1": MemberLoad(
-        capacity: 4096, running: 120, done: 51233, failed: 12, ratePerSecond: 3110.5, loopLagMilliseconds: 0.2,
-        taskTypes: ["echo", "flow"]),
+      "n1": current(
+        MemberLoad(
+          capacity: 4096, running: 120, done: 51233, failed: 12, ratePerSecond: 3110.5, loopLagMilliseconds: 0.2,
+          taskTypes: ["echo", "flow"])),
       "n2": MemberLoad(capacity: 100, running: 7, isSlow: true, isDraining: true),
       "n3": MemberLoad(capacity: 9999, running: 9999),
     ])
@@ -62,6 +69,19 @@ import Testing
     #expect(try shown("q")["slow"]?.bool == false)
     #expect(try shown("w")["slow"]?.bool == false, "its load is fresher than its gossip")
     #expect(try shown("d")["slow"] == nil && shown("d")["state"]?.string == "dead")
+  }
+
+  @Test("a live node of an older release is shown with the features that it lacks", arguments: [1, 2, 6, 7])
+  func outdated(version: Int) throws {
+    var load = MemberLoad(capacity: 1, running: 0)
+    load.version = version
+    let report = NodesReport(
+      members: [Self.member("old", .alive), Self.member("new", .alive), Self.member("gone", .dead)],
+      loads: ["old": load, "new": Self.current(load), "gone": load])
+    #expect(report.outdated.map(\.name) == ["old"])
+    let missing = try #require(try JSONValue.parse(try #require(report.json(of: "old")))["missing_features"]?.text)
+    #expect(missing.contains("--login") && missing.contains("uploads") == (version < 7))
+    #expect(missing.contains("adaptive limits") == (version < 3))
   }
 
   @Test("a node is shown with all the fields of the contract")

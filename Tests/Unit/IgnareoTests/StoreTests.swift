@@ -1,4 +1,5 @@
 import Clockwork
+import Fetch
 import HTTP
 import Testing
 

@@ -4,19 +4,10 @@ package import Messages
 extension NodeTag {
   private static let storePrefix = "@store:"
   private static let readStorePrefix = "@read-store:"
-  private static let versions = [
-    (MessageVersion.jobs, "secrets, start times, OAuth 2 or save"),
-    (MessageVersion.scraping, "CSS selectors, or branches, loops and links in flows"),
-    (
-      MessageVersion.pipeline,
-      "uploads, checksums, OAuth 2 params, next.total, a negated next.while, "
-        + "logged-in crawls, request flags for flows, or save with extract, next or a flow"
-    ),
-    (MessageVersion.checks, "ignore_checks (--ignore-check) or ok_if (--ok-if)"),
-    (MessageVersion.crawlRevision, "--include, --skipped, or the rules of a crawl that a newer node has begun"),
-    (MessageVersion.items, "--each, --follow, :contains(), ::own-text, ::html or ::url()"),
-    (MessageVersion.cookies, "--login, or the cookies of a listing that a newer node has begun"),
-  ].map { (number: $0.0, tag: NodeTag(name: "@messages:\($0.0)", value: ""), features: $0.1) }
+  /// A lane needs a gate by its limit, and not by a tag.
+  private static let versions = MessageVersion.features.filter { $0.key > MessageVersion.leases }.map {
+    (number: $0.key, tag: NodeTag(name: "@messages:\($0.key)", value: ""), features: $0.value)
+  }
 
   private static func store(_ name: String) -> NodeTag { NodeTag(name: storePrefix + name, value: "") }
   private static func readStore(_ name: String) -> NodeTag { NodeTag(name: readStorePrefix + name, value: "") }

@@ -1,17 +1,16 @@
-internal import JSON
+package import JSON
 
 extension FlowOutline {
   /// Only the host is wanted, so a longer URL may be cut.
   private static let longestURL = 8_192
 
   /// With its variables filled in, as far as they are known.
-  package var firstURL: String? {
-    for request in requests {
-      for verb in RequestStep.Verb.allCases {
-        if let url = request[verb.rawValue]?.string { return Self.substituting(variables, in: url) }
-      }
-    }
-    return nil
+  package var firstURL: String? { requests.lazy.compactMap(url).first }
+
+  /// For one of the `requests`, likewise.
+  package func url(of request: JSONValue) -> String? {
+    let text = RequestStep.Verb.allCases.lazy.compactMap { request[$0.rawValue]?.string }.first
+    return text.map { Self.substituting(variables, in: $0) }
   }
 
   /// `{{name}}` becomes the variable's text; what a later step would give is not known yet.

@@ -6,7 +6,7 @@ struct Lease: Sendable {
   typealias Session = LeaseTable.Session
 
   private var holder: Session?
-  private var isRecalled = false
+  private var recalledAt: Instant?
   /// First come, first served.
   private var queue: [Session] = []
   /// Slots that earlier holders still use.
@@ -45,6 +45,12 @@ struct Lease: Sendable {
     holder == session || queue.contains(session) || residues.contains { $0.session == session }
   }
 
+  /// The sessions that other nodes wait for: a holder that has been recalled, and earlier ones that still use slots.
+  var obstacles: [(session: Session, recalledAt: Instant?)] {
+    guard let holder else { return [] }
+    return (queue.isEmpty ? [] : [(holder, recalledAt)]) + residues.map { ($0.session, nil) }
+  }
+
   mutating func want(by session: Session, interval: Duration) {
     self.interval = max(self.interval, interval)
     if holder != session, !queue.contains(session) { queue.append(session) }
@@ -53,7 +59,7 @@ struct Lease: Sendable {
   /// - Returns: false if another node holds the lease.
   mutating func adopt(by session: Session, interval: Duration) -> Bool {
     guard holder == nil || holder?.node == session.node else { return false }
-    (holder, isRecalled, announced) = (session, false, nil)
+    (holder, recalledAt, announced) = (session, nil, nil)
     self.interval = max(self.interval, interval)
     return true
   }
@@ -94,7 +100,7 @@ struct Lease: Sendable {
     if holder == nil, !queue.isEmpty {
       let next = queue.removeFirst()
       setUsage(SlotUsage(), of: next)
-      (holder, isRecalled, announced) = (next, false, elsewhere)
+      (holder, recalledAt, announced) = (next, nil, elsewhere)
       effects.append(.order(next, .grant(key, elsewhere: elsewhere, debt: agedDebt(at: now))))
     }
     guard let holder else { return }
@@ -102,8 +108,8 @@ struct Lease: Sendable {
       announced = elsewhere
       effects.append(.order(holder, .elsewhere(key, elsewhere)))
     }
-    if !queue.isEmpty, !isRecalled {
-      isRecalled = true
+    if !queue.isEmpty, recalledAt == nil {
+      recalledAt = now
       effects.append(.order(holder, .recall(key)))
     }
   }

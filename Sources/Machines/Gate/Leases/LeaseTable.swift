@@ -22,6 +22,15 @@ package struct LeaseTable: Sendable {
     case wake(Instant)
   }
 
+  /// A node that keeps others from using a key, and does not respond.
+  package struct SilentHolder: Equatable, Sendable {
+    package let node: Int
+    package let heardAt: Instant
+
+    /// When its leases are freed, unless it responds or is found to have ended before.
+    package var expiry: Instant { heardAt + GateLimits.expiry }
+  }
+
   private enum Timer: Sendable {
     case silence(Session)
     case settled(TaskKey)
@@ -50,6 +59,22 @@ package struct LeaseTable: Sendable {
 
   /// Whether a node has recently held or wanted the key.
   package func contains(_ key: TaskKey) -> Bool { leases[key] != nil || remainders[key] != nil }
+
+  /// Of several, the one that was heard last. A node responds to a recall at once, and to a poll when that ends.
+  package func silentHolder(of key: TaskKey, at now: Instant) -> SilentHolder? {
+    let holders = leases[key]?.obstacles.compactMap { session, recalledAt -> SilentHolder? in
+      guard let heardAt = peers[session]?.heardAt else { return nil }
+      let due = min(heardAt + GateLimits.poll, recalledAt.map { max($0, heardAt) } ?? .distantFuture)
+      return now - due >= GateLimits.silence ? SilentHolder(node: session.node, heardAt: heardAt) : nil
+    }
+    return holders?.max { $0.heardAt < $1.heardAt }
+  }
+
+  /// A sample of the keys for which a node may be a `SilentHolder`.
+  package func keysOfQuietNodes(at now: Instant, upTo count: Int) -> [TaskKey] {
+    let quiet = peers.values.filter { !$0.keys.isEmpty && now - $0.heardAt >= GateLimits.silence }
+    return Array(quiet.sorted { $0.heardAt < $1.heardAt }.lazy.flatMap(\.keys).prefix(count))
+  }
 
   /// The node's earlier sessions keep their leases until this one reports `.synced`.
   ///

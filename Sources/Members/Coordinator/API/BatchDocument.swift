@@ -7,10 +7,10 @@ import Messages
 /// `GET /batches/{id}` as JSON.
 enum BatchDocument {
   static func bytes(
-    of batch: BatchRecord, _ dispatcher: Dispatcher, receipt: TaskReceipt? = nil, awaited: AwaitedHost? = nil
+    of batch: BatchRecord, _ dispatcher: Dispatcher, receipt: TaskReceipt? = nil, isDetailed: Bool = false
   ) -> [UInt8] {
     var writer = JSONWriter()
-    write(batch, dispatcher, receipt: receipt, awaited: awaited, into: &writer)
+    write(batch, dispatcher, receipt: receipt, isDetailed: isDetailed, into: &writer)
     return writer.bytes
   }
 
@@ -19,9 +19,11 @@ enum BatchDocument {
     batch.outcome.map { $0.progress.isCancelled ? "cancelled" : "done" } ?? "running"
   }
 
-  /// - Parameter receipt: in the response to a request that brought tasks.
+  /// - Parameters:
+  ///   - receipt: in the response to a request that brought tasks.
+  ///   - isDetailed: whether to search the batch's tasks for what holds it up, which is too costly for a list.
   static func write(
-    _ batch: BatchRecord, _ dispatcher: Dispatcher, receipt: TaskReceipt? = nil, awaited: AwaitedHost? = nil,
+    _ batch: BatchRecord, _ dispatcher: Dispatcher, receipt: TaskReceipt? = nil, isDetailed: Bool = false,
     into writer: inout JSONWriter
   ) {
     let progress = dispatcher.progress(of: batch)
@@ -62,7 +64,8 @@ enum BatchDocument {
       if let cause = batch.failingAttempts(progress, at: dispatcher.loop.now)?.largest {
         $0.object("failing") { cause.writeCause(into: &$0) }
       }
-      awaited?.write(into: &$0)
+      if isDetailed { AwaitedHost(of: batch, dispatcher)?.write(into: &$0) }
+      if isDetailed, batch.outcome == nil { SilentLease.write(of: batch, dispatcher, into: &$0) }
       if batch.outcome == nil { writeTrouble(batch, counts, dispatcher, into: &$0) }
       writeTimes(batch, progress, dispatcher.loop.now, into: &$0)
       $0.object("nodes") { nodes in
@@ -158,7 +161,7 @@ enum BatchDocument {
 
   /// The scheduler does not know the task types and tags of such a node, which may be the one that the tasks need.
   private static func writeUnreachableNodes(_ dispatcher: Dispatcher, into writer: inout JSONWriter) {
-    let nodes = dispatcher.unreachableNodes().prefix(CoordinatorLimits.unreachableListed)
+    let nodes = dispatcher.unreachableNodes().prefix(CoordinatorLimits.nodesListed)
     guard !nodes.isEmpty else { return }
     writer.array("unreachable_nodes") { array in
       for node in nodes {

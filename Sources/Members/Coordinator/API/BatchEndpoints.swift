@@ -22,7 +22,7 @@ final class BatchEndpoints {
   func show(_ id: UUIDv7?, _ exchange: HTTPExchange) throws(Problem) {
     let batch = try find(id, exchange)
     batch.journal.check { [dispatcher] in
-      exchange.respond(json: BatchDocument.bytes(of: batch, dispatcher, awaited: AwaitedHost(of: batch, dispatcher)))
+      exchange.respond(json: BatchDocument.bytes(of: batch, dispatcher, isDetailed: true))
     }
   }
 

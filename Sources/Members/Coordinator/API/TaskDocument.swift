@@ -16,6 +16,7 @@ struct TaskDocument {
   let progress: TaskProgress?
   /// Where it stands while it waits at its key's limit.
   var position: QueuePosition?
+  let silentLease: SilentLease?
   /// How long tasks take of late, by their keys.
   let times: KeyTally
 
@@ -28,6 +29,8 @@ struct TaskDocument {
   ) {
     let progress = dispatcher.task(index, of: batch)
     let position = dispatcher.machine.scheduler.queuePosition(of: index, in: batch.id)
+    let key = dispatcher.machine.scheduler.status(ofTask: index, in: batch.id)?.key
+    let silentLease = key.flatMap(dispatcher.leases.silentLease)
     batch.journal.readTasks([index]) { tasks in
       batch.journal.readResult(of: index) { line in
         guard case .success(let tasks) = tasks, case .success(let line) = line else { return then(nil) }
@@ -40,7 +43,7 @@ struct TaskDocument {
         SideThread.compute(count, on: loop, { result?.fields }) { fields in
           let document = TaskDocument(
             batch: batch, index: index, task: tasks[index], result: fields, progress: progress, position: position,
-            times: dispatcher.keeper.keys)
+            silentLease: silentLease, times: dispatcher.keeper.keys)
           let head = document.head
           let task = tasks[index].map { JSONValue(trusted: $0.bytes) }
           SideThread.compute(.max, on: loop, { Self.whole(head, task, result, redactsValue: redactsValue) }, then: then)
@@ -62,6 +65,8 @@ struct TaskDocument {
     return writer.bytes
   }
 
+  private var spec: TaskSpec? { task.flatMap { try? TaskSpec(JSONValue(trusted: $0.bytes)) } }
+
   /// All but the task and the result.
   private var head: [UInt8] {
     var writer = JSONWriter()
@@ -78,13 +83,14 @@ struct TaskDocument {
         if let until = reason.until { $0.member("until", batch.timestamp(of: until).rfc3339) }
         if let position, reason == .limit { $0.object("limit") { write(position, into: &$0) } }
       }
+      if let silentLease, result == nil { silentLease.write(name: spec?.key, into: &$0) }
       $0.array("attempts") { writeAttempts(into: &$0) }
     }
     return writer.bytes
   }
 
   private func write(_ position: QueuePosition, into writer: inout JSONWriter) {
-    let spec = task.flatMap { try? TaskSpec(JSONValue(trusted: $0.bytes)) }
+    let spec = spec
     writer.member("key", ifPresent: spec?.key)
     position.limit.write(into: &writer)
     writer.member("running", position.running)

@@ -42,6 +42,12 @@ struct DashboardFrame {
         $0.member("draining", dispatcher.isDraining)
         $0.key("journal")
         if let trouble = dispatcher.book.journal.engine.trouble { $0.string(trouble.text) } else { $0.null() }
+        if case let outdated = report.outdated, !outdated.isEmpty {
+          $0.object("outdated") {
+            $0.member("count", outdated.count)
+            $0.member("names", outdated.prefix(CoordinatorLimits.nodesListed).map(\.name))
+          }
+        }
         guard let (member, expiry) = report.firstExpiry else { return }
         $0.object("certificate") {
           $0.member("member", member)

@@ -93,7 +93,7 @@ final class ProblemWatch {
 
   private func nodes() -> [ClusterProblem] {
     let inDoubt = dispatcher.machine.scheduler.nodesInDoubt
-    let unreachable = dispatcher.unreachableNodes().prefix(CoordinatorLimits.unreachableListed)
+    let unreachable = dispatcher.unreachableNodes().prefix(CoordinatorLimits.nodesListed)
       .filter { node in !inDoubt.contains { $0.name == node.name } }
     let busy = inDoubt.map { node in
       ClusterProblem(kind: .node(node.name), tasks: node.tasks) {

@@ -66,6 +66,16 @@ final class LeaseBroker {
 
   func isLeased(key name: String) -> Bool { table.contains(TaskKey(name.utf8)) }
 
+  /// A sample of the leases that silent nodes keep from others.
+  var silentLeases: [SilentLease] {
+    table.keysOfQuietNodes(at: loop.now, upTo: CoordinatorLimits.leasesExamined).compactMap(silentLease)
+  }
+
+  func silentLease(of key: TaskKey) -> SilentLease? {
+    guard let holder = table.silentHolder(of: key, at: loop.now), let link = links[holder.node] else { return nil }
+    return SilentLease(key: key, node: link.name, silence: loop.now - holder.heardAt, left: holder.expiry - loop.now)
+  }
+
   func enforcesLimits(_ node: String) -> Bool { numbers[node].flatMap { links[$0]?.isMember } ?? false }
 
   /// - Parameter node: nil for all of them.

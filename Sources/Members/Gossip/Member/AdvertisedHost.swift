@@ -16,8 +16,12 @@ struct AdvertisedHost {
   /// Call it before the port is bound: DNS may take seconds, and nothing would handle packets meanwhile.
   ///
   /// - Parameter listening: the address that gossip is about to bind.
-  init(_ options: MembershipOptions, listening: SocketAddress, on loop: EventLoop) async throws(StartError) {
+  init(_ options: MembershipOptions, listening: SocketAddress, on loop: EventLoop, log: Log) async throws(StartError) {
     self.options = options
+    if let http = options.advertisedHTTP, !http.hostIsAddress {
+      let addresses = try? await Resolver.resolve(host: http.host, port: 0, on: loop, timeout: Self.hintTimeout)
+      Self.warnIfLoopback(http.host, addresses ?? [], flag: "--advertise-http", listening, log)
+    }
     guard let advertise = options.advertise else {
       let isWidened = listening.isUnspecified && !options.gossip.hostIsAddress
       host = nil
@@ -35,6 +39,26 @@ struct AdvertisedHost {
     } else {
       (host, candidates) = (advertise, resolved)
     }
+    // The machine's own name is harmless if a network address has replaced it.
+    if host != nil || candidates.isEmpty {
+      Self.warnIfLoopback(advertise, resolved, flag: "--advertise", listening, log)
+    }
+  }
+
+  /// `localhost` is deliberate only on a member that no other host can reach.
+  private static func warnIfLoopback(
+    _ name: String, _ addresses: [SocketAddress], flag: String, _ listening: SocketAddress, _ log: Log
+  ) {
+    guard let first = addresses.first, first.isLoopback, SocketAddress(ip: name, port: 0) == nil,
+      !listening.isLoopback || LoopbackName.isUnexpected(name, first)
+    else { return }
+    log.warning(
+      "advertising_loopback",
+      [
+        "flag": flag, "cause": "\(name) resolves to the loopback address \(first.ip) here; see /etc/hosts",
+        "effect": "members on other hosts may connect to themselves instead of this one",
+        "way_out": "pass this machine's network address to \(flag)",
+      ])
   }
 
   /// The gossip address: `--advertise` as it was resolved, else the bound one, else (bound to a wildcard) this

@@ -98,7 +98,7 @@ package final class Membership: @unchecked Sendable {
       keyring: keyring, label: label, compresses: options.compressesGossip, payloadBytes: figures.payloadBytes)
     let address = try await ListeningAddress.resolve(
       options.gossip, flag: "--gossip", isSecured: options.isSecured, on: loop, log: log)
-    let host = try await AdvertisedHost(options, listening: address, on: loop)
+    let host = try await AdvertisedHost(options, listening: address, on: loop, log: log)
     let arrivals = ArrivalRelay()
     let transport = GossipTransport(
       loop: loop, envelope: envelope, timeout: figures.streamTimeout, log: log

@@ -26,6 +26,7 @@ struct NodesPage {
     let marks =
       (report.isSlow(member) ? " slow" : "") + (isDraining ? " draining" : "")
       + (member.isListening && member.meta.isStandby ? " standby" : "")
+      + (report.isOutdated(member) ? " outdated" : "")
     let isAccused = member.state == .suspect || member.state == .dead
     let accusers =
       isAccused && !member.suspectedBy.isEmpty ? " by \(member.suspectedBy.joined(separator: ", "))" : ""

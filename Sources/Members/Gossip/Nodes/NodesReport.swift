@@ -68,6 +68,11 @@ package struct NodesReport: Sendable {
     return all.min { $0.1.seconds < $1.1.seconds }
   }
 
+  /// The live nodes that lack features of this process's release.
+  package var outdated: [ClusterMember] { members.filter(isOutdated) }
+
+  func isOutdated(_ member: ClusterMember) -> Bool { load(of: member)?.version ?? .max < MessageVersion.current }
+
   /// Nobody's load outlives it.
   package func load(of member: ClusterMember) -> MemberLoad? {
     member.state == .alive || member.state == .suspect ? loads[member.name] : nil
@@ -94,6 +99,7 @@ package struct NodesReport: Sendable {
           cluster.member("running", totals.running)
         }
       }
+      report.member(MessageVersion.name, MessageVersion.current)
       page.write(into: &report)
       report.array("nodes") { array in for member in page.members { write(member, into: &array) } }
     }
@@ -142,6 +148,10 @@ package struct NodesReport: Sendable {
   }
 
   private static func write(_ load: MemberLoad, into object: inout JSONWriter) {
+    if load.version < MessageVersion.current {
+      object.member(MessageVersion.name, load.version)
+      object.member("missing_features", MessageVersion.features(after: load.version))
+    }
     object.member("task_types", load.taskTypes)
     object.member("capacity", load.capacity)
     object.member("running", load.running)

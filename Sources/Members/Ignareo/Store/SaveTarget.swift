@@ -6,12 +6,15 @@ struct SaveTarget: Sendable {
   let owner: FileOwner
   /// In lower case.
   let sha256: String?
+  /// A name that it must not take, although it is free here: another node's directory may have it.
+  let sharedName: String?
 
   init(_ save: SaveArgument, url: String, owner: FileOwner, layout: SavePath.Layout) throws(TaskFailure) {
     do {
       path = try SavePath(save.path, url: url, owner: owner.stableHash, formerOwner: owner.formerHash, layout: layout)
     } catch { throw TaskFailure(.badArguments, "/save/path \(error.reason)", pointer: "/save/path") }
     self.owner = owner
+    sharedName = path.isDerived ? path.plainName.flatMap { save.sharedNames.contains($0) ? $0 : nil } : nil
     sha256 = save.sha256.map { String($0.prefix(128).lowercased().filter { $0 != " " }.trimmingPrefix("sha256:")) }
     if let sha256, sha256.utf8.count != 64 || !sha256.utf8.allSatisfy("0123456789abcdef".utf8.contains) {
       throw TaskFailure(.badArguments, "/save/sha256 must have 64 hexadecimal digits", pointer: "/save/sha256")

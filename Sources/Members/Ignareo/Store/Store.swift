@@ -1,3 +1,4 @@
+internal import Fetch
 internal import Loop
 
 /// A directory or a bucket that downloads are saved in.

@@ -7,17 +7,27 @@ import { live, nodeCounts, nodeStates } from "./live.js";
 import { t } from "./texts.js";
 
 const signs = ["", "~", "–", "?", "×", ""];
-const named = 48;
+const named = 60;
+const font = "500 12.5px system-ui, sans-serif";
+/** The part of a named cell that its padding and its load take. */
+const reserved = 62;
+const ruler = document.createElement("canvas").getContext("2d");
 
-/** A few nodes have room for their names; a thousand are small squares. */
+/** A few nodes get cells as wide as their names, at least two in a row; a thousand are small squares. */
 function grid(width) {
   const amount = live.nodes.length;
   const isNamed = amount <= named;
   const gap = isNamed ? 6 : 3;
-  const least = isNamed ? 132 : amount <= 300 ? 20 : 13;
+  const fitting = () => Math.max(132, Math.min(widestName() + reserved, 300, Math.floor((width - gap) / 2)));
+  const least = isNamed ? fitting() : amount <= 300 ? 20 : 13;
   const columns = Math.max(1, Math.floor((width + gap) / (least + gap)));
-  const wide = isNamed ? Math.min(200, (width + gap) / columns - gap) : least;
+  const wide = isNamed ? Math.min(Math.max(200, least), (width + gap) / columns - gap) : least;
   return { columns, gap, wide, tall: isNamed ? 34 : least, isNamed };
+}
+
+function widestName() {
+  ruler.font = font;
+  return Math.ceil(Math.max(0, ...live.names.map(name => ruler.measureText(name ?? "").width)));
 }
 
 export function nodeCells(context) {
@@ -32,7 +42,12 @@ export function nodeCells(context) {
       shape = grid(width);
       return Math.max(1, Math.ceil(live.nodes.length / shape.columns)) * (shape.tall + shape.gap) + 2;
     },
-    draw: pen => live.nodes.forEach((node, place) => node && cell(pen, node, box(place), shape.isNamed)),
+    draw(pen) {
+      ruler.font = font;
+      const fits = name => ruler.measureText(name).width <= shape.wide - reserved;
+      const names = shape.isNamed ? live.names.map(name => shortened(name ?? "", fits)) : [];
+      live.nodes.forEach((node, place) => node && cell(pen, node, box(place), names[place]));
+    },
     cells: {
       hint: "",
       at(x, y) {
@@ -73,7 +88,8 @@ function tell(node) {
   return words.join(" · ");
 }
 
-function cell(pen, [place, state, load], [x, y, wide, tall], isNamed) {
+function cell(pen, [, state, load], [x, y, wide, tall], label) {
+  const isNamed = label !== undefined;
   const name = "node-" + nodeStates[state];
   pen.fillStyle = colour("panel");
   pen.beginPath();
@@ -98,12 +114,11 @@ function cell(pen, [place, state, load], [x, y, wide, tall], isNamed) {
   pen.fillStyle = colour(isStrong ? "on-strong" : "text");
   pen.textBaseline = "middle";
   if (isNamed) {
-    pen.font = "500 12.5px system-ui, sans-serif";
+    pen.font = font;
     pen.textAlign = "left";
-    const sign = signs[state] ? signs[state] + " " : "";
-    pen.fillText(shortened(pen, sign + (live.names[place] ?? ""), wide - 56), x + 10, y + tall / 2 + 1);
+    pen.fillText(label, x + 8, y + tall / 2 + 1);
     pen.textAlign = "right";
-    if (state < 4) pen.fillText(load + " %", x + wide - 9, y + tall / 2 + 1);
+    pen.fillText([signs[state], state < 4 && load + "%"].filter(Boolean).join(" "), x + wide - 7, y + tall / 2 + 1);
   } else if (isStrong) {
     pen.font = `700 ${Math.round(tall * 0.8)}px system-ui, sans-serif`;
     pen.textAlign = "center";
@@ -111,11 +126,15 @@ function cell(pen, [place, state, load], [x, y, wide, tall], isNamed) {
   }
 }
 
-function shortened(pen, name, room) {
-  // The names of a fleet usually differ only at the end.
-  const elided = kept => name.slice(0, Math.floor(kept / 2)) + "…" + name.slice(-Math.ceil(kept / 2));
-  if (pen.measureText(name).width <= room) return name;
-  let kept = name.length - 1;
-  while (kept > 1 && pen.measureText(elided(kept)).width > room) kept -= 1;
-  return elided(kept);
+/** Keeps the part that tells a name from the most similar ones: host-10-0-3-17-7947 may differ only in its middle. */
+function shortened(name, fits) {
+  if (fits(name)) return name;
+  const agreement = other => [...name].findIndex((character, index) => character !== other[index]);
+  const distinct = Math.max(0, ...live.names.filter(other => other && other !== name).map(agreement));
+  const label = (start, end) => (start > 0 ? "…" : "") + name.slice(start, end) + (end < name.length ? "…" : "");
+  let [start, end] = [distinct, distinct + 1];
+  while (/\w/.test(name[end] ?? "") && fits(label(start, end + 1)) && end < distinct + 6) end += 1;
+  while (start > 0 && fits(label(start - 1, end))) start -= 1;
+  while (end < name.length && fits(label(start, end + 1))) end += 1;
+  return label(start, end);
 }

@@ -7,6 +7,7 @@ import { attribute, h, list, show, table, text } from "./dom.js";
 import { expiry } from "./expiry.js";
 import { count, milliseconds, rate, since, span } from "./format.js";
 import { live, nodeCounts } from "./live.js";
+import { outdatedText } from "./problems.js";
 import { t } from "./texts.js";
 
 const onePage = 50;
@@ -25,6 +26,7 @@ export function condition(member) {
 export function nodes(context, name) {
   const cells = nodeCells(context);
   const verdict = h("h1");
+  const outdated = h("p.soft.outdated");
   const problem = trouble();
   const search = h("input", { type: "search", "aria-label": t("find_node"), placeholder: t("find_node") });
   // The address may choose as the API does: /nodes?state=dead.
@@ -80,6 +82,7 @@ export function nodes(context, name) {
     const word = condition(member);
     const tags = Object.entries(member.tags ?? {}).map(pair => pair.join("="));
     if (member.role !== "node") tags.unshift(t(member.standby ? "role_standby" : "role_" + member.role));
+    if (member.missing_features) tags.unshift(t("outdated"));
     text(parts.name.children[1], tags.join(" · "));
     parts.state.firstChild.className = "state " + word;
     text(parts.state.firstChild, t(word));
@@ -141,11 +144,14 @@ export function nodes(context, name) {
     });
   }
   context.failed = problem.says;
-  context.watch(() => cells.update());
+  context.watch(() => {
+    cells.update();
+    show(text(outdated, outdatedText()), !name && outdated.textContent !== "");
+  });
   context.title(name ?? t("nodes"));
 
   const page = h("div",
-    h("section.verdict", verdict),
+    h("section.verdict", verdict, outdated),
     h("section", cells.node),
     h("section", h("div.heading", search, state, range, h("div.pager", back, next)), node));
   show(page, false);
@@ -187,6 +193,8 @@ function evidence(member, isAsked) {
     if (level || (at && isAsked)) lines.push([level ? "against" : "advice", detail]);
   }
   if (!isAsked) return lines;
+  const missing = member.missing_features?.join("; ");
+  if (missing) lines.push(["against", t("missing_features", { features: missing })]);
   const facts = [member.http && `HTTP ${member.http}`, member.gossip && `gossip ${member.gossip}`, member.version];
   lines.push(["advice", facts.filter(Boolean).join(" · ")]);
   if (member.task_types) lines.push(["advice", `${t("task_types")}: ${member.task_types.join(", ")}`]);

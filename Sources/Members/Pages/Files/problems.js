@@ -7,14 +7,14 @@ import { count, limit, since, span, tasks } from "./format.js";
 import { live, nodeStates } from "./live.js";
 import { t } from "./texts.js";
 
-/** Kinds of problems by level, in order. A limit is what the user asked for, so it is only information. */
+/** Kinds of problems by level, in order. The user asked for a limit, and upgrades take time: both only inform. */
 const levels = {
   bad: [
     "journal", "expired", "dead", "unreachable", "ejected", "task_type", "where", "errors", "retries", "host_down",
     "expiry_bad",
   ],
   warn: ["suspect", "node", "dns", "silent", "unknown", "expiry_warn", "failed"],
-  info: ["limit"],
+  info: ["limit", "outdated"],
 };
 const order = Object.values(levels).flat();
 /** A kind that only a newer coordinator knows is a warning. */
@@ -26,12 +26,12 @@ export function problems() {
   const headline = h("span");
   const items = h("ol.problems");
   function update(isEmpty) {
-    const found = [...reported(), ...nodeProblems(), ...outcomeProblems(), ...certificateProblems()];
+    const found = [...reported(), ...nodeProblems(), ...outcomeProblems(), ...certificateProblems(), ...outdated()];
     found.sort((a, b) => rank(a) - rank(b));
     const worst = found.find(problem => levelOf(problem) !== "info");
     sign.className = "sign " + (worst ? levelOf(worst) : "good");
     const title = worst && (worst.words ?? t("headline_" + worst.kind, values(withAllStuck(worst, found))));
-    text(headline, title ?? calmHeadline(isEmpty, found.length > 0));
+    text(headline, title ?? calmHeadline(isEmpty, found.some(({ kind }) => kind === "limit")));
     list(items, found, identity, () => h("li", h("p"), h("a")), fill);
     show(items, found.length > 0);
   }
@@ -84,18 +84,27 @@ function certificateProblems() {
   return [{ kind: state.hasExpired ? "expired" : "expiry_" + state.level, node: certificate.member, ...state }];
 }
 
+/** The coordinator names the first few of the nodes that lack features of its release. */
+function outdated() {
+  const nodes = live.cluster?.outdated;
+  return nodes ? [{ kind: "outdated", names: nodes.names, total: nodes.count }] : [];
+}
+
+/** The sentence about those nodes; empty if there are none. */
+export const outdatedText = () => outdated().map(problem => t("problem_outdated", values(problem))).join("");
+
 const identity = ({ kind, key, node, type, code, batch, http_status: status }) =>
   [kind, key ?? node ?? type ?? code ?? batch, status].join();
 
 /** The placeholders of a problem's texts. */
 function values(problem) {
-  const { names = [] } = problem;
+  const { names = [], total = names.length } = problem;
   const first = names.slice(0, 3).join(", ");
   return {
     ...problem,
     tasks: tasks(problem.tasks ?? 0),
-    nodes: names.length === 1 ? t("one_node") : t("n_nodes", { n: count(names.length) }),
-    names: names.length > 3 ? t("and_more", { first, n: count(names.length - 3) }) : first,
+    nodes: total === 1 ? t("one_node") : t("n_nodes", { n: count(total) }),
+    names: total > 3 ? t("and_more", { first, n: count(total - 3) }) : first,
     code: [problem.code, problem.http_status].filter(Boolean).join(" "),
     limit: limit(problem),
     state: problem.state ? t(problem.state) : "",
@@ -117,6 +126,7 @@ function fill(item, problem) {
 }
 
 function destination(problem) {
+  if (problem.kind === "outdated") return [path("nodes"), t("see_node")];
   if (problem.names) return [`${path("nodes")}?state=${problem.kind}`, t("see_node")];
   if (problem.node) return [path("nodes", problem.node), t("see_node")];
   const batch = problem.batch ? { id: problem.batch, name: problem.name } : failingBatch(problem);

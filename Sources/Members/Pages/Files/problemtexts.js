@@ -20,6 +20,10 @@ export const problemTexts = {
   problem_suspect: ["Not responding to probes: {names}", "探测无响应：{names}"],
   problem_unreachable: ["The coordinator cannot reach {node} over HTTP: {text}", "协调器无法通过 HTTP 连接 {node}：{text}"],
   problem_ejected: ["{node} cannot connect while other nodes can: {text}", "{node} 无法建立连接，而其他节点可以：{text}"],
+  problem_outdated: [
+    "{nodes} outdated, without some features of the coordinator's release: {names}",
+    "{nodes}版本较旧，缺少协调器版本的功能：{names}",
+  ],
   problem_unknown: ["{tasks} may or may not have taken effect", "{tasks}可能已生效，也可能没有"],
   problem_failed: ["{tasks} failed in recent batches", "最近的批次中有 {tasks}失败"],
   problem_limit: [

@@ -47,6 +47,10 @@ package struct JobInput: Sendable {
   /// Nil if no task sets one.
   package private(set) var longestTimeout: Duration?
   package private(set) var hasUploads = false
+  /// Empty for an embedded run, whose one store sees all files.
+  package private(set) var downloadNames = DownloadNames()
+  /// Whether the cluster knows `save.shared_names`.
+  package var marksSharedNames = false
   /// Of the rows' file.
   package var dateOrder = DateOrder()
 
@@ -112,6 +116,7 @@ package struct JobInput: Sendable {
     if let seconds = task.timeout?.double ?? (task.transfersFile ? FetchLimits.longestTimeout.inSeconds : nil) {
       longestTimeout = max(longestTimeout ?? .zero, .init(secondsClamped: seconds))
     }
+    if task.choosesValue || task.kind == .flow, job.coordinator != nil { downloadNames.add(json) }
     guard job.stateDirectory != nil else { return }
     var row = try identify(task, content: content)
     (row.shown, row.fetched, row.hasSideEffects) = (wants.shown, wants.fetched, task.hasSideEffects || isKeyed)

@@ -141,11 +141,13 @@ struct RoundBuilder {
   /// - Parameter keySeed: by position, what makes a row's idempotency key unique.
   func lines(startTime: String?, includes: (Int) -> Bool, keySeed: (Int) -> String) throws(JobError) -> LineFile {
     let startTime = startTime == job.start?.time.rfc3339 ? nil : startTime
-    if startTime == nil, job.idempotencyHeader == nil, (0..<input.count).allSatisfy(includes) { return input.lines }
+    let isUnchanged = startTime == nil && job.idempotencyHeader == nil && !input.marksSharedNames
+    if isUnchanged, (0..<input.count).allSatisfy(includes) { return input.lines }
     let (tasks, lines) = (LineFile.Reader(input.lines), LineFile())
     for position in 0..<input.count {
       guard let line = try tasks.nextLine(), includes(position) else { continue }
       var task = JSONValue(trusted: line)
+      if input.marksSharedNames { task = input.downloadNames.marked(task) ?? task }
       if let startTime { task = task.setting("start_at", to: .string(startTime)) }
       if let name = job.idempotencyHeader {
         task = IdempotencyKey(seed: keySeed(position)).added(to: task, header: name, expires: job.coordinator != nil)

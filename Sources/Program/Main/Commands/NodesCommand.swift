@@ -10,7 +10,8 @@ extension Command {
     "nodes", "", "lists the cluster's members with their state and load",
     examples: ["ignareo nodes", "ignareo nodes --state suspect,dead"],
     details: """
-      Columns that do not fit the terminal are shown with --json, or when the output is redirected.
+      A terminal shows the columns that fit, and only the latest of the members that are dead or have
+      left. --json and redirected output have everything.
       """,
     flags: ClusterClient.flags + [
       Flag("state", .list("alive|suspect|dead|left"), "only members in one of these states"),
@@ -23,13 +24,16 @@ extension Command {
     try flags.expectOperands(atMost: 0)
     let wantsJSON = flags.has("json")
     let path = "/nodes" + NodesCommand.query(flags)
+    let isAbridged = Terminal.outputIsTerminal && !flags.has("state")
     return try ClusterClient.run(flags) { client in
       let answer = try await client.ask(path)
       guard !wantsJSON else {
         Terminal.write(answer.line)
         return .well
       }
-      Terminal.write(NodesCommand.table(answer, width: Terminal.outputColumns))
+      let omitted = isAbridged ? NodesCommand.longGone(answer) : []
+      Terminal.write(NodesCommand.table(answer, width: Terminal.outputColumns, omitting: omitted))
+      if let summary = NodesCommand.summary(answer, omitted: omitted.count) { Terminal.say(summary) }
       for line in NodesCommand.problems(answer) { Terminal.say(line) }
       return .well
     }
@@ -37,6 +41,11 @@ extension Command {
 }
 
 enum NodesCommand {
+  /// A longer table is hard to sum up by eye.
+  private static let shortTable = 10
+  private static let goneShown = 5
+  private static let problemsShown = 10
+
   /// The member's side checks the values: it may know more than this program.
   static func query(_ flags: ScannedFlags) -> String {
     let items = ["state", "role", "tag"].flatMap { name in
@@ -48,8 +57,8 @@ enum NodesCommand {
   /// - Parameters:
   ///   - answer: `{"cluster":{…},"nodes":[…]}` as the contract says.
   ///   - width: the columns that there are.
-  static func table(_ answer: JSONValue, width: Int = .max) -> String {
-    let nodes = answer["nodes"]?.elements ?? []
+  static func table(_ answer: JSONValue, width: Int = .max, omitting: Set<String> = []) -> String {
+    let nodes = (answer["nodes"]?.elements ?? []).filter { !omitting.contains($0["name"]?.string ?? "") }
     let hasFailures = nodes.contains { ($0["failed"]?.int ?? 0) > 0 }
     let hasTags = nodes.contains { $0["tags"]?.members?.isEmpty == false }
     let failed = hasFailures ? [Table.Column.right("FAILED", .goes(1))] : []
@@ -77,7 +86,24 @@ enum NodesCommand {
     return table.text(width: width)
   }
 
-  /// A line for each member with which something is wrong, and one for those that are open.
+  /// The names of all but the latest members that are dead or have left. A fleet of spot machines has hundreds.
+  static func longGone(_ response: JSONValue) -> Set<String> {
+    let gone = (response["nodes"]?.elements ?? []).filter { ["dead", "left"].contains($0["state"]?.string) }
+    let oldestFirst = gone.sorted { $0["since"]?.string ?? "" < $1["since"]?.string ?? "" }
+    return Set(oldestFirst.dropLast(goneShown).compactMap { $0["name"]?.string })
+  }
+
+  /// Nil for a short table.
+  static func summary(_ response: JSONValue, omitted: Int) -> String? {
+    guard omitted > 0 || response["nodes"]?.elements?.count ?? 0 > shortTable else { return nil }
+    func count(_ name: String) -> Int { response["cluster"]?[name]?.int ?? 0 }
+    let states = ["alive", "suspect", "dead", "left"].filter { $0 == "alive" || count($0) > 0 }
+    return "nodes: \(states.map { "\(Quantity.count(count($0))) \($0)" }.joined(separator: ", ")); "
+      + "\(Quantity.count(count("running"))) of \(Quantity.counted(count("capacity"), "slot")) in use"
+      + (omitted == 0 ? "" : "; --state dead,left shows the \(Quantity.count(omitted)) not listed")
+  }
+
+  /// A line for each problem of members, for each older release, and for the members that are open.
   static func problems(_ answer: JSONValue) -> [String] {
     let nodes = answer["nodes"]?.elements ?? []
     let open = nodes.filter { $0["open"]?.bool == true && $0["state"]?.string == "alive" }.count
@@ -88,11 +114,13 @@ enum NodesCommand {
         "ignareo nodes: \(Quantity.counted(open, "member")) open to anyone who can reach the port: "
           + "`ignareo help certs` explains how to secure the cluster"
       ]
-    return doors
-      + nodes.compactMap { node in
-        guard let name = node["name"]?.string, let problem = node["problem"]?.string else { return nil }
-        return Table.printable("ignareo nodes: \(name): \(problem)")
-      }
+    let problems = NodeGroup.withProblems(in: answer)
+    let rest = problems.dropFirst(problemsShown).reduce(0) { $0 + $1.members.count }
+    let lines =
+      problems.prefix(problemsShown).map { "\($0.names): \($0.text)" }
+      + (rest == 0 ? [] : ["--json shows the problems of \(Quantity.counted(rest, "other member"))"])
+      + NodeGroup.outdated(in: answer).map { "\($0.names): outdated, so no tasks that need \($0.text)" }
+    return doors + lines.map { Table.printable("ignareo nodes: \($0)") }
   }
 
   /// Milliseconds to a tenth.
@@ -104,6 +132,7 @@ enum NodesCommand {
     if node["standby"]?.bool == true { words.append("standby") }
     if node["slow"]?.bool == true { words.append("slow") }
     if node["ejected"]?.bool == true { words.append("ejected") }
+    if node["missing_features"] != nil { words.append("outdated") }
     if node["draining"]?.bool == true { words.append("draining") }
     if node["open"]?.bool == true { words.append("open") }
     if [CertificateExpiry](ofMember: node).contains(where: { $0.time <= WallClock.now }) {

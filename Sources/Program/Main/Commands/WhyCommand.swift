@@ -24,7 +24,9 @@ extension Command {
         if index == nil, let last = answer["last_in_line"]?.int {
           // It may have ended meanwhile: then there is nothing to tell of it.
           let task = try await client.ask("/batches/\(id)/tasks/\(last)")
-          if let line = WhyCommand.limit(task) { text.append("Task \(last), one of the last: \(line).") }
+          if answer["silent_lease"] == nil, let line = WhyCommand.limit(task) {
+            text.append("Task \(last), one of the last: \(line).")
+          }
         }
         if index == nil, let batch = BatchStatus(answer), !batch.hasEnded, batch.failing != nil || batch.error > 0 {
           let errors = try await client.ask("/batches/\(id)/errors")
@@ -69,6 +71,8 @@ enum WhyCommand {
       lines.append(batch.stopReason.map { "It is paused: \($0)." } ?? sentence("paused", answer))
     } else if let nodes = answer["unreachable_nodes"]?.elements {
       lines += unreachable(nodes, answer)
+    } else if let lease = answer["silent_lease"] {
+      lines += silentHolder(lease)
     } else if let reason = answer["waiting_for"]?.string {
       lines.append(sentence(reason, answer))
     }
@@ -84,7 +88,7 @@ enum WhyCommand {
       lines.append("It is open: more tasks may come, until `ignareo close \(batch.id)`.")
     }
     if let detail = answer["detail"]?.string { lines.append(detail) }
-    if let left = batch.secondsLeft, left > 0 {
+    if let left = batch.secondsLeft, left > 0, answer["silent_lease"] == nil {
       lines.append("At this rate it takes \(Quantity.span(seconds: left)) more.")
     }
     return lines
@@ -98,6 +102,16 @@ enum WhyCommand {
       "Node \($0["node"]?.string ?? "?") is alive, but unreachable over HTTP: \($0["cause"]?.string ?? "?")."
     }
     return causes + ["No reachable node has \(need). Check firewalls and certificates with `ignareo doctor`."]
+  }
+
+  private static func silentHolder(_ lease: JSONValue) -> [String] {
+    let (node, key) = (lease["node"]?.string ?? "?", lease["key"]?.string ?? "a host")
+    let (silence, left) = (lease["silent_s"]?.double ?? 0, lease["expires_in_s"]?.double ?? 0)
+    return [
+      "Node \(node) holds the lease for the limit of \(key), and has been silent for \(Quantity.span(seconds: silence)).",
+      "It may still be sending requests, so other nodes wait until it responds or the lease expires: "
+        + "\(Quantity.span(seconds: left)) more at most.",
+    ]
   }
 
   /// - Parameter response: the body of `GET /nodes`.
@@ -118,6 +132,7 @@ enum WhyCommand {
   static func task(_ answer: JSONValue) -> [String] {
     var lines = ["Task \(answer["index"]?.int ?? 0) is \(answer["state"]?.string ?? "?")."]
     if let reason = answer["waiting_for"]?.string { lines.append(limit(answer) ?? sentence(reason, answer)) }
+    if let lease = answer["silent_lease"] { lines += silentHolder(lease) }
     for attempt in answer["attempts"]?.elements ?? [] {
       let place = "Attempt \(attempt["attempt"]?.int ?? 1) on \(attempt["node"]?.string ?? "?")"
       if let error = attempt["error"] {

@@ -77,15 +77,24 @@ enum ClusterHealth {
     do throws(Failure) { answer = try await client.poll("/nodes") } catch {
       return error.status == .unreachable ? [.ill("cluster", "no active coordinator was reached", error.text)] : []
     }
-    let problems = (answer["nodes"]?.elements ?? []).compactMap { node in
-      node["problem"]?.string.map { Diagnosis.ill("node", "\(node["name"]?.string ?? "?") has a problem", $0) }
+    let problems = NodeGroup.withProblems(in: answer).map {
+      Diagnosis.ill("node", "\($0.names) \($0.members.count == 1 ? "has" : "have") a problem", $0.text)
     }
     let start = firstNode(answer, isLocked: client.access.authorities != nil)
     let count =
       start.map { .ill("nodes", "none is alive: batches wait", $0) }
       ?? Diagnosis.well("nodes", "\(Quantity.counted(answer["cluster"]?["alive"]?.int ?? 0, "node")) alive")
     let certificates = CertificateHealth.diagnoses(answer["nodes"]?.elements ?? [], now: WallClock.now)
-    return [count] + problems.prefix(10) + certificates
+    return [count] + problems.prefix(10) + releases(answer) + certificates
+  }
+
+  /// - Parameter response: the body of `GET /nodes`.
+  static func releases(_ response: JSONValue) -> [Diagnosis] {
+    NodeGroup.outdated(in: response).map {
+      .advice(
+        "release", "\($0.names) \($0.members.count == 1 ? "is" : "are") outdated",
+        "upgrade to the coordinator's release, for tasks that need \($0.text)")
+    }
   }
 
   /// How the first node is started; nil where one is alive.

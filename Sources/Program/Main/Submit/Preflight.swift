@@ -2,6 +2,7 @@ import Crawl
 import Fetch
 import Glibc
 import JSON
+import Job
 import Messages
 
 /// Applies the checks that refuse a job before its batch exists, and collects the warnings of those that are ignored.
@@ -16,6 +17,7 @@ final class Preflight: @unchecked Sendable {
   private var collisions: WriteCollisions
   private var skipsActionLinks = false
   private var hasCheckedCoordinator = false
+  private var knowsSharedNames: Bool?
 
   /// - Parameter client: nil if no cluster is to be contacted.
   init(_ request: RequestFlags, idempotencyHeader: String? = nil, _ client: ClusterClient?) {
@@ -66,6 +68,25 @@ final class Preflight: @unchecked Sendable {
     try report(CheckFailure([.oldCoordinator], cause))
   }
 
+  /// Warns of downloads that may get the same path on different nodes.
+  ///
+  /// - Returns: whether tasks are to be marked. Released members refuse the mark, and their jobs must keep working.
+  func check(_ names: DownloadNames) async throws(Failure) -> Bool {
+    guard let client else { return false }
+    let harm = "nodes with local stores may each save a file of that name"
+    if let path = names.conflictingPath {
+      warn("same_path", "different requests are saved as \(path), and \(harm); add a unique column to --save")
+    }
+    guard names.hasSharedNames else { return false }
+    if let knowsSharedNames { return knowsSharedNames }
+    let response = try await client.ask("/nodes?role=node&state=alive,suspect")
+    let versions = (response["nodes"]?.elements ?? []).compactMap { $0[MessageVersion.name]?.int }
+    let isKnown = (versions + [response[MessageVersion.name]?.int ?? 1]).allSatisfy { $0 >= MessageVersion.sharedNames }
+    knowsSharedNames = isKnown
+    if !isKnown { warn("same_path", "several URLs end in one name, and \(harm); upgrade all members to prevent that") }
+    return isKnown
+  }
+
   private static func isRelevant(_ text: ArraySlice<UInt8>) -> Bool {
     markers.contains { text.firstMatch(of: $0) != nil }
   }
@@ -74,9 +95,12 @@ final class Preflight: @unchecked Sendable {
     guard failure.checks.isSubset(of: request.ignoredChecks.union(ignored)) else {
       throw Failure(Table.printable("nothing was sent: \(failure.message)"), status: .usage)
     }
-    for check in failure.checks.checks where !warnings.entries.contains(where: { $0.code == check.rawValue }) {
-      Terminal.say(Table.printable("warning: \(failure.cause)"))
-      warnings.add(code: check.rawValue, failure.cause)
-    }
+    for check in failure.checks.checks { warn(check.rawValue, failure.cause) }
+  }
+
+  private func warn(_ code: String, _ text: String) {
+    guard !warnings.entries.contains(where: { $0.code == code }) else { return }
+    Terminal.say(Table.printable("warning: \(text)"))
+    warnings.add(code: code, text)
   }
 }

@@ -26,6 +26,7 @@ final class Upload: @unchecked Sendable {
   private let view: any NoticeView
   private var inputFailure: Failure?
   private var checksFirstTask = true
+  private var downloadNames = DownloadNames()
   /// Whether a request was attempted.
   private(set) var hasSent = false
 
@@ -72,8 +73,18 @@ final class Upload: @unchecked Sendable {
     return try await sendPieces(isGzip: false) { () async throws(Failure) in
       let piece = try await tasks.next()
       if piece == nil, !self.target.takesLinesAlone, !self.target.mayBeEmpty { try tasks.checkCount() }
-      return piece
+      guard let piece, self.order.overrides?["args"]?["save"] != nil else { return piece }
+      return try await self.markingSharedNames(in: piece)
     }
+  }
+
+  /// Earlier pieces are sent already, so a download in one of them keeps its plain name.
+  private func markingSharedNames(in piece: [UInt8]) async throws(Failure) -> [UInt8] {
+    guard let preflight else { return piece }
+    let tasks = piece.split(separator: 0x0a).map { (line: $0, json: try? JSONValue.parse($0)) }
+    for case (_, let task?) in tasks { downloadNames.add(task) }
+    guard try await preflight.check(downloadNames) else { return piece }
+    return tasks.flatMap { ($0.json.flatMap(downloadNames.marked)?.bytes ?? $0.line) + [0x0a] }
   }
 
   private func sendDocument(_ file: SubmissionFile) async throws(Failure) -> Answer {

@@ -1,4 +1,5 @@
 package import Clockwork
+package import Messages
 
 extension Scheduler {
   /// A task that waits for `reason`, or with nil one of those that were sent first and still run.
@@ -6,9 +7,19 @@ extension Scheduler {
   /// It examines a bounded sample, so it may find none.
   package func exampleTask(of id: UUIDv7, waitingFor reason: WaitingReason?) -> Int? {
     guard let batch = ledger.batches.id(of: id) else { return nil }
-    func matches(_ index: Int) -> Bool {
-      WaitingReason(of: ledger.batches[batch].tasks[index], in: batch, ledger)?.name == reason?.name
+    return sample(batch, includesQueued: reason != nil) {
+      WaitingReason(of: ledger.batches[batch].tasks[$0], in: batch, ledger)?.name == reason?.name
     }
+  }
+
+  /// A task without a result whose host or custom key is one of some, likewise from a sample.
+  package func exampleTask(of id: UUIDv7, withKey isWanted: (TaskKey) -> Bool) -> (index: Int, key: TaskKey)? {
+    guard let batch = ledger.batches.id(of: id) else { return nil }
+    let index = sample(batch, includesQueued: true) { ledger.target(of: $0, in: batch).subject.map(isWanted) ?? false }
+    return index.flatMap { index in ledger.target(of: index, in: batch).subject.map { (index, $0) } }
+  }
+
+  private func sample(_ batch: BatchID, includesQueued: Bool, _ matches: (Int) -> Bool) -> Int? {
     var budget = SchedulerLimits.lanesSampled
     for shard in ledger.shards.running(of: batch) where budget > 0 {
       for entry in ledger.shards[shard].entries where budget > 0 && ledger.isOutstanding(Int(entry.index), in: shard) {
@@ -16,7 +27,7 @@ extension Scheduler {
         budget -= 1
       }
     }
-    guard reason != nil else { return nil }
+    guard includesQueued else { return nil }
     let lanes = ledger.batches[batch].lanes.count
     for lane in stride(from: 0, to: lanes, by: max(1, lanes / SchedulerLimits.lanesSampled)) {
       if let first = ledger.batches[batch].firstTask(in: LaneID(lane)), matches(first) { return first }

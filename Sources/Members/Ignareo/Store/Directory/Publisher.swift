@@ -1,5 +1,6 @@
 internal import CLinux
 internal import Digests
+internal import Fetch
 internal import Glibc
 internal import Net
 
@@ -42,6 +43,10 @@ struct Publisher {
     // A URL keeps the fallback name of an earlier run, even if a better name has become free.
     if let kept = names.indices.dropFirst().last(where: { faccessat(directory.descriptor, names[$0], F_OK, 0) == 0 }) {
       names.insert(names.remove(at: kept), at: 0)
+    }
+    // A file that has a shared name already keeps it.
+    if let shared = complete.target.sharedName, faccessat(directory.descriptor, shared, F_OK, 0) != 0 {
+      names.removeAll { $0 == shared }
     }
     for name in names {
       if try !move(complete.stagedPath, toFree: name, in: directory) {

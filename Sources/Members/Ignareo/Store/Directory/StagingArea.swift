@@ -1,5 +1,6 @@
 internal import CLinux
 internal import Clockwork
+internal import Fetch
 internal import Glibc
 internal import Loop
 

@@ -1,3 +1,4 @@
+internal import Fetch
 internal import Loop
 
 /// Keeps the uploads of one store from overwriting each other, also on a server without conditional writes.

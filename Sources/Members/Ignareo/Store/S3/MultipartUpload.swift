@@ -1,4 +1,5 @@
 internal import Digests
+internal import Fetch
 internal import HTTP
 internal import Loop
 internal import Net

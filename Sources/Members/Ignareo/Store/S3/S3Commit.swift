@@ -1,3 +1,4 @@
+internal import Fetch
 internal import HTTP
 internal import Net
 

@@ -1,15 +1,15 @@
-internal import HTTP
+import HTTP
 
 /// A validated path inside a store.
 ///
 /// It is split as bytes: as a `Character`, a slash before a combining mark would not be a separator.
-struct SavePath: Sendable {
-  struct Invalid: Error, Equatable {
-    let reason: String
+package struct SavePath: Sendable {
+  package struct Invalid: Error, Equatable {
+    package let reason: String
   }
 
   /// Where a name that is derived from the URL goes.
-  enum Layout: Sendable {
+  package enum Layout: Sendable {
     case flat
     /// Into the directories of the URL's path.
     case tree
@@ -18,33 +18,39 @@ struct SavePath: Sendable {
   }
 
   /// Names that start with this hold the store's own state.
-  static let reservedPrefix = ".ignareo"
-  static let nameBytes = 255
+  package static let reservedPrefix = ".ignareo"
+  package static let nameBytes = 255
   /// How much of the owner the first fallback name has.
-  static let shortSuffixLength = 8
+  package static let shortSuffixLength = 8
   /// The limit of an S3 key.
-  static let pathBytes = 1_024
+  package static let pathBytes = 1_024
   private static let extensionBytes = 16
   private static let slash = UInt8(ascii: "/")
   private static let dot = UInt8(ascii: ".")
 
-  let directories: [String]
+  package let directories: [String]
   /// In order of preference. An explicit path has one; a derived name has fallbacks that are unique to the URL.
-  let names: [String]
+  package let names: [String]
   /// The fallback of an earlier run, which a file keeps if it is there.
-  private(set) var formerName: String?
+  package private(set) var formerName: String?
 
-  var isDerived: Bool { names.count > 1 }
-  var knownNames: [String] { formerName.map { names + [$0] } ?? names }
-  var candidates: [String] { names.map(path(of:)) }
+  package var isDerived: Bool { names.count > 1 }
+  /// The name without a hash, which other downloads may want too; nil if it always gets one.
+  package var plainName: String? { names.count == 2 ? nil : names[0] }
+  package var knownNames: [String] { formerName.map { names + [$0] } ?? names }
+  package var candidates: [String] { names.map(path(of:)) }
 
-  func path(of name: String) -> String { directories.isEmpty ? name : (directories + [name]).joined(separator: "/") }
+  package func path(of name: String) -> String {
+    directories.isEmpty ? name : (directories + [name]).joined(separator: "/")
+  }
 
   /// - Parameters:
   ///   - path: if it is empty or ends in a slash, the name is derived from `url`.
   ///   - owner: a hash of the request in hexadecimal.
   ///   - formerOwner: the hash that an earlier run may have used.
-  init(_ path: String, url: String, owner: String, formerOwner: String? = nil, layout: Layout = .flat) throws(Invalid) {
+  package init(_ path: String, url: String, owner: String, formerOwner: String? = nil, layout: Layout = .flat)
+    throws(Invalid)
+  {
     let bytes = Array(path.utf8)
     guard bytes.first != Self.slash else { throw Invalid(reason: "must be relative to the store") }
     guard !bytes.contains(where: Self.isControl) else { throw Invalid(reason: "must not contain control characters") }

@@ -1,0 +1,61 @@
+import JSON
+import Job
+import Testing
+
+@Suite struct DownloadNamesTests {
+  private func download(_ url: String, to path: String = "img/", store: String = "s", _ more: String = "") -> String {
+    #"{"task":"http","args":{"url":"\#(url)"\#(more),"save":{"store":"\#(store)","path":"\#(path)"}}}"#
+  }
+
+  private func names(_ tasks: [String]) throws -> (DownloadNames, marks: [String?]) {
+    var names = DownloadNames()
+    let values = try tasks.map { try JSONValue.parse($0) }
+    for task in values { names.add(task) }
+    let saves = values.map(names.marked).map { $0?["args"]?["save"] ?? $0?["args"]?["overrides"]?["save"] }
+    return (names, saves.map { $0?["shared_names"]?.text })
+  }
+
+  @Test(
+    "URLs share a name as the store derives it",
+    arguments: [
+      ("http://b/x/logo.png", "logo.png"), ("http://a/y/logo%2Epng#top", "logo.png"),
+      ("http://a/logo.png/../z/logo.png", "logo.png"), ("http://a/y/logo.png.", "logo.png"),
+    ])
+  func shared(url: String, name: String) throws {
+    let (_, marks) = try names([download("http://a/logo.png"), download("http://a/icon.png"), download(url)])
+    #expect(marks == [#"["\#(name)"]"#, nil, #"["\#(name)"]"#])
+  }
+
+  @Test("the same request, another destination and a name that always has a hash share nothing")
+  func distinct() throws {
+    let (names, marks) = try names([
+      download("http://a/logo.png"), download("http://a/logo.png"), download("http://b/logo.png", to: "other/"),
+      download("http://b/logo.png", store: "t"), download("http://b/logo.png?w=1"),
+      download("http://c/logo.png", #","query":{"w":1}"#), download("http://d/logo.png", #","crawl":{}"#),
+    ])
+    #expect(!names.hasSharedNames && marks.allSatisfy { $0 == nil })
+  }
+
+  @Test("one URL with two accounts is two files")
+  func accounts() throws {
+    let tasks = ["a", "b"].map { download("http://a/bill.pdf", #","headers":{"X-Account":"\#($0)"}"#) }
+    #expect(try names(tasks).marks.allSatisfy { $0 != nil })
+  }
+
+  @Test("an explicit path is never renamed: a derived name yields to it, and two of them are reported")
+  func explicit() throws {
+    let named = download("http://a/1", to: "img/logo.png")
+    let (first, marks) = try names([download("http://a/logo.png"), named])
+    #expect(marks == [#"["logo.png"]"#, nil] && first.conflictingPath == nil)
+    #expect(try names([named, download("http://a/2", to: "img/logo.png")]).0.conflictingPath == "img/logo.png")
+  }
+
+  @Test("a flow shares the names that its steps spell out")
+  func flows() throws {
+    let tasks = ["a", "b"].map {
+      #"{"task":"flow","args":{"vars":{"user":"\#($0)"},"steps":[{"post":"http://h/login"},{"get":"{{next}}/bill.pdf"},"#
+        + #"{"get":"http://h/{{user}}.csv"},{"get":"http://h/{{file}}"}],"overrides":{"save":{"store":"s"}}}}"#
+    }
+    #expect(try names(tasks).marks == [#"["bill.pdf"]"#, #"["bill.pdf"]"#])
+  }
+}

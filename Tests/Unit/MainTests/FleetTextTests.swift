@@ -1,0 +1,43 @@
+import JSON
+import Testing
+
+@testable import Main
+
+@Suite("What `nodes` and `doctor` say of a large cluster") struct FleetTextTests {
+  private let response: JSONValue
+
+  init() throws {
+    func nodes(_ range: Range<Int>, _ members: (Int) -> String) -> [String] {
+      range.map { #"{"name":"n\#($0)","role":"node",\#(members($0))}"# }
+    }
+    let all =
+      nodes(0..<33) { _ in #""state":"alive","missing_features":["--each","--login"]"# }
+      + nodes(33..<40) { _ in #""state":"alive","problem":"its port is closed""# }
+      + nodes(40..<60) { #""state":"dead","since":"2026-01-01T00:\#(99 - $0):00Z""# }
+    response = try JSONValue.parse(
+      #"{"cluster":{"alive":40,"dead":20,"capacity":4000,"running":7},"nodes":[\#(all.joined(separator: ","))]}"#)
+  }
+
+  @Test("nodes with the same problem or release share a line")
+  func groups() {
+    #expect(
+      NodesCommand.problems(response) == [
+        "ignareo nodes: n33, n34, n35 and 4 more: its port is closed",
+        "ignareo nodes: n0, n1, n2 and 30 more: outdated, so no tasks that need --each; --login",
+      ])
+    #expect(NodesCommand.table(response).split(separator: "\n").count { $0.contains("alive, outdated") } == 33)
+    let advice = ClusterHealth.releases(response)
+    #expect(advice.map(\.text) == ["n0, n1, n2 and 30 more are outdated"])
+    #expect(advice.allSatisfy { $0.isWell && $0.wayOut?.hasSuffix("--each; --login") == true })
+  }
+
+  @Test("only the latest dead nodes are listed, and the summary counts the others")
+  func abridged() {
+    let omitted = NodesCommand.longGone(response)
+    #expect(omitted == Set((45..<60).map { "n\($0)" }))
+    #expect(NodesCommand.table(response, omitting: omitted).split(separator: "\n").count == 46)
+    #expect(
+      NodesCommand.summary(response, omitted: omitted.count)
+        == "nodes: 40 alive, 20 dead; 7 of 4,000 slots in use; --state dead,left shows the 15 not listed")
+  }
+}
