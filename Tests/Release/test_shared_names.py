@@ -34,7 +34,7 @@ def test_released_members_run_the_job_with_a_warning_and_their_files_keep_their_
     current = contextlib.nullcontext()
     with one_node(released() if old == "coordinator" else current, released()) as cluster:
         paths, messages = download(cluster)
-        assert "upgrade all members" in messages
+        assert f"upgrade {'box' if old == 'node' else 'the coordinator'}" in messages
         for command in "nodes", "doctor":
             done = ignareo(command, "--coordinator", cluster.url)
             assert ("outdated" in done.stdout and "--login" in done.stdout + done.stderr) == (old == "node")
@@ -45,3 +45,14 @@ def test_released_members_run_the_job_with_a_warning_and_their_files_keep_their_
         again, messages = download(cluster)
     assert (again, "upgrade" in messages) == (paths, False)
     assert len(list(pathlib.Path("store/logos").iterdir())) == 4
+
+
+def test_a_released_node_without_the_store_does_not_matter(released):  # noqa: F811
+    site = Site(lambda request: (200, request.path, {"Content-Type": "image/png"}))
+    write("urls.txt", [f"{site.url}/{n}/logo.png" for n in range(4)])
+    with one_node(contextlib.nullcontext(), contextlib.nullcontext()) as cluster:
+        with released():
+            cluster.member("node", "--join", cluster.gossip)
+        until(lambda: "missing_features" in cluster.call("/nodes")[1])
+        paths, messages = download(cluster)
+    assert ("logos/logo.png" in paths, "upgrade" in messages) == (False, False)

@@ -25,7 +25,7 @@ package final class StatelessJob: ResultSink, @unchecked Sendable {
   package func submit() async throws -> String {
     let (id, count) = (input.job.batchKey ?? JobRounds.uniqueID(), count)
     let lines = try RoundBuilder(input: input, now: WallClock.now)
-      .lines(startTime: nil, includes: { $0 < count }, keySeed: { "\(id) \($0)" })
+      .lines(startTime: nil, names: input.downloadNames, includes: { $0 < count }, keySeed: { "\(id) \($0)" })
     try await backend.open(journal: nil)
     return try await backend.submit(BatchRequest(tasks: .lines(lines), key: input.job.batchKey))
   }

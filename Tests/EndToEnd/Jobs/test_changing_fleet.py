@@ -65,10 +65,26 @@ def test_a_file_keeps_its_plain_name_when_later_rows_share_it(fleet, site):
     assert len(set(paths)) == len(merged()) == 4
 
 
+def test_a_new_row_leaves_its_name_to_the_file_of_a_row_that_has_vanished(fleet, site):
+    for n, node in enumerate("ab"):
+        task = {"task": "http", "args": {"url": f"{site.url}/{n}/logo.png"}, "where": {"n": node}}
+        file = write("today.ndjson", [json.dumps(task)])
+        done = ignareo("run", file, "--coordinator", fleet.url, "-o", "out.csv", "--only-new", *SAVE)
+        assert done.returncode == 0, done.stderr
+    assert sorted(merged().values()) == ["/0/logo.png", "/1/logo.png"]
+
+
+def test_the_downloads_of_a_submitted_document_are_distinct(fleet, site):
+    tasks = [{"task": "http", "args": {"url": f"{site.url}/{node}/logo.png"}, "where": {"n": node}} for node in NODES]
+    done = ignareo("submit", write("job.json", [json.dumps({"tasks": tasks})]), "--coordinator", fleet.url, *SAVE)
+    assert done.returncode == 0, done.stderr
+    assert len(merged()) == len(NODES)
+
+
 def test_one_explicit_path_for_two_urls_is_reported(fleet, site):
     save = {"store": "files", "path": "logo.png"}
     tasks = [{"task": "http", "args": {"url": f"{site.url}/{n}", "save": save}} for n in range(2)]
-    assert "warning: different requests are saved as logo.png" in send(fleet, "run", tasks).stderr
+    assert "may each save a different file as logo.png" in send(fleet, "run", tasks).stderr
 
 
 def test_why_names_the_silent_node_that_holds_a_lease(fleet, site):

@@ -3,8 +3,8 @@ import Job
 import Testing
 
 @Suite struct DownloadNamesTests {
-  private func download(_ url: String, to path: String = "img/", store: String = "s", _ more: String = "") -> String {
-    #"{"task":"http","args":{"url":"\#(url)"\#(more),"save":{"store":"\#(store)","path":"\#(path)"}}}"#
+  private func download(_ url: String, to path: String = "img/", _ more: String = "") -> String {
+    #"{"task":"http","args":{"url":"\#(url)"\#(more),"save":{"store":"s","path":"\#(path)"}}}"#
   }
 
   private func names(_ tasks: [String]) throws -> (DownloadNames, marks: [String?]) {
@@ -30,10 +30,10 @@ import Testing
   func distinct() throws {
     let (names, marks) = try names([
       download("http://a/logo.png"), download("http://a/logo.png"), download("http://b/logo.png", to: "other/"),
-      download("http://b/logo.png", store: "t"), download("http://b/logo.png?w=1"),
+      download("http://b/logo.png?w=1"),
       download("http://c/logo.png", #","query":{"w":1}"#), download("http://d/logo.png", #","crawl":{}"#),
     ])
-    #expect(!names.hasSharedNames && marks.allSatisfy { $0 == nil })
+    #expect(names.sharedPath == nil && marks.allSatisfy { $0 == nil })
   }
 
   @Test("one URL with two accounts is two files")
@@ -48,6 +48,21 @@ import Testing
     let (first, marks) = try names([download("http://a/logo.png"), named])
     #expect(marks == [#"["logo.png"]"#, nil] && first.conflictingPath == nil)
     #expect(try names([named, download("http://a/2", to: "img/logo.png")]).0.conflictingPath == "img/logo.png")
+    let three = [download("http://a/logo.png"), named, download("http://a/2", to: "img/logo.png")]
+    #expect(try names(three).0.conflictingPath == "img/logo.png")
+  }
+
+  @Test("a query that adds nothing leaves the plain name", arguments: ["{}", #"{"x":null}"#, #"{"x":[]}"#])
+  func emptyQuery(query: String) throws {
+    let tasks = ["a", "b"].map { download("http://\($0)/logo.png", #","query":\#(query)"#) }
+    #expect(try names(tasks).marks.allSatisfy { $0 != nil })
+  }
+
+  @Test("the name of a step with its own `save` is reported, but not marked")
+  func steps() throws {
+    let (names, marks) = try names(
+      ["a", "b"].map { #"{"task":"flow","args":{"steps":[{"get":"http://\#($0)/x.pdf","save":{"store":"s"}}]}}"# })
+    #expect(names.conflictingPath == "x.pdf" && marks == [nil, nil])
   }
 
   @Test("a flow shares the names that its steps spell out")

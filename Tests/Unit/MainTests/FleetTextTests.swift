@@ -13,7 +13,9 @@ import Testing
     let all =
       nodes(0..<33) { _ in #""state":"alive","missing_features":["--each","--login"]"# }
       + nodes(33..<40) { _ in #""state":"alive","problem":"its port is closed""# }
-      + nodes(40..<60) { #""state":"dead","since":"2026-01-01T00:\#(99 - $0):00Z""# }
+      + nodes(40..<60) {
+        #""state":"dead","suspected_by":["host-10-0-0-1","host-10-0-0-2"],"since":"2026-01-01T00:\#(99 - $0):00Z""#
+      }
     response = try JSONValue.parse(
       #"{"cluster":{"alive":40,"dead":20,"capacity":4000,"running":7},"nodes":[\#(all.joined(separator: ","))]}"#)
   }
@@ -23,12 +25,18 @@ import Testing
     #expect(
       NodesCommand.problems(response) == [
         "ignareo nodes: n33, n34, n35 and 4 more: its port is closed",
-        "ignareo nodes: n0, n1, n2 and 30 more: outdated, so no tasks that need --each; --login",
+        "ignareo nodes: n0, n1, n2 and 30 more: outdated; upgrade to run tasks that need --each; --login",
       ])
     #expect(NodesCommand.table(response).split(separator: "\n").count { $0.contains("alive, outdated") } == 33)
     let advice = ClusterHealth.releases(response)
     #expect(advice.map(\.text) == ["n0, n1, n2 and 30 more are outdated"])
     #expect(advice.allSatisfy { $0.isWell && $0.wayOut?.hasSuffix("--each; --login") == true })
+  }
+
+  @Test("a terminal gets the number of a node's accusers, and a pipe their names")
+  func accusers() {
+    #expect(NodesCommand.table(response, width: 100).contains("dead, by 2 members"))
+    #expect(NodesCommand.table(response).contains("dead, by host-10-0-0-1 host-10-0-0-2"))
   }
 
   @Test("only the latest dead nodes are listed, and the summary counts the others")

@@ -33,10 +33,14 @@ package struct BatchGrowth: Sendable, Equatable {
     return growth
   }
 
-  /// The greatest `seq` whose additions are in the task log.
-  var lastExpanded: Int { max(through, breadthFirstThrough) }
-
   func hasExpanded(_ seq: Int, isBreadthFirst: Bool) -> Bool { seq <= (isBreadthFirst ? breadthFirstThrough : through) }
+
+  /// The same counts, with no result after that `seq` taken for expanded.
+  func rewound(to seq: Int) -> BatchGrowth {
+    var growth = self
+    (growth.through, growth.breadthFirstThrough) = (min(through, seq), min(breadthFirstThrough, seq))
+    return growth
+  }
 
   mutating func advance(to cursor: Expansion.Cursor) {
     if cursor.isBreadthFirst { breadthFirstThrough = cursor.seq } else { through = cursor.seq }

@@ -11,6 +11,10 @@ struct GrowthRecovery: Sendable {
   /// The `Outbox`'s two queues. A standby may read a result before the tasks that were made of it.
   private var queues = [FIFO<PendingAdditions>(), FIFO<PendingAdditions>()]
 
+  /// The task log's counts, if they name results that the result log has lost. New results get the same `seq`s, and
+  /// would look expanded after another crash. So a `growth` record in the result log revokes these counts before them.
+  private(set) var outdated: BatchGrowth?
+
   var pending: [PendingAdditions] { Array(queues.joined()) }
 
   mutating func take(keys: some Sequence<OnceKey>) {
@@ -42,6 +46,27 @@ struct GrowthRecovery: Sendable {
         _ = queues[queue].popFirst()
       }
     }
+  }
+
+  /// - Parameter seq: that of the last result before the record.
+  /// - Returns: false for a record that no coordinator wrote.
+  mutating func take(revocation json: ArraySlice<UInt8>, after seq: Int) -> Bool {
+    guard let revoked = (try? JSONValue.parse(json)).flatMap(BatchGrowth.init) else { return false }
+    // Any later counts in the task log are about the new results.
+    if revoked == frontier.growth { rewind(to: seq) }
+    return true
+  }
+
+  mutating func endResults(through seq: Int) {
+    guard frontier.growth.rewound(to: seq) != frontier.growth else { return }
+    outdated = frontier.growth
+    rewind(to: seq)
+  }
+
+  private mutating func rewind(to seq: Int) {
+    var update = Frontier.Update()
+    update.growth = frontier.growth.rewound(to: seq)
+    frontier.commit(update)
   }
 
   mutating func take(_ result: JournalRecord.ResultRecord) {

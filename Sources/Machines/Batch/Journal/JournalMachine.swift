@@ -1,4 +1,5 @@
 package import Clockwork
+import JSON
 package import Messages
 
 /// Decides what is written to the journal, and what may happen once it is durable. The order of its effects is its
@@ -181,6 +182,9 @@ package struct JournalMachine {
     guard let manifest = batch.recovery.manifest else { return }
     let through = resultsPool(of: manifest).map { delivered[$0]?.removeValue(forKey: batch.id) ?? 0 }
     batches[batch.id] = JournaledBatch(manifest, batch.recovery, delivered: through, limits)
+    if let counts = batch.recovery.growth.outdated {
+      batches[batch.id]?.append(.growth(counts.json.bytes), into: &output)
+    }
     output.emit(.schedule(.restored(batch)))
     batches[batch.id]?.deliver(into: &output)
     batches[batch.id]?.expandIfDue(into: &output)

@@ -22,9 +22,8 @@ struct JournaledBatch {
   private var intake: Intake<TaskLog>
   private var results: ResultLog
   private var outbox: Outbox
-  /// Durable tasks, those of them with a durable result, and the last durable `seq`.
+  /// Durable tasks, and the last durable `seq`.
   private var total: Int
-  private var ended = 0
   private var published = 0
   private var delivery: Delivery?
   /// A cancellation waits for earlier requests, so that the scheduler gives their tasks results too.
@@ -43,11 +42,7 @@ struct JournaledBatch {
     _ manifest: BatchManifest, _ recovery: borrowing BatchRecovery, delivered: Int?, _ limits: JournalMachine.Limits
   ) {
     (self.manifest, total, published) = (manifest, recovery.table.count, recovery.resultCount)
-    ended = recovery.table.counts.ended
-    // The task log may name results that a corrupt tail has lost. A new result with such a `seq` would count as
-    // expanded at the next recovery.
-    let used = max(recovery.resultCount, recovery.growth.frontier.growth.lastExpanded)
-    results = ResultLog(manifest, recovery, used: used, limits)
+    results = ResultLog(manifest, recovery, limits)
     let state: IntakeState = recovery.isCancelled ? .cancelled : recovery.isOpen ? .open : .closed
     (intake, outbox) = (Intake(TaskLog(manifest.id, recovery), state, limits), Outbox(recovery.growth.pending, limits))
     delivery = delivered.map { Delivery(through: $0) }
@@ -124,7 +119,7 @@ struct JournaledBatch {
   // MARK: Tasks that results add
 
   mutating func expandIfDue(into output: inout JournalOutput) {
-    if let next = outbox.next(of: id, durable: published, haveAllEnded: ended >= total) {
+    if let next = outbox.next(of: id, durable: published, haveAllEnded: published >= total) {
       output.emit(.expand(next))
     }
   }
@@ -195,7 +190,7 @@ struct JournaledBatch {
   }
 
   mutating func publish(_ group: JournalMachine.PublishedResults, into output: inout JournalOutput) {
-    (published, ended) = (group.through, ended + group.counts.ended)
+    published = group.through
     output.emit(.publish(id, .results(group)))
     deliver(into: &output)
     expandIfDue(into: &output)

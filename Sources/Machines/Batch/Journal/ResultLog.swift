@@ -35,10 +35,9 @@ struct ResultLog {
     writer = LogWriter(LogID(manifest.id, .results))
   }
 
-  /// - Parameter used: the last `seq` that an earlier result may have had.
-  init(_ manifest: BatchManifest, _ recovery: borrowing BatchRecovery, used: Int, _ limits: JournalMachine.Limits) {
+  init(_ manifest: BatchManifest, _ recovery: borrowing BatchRecovery, _ limits: JournalMachine.Limits) {
     self.init(manifest, limits)
-    (received, lastSeq, nextNode) = (used, used, recovery.nextNode)
+    (received, lastSeq, nextNode) = (recovery.resultCount, recovery.resultCount, recovery.nextNode)
     for (number, name) in recovery.nodeNames { nodes[name] = max(number, nodes[name] ?? 0) }
   }
 

@@ -216,6 +216,7 @@ package struct BatchRecovery: Sendable {
       // The record of the pause follows, and may be lost.
       if later.doubt?.decision == .pending { isPaused = true }
     case .lost(let loss)?: losses.append(loss)
+    case .growth(let json)?: if !growth.take(revocation: json, after: resultCount) { strays += 1 }
     case .paused(let index, let until)?:
       guard isAccepted(Int(index)) else { return }
       pauses[index] = until
@@ -287,6 +288,7 @@ package struct BatchRecovery: Sendable {
 
   mutating func endResults(_ scanner: RecordScanner) {
     note(scanner, in: "results.log")
+    growth.endResults(through: resultCount)
     if strays > 0 { damage.append("\(strays) records are out of place") }
     if strays > 0 || !scanner.damage.isEmpty { distrustIntents() }
   }

@@ -26,7 +26,7 @@ package enum JournalRecord: Sendable {
   case keys([OnceKey])
   /// The batch's new `BatchContext`, as JSON.
   case context(ArraySlice<UInt8>)
-  /// The batch's new `BatchGrowth`, as JSON.
+  /// The batch's new `BatchGrowth`, as JSON. In the result log, one that `GrowthRecovery` has revoked.
   case growth(ArraySlice<UInt8>)
   /// Code that the batch's tasks may name.
   case code(ShippedCode)

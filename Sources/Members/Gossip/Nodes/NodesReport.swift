@@ -153,6 +153,7 @@ package struct NodesReport: Sendable {
       object.member("missing_features", MessageVersion.features(after: load.version))
     }
     object.member("task_types", load.taskTypes)
+    if !load.stores.isEmpty { object.member("stores", load.stores) }
     object.member("capacity", load.capacity)
     object.member("running", load.running)
     object.member("queued", load.queued)

@@ -9,52 +9,70 @@ package import JSON
 /// stores cannot see each other's files, so the tasks themselves have to say which names are shared.
 package struct DownloadNames: Sendable {
   private struct File {
-    /// Of its store and path.
-    let key: Digest
-    let path: SavePath
+    let store: String
+    let path: String
     let name: String
+    /// Whether a mark can give it another name. That of a flow's step would change the owner of the flow's files.
+    let canYield: Bool
   }
 
-  /// Bounds the memory, at about 300 MB. Later names are only compared with these.
+  private struct Claim {
+    /// A part of the request's digest.
+    let request: UInt32
+    let canYield: Bool
+  }
+
+  /// Bounds the memory, at about 300 MB. Later paths are only compared with these.
   private static let limit = 10_000_000
+  private static let storeLimit = 64
   private static let marker = Array("\"save\"".utf8)
 
-  /// By file, a part of the digest of the first request that wants it.
-  private var claims: [Digest: (request: UInt32, isDerived: Bool)] = [:]
+  /// By path, the first download that cannot yield, or else the first at all.
+  private var claims: [Digest: Claim] = [:]
   private var shared: Set<Digest> = []
-  /// An explicit path of different requests. It cannot get a hash.
+  /// Those of the downloads that can be marked.
+  package private(set) var stores: Set<String> = []
+  /// The first path that marks keep distinct, and the first that they cannot.
+  package private(set) var sharedPath: String?
   package private(set) var conflictingPath: String?
-  package private(set) var hasSharedNames = false
 
   package init() {}
 
   package mutating func add(_ task: JSONValue) {
     for file in Self.files(of: task) {
+      if file.canYield, stores.count < Self.storeLimit { stores.insert(file.store) }
       let request = UInt32(truncatingIfNeeded: Digest(task["args"]?.bytes ?? []).bits)
-      guard let claim = claims[file.key] else {
-        if claims.count < Self.limit { claims[file.key] = (request, file.path.isDerived) }
+      let (key, claim) = (Digest(file.path), Claim(request: request, canYield: file.canYield))
+      guard let earlier = claims[key] else {
+        if claims.count < Self.limit { claims[key] = claim }
         continue
       }
-      guard claim.request != request else { continue }
-      shared.insert(file.key)
-      if file.path.isDerived || claim.isDerived {
-        hasSharedNames = true
-      } else if conflictingPath == nil {
-        conflictingPath = file.path.path(of: file.name)
-      }
+      guard earlier.request != request else { continue }
+      if earlier.canYield || file.canYield { share(file.path) } else { conflictingPath = conflictingPath ?? file.path }
+      if earlier.canYield, !file.canYield { claims[key] = claim }
     }
+  }
+
+  /// Takes the result of a row that is no longer in the input. Its file is still in some node's store.
+  mutating func add(earlier result: JSONValue) {
+    if let path = result["value"]?["path"]?.string, claims[Digest(path)]?.canYield == true { share(path) }
+  }
+
+  private mutating func share(_ path: String) {
+    shared.insert(Digest(path))
+    sharedPath = sharedPath ?? path
   }
 
   /// The task with `save.shared_names`; nil if it shares no name with those that were added.
   package func marked(_ task: JSONValue) -> JSONValue? {
-    guard hasSharedNames, let args = task["args"] else { return nil }
-    let names = Set(Self.files(of: task).filter { $0.path.isDerived && shared.contains($0.key) }.map(\.name))
+    guard !shared.isEmpty, let args = task["args"] else { return nil }
+    let names = Set(Self.files(of: task).filter { $0.canYield && shared.contains(Digest($0.path)) }.map(\.name))
     guard !names.isEmpty else { return nil }
     var list = JSONWriter()
     list.array { for name in names.sorted() { $0.string(name) } }
     func marking(_ request: JSONValue?) -> JSONValue? {
-      request?.setting(
-        "save", to: request?["save"]?.setting(SaveArgument.sharedNamesKey, to: JSONValue(trusted: list.bytes[...])))
+      let save = request?["save"]?.setting(SaveArgument.sharedNamesKey, to: JSONValue(trusted: list.bytes[...]))
+      return request?.setting("save", to: save)
     }
     guard FetchKind(task: task) == .flow else { return task.setting("args", to: marking(args)) }
     return task.setting("args", to: args.setting(FlowOverrides.name, to: marking(args[FlowOverrides.name])))
@@ -65,24 +83,32 @@ package struct DownloadNames: Sendable {
     guard task.bytes.firstMatch(of: marker) != nil, let args = task["args"] else { return [] }
     switch FetchKind(task: task) {
     case .http where args["crawl"] == nil:
-      return [file(args["url"]?.string, query: args["query"], args["save"])].compactMap(\.self)
+      return file(args["url"]?.string, of: args, args["save"]).map { [$0] } ?? []
     case .flow:
-      let (flow, save) = (FlowOutline(args), args[FlowOverrides.name]?["save"])
+      let flow = FlowOutline(args)
+      guard flow.requests.allSatisfy({ $0["save"] == nil }) else {
+        return flow.requests.compactMap { file(flow.url(of: $0), of: $0, $0["save"], isMarkable: false) }
+      }
       let saved = flow.requests.dropLast().filter { $0["get"] != nil } + flow.requests.suffix(1)
-      return saved.compactMap { file(flow.url(of: $0), query: $0["query"], save) }
+      return saved.compactMap { file(flow.url(of: $0), of: $0, args[FlowOverrides.name]?["save"]) }
     case .http, nil: return []
     }
   }
 
-  private static func file(_ url: String?, query: JSONValue?, _ save: JSONValue?) -> File? {
-    guard let store = save?["store"]?.string, let text = url else { return nil }
-    // A flow's URL may start with a variable.
-    let address = text.hasPrefix("{{") ? "http://host/" + text : text
-    let hasQuery = query.map { $0.members?.isEmpty == false || $0.elements?.isEmpty == false } ?? false
-    let normalized = (ParsedURL(address)?.text ?? address) + (hasQuery ? "?" : "")
-    guard let path = try? SavePath(save?["path"]?.string ?? "", url: normalized, owner: ""), let name = path.plainName,
-      !name.contains("{{")
+  private static func file(_ url: String?, of request: JSONValue, _ save: JSONValue?, isMarkable: Bool = true) -> File?
+  {
+    guard let store = save?["store"]?.string, var url else { return nil }
+    if url.withUTF8({ PlainURL.authority(of: $0.span) }) == nil {
+      // A flow's URL may start with a variable.
+      if url.hasPrefix("{{") { url = "http://host/" + url }
+      url = ParsedURL(url)?.text ?? url
+    }
+    if request["query"]?.members?.contains(where: { !$0.value.isNull && $0.value.elements?.isEmpty != true }) == true {
+      url += "?"
+    }
+    guard let target = try? SavePath(save?["path"]?.string ?? "", url: url, owner: ""), let name = target.plainName,
+      case let path = target.path(of: name), !path.utf8.contains(UInt8(ascii: "{")) || !path.contains("{{")
     else { return nil }
-    return File(key: Digest(store).appending(Digest(path.path(of: name))), path: path, name: name)
+    return File(store: store, path: path, name: name, canYield: isMarkable && target.isDerived)
   }
 }

@@ -49,7 +49,7 @@ package struct JobInput: Sendable {
   package private(set) var hasUploads = false
   /// Empty for an embedded run, whose one store sees all files.
   package private(set) var downloadNames = DownloadNames()
-  /// Whether the cluster knows `save.shared_names`.
+  /// Whether the cluster knows `save.shared_names`, and some download may need it.
   package var marksSharedNames = false
   /// Of the rows' file.
   package var dateOrder = DateOrder()

@@ -42,7 +42,7 @@ struct RoundBuilder {
       for number in due { prepare(&ledger.rows[number], number, for: &round) }
       try describe(&ledger, in: results)
       request = BatchRequest(
-        tasks: .lines(try lines(of: ledger)), key: key, inherits: origins.last?.batch, links: links)
+        tasks: .lines(try lines(of: ledger, results: results)), key: key, inherits: origins.last?.batch, links: links)
     }
     for number in due { ledger.rows[number].flags[.inRound] = true }
     if ledger.record.startTime != job.start?.time.rfc3339 { request.earlierStart = ledger.record.startTime }
@@ -128,9 +128,15 @@ struct RoundBuilder {
   // MARK: Tasks
 
   /// The tasks of the input's rows that are in the round.
-  func lines(of ledger: JobLedger) throws(JobError) -> LineFile {
+  func lines(of ledger: JobLedger, results: LineFile? = nil) throws(JobError) -> LineFile {
     let (order, record) = (ledger.inputOrder, ledger.record)
-    return try lines(startTime: record.startTime, includes: { ledger.rows[order[$0]].flags[.inRound] }) {
+    var names = input.downloadNames
+    if input.marksSharedNames, let reader = results.map({ LineFile.Reader($0) }) {
+      for row in ledger.rows where row.position < 0 && row.outcome == .ok && row.resultOffset >= 0 {
+        if let result = try? JSONValue.parse(reader.line(at: row.resultOffset)) { names.add(earlier: result) }
+      }
+    }
+    return try lines(startTime: record.startTime, names: names, includes: { ledger.rows[order[$0]].flags[.inRound] }) {
       let generation = ledger.rows[order[$0]].keyGeneration
       // A provider rejects a known key with other parameters, so a corrected row needs a new one.
       let request = record.keyRequest(ofRow: order[$0], input.rows[$0].request)
@@ -139,15 +145,18 @@ struct RoundBuilder {
   }
 
   /// - Parameter keySeed: by position, what makes a row's idempotency key unique.
-  func lines(startTime: String?, includes: (Int) -> Bool, keySeed: (Int) -> String) throws(JobError) -> LineFile {
+  func lines(startTime: String?, names: DownloadNames, includes: (Int) -> Bool, keySeed: (Int) -> String)
+    throws(JobError) -> LineFile
+  {
     let startTime = startTime == job.start?.time.rfc3339 ? nil : startTime
-    let isUnchanged = startTime == nil && job.idempotencyHeader == nil && !input.marksSharedNames
+    let marks = input.marksSharedNames && names.sharedPath != nil
+    let isUnchanged = startTime == nil && job.idempotencyHeader == nil && !marks
     if isUnchanged, (0..<input.count).allSatisfy(includes) { return input.lines }
     let (tasks, lines) = (LineFile.Reader(input.lines), LineFile())
     for position in 0..<input.count {
       guard let line = try tasks.nextLine(), includes(position) else { continue }
       var task = JSONValue(trusted: line)
-      if input.marksSharedNames { task = input.downloadNames.marked(task) ?? task }
+      if marks { task = names.marked(task) ?? task }
       if let startTime { task = task.setting("start_at", to: .string(startTime)) }
       if let name = job.idempotencyHeader {
         task = IdempotencyKey(seed: keySeed(position)).added(to: task, header: name, expires: job.coordinator != nil)

@@ -45,6 +45,7 @@ enum NodesCommand {
   private static let shortTable = 10
   private static let goneShown = 5
   private static let problemsShown = 10
+  private static let accusersWidth = 16
 
   /// The member's side checks the values: it may know more than this program.
   static func query(_ flags: ScannedFlags) -> String {
@@ -77,7 +78,8 @@ enum NodesCommand {
       let pairs = (node["tags"]?.members ?? []).map { "\($0.key.string)=\($0.value.string ?? "")" }
       table.add(
         [
-          text("name"), text("role"), state(node), text("http"), text("gossip"), count("capacity"), count("running"),
+          text("name"), text("role"), state(node, isBrief: width < .max), text("http"), text("gossip"),
+          count("capacity"), count("running"),
           count("queued"), count("done"), number("rate_per_s", Quantity.rate), text("since"), number("rtt_ms", brief),
           number("loop_lag_ms", brief), text("version"),
         ] + (hasFailures ? [count("failed")] : [])
@@ -119,7 +121,7 @@ enum NodesCommand {
     let lines =
       problems.prefix(problemsShown).map { "\($0.names): \($0.text)" }
       + (rest == 0 ? [] : ["--json shows the problems of \(Quantity.counted(rest, "other member"))"])
-      + NodeGroup.outdated(in: answer).map { "\($0.names): outdated, so no tasks that need \($0.text)" }
+      + NodeGroup.outdated(in: answer).map { "\($0.names): outdated; upgrade to run tasks that need \($0.text)" }
     return doors + lines.map { Table.printable("ignareo nodes: \($0)") }
   }
 
@@ -127,7 +129,7 @@ enum NodesCommand {
   private static func brief(_ milliseconds: Double) -> String { "\((milliseconds * 10).rounded() / 10)" }
 
   /// `alive, slow`: what holds besides the state, and who suspects a suspect.
-  private static func state(_ node: JSONValue) -> String {
+  private static func state(_ node: JSONValue, isBrief: Bool) -> String {
     var words = [node["state"]?.string ?? "-"]
     if node["standby"]?.bool == true { words.append("standby") }
     if node["slow"]?.bool == true { words.append("slow") }
@@ -140,7 +142,10 @@ enum NodesCommand {
     }
     let suspecting = node["suspected_by"]
     let accusers = suspecting?.string.map { [$0] } ?? suspecting?.elements?.compactMap(\.string) ?? []
-    if !accusers.isEmpty { words.append("by \(accusers.joined(separator: " "))") }
+    let names = accusers.joined(separator: " ")
+    // One dead node's accusers would otherwise push the load of all nodes off a terminal.
+    let isCounted = isBrief && names.count > accusersWidth
+    if !accusers.isEmpty { words.append("by \(isCounted ? Quantity.counted(accusers.count, "member") : names)") }
     return words.joined(separator: ", ")
   }
 }

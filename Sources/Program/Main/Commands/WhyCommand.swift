@@ -131,8 +131,11 @@ enum WhyCommand {
 
   static func task(_ answer: JSONValue) -> [String] {
     var lines = ["Task \(answer["index"]?.int ?? 0) is \(answer["state"]?.string ?? "?")."]
-    if let reason = answer["waiting_for"]?.string { lines.append(limit(answer) ?? sentence(reason, answer)) }
-    if let lease = answer["silent_lease"] { lines += silentHolder(lease) }
+    if let lease = answer["silent_lease"] {
+      lines += silentHolder(lease)
+    } else if let reason = answer["waiting_for"]?.string {
+      lines.append(limit(answer) ?? sentence(reason, answer))
+    }
     for attempt in answer["attempts"]?.elements ?? [] {
       let place = "Attempt \(attempt["attempt"]?.int ?? 1) on \(attempt["node"]?.string ?? "?")"
       if let error = attempt["error"] {

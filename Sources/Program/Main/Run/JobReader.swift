@@ -46,7 +46,7 @@ struct JobReader {
     try add(lines: [0x0a])
     try finish()
     try await preflight.checkCoordinator()
-    tasks.marksSharedNames = try await preflight.check(tasks.downloadNames)
+    tasks.marksSharedNames = try await preflight.check(tasks.downloadNames, hasEarlierRows: job.sendsOnlyNew)
     if let files = submit.request.files { try await digestUploads(in: files, on: loop) }
   }
 

@@ -17,7 +17,8 @@ final class Preflight: @unchecked Sendable {
   private var collisions: WriteCollisions
   private var skipsActionLinks = false
   private var hasCheckedCoordinator = false
-  private var knowsSharedNames: Bool?
+  /// The response to `GET /nodes`, once a download has needed it.
+  private var members: JSONValue?
 
   /// - Parameter client: nil if no cluster is to be contacted.
   init(_ request: RequestFlags, idempotencyHeader: String? = nil, _ client: ClusterClient?) {
@@ -70,21 +71,23 @@ final class Preflight: @unchecked Sendable {
 
   /// Warns of downloads that may get the same path on different nodes.
   ///
-  /// - Returns: whether tasks are to be marked. Released members refuse the mark, and their jobs must keep working.
-  func check(_ names: DownloadNames) async throws(Failure) -> Bool {
+  /// - Returns: whether tasks may be marked. Released members refuse the mark, and their jobs must keep working.
+  func check(_ names: DownloadNames, hasEarlierRows: Bool = false) async throws(Failure) -> Bool {
     guard let client else { return false }
-    let harm = "nodes with local stores may each save a file of that name"
-    if let path = names.conflictingPath {
-      warn("same_path", "different requests are saved as \(path), and \(harm); add a unique column to --save")
+    func warn(of path: String, _ fix: String) {
+      self.warn("same_path", "nodes with local stores may each save a different file as \(path); \(fix)")
     }
-    guard names.hasSharedNames else { return false }
-    if let knowsSharedNames { return knowsSharedNames }
-    let response = try await client.ask("/nodes?role=node&state=alive,suspect")
-    let versions = (response["nodes"]?.elements ?? []).compactMap { $0[MessageVersion.name]?.int }
-    let isKnown = (versions + [response[MessageVersion.name]?.int ?? 1]).allSatisfy { $0 >= MessageVersion.sharedNames }
-    knowsSharedNames = isKnown
-    if !isKnown { warn("same_path", "several URLs end in one name, and \(harm); upgrade all members to prevent that") }
-    return isKnown
+    if let path = names.conflictingPath { warn(of: path, "give each row a path of its own") }
+    guard names.sharedPath != nil || hasEarlierRows && !names.stores.isEmpty else { return false }
+    if members == nil { members = try await client.ask("/nodes?role=node&state=alive,suspect") }
+    let node = members?["nodes"]?.elements?.first { node in
+      node[MessageVersion.name]?.int ?? .max < MessageVersion.sharedNames
+        && node["stores"]?.elements?.contains { $0.string.map(names.stores.contains) == true } == true
+    }
+    let isOldCoordinator = members?[MessageVersion.name]?.int ?? 1 < MessageVersion.sharedNames
+    guard let outdated = isOldCoordinator ? "the coordinator" : node?["name"]?.string else { return true }
+    if let path = names.sharedPath { warn(of: path, "to prevent that, upgrade \(outdated)") }
+    return false
   }
 
   private static func isRelevant(_ text: ArraySlice<UInt8>) -> Bool {

@@ -68,23 +68,39 @@ final class Upload: @unchecked Sendable {
   private func send(_ tasks: MadeTasks) async throws(Failure) -> Answer {
     if !target.takesLinesAlone, let document = try await tasks.document() {
       let body = try Submission.body(of: input.name, document: document, name: name)
-      return try await send(body, isGzip: false)
+      return try await send(savesFiles ? markingSharedNames(inDocument: body) : body, isGzip: false)
     }
     return try await sendPieces(isGzip: false) { () async throws(Failure) in
       let piece = try await tasks.next()
       if piece == nil, !self.target.takesLinesAlone, !self.target.mayBeEmpty { try tasks.checkCount() }
-      guard let piece, self.order.overrides?["args"]?["save"] != nil else { return piece }
+      guard let piece, self.savesFiles else { return piece }
       return try await self.markingSharedNames(in: piece)
     }
   }
 
+  private var savesFiles: Bool { order.overrides?["args"]?["save"] != nil }
+
   /// Earlier pieces are sent already, so a download in one of them keeps its plain name.
   private func markingSharedNames(in piece: [UInt8]) async throws(Failure) -> [UInt8] {
-    guard let preflight else { return piece }
-    let tasks = piece.split(separator: 0x0a).map { (line: $0, json: try? JSONValue.parse($0)) }
-    for case (_, let task?) in tasks { downloadNames.add(task) }
-    guard try await preflight.check(downloadNames) else { return piece }
-    return tasks.flatMap { ($0.json.flatMap(downloadNames.marked)?.bytes ?? $0.line) + [0x0a] }
+    let lines = piece.split(separator: 0x0a)
+    guard let tasks = try await marked(lines.map { try? JSONValue.parse($0) }) else { return piece }
+    return zip(tasks, lines).flatMap { ($0?.bytes ?? $1) + [0x0a] }
+  }
+
+  private func markingSharedNames(inDocument body: [UInt8]) async throws(Failure) -> [UInt8] {
+    guard let document = try? JSONValue.parse(body), let originals = document["tasks"]?.elements,
+      let tasks = try await marked(originals)
+    else { return body }
+    var list = JSONWriter()
+    list.array { for (task, original) in zip(tasks, originals) { $0.raw((task ?? original).bytes) } }
+    return Array(document.setting("tasks", to: JSONValue(trusted: list.bytes[...])).bytes)
+  }
+
+  /// - Returns: the tasks that have changed, at their positions; nil if none can have.
+  private func marked(_ tasks: [JSONValue?]) async throws(Failure) -> [JSONValue?]? {
+    for case let task? in tasks { downloadNames.add(task) }
+    guard try await preflight?.check(downloadNames) == true else { return nil }
+    return tasks.map { $0.flatMap(downloadNames.marked) }
   }
 
   private func sendDocument(_ file: SubmissionFile) async throws(Failure) -> Answer {

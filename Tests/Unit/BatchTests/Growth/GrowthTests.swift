@@ -112,6 +112,10 @@ import Testing
     run(0, adding: "b", on: third)
     settle(third)
     #expect(names(third) == ["a", "b", "c"])
+
+    // The numbers have no gap, and no result is expanded a second time.
+    let recovery = third.recover(batch)
+    #expect(recovery.seqs == [2, 1, 0] && recovery.growth.pending.isEmpty && recovery.growth.outdated == nil)
   }
 
   @Test("results set members of the context without undoing each other's, within its limit")

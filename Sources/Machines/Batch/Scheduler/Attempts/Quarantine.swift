@@ -165,7 +165,7 @@ struct Crash {
     else { return false }
     let evidence = ledger.batches[batch].losses.evidence(against: index, at: ledger.now)
     let message =
-      "\(record.entries.count) nodes went down while it ran there, the last while it ran in isolation: \(evidence); "
+      "\(record.entries.count) nodes went down while it ran there, the last while it ran in isolation; the latest were \(evidence); "
       + "check their logs before you submit it again"
     ledger.batches[batch].markActed(index)
     ledger.batches[batch].countAttempt(of: index)
