@@ -68,8 +68,9 @@ import Testing
   @Test("a flow shares the names that its steps spell out")
   func flows() throws {
     let tasks = ["a", "b"].map {
-      #"{"task":"flow","args":{"vars":{"user":"\#($0)"},"steps":[{"post":"http://h/login"},{"get":"{{next}}/bill.pdf"},"#
-        + #"{"get":"http://h/{{user}}.csv"},{"get":"http://h/{{file}}"}],"overrides":{"save":{"store":"s"}}}}"#
+      #"{"task":"flow","args":{"vars":{"user":"\#($0)"},"steps":[{"post":"http://h/login"},"#
+        + #"{"get":"{{next}}/bill.pdf"},{"get":"http://h/{{user}}.csv"},{"get":"http://h/{{file}}"}],"#
+        + #""overrides":{"save":{"store":"s"}}}}"#
     }
     #expect(try names(tasks).marks == [#"["bill.pdf"]"#, #"["bill.pdf"]"#])
   }

@@ -108,7 +108,8 @@ enum WhyCommand {
     let (node, key) = (lease["node"]?.string ?? "?", lease["key"]?.string ?? "a host")
     let (silence, left) = (lease["silent_s"]?.double ?? 0, lease["expires_in_s"]?.double ?? 0)
     return [
-      "Node \(node) holds the lease for the limit of \(key), and has been silent for \(Quantity.span(seconds: silence)).",
+      "Node \(node) holds the lease for the limit of \(key), "
+        + "and has been silent for \(Quantity.span(seconds: silence)).",
       "It may still be sending requests, so other nodes wait until it responds or the lease expires: "
         + "\(Quantity.span(seconds: left)) more at most.",
     ]

@@ -165,8 +165,8 @@ struct Crash {
     else { return false }
     let evidence = ledger.batches[batch].losses.evidence(against: index, at: ledger.now)
     let message =
-      "\(record.entries.count) nodes went down while it ran there, the last while it ran in isolation; the latest were \(evidence); "
-      + "check their logs before you submit it again"
+      "\(record.entries.count) nodes went down while it ran there, the last while it ran in isolation; "
+      + "the latest were \(evidence); check their logs before you submit it again"
     ledger.batches[batch].markActed(index)
     ledger.batches[batch].countAttempt(of: index)
     ledger.finish(index, of: shard, .error, .failure(.rejected, message: message), nil)
