@@ -39,7 +39,7 @@ import Testing
         MemberLoad(
           capacity: 4096, running: 120, done: 51233, failed: 12, ratePerSecond: 3110.5, loopLagMilliseconds: 0.2,
           taskTypes: ["echo", "flow"])),
-      "n2": MemberLoad(capacity: 100, running: 7, isSlow: true, isDraining: true),
+      "n2": current(MemberLoad(capacity: 100, running: 7, isSlow: true, isDraining: true)),
       "n3": MemberLoad(capacity: 9999, running: 9999),
     ])
 
@@ -79,7 +79,8 @@ import Testing
       members: [Self.member("old", .alive), Self.member("new", .alive), Self.member("gone", .dead)],
       loads: ["old": load, "new": Self.current(load), "gone": load])
     #expect(report.outdated.map(\.name) == ["old"])
-    let missing = try #require(try JSONValue.parse(try #require(report.json(of: "old")))["missing_features"]?.text)
+    let node = try JSONValue.parse(report.json(of: "old") ?? [])
+    let missing = try #require(node["missing_features"]?.text)
     #expect(missing.contains("--login") && missing.contains("uploads") == (version < 7))
     #expect(missing.contains("adaptive limits") == (version < 3))
   }
