@@ -81,6 +81,20 @@ def test_the_downloads_of_a_submitted_document_are_distinct(fleet, site):
     assert len(merged()) == len(NODES)
 
 
+def test_a_proxy_that_hides_the_nodes_fails_no_job(fleet, site):
+    def forward(request):
+        if request.path.startswith("/nodes"):
+            return 403, "forbidden"
+        return fleet.call(request.path, request.json if request.body else None)
+
+    tasks = [{"task": "http", "args": {"url": f"{site.url}/{node}/logo.png"}} for node in NODES]
+    file = write("job.json", [json.dumps({"tasks": tasks})])
+    done = ignareo("submit", file, "--detach", "--coordinator", Site(forward).url, *SAVE)
+    assert done.returncode == 0, done.stderr
+    assert "let this client read /nodes" in done.stderr
+    site.wait_for(len(tasks))
+
+
 def test_one_explicit_path_for_two_urls_is_reported(fleet, site):
     save = {"store": "files", "path": "logo.png"}
     tasks = [{"task": "http", "args": {"url": f"{site.url}/{n}", "save": save}} for n in range(2)]

@@ -60,7 +60,7 @@ package struct LeaseTable: Sendable {
   /// Whether a node has recently held or wanted the key.
   package func contains(_ key: TaskKey) -> Bool { leases[key] != nil || remainders[key] != nil }
 
-  /// Of several, the one that was heard last. A node responds to a recall at once, and to a poll when that ends.
+  /// The silent holder whose lease expires last. A healthy node responds to a recall at once, and to a poll in time.
   package func silentHolder(of key: TaskKey, at now: Instant) -> SilentHolder? {
     let holders = leases[key]?.obstacles.compactMap { session, recalledAt -> SilentHolder? in
       guard let heardAt = peers[session]?.heardAt else { return nil }

@@ -30,7 +30,7 @@ package struct DownloadNames: Sendable {
   /// By path, the first download that cannot yield, or else the first at all.
   private var claims: [Digest: Claim] = [:]
   private var shared: Set<Digest> = []
-  /// Those of the downloads that can be marked.
+  /// The stores of the downloads that can be marked.
   package private(set) var stores: Set<String> = []
   /// The first path that marks keep distinct, and the first that they cannot.
   package private(set) var sharedPath: String?

@@ -79,14 +79,21 @@ final class Preflight: @unchecked Sendable {
     }
     if let path = names.conflictingPath { warn(of: path, "give each row a path of its own") }
     guard names.sharedPath != nil || hasEarlierRows && !names.stores.isEmpty else { return false }
-    if members == nil { members = try await client.ask("/nodes?role=node&state=alive,suspect") }
+    do throws(Failure) {
+      if members == nil { members = try await client.ask("/nodes?role=node&state=alive,suspect") }
+    } catch {
+      guard error.status != .unreachable, !Task.isCancelled else { throw error }
+      // A proxy may expose only the routes of batches.
+      members = .some(.null)
+    }
     let node = members?["nodes"]?.elements?.first { node in
       node[MessageVersion.name]?.int ?? .max < MessageVersion.sharedNames
         && node["stores"]?.elements?.contains { $0.string.map(names.stores.contains) == true } == true
     }
     let isOldCoordinator = members?[MessageVersion.name]?.int ?? 1 < MessageVersion.sharedNames
     guard let outdated = isOldCoordinator ? "the coordinator" : node?["name"]?.string else { return true }
-    if let path = names.sharedPath { warn(of: path, "to prevent that, upgrade \(outdated)") }
+    let fix = members?.isNull == true ? "let this client read /nodes" : "upgrade \(outdated)"
+    if let path = names.sharedPath { warn(of: path, "to prevent that, \(fix)") }
     return false
   }
 
