@@ -1,9 +1,10 @@
 """The Python package. CPU time is that of all processes: client, coordinator, node and workers.
 
-PYTHON_PARTS=fetch,sessions,tasks,start in the environment chooses some of the parts:
+PYTHON_PARTS=fetch,sessions,gate,tasks,start in the environment chooses some of the parts:
 
 fetch     `ignareo.fetch` of 5,000 pages of 10 KB and their `h1`, compared with aiohttp and lxml, from start to exit
 sessions  10,000 concurrent `requests` sessions of three requests, compared with plain gevent, from start to exit
+gate      10,000 requests with `ignareo.Session`, compared with `requests.Session` in the same five programs
 tasks     tasks that return their argument, per CPU second of a warm cluster, compared with Dask and Celery
 start     from the start of the interpreter to the first result, compared with Dask
 """
@@ -25,6 +26,8 @@ PAGE_BYTES = 10_000
 SESSIONS = 10_000
 REQUESTS = 3
 BODY_BYTES = 1_000
+GATE_SESSIONS = 100
+GATE_REQUESTS = 100
 ENVIRONMENT = {
     "IGNAREO": workshop.product("ignareo"),
     "PYTHONPATH": os.path.join(workshop.ROOT, "Cluster", "python"),
@@ -34,7 +37,7 @@ ENVIRONMENT = {
 
 
 def measure(rounds: int, quiet: bool) -> list[Figure]:
-    parts = {"fetch": fetch, "sessions": sessions, "tasks": tasks, "start": start}
+    parts = {"fetch": fetch, "sessions": sessions, "gate": gate, "tasks": tasks, "start": start}
     chosen = os.environ.get("PYTHON_PARTS", ",".join(parts)).split(",")
     if unknown := [name for name in chosen if name not in parts]:
         raise SystemExit(f"PYTHON_PARTS has no part {unknown[0]}; there are {', '.join(parts)}")
@@ -110,6 +113,22 @@ def sessions(contest: Contest) -> list[Figure]:
         contest.figure("python-sessions-cpu", "cpu", "s", [Goal("gevent", 1 / 1.25)]),
         contest.figure("python-sessions", "wall", "s"),
     ]
+
+
+def gate(contest: Contest) -> list[Figure]:
+    def once(library: str, place: str, port: int) -> Measures:
+        text, cpu = run("python_gate.py", library, place, GATE_SESSIONS, GATE_REQUESTS, f"http://127.0.0.1:{port}/")
+        if int(text) < GATE_SESSIONS * GATE_REQUESTS * PAGE_BYTES:
+            raise SystemExit(f"{library} has not received all responses, but {text.strip()} bytes")
+        return {"cpu": cpu}
+
+    figures = []
+    with ProductPages() as nginx:
+        for place in ("script", "threads", "gevent", "thread-tasks", "gevent-tasks"):
+            own = Contest(contest.rounds, contest.quiet)
+            own.run({library: partial(once, library, place, nginx.port) for library in ("ignareo", "requests")})
+            figures.append(own.figure(f"python-gate-{place}-cpu", "cpu", "s", [Goal("requests", 1 / 1.25)]))
+    return figures
 
 
 def tasks(contest: Contest) -> list[Figure]:

@@ -1,37 +1,51 @@
-"""Watches a shop's items, and orders each one when it is in stock: monitor.py SHOP_URL SKU..."""
+"""Orders for each customer on a waiting list once the item is in stock: monitor.py SHOP_URL CUSTOMERS.csv"""
 
 from gevent import monkey
 
 monkey.patch_all()
 
+import csv
 import sys
 import time
 
 import requests
-from ignareo import Cluster, joinall
+from ignareo import Cluster, Session, joinall
 
 POLL_S = 2
 
 
-def buy(shop: str, sku: str) -> str:
-    with requests.Session() as session:
-        while True:
-            item = session.get(f"{shop}/items/{sku}", timeout=10)
-            if item.status_code not in (429, 503):
-                item.raise_for_status()
-                if item.json()["available"]:
-                    break
-            asked = item.headers.get("Retry-After", "")
-            time.sleep(max(POLL_S, int(asked) if asked.isdigit() else 0))
-        order = session.post(f"{shop}/orders", json={"sku": sku}, timeout=10)
-        order.raise_for_status()
-        return f"order {order.json()['number']}"
+def post(session: Session, url: str, **fields: str) -> requests.Response:
+    # A 429 means that nothing was done. The session waits for the shop's Retry-After.
+    while (response := session.post(url, json=fields, timeout=10)).status_code == 429:
+        pass
+    response.raise_for_status()
+    return response
+
+
+def is_in_stock(session: Session, url: str) -> bool:
+    try:
+        item = session.get(url, share_s=POLL_S, timeout=10)
+    except (requests.ConnectionError, requests.Timeout):
+        return False
+    if item.status_code == 429 or item.status_code >= 500:
+        return False
+    item.raise_for_status()
+    return bool(item.json()["available"])
+
+
+def buy(shop: str, user: str, password: str, sku: str) -> str:
+    with Session() as session:
+        post(session, f"{shop}/login", user=user, password=password)
+        session.close()  # It keeps its cookies, and holds no connection while it waits.
+        while not is_in_stock(session, f"{shop}/items/{sku}"):
+            time.sleep(POLL_S)
+        return f"order {post(session, f'{shop}/orders', sku=sku).json()['number']}"
 
 
 if __name__ == "__main__":
-    shop, *skus = sys.argv[1:]
-    with Cluster.local(timeout_s=3600) as cluster:
-        jobs = {sku: cluster.spawn(buy, shop, sku) for sku in skus}
-        joinall(jobs.values())
-    for sku, job in jobs.items():
-        print(sku, job.exception or job.value)
+    shop, path = sys.argv[1:]
+    with open(path, newline="") as file, Cluster.local(timeout_s=3600) as cluster:
+        jobs = [(row["user"], cluster.spawn(buy, shop, **row)) for row in csv.DictReader(file)]
+        joinall(job for _, job in jobs)
+    for user, job in jobs:
+        print(user, job.exception or job.value)

@@ -17,6 +17,7 @@ from ignareo.tasks import task
 if TYPE_CHECKING:
     from ignareo.cluster import Cluster
     from ignareo.futures import AddedResult
+    from ignareo.gate.session import Session as Session  # Not in `__all__`: `import *` must work without requests.
     from ignareo.handles import Handle, joinall
     from ignareo.jobs.commands import crawl, fetch
     from ignareo.jobs.result import Result
@@ -48,6 +49,7 @@ _CLIENT = {
     "Handle": "handles",
     "Result": "jobs.result",
     "Results": "jobs.results",
+    "Session": "gate.session",
     "crawl": "jobs.commands",
     "fetch": "jobs.commands",
     "joinall": "handles",
@@ -62,4 +64,5 @@ def __getattr__(name: str) -> Any:
 
 
 def __dir__() -> list[str]:
-    return sorted({*globals(), *_CLIENT})
+    has_requests = importlib.import_module("importlib.util").find_spec("requests") is not None
+    return sorted({*globals(), *_CLIENT} - (set() if has_requests else {"Session"}))

@@ -23,7 +23,7 @@ from ignareo.inert import InertCluster
 from ignareo.local import LocalCluster
 from ignareo.mapping import Inputs, Results
 from ignareo.settings import Settings
-from ignareo.tasks import Callee, Prepared, check_fields
+from ignareo.tasks import Callee, Prepared, checked_fields, program_name
 
 if TYPE_CHECKING:
     from typing_extensions import ParamSpec, Self
@@ -58,7 +58,7 @@ class Cluster(Executor):
         initializer: called with `initargs` once in each worker process, before its first task. It needs `ship`.
         timeout: seconds for which a coordinator that has gone away is awaited before futures fail.
         on_added: called with the result of each task that another task has added with `ignareo.add`.
-        fields: fields of all tasks, such as `attempts=3`, `timeout_s=30` or `repeatable=True`.
+        fields: fields of all tasks, such as `attempts=3`, `timeout_s=30`, `limit="5/s"` or `repeatable=True`.
     """
 
     def __new__(cls, *_: Any, **__: Any) -> Self:
@@ -80,9 +80,8 @@ class Cluster(Executor):
         **fields: Any,
     ) -> None:
         check_creation(max_workers)
-        check_fields(fields)
+        self._fields = checked_fields(fields)
         check_initializer(initializer, ship)
-        self._fields = fields
         self._prepared: dict[Callee, Prepared] = {}
         self._shipper = Shipper(initializer and functools.partial(initializer, *initargs)) if ship else None
         self._coordinator = Coordinator(url, token, ca, secure)
@@ -130,9 +129,8 @@ class Cluster(Executor):
 
     def options(self, **fields: Any) -> Self:
         """The same cluster with other fields for the tasks: `cluster.options(attempts=3).submit(square, 3)`."""
-        check_fields(fields)
         other = object.__new__(type(self))
-        vars(other).update(vars(self), _fields={**self._fields, **fields}, _prepared={})
+        vars(other).update(vars(self), _fields={**self._fields, **checked_fields(fields)}, _prepared={})
         return other
 
     def __reduce__(self) -> tuple[Any, ...]:
@@ -294,11 +292,3 @@ def length(inputs: Iterable[Any]) -> int:
         return len(inputs) if isinstance(inputs, Sized) else sys.maxsize
     except (OverflowError, TypeError):  # A huge range, or a progress bar around a generator.
         return sys.maxsize
-
-
-def program_name() -> str:
-    """By which people find the batch again."""
-    folder, name = os.path.split(sys.argv[0] if sys.argv else "")
-    if name == "__main__.py":
-        name = os.path.basename(folder)
-    return name[:60] if name.strip("-c") else "python"

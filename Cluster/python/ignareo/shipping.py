@@ -47,7 +47,7 @@ def head(
     given = {**stored, "engine": engine, "function": full_name(fn), "pickle": pickled, "instance": instance}
     shared = {name: value for name, value in given.items() if (name, value) not in DEFAULTS}
     declared = getattr(fn, tasks.MARK, None)
-    fields = {**declared.fields, **fields} if isinstance(declared, tasks.Declaration) else fields
+    fields = tasks.merged_fields(fn, declared.fields if isinstance(declared, tasks.Declaration) else {}, fields)
     return tasks.task_head(TASK_TYPE, fields) + values.dump(shared)[:-1] + b","
 
 

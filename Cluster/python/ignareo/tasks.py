@@ -6,12 +6,14 @@ import functools
 import importlib
 import inspect
 import json
+import os
 import re
+import sys
 import zlib
 from collections.abc import Callable, KeysView, Mapping
 from typing import Any, NamedTuple, TypeVar, Union, overload
 
-from ignareo import values
+from ignareo import limits, values
 
 F = TypeVar("F", bound=Callable[..., Any])
 Callee = Union[str, Callable[..., Any]]
@@ -71,7 +73,7 @@ def task(function: F | None = None, /, *, name: str | None = None, **fields: Any
     `@task(name="shop.price", attempts=3, repeatable=True)` gives it another name, and defaults for the fields of its
     tasks.
     """
-    check_fields(fields)
+    fields = checked_fields(fields)
     if name is not None:
         checked_name(name)
 
@@ -82,12 +84,31 @@ def task(function: F | None = None, /, *, name: str | None = None, **fields: Any
     return declare if function is None else declare(function)
 
 
-def check_fields(fields: Mapping[str, Any]) -> None:
+def checked_fields(fields: Mapping[str, Any]) -> dict[str, Any]:
+    """In the form of the API."""
     for name in fields:
         if name not in FIELDS:
             near = importlib.import_module("difflib").get_close_matches(name, FIELDS, 1)
             hint = f"; did you mean {near[0]!r}?" if near else ""
             raise TypeError(f"a task has no field {name!r}{hint} (its fields: {', '.join(FIELDS)})")
+    return {name: limits.parse(value) if name == "limit" else value for name, value in fields.items()}
+
+
+def merged_fields(fn: Callee, declared: Mapping[str, Any], given: Mapping[str, Any]) -> dict[str, Any]:
+    """A limit without a key counts the tasks of whatever set it, a program or a function; for requests, each host."""
+    fields = {**declared, **given}
+    if fields.get("limit") is not None and fields.get("key") is None:
+        own = program_name() if "limit" in given or isinstance(fn, str) else declaration(fn).name
+        fields["key"] = "@host" if isinstance(fn, str) and fn in ("http", "flow") else own
+    return fields
+
+
+def program_name() -> str:
+    """The name of its batches, by which people find them again."""
+    folder, name = os.path.split(sys.argv[0] if sys.argv else "")
+    if name == "__main__.py":
+        name = os.path.basename(folder)
+    return name[:60] if name.strip("-c") else "python"
 
 
 def plain_name(function: Callable[..., Any]) -> str:
@@ -153,7 +174,7 @@ def prepare(fn: Callee, fields: Mapping[str, Any]) -> Prepared:
     else:
         name, declared = declaration(fn)
         kind = Kind(name, is_function=True, source=fingerprint(fn))
-    head = task_head(name, {**declared, **fields})
+    head = task_head(name, merged_fields(fn, declared, fields))
 
     def encode(args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> tuple[bytes, Kind]:
         if not isinstance(fn, str):

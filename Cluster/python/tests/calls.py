@@ -171,6 +171,19 @@ def with_requests(url, timeout):
     return response
 
 
+def with_httpx(url, timeout):
+    import httpx
+
+    return httpx.get(url, timeout=timeout, trust_env=False).raise_for_status().content
+
+
+def with_own_error(url, timeout):
+    try:
+        return with_requests(url, timeout)
+    except OSError as error:
+        raise RuntimeError("no price") from error
+
+
 def with_aiohttp(url, timeout):
     import aiohttp
 

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import pytest
 import site_server
+from limited_site import serving_site
 from shop import serving_shop
 
 from ignareo import Cluster
@@ -182,6 +183,12 @@ def run_job(tmp_path, local_variables):
 def shop(program):
     with serving_shop() as shop:
         yield shop
+
+
+@pytest.fixture
+def site():
+    with serving_site() as site:
+        yield site
 
 
 @pytest.fixture(params=["embedded", "cluster"])

@@ -27,6 +27,11 @@ def square(x):
 
 
 @task
+def shared_get(url):
+    return ignareo.Session().get(url, share_s=3600).text
+
+
+@task
 def identity(value):
     return value
 

@@ -14,21 +14,26 @@ WAIT_S = 120
 
 
 class Shop(http.server.BaseHTTPRequestHandler):
-    """`late` is sold out and `busy` is rate limited until the session comes back with its cookie."""
+    """`late` is sold out and `busy` is rate limited at the first request, and so is Ann's first order."""
 
     def do_GET(self):
         sku = self.path.removeprefix("/items/")
-        is_back = self.headers["Cookie"] == f"seen={sku}"
-        status = 404 if sku == "gone" else 429 if sku == "busy" and not is_back else 200
-        body = {"available": sku != "late" or is_back}
-        self.respond(sku, status, body, {"Set-Cookie": f"seen={sku}; Path=/", "Retry-After": "1"})
+        self.server.polls.append((sku, self.headers["Cookie"]))
+        is_first = self.server.polls.count((sku, None)) == 1
+        status = 404 if sku == "gone" else 429 if sku == "busy" and is_first else 200
+        self.respond(status, {"available": sku != "late" or not is_first}, {"Retry-After": "1"})
 
     def do_POST(self):
-        sku = json.loads(self.rfile.read(int(self.headers["Content-Length"])))["sku"]
-        self.respond(sku, 200 if self.headers["Cookie"] == f"seen={sku}" else 403, {"number": f"n-{sku}"}, {})
+        fields = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
+        if self.path == "/login":
+            status = 200 if fields["password"] == f"of-{fields['user']}" else 401
+            return self.respond(status, {}, {"Set-Cookie": f"user={fields['user']}"})
+        order = (self.headers["Cookie"].removeprefix("user="), fields["sku"])
+        self.server.orders.append(order)
+        is_refused = self.server.orders.count(order) == 1 and order[0] == "ann"
+        return self.respond(429 if is_refused else 200, {"number": "-".join(order)}, {"Retry-After": "1"})
 
-    def respond(self, sku, status, body, headers):
-        self.server.requests.setdefault(sku, []).append(self.command)
+    def respond(self, status, body, headers):
         self.send_response(status)
         for name, value in headers.items():
             self.send_header(name, value)
@@ -45,7 +50,8 @@ def shop():
     if PROGRAM is None:
         pytest.skip("needs the program: set IGNAREO=/path/to/ignareo, or put ignareo into PATH")
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), Shop) as server:
-        server.requests, server.url = {}, f"http://127.0.0.1:{server.server_port}"
+        server.socket.listen(512)
+        server.polls, server.orders, server.url = [], [], f"http://127.0.0.1:{server.server_port}"
         threading.Thread(target=server.serve_forever, args=(0.01,), daemon=True).start()
         yield server
         server.shutdown()
@@ -56,16 +62,19 @@ def run(example, *arguments):
     return subprocess.check_output(command, env=environment(), text=True, timeout=WAIT_S).splitlines()
 
 
-def test_the_monitor_orders_each_item_once_when_it_is_in_stock(shop):
+def test_the_monitor_orders_once_for_each_customer_when_the_item_is_in_stock(shop, tmp_path):
     pytest.importorskip("gevent")
-    assert run("monitor.py", shop.url, "late", "busy", "now", "gone") == [
-        "late order n-late",
-        "busy order n-busy",
-        "now order n-now",
-        f"gone 404 Client Error: Not Found for url: {shop.url}/items/gone",
+    wishes = [("ann", "late"), ("bob", "busy"), *((f"user{number}", "now") for number in range(100))]
+    rows = [f"{user},of-{user},{sku}" for user, sku in [*wishes, ("cy", "gone")]]
+    (tmp_path / "list.csv").write_text("\n".join(["user,password,sku", *rows, "di,wrong,now"]))
+    assert run("monitor.py", shop.url, tmp_path / "list.csv") == [
+        *(f"{user} order {user}-{sku}" for user, sku in wishes),
+        f"cy 404 Client Error: Not Found for url: {shop.url}/items/gone",
+        f"di 401 Client Error: Unauthorized for url: {shop.url}/login",
     ]
-    twice = ["GET", "GET", "POST"]
-    assert shop.requests == {"late": twice, "busy": twice, "now": ["GET", "POST"], "gone": ["GET"]}
+    assert sorted(shop.orders) == sorted([*wishes, ("ann", "late")])
+    assert {cookie for _, cookie in shop.polls} == {None}
+    assert shop.polls.count(("now", None)) < 100
 
 
 def test_the_manual_shows_the_monitor():

@@ -6,6 +6,9 @@ package struct RetryAdvice: Equatable, Sendable {
   /// GitHub asks for this wait if its 403 names none.
   private static let defaultRateLimitDelay = Duration.seconds(60)
 
+  /// A `delay` with one of these statuses applies to all requests to the host.
+  package static let pausingStatuses = [403, 429, 503, 529]
+
   /// Whether the same request may succeed later.
   package let isRetryable: Bool
   /// False if the server refused the request before it did anything, so that even a POST may be sent again.

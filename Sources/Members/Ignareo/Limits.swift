@@ -161,6 +161,12 @@ package enum Limits {
   static let workerHelloPatience = Duration.seconds(120)
   /// Retired processes of one worker that still finish other tasks.
   static let workersRetiring = 8
+  /// Permits that one process holds or waits for.
+  static let permits = 50_000
+  /// How long a permit under a rate limit may remain unused. It is the gate's own longest tolerance.
+  static let permitMilliseconds: Int64 = 100
+  /// A line of the input of `ignareo gate`.
+  static let permitLineBytes = 64 << 10
   /// Size limits for a task's traceback or exception, and for the tail of its output.
   static let workerDiagnosticBytes = 16 << 10
   static let workerOutputBytes = 4 << 10

@@ -40,7 +40,7 @@ struct Command: Sendable {
       heading: "Operate a cluster",
       commands: [.top, .nodes, .tasks, .drain, .doctor, .backup, .restore, .importJournal, .takeover]),
     Group(heading: "Secure a cluster", commands: [.certs, .token, .keygen, .keys]),
-    Group(heading: "Other commands", commands: [.simulate, .completion, .version, .help]),
+    Group(heading: "Other commands", commands: [.gate, .simulate, .completion, .version, .help]),
   ]
 
   /// In the order of the help page.

@@ -30,6 +30,14 @@ import Clockwork
     self.outageTimeout = outageTimeout
   }
 
+  /// The highest limit that is within both.
+  package func intersection(_ other: TaskLimit) -> TaskLimit {
+    TaskLimit(
+      ratePerSecond: ratePerSecond.map { min($0, other.ratePerSecond ?? $0) } ?? other.ratePerSecond,
+      concurrency: concurrency.map { min($0, other.concurrency ?? $0) } ?? other.concurrency,
+      isAuto: isAuto || other.isAuto, outageTimeout: outageTimeout ?? other.outageTimeout)
+  }
+
   /// Starts per second; nil is unlimited.
   @inlinable package var ratePerSecond: Double? {
     get { rate == 0 ? nil : rate }

@@ -100,7 +100,7 @@ struct AdditionTests {
     for _ in 1..<TaskAdditions.countLimit { try buffer.add(child) }
     #expect(buffer.additions?.skipped.map(\.keys.count) == [1])
     try buffer.add(child)
-    #expect(throws: AdditionBuffer.tooMany) { try buffer.add(child) }
+    #expect(throws: TaskFailure.tooManyAdditions) { try buffer.add(child) }
   }
 
   @Test("a new task has the fields of a submitted one")

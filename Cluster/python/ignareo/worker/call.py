@@ -9,6 +9,7 @@ from typing import Any, NamedTuple, Protocol
 
 from ignareo import adding, values
 from ignareo.errors import TaskError
+from ignareo.gate.mailbox import Mailbox, current_task
 from ignareo.tasks import Callee, Prepared
 from ignareo.worker import failures, files, pipes
 
@@ -48,12 +49,14 @@ class Call:
     awaitable: Awaitable[Any] | None = None
     """What the function has returned instead of a value."""
     response: bytes | None = None
+    batch: str | None = None
     _unfinished_line = ""
     _has_unflushed_lines = False
 
     def __init__(self, name: str, function: Function, args: Any, kwargs: Any, output: Output) -> None:
         self.name = name
         self.function = function
+        self.mailboxes: list[Mailbox[Any]] = []
         self._args = args
         self._kwargs = kwargs
         self._send = output.send
@@ -81,9 +84,17 @@ class Call:
         except BaseException as error:
             self.fail(error)
 
-    def _enter(self) -> None:
+    @property
+    def is_running(self) -> bool:
+        return self.response is None
+
+    def raise_if_cancelled(self) -> None:
         if self.is_cancelled:
             raise Cancelled
+
+    def _enter(self) -> None:
+        self.raise_if_cancelled()
+        current_task.set(self)
         adding.current.set(self._additions)
         pipes.listener.set(self)
         files.buffers.set(self._buffers)

@@ -9,7 +9,6 @@ import functools
 import importlib
 import itertools
 import linecache
-import os
 import queue
 import sys
 import threading
@@ -20,8 +19,8 @@ from typing import Any, Protocol
 
 from ignareo.worker import failures
 from ignareo.worker.call import Call, Cancelled, Output
+from ignareo.worker.pipes import write_all
 
-READ_BYTES = 1 << 18
 BACKLOG_LINES = 20_000
 """Beyond so many unwritten lines, tasks wait for the node."""
 FLUSH_S = 0.001
@@ -37,16 +36,7 @@ class Engine(Output, Protocol):
     def start(self, call: Call, active: int) -> None: ...
     def cancel(self, call: Call) -> None: ...
     def background(self, run: Callable[[], object]) -> None: ...
-    def read(self, descriptor: int) -> bytes: ...
-
-
-def write_all(descriptor: int, lines: list[bytes]) -> None:
-    data = memoryview(b"".join(lines))
-    try:
-        while data:
-            data = data[os.write(descriptor, data) :]
-    except BrokenPipeError:
-        os._exit(1)
+    def wait_readable(self, descriptor: int) -> None: ...
 
 
 class Threads:
@@ -66,8 +56,8 @@ class Threads:
     def background(self, run: Callable[[], object]) -> None:
         threading.Thread(target=run, daemon=True).start()
 
-    def read(self, descriptor: int) -> bytes:
-        return os.read(descriptor, READ_BYTES)
+    def wait_readable(self, descriptor: int) -> None:
+        """A blocking read holds up no other thread."""
 
     def send(self, line: bytes) -> None:
         self._lines.put(line)
@@ -193,9 +183,8 @@ class Greenlets:
     def background(self, run: Callable[[], object]) -> None:
         self._gevent.spawn(run)
 
-    def read(self, descriptor: int) -> bytes:
+    def wait_readable(self, descriptor: int) -> None:
         self._wait_read(descriptor)
-        return os.read(descriptor, READ_BYTES)
 
     def send(self, line: bytes) -> None:
         self._lines.append(line)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import traceback
 from collections.abc import Iterable, Iterator
@@ -10,6 +11,7 @@ from typing import Any
 import ignareo
 from ignareo import classes, exceptions
 from ignareo.errors import TaskError
+from ignareo.gate import feedback
 
 MESSAGE_CHARACTERS = 10_000
 ENTRY_CHARACTERS = 2_000
@@ -35,6 +37,8 @@ def describe(error: BaseException) -> dict[str, Any]:
         described = {"message": error.message, "code": error.code, "retryable": error.retryable, "effect": error.effect}
     else:
         described = {"message": "".join(traceback.format_exception_only(type(error), error)).strip(), **_code(error)}
+    if response := next(filter(None, map(_response, _chain(error))), None):
+        described["response"] = response
     # The worker's own frames would say nothing.
     frames = error.__traceback__
     while frames is not None and frames.tb_frame.f_code.co_filename.startswith(PACKAGE):
@@ -59,7 +63,8 @@ def readable(lines: Iterable[str]) -> str:
 def _code(error: BaseException) -> dict[str, Any]:
     status = _status(error)
     if status is not None:
-        return {"code": "http_status", "retryable": status in (408, 429) or status >= 500}
+        # A node finds more cases in the response's headers, such as a 403 that is a rate limit.
+        return {"code": "http_status", "retryable": status in (408, 429) or status >= 500 or None}
     codes = [code for link in _chain(error) if (code := _own_code(link))]
     # A wrapper says that no connection was made, and its cause says why.
     return {"code": next((code for code in codes if code != "connect"), "connect") if codes else None}
@@ -81,6 +86,17 @@ def _status(error: BaseException) -> int | None:
     fields = vars(error)
     status = getattr(fields.get("response"), "status_code", None) or fields.get("status") or fields.get("code")
     return status if isinstance(status, int) and status >= 300 else None
+
+
+def _response(error: BaseException) -> dict[str, Any] | None:
+    """From the errors of the HTTP libraries, and of the API clients that keep a response in the same way."""
+    with contextlib.suppress(Exception):  # Any object may be here, with any `__getattr__`.
+        response = vars(error).get("response")
+        holder: Any = error if response is None else response
+        status = _status(error) if response is None else response.status_code
+        if isinstance(status, int):
+            return feedback.of_response(status, holder.headers.items())
+    return None
 
 
 def _chain(error: BaseException) -> Iterator[BaseException]:

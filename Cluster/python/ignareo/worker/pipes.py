@@ -6,8 +6,13 @@ import contextlib
 import os
 import stat
 import sys
+from collections.abc import Callable
 from contextvars import ContextVar
 from typing import Any, Protocol, TextIO
+
+from ignareo.errors import TaskError
+from ignareo.gate.client import Gate, source
+from ignareo.worker.inbox import Inbox
 
 
 class Listener(Protocol):
@@ -24,8 +29,13 @@ class Pipes:
     writes into the node's log, or to the client of a local cluster."""
 
     def __init__(self) -> None:
-        self.requests = os.dup(0)
+        self._gate = Gate(lambda line: self.send(line))  # noqa: PLW0108 (`send` is replaced)
+        self.inbox = Inbox(os.dup(0), self._gate)
         self.responses = os.dup(1)
+        self.send: Callable[[bytes], None] = lambda line: write_all(self.responses, [line])
+        """Writes the messages to the gate. Once there is an engine, it must do all writing."""
+        self._has_gate = "IGNAREO_WORKER_PERMITS" in os.environ
+        source.node = self._open_gate
         self.has_extensions = "IGNAREO_WORKER_PROTOCOL" in os.environ
         """Whether the node knows `hello`, `log` and `cancel`."""
         _replace(0, os.devnull, os.O_RDONLY)
@@ -43,6 +53,21 @@ class Pipes:
             sys.stderr = TaskStream(sys.stderr, echoes=bool(relays), flushes_lines=True)
             # A task's child process has no thread that would write the messages.
             os.register_at_fork(after_in_child=lambda: listener.set(None))
+
+    def _open_gate(self) -> Gate:
+        if not self._has_gate:
+            raise TaskError("this node is too old for ignareo.Session and cannot limit its requests; upgrade it")
+        self.inbox.expect_replies()
+        return self._gate
+
+
+def write_all(descriptor: int, lines: list[bytes]) -> None:
+    data = memoryview(b"".join(lines))
+    try:
+        while data:
+            data = data[os.write(descriptor, data) :]
+    except BrokenPipeError:
+        os._exit(1)
 
 
 def _replace(descriptor: int, path: str, flags: int) -> None:

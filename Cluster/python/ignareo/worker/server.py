@@ -45,20 +45,15 @@ class Server:
             if uses_gevent()
             else Threads(pipes.responses, self._finish, threads)
         )
+        pipes.send = self._engine.send
         self._lock = threading.Lock()
         self._loop: EventLoop | None = None
         self._source: str | None = None
 
     def run(self) -> None:
         self._greet()
-        unfinished: list[bytes] = []
-        while data := self._engine.read(self._pipes.requests):
-            whole, has_break, rest = data.rpartition(b"\n")
-            if has_break:
-                self._take(b"".join([*unfinished, whole]))
-                unfinished = []
-            unfinished.append(rest)
-        self._take(b"".join(unfinished))
+        while (lines := self._pipes.inbox.next(self._engine.wait_readable)) is not None:
+            self._take(lines)
         self._wait_for_calls()
 
     def _greet(self) -> None:
@@ -117,6 +112,8 @@ class Server:
         if call is None or call.is_cancelled:
             return
         (self._event_loop() if call.function.is_async else self._engine).cancel(call)
+        for mailbox in list(call.mailboxes):
+            mailbox.wake()
 
     def _finish(self, call: Call) -> None:
         if call.response is None:

@@ -3,7 +3,7 @@ import Glibc
 /// The reading end of a pipe on a loop: bytes are pushed as they come.
 ///
 /// Guarded by: the loop's thread; each entry asserts it.
-final class PipeReader: @unchecked Sendable {
+package final class PipeReader: @unchecked Sendable {
   private enum State {
     case reading(Watch)
     /// Not watched at all: the kernel would report the end of the last writer again and again.
@@ -21,7 +21,7 @@ final class PipeReader: @unchecked Sendable {
   /// Takes the descriptor over, which does not block; where this throws it stays the caller's.
   ///
   /// - Parameter ended: called once, when nobody has the writing end any more.
-  init(
+  package init(
     _ descriptor: Int32, on loop: EventLoop, received: @escaping (Span<UInt8>) -> Void, ended: @escaping () -> Void
   ) throws(LoopError) {
     (self.loop, self.descriptor, self.received, self.ended) = (loop, descriptor, received, ended)
@@ -58,7 +58,7 @@ final class PipeReader: @unchecked Sendable {
     close()
   }
 
-  func close() {
+  package func close() {
     guard isOpen else { return }
     if case .reading(let watch) = state { watch.cancel() }
     state = .closed

@@ -4,7 +4,7 @@ import Glibc
 /// The writing end of a pipe on a loop: what is written is queued and sent once a turn.
 ///
 /// Guarded by: the loop's thread; each entry asserts it.
-final class PipeWriter: @unchecked Sendable {
+package final class PipeWriter: @unchecked Sendable {
   private enum State {
     case open
     /// To be closed when the queue is empty.
@@ -30,7 +30,7 @@ final class PipeWriter: @unchecked Sendable {
   /// - Parameters:
   ///   - drained: called when what is queued has gone below the low mark after `isCongested`.
   ///   - broken: called once, when nobody has the reading end any more.
-  init(
+  package init(
     _ descriptor: Int32, on loop: EventLoop, drained: @escaping () -> Void, broken: @escaping () -> Void
   ) throws(LoopError) {
     (self.loop, self.descriptor, self.drained, self.broken) = (loop, descriptor, drained, broken)
@@ -41,7 +41,7 @@ final class PipeWriter: @unchecked Sendable {
 
   /// Bytes written but not yet taken by the kernel.
   var queuedBytes: Int { queue.count - queueStart }
-  var isCongested: Bool { queuedBytes > LoopLimits.congestedPipeBytes }
+  package var isCongested: Bool { queuedBytes > LoopLimits.congestedPipeBytes }
 
   /// Whether the reader has yet to read something that was written.
   var hasUnreadBytes: Bool {
@@ -50,7 +50,7 @@ final class PipeWriter: @unchecked Sendable {
   }
 
   /// Ignored once the pipe closes. What is written to a broken one stays in the queue.
-  func write(_ body: (inout [UInt8]) -> Void) {
+  package func write(_ body: (inout [UInt8]) -> Void) {
     loop.assertCurrent()
     guard state == .open else { return }
     let before = queue.count
@@ -77,7 +77,7 @@ final class PipeWriter: @unchecked Sendable {
     return unread
   }
 
-  private func close() {
+  package func close() {
     loop.assertCurrent()
     guard state != .closed else { return }
     state = .closed

@@ -27,7 +27,8 @@ package struct HostGate: Sendable {
   /// The wakeup that was requested and has not come yet.
   package private(set) var nextWakeup: Instant?
 
-  package init() {}
+  /// - Parameter leasesExpire: false for a gate that shares its keys with no other, and so is never renewed.
+  package init(leasesExpire: Bool = true) { if !leasesExpire { validUntil = .distantFuture } }
 
   package var keyCount: Int { indices.count }
 

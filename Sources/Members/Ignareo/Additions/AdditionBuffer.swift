@@ -31,7 +31,7 @@ final class AdditionBuffer {
       throw TaskFailure(.tooLarge, "an added task is nested deeper than \(Limits.valueDepth) levels")
     }
     guard children.count < TaskAdditions.countLimit, childBytes + bytes <= TaskAdditions.byteLimit else {
-      throw Self.tooMany
+      throw TaskFailure.tooManyAdditions
     }
     if let key = child.once { keys.insert(key) }
     childBytes += bytes
@@ -54,11 +54,6 @@ final class AdditionBuffer {
     }
     context = value
   }
-
-  static let tooMany = TaskFailure(
-    .tooLarge,
-    "one task can add at most \(TaskAdditions.countLimit) tasks, of \(TaskAdditions.byteLimit >> 20) MiB in total; "
-      + "add tasks that each add a part")
 
   static let noBatch = TaskFailure(
     .badArguments,

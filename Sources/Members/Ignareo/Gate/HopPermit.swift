@@ -31,7 +31,8 @@ final class HopPermit: RequestPermit {
   func finish(_ outcome: HopOutcome) {
     isFinished = true
     var isRateLimit = false
-    if case .response(let status, let headers, _) = outcome, status >= 400, [403, 429, 503, 529].contains(status) {
+    if case .response(let status, let headers, _) = outcome, status >= 400, RetryAdvice.pausingStatuses.contains(status)
+    {
       let advice = RetryAdvice(status: status, headers: headers, now: WallClock.now)
       isRateLimit = advice.isRateLimit
       if let length = advice.delay, length > .zero { pass.pause(for: length, after: ticket) }

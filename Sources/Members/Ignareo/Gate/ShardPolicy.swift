@@ -4,7 +4,7 @@ internal import Messages
 final class ShardPolicy: Sendable {
   let gate: SharedGate
   /// False for an older coordinator, which paces tasks itself and grants no leases.
-  private let enforcesLimits: Bool
+  let enforcesLimits: Bool
   private let priority: Int8?
   private let customLimits: [TaskKey: TaskLimit]
   private let hostLimits: [TaskKey: TaskLimit]
@@ -38,5 +38,11 @@ final class ShardPolicy: Sendable {
     guard task.hasCustomKey else { return hostLimits[host] ?? commonLimit ?? task.limit }
     let own = limit(of: task)
     return own.isAuto ? TaskLimit(isAuto: true, outageTimeout: own.outageTimeout) : TaskLimit()
+  }
+
+  /// The limit on a request that a worker sends itself. A change of the batch replaces the worker's own limit.
+  func limit(of task: TaskPolicy, at host: TaskKey, within own: TaskLimit) -> TaskLimit {
+    if task.hasCustomKey { return hostLimits[host] ?? own }
+    return hostLimits[host] ?? commonLimit ?? own.intersection(task.limit)
   }
 }

@@ -36,6 +36,18 @@ final class SharedGate: @unchecked Sendable {
 
   init(on loop: EventLoop) { self.loop = loop }
 
+  /// A gate without a coordinator, which grants itself every lease.
+  static func standalone(on loop: EventLoop) -> SharedGate {
+    let shared = SharedGate(on: loop)
+    shared.state.withLock { $0.gate = HostGate(leasesExpire: false) }
+    shared.onReports = { [weak shared] in
+      for case .want(let key, _) in shared?.takeReports() ?? [] {
+        shared?.update { $0.obey(.grant(key, elsewhere: SlotUsage(), debt: []), at: $1, into: &$2) }
+      }
+    }
+    return shared
+  }
+
   func read<Value>(_ body: (borrowing HostGate) -> Value) -> Value { state.withLock { body($0.gate) } }
 
   func update(_ body: (inout HostGate, Instant, inout Effects) -> Void) {

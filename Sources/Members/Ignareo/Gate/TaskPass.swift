@@ -12,7 +12,7 @@ internal import Synchronization
 /// Guarded by: the thread of the attempt's loop. The pool's loop reads only `holdReason`.
 final class TaskPass: RequestGate, @unchecked Sendable {
   /// Puts the requests of running tasks before those of any task that has sent nothing.
-  private static let runningBoost = 1_000
+  static let runningBoost = 1_000
   private static let reasons = HoldReason.allCases
 
   let task: TaskPolicy
@@ -49,6 +49,8 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   /// Set if the gate wants a `HealthCheck` after the last request.
   var healthCheckURL: String?
   var isCheckingHealth = false
+  /// Called with the new `context` after a change of the batch.
+  var onChange: ((GateContext) -> Void)?
 
   init(_ task: CheckedTask, _ policy: ShardPolicy, group: Int, index: Int, order: Int, on loop: EventLoop) {
     (self.task, self.policy, self.group, self.order, self.loop) = (task.policy, policy, group, order, loop)
@@ -94,15 +96,14 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     ticket?.terms.limit.ratePerSecond == nil ? nil : ticket?.delegate(to: loop)
   }
 
-  /// What is left of a `Retry-After` on the task's key.
-  var remainingPause: Duration? {
-    guard task.isKeyed, obeysRetryAfter, let key = task.key else { return nil }
-    let left = policy.gate.read { $0.pausedUntil(key) } - MonotonicClock.now
-    return left > .zero ? left : nil
-  }
+  var context: GateContext { GateContext(task: task, policy: policy) }
+
+  /// The time that is left of a `Retry-After` on the task's key.
+  var remainingPause: Duration? { task.isKeyed && obeysRetryAfter ? context.remainingPause : nil }
 
   func change(to policy: ShardPolicy) {
     self.policy = policy
+    onChange?(context)
     ticket?.change(to: terms)
     for hop in hops.values { hop.change(to: terms(at: hop.key)) }
     guard ticket == nil, holdReason == nil, !hasLeft, isLimited, let key = task.key else { return }

@@ -30,16 +30,6 @@ extension TaskKey {
     }
   }
 
-  init(host: String) {
-    var host = host
-    self = host.withUTF8 { TaskKey(hostBytes: $0[...]) }
-  }
-
-  /// A name with a trailing dot is the same host.
-  private init(hostBytes host: Slice<UnsafeBufferPointer<UInt8>>) {
-    self.init(host.last == UInt8(ascii: ".") ? host.dropLast() : host)
-  }
-
   /// The key of a host as a user wrote it, for example in Unicode or in brackets.
   init?(writtenHost host: String) {
     guard let url = try? WebURL("http://\(host)/") else { return nil }

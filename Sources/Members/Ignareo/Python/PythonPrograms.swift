@@ -26,6 +26,7 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
   let store: CodeStore
   private let settings: PythonSettings
   private let log: Log
+  private let ownGate: GateContext?
   private var entries: [PythonProgram: Entry] = [:]
   /// Pools whose processes are ending. Each leaves when they have.
   private var closing: [ObjectIdentifier: WorkerPool] = [:]
@@ -37,7 +38,8 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
   /// For `GET /status`, on another loop.
   private let summary: Mutex<Summary>
 
-  init(_ runtime: PythonRuntime, on loop: EventLoop, log: Log) {
+  init(_ runtime: PythonRuntime, on loop: EventLoop, log: Log, ownGate: GateContext?) {
+    self.ownGate = ownGate
     (settings, store, self.loop, self.log) = (runtime.settings, runtime.store, loop, log)
     summary = Mutex(Summary(tasksPerProcess: runtime.settings.tasksPerProcess(.threads)))
   }
@@ -77,7 +79,7 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
       name: ShippedCode.taskType, command: "exec " + words.map(Self.quoted).joined(separator: " "))
     (worker.processes, worker.tasksPerProcess) = (settings.processes, settings.tasksPerProcess(program.engine))
     (worker.bounds, worker.startsOnDemand) = (settings.bounds, true)
-    let pool = WorkerPool(worker, on: loop, log: log)
+    let pool = WorkerPool(worker, on: loop, log: log, ownGate: ownGate)
     entries[program] = Entry(pool: pool, usedAt: loop.now)
     pool.start()
     summarize()

@@ -1,3 +1,5 @@
+internal import Clockwork
+internal import Gate
 internal import JSON
 
 /// One line of a worker's standard output: `{"id":"…","value":…}` or `{"id":"…","error":{"message":"…"}}`.
@@ -8,13 +10,16 @@ enum WorkerAnswer {
   case log(id: Int, String)
   /// After a cancel message: the task cannot be stopped yet. With `TaskFailure.diagnostics`.
   case stillRunning(id: Int, [UInt8]?)
+  case permit(PermitMessage)
   /// No answer, and why.
   case noise(String)
 
   /// Null counts as absent, but for a value that comes alone, so that a worker may always write all three members.
   ///
-  /// - Parameter isCut: its line break never came, for its process ended: the answer may be half of one.
-  init(_ line: ArraySlice<UInt8>, isCut: Bool = false) {
+  /// - Parameters:
+  ///   - isCut: its line break never came, for its process ended: the answer may be half of one.
+  ///   - now: the reference for dates in the headers that it reports.
+  init(_ line: ArraySlice<UInt8>, isCut: Bool = false, now: @autoclosure () -> Timestamp) {
     let whole: JSONValue
     do throws(JSONError) { whole = try JSONValue.parse(line) } catch {
       guard error.code == .tooDeep || !isCut, let id = Self.id(inUnreadable: line) else {
@@ -34,6 +39,10 @@ enum WorkerAnswer {
       default: break
       }
     }
+    if value == nil, error == nil, let message = PermitMessage(whole, now: now()) {
+      self = .permit(message)
+      return
+    }
     guard let text = id?.string, let number = Int(text) else {
       let hello = whole["hello"].flatMap(WorkerHello.init)
       self = hello.map(Self.hello) ?? .noise("it has no id, which must be the task's id as a string")
@@ -43,7 +52,7 @@ enum WorkerAnswer {
       self = progress
       return
     }
-    let result = Self.result(value, error, whole).flatMap { value in
+    let result = Self.result(value, error, whole, now: now).flatMap { value in
       Result { () throws(TaskFailure) in try WorkerSuccess(value: value, add: add) }
     }
     self = .answer(id: number, result)
@@ -77,12 +86,12 @@ enum WorkerAnswer {
   }
 
   private static func result(
-    _ value: JSONValue?, _ error: JSONValue?, _ whole: JSONValue
+    _ value: JSONValue?, _ error: JSONValue?, _ whole: JSONValue, now: () -> Timestamp
   ) -> Result<JSONValue, TaskFailure> {
     switch (value, error) {
     case (let value?, nil): .success(value)
-    case (nil, let error?): .failure(failure(error))
-    case (let value?, let error?) where value.isNull: .failure(failure(error))
+    case (nil, let error?): .failure(failure(error, now: now()))
+    case (let value?, let error?) where value.isNull: .failure(failure(error, now: now()))
     case (.some, .some): .failure(refused("both a value and an error", whole))
     case (nil, nil): .failure(refused("neither a value nor an error", whole))
     }
@@ -96,7 +105,7 @@ enum WorkerAnswer {
   }
 
   /// What a worker says of its error, and behind it what of that means nothing here.
-  private static func failure(_ error: JSONValue) -> TaskFailure {
+  private static func failure(_ error: JSONValue, now: Timestamp) -> TaskFailure {
     guard error.kind == .object else { return TaskFailure(.internal, error.string ?? error.text) }
     var message = error["message"]?.string ?? error.text
     var code = TaskFailure.Code.internal
@@ -112,10 +121,12 @@ enum WorkerAnswer {
     if let retryable, retryable.bool == nil {
       message += " (the worker's retryable \(retryable.text) is neither true nor false)"
     }
+    let advice = error["response"].flatMap(ReportedResponse.init)?.advice(at: now)
     // What the worker did before, whatever its last step failed with, only the worker can say.
     var failure = TaskFailure(
-      code, message, isRetryable: retryable?.bool, mayHaveTakenEffect: error["effect"]?.bool ?? true)
-    failure.diagnostics = diagnostics(in: error)
+      code, message, isRetryable: retryable?.bool ?? (code == .httpStatus ? advice?.isRetryable : nil),
+      mayHaveTakenEffect: error["effect"]?.bool ?? true)
+    (failure.retryAfter, failure.diagnostics) = (advice?.delay, diagnostics(in: error))
     return failure
   }
 

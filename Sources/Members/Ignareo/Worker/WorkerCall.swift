@@ -8,6 +8,8 @@ enum WorkerOutcome: Sendable {
   case failed(TaskFailure)
   /// The task was told to stop. `message` says what it waited for.
   case stopped(mayHaveTakenEffect: Bool, message: String)
+  /// No process has received it, because a `Retry-After` has paused its key.
+  case paused
 }
 
 /// One attempt at a task, as its worker's pool sees it, and the suspension of the task that waits for it.
@@ -35,6 +37,10 @@ final class WorkerCall: @unchecked Sendable {
   private(set) var returns = 0
   /// Paces the hand-over to a process; nil without a rate limit.
   var ticket: GateTicket?
+  /// Nil for a task that no coordinator sent.
+  var gate: GateContext?
+  /// Called when one of its requests begins to wait for a permit, and when it stops.
+  var noteWait: ((Bool) -> Void)?
   /// For the log; nil for a task that no coordinator sent.
   var origin: (batch: String, index: UInt32)?
   /// The secrets that must not appear in what it prints.
@@ -85,6 +91,12 @@ final class WorkerCall: @unchecked Sendable {
     self.id = id
     whenHeld?()
     whenHeld = nil
+  }
+
+  /// Its batch has been changed.
+  func change(to gate: GateContext) {
+    self.gate = gate
+    if case .held(_, let process, _) = state { process.permits.change(id, to: gate) }
   }
 
   func masked(_ line: String) -> String { masks.reduce(line) { $1.text($0, mayBeCut: true) } }

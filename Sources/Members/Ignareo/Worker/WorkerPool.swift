@@ -11,6 +11,8 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   let specification: WorkerSpecification
   let loop: EventLoop
   let log: Log
+  /// For tasks that no coordinator sent.
+  let ownGate: GateContext
   var generator = SplitMix64(seed: UInt64.random(in: .min ... .max))
 
   private(set) var processes: [WorkerProcess] = []
@@ -33,7 +35,8 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   private let restarts = Atomic<Int>(0)
 
   /// Any thread. Nothing runs before `start()`.
-  init(_ specification: WorkerSpecification, on loop: EventLoop, log: Log) {
+  init(_ specification: WorkerSpecification, on loop: EventLoop, log: Log, ownGate: GateContext? = nil) {
+    self.ownGate = ownGate ?? .standalone(on: loop)
     (self.specification, self.loop, self.log) = (specification, loop, log)
     watch = WorkerWatch(specification.bounds, on: loop)
     if !specification.startsOnDemand { processes = (1...specification.processes).map { WorkerProcess($0, of: self) } }
@@ -98,8 +101,14 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     if call.ticket != nil { loop.execute { [self] in fill() } }
   }
 
-  /// Whether the call's rate limit lets it start now. If not, it returns to the queue when it may.
+  /// Whether the call's rate limit lets it start now. If not, it returns to the queue when it may. A call whose key
+  /// is paused returns to its task, which waits.
   private func mayStart(_ call: WorkerCall) -> Bool {
+    guard call.gate?.remainingPause == nil else {
+      endPacing(of: call)
+      call.finish(.paused)
+      return false
+    }
     guard let ticket = call.ticket else { return true }
     guard paced.leads(call, ticket) else { return false }
     let isGranted = ticket.start { [weak self, weak call] in
@@ -162,6 +171,9 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     }
     return nil
   }
+
+  /// The gate of this call, or else of the next one.
+  func gate(like call: WorkerCall?) -> GateContext { (call ?? queue.peek() ?? paced.any)?.gate ?? ownGate }
 
   /// A process has ended without having read it.
   func takeBack(_ call: WorkerCall) { call.wait(againAt: queue.prepend(call)) }

@@ -25,9 +25,10 @@ final class WorkerPools: Sendable {
 
   /// Each worker has one of the loops for its home, from the last one on: the first one has the API to serve.
   init(_ specifications: [WorkerSpecification], python: PythonRuntime? = nil, on loops: [EventLoop], log: Log) {
-    self.python = python.map { PythonPrograms($0, on: loops[loops.count - 1], log: log) }
+    let gate = loops.last.map(GateContext.standalone)
+    self.python = python.map { PythonPrograms($0, on: loops[loops.count - 1], log: log, ownGate: gate) }
     pools = specifications.enumerated().map { number, specification in
-      WorkerPool(specification, on: loops[loops.count - 1 - number % loops.count], log: log)
+      WorkerPool(specification, on: loops[loops.count - 1 - number % loops.count], log: log, ownGate: gate)
     }
     byName = Dictionary(uniqueKeysWithValues: pools.map { ($0.specification.name, $0) })
     self.log = log

@@ -1,3 +1,4 @@
+internal import Clockwork
 internal import JSON
 internal import Loop
 internal import Net
@@ -17,11 +18,14 @@ extension WorkerProcess {
   /// - Parameter isCut: as `WorkerAnswer` has it.
   func take(_ line: ArraySlice<UInt8>, isCut: Bool = false) {
     guard state.isUnderstood else { return }
-    guard line.count > Limits.answerReadAtOnce else { return take(WorkerAnswer(line, isCut: isCut), of: line) }
+    guard line.count > Limits.answerReadAtOnce else {
+      return take(WorkerAnswer(line, isCut: isCut, now: WallClock.now), of: line)
+    }
     linesBeingRead += 1
     // What it writes meanwhile would pile up without a bound.
     child?.pauseOutput()
-    SideThread.compute(line.count, on: pool.loop, { WorkerAnswer(line, isCut: isCut) }) { [self, pool] answer in
+    SideThread.compute(line.count, on: pool.loop, { WorkerAnswer(line, isCut: isCut, now: WallClock.now) }) {
+      [self, pool] answer in
       // An idle pool may have been closed and released meanwhile.
       defer { withExtendedLifetime(pool) {} }
       linesBeingRead -= 1
@@ -46,6 +50,7 @@ extension WorkerProcess {
     switch answer {
     case .noise(let why): ignore(line, because: why)
     case .hello(let hello): greeted(by: hello)
+    case .permit(let message): permits.take(message, owner: permitOwner)
     case .log(let id, let text):
       guard let call = held[id] else { return }
       let line = call.masked(text)
@@ -60,6 +65,7 @@ extension WorkerProcess {
       guard let call = held.take(id) else {
         return ignore(line, because: "this process has no task with the id \(id), or has already responded to it")
       }
+      permits.release(task: id)
       noise = 0
       answers += 1
       backoff.noteAnswer()
@@ -74,10 +80,20 @@ extension WorkerProcess {
         call.diagnostics = failure.diagnostics
         call.finish(.stopped(mayHaveTakenEffect: true, message: "the worker '\(specification.name)' has stopped it"))
       case .failure(let failure):
+        // Before its slot goes to a queued call with the same key.
+        if let pause = failure.retryAfter, pause > .zero { call.gate?.pauseKey(for: pause) }
         speech.relayTraceback(of: failure, of: call)
         call.finish(.failed(failure))
       }
       slotFreed()
+    }
+  }
+
+  /// A request outside any task, as from an initializer, passes the gate of a task that the process works for.
+  private func permitOwner(_ task: Int?) -> PermitTable.Owner? {
+    guard let task else { return PermitTable.Owner(gate: pool.gate(like: held.any)) }
+    return held[task].map {
+      PermitTable.Owner(task: task, batch: $0.origin?.batch, gate: $0.gate ?? pool.ownGate, noteWait: $0.noteWait)
     }
   }
 

@@ -13,6 +13,7 @@ extension WorkerProcess {
   private func settle(_ child: ChildProcess, _ end: ProcessEnd) {
     speech.end()
     cancels.removeAll()
+    permits.releaseAll()
     let calls = held.takeAll(readBytes: child.writtenBytes - child.unreadBytes)
     let (before, story) = (state, WorkerStory(specification.name, number, child.pid, end, speech.lastLine))
     if case .leaving(_, let timer) = before { timer.cancel() }

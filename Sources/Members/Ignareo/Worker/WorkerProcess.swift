@@ -36,6 +36,8 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   var state = State.new
   var held = HeldCalls()
   var cancels = PendingCancels()
+  private(set) lazy var permits = PermitTable(on: pool.loop) { [weak self] in self?.reply($1, to: $0) }
+  private var unreadReplies = UnreadReplies()
   /// Nil until the current child process has sent its hello.
   private(set) var hello: WorkerHello?
   private var helloTimer: LoopTimer?
@@ -121,6 +123,8 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
           ("IGNAREO_WORKER_CAN_ADD", "1"),
           // Released nodes take `hello` for noise, and a `log` line for a response.
           ("IGNAREO_WORKER_PROTOCOL", "2"),
+          // Released nodes take a request for a permit for the task's response.
+          ("IGNAREO_WORKER_PERMITS", "1"),
         ],
         without: specification.bounds.environment == nil ? ["IGNAREO_TOKEN"] : [],
         only: specification.bounds.environment
@@ -131,7 +135,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     (command.input, command.output, command.errors) = (.pipe, .pipe, .pipe)
     command.signalAtOurEnd = SIGTERM
     lines = LineSplitter(limit: specification.limits.lineBytes)
-    (noise, hello) = (0, nil)
+    (noise, hello, unreadReplies) = (0, nil, UnreadReplies())
     do throws(LoopError) {
       let child = try ChildProcess(command, on: pool.loop)
       child.delegate = self
@@ -177,6 +181,14 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
     held.add(call, id: id, lineEnd: child.writtenBytes)
   }
 
+  private func reply(_ reply: PermitReply, to permit: Int) {
+    guard let child else { return }
+    child.write { $0 += reply.line(for: permit) }
+    if !unreadReplies.add(isCongested: child.isCongested) {
+      end(.misbehaviour("asked for permits without reading the replies"))
+    }
+  }
+
   // MARK: Ending
 
   /// Sends a cancel message. A process that takes none is ended, but not while it may have answered the call already.
@@ -199,6 +211,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   func abandon(_ call: WorkerCall) {
     _ = held.take(call.id)
     cancels.abandon(call.id)
+    permits.release(task: call.id)
     let message = "the worker '\(specification.name)' could not stop the task; its process exits after its other tasks"
     call.finish(.stopped(mayHaveTakenEffect: true, message: message))
     slotFreed()

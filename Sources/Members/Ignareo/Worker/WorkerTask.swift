@@ -1,3 +1,4 @@
+internal import Clockwork
 internal import JSON
 internal import Loop
 internal import Messages
@@ -23,26 +24,44 @@ enum WorkerTask {
   static func run(
     _ arguments: JSONValue, of program: PythonProgram? = nil, in pool: some WorkerBackend, _ context: TaskContext
   ) async throws -> JSONValue {
-    let (attempt, loop) = (context.run.shared, context.runner.loop)
-    let call = WorkerCall(arguments) { loop.execute { attempt.begin() } }
-    (call.program, call.masks) = (program, attempt.masks)
-    if let (line, index) = attempt.origin, let batch = line.batchID { call.origin = (batch, index) }
-    call.ticket = attempt.pass?.delegateStart(to: pool.loop)
-    attempt.startClaim = call.claim
-    let outcome = await pool.outcome(of: call)
-    attempt.remarks.worker = WorkerReport(output: call.output.text, source: call.source)
-    switch outcome {
-    case .answered(let success):
-      if !success.children.isEmpty { try await add(success.children, context) }
-      return success.value
-    case .failed(let failure): throw failure
-    case .stopped(let mayHaveTakenEffect, let message):
-      guard context.cancellation == .timeout else { throw CancellationError() }
-      var failure = TaskFailure(
-        .timeout, "the attempt's timeout_s expired: \(message)", mayHaveTakenEffect: mayHaveTakenEffect)
-      failure.diagnostics = call.diagnostics
-      throw failure
+    let attempt = context.run.shared
+    while true {
+      while let pause = attempt.pass?.context.remainingPause {
+        attempt.pass?.noteHold(.backoff)
+        try await context.sleep(pause)
+        attempt.pass?.noteHold(.capacity)
+      }
+      let call = call(arguments, of: attempt, at: pool.loop)
+      call.program = program
+      let outcome = await pool.outcome(of: call)
+      attempt.pass?.onChange = nil
+      attempt.remarks.worker = WorkerReport(output: call.output.text, source: call.source)
+      switch outcome {
+      case .paused: continue
+      case .answered(let success):
+        if !success.children.isEmpty { try await add(success.children, context) }
+        return success.value
+      case .failed(let failure): throw failure
+      case .stopped(let mayHaveTakenEffect, let message):
+        guard context.cancellation == .timeout else { throw CancellationError() }
+        var failure = TaskFailure(
+          .timeout, "the attempt's timeout_s expired: \(message)", mayHaveTakenEffect: mayHaveTakenEffect)
+        failure.diagnostics = call.diagnostics
+        throw failure
+      }
     }
+  }
+
+  private static func call(_ arguments: JSONValue, of attempt: TaskRun.Shared, at poolLoop: EventLoop) -> WorkerCall {
+    let loop = attempt.runner.loop
+    let call = WorkerCall(arguments) { loop.execute { attempt.begin() } }
+    call.noteWait = { isWaiting in loop.execute { attempt.noteHeld(isWaiting) } }
+    if let (line, index) = attempt.origin, let batch = line.batchID { call.origin = (batch, index) }
+    (call.masks, call.gate) = (attempt.masks, attempt.pass?.context)
+    call.ticket = attempt.pass?.delegateStart(to: poolLoop)
+    attempt.pass?.onChange = { gate in poolLoop.execute { call.change(to: gate) } }
+    attempt.startClaim = call.claim
+    return call
   }
 
   private static func add(_ children: [ChildTask], _ context: TaskContext) async throws {

@@ -1,3 +1,4 @@
+import Clockwork
 import JSON
 import Messages
 import Testing
@@ -5,7 +6,7 @@ import Testing
 @testable import Ignareo
 
 @Suite("A worker's answer") struct WorkerAnswerTests {
-  private func read(_ line: String) -> WorkerAnswer { WorkerAnswer(Array(line.utf8)[...]) }
+  private func read(_ line: String) -> WorkerAnswer { WorkerAnswer(Array(line.utf8)[...], now: Timestamp(milliseconds: 0)) }
 
   private func failure(_ line: String) throws -> TaskFailure {
     guard case .answer(_, .failure(let failure)) = read(line) else {
@@ -16,10 +17,25 @@ import Testing
   }
 
   @Test(
+    "the response in an error says when to retry, unless the worker has decided against it",
+    arguments: [
+      (#""response":{"status":429,"headers":{"Retry-After":"15"}}"#, true, 15),
+      (#""response":{"status":503,"headers":{"retry-after":"Thu, 01 Jan 1970 00:00:09 GMT"}}"#, true, 9),
+      (#""response":{"status":403,"headers":{"Retry-After":"4","a b":"c","d":7}}"#, true, 4),
+      (#""response":{"status":429,"headers":{"Retry-After":"15"}},"retryable":false"#, false, 15),
+      (#""response":{"status":404,"headers":{"Retry-After":"15"}}"#, false, 0), (#""response":7"#, false, 0),
+    ])
+  func retryAfter(_ members: String, _ isRetryable: Bool, _ seconds: Int) throws {
+    let failure = try failure(#"{"id":"7","error":{"message":"m","code":"http_status",\#(members)}}"#)
+    #expect(failure.isRetryable == isRetryable && failure.retryAfter ?? .zero == .seconds(seconds))
+  }
+
+  @Test(
     "a value is taken as it stands; null counts as no error",
     arguments: [
       (#"{"id":"7","value":[1, "ä"]}"#, #"[1, "ä"]"#), (#" {"value":null,"id":"7"} "#, "null"),
       (#"{"id":"7","value":1,"error":null}"#, "1"), (#"{"id":"7","value":false,"more":{}}"#, "false"),
+      (#"{"id":"7","value":1,"permit":2,"outcome":3}"#, "1"),
       (#"{"id":"7","value":"}{"}"#, #""}{""#),
     ])
   func values(_ line: String, _ value: String) {
@@ -73,7 +89,7 @@ import Testing
   func notJSON(_ line: String) throws {
     let failure = try failure(line)
     #expect(failure.code == .internal && !failure.isRetryable && failure.message.contains("NaN"))
-    guard case .noise = WorkerAnswer(Array(line.utf8)[...], isCut: true) else {
+    guard case .noise = WorkerAnswer(Array(line.utf8)[...], isCut: true, now: Timestamp(milliseconds: 0)) else {
       Issue.record("half of \(line) is an answer")
       return
     }

@@ -1,3 +1,4 @@
+import Clockwork
 import Glibc
 import JSON
 import Testing
@@ -62,7 +63,8 @@ private let cancelling = """
       $0.member("traceback", lines.joined(separator: "\n"))
       $0.object("exception") { $0.member("args", lines) }
     }
-    guard case .answer(7, .failure(let failure)) = WorkerAnswer(Array(#"{"id":"7","error":\#(error.text)}"#.utf8)[...])
+    let line = Array(#"{"id":"7","error":\#(error.text)}"#.utf8)
+    guard case .answer(7, .failure(let failure)) = WorkerAnswer(line[...], now: Timestamp(milliseconds: 0))
     else { throw CancellationError() }
     let kept = try JSONValue.parse(try #require(failure.diagnostics))
     #expect(kept["exception"] == nil && kept["traceback"]?.string?.hasSuffix("line 8999") == true)

@@ -1,0 +1,117 @@
+"""This process's end of the permit messages (Cluster/docs/workers.md)."""
+
+from __future__ import annotations
+
+import atexit
+import importlib
+import itertools
+import json
+import os
+import time
+from collections.abc import Callable
+from typing import Any
+
+from ignareo.errors import ClusterError
+from ignareo.gate.mailbox import Mailbox, Task, native
+
+REPLY = b'{"permit":'
+"""The start of every reply."""
+FIRST_LENIENCY_S = 0.1
+
+
+class Gate:
+    """Guarded by: the GIL; `_waiting` is changed by single dictionary operations."""
+
+    def __init__(self, send: Callable[[bytes], None]) -> None:
+        self._send = send
+        self._waiting: dict[int, Mailbox[dict[str, Any]]] = {}
+        self.numbers = itertools.count(1)
+        self.failure: str | None = None
+        """Why no reply will come any more."""
+
+    def acquire(self, permit: int, fields: bytes, task: Task | None) -> None:
+        """Returns when the request may be sent. Call `release` even if this raises.
+
+        Args:
+            fields: the members of the message that describe the request, each after a comma.
+        """
+        leniency = 0.0
+        while time.time() > self._ask(permit, fields, task).get("expires_ms", float("inf")) / 1e3 + leniency:
+            # It grows, so that a process that always lags still makes progress.
+            leniency = 2 * leniency + FIRST_LENIENCY_S
+
+    def release(self, permit: int, fields: bytes) -> None:
+        self._send(b'{"outcome":%d%b}\n' % (permit, fields))
+
+    def batch_of(self, task: Task) -> str:
+        """Empty for a task that was sent directly to its node."""
+        if task.batch is None:
+            task.batch = str(self._ask(next(self.numbers), b"", task).get("batch", ""))
+        return task.batch
+
+    def _ask(self, permit: int, fields: bytes, task: Task | None) -> dict[str, Any]:
+        mailbox: Mailbox[dict[str, Any]] = Mailbox()
+        try:
+            self._waiting[permit] = mailbox
+            if self.failure:
+                raise ClusterError(self.failure)
+            owner = b',"id":"%b"' % task.name.encode() if task else b""
+            self._send(b'{"permit":%d%b%b}\n' % (permit, owner, fields))
+            reply = mailbox.get(task)
+        finally:
+            self._waiting.pop(permit, None)
+        if task and reply.get("ended"):
+            task.raise_if_cancelled()
+            # This thread has outlived its task.
+            return self._ask(permit, fields, None)
+        if "error" in reply:
+            raise ClusterError(f"ignareo.Session has sent no request: {reply['error']}")
+        return reply
+
+    def take(self, lines: list[bytes]) -> None:
+        for reply in json.loads(b"[%b]" % b",".join(lines)):
+            if mailbox := self._waiting.get(reply["permit"]):
+                mailbox.put(reply)
+
+    def fail(self, reason: str) -> None:
+        self.failure = reason
+        for mailbox in list(self._waiting.values()):
+            mailbox.put({"error": reason})
+
+
+class _Source:
+    """Finds the gate of this process.
+
+    Guarded by: `_lock`, under which no greenlet yields. `node` is set before any user code runs.
+    """
+
+    def __init__(self) -> None:
+        self.node: Callable[[], Gate] | None = None
+        self._lock = native("allocate_lock")()
+        self._program: Any = None
+
+    def get(self) -> Gate:
+        if self.node:
+            return self.node()
+        # Workers never need it.
+        start = importlib.import_module("ignareo.gate.program").GateProgram
+        with self._lock:
+            if self._program is None or self._program.gate.failure:
+                self._program = start()
+            gate: Gate = self._program.gate
+            return gate
+
+    def stop(self) -> None:
+        if self._program:
+            self._program.stop()
+
+    def forget(self) -> None:
+        """The replies go to the parent, so a forked child starts its own program."""
+        if self._program:
+            self._program.disown()
+        self.node, self._program, self._lock = None, None, native("allocate_lock")()
+
+
+source = _Source()
+atexit.register(source.stop)
+os.register_at_fork(after_in_child=source.forget)

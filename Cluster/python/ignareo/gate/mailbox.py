@@ -1,0 +1,113 @@
+"""Waiting for another thread, from a thread or a greenlet."""
+
+from __future__ import annotations
+
+import collections
+import functools
+import importlib
+import sys
+from collections.abc import Callable
+from contextvars import ContextVar
+from queue import SimpleQueue
+from typing import Any, Generic, Protocol, TypeVar
+
+from ignareo.shipping import uses_gevent
+
+T = TypeVar("T")
+HUB_TIMER_S = 600
+"""gevent raises LoopExit in a hub that has no timer and no socket to wait for."""
+
+
+class Task(Protocol):
+    """A task of this worker process."""
+
+    name: str
+    batch: str | None
+    """None until the node has been asked for it."""
+    mailboxes: list[Mailbox[Any]]
+    """Its threads wait at these, and notice an interruption only when they are woken."""
+
+    @property
+    def is_running(self) -> bool: ...
+    def raise_if_cancelled(self) -> None: ...
+
+
+current_task: ContextVar[Task | None] = ContextVar("ignareo.task", default=None)
+
+
+def native(name: str) -> Any:
+    """A member of `_thread`, as it was before gevent patched it."""
+    monkey = sys.modules.get("gevent.monkey")
+    return monkey.get_original("_thread", name) if monkey else getattr(importlib.import_module("_thread"), name)
+
+
+class Mailbox(Generic[T]):
+    """A queue with one reader. Any thread may write, also under gevent, whose own queues do not allow that.
+
+    Guarded by: the GIL. It takes no lock, because an interrupted task could leave one locked.
+    """
+
+    def __init__(self) -> None:
+        self._items: collections.deque[T] = collections.deque()
+        self.wake: Callable[[], object] = _nothing
+
+    def put(self, item: T) -> None:
+        self._items.append(item)
+        self.wake()
+
+    def get(self, task: Task | None = None) -> T:
+        if task is None:
+            return self._get()
+        try:
+            task.mailboxes.append(self)
+            return self._get()
+        finally:
+            if self in task.mailboxes:
+                task.mailboxes.remove(self)
+
+    def _get(self) -> T:
+        while not self._items:
+            self.wake, wait = _greenlet_wait() if uses_gevent() else _thread_wait()
+            if not self._items:
+                wait()
+            self.wake = _nothing
+        return self._items.popleft()
+
+
+def _nothing() -> None:
+    pass
+
+
+def _thread_wait() -> tuple[Callable[[], object], Callable[[], object]]:
+    wakeups: SimpleQueue[None] = SimpleQueue()
+    return functools.partial(wakeups.put, None), wakeups.get
+
+
+def _greenlet_wait() -> tuple[Callable[[], object], Callable[[], object]]:
+    gevent = sys.modules["gevent"]
+    hub = gevent.get_hub()
+    if not hasattr(hub, "ignareo_waker"):
+        hub.ignareo_waker = _HubWaker(hub)
+    event = hub.ignareo_waker.new_event()
+    return functools.partial(hub.ignareo_waker.set, event), functools.partial(event.wait, HUB_TIMER_S)
+
+
+class _HubWaker:
+    """Sets the events of one hub from any thread. `run_callback_threadsafe` races for libev's reference count.
+
+    Guarded by: the GIL.
+    """
+
+    def __init__(self, hub: Any) -> None:
+        self.new_event = importlib.import_module("gevent.event").Event
+        self._due: collections.deque[Any] = collections.deque()
+        self._watcher = hub.loop.async_(ref=False)
+        self._watcher.start(self._set_due)
+
+    def set(self, event: Any) -> None:
+        self._due.append(event)
+        self._watcher.send()
+
+    def _set_due(self) -> None:
+        while self._due:
+            self._due.popleft().set()

@@ -1,0 +1,158 @@
+"""A `requests.Session` with rate limits and shared responses."""
+
+from __future__ import annotations
+
+import functools
+import json
+import re
+from collections.abc import Mapping
+from typing import Any
+
+try:
+    import requests
+except ModuleNotFoundError as error:
+    if error.name != "requests":
+        raise
+    raise ModuleNotFoundError("ignareo.Session needs requests: pip install requests", name="requests") from None
+
+from ignareo import limits
+from ignareo.gate import sharing
+from ignareo.gate.adapter import LATENCY, GatedAdapter
+from ignareo.gate.client import source
+from ignareo.gate.mailbox import Task, current_task
+
+SHAREABLE = frozenset({"params", "headers", "timeout", "allow_redirects", "proxies", "verify", "hooks"})
+CREDENTIAL = re.compile(
+    r"auth(?!or)|authoriz|cookie|credential|[cx]srf|pass(w|phrase|code)|secret|sess(ion|id)|signature|token"
+    r"|(api|access|app|private)key|(?<![a-z])(key|pass|pwd|pin|sig|sid|jwt|otp|bearer|appid)(?![a-z])",
+    re.IGNORECASE,
+)
+"""Finds the headers and parameters that identify a user, by their names."""
+OPTIONS = (
+    *("params", "data", "headers", "cookies", "files", "auth", "timeout"),
+    *("allow_redirects", "proxies", "hooks", "stream", "verify", "cert", "json"),
+)
+"""The parameters of `requests.Session.request` after the URL."""
+
+
+class Session(requests.Session):
+    """A `requests.Session` whose requests, redirects and retries wait for their host's limit and `Retry-After`.
+
+        with ignareo.Session(limit="5/s") as session:
+            session.get(url)
+
+    In a task, a limit holds across the cluster. Elsewhere, it holds across the sessions of this process.
+
+    Args:
+        limit: the limit for each host, such as "5/s", or a number of concurrent requests. By default it adapts.
+    """
+
+    # Slots are not pickled with the attributes that a subclass adds.
+    __slots__ = ("_creator", "_limit", "_limit_field")
+    __attrs__ = [*requests.Session.__attrs__, "limit"]  # noqa: RUF012 (requests declares it)
+
+    def __init__(self, limit: limits.Limit = "auto") -> None:
+        super().__init__()
+        self.limit = limit
+        self._creator = current_task.get()
+
+    def __setstate__(self, state: dict[str, Any]) -> None:
+        super().__setstate__(state)
+        self._creator = current_task.get()
+
+    @property
+    def limit(self) -> limits.Limit:
+        return self._limit
+
+    @limit.setter
+    def limit(self, limit: limits.Limit) -> None:
+        """None means the default, as in `fetch`; "none" is no limit."""
+        fields = limits.parse("auto" if limit is None else limit)
+        self._limit, self._limit_field = limit, b',"limit":%b' % json.dumps(fields).encode()
+
+    @property
+    def _task(self) -> Task | None:
+        """A thread or greenlet that a task starts does not inherit its context."""
+        task = current_task.get() or self._creator
+        return task if task and task.is_running and source.node else None
+
+    def get_adapter(self, url: str) -> Any:
+        adapter: Any = super().get_adapter(url)
+        return adapter if type(adapter) is GatedAdapter else GatedAdapter(adapter, self._limit_field, self._task)
+
+    def send(self, request: requests.PreparedRequest, **options: Any) -> requests.Response:
+        response = super().send(request, **options)
+        for hop in (*response.history, response):
+            hop.elapsed = vars(hop).pop(LATENCY, hop.elapsed)
+        return response
+
+    def get(self, url: Any, params: Any = None, *, share_s: float | None = None, **options: Any) -> requests.Response:
+        """With `share_s`, equal GETs of one batch in this process share a response for that many seconds.
+
+        Such a request is sent without the session's cookies and credentials, and sets no cookies.
+        """
+        if share_s is not None:
+            options["share_s"] = share_s
+        return super().get(url, params=params, **options)
+
+    def request(
+        self, method: str, url: Any, *args: Any, share_s: float | None = None, **options: Any
+    ) -> requests.Response:
+        if share_s is None:
+            return super().request(method, url, *args, **options)
+        options = {name: value for name, value in (*zip(OPTIONS, args), *options.items()) if value is not None}
+        _check_shareable(method, share_s, options)
+        hooks = requests.sessions.merge_hooks(options.pop("hooks", None), self.hooks)
+        response: requests.Response = requests.hooks.dispatch_hook(
+            "response", hooks, self._get_shared(url, share_s, options)
+        )
+        return response
+
+    def _get_shared(self, url: Any, share_s: float, options: dict[str, Any]) -> requests.Response:
+        merge = requests.sessions.merge_setting
+        headers = merge(options.pop("headers", {}), _public(self.headers), requests.structures.CaseInsensitiveDict)
+        if params := merge(options.pop("params", None), _public(self.params)):
+            prepared = requests.PreparedRequest()
+            prepared.prepare_url(url, params)
+            url = prepared.url
+        task = self._task
+        batch = source.get().batch_of(task) if task else None
+        # Equal timeouts keep a caller from waiting for longer than it would for its own request.
+        settings = repr((sorted(options.items()), self.verify, self.proxies, self.trust_env))
+        key = (batch, url, frozenset(headers.lower_items()), settings)
+        return sharing.responses.get(
+            key, share_s, functools.partial(self._get_anonymously, url, headers, options), task
+        )
+
+    def _get_anonymously(self, url: Any, headers: Any, options: dict[str, Any]) -> requests.Response:
+        found = self.merge_environment_settings(
+            url, dict(options.get("proxies", {})), None, options.get("verify"), None
+        )
+        # It is not closed, because it uses this session's connections.
+        anonymous = Session(self.limit)
+        anonymous.adapters, anonymous.headers, anonymous.max_redirects = self.adapters, headers, self.max_redirects
+        # The environment would add the credentials of `.netrc`.
+        anonymous.trust_env, anonymous._creator = False, self._task
+        return anonymous.get(url, **{**options, "proxies": found["proxies"], "verify": found["verify"]})
+
+
+def _check_shareable(method: str, share_s: float, options: Mapping[str, Any]) -> None:
+    if isinstance(share_s, bool) or not isinstance(share_s, (int, float)) or not share_s >= 0:
+        raise ValueError(f"share_s must be a number of seconds from 0, not {share_s!r}")
+    if method.upper() != "GET":
+        raise ValueError(f"only a GET can be shared; send the {method.upper()} without share_s")
+    if unknown := options.keys() - OPTIONS:
+        raise TypeError(f"request() got an unexpected keyword argument {min(unknown)!r}")
+    if private := [name for name, value in options.items() if value and name not in SHAREABLE]:
+        raise ValueError(f"a shared request cannot have {private[0]}; send this one without share_s")
+
+
+@functools.lru_cache(maxsize=1_024)
+def _is_credential(name: object) -> bool:
+    return CREDENTIAL.search(str(name)) is not None
+
+
+def _public(fields: Any) -> Any:
+    if not isinstance(fields, Mapping):
+        return fields
+    return {name: value for name, value in fields.items() if not _is_credential(name)}

@@ -1,0 +1,70 @@
+internal import Clockwork
+internal import Gate
+internal import JSON
+internal import Messages
+
+/// A line by which a process that sends HTTP requests itself takes them through the gate. It numbers its permits.
+enum PermitMessage: Sendable {
+  /// `{"id":"17","permit":5,"host":"shop.example","limit":{"auto":true}}`. Without a host, it asks for the task's batch.
+  case ask(permit: Int, task: Int?, PermitRequest?)
+  /// `{"outcome":5,"response":{"status":200},"latency_ms":12}` or `{"outcome":5,"failure":"timeout"}`.
+  case outcome(permit: Int, HostOutcome, pause: Duration?)
+  /// A permit request that has to be refused, because its sender waits for a reply.
+  case invalid(permit: Int, String)
+
+  /// Nil for any other line.
+  init?(_ line: JSONValue, now: @autoclosure () -> Timestamp) {
+    if let permit = line["outcome"]?.int {
+      self = Self.outcome(of: permit, line, now: now())
+    } else if let permit = line["permit"]?.int {
+      self = Self.ask(for: permit, line)
+    } else {
+      return nil
+    }
+  }
+
+  private static func ask(for permit: Int, _ line: JSONValue) -> PermitMessage {
+    func field(_ name: String) -> JSONValue? { line[name].flatMap { $0.isNull ? nil : $0 } }
+    let id = field("id")
+    let task = id?.string.flatMap { Int($0) }
+    guard id == nil || task != nil else { return .invalid(permit: permit, "id must be the task's id as a string") }
+    guard let host = field("host") else { return .ask(permit: permit, task: task, nil) }
+    guard let name = host.string, !name.isEmpty else { return .invalid(permit: permit, "host must be a host name") }
+    var request = PermitRequest(host: TaskKey(host: name.lowercased()))
+    do throws(TaskLimitError) {
+      if let limit = field("limit") { request.limit = try TaskLimit(json: limit) }
+    } catch {
+      return .invalid(permit: permit, error.message)
+    }
+    request.resource = field("resource").map { TaskKey($0.bytes).hash } ?? 0
+    request.timeoutSeconds = Float(min(max(0, field("timeout_s")?.double ?? 0), TaskLimits.timeoutSeconds))
+    return .ask(permit: permit, task: task, request)
+  }
+
+  private static func outcome(of permit: Int, _ line: JSONValue, now: Timestamp) -> PermitMessage {
+    guard let response = line["response"].flatMap(ReportedResponse.init) else {
+      switch line["failure"]?.string {
+      case "connect": return .outcome(permit: permit, .connectionFailed, pause: nil)
+      case "timeout": return .outcome(permit: permit, .timedOut, pause: nil)
+      default: return .outcome(permit: permit, .abandoned, pause: nil)
+      }
+    }
+    let advice = RetryAdvice.pausingStatuses.contains(response.status) ? response.advice(at: now) : nil
+    let seconds = min(max(0, (line["latency_ms"]?.double ?? 0) / 1e3), TaskLimits.timeoutSeconds)
+    let outcome = HostOutcome.response(
+      status: advice?.isRateLimit == true ? 429 : response.status, latency: Duration(secondsClamped: seconds),
+      quotas: Quota.all(in: response.headers, now: now))
+    return .outcome(permit: permit, outcome, pause: advice?.delay)
+  }
+}
+
+/// The HTTP request that a permit is for.
+struct PermitRequest: Sendable {
+  let host: TaskKey
+  /// Empty if the process sets none.
+  var limit = TaskLimit()
+  /// Identifies the URL, so that one broken page is not taken for an outage.
+  var resource: UInt64 = 0
+  /// 0 if unknown.
+  var timeoutSeconds: Float = 0
+}

@@ -1,0 +1,78 @@
+internal import Glibc
+internal import JSON
+package import Loop
+internal import Messages
+internal import Net
+
+/// A gate of its own for a process that is no worker, on two pipes.
+///
+/// Guarded by: the thread of its loop.
+package final class PermitServer {
+  package struct Failure: Error, CustomStringConvertible {
+    package let description: String
+  }
+
+  private let owner: PermitTable.Owner
+  private var table: PermitTable?
+  private var lines = LineSplitter(limit: Limits.permitLineBytes)
+  private var input: PipeReader?
+  private var output: PipeWriter?
+  private var unread = UnreadReplies()
+  private var continuation: UnsafeContinuation<Void, any Error>?
+
+  /// Returns when the other process has closed either pipe.
+  package static func serve(input: Int32, output: Int32, on loop: EventLoop) async throws {
+    let server = PermitServer(on: loop)
+    defer { server.close() }
+    try await withUnsafeThrowingContinuation { continuation in
+      server.continuation = continuation
+      do { try server.open(input, output, on: loop) } catch { server.end(error) }
+    }
+  }
+
+  private init(on loop: EventLoop) {
+    owner = PermitTable.Owner(gate: .standalone(on: loop))
+    table = PermitTable(on: loop) { [unowned self] number, reply in
+      output?.write { $0 += reply.line(for: number) }
+      if !unread.add(isCongested: output?.isCongested == true) { end(Failure(description: "its replies are not read")) }
+    }
+  }
+
+  private func open(_ reading: Int32, _ writing: Int32, on loop: EventLoop) throws {
+    for descriptor in [reading, writing] {
+      var status = stat()
+      // A terminal would stay non-blocking for the shell.
+      guard fstat(descriptor, &status) == 0, status.st_mode & S_IFMT == S_IFIFO else {
+        throw Failure(description: "standard input and output must be pipes; this command is for programs")
+      }
+      _ = fcntl(descriptor, F_SETFL, O_NONBLOCK)
+    }
+    output = try PipeWriter(writing, on: loop, drained: {}, broken: { [weak self] in self?.end(nil) })
+    input = try PipeReader(
+      reading, on: loop, received: { [weak self] in self?.take($0) }, ended: { [weak self] in self?.end(nil) })
+  }
+
+  private func take(_ bytes: Span<UInt8>) {
+    let piece = bytes.withUnsafeBufferPointer { Array($0) }
+    do throws(LineSplitter.TooLong) {
+      try lines.take(piece) { line, number in
+        guard let message = (try? JSONValue.parse(line)).flatMap({ PermitMessage($0, now: WallClock.now) }) else {
+          return end(Failure(description: "line \(number) is not a JSON object with a permit or an outcome"))
+        }
+        table?.take(message) { _ in owner }
+      }
+    } catch {
+      end(Failure(description: "line \(error.line) has more than \(lines.limit) bytes"))
+    }
+  }
+
+  private func end(_ error: (any Error)?) {
+    continuation.take()?.resume(with: error.map { .failure($0) } ?? .success(()))
+  }
+
+  private func close() {
+    table.take()?.releaseAll()
+    input?.close()
+    output?.close()
+  }
+}

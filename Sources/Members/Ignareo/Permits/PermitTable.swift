@@ -1,0 +1,118 @@
+internal import Clockwork
+internal import Gate
+internal import Loop
+internal import Messages
+
+/// The permits of one process, each from its request to its outcome.
+///
+/// Guarded by: the thread of its loop.
+final class PermitTable {
+  /// The task that a permit is requested for.
+  struct Owner {
+    /// Nil if the permit is held until its outcome or the end of the process.
+    var task: Int?
+    var batch: String?
+    var gate: GateContext
+    /// Called when a permit begins to wait, and when it stops.
+    var noteWait: ((Bool) -> Void)?
+  }
+
+  private final class Permit {
+    let request: PermitRequest
+    let owner: Owner
+    let ticket: GateTicket
+    var isWaiting = false {
+      didSet { if isWaiting != oldValue { owner.noteWait?(isWaiting) } }
+    }
+
+    init(_ request: PermitRequest, _ owner: Owner, on loop: EventLoop) {
+      (self.request, self.owner) = (request, owner)
+      ticket = GateTicket(request.host, owner.gate.terms(of: request), at: owner.gate.policy.gate, on: loop)
+    }
+  }
+
+  private let loop: EventLoop
+  private let capacity: Int
+  private let reply: (Int, PermitReply) -> Void
+  private var permits: [Int: Permit] = [:]
+  private var numbersByTask: [Int: Set<Int>] = [:]
+
+  init(on loop: EventLoop, capacity: Int = Limits.permits, reply: @escaping (_ permit: Int, PermitReply) -> Void) {
+    (self.loop, self.capacity, self.reply) = (loop, capacity, reply)
+  }
+
+  /// - Parameter owner: looks up a task; nil if it has ended.
+  func take(_ message: PermitMessage, owner: (_ task: Int?) -> Owner?) {
+    switch message {
+    case .invalid(let number, let reason): reply(number, .refused(reason))
+    case .outcome(let number, let outcome, let pause): finish(number, outcome, pause: pause)
+    case .ask(let number, let task, let request):
+      guard let owner = owner(task) else { return reply(number, .taskEnded) }
+      guard let request else { return reply(number, .batch(owner.batch)) }
+      if let known = permits[number] {
+        if !known.isWaiting { start(number) }
+      } else {
+        admit(number, request, for: owner)
+      }
+    }
+  }
+
+  /// Applies a changed batch to the task's permits.
+  func change(_ task: Int, to gate: GateContext) {
+    for number in numbersByTask[task] ?? [] {
+      if let permit = permits[number] { permit.ticket.change(to: gate.terms(of: permit.request)) }
+    }
+  }
+
+  func release(task: Int) {
+    guard !numbersByTask.isEmpty, let numbers = numbersByTask[task] else { return }
+    for number in numbers where permits[number]?.isWaiting == true { reply(number, .taskEnded) }
+    release(Array(numbers))
+  }
+
+  func releaseAll() { release(Array(permits.keys)) }
+
+  /// Waiting permits go first. Otherwise they would get the freed slots, and use up the rate.
+  private func release(_ numbers: [Int]) {
+    for number in numbers where permits[number]?.isWaiting == true { finish(number, .abandoned) }
+    for number in numbers { finish(number, .abandoned) }
+  }
+
+  private func admit(_ number: Int, _ request: PermitRequest, for owner: Owner) {
+    guard owner.gate.policy.enforcesLimits else {
+      return reply(number, .refused("the coordinator is too old to limit a worker's requests; upgrade it"))
+    }
+    guard permits.count < capacity else {
+      return reply(number, .refused("the process already holds or waits for \(capacity) permits; send fewer at once"))
+    }
+    let permit = Permit(request, owner, on: loop)
+    permits[number] = permit
+    if let task = owner.task { numbersByTask[task, default: []].insert(number) }
+    if permit.ticket.admit(.request, orResume: { [weak self] in self?.start(number) }) {
+      start(number)
+    } else {
+      permit.isWaiting = true
+    }
+  }
+
+  private func start(_ number: Int) {
+    guard let permit = permits[number] else { return }
+    permit.isWaiting = !permit.ticket.start { [weak self] in self?.start(number) }
+    guard !permit.isWaiting else { return }
+    let hasRate = permit.ticket.terms.limit.ratePerSecond != nil
+    let expiry = hasRate ? Timestamp(milliseconds: WallClock.now.milliseconds + Limits.permitMilliseconds) : nil
+    reply(number, .granted(expires: expiry))
+  }
+
+  /// The outcome of a permit that its task's end has released is ignored.
+  private func finish(_ number: Int, _ outcome: HostOutcome, pause: Duration? = nil) {
+    guard let permit = permits.removeValue(forKey: number) else { return }
+    if let task = permit.owner.task {
+      numbersByTask[task]?.remove(number)
+      if numbersByTask[task]?.isEmpty == true { numbersByTask[task] = nil }
+    }
+    permit.isWaiting = false
+    if let pause, pause > .zero { permit.owner.gate.pause(permit.request.host, for: pause) }
+    permit.ticket.leave(outcome, url: permit.request.resource)
+  }
+}

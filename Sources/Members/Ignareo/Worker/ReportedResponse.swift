@@ -1,0 +1,28 @@
+internal import Clockwork
+internal import Gate
+internal import HTTP
+internal import JSON
+
+/// The head of an HTTP response that a worker has received: `{"status":429,"headers":{"Retry-After":"5"}}`.
+struct ReportedResponse: Sendable {
+  private static let headerCount = 64
+
+  let status: Int
+  let headers: HTTPHeaders
+
+  /// Nil without a status. Headers that HTTP does not allow are skipped.
+  init?(_ json: JSONValue) {
+    guard let status = json["status"]?.int, (100...999).contains(status) else { return nil }
+    var (headers, count) = (HTTPHeaders(), 0)
+    if let fields = json["headers"], fields.kind == .object {
+      fields.forEachMember { key, field in
+        count += 1
+        guard count <= Self.headerCount, let value = field.string else { return }
+        if HTTPHeaders.isName(key.string), HTTPHeaders.isValue(value) { headers.add(key.string, value) }
+      }
+    }
+    (self.status, self.headers) = (status, headers)
+  }
+
+  func advice(at now: Timestamp) -> RetryAdvice { RetryAdvice(status: status, headers: headers, now: now) }
+}

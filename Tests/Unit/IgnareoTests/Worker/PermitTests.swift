@@ -1,0 +1,138 @@
+import Clockwork
+import JSON
+import Loop
+import Messages
+import Testing
+
+@testable import Ignareo
+
+/// A table with a gate of its own, and the replies that it has written.
+///
+/// Guarded by: the loop's thread.
+private final class PermitBench: @unchecked Sendable {
+  let loop: EventLoop
+  var gate: GateContext
+  private(set) var replies: [Int: PermitReply] = [:]
+  /// Permits that wait, as their owners were told.
+  private(set) var waits = 0
+  private(set) lazy var table = PermitTable(on: loop, capacity: 4) { [unowned self] in replies[$0] = $1 }
+
+  private init(_ loop: EventLoop) { (self.loop, gate) = (loop, .standalone(on: loop)) }
+
+  static func run(_ body: @escaping @Sendable (PermitBench) async throws -> Void) async throws {
+    let loop = try EventLoop.start(name: "permit-test")
+    defer { loop.stop() }
+    try await loop.spawn { try await body(PermitBench(loop)) }.value
+  }
+
+  /// Task 9 has ended.
+  func send(_ line: String) throws {
+    let json = try JSONValue.parse(Array(line.utf8))
+    let message = try #require(PermitMessage(json, now: WallClock.now))
+    table.take(message) { task in
+      task == 9 ? nil : PermitTable.Owner(task: task, batch: "b", gate: gate) { [self] in waits += $0 ? 1 : -1 }
+    }
+  }
+
+  func ask(_ permit: Int, task: Int = 1, host: String = "a.example", limit: String = #"{"concurrency":1}"#) throws {
+    try send(#"{"permit":\#(permit),"id":"\#(task)","host":"\#(host)","limit":\#(limit)}"#)
+  }
+
+  @discardableResult
+  func reply(to permit: Int) async throws -> PermitReply? {
+    try await eventually(loop, "a reply to \(permit)") { replies[permit] != nil }
+    return replies.removeValue(forKey: permit)
+  }
+}
+
+@Suite("Permits of a worker's requests", .timeLimit(.minutes(2))) struct PermitTests {
+  @Test("a slot passes on with an outcome, in the order of the requests, and other hosts do not wait")
+  func order() async throws {
+    try await PermitBench.run { bench in
+      try bench.ask(1)
+      try bench.ask(2, task: 7, host: "A.example.")
+      try bench.ask(3, task: 2)
+      try bench.ask(4, host: "b.example")
+      #expect(try await bench.reply(to: 1) == .granted(expires: nil))
+      try await bench.reply(to: 4)
+      #expect(bench.replies.isEmpty && bench.waits == 2)
+      try bench.send(#"{"outcome":1,"response":{"status":200}}"#)
+      try await bench.reply(to: 2)
+      #expect(bench.replies.isEmpty && bench.waits == 1)
+    }
+  }
+
+  @Test("the end of a task frees its slot, and refuses its waiting requests")
+  func release() async throws {
+    try await PermitBench.run { bench in
+      for permit in 1...3 { try bench.ask(permit, task: permit == 3 ? 2 : 1) }
+      try await bench.reply(to: 1)
+      bench.table.release(task: 1)
+      #expect(try await bench.reply(to: 2) == .taskEnded)
+      #expect(try await bench.reply(to: 3) == .granted(expires: nil))
+      try bench.send(#"{"outcome":1}"#)
+      try bench.ask(4, task: 9)
+      #expect(bench.replies == [4: .taskEnded] && bench.waits == 0)
+    }
+  }
+
+  @Test("a permit under a rate limit expires, and asking again uses the rate again")
+  func expiry() async throws {
+    try await PermitBench.run { bench in
+      try bench.ask(1, limit: #"{"rate_per_s":0.001}"#)
+      guard case .granted(.some) = try await bench.reply(to: 1) else { throw CancellationError() }
+      try bench.ask(1)
+      #expect(bench.replies.isEmpty && bench.waits == 1)
+    }
+  }
+
+  @Test("Retry-After pauses the host, also for requests without a limit")
+  func pause() async throws {
+    try await PermitBench.run { bench in
+      try bench.ask(1, limit: "null")
+      try await bench.reply(to: 1)
+      try bench.send(#"{"outcome":1,"response":{"status":429,"headers":{"Retry-After":"600"}}}"#)
+      try bench.ask(2, limit: "null")
+      try bench.ask(3, host: "b.example", limit: "null")
+      #expect(bench.replies == [3: .granted(expires: nil)])
+    }
+  }
+
+  @Test("a request that cannot be granted is refused with the reason")
+  func refusals() async throws {
+    try await PermitBench.run { bench in
+      func reason(_ permit: Int) -> String { String(decoding: bench.replies[permit]?.line(for: 0) ?? [], as: UTF8.self) }
+      for permit in 1...5 { try bench.ask(permit) }
+      try bench.ask(6, limit: #"{"rate":1}"#)
+      try bench.send(#"{"permit":7,"id":"1"}"#)
+      bench.gate = GateContext(task: bench.gate.task, policy: ShardPolicy(gate: bench.gate.policy.gate, enforcesLimits: false))
+      try bench.ask(8)
+      #expect(reason(5).contains("4 permits") && reason(6).contains("rate_per_s"))
+      #expect(bench.replies[7] == .batch("b") && reason(8).contains("coordinator is too old"))
+    }
+  }
+
+  @Test("a request is within its own limit and the host limit of its task")
+  func limits() async throws {
+    try await PermitBench.run { bench in
+      let (host, own) = (TaskKey(host: "a.example"), TaskLimit(ratePerSecond: 9, concurrency: 2, isAuto: true))
+      func limit(key: String) -> TaskLimit {
+        let task = TaskPolicy(key: key, host: host, limit: TaskLimit(ratePerSecond: 5, concurrency: 3), priority: 0)
+        return bench.gate.policy.limit(of: task, at: host, within: own)
+      }
+      #expect(limit(key: "@host") == TaskLimit(ratePerSecond: 5, concurrency: 2, isAuto: true))
+      #expect(limit(key: "ann") == own)
+    }
+  }
+
+  @Test("a process that asks and never reads is ended")
+  func unreadReplies() async throws {
+    let program = """
+      next(tasks())
+      while True: print('{"permit":1}')
+      """
+    try await withWorker(program) { bench async throws in
+      #expect(try await bench.run("{}").failure?.message.contains("without reading the replies") == true)
+    }
+  }
+}
