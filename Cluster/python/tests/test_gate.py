@@ -53,9 +53,28 @@ def test_retry_after_pauses_the_host_and_is_not_in_elapsed(limit, site, tmp_path
     assert (run(tmp_path, script, site.url, limit), site.span >= 1) == (["True"], True)
 
 
+@pytest.mark.parametrize("prelude", PRELUDES.values(), ids=PRELUDES)
+def test_no_reply_is_lost_among_many_waiting_requests(prelude, tmp_path):
+    script = """
+        import sys, threading
+        from ignareo.gate.client import source
+        sys.setswitchinterval(1e-5)
+        def pass_often(host):
+            gate = source.get()
+            for permit in [next(gate.numbers) for _ in range(100)]:
+                gate.acquire(permit, b',"host":"%d","limit":{"concurrency":2}' % host, None)
+                gate.release(permit, b"")
+        threads = [threading.Thread(target=pass_often, args=[number % 5]) for number in range(30)]
+        for thread in threads: thread.start()
+        for thread in threads: thread.join()
+        print(next(source.get().numbers))
+    """
+    assert run(tmp_path, script, prelude=prelude) == ["3001"]
+
+
 def test_a_forked_child_and_a_killed_gate_get_new_gates(site, tmp_path):
     script = """
-        import os, sys, time, ignareo
+        import os, sys, ignareo
         from ignareo.gate.client import source
         session = ignareo.Session(limit=1)
         def visit(): print(session.get(sys.argv[1] + "/200", headers={"Connection": "close"}).text, flush=True)
@@ -64,17 +83,16 @@ def test_a_forked_child_and_a_killed_gate_get_new_gates(site, tmp_path):
             visit()
             sys.exit()
         os.waitpid(child, 0)
-        gate = source.get()
-        os.kill(source._program._pid, 9)
-        while not gate.failure: time.sleep(0.001)
-        visit()
+        os.kill(source.get().pid, 9)
+        try: visit()
+        except ignareo.ClusterError: visit()
     """
     assert run(tmp_path, script, site.url, PYTHONWARNINGS="ignore") == ["1", "2", "3"]
 
 
 def test_the_gate_ends_with_a_killed_script(site):
     script = f"import os, ignareo; ignareo.Session().get('{site.url}/200'); "
-    script += "print(ignareo.gate.client.source._program._pid, flush=True); os.kill(os.getpid(), 9)"
+    script += "print(ignareo.gate.client.source.get().pid, flush=True); os.kill(os.getpid(), 9)"
     done = subprocess.run([sys.executable, "-c", script], env=environment(), capture_output=True, check=False)
     until(lambda: not is_alive(int(done.stdout)))
 

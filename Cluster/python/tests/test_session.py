@@ -117,6 +117,18 @@ def test_a_copy_keeps_limit_and_cookies(gate, site):
         assert (gate.messages[-2]["limit"], site.arrivals[-1].headers["Cookie"]) == ({"rate_per_s": 7}, "user=ann")
 
 
+def test_a_change_of_the_proxy_settings_applies_to_the_next_request(site, silent_url, monkeypatch):
+    session = Session()
+    monkeypatch.setenv("no_proxy", "")
+    assert session.get(f"{site.url}/200").ok
+    monkeypatch.setenv("http_proxy", silent_url)
+    with pytest.raises(requests.exceptions.ProxyError):
+        session.get(f"{site.url}/200")
+    assert session.get(f"{site.url}/200", proxies={"no_proxy": HOST}).ok
+    session.trust_env = False
+    assert session.get(f"{site.url}/200").ok
+
+
 def logged_in(user):
     session = Session()
     session.auth, session.params = (user, "pw"), {"api_key": user, "region": "eu"}

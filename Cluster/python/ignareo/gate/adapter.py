@@ -46,7 +46,8 @@ class Permit:
     def note_response(self, status: int, headers: Iterable[tuple[Any, Any]]) -> float:
         """Returns the latency in seconds."""
         latency = time.monotonic() - self._sent_at
-        response = _dump(feedback.of_response(status, headers)).encode()
+        head = feedback.of_response(status, headers)
+        response = _dump(head).encode() if "headers" in head else b'{"status":%d}' % status
         self._outcome = b',"response":%b,"latency_ms":%.3f' % (response, latency * 1e3)
         return latency
 

@@ -9,7 +9,7 @@ import json
 import os
 import time
 from collections.abc import Callable
-from typing import Any
+from typing import Any, cast
 
 from ignareo.errors import ClusterError
 from ignareo.gate.mailbox import Mailbox, Task, native
@@ -17,6 +17,7 @@ from ignareo.gate.mailbox import Mailbox, Task, native
 REPLY = b'{"permit":'
 """The start of every reply."""
 FIRST_LENIENCY_S = 0.1
+Reply = dict[str, Any]
 
 
 class Gate:
@@ -24,7 +25,7 @@ class Gate:
 
     def __init__(self, send: Callable[[bytes], None]) -> None:
         self._send = send
-        self._waiting: dict[int, Mailbox[dict[str, Any]]] = {}
+        self._waiting: dict[int, Mailbox[Reply]] = {}
         self.numbers = itertools.count(1)
         self.failure: str | None = None
         """Why no reply will come any more."""
@@ -49,17 +50,17 @@ class Gate:
             task.batch = str(self._ask(next(self.numbers), b"", task).get("batch", ""))
         return task.batch
 
-    def _ask(self, permit: int, fields: bytes, task: Task | None) -> dict[str, Any]:
-        mailbox: Mailbox[dict[str, Any]] = Mailbox()
+    def _ask(self, permit: int, fields: bytes, task: Task | None) -> Reply:
+        mailbox: Mailbox[Reply] = Mailbox()
         try:
             self._waiting[permit] = mailbox
             if self.failure:
                 raise ClusterError(self.failure)
             owner = b',"id":"%b"' % task.name.encode() if task else b""
             self._send(b'{"permit":%d%b%b}\n' % (permit, owner, fields))
-            reply = mailbox.get(task)
+            reply = self._receive(mailbox, task)
         finally:
-            self._waiting.pop(permit, None)
+            self._leave(permit, mailbox)
         if task and reply.get("ended"):
             task.raise_if_cancelled()
             # This thread has outlived its task.
@@ -67,6 +68,12 @@ class Gate:
         if "error" in reply:
             raise ClusterError(f"ignareo.Session has sent no request: {reply['error']}")
         return reply
+
+    def _receive(self, mailbox: Mailbox[Reply], task: Task | None) -> Reply:
+        return mailbox.get(task)
+
+    def _leave(self, permit: int, mailbox: Mailbox[Reply]) -> None:
+        self._waiting.pop(permit, None)
 
     def take(self, lines: list[bytes]) -> None:
         for reply in json.loads(b"[%b]" % b",".join(lines)):
@@ -93,12 +100,15 @@ class _Source:
     def get(self) -> Gate:
         if self.node:
             return self.node()
+        if (running := self._program) and not running.failure:
+            return cast(Gate, running)
         # Workers never need it.
-        start = importlib.import_module("ignareo.gate.program").GateProgram
+        start = importlib.import_module("ignareo.gate.program").ProgramGate
         with self._lock:
-            if self._program is None or self._program.gate.failure:
+            if self._program is None or self._program.failure:
+                self.stop()
                 self._program = start()
-            gate: Gate = self._program.gate
+            gate: Gate = self._program
             return gate
 
     def stop(self) -> None:

@@ -65,13 +65,27 @@ class Mailbox(Generic[T]):
             if self in task.mailboxes:
                 task.mailboxes.remove(self)
 
+    @property
+    def is_empty(self) -> bool:
+        return not self._items
+
+    def wait(self, unless: Callable[[], bool] = bool) -> None:
+        """Returns after a `put` or a `wake`. `unless` is tested once a `wake` can no longer be missed."""
+        self.wake, wait = _greenlet_wait() if uses_gevent() else _thread_wait()
+        if not self._items and not unless():
+            wait()
+        self.wake = _nothing
+
     def _get(self) -> T:
         while not self._items:
-            self.wake, wait = _greenlet_wait() if uses_gevent() else _thread_wait()
-            if not self._items:
-                wait()
-            self.wake = _nothing
+            self.wait()
         return self._items.popleft()
+
+
+def wait_readable(descriptor: int) -> None:
+    """Lets other greenlets run until a read will not block."""
+    if uses_gevent():
+        sys.modules["gevent.socket"].wait_read(descriptor)
 
 
 def _nothing() -> None:

@@ -5,22 +5,26 @@ from __future__ import annotations
 import contextlib
 import os
 import posix  # Its functions stay unpatched, so they work in every thread under gevent.
+import signal
 
 from ignareo.executable import find_program, program_environment
-from ignareo.gate.client import Gate
-from ignareo.gate.mailbox import native
+from ignareo.gate.client import Gate, Reply
+from ignareo.gate.mailbox import Mailbox, Task, wait_readable
 
 READ_BYTES = 1 << 16
-STOP_S = 2.0
 
 
-class GateProgram:
+class ProgramGate(Gate):
     """The process `ignareo gate`. It ends when its standard input does, so also when this program is killed.
 
-    Guarded by: the pipe, which keeps lines of up to 4 KiB whole. Only the thread of `_read` reads.
+    One of the waiting requests reads the replies for all. A thread for that would cost each request a context switch,
+    which adds about a third to the CPU time of a sequential script.
+
+    Guarded by: the pipe, which keeps lines of up to 4 KiB whole, and `_reader` for `_unread`.
     """
 
     def __init__(self) -> None:
+        super().__init__(self._write)
         self._path = find_program()
         its_input, requests = os.pipe()
         replies, its_output = os.pipe()
@@ -28,38 +32,62 @@ class GateProgram:
         streams = [(os.POSIX_SPAWN_DUP2, its_input, 0), (os.POSIX_SPAWN_DUP2, its_output, 1)]
         try:
             # In its own process group, so that a script can still send requests after Ctrl-C.
-            self._pid = posix.posix_spawn(
+            self.pid = posix.posix_spawn(
                 self._path, [self._path, "gate"], program_environment(), file_actions=streams, setpgroup=0
             )
         finally:
             posix.close(its_input)
             posix.close(its_output)
-        self.gate = Gate(self._write)
-        self._running = native("allocate_lock")()
-        self._running.acquire()
-        native("start_new_thread")(self._read, ())
+        self._reader: dict[str, Mailbox[Reply]] = {}
+        """The mailbox of the request that reads. `setdefault` claims that role in one step, which a lock cannot."""
+        self._unread: list[bytes] = []
 
     def _write(self, line: bytes) -> None:
-        # `_read` reports that the process has ended.
+        # The reader reports that the process has ended.
         with contextlib.suppress(BrokenPipeError, ValueError):
             self._requests.write(line)
 
+    def _receive(self, mailbox: Mailbox[Reply], task: Task | None) -> Reply:
+        while mailbox.is_empty:
+            if self._reader.setdefault("role", mailbox) is mailbox:
+                self._read()
+            else:
+                mailbox.wait(unless=lambda: not self._reader)
+        return mailbox.get()
+
+    def _leave(self, permit: int, mailbox: Mailbox[Reply]) -> None:
+        """Passes the reader's role to the newest request, which is likely to wait the longest."""
+        super()._leave(permit, mailbox)
+        if self._reader.get("role") is mailbox:
+            self._reader.clear()
+        while self._waiting and not self._reader:
+            # Another thread has changed the dictionary.
+            with contextlib.suppress(RuntimeError, StopIteration):
+                next(reversed(self._waiting.values())).wake()
+                return
+
     def _read(self) -> None:
-        rest = b""
-        try:
-            while data := self._replies.read(READ_BYTES):
-                *lines, rest = (rest + data).split(b"\n")
-                self.gate.take(lines)
-        finally:
-            self.gate.fail(f"`{self._path} gate` has exited; see its message above, and check its version")
-            self.disown()
-            with contextlib.suppress(ChildProcessError):
-                posix.waitpid(self._pid, 0)
-            self._running.release()
+        if not any(b"\n" in piece for piece in self._unread):
+            wait_readable(self._replies.fileno())
+            # In one step, so that Ctrl-C loses no reply to another thread.
+            self._unread.extend(map(self._replies.read, [READ_BYTES]))
+            if not self._unread[-1]:
+                self.fail(f"`{self._path} gate` has exited; see its message above, and check its version")
+        *lines, rest = b"".join(self._unread).split(b"\n")
+        self.take(lines)
+        self._unread = [rest]
 
     def stop(self) -> None:
-        self._requests.close()
-        self._running.acquire(timeout=STOP_S)
+        """The process has no state to save, so it is killed. It stays for daemon threads that wait at exit."""
+        if self._waiting or self._requests.closed:
+            return
+        self.failure = self.failure or "the program is exiting"
+        self.disown()
+        # gevent may have reaped it.
+        with contextlib.suppress(ChildProcessError):
+            if posix.waitpid(self.pid, os.WNOHANG)[0] == 0:
+                posix.kill(self.pid, signal.SIGKILL)
+                posix.waitpid(self.pid, 0)
 
     def disown(self) -> None:
         self._requests.close()

@@ -7,6 +7,7 @@ import json
 import re
 from collections.abc import Mapping
 from typing import Any
+from urllib.parse import urlsplit
 
 try:
     import requests
@@ -16,11 +17,12 @@ except ModuleNotFoundError as error:
     raise ModuleNotFoundError("ignareo.Session needs requests: pip install requests", name="requests") from None
 
 from ignareo import limits
-from ignareo.gate import sharing
+from ignareo.gate import environment, sharing
 from ignareo.gate.adapter import LATENCY, GatedAdapter
 from ignareo.gate.client import source
 from ignareo.gate.mailbox import Task, current_task
 
+PLAIN_TYPES = frozenset({type(None), bool, str, tuple, dict})
 SHAREABLE = frozenset({"params", "headers", "timeout", "allow_redirects", "proxies", "verify", "hooks"})
 CREDENTIAL = re.compile(
     r"auth(?!or)|authoriz|cookie|credential|[cx]srf|pass(w|phrase|code)|secret|sess(ion|id)|signature|token"
@@ -79,6 +81,14 @@ class Session(requests.Session):
     def get_adapter(self, url: str) -> Any:
         adapter: Any = super().get_adapter(url)
         return adapter if type(adapter) is GatedAdapter else GatedAdapter(adapter, self._limit_field, self._task)
+
+    def merge_environment_settings(self, url: Any, proxies: Any, stream: Any, verify: Any, cert: Any) -> Any:
+        merge = functools.partial(super().merge_environment_settings, url, proxies, stream, verify, cert)
+        given = (proxies, stream, verify, cert, self.proxies, self.stream, self.verify, self.cert)
+        # The `repr` of other objects, such as an SSL context, does not identify them.
+        if not self.trust_env or not all(type(value) in PLAIN_TYPES for value in given):
+            return merge()
+        return environment.settings.get(repr((urlsplit(url)[:2], given)), merge)
 
     def send(self, request: requests.PreparedRequest, **options: Any) -> requests.Response:
         response = super().send(request, **options)
