@@ -4,7 +4,7 @@ PYTHON_PARTS=fetch,sessions,gate,tasks,start in the environment chooses some of 
 
 fetch     `ignareo.fetch` of 5,000 pages of 10 KB and their `h1`, compared with aiohttp and lxml, from start to exit
 sessions  10,000 concurrent `requests` sessions of three requests, compared with plain gevent, from start to exit
-gate      10,000 requests with `ignareo.Session`, compared with `requests.Session` in the same five programs
+gate      5,000 requests with `ignareo.Session`, compared with `requests.Session` in the same five programs
 tasks     tasks that return their argument, per CPU second of a warm cluster, compared with Dask and Celery
 start     from the start of the interpreter to the first result, compared with Dask
 """
@@ -27,7 +27,7 @@ SESSIONS = 10_000
 REQUESTS = 3
 BODY_BYTES = 1_000
 GATE_SESSIONS = 100
-GATE_REQUESTS = 100
+GATE_REQUESTS = 50
 ENVIRONMENT = {
     "IGNAREO": workshop.product("ignareo"),
     "PYTHONPATH": os.path.join(workshop.ROOT, "Cluster", "python"),

@@ -14,10 +14,9 @@ from ignareo import Cluster, Session, joinall
 POLL_S = 2
 
 
-def post(session: Session, url: str, **fields: str) -> requests.Response:
-    # A 429 means that nothing was done. The session waits for the shop's Retry-After.
-    while (response := session.post(url, json=fields, timeout=10)).status_code == 429:
-        pass
+def post(session: Session, url: str, retry_on: set[int], **fields: str) -> requests.Response:
+    while (response := session.post(url, json=fields, timeout=10)).status_code in retry_on:
+        time.sleep(POLL_S)  # The session also waits for the shop's Retry-After.
     response.raise_for_status()
     return response
 
@@ -35,11 +34,13 @@ def is_in_stock(session: Session, url: str) -> bool:
 
 def buy(shop: str, user: str, password: str, sku: str) -> str:
     with Session() as session:
-        post(session, f"{shop}/login", user=user, password=password)
+        post(session, f"{shop}/login", {429, 503}, user=user, password=password)
         session.close()  # It keeps its cookies, and holds no connection while it waits.
         while not is_in_stock(session, f"{shop}/items/{sku}"):
             time.sleep(POLL_S)
-        return f"order {post(session, f'{shop}/orders', sku=sku).json()['number']}"
+        # Only a 429 proves that no order was placed.
+        order = post(session, f"{shop}/orders", {429}, sku=sku)
+        return f"order {order.json()['number']}"
 
 
 if __name__ == "__main__":

@@ -7,6 +7,7 @@ import os
 import subprocess
 import sys
 import textwrap
+import time
 from concurrent.futures import CancelledError, ThreadPoolExecutor
 
 import pytest
@@ -187,6 +188,34 @@ def test_a_task_that_is_killed_while_it_waits_sends_nothing(options, shipping, s
     until(lambda: not (tmp_path / "waits").exists())
     site.released.set()
     assert (first.result(WAIT_S), type(waiting.exception), len(site.arrivals)) == ("1", CancelledError, 1)
+
+
+def wait_for(path):
+    while not path.exists():
+        time.sleep(0.005)
+
+
+def order_in_a_thread(url, directory):
+    def order():
+        wait_for(directory / "go")
+        try:
+            session.get(url)
+        finally:
+            (directory / "ended").touch()
+
+    with Session() as session:
+        ThreadPoolExecutor().submit(order)
+        (directory / "started").touch()
+        wait_for(directory / "never")
+
+
+def test_a_thread_that_outlives_its_killed_task_sends_nothing(shipping, site, tmp_path):
+    handle = shipping.spawn(order_in_a_thread, f"{site.url}/200", tmp_path)
+    until((tmp_path / "started").exists)
+    handle.kill(timeout=WAIT_S)
+    (tmp_path / "go").touch()
+    until((tmp_path / "ended").exists)
+    assert site.arrivals == []
 
 
 def test_a_dead_worker_returns_its_permits(site):

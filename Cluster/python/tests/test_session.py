@@ -89,6 +89,35 @@ def test_a_mounted_adapter_and_its_retries_are_gated(gate, site, silent_url):
     assert adapter.max_retries is retries
 
 
+class Signing(requests.adapters.HTTPAdapter):
+    def __init__(self, user):
+        super().__init__(max_retries=2)
+        self.user, self.sent = user, 0
+
+    def send(self, request, **options):
+        request.headers["Authorization"], self.sent = self.user, self.sent + 1
+        return super().send(request, **options)
+
+
+def test_an_adapter_keeps_its_state_and_may_be_mounted_again(gate, site):
+    session, adapter = Session(), Signing("ann")
+    session.mount("http://", adapter)
+    assert isinstance(session.get_adapter(site.url), Signing)
+    session.mount(site.url, session.get_adapter(site.url))
+    session.limit = 3
+    session.get(f"{site.url}/200")
+    assert (adapter.sent, gate.story, gate.messages[0]["limit"]) == (1, [HOST, 200], {"concurrency": 3})
+
+
+def test_sessions_share_through_an_adapter_only_if_it_is_the_same_one(site):
+    ann, bob = Signing("ann"), Signing("bob")
+    for adapter in (ann, bob, ann):
+        session = Session()
+        session.mount("http://", adapter)
+        assert session.get(f"{site.url}/200", share_s=WAIT_S).request.headers["Authorization"] == adapter.user
+    assert len(site.arrivals) == 2
+
+
 def test_both_requests_of_digest_authentication_are_gated(gate, site):
     url = f'{site.url}/401/1?WWW-Authenticate=Digest realm="r", nonce="n"'
     assert Session().get(url, auth=requests.auth.HTTPDigestAuth("ann", "pw")).status_code == 200
@@ -131,7 +160,7 @@ def test_a_change_of_the_proxy_settings_applies_to_the_next_request(site, silent
 
 def logged_in(user):
     session = Session()
-    session.auth, session.params = (user, "pw"), {"api_key": user, "region": "eu"}
+    session.auth, session.params = (user, "pw"), {"api_key": user, "key": "eu"}
     session.cookies["user"] = user
     session.headers.update({"X-Api-Key": user, "X-CSRFToken": user, "Accept-Language": "de"})
     return session
@@ -144,7 +173,7 @@ def test_a_shared_request_has_no_credentials_and_gives_no_cookies(site, tmp_path
     url = f"{site.url}/302?Location=/200?Set-Cookie=user=nobody"
     first, second = (session.get(url, share_s=WAIT_S) for session in sessions)
     assert (first.text, second.text, first is second, len(second.history)) == ("1", "1", False, 1)
-    assert site.arrivals[0].path.endswith("&region=eu")
+    assert site.arrivals[0].path.endswith("nobody&key=eu")
     for arrival in site.arrivals:
         assert {"Authorization", "Cookie", "X-Api-Key", "X-CSRFToken"}.isdisjoint(arrival.headers.keys())
         assert arrival.headers["Accept-Language"] == "de"

@@ -75,7 +75,13 @@ class GatedAdapter:
     _task: Task | None
 
     def __init__(self, adapter: Any, limit: bytes, task: Task | None) -> None:
-        vars(self).update(_adapter=adapter, _limit=limit, _task=task)
+        vars(self).update(_adapter=adapter._adapter if type(adapter) is GatedAdapter else adapter)
+        vars(self).update(_limit=limit, _task=task)
+
+    @property  # type: ignore[misc]
+    def __class__(self) -> Any:
+        """For `isinstance`."""
+        return type(self._adapter)
 
     def __getattr__(self, name: str) -> Any:
         return getattr(object.__getattribute__(self, "_adapter"), name)
@@ -114,20 +120,26 @@ def _timeout_field(timeout: Any) -> bytes:
 
 
 def _with_gated_retries(adapter: Any, permit: Permit) -> Any:
-    """urllib3 retries inside of `send`. A copy of the adapter, with the same connections, carries the permit there."""
+    """urllib3 retries inside of `send`. A view of the adapter, which shares all its state, carries the permit."""
     retries = getattr(adapter, "max_retries", None)
     if not isinstance(retries, urllib3.Retry) or retries.total == 0:
         return adapter
-    kind: Any = type(retries)
-    gated = _copy(retries, _gated_retry(kind), permit=permit)
-    return _copy(adapter, type(adapter), max_retries=gated)
+    kinds: Any = type(adapter), type(retries)
+    view: Any = object.__new__(_adapter_view(kinds[0]))
+    view.__dict__, view.max_retries = vars(adapter), _with_permit(retries, _gated_retry(kinds[1]), permit)
+    return view
 
 
-def _copy(original: Any, kind: type, **changes: Any) -> Any:
-    """`copy.copy` would give an adapter new connection pools."""
-    copy: Any = object.__new__(kind)
-    vars(copy).update(vars(original), **changes)
-    return copy
+def _with_permit(retries: Any, kind: type, permit: Permit) -> Any:
+    gated: Any = object.__new__(kind)
+    vars(gated).update(vars(retries), permit=permit)
+    return gated
+
+
+@functools.lru_cache(maxsize=64)
+def _adapter_view(base: Any) -> type:
+    """The slot hides the `max_retries` in the shared dictionary."""
+    return type(base.__name__, (base,), {"__slots__": ("max_retries",)})
 
 
 @functools.lru_cache(maxsize=64)
@@ -136,7 +148,7 @@ def _gated_retry(base: Any) -> type:
         permit: Permit
 
         def new(self, **changes: Any) -> Any:
-            return _copy(super().new(**changes), type(self), permit=self.permit)
+            return _with_permit(super().new(**changes), type(self), self.permit)
 
         def increment(self, *args: Any, **details: Any) -> Any:
             if (response := details.get("response")) is None:

@@ -24,12 +24,13 @@ from ignareo.gate.mailbox import Task, current_task
 
 PLAIN_TYPES = frozenset({type(None), bool, str, tuple, dict})
 SHAREABLE = frozenset({"params", "headers", "timeout", "allow_redirects", "proxies", "verify", "hooks"})
-CREDENTIAL = re.compile(
-    r"auth(?!or)|authoriz|cookie|credential|[cx]srf|pass(w|phrase|code)|secret|sess(ion|id)|signature|token"
-    r"|(api|access|app|private)key|(?<![a-z])(key|pass|pwd|pin|sig|sid|jwt|otp|bearer|appid)(?![a-z])",
-    re.IGNORECASE,
+CREDENTIAL_PARAMETER = re.compile(
+    r"(password|passwd|secret|(api|app|access)[-_]?key|(access|api|auth|private|session)[-_]?token)$", re.IGNORECASE
 )
-"""Finds the headers and parameters that identify a user, by their names."""
+"""Only unambiguous names: without its `key` or `page_token`, a URL would name another resource."""
+CREDENTIAL_HEADER = re.compile(
+    r"auth|cookie|credential|[cx]srf|key|password|secret|session|signature|token", re.IGNORECASE
+)
 OPTIONS = (
     *("params", "data", "headers", "cookies", "files", "auth", "timeout"),
     *("allow_redirects", "proxies", "hooks", "stream", "verify", "cert", "json"),
@@ -50,17 +51,17 @@ class Session(requests.Session):
     """
 
     # Slots are not pickled with the attributes that a subclass adds.
-    __slots__ = ("_creator", "_limit", "_limit_field")
+    __slots__ = ("_creator", "_limit", "_limit_field", "_was_closed_by_creator")
     __attrs__ = [*requests.Session.__attrs__, "limit"]  # noqa: RUF012 (requests declares it)
 
     def __init__(self, limit: limits.Limit = "auto") -> None:
         super().__init__()
         self.limit = limit
-        self._creator = current_task.get()
+        self._creator, self._was_closed_by_creator = current_task.get(), False
 
     def __setstate__(self, state: dict[str, Any]) -> None:
         super().__setstate__(state)
-        self._creator = current_task.get()
+        self._creator, self._was_closed_by_creator = current_task.get(), False
 
     @property
     def limit(self) -> limits.Limit:
@@ -75,12 +76,23 @@ class Session(requests.Session):
     @property
     def _task(self) -> Task | None:
         """A thread or greenlet that a task starts does not inherit its context."""
-        task = current_task.get() or self._creator
-        return task if task and task.is_running and source.node else None
+        own = current_task.get()
+        task = own or self._creator
+        if task is None or source.node is None:
+            return None
+        if task.is_running:
+            return task
+        # Otherwise it may be a global, which the threads of later tasks use.
+        if own or self._was_closed_by_creator:
+            task.raise_if_cancelled()
+        return None
+
+    def close(self) -> None:
+        self._was_closed_by_creator = current_task.get() is self._creator
+        super().close()
 
     def get_adapter(self, url: str) -> Any:
-        adapter: Any = super().get_adapter(url)
-        return adapter if type(adapter) is GatedAdapter else GatedAdapter(adapter, self._limit_field, self._task)
+        return GatedAdapter(super().get_adapter(url), self._limit_field, self._task)
 
     def merge_environment_settings(self, url: Any, proxies: Any, stream: Any, verify: Any, cert: Any) -> Any:
         merge = functools.partial(super().merge_environment_settings, url, proxies, stream, verify, cert)
@@ -120,16 +132,19 @@ class Session(requests.Session):
 
     def _get_shared(self, url: Any, share_s: float, options: dict[str, Any]) -> requests.Response:
         merge = requests.sessions.merge_setting
-        headers = merge(options.pop("headers", {}), _public(self.headers), requests.structures.CaseInsensitiveDict)
-        if params := merge(options.pop("params", None), _public(self.params)):
+        public = _without(CREDENTIAL_HEADER, self.headers)
+        headers = merge(options.pop("headers", {}), public, requests.structures.CaseInsensitiveDict)
+        if params := merge(options.pop("params", None), _without(CREDENTIAL_PARAMETER, self.params)):
             prepared = requests.PreparedRequest()
             prepared.prepare_url(url, params)
             url = prepared.url
         task = self._task
         batch = source.get().batch_of(task) if task else None
-        # Equal timeouts keep a caller from waiting for longer than it would for its own request.
-        settings = repr((sorted(options.items()), self.verify, self.proxies, self.trust_env))
-        key = (batch, url, frozenset(headers.lower_items()), settings)
+        # With equal timeouts and limits, no caller waits for longer than it would for its own request.
+        settings = repr((sorted(options.items()), self._limit_field, self.verify, self.proxies, self.trust_env))
+        # Any other adapter may add credentials.
+        own = tuple(item for item in self.adapters.items() if type(item[1]) is not requests.adapters.HTTPAdapter)
+        key = (batch, url, frozenset(headers.lower_items()), settings, own)
         return sharing.responses.get(
             key, share_s, functools.partial(self._get_anonymously, url, headers, options), task
         )
@@ -157,12 +172,9 @@ def _check_shareable(method: str, share_s: float, options: Mapping[str, Any]) ->
         raise ValueError(f"a shared request cannot have {private[0]}; send this one without share_s")
 
 
-@functools.lru_cache(maxsize=1_024)
-def _is_credential(name: object) -> bool:
-    return CREDENTIAL.search(str(name)) is not None
-
-
-def _public(fields: Any) -> Any:
-    if not isinstance(fields, Mapping):
-        return fields
-    return {name: value for name, value in fields.items() if not _is_credential(name)}
+def _without(credential: re.Pattern[str], fields: Any) -> Any:
+    if isinstance(fields, Mapping):
+        return {name: value for name, value in fields.items() if not credential.search(str(name))}
+    if isinstance(fields, (list, tuple)):
+        return [(name, value) for name, value in fields if not credential.search(str(name))]
+    return fields

@@ -109,6 +109,7 @@ def _private_copy(shared: requests.Response) -> requests.Response:
     vars(response).update(vars(shared), raw=None)
     response.headers = shared.headers.copy()
     response.headers.pop("Set-Cookie", None)
+    response.request = shared.request and shared.request.copy()
     response.cookies = requests.cookies.RequestsCookieJar()
     response.history = [_private_copy(redirect) for redirect in shared.history]
     return response

@@ -31,10 +31,12 @@ package final class PermitServer {
   }
 
   private init(on loop: EventLoop) {
-    owner = PermitTable.Owner(gate: .standalone(on: loop))
+    owner = PermitTable.Owner(context: .standalone(on: loop))
     table = PermitTable(on: loop) { [unowned self] number, reply in
       output?.write { $0 += reply.line(for: number) }
-      if !unread.add(isCongested: output?.isCongested == true) { end(Failure(description: "its replies are not read")) }
+      if unread.overflows(isCongested: output?.isCongested == true) {
+        end(Failure(description: "its replies are not read"))
+      }
     }
   }
 

@@ -12,7 +12,7 @@ final class PermitTable {
     /// Nil if the permit is held until its outcome or the end of the process.
     var task: Int?
     var batch: String?
-    var gate: GateContext
+    var context: GateContext
     /// Called when a permit begins to wait, and when it stops.
     var noteWait: ((Bool) -> Void)?
   }
@@ -27,7 +27,7 @@ final class PermitTable {
 
     init(_ request: PermitRequest, _ owner: Owner, on loop: EventLoop) {
       (self.request, self.owner) = (request, owner)
-      ticket = GateTicket(request.host, owner.gate.terms(of: request), at: owner.gate.policy.gate, on: loop)
+      ticket = GateTicket(request.host, owner.context.terms(of: request), at: owner.context.gate, on: loop)
     }
   }
 
@@ -58,9 +58,9 @@ final class PermitTable {
   }
 
   /// Applies a changed batch to the task's permits.
-  func change(_ task: Int, to gate: GateContext) {
+  func change(_ task: Int, to context: GateContext) {
     for number in numbersByTask[task] ?? [] {
-      if let permit = permits[number] { permit.ticket.change(to: gate.terms(of: permit.request)) }
+      if let permit = permits[number] { permit.ticket.change(to: context.terms(of: permit.request)) }
     }
   }
 
@@ -79,7 +79,7 @@ final class PermitTable {
   }
 
   private func admit(_ number: Int, _ request: PermitRequest, for owner: Owner) {
-    guard owner.gate.policy.enforcesLimits else {
+    guard owner.context.policy.enforcesLimits else {
       return reply(number, .refused("the coordinator is too old to limit a worker's requests; upgrade it"))
     }
     guard permits.count < capacity else {
@@ -112,7 +112,7 @@ final class PermitTable {
       if numbersByTask[task]?.isEmpty == true { numbersByTask[task] = nil }
     }
     permit.isWaiting = false
-    if let pause, pause > .zero { permit.owner.gate.pause(permit.request.host, for: pause) }
+    if let pause, pause > .zero { permit.owner.context.pause(permit.request.host, for: pause) }
     permit.ticket.leave(outcome, url: permit.request.resource)
   }
 }

@@ -4,9 +4,11 @@
 struct UnreadReplies {
   private var count = 0
 
-  /// - Returns: false if there are more than a process with all of its permits could be waiting for.
-  mutating func add(isCongested: Bool) -> Bool {
+  /// Counts a reply.
+  ///
+  /// - Returns: whether there are more than a process with all of its permits could be waiting for.
+  mutating func overflows(isCongested: Bool) -> Bool {
     count = isCongested ? count + 1 : 0
-    return count <= 2 * Limits.permits
+    return count > 2 * Limits.permits
   }
 }

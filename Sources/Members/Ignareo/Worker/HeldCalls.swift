@@ -4,7 +4,7 @@ struct HeldCalls {
   private var calls: [Int: (call: WorkerCall, lineEnd: Int)] = [:]
 
   var count: Int { calls.count }
-  var any: WorkerCall? { calls.first?.value.call }
+  var arbitrary: WorkerCall? { calls.first?.value.call }
   var hasStopped: Bool { calls.values.contains(where: \.call.isStopped) }
 
   subscript(id: Int) -> WorkerCall? { calls[id]?.call }

@@ -17,7 +17,7 @@ struct PacedCalls {
   private var followers: [Lane: WorkerQueue] = [:]
 
   var isEmpty: Bool { leaders.isEmpty }
-  var any: WorkerCall? { leaders.first?.value }
+  var arbitrary: WorkerCall? { leaders.first?.value }
 
   /// Whether it is this call's turn to ask the gate. If not, `remove` returns it when it is.
   mutating func leads(_ call: WorkerCall, _ ticket: GateTicket) -> Bool {

@@ -38,7 +38,7 @@ final class WorkerCall: @unchecked Sendable {
   /// Paces the hand-over to a process; nil without a rate limit.
   var ticket: GateTicket?
   /// Nil for a task that no coordinator sent.
-  var gate: GateContext?
+  var gateContext: GateContext?
   /// Called when one of its requests begins to wait for a permit, and when it stops.
   var noteWait: ((Bool) -> Void)?
   /// For the log; nil for a task that no coordinator sent.
@@ -94,9 +94,9 @@ final class WorkerCall: @unchecked Sendable {
   }
 
   /// Its batch has been changed.
-  func change(to gate: GateContext) {
-    self.gate = gate
-    if case .held(_, let process, _) = state { process.permits.change(id, to: gate) }
+  func change(to context: GateContext) {
+    gateContext = context
+    if case .held(_, let process, _) = state { process.permits.change(id, to: context) }
   }
 
   func masked(_ line: String) -> String { masks.reduce(line) { $1.text($0, mayBeCut: true) } }

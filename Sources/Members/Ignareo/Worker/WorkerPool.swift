@@ -104,7 +104,7 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
   /// Whether the call's rate limit lets it start now. If not, it returns to the queue when it may. A call whose key
   /// is paused returns to its task, which waits.
   private func mayStart(_ call: WorkerCall) -> Bool {
-    guard call.gate?.remainingPause == nil else {
+    guard call.gateContext?.remainingPause == nil else {
       endPacing(of: call)
       call.finish(.paused)
       return false
@@ -172,8 +172,10 @@ final class WorkerPool: WorkerBackend, @unchecked Sendable {
     return nil
   }
 
-  /// The gate of this call, or else of the next one.
-  func gate(like call: WorkerCall?) -> GateContext { (call ?? queue.peek() ?? paced.any)?.gate ?? ownGate }
+  /// A request outside any task, as from an initializer, passes the gate of a coordinator that the process works for.
+  func contextWithoutTask(in process: WorkerProcess) -> GateContext {
+    (process.held.arbitrary ?? queue.peek() ?? paced.arbitrary)?.gateContext?.withoutTask ?? ownGate
+  }
 
   /// A process has ended without having read it.
   func takeBack(_ call: WorkerCall) { call.wait(againAt: queue.prepend(call)) }

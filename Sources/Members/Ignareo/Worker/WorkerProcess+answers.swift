@@ -81,7 +81,7 @@ extension WorkerProcess {
         call.finish(.stopped(mayHaveTakenEffect: true, message: "the worker '\(specification.name)' has stopped it"))
       case .failure(let failure):
         // Before its slot goes to a queued call with the same key.
-        if let pause = failure.retryAfter, pause > .zero { call.gate?.pauseKey(for: pause) }
+        if let pause = failure.retryAfter, pause > .zero { call.gateContext?.pauseKey(for: pause) }
         speech.relayTraceback(of: failure, of: call)
         call.finish(.failed(failure))
       }
@@ -89,11 +89,11 @@ extension WorkerProcess {
     }
   }
 
-  /// A request outside any task, as from an initializer, passes the gate of a task that the process works for.
   private func permitOwner(_ task: Int?) -> PermitTable.Owner? {
-    guard let task else { return PermitTable.Owner(gate: pool.gate(like: held.any)) }
+    guard let task else { return PermitTable.Owner(context: pool.contextWithoutTask(in: self)) }
     return held[task].map {
-      PermitTable.Owner(task: task, batch: $0.origin?.batch, gate: $0.gate ?? pool.ownGate, noteWait: $0.noteWait)
+      PermitTable.Owner(
+        task: task, batch: $0.origin?.batch, context: $0.gateContext ?? pool.ownGate, noteWait: $0.noteWait)
     }
   }
 

@@ -184,7 +184,7 @@ final class WorkerProcess: ChildProcessDelegate, @unchecked Sendable {
   private func reply(_ reply: PermitReply, to permit: Int) {
     guard let child else { return }
     child.write { $0 += reply.line(for: permit) }
-    if !unreadReplies.add(isCongested: child.isCongested) {
+    if unreadReplies.overflows(isCongested: child.isCongested) {
       end(.misbehaviour("asked for permits without reading the replies"))
     }
   }

@@ -57,9 +57,9 @@ enum WorkerTask {
     let call = WorkerCall(arguments) { loop.execute { attempt.begin() } }
     call.noteWait = { isWaiting in loop.execute { attempt.noteHeld(isWaiting) } }
     if let (line, index) = attempt.origin, let batch = line.batchID { call.origin = (batch, index) }
-    (call.masks, call.gate) = (attempt.masks, attempt.pass?.context)
+    (call.masks, call.gateContext) = (attempt.masks, attempt.pass?.context)
     call.ticket = attempt.pass?.delegateStart(to: poolLoop)
-    attempt.pass?.onChange = { gate in poolLoop.execute { call.change(to: gate) } }
+    attempt.pass?.onChange = { changed in poolLoop.execute { call.change(to: changed) } }
     attempt.startClaim = call.claim
     return call
   }

@@ -11,13 +11,13 @@ import Testing
 /// Guarded by: the loop's thread.
 private final class PermitBench: @unchecked Sendable {
   let loop: EventLoop
-  var gate: GateContext
+  var context: GateContext
   private(set) var replies: [Int: PermitReply] = [:]
   /// Permits that wait, as their owners were told.
   private(set) var waits = 0
   private(set) lazy var table = PermitTable(on: loop, capacity: 4) { [unowned self] in replies[$0] = $1 }
 
-  private init(_ loop: EventLoop) { (self.loop, gate) = (loop, .standalone(on: loop)) }
+  private init(_ loop: EventLoop) { (self.loop, context) = (loop, .standalone(on: loop)) }
 
   static func run(_ body: @escaping @Sendable (PermitBench) async throws -> Void) async throws {
     let loop = try EventLoop.start(name: "permit-test")
@@ -30,7 +30,7 @@ private final class PermitBench: @unchecked Sendable {
     let json = try JSONValue.parse(Array(line.utf8))
     let message = try #require(PermitMessage(json, now: WallClock.now))
     table.take(message) { task in
-      task == 9 ? nil : PermitTable.Owner(task: task, batch: "b", gate: gate) { [self] in waits += $0 ? 1 : -1 }
+      task == 9 ? nil : PermitTable.Owner(task: task, batch: "b", context: context) { [self] in waits += $0 ? 1 : -1 }
     }
   }
 
@@ -101,11 +101,14 @@ private final class PermitBench: @unchecked Sendable {
   @Test("a request that cannot be granted is refused with the reason")
   func refusals() async throws {
     try await PermitBench.run { bench in
-      func reason(_ permit: Int) -> String { String(decoding: bench.replies[permit]?.line(for: 0) ?? [], as: UTF8.self) }
+      func reason(_ permit: Int) -> String {
+        String(decoding: bench.replies[permit]?.line(for: 0) ?? [], as: UTF8.self)
+      }
       for permit in 1...5 { try bench.ask(permit) }
       try bench.ask(6, limit: #"{"rate":1}"#)
       try bench.send(#"{"permit":7,"id":"1"}"#)
-      bench.gate = GateContext(task: bench.gate.task, policy: ShardPolicy(gate: bench.gate.policy.gate, enforcesLimits: false))
+      bench.context = GateContext(
+        task: bench.context.task, policy: ShardPolicy(gate: bench.context.gate, enforcesLimits: false))
       try bench.ask(8)
       #expect(reason(5).contains("4 permits") && reason(6).contains("rate_per_s"))
       #expect(bench.replies[7] == .batch("b") && reason(8).contains("coordinator is too old"))
@@ -118,7 +121,7 @@ private final class PermitBench: @unchecked Sendable {
       let (host, own) = (TaskKey(host: "a.example"), TaskLimit(ratePerSecond: 9, concurrency: 2, isAuto: true))
       func limit(key: String) -> TaskLimit {
         let task = TaskPolicy(key: key, host: host, limit: TaskLimit(ratePerSecond: 5, concurrency: 3), priority: 0)
-        return bench.gate.policy.limit(of: task, at: host, within: own)
+        return bench.context.policy.limit(of: task, at: host, within: own)
       }
       #expect(limit(key: "@host") == TaskLimit(ratePerSecond: 5, concurrency: 2, isAuto: true))
       #expect(limit(key: "ann") == own)

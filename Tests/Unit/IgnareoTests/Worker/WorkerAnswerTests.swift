@@ -6,7 +6,9 @@ import Testing
 @testable import Ignareo
 
 @Suite("A worker's answer") struct WorkerAnswerTests {
-  private func read(_ line: String) -> WorkerAnswer { WorkerAnswer(Array(line.utf8)[...], now: Timestamp(milliseconds: 0)) }
+  private func read(_ line: String) -> WorkerAnswer {
+    WorkerAnswer(Array(line.utf8)[...], now: Timestamp(milliseconds: 0))
+  }
 
   private func failure(_ line: String) throws -> TaskFailure {
     guard case .answer(_, .failure(let failure)) = read(line) else {

@@ -44,7 +44,7 @@ import Testing
       #expect(
         names.isSubset(of: [
           "HOME", "IGNAREO_WORKER", "IGNAREO_WORKER_NUMBER", "IGNAREO_WORKER_CAN_ADD", "IGNAREO_NODE_PROCESS", "PWD",
-          "IGNAREO_WORKER_PROTOCOL", "LC_CTYPE", "SHLVL", "_", "OLDPWD",
+          "IGNAREO_WORKER_PROTOCOL", "IGNAREO_WORKER_PERMITS", "LC_CTYPE", "SHLVL", "_", "OLDPWD",
         ]), "\(names)")
       #expect(names.contains("IGNAREO_WORKER") && !names.contains("PATH") && value.elements?[1].int == 64)
     }
