@@ -5,7 +5,7 @@ internal import Messages
 
 /// A line by which a process that sends HTTP requests itself takes them through the gate. It numbers its permits.
 enum PermitMessage: Sendable {
-  /// `{"id":"17","permit":5,"host":"shop.example","limit":{"auto":true}}`. Without a host, it asks for the task's batch.
+  /// `{"id":"17","permit":5,"host":"shop.example","limit":{"auto":true}}`. Without `host`, it asks for the batch.
   case ask(permit: Int, task: Int?, PermitRequest?)
   /// `{"outcome":5,"response":{"status":200},"latency_ms":12}` or `{"outcome":5,"failure":"timeout"}`.
   case outcome(permit: Int, HostOutcome, pause: Duration?)
