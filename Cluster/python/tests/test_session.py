@@ -138,6 +138,13 @@ def test_nothing_is_sent_without_a_permit(gate, site):
     assert (gate.story, site.arrivals) == ([HOST, None], [])
 
 
+def test_a_refused_redirect_does_not_deny_the_request_before_it(gate, site):
+    gate.replies = [{}, {"error": "too many"}]
+    with pytest.raises(ClusterError, match="no permit for its next request"):
+        Session().get(f"{site.url}/303?Location=/200")
+    assert len(site.arrivals) == 1
+
+
 def test_a_copy_keeps_limit_and_cookies(gate, site):
     session = Session("7/s")
     session.get(f"{site.url}/200?Set-Cookie=user=ann")

@@ -66,7 +66,8 @@ class Gate:
             # This thread has outlived its task.
             return self._ask(permit, fields, None)
         if "error" in reply:
-            raise ClusterError(f"ignareo.Session has sent no request: {reply['error']}")
+            # It may be a redirect or a retry, so the message must not suggest that the call had no effect.
+            raise ClusterError(f"ignareo.Session got no permit for its next request: {reply['error']}")
         return reply
 
     def _receive(self, mailbox: Mailbox[Reply], task: Task | None) -> Reply:
