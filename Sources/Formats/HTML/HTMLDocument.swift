@@ -13,10 +13,16 @@ package struct HTMLDocument: Sendable {
   /// In the tree of a page's start, the innermost element that is still open.
   let openElement: Node?
 
-  /// - Parameter isEnough: is asked a few times about the tree so far, to which the rest of the page could only append.
-  ///   If it returns true, that tree is the document.
-  package init(_ utf8: [UInt8], collectsLinks: Bool = false, until isEnough: ((HTMLDocument) -> Bool)? = nil) {
-    self = utf8.withUnsafeBufferPointer { TreeBuilder.build($0, collectsLinks: collectsLinks, until: isEnough) }
+  /// - Parameters:
+  ///   - isXML: for XHTML, in which `<script/>` is an empty element. HTML's rules would hide the rest of the page in it.
+  ///   - isEnough: is asked a few times about the tree so far, to which the rest of the page could only append. If it
+  ///     returns true, that tree is the document.
+  package init(
+    _ utf8: [UInt8], isXML: Bool = false, collectsLinks: Bool = false, until isEnough: ((HTMLDocument) -> Bool)? = nil
+  ) {
+    self = utf8.withUnsafeBufferPointer {
+      TreeBuilder.build($0, isXML: isXML, collectsLinks: collectsLinks, until: isEnough)
+    }
   }
 
   init(_ tree: NodeArena, links: PageLinks? = nil, openElement: Node? = nil) {
@@ -58,6 +64,21 @@ package struct HTMLDocument: Sendable {
     guard let href = nameID("href") else { return nil }
     let base = (0..<Node(nodeCount)).first { name(of: $0) == Tag.base.name && attribute(href, of: $0) != nil }
     return base.flatMap { attribute(href, of: $0) }.map { String(decoding: $0, as: UTF8.self) }
+  }
+
+  func children(of node: Node) -> some Sequence<Node> {
+    sequence(state: firstChild(of: node)) { next in
+      defer { next = next.flatMap(nextSibling) }
+      return next
+    }
+  }
+
+  func firstElement(in node: Node) -> Node? { children(of: node).first { kind(of: $0) == .element } }
+
+  /// An attribute that is a non-negative integer, up to its tenth digit.
+  func number(in name: NameID, of node: Node) -> Int? {
+    let digits = attribute(name, of: node)?.drop(while: \.isSpace).prefix(10).prefix { $0 &- 0x30 < 10 } ?? []
+    return digits.isEmpty ? nil : digits.reduce(0) { 10 * $0 + Int($1 - 0x30) }
   }
 
   enum Visit { case start, end }

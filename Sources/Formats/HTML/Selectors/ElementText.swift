@@ -19,10 +19,7 @@ struct ElementText {
     var roles: [NameID: Role] = [:]
     let hidden = ["script", "style", "template", "noscript", "iframe"]
     for (names, role) in [(blocks, Role.block), (["pre", "textarea"], .preformatted), (hidden, .hidden)] {
-      for name in names {
-        guard let id = NameTable.standard.id(of: Array(name.utf8)) else { preconditionFailure("\(name) has no ID") }
-        roles[id] = role
-      }
+      for name in names { roles[NameID(standard: name[...])] = role }
     }
     return roles
   }()

@@ -2,7 +2,7 @@
 package struct PageItems {
   /// In document order. One may be inside another.
   package let elements: [HTMLDocument.Node]
-  fileprivate let document: HTMLDocument
+  let document: HTMLDocument
   /// By node.
   private var isItem: [Bool]
 
@@ -10,6 +10,16 @@ package struct PageItems {
     (self.elements, self.document) = (elements, document)
     isItem = Array(repeating: false, count: document.nodeCount)
     for element in elements { isItem[Int(element)] = true }
+  }
+
+  /// Without those that are inside another.
+  var outermost: [HTMLDocument.Node] {
+    var found: [HTMLDocument.Node] = []
+    document.walk(0) { node, visit in
+      if visit == .start, contains(node) { found.append(node) }
+      return !contains(node)
+    }
+    return found
   }
 
   fileprivate func contains(_ node: HTMLDocument.Node) -> Bool { isItem[Int(node)] }

@@ -39,7 +39,7 @@ package struct ItemSelector: Sendable {
     for path in paths { add(path) }
   }
 
-  package var hasURLs: Bool { outputs.contains(where: \.output.isURL) }
+  package var hasURLs: Bool { outputs.contains(where: \.output.hasURLs) }
 
   private mutating func add(_ path: Path) {
     firstSteps |= 1 << compounds.count

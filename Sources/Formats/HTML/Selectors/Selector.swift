@@ -19,7 +19,7 @@ package struct Selector: Sendable {
   /// changes the URLs before it.
   package var looksAhead: Bool { program.looksAhead || hasURLs }
 
-  package var hasURLs: Bool { groups.contains(where: \.output.isURL) }
+  package var hasURLs: Bool { groups.contains(where: \.output.hasURLs) }
 
   /// Whether it has no pseudo-element but `::text`, which is the default.
   package var selectsElements: Bool { groups.allSatisfy { $0.output == .text } }
@@ -29,6 +29,11 @@ package struct Selector: Sendable {
     guard text.utf8.contains(UInt8(ascii: ":")), let selector = try? Selector(text) else { return false }
     return selector.program.readsText || selector.groups.contains { [.ownText, .html].contains($0.output) }
       || selector.hasURLs
+  }
+
+  /// Whether a text is a selector with `::markdown`, which older nodes lack.
+  package static func hasMarkdown(_ text: String) -> Bool {
+    text.utf8.contains(UInt8(ascii: ":")) && (try? Selector(text))?.groups.contains { $0.output == .markdown } == true
   }
 
   /// In document order, at most `limit`. Subtracts its steps from `work`, and returns nil when that is used up, or at

@@ -3,22 +3,23 @@ package typealias URLResolver = (_ reference: String) -> String
 
 /// A selector's pseudo-element, which chooses the value of a matching element.
 enum SelectorOutput: Equatable, Sendable {
-  case text, ownText, html
+  case text, ownText, html, markdown
   /// Names are indexes of `SelectorProgram.names`.
   case attribute(name: Int)
   case url(name: Int)
 
   /// Parsing a URL costs more than copying it.
-  private static let urlSteps = 32
+  static let urlSteps = 32
 
   var attribute: Int? {
     switch self {
     case .attribute(let name), .url(let name): name
-    case .text, .ownText, .html: nil
+    case .text, .ownText, .html, .markdown: nil
     }
   }
 
   var isURL: Bool { if case .url = self { true } else { false } }
+  var hasURLs: Bool { isURL || self == .markdown }
 
   /// Nil if the element lacks the attribute.
   func value(of element: HTMLDocument.Node, _ matcher: inout SelectorMatcher, _ resolve: URLResolver) -> String? {
@@ -26,6 +27,11 @@ enum SelectorOutput: Equatable, Sendable {
     case .text, .ownText:
       return ElementText(matcher.document).text(of: element, isOwn: self == .ownText, work: &matcher.work)
     case .html: return ElementMarkup.of(element, in: matcher.document, work: &matcher.work)
+    case .markdown:
+      let document = matcher.document
+      return MarkdownWriter.markdown(of: [element], in: document, work: &matcher.work, resolve: resolve) {
+        document.name(of: $0) == Tag.noscript.name
+      }
     case .attribute(let name), .url(let name):
       guard let bytes = matcher.attribute(name, of: element) else { return nil }
       matcher.work -= bytes.count

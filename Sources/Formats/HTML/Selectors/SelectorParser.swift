@@ -57,11 +57,13 @@ struct SelectorParser {
     case "text": return .text
     case "own-text": return .ownText
     case "html": return .html
+    case "markdown": return .markdown
     case "attr" where scanner.skip("("): return .attribute(name: try attributeArgument())
     case "url" where scanner.skip("("): return .url(name: try attributeArgument())
     default:
       throw scanner.error(
-        "unknown pseudo-element; use ::text or ::attr(name), or else ::url(href), ::own-text or ::html", at: start)
+        "unknown pseudo-element; use ::text or ::attr(name), or else ::url(href), ::own-text, ::html or ::markdown",
+        at: start)
     }
   }
 
@@ -307,7 +309,7 @@ struct SelectorParser {
     let fix =
       switch name {
       case "text", "attr": "write ::text or ::attr(name), with two colons"
-      case "own-text", "html", "url": "write ::\(name), with two colons"
+      case "own-text", "html", "markdown", "url": "write ::\(name), with two colons"
       case "first", "last", "eq": "use :first-child, :last-child or :nth-of-type(2)"
       case "scope": "it can only begin the selector of an item's field"
       case "is", "where", "not", "has", "lang", "contains", "nth-child", "nth-last-child", "nth-of-type",

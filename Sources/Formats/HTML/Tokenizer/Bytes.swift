@@ -10,6 +10,13 @@ extension UInt8 {
   static func ~= (pattern: Unicode.Scalar, byte: UInt8) -> Bool { pattern.value == UInt32(byte) }
 }
 
+extension Collection<UInt8> {
+  /// Ignores ASCII case.
+  func equals(_ lowercased: StaticString) -> Bool {
+    lazy.map(\.lowercased).elementsEqual(Bytes(start: lowercased.utf8Start, count: lowercased.utf8CodeUnitCount))
+  }
+}
+
 /// Searches return `count` when they find nothing.
 extension UnsafeBufferPointer<UInt8> {
   func part(_ range: Range<Int>) -> Bytes { Bytes(rebasing: self[range]) }

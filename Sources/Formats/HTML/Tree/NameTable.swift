@@ -3,6 +3,33 @@ package struct NameID: Hashable, Sendable {
   let index: Int32
 }
 
+/// The names that have the same ID in every document.
+extension NameID {
+  static let alt = NameID(standard: "alt")
+  static let altText = NameID(standard: "alttext")
+  static let annotation = NameID(standard: "annotation")
+  static let ariaHidden = NameID(standard: "aria-hidden")
+  static let `class` = NameID(standard: "class")
+  static let colspan = NameID(standard: "colspan")
+  static let dataLang = NameID(standard: "data-lang")
+  static let dataLanguage = NameID(standard: "data-language")
+  static let dataSource = NameID(standard: "data-src")
+  static let hidden = NameID(standard: "hidden")
+  static let href = NameID(standard: "href")
+  static let id = NameID(standard: "id")
+  static let reversed = NameID(standard: "reversed")
+  static let role = NameID(standard: "role")
+  static let rowspan = NameID(standard: "rowspan")
+  static let source = NameID(standard: "src")
+  static let start = NameID(standard: "start")
+  static let value = NameID(standard: "value")
+
+  init(standard name: Substring) {
+    guard let id = NameTable.standard.id(of: Array(name.utf8)) else { preconditionFailure("\(name) has no ID") }
+    self = id
+  }
+}
+
 /// Interns names.
 struct NameTable: Sendable {
   private var names: [[UInt8]] = []
@@ -11,7 +38,10 @@ struct NameTable: Sendable {
   private var cache = [Int32](repeating: 0, count: 1024)
 
   /// Beyond those of `Tag`. A page with any other name copies the table.
-  private static let commonNames = "alt charset class content href id lang legend name rel src value"
+  private static let commonNames = """
+    alt alttext annotation aria-hidden charset class colspan content data-lang data-language data-src datalist del
+    hidden href id kbd label lang legend name rel reversed role rowspan samp src start value
+    """
 
   /// Has the names of `Tag` first.
   static let standard = {

@@ -17,12 +17,16 @@ struct TreeBuilder {
   var head: Node = -1
   var form: Node?
   private var reader: TokenReader
+  private var isXML = false
   private var modeAfterText = InsertionMode.inBody
   /// The attributes of repeated `html` and `body` tags, merged at the end because each merge copies them all.
   private var lateAttributes: [Node: [Range<Int>]] = [:]
 
-  static func build(_ source: Bytes, collectsLinks: Bool, until isEnough: ((HTMLDocument) -> Bool)?) -> HTMLDocument {
+  static func build(_ source: Bytes, isXML: Bool, collectsLinks: Bool, until isEnough: ((HTMLDocument) -> Bool)?)
+    -> HTMLDocument
+  {
     var builder = TreeBuilder(source.part(0..<min(source.count, Limits.inputBytes)), collectsLinks: collectsLinks)
+    builder.isXML = isXML
     var checkpoint = isEnough == nil ? Int.max : Limits.firstCheckpoint
     while builder.processNextToken() {
       guard builder.reader.offset >= checkpoint, builder.mode == .inBody, builder.editor.formatting.indices.isEmpty
@@ -76,7 +80,15 @@ struct TreeBuilder {
     }
     var pending = isForeign && followsForeignRules(token) ? inForeignContent(token) : token
     while let token = pending { pending = process(token) }
+    if isXML, !isForeign, case .start(let tag, let start) = token, start.isSelfClosing { endEmpty(tag, start.name) }
     return true
+  }
+
+  private mutating func endEmpty(_ tag: Tag, _ name: NameID) {
+    guard editor.tree[editor.open.current.node].name == name else { return }
+    reader.readContent(as: .data)
+    var pending: TreeToken? = .end(tag, name)
+    while let token = pending { pending = process(token) }
   }
 
   /// The end of the input matters only for the `html`, `head` and `body` that it implies.

@@ -1,0 +1,54 @@
+/// The lines of a preformatted element, and the language that its highlighter was given.
+package struct CodeBlock {
+  private static let languagePrefixes = ["language-", "lang-", "highlight-source-", "highlight-"].map { Array($0.utf8) }
+  private static let unnamedLanguages = ["default", "none"].map { ArraySlice($0.utf8) }
+  /// Highlighters put the language on `pre`, on its `code`, or on one of two wrappers.
+  private static let wrappers = 2
+  /// Many blocks can share a wrapper, so only the start of its attributes is read.
+  private static let attributeLimit = (count: 16, bytes: 200)
+
+  /// Without blank lines at its ends.
+  let text: ArraySlice<UInt8>
+  private let language: ArraySlice<UInt8>
+
+  package init(plain text: [UInt8]) { (self.text, language) = (text.dropLast(text.last == 0x0A ? 1 : 0), []) }
+
+  init(_ element: Node, in document: HTMLDocument, isOmitted: (Node) -> Bool, work: inout Int) {
+    var text: [UInt8] = []
+    document.walk(element) { node, visit in
+      work -= 1 + document.data(of: node).count
+      let role = ElementRole(of: node, in: document)
+      if node != element, role == .hidden || role == .control || isOmitted(node) { return false }
+      if role == .text { text += document.data(of: node) }
+      if role == .lineBreak && visit == .start || role.isBlock && text.last ?? 0x0A != 0x0A { text.append(0x0A) }
+      return role != .text
+    }
+    // A carriage return would end the line without the prefix of its container.
+    for index in text.indices where text[index] == 0x0D { text[index] = 0x20 }
+    let (first, last) = (text.firstIndex { !$0.isSpace } ?? 0, text.lastIndex { !$0.isSpace })
+    let start = text[..<first].lastIndex(of: 0x0A).map { $0 + 1 } ?? 0
+    self.text = last.map { text[start..<(text[$0...].firstIndex(of: 0x0A) ?? text.count)] } ?? []
+    let wrappers = sequence(first: element, next: document.parent).prefix(1 + Self.wrappers)
+    let candidates = [document.firstElement(in: element)].compactMap(\.self) + wrappers
+    language = candidates.lazy.compactMap { Self.language(of: $0, in: document) }.first ?? []
+  }
+
+  /// The fence is longer than any run of backticks in the code.
+  package var markup: [UInt8] {
+    let fence = [UInt8](repeating: UInt8(ascii: "`"), count: max(3, text.longestRun(of: UInt8(ascii: "`")) + 1))
+    return Array([fence[...], language, [0x0A], text, [0x0A], fence[...]].joined())
+  }
+
+  private static func language(of node: Node, in document: HTMLDocument) -> ArraySlice<UInt8>? {
+    let names = document.attributes(of: node).prefix(attributeLimit.count).flatMap { name, value in
+      let words = value.prefix(attributeLimit.bytes).split(whereSeparator: \.isSpace)
+      if name == .dataLanguage || name == .dataLang { return words }
+      guard name == .class else { return [] }
+      return words.compactMap { word in languagePrefixes.first(where: word.starts).map { word.dropFirst($0.count) } }
+    }
+    return names.first { name in
+      !name.isEmpty && !unnamedLanguages.contains(name)
+        && name.allSatisfy { $0.isAlphanumeric || "+#._-".utf8.contains($0) }
+    }
+  }
+}

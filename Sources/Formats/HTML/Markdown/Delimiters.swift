@@ -1,0 +1,96 @@
+/// Chooses how each span of an `InlineText` is written.
+///
+/// Whether `*`, `_` and `~` are delimiters or text depends on their neighbors (CommonMark, section 6.2). They are used
+/// only where every version of that rule reads them as delimiters.
+struct Delimiters {
+  enum Form {
+    case usual
+    /// Underscores for emphasis, because its asterisks would merge with those of strong text. A `del` element for
+    /// strikethrough, without which an old price would look valid.
+    case alternative
+    case omitted
+  }
+
+  private enum Neighbor { case space, punctuation, word, other }
+
+  private let line: InlineText
+  /// By mark.
+  private(set) var forms: [Form]
+
+  init(_ line: InlineText) {
+    self.line = line
+    forms = Array(repeating: .usual, count: line.marks.count)
+    omitAmbiguousCode()
+    var (strong, emphasis) = (Int?.none, Int?.none)
+    for (index, mark) in line.marks.enumerated() where mark.style.isFlanked {
+      if mark.style == .strong { strong = mark.start == nil ? index : nil }
+      if mark.style == .emphasis { emphasis = mark.start == nil ? index : nil }
+      if strong != nil, let emphasis { forms[emphasis] = .alternative }
+      guard let start = mark.start else { continue }
+      let allowsWord = forms[start] == .usual
+      if followsEnd(start) || !isDelimiter(start, inward: 1, allowsWord) || !isDelimiter(index, inward: -1, allowsWord)
+      {
+        forms[start] = mark.style.isCosmetic ? .omitted : .alternative
+      }
+      forms[index] = forms[start]
+    }
+  }
+
+  /// A paragraph that begins with ``[`a]: b`](url)`` is a link reference definition.
+  private mutating func omitAmbiguousCode() {
+    guard line.marks.first?.style.isLink == true else { return }
+    for (index, mark) in line.marks.enumerated().prefix(while: { $1.start != 0 }) where mark.style == .code {
+      guard let start = mark.start, case let code = line.text[line.marks[start].offset..<mark.offset],
+        zip(code, code.dropFirst()).contains(where: { "]" ~= $0 && ":" ~= $1 })
+      else { continue }
+      (forms[start], forms[index]) = (.omitted, .omitted)
+    }
+  }
+
+  /// The end of the span before it may consist of the same character.
+  private func followsEnd(_ index: Int) -> Bool {
+    guard index > 0, case let previous = line.marks[index - 1] else { return false }
+    return previous.start != nil && previous.style.isFlanked && previous.offset == line.marks[index].offset
+  }
+
+  /// - Parameter allowsWord: whether the delimiter works inside a word, which an underscore does not.
+  private func isDelimiter(_ index: Int, inward: Int, _ allowsWord: Bool) -> Bool {
+    let (inner, outer) = (neighbor(of: index, step: inward), neighbor(of: index, step: -inward))
+    if outer.kind == .space || outer.kind == .punctuation { return inner.kind != .space }
+    return allowsWord && inner.kind == .word && inner.isAdjacent
+  }
+
+  /// Looks past other flanked marks, which may be omitted.
+  private func neighbor(of index: Int, step: Int) -> (kind: Neighbor, isAdjacent: Bool) {
+    let offset = line.marks[index].offset
+    var next = index + step
+    while line.marks.indices.contains(next), line.marks[next].offset == offset {
+      if !line.marks[next].style.isFlanked, forms[next] != .omitted { return (.punctuation, false) }
+      next += step
+    }
+    let scalars = String(
+      decoding: step > 0 ? line.text[offset...].prefix(4) : line.text[..<offset].suffix(4), as: UTF8.self
+    )
+    .unicodeScalars
+    return ((step > 0 ? scalars.first : scalars.last).map(Self.kind) ?? .space, next == index + step)
+  }
+
+  private static func kind(of scalar: Unicode.Scalar) -> Neighbor {
+    if scalar.isASCII {
+      return scalar <= " "
+        ? .space : UInt8(scalar.value).isAlphanumeric ? .word : scalar == "\u{7F}" ? .other : .punctuation
+    }
+    return switch scalar.properties.generalCategory {
+    case .spaceSeparator: .space
+    case .connectorPunctuation, .dashPunctuation, .openPunctuation, .closePunctuation, .initialPunctuation,
+      .finalPunctuation, .otherPunctuation:
+      .punctuation
+    case .uppercaseLetter, .lowercaseLetter, .otherLetter, .modifierLetter, .decimalNumber, .nonspacingMark: .word
+    default: .other
+    }
+  }
+}
+
+extension InlineText.Style {
+  fileprivate var isFlanked: Bool { isCosmetic || self == .strikethrough }
+}

@@ -1,0 +1,46 @@
+/// What a node means for the structure of a text.
+enum ElementRole: UInt8 {
+  case text
+  /// Has no text for a reader.
+  case hidden
+  case inline, strong, emphasis, strikethrough, superscript, `subscript`, code, link, image, math, lineBreak
+  /// Inline, but with a box of its own, which separates words.
+  case control
+  /// A block without a meaning of its own.
+  case division
+  case paragraph, heading, quote, list, item, preformatted, rule, table, caption, tableSection, row, cell
+
+  private static let names: KeyValuePairs<ElementRole, String> = [
+    .hidden: "annotation annotation-xml datalist head iframe noembed noframes script select style svg template title",
+    .strong: "b strong", .emphasis: "em i var", .strikethrough: "del s strike", .superscript: "sup", .subscript: "sub",
+    .code: "code kbd samp tt", .link: "a", .image: "img", .math: "math", .lineBreak: "br",
+    .control: "button input label textarea",
+    .division: "address article aside body center details dialog div dl fieldset figure footer form header hgroup main "
+      + "nav noscript search section",
+    .paragraph: "dd dt figcaption legend p summary", .heading: "h1 h2 h3 h4 h5 h6", .quote: "blockquote",
+    .list: "dir menu ol ul", .item: "li", .preformatted: "listing plaintext pre xmp", .rule: "hr", .table: "table",
+    .caption: "caption", .tableSection: "tbody tfoot thead", .row: "tr", .cell: "td th",
+  ]
+
+  /// By standard name.
+  private static let roles = {
+    var roles = [ElementRole](repeating: .inline, count: NameTable.standard.count)
+    for (role, names) in names {
+      for name in names.split(separator: " ") { roles[Int(NameID(standard: name).index)] = role }
+    }
+    return roles
+  }()
+
+  init(of node: Node, in document: HTMLDocument) {
+    switch document.kind(of: node) {
+    case .text: self = .text
+    case .comment: self = .hidden
+    case .document: self = .division
+    case .element:
+      let index = Int(document.name(of: node).index)
+      self = index < Self.roles.count ? Self.roles[index] : .inline
+    }
+  }
+
+  var isBlock: Bool { rawValue >= Self.division.rawValue }
+}

@@ -1,0 +1,136 @@
+/// Collects the text of one paragraph, heading or cell, with collapsed whitespace and properly nested spans.
+///
+/// A span opens at its first character and closes after its last, so none is empty or has whitespace at an end. The
+/// active styles outlast `clear()`, because an HTML link may contain several paragraphs.
+struct InlineText {
+  enum Style: Equatable {
+    case strong, emphasis, strikethrough, superscript, `subscript`, code
+    case link(String)
+    case image(String)
+
+    /// Whether leaving it out changes only the looks.
+    var isCosmetic: Bool { self == .strong || self == .emphasis }
+    var isLink: Bool { if case .link = self { true } else { false } }
+  }
+
+  /// The start or the end of a span.
+  struct Mark {
+    let style: Style
+    let offset: Int
+    /// For an end, the index of its start.
+    let start: Int?
+  }
+
+  enum Gap: Comparable { case none, space, line }
+
+  /// Unescaped. A line feed is a hard line break.
+  private(set) var text: [UInt8] = []
+  private(set) var marks: [Mark] = []
+  /// Written only if more content follows.
+  private(set) var gap = Gap.none
+  /// Outermost first. Code is last, because it cannot contain markup.
+  private var styles: [Style] = []
+  /// The start marks of the open spans.
+  private var open: [Int] = []
+  /// How many of the open spans belong to elements that have not ended since the last content.
+  private var unbroken = 0
+
+  var isEmpty: Bool { text.isEmpty && marks.isEmpty }
+
+  /// - Returns: false if the style has no effect here. Otherwise `end` must follow.
+  mutating func begin(_ style: Style) -> Bool {
+    let isCode = styles.last == .code
+    if styles.contains(where: { $0 == style || $0.isLink && style.isLink }) || isCode && style.isCosmetic {
+      return false
+    }
+    styles.insert(style, at: styles.count - (isCode ? 1 : 0))
+    return true
+  }
+
+  mutating func end(_ style: Style) {
+    guard let index = styles.lastIndex(of: style) else { return }
+    styles.remove(at: index)
+    unbroken = min(unbroken, index)
+  }
+
+  mutating func separate(by gap: Gap) { self.gap = max(self.gap, gap) }
+
+  mutating func append(_ source: Bytes) {
+    var isPrepared = false
+    source.forEachWord { word in
+      if word.lowerBound > 0 { separate(by: .space) }
+      if isPrepared { text.append(0x20) } else { prepare(styles) }
+      text += source.part(word)
+      (isPrepared, gap) = (true, .none)
+    }
+    if source.endsInSpace { separate(by: .space) }
+  }
+
+  mutating func appendImage(_ url: String, description: Bytes) {
+    prepare(styles.filter { $0 != .code } + [.image(url)])
+    let start = text.count
+    description.forEachWord { word in
+      if text.count > start { text.append(0x20) }
+      text += description.part(word)
+    }
+    close(keeping: open.count - 1)
+  }
+
+  /// Call it before reading `marks`.
+  mutating func closeSpans() { close(keeping: 0) }
+
+  mutating func clear() {
+    text.removeAll(keepingCapacity: true)
+    marks.removeAll(keepingCapacity: true)
+  }
+
+  /// Closes spans, writes the gap, and opens spans.
+  private mutating func prepare(_ wanted: [Style]) {
+    var kept = 0
+    while kept < min(open.count, wanted.count), marks[open[kept]].style == wanted[kept] { kept += 1 }
+    if gap != .none { kept = min(kept, unbroken) }
+    if gap == .line, kept > 0, wanted[kept - 1] == .code { kept -= 1 }
+    if gap == .none, kept < open.count, continuesCode(wanted) { return }
+    close(keeping: kept)
+    if gap != .none, !isEmpty { text.append(gap == .line ? 0x0A : 0x20) }
+    for style in wanted[kept...] {
+      open.append(marks.count)
+      marks.append(Mark(style: style, offset: text.count, start: nil))
+    }
+    (gap, unbroken) = (.none, open.count)
+  }
+
+  /// The backticks of two code spans would merge if the cosmetic delimiters between them were left out.
+  private func continuesCode(_ wanted: [Style]) -> Bool {
+    wanted.last == .code && open.map { marks[$0].style }.filter { !$0.isCosmetic } == wanted.filter { !$0.isCosmetic }
+  }
+
+  private mutating func close(keeping count: Int) {
+    while open.count > count, let start = open.popLast() {
+      marks.append(Mark(style: marks[start].style, offset: text.count, start: start))
+    }
+  }
+}
+
+extension UnsafeBufferPointer<UInt8> {
+  /// Control characters and U+00A0 separate words too.
+  @inline(__always)
+  fileprivate func forEachWord(_ body: (Range<Int>) -> Void) {
+    var (start, index) = (0, 0)
+    while index < count {
+      let width = self[index] <= 0x20 ? 1 : isNoBreakSpace(at: index) ? 2 : 0
+      if width > 0 {
+        if start < index { body(start..<index) }
+        start = index &+ width
+      }
+      index &+= Swift.max(1, width)
+    }
+    if start < count { body(start..<count) }
+  }
+
+  fileprivate var endsInSpace: Bool { last.map { $0 <= 0x20 } == true || count > 1 && isNoBreakSpace(at: count - 2) }
+
+  private func isNoBreakSpace(at index: Int) -> Bool {
+    self[index] == 0xC2 && index + 1 < count && self[index + 1] == 0xA0
+  }
+}

@@ -1,0 +1,246 @@
+/// Writes elements as CommonMark, with GitHub's tables and strikethrough. It uses HTML only where Markdown has no
+/// syntax: `sup`, `sub`, `del`, and `br` in a cell.
+struct MarkdownWriter {
+  /// What to do at the end of an element.
+  private enum Ending {
+    case nothing, space, division, block, heading, container, list, table, tableSection, row, caption
+    case style(InlineText.Style)
+    case cell(Node)
+  }
+
+  private let document: HTMLDocument
+  private let isOmitted: (Node) -> Bool
+  private var work: Int
+  private var blocks = BlockWriter()
+  private var line = InlineText()
+  /// One for each open element.
+  private var endings: [Ending] = []
+  private var lists: [OpenList] = []
+  /// Set until the open heading is written.
+  private var headingLevel: Int?
+  /// The open table of data. Everything in one of its cells is inline.
+  private var grid: TableGrid?
+  private var isInCell = false
+
+  /// Incomplete if `work` becomes negative.
+  ///
+  /// - Parameter isOmitted: is asked about descendants of the roots.
+  static func markdown(
+    of roots: [Node], in document: HTMLDocument, work: inout Int, resolve: URLResolver,
+    omitting isOmitted: @escaping (Node) -> Bool
+  ) -> String {
+    var writer = MarkdownWriter(document: document, isOmitted: isOmitted, work: work)
+    for root in roots {
+      document.walk(root) { node, visit in
+        guard visit == .end else { return writer.work >= 0 && writer.start(node, isRoot: node == root, resolve) }
+        writer.end()
+        return false
+      }
+      writer.endBlock()
+    }
+    work = writer.work
+    return writer.blocks.text
+  }
+
+  /// - Returns: whether to visit the node's children and its end.
+  private mutating func start(_ node: Node, isRoot: Bool, _ resolve: URLResolver) -> Bool {
+    work -= 1 + document.data(of: node).count + document.attributes(of: node).count
+    let role = ElementRole(of: node, in: document)
+    guard isRoot || role != .hidden else { return false }
+    guard isRoot || !isOmitted(node) else {
+      // Its neighbors must neither run together nor change their columns.
+      if role.isBlock { line.separate(by: .space) }
+      if role == .cell, !isInCell { addCell(node) }
+      return false
+    }
+    if role == .text { document.data(of: node).withUnsafeBufferPointer { line.append($0) } }
+    let isCodeBlock = role == .preformatted || role == .code && hasLines(node)
+    if isCodeBlock { write(CodeBlock(node, in: document, isOmitted: isOmitted, work: &work)) }
+    guard role != .text, !isCodeBlock else { return false }
+    // Without its list, an item is only a block.
+    let ending =
+      role.isBlock ? startBlock(node, isRoot && role == .item ? .division : role) : startInline(node, role, resolve)
+    if let ending { endings.append(ending) }
+    return ending != nil
+  }
+
+  private mutating func end() {
+    switch endings.removeLast() {
+    case .nothing: break
+    case .space: line.separate(by: .space)
+    case .style(let style): line.end(style)
+    case .division: endDivision()
+    case .block: endBlock()
+    case .heading:
+      endBlock()
+      headingLevel = nil
+    case .container:
+      endBlock()
+      blocks.close()
+    case .list:
+      endBlock()
+      if lists.removeLast().hasOpenItem { blocks.close() }
+    case .caption:
+      isInCell = false
+      endBlock()
+    case .cell(let node): addCell(node)
+    case .row: grid?.endRow()
+    case .tableSection: grid?.endSection()
+    case .table:
+      if let markup = grid?.markup(work: &work), !markup.isEmpty { blocks.write(markup, as: .other, work: &work) }
+      grid = nil
+    }
+  }
+
+  // MARK: Inline elements
+
+  /// Nil if the element is complete.
+  private mutating func startInline(_ node: Node, _ role: ElementRole, _ resolve: URLResolver) -> Ending? {
+    switch role {
+    case .strong: return begin(.strong)
+    case .emphasis: return begin(.emphasis)
+    case .strikethrough: return begin(.strikethrough)
+    case .superscript: return begin(.superscript)
+    case .subscript: return begin(.subscript)
+    case .code: return begin(.code)
+    case .link: return url(in: .href, of: node, resolve).map { begin(.link($0)) } ?? .nothing
+    case .image:
+      // Lazy loading leaves a placeholder in `src`.
+      guard let url = url(in: .dataSource, of: node, resolve) ?? url(in: .source, of: node, resolve) else { return nil }
+      let description = document.attribute(.alt, of: node) ?? []
+      description.withUnsafeBufferPointer { line.appendImage(url, description: $0) }
+    case .math:
+      guard let source = document.formulaSource(of: node, work: &work) else { return .nothing }
+      append(code: source)
+    case .lineBreak: if line.gap == .line, headingLevel == nil { endBlock() } else { line.separate(by: .line) }
+    case .control:
+      line.separate(by: .space)
+      return .space
+    default: return .nothing
+    }
+    return nil
+  }
+
+  private mutating func begin(_ style: InlineText.Style) -> Ending { line.begin(style) ? .style(style) : .nothing }
+
+  private mutating func append(code: ArraySlice<UInt8>) {
+    let isOutermost = line.begin(.code)
+    code.withUnsafeBufferPointer { line.append($0) }
+    if isOutermost { line.end(.code) }
+  }
+
+  private mutating func url(in attribute: NameID, of node: Node, _ resolve: URLResolver) -> String? {
+    guard let reference = document.attribute(attribute, of: node), reference.isLinkable else { return nil }
+    // An empty link leads to its page, whereas an empty image is none.
+    guard attribute == .href || !reference.isEmpty else { return nil }
+    let url = resolve(String(decoding: reference, as: UTF8.self))
+    work -= SelectorOutput.urlSteps + reference.count + url.utf8.count
+    return url.utf8.isLinkable ? url : nil
+  }
+
+  // MARK: Blocks
+
+  private mutating func startBlock(_ node: Node, _ role: ElementRole) -> Ending {
+    if role == .division {
+      endDivision()
+      return .division
+    }
+    endBlock()
+    guard !isInCell else { return .block }
+    switch role {
+    case .heading:
+      headingLevel = Int(document.name(of: node).index - Tag.h1.name.index) + 1
+      return .heading
+    case .quote: return blocks.open(.quote) ? .container : .block
+    case .list:
+      lists.append(OpenList(node, in: document))
+      return .list
+    case .item: return startItem(node)
+    case .rule: blocks.writeRule(work: &work)
+    case .table where TablePurpose(of: node, in: document) == .data:
+      (grid, headingLevel) = (TableGrid(), nil)
+      return .table
+    case .tableSection where grid != nil: return .tableSection
+    case .row where grid != nil: return .row
+    case .cell where grid != nil, .caption where grid != nil:
+      isInCell = true
+      return role == .cell ? .cell(node) : .caption
+    default: break
+    }
+    return .block
+  }
+
+  private mutating func startItem(_ node: Node) -> Ending {
+    guard let last = lists.indices.last else { return blocks.open(.item(list: 0, number: nil)) ? .container : .block }
+    let item = lists[last].next(node, in: document)
+    guard lists[last].element == document.parent(of: node) else { return blocks.open(item) ? .container : .block }
+    if lists[last].hasOpenItem { blocks.close() }
+    lists[last].hasOpenItem = blocks.open(item)
+    return .block
+  }
+
+  /// Some highlighters put a `div` for each line into `code`, without `pre`.
+  private func hasLines(_ code: Node) -> Bool {
+    document.firstElement(in: code).map(document.name) == Tag.div.name
+  }
+
+  private mutating func write(_ code: CodeBlock) {
+    endBlock()
+    guard isInCell else {
+      if !code.text.isEmpty { blocks.write(code.markup, as: .other, work: &work) }
+      return
+    }
+    for text in code.text.split(separator: 0x0A) {
+      append(code: text)
+      line.separate(by: .line)
+    }
+  }
+
+  private mutating func addCell(_ node: Node) {
+    guard grid != nil else { return }
+    let (columns, rows) = (document.number(in: .colspan, of: node), document.number(in: .rowspan, of: node))
+    let markup = takeLine(in: .cell)
+    grid?.addCell(markup, columns: columns ?? 1, rows: rows ?? 1)
+    isInCell = false
+  }
+
+  /// A heading continues across divisions. It ends at any other block, because its end tag may be missing.
+  private mutating func endDivision() { if headingLevel == nil { endBlock() } else { line.separate(by: .space) } }
+
+  private mutating func endBlock() {
+    guard !line.isEmpty else { return }
+    guard !isInCell else { return line.separate(by: .line) }
+    guard let level = headingLevel.take() else {
+      return blocks.write(takeLine(in: .paragraph), as: .paragraph, work: &work)
+    }
+    let marker = repeatElement(UInt8(ascii: "#"), count: level) + [0x20]
+    blocks.write(marker + takeLine(in: .heading), as: .other, work: &work)
+  }
+
+  private mutating func takeLine(in context: InlineMarkup.Context) -> [UInt8] {
+    line.closeSpans()
+    defer { line.clear() }
+    return InlineMarkup.of(line, in: context, work: &work)
+  }
+}
+
+extension Collection<UInt8> {
+  /// Whether a URL is relative, or has a scheme that only leads somewhere, unlike `javascript:` and `data:`.
+  fileprivate var isLinkable: Bool {
+    let url = drop { $0 <= 0x20 }
+    let scheme = url.prefix { !(":" ~= $0 || "/" ~= $0 || "?" ~= $0 || "#" ~= $0) }
+    guard scheme.endIndex < url.endIndex, ":" ~= url[scheme.endIndex] else { return true }
+    return scheme.equals("https") || scheme.equals("http") || scheme.equals("mailto") || scheme.equals("tel")
+      || scheme.equals("ftp")
+  }
+}
+
+extension HTMLDocument {
+  /// The TeX of a `math` element. The text of its elements would lose fractions and exponents.
+  fileprivate func formulaSource(of math: Node, work: inout Int) -> ArraySlice<UInt8>? {
+    let annotation = firstElement(in: math).flatMap { children(of: $0).first { name(of: $0) == .annotation } }
+    let source = attribute(.altText, of: math) ?? annotation.flatMap(firstChild).map(data)
+    work -= source?.count ?? 0
+    return source?.isEmpty == false ? source : nil
+  }
+}

@@ -1,0 +1,26 @@
+/// Numbers the items of a list as a browser does.
+struct OpenList {
+  /// A list marker has at most nine digits, and no sign.
+  private static let highestNumber = 999_999_999
+
+  let element: Node
+  /// An item stays open until the next one, because pages put a nested list after its item instead of inside.
+  var hasOpenItem = false
+  /// That of the next item; nil for bullets.
+  private var number: Int?
+  private let step: Int
+
+  init(_ element: Node, in document: HTMLDocument) {
+    self.element = element
+    step = document.attribute(.reversed, of: element) == nil ? 1 : -1
+    guard document.name(of: element) == Tag.ol.name else { return }
+    let first = step > 0 ? 1 : document.children(of: element).count { document.name(of: $0) == Tag.li.name }
+    number = document.number(in: .start, of: element) ?? first
+  }
+
+  mutating func next(_ item: Node, in document: HTMLDocument) -> BlockWriter.Container {
+    let own = number.map { min(max(0, document.number(in: .value, of: item) ?? $0), Self.highestNumber) }
+    number = own.map { $0 + step }
+    return .item(list: element, number: own)
+  }
+}
