@@ -4,7 +4,7 @@ import JSON
 import Messages
 import Pagination
 
-/// How `extract`, `each`, `crawl`, `next` and `save` change a plan's defaults, and which combinations have no meaning.
+/// How the arguments that read or save a body change a plan's defaults, and which combinations have no meaning.
 struct FeatureRules {
   let given: GivenArguments
   let url: Argument
@@ -18,7 +18,8 @@ struct FeatureRules {
       throw want.refused("can have html only in a crawl; use body")
     }
     if let follow = given[.follow], given[.crawl] == nil { throw follow.refused("needs crawl, such as \"crawl\":{}") }
-    if plan.extraction != nil { applyPageDefaults(to: &plan) }
+    if plan.extraction != nil || plan.markdown != nil { applyPageDefaults(to: &plan) }
+    if plan.markdown != nil { try plan.extraction?.fields?.check(against: [MarkdownArgument.field]) }
     if let crawl = given[.crawl] { try apply(crawl: crawl, to: &plan) }
     if let next = given[.next] { try apply(next: next, to: &plan, urls) }
     if let save = given[.save] { try apply(save: save, to: &plan) }
@@ -88,6 +89,9 @@ struct FeatureRules {
     }
     guard plan.follower == nil || plan.save?.sha256 == nil else {
       throw argument.refused("cannot have sha256 with crawl or next, which save many files")
+    }
+    guard plan.markdown == nil || plan.save?.sha256 == nil else {
+      throw argument.refused("cannot have sha256 with markdown, which changes the file")
     }
     try plan.extraction?.fields?.check(against: SaveArgument.fieldNames)
     // A file has the server's exact bytes, and ranges count those.

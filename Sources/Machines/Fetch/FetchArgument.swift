@@ -7,7 +7,7 @@ import Messages
 package enum FetchArgument: UInt8, CaseIterable, Sendable {
   case url, method, query, headers, auth, body, bodyBase64, json, form, files, timeout, followRedirects
   case maxRedirects, maxBodyBytes, proxy, verifyTLS, authorities, clientCertificate, httpVersion, expectStatus
-  case want, save, extract, crawl, next, bodyFile, ignoreChecks, okIf, each, follow, cookies
+  case want, save, extract, crawl, next, bodyFile, ignoreChecks, okIf, each, follow, cookies, markdown
 
   /// Decides how a rerun treats a changed argument. Stored rows depend on it, so a role never changes.
   package enum Role: Sendable {
@@ -87,6 +87,8 @@ package enum FetchArgument: UInt8, CaseIterable, Sendable {
     Row(.each, "each", .request, [.notInFlows, .readsBody, .parsesBody], needs: .since(MessageVersion.items)),
     Row(.follow, "follow", .request, .notInFlows, needs: .since(MessageVersion.items)),
     Row(.cookies, "cookies", .credential, .notInFlows, needs: .since(MessageVersion.cookies)),
+    Row(
+      .markdown, "markdown", .request, [.notInFlows, .readsBody, .parsesBody], needs: .since(MessageVersion.markdown)),
   ]
 
   static let names = table.map(\.name)

@@ -21,6 +21,7 @@ package final class FetchCompiler {
   private var items = CompileCache<Selector>()
   private var itemFields = CompileCache<[ExtractedField<ItemSelector>]>()
   private var links = CompileCache<LinkSelectors>()
+  private var markdown = CompileCache<MarkdownArgument>()
   private var conditions = CompileCache<SuccessCondition>()
   private var flowSelectors: [[UInt8]: Selector] = [:]
 
@@ -86,6 +87,7 @@ package final class FetchCompiler {
     case .ignoreChecks: plan.request.ignoredChecks = try CheckSet(parsing: argument)
     case .okIf: plan.condition = try conditions.value(of: argument, compile: SuccessCondition.init)
     case .want: plan.wants = try wants.value(of: argument, compile: Self.wants)
+    case .markdown: plan.markdown = try markdown.value(of: argument, compile: MarkdownArgument.init)
     case .save: plan.save = try SaveArgument(argument)
     }
   }

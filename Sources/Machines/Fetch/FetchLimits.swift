@@ -15,6 +15,8 @@ package enum FetchLimits {
   static let itemSteps = 256 << 20
   /// The JSON of a page's items. A value has at most 64 MiB.
   static let itemBytes = 60 << 20
+  /// The Markdown of a page, whose JSON may be twice as long.
+  static let markdownBytes = 30 << 20
   /// Stores of one flow by which it is routed.
   static let stores = 4
   /// Origins that a flow's `overrides` may send credentials to.

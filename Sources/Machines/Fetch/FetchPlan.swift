@@ -35,6 +35,7 @@ package struct FetchPlan: Sendable {
   package var wants = Wants.status.union(.body)
   package var save: SaveArgument?
   package var extraction: PageExtraction?
+  package var markdown: MarkdownArgument?
   package var condition: SuccessCondition?
   package var follower: Follower?
 

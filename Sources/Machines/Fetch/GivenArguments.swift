@@ -1,7 +1,8 @@
 import JSON
 import Messages
 
-/// The arguments that an `http` task has. Null means "not given", except for `json`, whose value it may be.
+/// The arguments that an `http` task has. Null means "not given", except for `json`, whose value it may be. So does
+/// false for `markdown`.
 struct GivenArguments {
   let json: JSONValue
   /// In the order of the text.
@@ -19,6 +20,7 @@ struct GivenArguments {
       let argument = Argument(value, at: name.pointer)
       guard !isWritten(name) else { throw argument.refused("is given twice") }
       written |= 1 << name.rawValue
+      if name == .markdown, value.bool == false { return }
       if !value.isNull || name == .json { all.append((name, argument)) }
     }
   }

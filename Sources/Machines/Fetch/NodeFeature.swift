@@ -38,7 +38,8 @@ enum NodeFeature: Sendable {
   }
 
   static func version(forSelector text: String) -> Int {
-    Selector.isExtended(text) ? MessageVersion.items : MessageVersion.scraping
+    if Selector.hasMarkdown(text) { return MessageVersion.markdown }
+    return Selector.isExtended(text) ? MessageVersion.items : MessageVersion.scraping
   }
 
   private static func version(forCrawl crawl: JSONValue, in request: JSONValue) -> Int {

@@ -48,7 +48,11 @@ package struct SavePath: Sendable {
   ///   - path: if it is empty or ends in a slash, the name is derived from `url`.
   ///   - owner: a hash of the request in hexadecimal.
   ///   - formerOwner: the hash that an earlier run may have used.
-  package init(_ path: String, url: String, owner: String, formerOwner: String? = nil, layout: Layout = .flat)
+  ///   - isMarkdown: a derived name ends in `.md`.
+  package init(
+    _ path: String, url: String, owner: String, formerOwner: String? = nil, layout: Layout = .flat,
+    isMarkdown: Bool = false
+  )
     throws(Invalid)
   {
     let bytes = Array(path.utf8)
@@ -59,8 +63,9 @@ package struct SavePath: Sendable {
     let given = segments.dropLast().filter { !$0.isEmpty && $0 != [Self.dot] }.map(Self.text)
     directories = given + Self.directories(for: url, layout)
     let name = segments.last ?? []
-    names = name.isEmpty || name == [Self.dot] ? Self.names(for: url, owner: owner, layout) : [Self.text(name)]
-    if let formerOwner, isDerived { formerName = Self.names(for: url, owner: formerOwner, layout).dropLast().last }
+    func derived(_ owner: String) -> [String] { Self.names(for: url, owner: owner, layout, isMarkdown: isMarkdown) }
+    names = name.isEmpty || name == [Self.dot] ? derived(owner) : [Self.text(name)]
+    if let formerOwner, isDerived { formerName = derived(formerOwner).dropLast().last }
     let longest = directories.reduce(names.last?.utf8.count ?? 0) { $0 + $1.utf8.count + 1 }
     guard longest <= Self.pathBytes else { throw Invalid(reason: "must not be longer than \(Self.pathBytes) bytes") }
   }
@@ -99,20 +104,30 @@ package struct SavePath: Sendable {
     name.lastIndex(of: dot).map { name[($0 + 1)...].contains { ($0 | 0x20) &- 0x61 < 26 } } ?? false
   }
 
-  private static func names(for url: String, owner: String, _ layout: Layout) -> [String] {
+  private static func names(for url: String, owner: String, _ layout: Layout, isMarkdown: Bool) -> [String] {
     let address = Array(url.utf8).prefix { $0 != UInt8(ascii: "#") }
     let location = address.prefix { $0 != UInt8(ascii: "?") }
     // The first two segments are the scheme and the authority.
     let segment = location.split(separator: slash).dropFirst(2).last ?? []
     let isIndex = layout != .flat && location.last == slash
-    let name = isIndex ? Array("index.html".utf8) : sanitized(PercentEncoding.decoded(segment, plusIsSpace: false))
+    var name = isIndex ? Array("index.html".utf8) : sanitized(PercentEncoding.decoded(segment, plusIsSpace: false))
+    // Other URLs almost surely share such a name, and which one gets it should not depend on timing. A tree of
+    // Markdown is for reading, and only `index.html`, the same page, competes for its `index.md`.
+    let isAmbiguous =
+      name.isEmpty || location.last == slash && !(isIndex && isMarkdown) || location.count < address.count
+    if isMarkdown { name = markdownName(for: name.isEmpty ? Array("index".utf8) : name) }
     let unique = [shortSuffixLength, 32].map {
       suffixed(name.isEmpty ? Array("index".utf8) : name, owner.utf8.prefix($0))
     }
-    // Other URLs almost surely share such a name, and which one gets it should not depend on timing.
-    let isAmbiguous = name.isEmpty || location.last == slash || location.count < address.count
     let mayBeDirectory = layout != .flat && !hasExtension(name)
     return isAmbiguous || mayBeDirectory || name.count > nameBytes ? unique : [text(name[...])] + unique
+  }
+
+  /// Any other extension stays, because it may be part of a title such as `os.path`.
+  private static func markdownName(for name: [UInt8]) -> [UInt8] {
+    let ending = name.lastIndex(of: dot).map { name[$0...] } ?? []
+    let isReplaced = [".html", ".htm", ".xhtml", ".md"].contains(text(ending).lowercased())
+    return name.dropLast(isReplaced ? ending.count : 0) + Array(".md".utf8)
   }
 
   /// Valid UTF-8 that common file systems accept, and that is neither a hidden file nor a command-line option.

@@ -18,8 +18,11 @@
 /// - 10: a node knows `each`, `follow`, `:contains()`, `::own-text`, `::html` and `::url()`.
 /// - 11: a node knows `cookies`, and keeps those of a listing.
 /// - 12: a node knows `save.shared_names`.
+/// - 13: a node knows `markdown` and `::markdown`.
 package enum MessageVersion {
-  package static let current = 12
+  package static let current = 13
+  /// The first version that writes Markdown.
+  package static let markdown = 13
   /// The first version that keeps the names of downloads distinct across stores.
   package static let sharedNames = 12
   /// The first version with logins.
@@ -55,6 +58,7 @@ package enum MessageVersion {
     items: "--each, --follow, :contains(), ::own-text, ::html or ::url()",
     cookies: "--login, or the cookies of a listing that a newer node has begun",
     sharedNames: "distinct paths for downloads of the same name",
+    markdown: "--markdown or ::markdown",
   ]
 
   package static func features(after version: Int) -> [String] { features.filter { $0.key > version }.map(\.value) }

@@ -36,6 +36,9 @@ import Testing
     (#""crawl":{},"next":"link""#, "/next"), (#""method":"HEAD","save":{"store":"s"}"#, "/save"),
     (#""follow":"a""#, "/follow"), (#""crawl":{},"follow":["a","["]"#, "/follow/1"), (#""each":"a::html""#, "/each"),
     (#""method":"HEAD","each":"a""#, "/each"), (#""extract":{"a":"> b"}"#, "/extract/a"),
+    (#""markdown":1"#, "/markdown"), (#""markdown":true,"extract":{"markdown":"h1"}"#, "/extract/markdown"),
+    (#""markdown":true,"save":{"store":"s","sha256":"00"}"#, "/save"),
+    (#""method":"HEAD","markdown":"a""#, "/markdown"),
   ])
   func meaninglessCombinationsAreRefused(members: String, pointer: String) {
     let error = #expect(throws: ArgumentError.self) { try plan(members) }
@@ -52,6 +55,8 @@ import Testing
     ("http", #"{"each":"a"}"#, 10), ("http", #"{"crawl":[2,"page",1],"follow":"a"}"#, 10),
     ("http", #"{"extract":{"a":"a::text"}}"#, 6), ("http", #"{"extract":{"a":"a","b":"a::url(href)"}}"#, 10),
     ("flow", #"{"steps":[{"extract":{"a":{"css":"a:contains(b)"}}}]}"#, 10),
+    ("http", #"{"markdown":true}"#, 13), ("http", #"{"extract":{"a":"a::html","b":"p::markdown"}}"#, 13),
+    ("flow", #"{"steps":[{"extract":{"a":{"css":"p::markdown"}}}]}"#, 13),
     ("flow", #"{"steps":[{"get":"http://h/"}]}"#, 1), ("flow", #"{"steps":[],"overrides":{}}"#, 7),
     ("flow", #"{"steps":[{"get":"http://h/","save":{"store":"s"}}]}"#, 7),
   ])

@@ -44,7 +44,7 @@ class Result(dict[str, Any]):
         self.details = details
         """The result as the command writes it, with `attempts`, `duration_ms`, `meta` and `warnings`."""
         self.fields = fields
-        """Those of `extract`, `each`, `rows` or `save`."""
+        """Those of `extract`, `each`, `markdown`, `rows` or `save`."""
         error = self.error
         self.update(input=input, url=self.url, ok=self.ok, status_code=self.status_code, error=error and str(error))
         for name, value in (fields or {"text": self._response.get("body")}).items():
@@ -94,6 +94,11 @@ class Result(dict[str, Any]):
         return self.content.decode(errors="replace") if body is None else body
 
     @property
+    def markdown(self) -> str | None:
+        """The page's main content, with `markdown=True`. None for a failure, a redirect or a file."""
+        return self._response.get("markdown")
+
+    @property
     def content(self) -> bytes:
         """A binary body as it was received, and text in UTF-8."""
         response = self._response
@@ -102,7 +107,7 @@ class Result(dict[str, Any]):
         if "body" in response or "json" in response:
             return str(response["body"] if "body" in response else json.dumps(response["json"])).encode()
         if self.ok:
-            messages.warn("not_kept", 'this result has no body; with extract= or output=, add columns="value.body"')
+            messages.warn("not_kept", 'this result has no body; with extract=, markdown= or output=, add columns="value.body"')
         return b""
 
     def json(self) -> Any:

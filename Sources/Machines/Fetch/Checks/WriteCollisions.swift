@@ -38,7 +38,7 @@ package struct WriteCollisions {
     let appendsName = args["body_file"]?["append_name"]?.bool == true
     let isNamed = decoded.hasSuffix("/") && appendsName || decoded.hasSuffix("/" + name)
     // A converter such as Apache Tika takes every file at one URL, and the job is after its responses.
-    guard isNamed || (args["save"] ?? args["extract"] ?? args["each"]) == nil else { return nil }
+    guard isNamed || (args["save"] ?? args["extract"] ?? args["each"] ?? args["markdown"]) == nil else { return nil }
     let headers = args["headers"]?.mapChildren { Self.contentHeaders.contains($0.lowercased()) ? .null : $1 }
     let destination = [args["url"], args["query"], args["auth"], headers, isNamed ? .string(String(name)) : nil]
     guard Self.collides([.string(path)], at: destination, in: &files) else { return nil }

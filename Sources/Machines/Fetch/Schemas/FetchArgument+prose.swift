@@ -59,6 +59,8 @@ extension FetchArgument {
       )
     case .each:
       ("a CSS selector; items in the value has one object for each match, with the fields of extract", #""li.product""#)
+    case .markdown:
+      ("the page's main content as Markdown, or the elements that a CSS selector matches; save then writes it", "true")
     case .follow: ("with crawl: CSS selectors for the only links to follow", #"["a.next"]"#)
     case .extract:
       (

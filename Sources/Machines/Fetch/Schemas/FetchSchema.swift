@@ -55,6 +55,7 @@ package enum FetchSchema {
     case .maxBodyBytes: #"{"type":["integer","null"],"minimum":0,"default":1048576}"#
     case .follow: #"{"type":["string","array","null"],"minItems":1,"items":{"type":"string"}}"#
     case .cookies: #"{"anyOf":[{"type":["string","null"]},{"const":false}]}"#
+    case .markdown: #"{"type":["boolean","string","null"]}"#
     case .proxy, .each: #"{"type":["string","null"]}"#
     case .authorities, .clientCertificate:
       #"{"type":["string","null"],"pattern":"-----BEGIN "}"#

@@ -85,10 +85,10 @@ struct CrawlPosition: Sendable {
     case .start: if plan.request.expected == .crawled { plan.request.expected = .belowErrors }
     case .sitemap:
       (plan.request.expected, plan.request.maxBodyBytes) = (.belowErrors, CrawlLimits.sitemapBytes)
-      (plan.save, plan.extraction) = (nil, nil)
+      (plan.save, plan.extraction, plan.markdown) = (nil, nil, nil)
       plan.request.headers.remove("accept-encoding")
       plan.request.forbidsPrivateAddresses = step.isOfPublicSite && crawl.site(of: url) == nil
-    case .external: plan.save = nil
+    case .external: (plan.save, plan.markdown) = (nil, nil)
     case .page, .moved: break
     }
     var pipeline = FetchPipeline(plan, context)

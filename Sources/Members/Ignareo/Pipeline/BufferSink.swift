@@ -68,9 +68,9 @@ extension HTTPClientResponse.Head {
   private var fitsPage: Bool { headers["content-length"].flatMap { Int($0) } ?? 0 <= CrawlLimits.pageBytes }
 
   /// Whether the body may have links. One without a type may, unless it is too large for a page.
-  var isPage: Bool {
-    guard status / 100 == 2 else { return false }
-    guard let type = mediaType else { return fitsPage }
-    return type == "text/html" || type == "application/xhtml+xml"
-  }
+  var isPage: Bool { status / 100 == 2 && (mediaType.map(Self.isHTML) ?? fitsPage) }
+
+  var isHTML: Bool { mediaType.map(Self.isHTML) == true }
+
+  private static func isHTML(_ type: String) -> Bool { type == "text/html" || type == "application/xhtml+xml" }
 }

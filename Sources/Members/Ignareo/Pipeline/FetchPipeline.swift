@@ -20,6 +20,12 @@ struct FetchPipeline {
       steps.append(ConditionStep(condition: condition, follower: plan.follower))
     }
     if isWrite, plan.save == nil { reading = .errors }
+    // Before `extract`, which might parse only the start of the page.
+    if let markdown = plan.markdown {
+      let isCrawl = if case .links = plan.follower { true } else { false }
+      add(MarkdownStep(argument: markdown, expectsPage: !isCrawl), reading: .markup)
+      placement.convertsPages = true
+    }
     guard let extraction = plan.extraction else { return }
     add(ExtractStep(extraction: extraction), reading: plan.save == nil ? .everything : .markup)
   }
@@ -85,14 +91,21 @@ struct FetchPipeline {
   private func finish(_ response: HTTPClientResponse, store: StoreSink?) async throws -> Fetched {
     let page = Page(response, to: plan.request, masks: context.run.shared.masks, collectsLinks: reading == .pages)
     let steps = isWrite ? steps + [ErrorInBody()] : steps
-    let (output, described) = try await page.process(context) { [wants = plan.wants] page in
+    let (wants, hasMarkdown) = (plan.wants, plan.markdown != nil)
+    let (output, described) = try await page.process(context) { page in
       var output = PageOutput()
       for step in steps { try step.apply(to: page, &output) }
       let wanted = output.hasBody ? wants : wants.subtracting(.content)
-      return (output, try output.value ?? ResponseValue.of(page, wanted, fields: output.fields))
+      return (
+        output,
+        try output.value
+          ?? ResponseValue.of(page, wanted, fields: hasMarkdown ? output.fieldsWithMarkdown : output.fields)
+      )
     }
-    let file = try await store?.finish(response.head, publishes: output.hasBody) ?? .null
-    if reading == .markup, response.bodyBytes > response.body.count { warnOfUnreadBody(response) }
+    let file = try await store?.finish(response.head, publishes: output.hasBody, markdown: output.markdown) ?? .null
+    if reading == .markup, plan.extraction != nil, response.bodyBytes > response.body.count {
+      warnOfUnreadBody(response)
+    }
     try output.commit(to: context)
     var value = described.appending(membersOf: file.appending(membersOf: output.trailingFields ?? .null))
     if let report = output.linkReport { value = value.appending(membersOf: report) }

@@ -109,14 +109,28 @@ final class Page: @unchecked Sendable {
     if let selectors, !collectsLinks, !selectors.needsWholePage {
       isEnough = { selectors.areDecided(by: $0, work: &work) }
     }
-    let document = try HTMLDocument(text() ?? [], collectsLinks: collectsLinks && !isXHTML, until: isEnough)
+    let document = try HTMLDocument(
+      text() ?? [], isXML: isXHTML, collectsLinks: collectsLinks && !isXHTML, until: isEnough)
     cachedDocument = document
     return document
   }
 
+  /// Makes the URLs in the page absolute.
+  func resolver(for document: HTMLDocument) throws -> URLResolver {
+    let base = BaseURL(page: response.url, declared: document.baseReference)
+    guard let encodingQuery = try QueryCharset(of: self)?.encoder else { return base.resolve }
+    return { base.resolve(encodingQuery($0)) }
+  }
+
+  /// For a step whose result would look complete without the end of the page.
+  func refuseTruncated(losing lost: String) throws(TaskFailure) {
+    guard response.head.isPage, !response.body.isEmpty, response.bodyBytes > response.body.count else { return }
+    let size = "has more than \(response.body.count) bytes, so \(lost) would be missing"
+    throw TaskFailure(.tooLarge, "\(URLTarget.forPeople(response.url)) \(size); raise max_body_bytes")
+  }
+
   func links() throws -> PageLinks { try cachedDocument?.links ?? PageLinks(text() ?? [], isXML: isXHTML) }
 
-  /// The tree follows HTML's rules, by which XHTML's `<script/>` would hide all later links.
   private var isXHTML: Bool { response.head.mediaType == "application/xhtml+xml" }
 
   private func decode(isJSON: Bool) throws -> [UInt8]? {

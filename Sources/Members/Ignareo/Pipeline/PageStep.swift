@@ -1,4 +1,5 @@
 internal import Crawl
+internal import Fetch
 internal import JSON
 internal import Messages
 
@@ -12,6 +13,7 @@ struct PageOutput: Sendable {
   /// Objects with members for the value, before and after those of the response.
   var fields: JSONValue?
   var trailingFields: JSONValue?
+  var markdown: String?
   /// Nil unless `each` has found items.
   var itemsHash: UInt64?
   /// An object with a crawl's `LinkReport`, which ends the value.
@@ -27,6 +29,17 @@ struct PageOutput: Sendable {
   /// The decoded body, for a flow's variables.
   var text: [UInt8]?
   var jsonText: [UInt8]?
+
+  var fieldsWithMarkdown: JSONValue {
+    .object { object in
+      fields?.forEachMember { object.member($0, $1) }
+      if hasBody, let markdown {
+        object.member(MarkdownArgument.field, markdown)
+      } else {
+        object.member(MarkdownArgument.field, JSONValue.null)
+      }
+    }
+  }
 
   mutating func add(_ found: CrawlChildren) {
     children = children.isEmpty ? found.tasks : children + found.tasks

@@ -9,9 +9,13 @@ struct SaveTarget: Sendable {
   /// A name that it must not take, although it is free here: another node's directory may have it.
   let sharedName: String?
 
-  init(_ save: SaveArgument, url: String, owner: FileOwner, layout: SavePath.Layout) throws(TaskFailure) {
+  init(_ save: SaveArgument, url: String, owner: FileOwner, layout: SavePath.Layout, isMarkdown: Bool = false)
+    throws(TaskFailure)
+  {
     do {
-      path = try SavePath(save.path, url: url, owner: owner.stableHash, formerOwner: owner.formerHash, layout: layout)
+      path = try SavePath(
+        save.path, url: url, owner: owner.stableHash, formerOwner: owner.formerHash, layout: layout,
+        isMarkdown: isMarkdown)
     } catch { throw TaskFailure(.badArguments, "/save/path \(error.reason)", pointer: "/save/path") }
     self.owner = owner
     sharedName = path.isDerived ? path.plainName.flatMap { save.sharedNames.contains($0) ? $0 : nil } : nil

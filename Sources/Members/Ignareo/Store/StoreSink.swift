@@ -15,6 +15,8 @@ final class StoreSink: BodySink {
     var layout = SavePath.Layout.flat
     /// Nil derives it from the request.
     var owner: FileOwner?
+    /// Whether a page is saved as Markdown.
+    var convertsPages = false
   }
 
   /// What was decided at the head of the latest response.
@@ -22,6 +24,8 @@ final class StoreSink: BodySink {
     /// No response with an expected status has arrived.
     case pending
     case saving
+    /// The body is a page, which is kept in memory for its Markdown.
+    case converting
     /// The status is expected, but the body is not the file.
     case skipped
     /// The request must start over, as when a range does not continue the bytes received so far.
@@ -33,6 +37,7 @@ final class StoreSink: BodySink {
   private let maxBytes: Int?
   private let check: SubstituteCheck
   private let destination: any Destination
+  private let markdownFile: MarkdownFile?
   private let buffer: BufferSink
   private let fetcher: Fetcher
   private let pump: BodyPump
@@ -59,12 +64,17 @@ final class StoreSink: BodySink {
         pointer: "/save/store")
     }
     let owner = placement.owner ?? FileOwner(request, job: save.job, masks: context.run.shared.masks)
-    let target = try SaveTarget(save, url: request.url, owner: owner, layout: placement.layout)
+    func makeCheck(isMarkdown: Bool) throws(TaskFailure) -> SubstituteCheck {
+      let target = try SaveTarget(
+        save, url: request.url, owner: owner, layout: placement.layout, isMarkdown: isMarkdown)
+      return SubstituteCheck(
+        request: request, target: target, store: store, context: context, isMirror: placement.layout != .flat)
+    }
     (self.request, self.buffer, self.fetcher) = (request, buffer, fetcher)
     maxBytes = save.maxBytes
-    check = SubstituteCheck(
-      request: request, target: target, store: store, context: context, isMirror: placement.layout != .flat)
-    destination = store.destination(for: target, context)
+    check = try makeCheck(isMarkdown: false)
+    markdownFile = placement.convertsPages ? MarkdownFile(check: try makeCheck(isMarkdown: true)) : nil
+    destination = store.destination(for: check.target, context)
     pump = BodyPump(to: destination, on: context.runner.loop)
     self.request.idleTimeout = StoreLimits.idleTimeout
   }
@@ -105,12 +115,17 @@ final class StoreSink: BodySink {
   }
 
   /// - Returns: an object with the file's members of the value.
-  func finish(_ head: HTTPClientResponse.Head, publishes: Bool) async throws -> JSONValue {
-    guard publishes, case .saving = verdict, try await check.admits(head, start: prefix?.start) else {
+  func finish(_ head: HTTPClientResponse.Head, publishes: Bool, markdown: String?) async throws -> JSONValue {
+    var file: SavedFile?
+    if publishes, case .saving = verdict, try await check.admits(head, start: prefix?.start) {
+      file = try await pump.publish()
+    } else {
       await abandon(keepingPartial: false)
-      return .object { $0.member("path", JSONValue.null) }
+      if publishes, case .converting = verdict, let markdown {
+        file = try await markdownFile?.publish(markdown, of: head)
+      }
     }
-    let file = try await pump.publish()
+    guard let file else { return .object { $0.member("path", JSONValue.null) } }
     return .object {
       $0.member("path", file.path)
       $0.member("bytes", file.bytes)
@@ -168,6 +183,8 @@ final class StoreSink: BodySink {
       route.decompresses = true
     } else if let failure = check.failure(head) {
       verdict = .failed(failure)
+    } else if markdownFile != nil, head.isHTML {
+      verdict = convert(head, &route)
     } else if head.status == 206, isResuming {
       (verdict, route.use) = (resume(head), .counted)
     } else {
@@ -181,7 +198,7 @@ final class StoreSink: BodySink {
       // The transfer owns this closure, so a strong reference would be a cycle.
       route.tee = { [weak transfer] in self.receive($0, from: transfer) }
     case .mismatched, .failed: transfer.cancel()
-    case .pending, .skipped: break
+    case .pending, .converting, .skipped: break
     }
     return route
   }
@@ -195,12 +212,8 @@ final class StoreSink: BodySink {
     if encoding == .archive, head.mediaType != "text/html", route.use == .truncated { route.use = .counted }
     let isRead = route.use == .kept || route.use == .truncated
     route.decompresses = encoding != .plain && isRead || decompresses(encoding)
-    if route.decompresses, AnswerCoding(head.headers) == .foreign, !request.headers.acceptCompression {
-      if mayUseRanges, mayResend {
-        // Only libcurl decompresses these, and it must know beforehand.
-        request.headers.remove("accept-encoding")
-        return .mismatched
-      }
+    if route.decompresses, cannotDecompress(head) {
+      if acceptCompression() { return .mismatched }
       route.decompresses = isRead
     }
     let isDecompressed = route.decompresses || request.headers.acceptCompression
@@ -217,6 +230,23 @@ final class StoreSink: BodySink {
     offset = 0
     pump.begin(version)
     return .saving
+  }
+
+  private func convert(_ head: HTTPClientResponse.Head, _ route: inout BodyRoute) -> Verdict {
+    route.decompresses = true
+    return head.status == 206 && isResuming || cannotDecompress(head) && acceptCompression() ? .mismatched : .converting
+  }
+
+  /// Only libcurl decompresses some codings, and it must know beforehand.
+  private func cannotDecompress(_ head: HTTPClientResponse.Head) -> Bool {
+    AnswerCoding(head.headers) == .foreign && !request.headers.acceptCompression
+  }
+
+  /// - Returns: false if there can be no next request to accept it.
+  private func acceptCompression() -> Bool {
+    guard mayUseRanges, mayResend else { return false }
+    request.headers.remove("accept-encoding")
+    return true
   }
 
   private func resume(_ head: HTTPClientResponse.Head) -> Verdict {

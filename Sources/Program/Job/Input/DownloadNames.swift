@@ -83,7 +83,10 @@ package struct DownloadNames: Sendable {
     guard task.bytes.firstMatch(of: marker) != nil, let args = task["args"] else { return [] }
     switch FetchKind(task: task) {
     case .http where args["crawl"] == nil:
-      return file(args["url"]?.string, of: args, args["save"]).map { [$0] } ?? []
+      // Only the response shows whether it is a page.
+      return (MarkdownArgument.isRequested(in: args) ? [false, true] : [false]).compactMap {
+        file(args["url"]?.string, of: args, args["save"], isMarkdown: $0)
+      }
     case .flow:
       let flow = FlowOutline(args)
       guard flow.requests.allSatisfy({ $0["save"] == nil }) else {
@@ -95,8 +98,9 @@ package struct DownloadNames: Sendable {
     }
   }
 
-  private static func file(_ url: String?, of request: JSONValue, _ save: JSONValue?, isMarkable: Bool = true) -> File?
-  {
+  private static func file(
+    _ url: String?, of request: JSONValue, _ save: JSONValue?, isMarkable: Bool = true, isMarkdown: Bool = false
+  ) -> File? {
     guard let store = save?["store"]?.string, var url else { return nil }
     if url.withUTF8({ PlainURL.authority(of: $0.span) }) == nil {
       // A flow's URL may start with a variable.
@@ -106,7 +110,8 @@ package struct DownloadNames: Sendable {
     if request["query"]?.members?.contains(where: { !$0.value.isNull && $0.value.elements?.isEmpty != true }) == true {
       url += "?"
     }
-    guard let target = try? SavePath(save?["path"]?.string ?? "", url: url, owner: ""), let name = target.plainName,
+    guard let target = try? SavePath(save?["path"]?.string ?? "", url: url, owner: "", isMarkdown: isMarkdown),
+      let name = target.plainName,
       case let path = target.path(of: name), !path.utf8.contains(UInt8(ascii: "{")) || !path.contains("{{")
     else { return nil }
     return File(store: store, path: path, name: name, canYield: isMarkable && target.isDerived)

@@ -84,7 +84,9 @@ struct JobDefaults {
   /// The response parts that are shown without named columns; nil for the task's own default.
   private func unnamed(for task: TaskOutline) -> Wants? {
     guard job.showsResponses else { return job.isTable && task.isRead ? summed.union(.bytes) : nil }
-    let body: Wants = !task.parsesBody ? .body : (task.args?["extract"] ?? task.args?["each"]) == nil ? .html : []
+    let hasFields =
+      task.args.map { ($0["extract"] ?? $0["each"]) != nil || MarkdownArgument.isRequested(in: $0) } == true
+    let body: Wants = !task.parsesBody ? .body : hasFields ? [] : .html
     return summed.union(body).union(.headers)
   }
 

@@ -165,8 +165,10 @@ enum CrawlFlags {
   private static func columns(_ flags: ScannedFlags, _ arguments: JSONValue) -> [String] {
     let extracted = flags.texts("extract") + (arguments["extract"]?.members ?? []).map(\.key.string)
     let fields = extracted.map { String($0.prefix { $0 != "=" && $0 != "[" }) }
-    let saved = flags.has("save") ? ["path", "bytes", "sha256"] : []
+    // A saved page's text is in its file, and would make the table hard to open.
+    let content =
+      flags.has("save") ? ["path", "bytes", "sha256"] : ExtractFlag.wantsMarkdown(flags) ? ["markdown"] : []
     return ["id", "status", "value.status", "meta.depth", "meta.referrer"]
-      + (fields + saved + ["content_type", "location"]).map { "value.\($0)" } + ["error.code", "error.message"]
+      + (fields + content + ["content_type", "location"]).map { "value.\($0)" } + ["error.code", "error.message"]
   }
 }

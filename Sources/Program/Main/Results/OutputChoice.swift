@@ -17,6 +17,7 @@ struct OutputChoice: Equatable {
   let split: ResultSplit?
   /// The members of the value, or of each item, that `--extract` fills.
   let extracted: [String]
+  let hasMarkdown: Bool
 
   static let flags = [
     Flag(
@@ -48,6 +49,7 @@ struct OutputChoice: Equatable {
     }
     extracted =
       flags.isDeclared("extract") ? flags.texts("extract").map { String($0.prefix { !"=[".contains($0) }) } : []
+    hasMarkdown = flags.isDeclared("markdown") && ExtractFlag.wantsMarkdown(flags)
     columns = names.isEmpty ? nil : names
     isArray = isJob && format == .lines && path?.lowercased().hasSuffix(".json") == true
   }

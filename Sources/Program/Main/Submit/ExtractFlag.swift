@@ -1,9 +1,11 @@
 import Flags
 import JSON
 
-/// `--extract 'NAME=SELECTOR'` and `--each SELECTOR`
+/// `--extract 'NAME=SELECTOR'`, `--each SELECTOR` and `--markdown`
 enum ExtractFlag {
-  /// An object with the `extract` and `each` of `http`, as far as the flags are given.
+  static func wantsMarkdown(_ flags: ScannedFlags) -> Bool { flags.has("markdown") || flags.has("markdown-from") }
+
+  /// An object with the `extract`, `each` and `markdown` of `http`, as far as the flags are given.
   static func arguments(_ flags: ScannedFlags) throws(UsageError) -> JSONValue {
     var fields: [(name: String, selector: String)] = []
     for text in flags.texts("extract") {
@@ -18,12 +20,17 @@ enum ExtractFlag {
     func arguments(_ selector: (String) -> String) -> JSONValue {
       .object { args in
         args.member("each", ifPresent: flags.text("each").map(selector))
+        if wantsMarkdown(flags) {
+          args.member("markdown", flags.text("markdown-from").map { JSONValue.string(selector($0)) } ?? .bool(true))
+        }
         guard !fields.isEmpty else { return }
         args.object("extract") { for field in fields { $0.member(field.name, selector(field.selector)) } }
       }
     }
     // A selector with a placeholder is checked with its row.
-    if !fields.isEmpty || flags.has("each") { try check(arguments { $0.contains("{{") ? "*" : $0 }, flags) }
+    if !fields.isEmpty || flags.has("each") || flags.has("markdown-from") {
+      try check(arguments { $0.contains("{{") ? "*" : $0 }, flags)
+    }
     return arguments { $0 }
   }
 
@@ -37,7 +44,8 @@ enum ExtractFlag {
       }
     }
     guard let fault = TaskCheck.fault(of: task.bytes).map(Table.printable) else { return }
-    let flag = fault.hasPrefix("/args/each") ? "each" : "extract"
-    throw flags.error(flag, String(fault.trimmingPrefix("/args/\(flag)").dropFirst()))
+    let name = ["each", "markdown"].first { fault.hasPrefix("/args/\($0)") } ?? "extract"
+    throw flags.error(
+      name == "markdown" ? "markdown-from" : name, String(fault.trimmingPrefix("/args/\(name)").dropFirst()))
   }
 }

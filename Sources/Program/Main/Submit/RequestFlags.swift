@@ -33,6 +33,12 @@ struct RequestFlags: Sendable {
         "each", .value("SELECTOR"), "one row for each matching element, with the fields of --extract relative to it",
         isFromEnvironment: false),
       Flag(
+        "markdown", .toggle, "each page's main content as Markdown; with --save DIR/, as .md files instead of the HTML",
+        isFromEnvironment: false),
+      Flag(
+        "markdown-from", .value("SELECTOR"), "like --markdown, but this CSS selector chooses the content",
+        isFromEnvironment: false),
+      Flag(
         "ok-if", .repeated("POINTER[=VALUE]"),
         "a response is a success only if its JSON has this: /data/id, /status=done, or negated, '!/errors'",
         isFromEnvironment: false),
@@ -41,6 +47,9 @@ struct RequestFlags: Sendable {
         isFromEnvironment: false),
       OAuthFlag.flag, ReadableFiles.flag,
     ] + CurlFlags.flags + PagingFlags.flags
+
+  private static let notForFlows =
+    ["extract", "each", "markdown", "markdown-from", "next", "ok-if", "method", "user", "oauth2"] + CurlFlags.bodyNames
 
   /// A partial task; nil if no flag is given.
   let overrides: JSONValue?
@@ -78,9 +87,7 @@ struct RequestFlags: Sendable {
     if paginates, save?.isDirectory == false {
       throw flags.error("save", "needs a directory with --next, such as pages/")
     }
-    flowConflict = (["extract", "each", "next", "ok-if", "method", "user", "oauth2"] + CurlFlags.bodyNames).first(
-      where: flags.isOnCommandLine
-    ).map {
+    flowConflict = Self.notForFlows.first(where: flags.isOnCommandLine).map {
       "--\($0) has no meaning for a flow, whose steps choose their methods, extract fields and repeat requests"
     }
     let startAt = try flags.text("at").map { text throws(UsageError) in

@@ -22,6 +22,9 @@ struct SavePattern: Sendable {
       if flags.has("sha256") { throw flags.error("sha256", "verifies a download, so it needs --save") }
       return nil
     }
+    if flags.has("sha256"), ExtractFlag.wantsMarkdown(flags) {
+      throw flags.error("sha256", "cannot be used with --markdown, which changes the file")
+    }
     (self.keepsBody, sha256) = (keepsBody, flags.text("sha256"))
     guard isEmbedded else {
       guard let store = flags.text("store") else {

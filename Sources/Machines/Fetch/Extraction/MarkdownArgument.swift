@@ -1,0 +1,46 @@
+package import HTML
+package import JSON
+import Messages
+
+/// The argument `markdown` of `http`: true for a page's main content, or a CSS selector that chooses the content.
+package final class MarkdownArgument: Sendable {
+  /// The member of the value.
+  package static let field = "markdown"
+  /// Each byte of the result is a step, so this also bounds its size.
+  package static let steps = 128 << 20
+
+  private let selector: Selector?
+
+  init(_ argument: Argument) throws(ArgumentError) {
+    guard argument.value.bool == true || argument.value.kind == .string else {
+      throw argument.refused("must be true, false, or a CSS selector for the content")
+    }
+    selector = argument.value.kind == .string ? try argument.selector(Selector.init) : nil
+    guard selector?.selectsElements != false else {
+      throw argument.refused("selects elements; omit its pseudo-element")
+    }
+  }
+
+  /// Whether the arguments of a task ask for Markdown. Nothing is validated.
+  package static func isRequested(in args: JSONValue) -> Bool {
+    args[field].map { !$0.isNull && $0.bool != false } == true
+  }
+
+  /// Where the selector has no match, the result is the main content.
+  package func convert(_ document: HTMLDocument, work: Int, resolve: URLResolver) throws(SelectionTooLarge)
+    -> (markdown: String, isUnmatched: Bool)
+  {
+    var (work, pointer) = (work, FetchArgument.markdown.pointer)
+    var chosen: MainContent?
+    if let selector {
+      guard let items = selector.items(in: document, work: &work) else {
+        throw SelectionTooLarge(outOfStepsAt: pointer)
+      }
+      chosen = MainContent(items)
+    }
+    guard let markdown = (chosen ?? MainContent(of: document)).markdown(work: &work, resolve: resolve),
+      markdown.utf8.count <= FetchLimits.markdownBytes
+    else { throw SelectionTooLarge(pointer, "is too large for this page") }
+    return (markdown, selector != nil && chosen == nil)
+  }
+}

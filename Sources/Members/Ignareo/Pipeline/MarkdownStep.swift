@@ -1,0 +1,46 @@
+internal import Fetch
+internal import HTML
+internal import HTTP
+internal import Messages
+internal import Net
+
+/// `markdown`: the content of a page. An error page, a redirect or a binary file has none.
+struct MarkdownStep: PageStep {
+  let argument: MarkdownArgument
+  /// False in a crawl, which meets files of any type.
+  let expectsPage: Bool
+
+  func apply(to page: Page, _ output: inout PageOutput) throws {
+    let response = page.response
+    guard response.status / 100 == 2 else { return }
+    var url: String { URLTarget.forPeople(response.url) }
+    let text = expectsPage || response.head.isPage ? try page.text() ?? [] : []
+    guard response.head.isHTML || FileKind(Array(text.prefix(StoreLimits.sniffedBytes))) == .html else {
+      return try applyToFile(page, text: text, &output)
+    }
+    try page.refuseTruncated(losing: "text")
+    let document = try page.document(for: nil)
+    let resolve = try page.resolver(for: document)
+    let (markdown, isUnmatched) = try page.select(steps: MarkdownArgument.steps) { work throws(SelectionTooLarge) in
+      try argument.convert(document, work: work, resolve: resolve)
+    }
+    output.markdown = markdown
+    if isUnmatched {
+      output.warnings.append(
+        (.notExtracted, "the selector for the Markdown has no match in \(url); used its main content"))
+    } else if markdown.isEmpty {
+      output.warnings.append((.notExtracted, "\(url) has no text for its Markdown; scripts do not run"))
+    }
+  }
+
+  /// Markdown stays as it is, and other text becomes a code block.
+  private func applyToFile(_ page: Page, text: [UInt8], _ output: inout PageOutput) throws {
+    guard expectsPage else { return }
+    let (response, type) = (page.response, page.response.head.mediaType)
+    guard !text.isEmpty, response.bodyBytes <= response.body.count else {
+      let file = "\(URLTarget.forPeople(response.url)) (\(type ?? "no type"))"
+      return output.warnings.append((.notExtracted, "\(file) is not a page, so it has no Markdown"))
+    }
+    output.markdown = String(decoding: type == "text/markdown" ? text : CodeBlock(plain: text).markup, as: UTF8.self)
+  }
+}
