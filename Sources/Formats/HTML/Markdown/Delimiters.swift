@@ -17,10 +17,10 @@ struct Delimiters {
   /// By mark.
   private(set) var forms: [Form]
 
-  init(_ line: InlineText) {
+  init(_ line: InlineText, isParagraph: Bool) {
     self.line = line
     forms = Array(repeating: .usual, count: line.marks.count)
-    omitAmbiguousCode()
+    if isParagraph { omitAmbiguousCode() }
     var (strong, emphasis) = (Int?.none, Int?.none)
     for (index, mark) in line.marks.enumerated() where mark.style.isFlanked {
       if mark.style == .strong { strong = mark.start == nil ? index : nil }
@@ -28,7 +28,8 @@ struct Delimiters {
       if strong != nil, let emphasis { forms[emphasis] = .alternative }
       guard let start = mark.start else { continue }
       let allowsWord = forms[start] == .usual
-      if followsEnd(start) || !isDelimiter(start, inward: 1, allowsWord) || !isDelimiter(index, inward: -1, allowsWord)
+      if line.marks[start].isVoid || followsEnd(start) || !isDelimiter(start, inward: 1, allowsWord)
+        || !isDelimiter(index, inward: -1, allowsWord)
       {
         forms[start] = mark.style.isCosmetic ? .omitted : .alternative
       }
@@ -38,8 +39,11 @@ struct Delimiters {
 
   /// A paragraph that begins with ``[`a]: b`](url)`` is a link reference definition.
   private mutating func omitAmbiguousCode() {
-    guard line.marks.first?.style.isLink == true else { return }
-    for (index, mark) in line.marks.enumerated().prefix(while: { $1.start != 0 }) where mark.style == .code {
+    // The cosmetic delimiters before the link may be omitted.
+    guard let link = line.marks.firstIndex(where: { !$0.style.isCosmetic }), line.marks[link].style.isLink,
+      line.marks[link].offset == 0
+    else { return }
+    for (index, mark) in line.marks.enumerated().prefix(while: { $1.start != link }) where mark.style == .code {
       guard let start = mark.start, case let code = line.text[line.marks[start].offset..<mark.offset],
         zip(code, code.dropFirst()).contains(where: { "]" ~= $0 && ":" ~= $1 })
       else { continue }
@@ -47,10 +51,10 @@ struct Delimiters {
     }
   }
 
-  /// The end of the span before it may consist of the same character.
+  /// The end of the span before it may consist of the same character, and the starts between them may be omitted.
   private func followsEnd(_ index: Int) -> Bool {
-    guard index > 0, case let previous = line.marks[index - 1] else { return false }
-    return previous.start != nil && previous.style.isFlanked && previous.offset == line.marks[index].offset
+    line.marks[..<index].reversed().lazy.prefix { $0.style.isFlanked && $0.offset == line.marks[index].offset }
+      .contains { $0.start != nil }
   }
 
   /// - Parameter allowsWord: whether the delimiter works inside a word, which an underscore does not.

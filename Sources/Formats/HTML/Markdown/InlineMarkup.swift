@@ -14,7 +14,7 @@ struct InlineMarkup {
 
   /// Incomplete if `work` becomes negative.
   static func of(_ line: InlineText, in context: Context, work: inout Int) -> [UInt8] {
-    let forms = line.marks.isEmpty ? [] : Delimiters(line).forms
+    let forms = line.marks.isEmpty ? [] : Delimiters(line, isParagraph: context == .paragraph).forms
     return line.text.withUnsafeBufferPointer { text in
       var writer = InlineMarkup(text: text, context: context, lineStart: context == .paragraph ? 0 : nil)
       writer.output.reserveCapacity(text.count + 16)

@@ -19,6 +19,8 @@ struct InlineText {
     let offset: Int
     /// For an end, the index of its start.
     let start: Int?
+    /// Set on the start of a span that must not be written.
+    var isVoid = false
   }
 
   enum Gap: Comparable { case none, space, line }
@@ -90,7 +92,7 @@ struct InlineText {
     while kept < min(open.count, wanted.count), marks[open[kept]].style == wanted[kept] { kept += 1 }
     if gap != .none { kept = min(kept, unbroken) }
     if gap == .line, kept > 0, wanted[kept - 1] == .code { kept -= 1 }
-    if gap == .none, kept < open.count, continuesCode(wanted) { return }
+    if gap == .none, kept < open.count, continueCode(wanted) { return }
     close(keeping: kept)
     if gap != .none, !isEmpty { text.append(gap == .line ? 0x0A : 0x20) }
     for style in wanted[kept...] {
@@ -100,9 +102,17 @@ struct InlineText {
     (gap, unbroken) = (.none, open.count)
   }
 
-  /// The backticks of two code spans would merge if the cosmetic delimiters between them were left out.
-  private func continuesCode(_ wanted: [Style]) -> Bool {
-    wanted.last == .code && open.map { marks[$0].style }.filter { !$0.isCosmetic } == wanted.filter { !$0.isCosmetic }
+  /// The backticks of two code spans would merge if the cosmetic delimiters between them were omitted. So the open
+  /// span continues, and loses the cosmetic styles that do not cover all of it.
+  ///
+  /// - Returns: false if other marks separate the spans.
+  private mutating func continueCode(_ wanted: [Style]) -> Bool {
+    let current = open.map { marks[$0].style }
+    guard wanted.last == .code, current.filter({ !$0.isCosmetic }) == wanted.filter({ !$0.isCosmetic }) else {
+      return false
+    }
+    for start in open where !wanted.contains(marks[start].style) { marks[start].isVoid = true }
+    return true
   }
 
   private mutating func close(keeping count: Int) {
