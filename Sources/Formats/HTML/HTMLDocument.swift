@@ -14,7 +14,7 @@ package struct HTMLDocument: Sendable {
   let openElement: Node?
 
   /// - Parameters:
-  ///   - isXML: for XHTML, in which `<script/>` is an empty element. HTML's rules would hide the rest of the page in it.
+  ///   - isXML: for XHTML, whose `<script/>` is empty. By HTML's rules, it would hide the rest of the page.
   ///   - isEnough: is asked a few times about the tree so far, to which the rest of the page could only append. If it
   ///     returns true, that tree is the document.
   package init(

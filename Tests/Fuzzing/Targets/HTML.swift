@@ -6,6 +6,7 @@ func fuzzHTML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   checkTree(of: bytes)
   if count % 64 == 0 { checkTree(of: Array(repeatElement(bytes.prefix(16), count: 600).joined()) + bytes) }
+  checkMarkdown(of: bytes, isXML: count % 2 == 0)
   let found = PageLinks(bytes)
   require(found.hasScript || !ScriptShell.matches(bytes, links: found), "a page without scripts is built by them")
   let size = found.links.reduce(0) { $0 + $1.href.unicodeScalars.count + 1 }
@@ -14,6 +15,17 @@ func fuzzHTML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   checkSelector(line, on: bytes)
   checkField(line, on: bytes)
   return 0
+}
+
+/// Choosing the content never loses all of the text, and the steps bound the size.
+private func checkMarkdown(of page: [UInt8], isXML: Bool) {
+  let (document, steps) = (HTMLDocument(page, isXML: isXML), 10_000_000)
+  var work = steps
+  guard let content = MainContent(of: document).markdown(work: &work, resolve: { $0 }) else { return }
+  require(content.utf8.count <= 16 * (steps - work), "\(steps - work) steps wrote \(content.utf8.count) bytes")
+  let whole = (try? Selector("body::markdown"))?.values(in: document, limit: 1, work: &work)?.first ?? ""
+  let hasText = !whole.utf8.contains(UInt8(ascii: "!")) && whole.contains { $0.isASCII && $0.isLetter }
+  require(!content.isEmpty || !hasText, "a page with text has no content")
 }
 
 /// With every element as an item, the first value is the same as in a search that remembers nothing.

@@ -17,6 +17,7 @@ extension NameID {
   static let hidden = NameID(standard: "hidden")
   static let href = NameID(standard: "href")
   static let id = NameID(standard: "id")
+  static let itemProperty = NameID(standard: "itemprop")
   static let reversed = NameID(standard: "reversed")
   static let role = NameID(standard: "role")
   static let rowspan = NameID(standard: "rowspan")
@@ -40,7 +41,7 @@ struct NameTable: Sendable {
   /// Beyond those of `Tag`. A page with any other name copies the table.
   private static let commonNames = """
     alt alttext annotation aria-hidden charset class colspan content data-lang data-language data-src datalist del
-    hidden href id kbd label lang legend name rel reversed role rowspan samp src start value
+    hidden href id itemprop kbd label lang legend name rel reversed role rowspan samp src start value
     """
 
   /// Has the names of `Tag` first.

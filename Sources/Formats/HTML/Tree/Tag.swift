@@ -22,7 +22,7 @@ enum Tag: UInt8 {
     """
 
   init(_ name: NameID) {
-    self = name.index < Tag.other.rawValue ? Tag(rawValue: UInt8(name.index))! : .other
+    self = UInt32(bitPattern: name.index) < Tag.other.rawValue ? Tag(rawValue: UInt8(name.index))! : .other
   }
 
   var name: NameID { NameID(index: Int32(rawValue)) }

@@ -1,0 +1,201 @@
+/// Narrows a page to its main content: first by what its markup declares, then by guesses.
+///
+/// Losing content is worse than keeping boilerplate. So a guess never removes code or the title, and a kind of guess is
+/// dropped for a page if it would remove much of that page: on a restaurant's site, the menu is the content.
+struct ContentChoice {
+  /// The shares are of the text that remains when their rule applies.
+  private enum Share {
+    /// A `main` with less of the page is a shell, or is closed too early.
+    static let main = 0.1
+    static let article = 0.5
+    static let region = 0.5
+    static let widgets = 0.3
+    static let linkBlocks = 0.2
+    /// Of a block's text, in its links.
+    static let linkDensity = 0.6
+    /// Of the prose, in one column of the layout.
+    static let column = 0.9
+  }
+
+  /// A widget has less prose. A kind of guess may always remove so much text that is not prose.
+  private static let smallText = 300
+  /// Less prose than this does not show where the content is.
+  private static let leastColumnProse = 500
+
+  private(set) var outline: PageOutline
+  /// Indexes of the outline.
+  private(set) var root = 0
+  /// The page's `h1`, if it precedes the root.
+  private(set) var title: Int?
+  /// By index, for the descendants of the main landmark.
+  private var signs: [Boilerplate?] = []
+
+  var amounts: PageOutline.Amounts { outline[root].amounts }
+  private var document: HTMLDocument { outline.document }
+
+  /// Applies what the markup declares.
+  init(landmarksOf page: PageOutline) {
+    outline = page
+    root = largestMain() ?? 0
+    signs = Array(repeating: nil, count: outline[root].end)
+    var declared: [Int] = []
+    let total = amounts.plainText
+    outline.search(in: root) { index in
+      let element = outline[index]
+      guard element.role != .preformatted, element.role != .code else { return false }
+      signs[index] = Boilerplate(element, parent: outline[element.parent], in: document)
+      // An unclosed `nav` contains the rest of the page.
+      guard signs[index] == .declared, element.amounts.plainText < total || total == 0 else { return true }
+      declared.append(index)
+      return false
+    }
+    outline.remove(declared, from: root)
+  }
+
+  mutating func applyGuesses() {
+    removeSuspects()
+    narrowToArticle()
+    removeOtherColumns()
+    removeLinkBlocks()
+  }
+
+  private func largestMain() -> Int? {
+    var largest: Int?
+    outline.search(in: 0) { index in
+      let element = outline[index]
+      guard Double(element.amounts.plainText) > Share.main * Double(outline[0].amounts.plainText) else { return false }
+      let isMain = element.tag == .main || document.attribute(.role, of: element.node)?.equals("main") == true
+      if isMain, element.amounts.plainText > largest.map({ outline[$0].amounts.plainText }) ?? 0 { largest = index }
+      return true
+    }
+    return largest
+  }
+
+  // MARK: Guesses
+
+  private mutating func removeSuspects() {
+    var sums: [Boilerplate: (text: Int, prose: Int)] = [:]
+    for index in suspects(sparing: []) {
+      guard let sign = signs[index], case let (sum, own) = (sums[sign] ?? (0, 0), outline[index].amounts) else {
+        continue
+      }
+      sums[sign] = (sum.text + own.text, sum.prose + own.prose)
+    }
+    let spared = sums.filter { sign, sum in
+      isMuch(sum.text, prose: sum.prose, share: sign == .hidden || sign == .widget ? Share.widgets : Share.region)
+    }
+    outline.remove(suspects(sparing: Set(spared.keys)), from: root)
+  }
+
+  private func suspects(sparing spared: Set<Boilerplate>) -> [Int] {
+    var (found, tableEnd) = ([Int](), 0)
+    outline.search(in: root) { index in
+      let element = outline[index]
+      if let sign = signs[index], !spared.contains(sign), isRemovable(element, for: sign, isInTable: index < tableEnd) {
+        found.append(index)
+        return false
+      }
+      if element.isDataTable { tableEnd = max(tableEnd, element.end) }
+      return true
+    }
+    return found
+  }
+
+  private func isRemovable(_ element: PageOutline.Element, for sign: Boilerplate, isInTable: Bool) -> Bool {
+    let own = element.amounts
+    guard sign != .declared, !isProtected(own), !isMuch(own.plainText, prose: own.prose, share: Share.region) else {
+      return false
+    }
+    if sign == .hidden { return own.prose <= Self.smallText }
+    // A date or an author may be a table's data, or part of a sentence.
+    guard !isInTable, element.role.isBlock || outline[element.parent].ownText <= 3 else { return false }
+    return sign != .widget || own.prose <= Self.smallText
+  }
+
+  private mutating func narrowToArticle() {
+    var (article, firstTitle) = (Int?.none, Int?.none)
+    outline.search(in: root) { index in
+      let element = outline[index]
+      if element.tag == .h1, element.amounts.titles > 0, article == nil { firstTitle = index }
+      guard Double(element.amounts.plainText) > Share.article * Double(amounts.plainText) else {
+        return element.amounts.titles > 0
+      }
+      let isBody = document.attribute(.itemProperty, of: element.node)?.equals("articlebody") == true
+      if isBody || element.tag == .article && article == nil { article = index }
+      return true
+    }
+    guard let article else { return }
+    root = article
+    if amounts.titles == 0, let firstTitle, outline[firstTitle].end <= article { title = firstTitle }
+  }
+
+  /// Descends while one child has nearly all the prose, and its siblings look like layout instead of sections.
+  private mutating func removeOtherColumns() {
+    guard amounts.prose > Self.leastColumnProse else { return }
+    var (parent, others) = (root, [Int]())
+    // Without an `h1`, any text before the prose may be its title.
+    let hasTitle = title != nil || amounts.titles > 0
+    while outline[parent].ownText == 0, case let children = outline.children(of: parent),
+      let column = children.first(where: { Double(outline[$0].amounts.prose) >= Share.column * Double(amounts.prose) }),
+      outline[column].isLayout
+    {
+      let siblings = children.filter { $0 != column && outline[$0].amounts.text > 0 }
+      guard siblings.allSatisfy({ isColumn(outline[$0], beside: outline[column]) }) else { break }
+      others += siblings.filter { outline[$0].amounts.titles == 0 && (hasTitle || $0 > column) }
+      parent = column
+    }
+    outline.remove(others, from: root)
+  }
+
+  private func isColumn(_ element: PageOutline.Element, beside column: PageOutline.Element) -> Bool {
+    guard element.amounts.codeBlocks + element.amounts.tables == 0, element.tag != .section, element.tag != .table
+    else { return false }
+    let isPeer =
+      element.tag == column.tag
+      && document.attribute(.class, of: element.node) == document.attribute(.class, of: column.node)
+    return element.tag == .h1 || element.isLayout && !isPeer
+  }
+
+  private mutating func removeLinkBlocks() {
+    var found: [Int] = []
+    // By index: whether it has a paragraph of prose. Links next to one are part of the text.
+    var hasParagraph = [Bool](repeating: false, count: outline[root].end)
+    outline.search(in: root) { index in
+      if outline[index].role == .paragraph, outline[index].amounts.prose > 0 {
+        hasParagraph[outline[index].parent] = true
+      }
+      return outline[index].amounts.prose > 0
+    }
+    outline.search(in: root) { index in
+      let (element, own) = (outline[index], outline[index].amounts)
+      guard own.links > 1, !element.isDataTable, !hasParagraph[element.parent] else { return false }
+      guard element.role == .list || element.role.isBlock && element.isLayout, own.prose + own.tables == 0,
+        !isProtected(own),
+        Double(own.linkText) > Share.linkDensity * Double(own.text)
+      else { return true }
+      found.append(index)
+      return false
+    }
+    let text = found.reduce(0) { $0 + outline[$1].amounts.text }
+    if Double(text) <= Share.linkBlocks * Double(amounts.text) { outline.remove(found, from: root) }
+  }
+
+  private func isProtected(_ own: PageOutline.Amounts) -> Bool {
+    own.codeBlocks > 0 || own.titles > 0 && amounts.titles == 1
+  }
+
+  private func isMuch(_ text: Int, prose: Int, share: Double) -> Bool {
+    Double(text) > share * Double(amounts.text) && (prose > 0 || text > Self.smallText)
+  }
+}
+
+extension PageOutline.Element {
+  /// Whether it only groups or positions its content.
+  fileprivate var isLayout: Bool {
+    switch role {
+    case .division, .inline, .tableSection, .row, .cell: true
+    case .table: !isDataTable
+    default: false
+    }
+  }
+}

@@ -1,0 +1,138 @@
+/// A page's visible elements in document order, with the amounts of text that remain as some of them are removed.
+struct PageOutline {
+  /// An amount counts bytes without whitespace, and includes the descendants that remain.
+  struct Amounts {
+    var text = 0
+    var linkText = 0
+    /// The text outside links, in blocks that have a sentence or two of it.
+    var prose = 0
+    var links = 0
+    var codeBlocks = 0
+    var tables = 0
+    var headings = 0
+    /// Counts `h1` elements.
+    var titles = 0
+
+    var plainText: Int { text - linkText }
+
+    fileprivate static func += (sum: inout Self, part: Self) {
+      (sum.text, sum.linkText, sum.prose) = (sum.text + part.text, sum.linkText + part.linkText, sum.prose + part.prose)
+      (sum.links, sum.codeBlocks) = (sum.links + part.links, sum.codeBlocks + part.codeBlocks)
+      (sum.tables, sum.headings) = (sum.tables + part.tables, sum.headings + part.headings)
+      sum.titles += part.titles
+    }
+  }
+
+  struct Element {
+    let node: Node
+    let tag: Tag
+    let role: ElementRole
+    /// An index; the document is its own parent.
+    let parent: Int
+    /// The index after its last descendant.
+    var end = 0
+    /// That of its own text nodes.
+    var ownText = 0
+    var isInLink = false
+    var isDataTable = false
+    var isRemoved = false
+    /// As of the last `measure`.
+    var amounts = Amounts()
+    /// The text outside links that belongs to no inner block.
+    fileprivate var inlineText = 0
+  }
+
+  fileprivate static let leastProse = 80
+
+  let document: HTMLDocument
+  private var elements: [Element] = []
+
+  init(_ document: HTMLDocument) {
+    self.document = document
+    var current = 0
+    document.walk(0) { node, visit in
+      guard visit == .start else {
+        elements[current].end = elements.count
+        current = elements[current].parent
+        return false
+      }
+      let role = ElementRole(of: node, in: document)
+      if role == .text { elements[current].ownText += document.data(of: node).visibleCount }
+      guard role != .text, role != .hidden else { return false }
+      var element = Element(node: node, tag: Tag(document.name(of: node)), role: role, parent: current)
+      element.isInLink =
+        node != 0 && elements[current].isInLink || role == .link && document.attribute(.href, of: node) != nil
+      element.isDataTable = role == .table && TablePurpose(of: node, in: document) == .data
+      current = elements.count
+      elements.append(element)
+      return true
+    }
+    measure(0)
+  }
+
+  subscript(index: Int) -> Element { elements[index] }
+
+  /// The nodes of the elements that were removed, without their descendants.
+  var removedNodes: [Node] { elements.filter(\.isRemoved).map(\.node) }
+
+  func children(of index: Int) -> [Int] {
+    var children: [Int] = []
+    search(in: index) {
+      children.append($0)
+      return false
+    }
+    return children
+  }
+
+  /// Visits the remaining descendants in document order.
+  ///
+  /// - Parameter visit: returns whether to visit those of this element.
+  @inline(__always)
+  func search(in root: Int, _ visit: (Int) -> Bool) {
+    var index = root + 1
+    while index < elements[root].end {
+      index = !elements[index].isRemoved && visit(index) ? index + 1 : elements[index].end
+    }
+  }
+
+  /// - Parameter root: contains the elements. Amounts outside it are not updated.
+  mutating func remove(_ indexes: [Int], from root: Int) {
+    for index in indexes { elements[index].isRemoved = true }
+    if !indexes.isEmpty { measure(root) }
+  }
+
+  private mutating func measure(_ root: Int) {
+    let range = root..<elements[root].end
+    for index in range {
+      let (text, isInLink) = (elements[index].ownText, elements[index].isInLink)
+      elements[index].amounts = Amounts(text: text, linkText: isInLink ? text : 0)
+      elements[index].inlineText = isInLink ? 0 : text
+    }
+    for index in range.reversed() where !elements[index].isRemoved {
+      elements[index].countItself()
+      guard index != root, case let parent = elements[index].parent else { break }
+      elements[parent].amounts += elements[index].amounts
+      if !elements[index].role.isBlock { elements[parent].inlineText += elements[index].inlineText }
+    }
+  }
+}
+
+extension PageOutline.Element {
+  fileprivate mutating func countItself() {
+    guard amounts.text > 0 else { return }
+    if role.isBlock, inlineText >= PageOutline.leastProse { amounts.prose += inlineText }
+    if role == .link, isInLink { amounts.links += 1 }
+    if role == .heading { amounts.headings += 1 }
+    if tag == .h1 { amounts.titles += 1 }
+    if isDataTable { amounts.tables += 1 }
+    // Links in code lead to definitions.
+    if role == .preformatted { amounts = PageOutline.Amounts(text: amounts.text, prose: amounts.text, codeBlocks: 1) }
+  }
+}
+
+extension ArraySlice<UInt8> {
+  /// Without both bytes of U+00A0, of which no other character consists.
+  fileprivate var visibleCount: Int {
+    withUnsafeBufferPointer { $0.reduce(0) { $0 &+ ($1 > 0x20 && $1 != 0xC2 && $1 != 0xA0 ? 1 : 0) } }
+  }
+}
