@@ -93,7 +93,16 @@ def test_an_old_coordinator_fails_the_new_flags_before_any_request(released):
     assert (done.returncode, site.requests, "include" in done.stderr) == (1, [], True)
 
 
-@pytest.mark.parametrize("words", [("--each", "a"), ("--follow", "a"), ("--extract", "to=a::url(href)")])
+@pytest.mark.parametrize(
+    "words",
+    [
+        ("--each", "a"),
+        ("--follow", "a"),
+        ("--extract", "to=a::url(href)"),
+        ("--markdown",),
+        ("--extract", "a=a::markdown"),
+    ],
+)
 def test_an_old_node_gets_no_task_with_items_or_new_selectors(released, words):
     site = Shop(calendar)
     with mixed_cluster(released, "new") as cluster:

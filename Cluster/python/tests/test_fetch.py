@@ -52,6 +52,17 @@ def test_a_second_crawl_yields_each_page_too(shop, place):
     ]
 
 
+def test_pages_as_markdown(shop, place):
+    pages = list(crawl(shop.pages(1), markdown=True, cluster=place))
+    assert {page.url: page.markdown.splitlines()[0] for page in pages} == {
+        url: f"# Tée {n}" for n, url in enumerate(shop.pages())
+    }
+    page, gone = sorted(
+        fetch([*shop.pages(1), f"{shop.url}/gone"], markdown=True, cluster=place), key=lambda r: not r.ok
+    )
+    assert page["markdown"] == pages[0].markdown and (gone.markdown, gone.fields) == (None, {"markdown": None})
+
+
 def test_each_item_is_a_result(shop, place):
     first, second, third = shop.pages(3)
     links = list(fetch(first, each="a", extract={"to": "::url(href)"}, cluster=place))

@@ -19,6 +19,9 @@ struct FeatureRules {
     }
     if let follow = given[.follow], given[.crawl] == nil { throw follow.refused("needs crawl, such as \"crawl\":{}") }
     if plan.extraction != nil || plan.markdown != nil { applyPageDefaults(to: &plan) }
+    if let markdown = given[.markdown], given[.each] != nil {
+      throw markdown.refused("cannot be combined with each; give the items a field such as text=::markdown")
+    }
     if plan.markdown != nil { try plan.extraction?.fields?.check(against: [MarkdownArgument.field]) }
     if let crawl = given[.crawl] { try apply(crawl: crawl, to: &plan) }
     if let next = given[.next] { try apply(next: next, to: &plan, urls) }

@@ -13,6 +13,7 @@ FLAGS = {
     "save": ["--save", "out/"],
     "extract": ["--extract", "title=h1::text"],
     "each": ["--each", "h1"],
+    "markdown": ["--markdown"],
     "follow": ["--follow", "a"],
     "next": ["--next", "link"],
     "header": ["-H", "X-Team: blue"],
@@ -22,7 +23,8 @@ FLAGS = {
 FEATURES = [*FLAGS, "crawl", "flow", "proxy", "oauth", "login", "gzip", "redirect", "charset"]
 CRAWLS = {"crawl", "follow"}
 MEANINGLESS = [{crawl, other} for crawl in CRAWLS for other in ("next", "post", "flow")]
-MEANINGLESS += [{"flow", other} for other in ("extract", "each", "next", "post")]
+MEANINGLESS += [{"flow", other} for other in ("extract", "each", "markdown", "next", "post")]
+MEANINGLESS += [{"each", "markdown"}]
 
 
 def path_of(request):
@@ -89,8 +91,10 @@ def test_pair(pair):
         assert request.headers.get("x-api-key") == ("planted-key" if "secret" in features else None)
         assert request.headers.get("authorization") == ("Bearer issued-token" if "oauth" in features else None)
         assert request.headers.get("cookie") == ("session=issued-cookie" if "login" in features else None)
-    files = [path.read_bytes() for path in pathlib.Path().glob("out/*.html")]
-    assert sorted(files) == [page(number, features) for number in numbers if "save" in features]
+    texts = {number: f"# café {number}\n\n[next]({site.url}/2.html)" for number in numbers}
+    files = [path.read_bytes() for path in pathlib.Path().glob("out/*.md" if "markdown" in features else "out/*.html")]
+    saved = [f"{texts[n]}\n".encode() if "markdown" in features else page(n, features) for n in numbers]
+    assert sorted(files) == (saved if "save" in features else [])
     if "each" in features:
         field = "title" if "extract" in features else "text"
         rows = [json.loads(line) for line in done.stdout.splitlines()]
@@ -98,7 +102,8 @@ def test_pair(pair):
         return
     values = [result["value"] for result in results(done.stdout) if result["value"].get("status") != 307]
     for number, value in zip(numbers, values, strict=True):
+        assert value.get("markdown") == (texts[number] if "markdown" in features else None)
         if "extract" in features:
             assert value["title"] == f"café {number}"
-        elif "flow" in features or not features & {"save", *CRAWLS}:
+        elif "flow" in features or not features & {"save", "markdown", *CRAWLS}:
             assert f"café {number}" in value["body"]

@@ -107,7 +107,8 @@ class Result(dict[str, Any]):
         if "body" in response or "json" in response:
             return str(response["body"] if "body" in response else json.dumps(response["json"])).encode()
         if self.ok:
-            messages.warn("not_kept", 'this result has no body; with extract=, markdown= or output=, add columns="value.body"')
+            advice = 'with extract=, markdown= or output=, add columns="value.body"'
+            messages.warn("not_kept", f"this result has no body; {advice}")
         return b""
 
     def json(self) -> Any:

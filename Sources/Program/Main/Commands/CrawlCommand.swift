@@ -6,6 +6,7 @@ extension Command {
     examples: [
       "ignareo crawl https://docs.example/ --extract 'title=h1::text' -o pages.csv",
       "ignareo crawl https://shop.example/ --follow a.next --each li --extract name=h3 -o items.csv",
+      "ignareo crawl https://docs.example/ --markdown --save docs/ -o pages.csv",
       "ignareo crawl https://docs.example/ --check-external -o links.csv",
       "ignareo crawl https://docs.example/guide/ --within /guide/ --save site/ -o saved.csv",
     ],

@@ -46,6 +46,7 @@ enum ExtractFlag {
     guard let fault = TaskCheck.fault(of: task.bytes).map(Table.printable) else { return }
     let name = ["each", "markdown"].first { fault.hasPrefix("/args/\($0)") } ?? "extract"
     throw flags.error(
-      name == "markdown" ? "markdown-from" : name, String(fault.trimmingPrefix("/args/\(name)").dropFirst()))
+      name == "markdown" && flags.has("markdown-from") ? "markdown-from" : name,
+      String(fault.trimmingPrefix("/args/\(name)").dropFirst()))
   }
 }
