@@ -137,6 +137,30 @@ def test_an_empty_response_keeps_the_earlier_file():
     assert "earlier file was kept" in done.stderr
 
 
+def test_a_page_without_a_type_is_saved_as_markdown_too():
+    bodies = {"/page": "<!doctype html>" + page("x"), "/data": "1,2"}
+    site = Site(lambda request: (200, bodies[request.path], {"Content-Type": ""}))
+    run(site, bodies, "--markdown", "--save", "out/")
+    assert files("out") == {"page.md": f"{expected('x')}\n".encode(), "data": b"1,2"}
+
+
+def test_a_page_in_place_of_a_document_still_fails():
+    responses = [(200, b"%PDF-1.7\0", {"Content-Type": "application/pdf"}), (200, page("Sign in"), HTML)]
+    site = Site(lambda _: responses.pop(0))
+    assert [run(site, ["/a.pdf"], "--markdown", "--save", "out/").returncode for _ in range(2)] == [0, 1]
+    assert files("out") == {"a.pdf": b"%PDF-1.7\0"}
+
+
+def test_a_secret_is_masked_although_it_is_escaped_and_stays_out_of_links():
+    secret = "planted~key_-1234"
+    site = Site(lambda request: (200, secret if "echo" in request.path else "<a href=#top>up</a>", HTML))
+    tasks = [{"task": "http", "args": {"url": site.url + path + "?k={{$secret.KEY}}"}} for path in ("/echo", "/link")]
+    command = "run", write("tasks.ndjson", map(json.dumps, tasks)), "--secret", "KEY", "--markdown", "--save", "out/"
+    done = ignareo(*command, env={"KEY": secret})
+    echo, link = (row["value"] for row in results(done.stdout))
+    assert (echo["markdown"], files("out")[link["path"]].decode()) == ("…", f"[up]({site.url}/link?k=…#top)\n")
+
+
 def test_pages_of_one_name_get_distinct_files():
     site = Site(lambda request: (200, page(request.path), HTML))
     paths = ["/a", "/a.html", "/b/a.htm", "/a?x=1"]

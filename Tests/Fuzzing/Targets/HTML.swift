@@ -21,7 +21,7 @@ func fuzzHTML(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
 private func checkMarkdown(of page: [UInt8], isXML: Bool) {
   let (document, steps) = (HTMLDocument(page, isXML: isXML), 10_000_000)
   var work = steps
-  guard let content = MainContent(of: document).markdown(work: &work, resolve: { $0 }) else { return }
+  guard let content = MainContent(of: document, work: &work)?.markdown(work: &work, resolve: { $0 }) else { return }
   require(content.utf8.count <= 16 * (steps - work), "\(steps - work) steps wrote \(content.utf8.count) bytes")
   let whole = (try? Selector("body::markdown"))?.values(in: document, limit: 1, work: &work)?.first ?? ""
   let hasText = !whole.utf8.contains(UInt8(ascii: "!")) && whole.contains { $0.isASCII && $0.isLetter }

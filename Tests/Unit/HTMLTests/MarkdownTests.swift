@@ -58,6 +58,8 @@ private func markdown(_ page: String, selector: String = "body", work: Int = .ma
     ("<pre><code class='x language-c++'><div>a</div><div>  b</div></code></pre>", "```c++\na\n  b\n```"),
     ("<code><div>a<br></div><div><br></div><div>\tb</div></code>", "```\na\n\n\tb\n```"),
     ("<div class=highlight-sql><div class=highlight><pre>a<button>Copy</button></pre></div></div>", "```sql\na\n```"),
+    ("<pre class=linenos><span class=linenos> 1</span>a=<span class=n>1</span></pre>", "```\na=1\n```"),
+    ("<table><tr><td class=linenos><div><pre>1\n2</pre></div><td><pre>3\n4</pre></table>", "```\n3\n4\n```"),
   ])
   func codeIsVerbatim(page: String, expected: String) throws { #expect(try markdown(page) == expected) }
 
@@ -86,9 +88,10 @@ private func markdown(_ page: String, selector: String = "body", work: Int = .ma
     #expect(try markdown("<table><tr><td>a<td>b</table>", selector: "tr") == "a\n\nb")
   }
 
-  @Test func anEmptyElementOfXHTMLHidesNothing() {
-    let page = Array("<html><head><title/><script src='a'/></head><body><a href='b'/>c<br/>d</body></html>".utf8)
+  @Test func xhtmlHasEmptyElementsAndCDATA() {
+    let page = Array("<html><head><title/><script src='a'/></head><body><a href='b'/>c<br/><![CDATA[d]]></body>".utf8)
     var work = Int.max
-    #expect(MainContent(of: HTMLDocument(page, isXML: true)).markdown(work: &work) { $0 } == "c  \nd")
+    let content = MainContent(of: HTMLDocument(page, isXML: true), work: &work)
+    #expect(content?.markdown(work: &work) { $0 } == "c  \nd")
   }
 }

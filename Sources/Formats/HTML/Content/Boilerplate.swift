@@ -2,14 +2,14 @@
 enum Boilerplate: Hashable {
   /// By its tag or its ARIA role.
   case declared
-  /// Not displayed, which the content of closed tabs and accordions is not either.
+  /// Not displayed, although it may be content that a click reveals.
   case hidden
   /// Named like a part of a page that may have much text, such as comments. The value identifies the name.
   case region(Word)
   /// Named like a button, a byline or another small part.
   case widget
 
-  /// Five bits for each letter, so that a lookup needs no allocation.
+  /// Five bits for each letter, so that a lookup needs no allocation. A longer word is known by its last twelve.
   typealias Word = UInt64
 
   private static let regions = words(
@@ -20,14 +20,17 @@ enum Boilerplate: Hashable {
     """)
   private static let widgets = words(
     """
-    actions ad ads advertisement btn button buttons byline categories category copyright cta date dropdown feedback
+    actions ad ads advertisement btn button buttons byline copyright cta date dropdown feedback
     filter filters login meta pager promo share sharing signup skip social sponsored sr subscribe tags timestamp
     toolbar visually
     """)
   private static let roles = words(
     "alertdialog banner complementary contentinfo dialog listbox menu menubar navigation search toolbar tooltip")
-  /// Manuals put these into `aside`.
-  private static let notes = words("admonition callout caution danger footnote note tip topic warning")
+  /// Manuals put these into `aside` or `footer`.
+  private static let notes = words(
+    "admonition callout caution danger endnotes footnote footnotes note notes sidenote tip topic warning")
+  /// Their buttons are questions or captions, and their hidden parts are content.
+  private static let panels = words("accordion answer collapsible faq pane tabpanel")
   private static let names = regions.union(widgets)
 
   init?(_ element: PageOutline.Element, parent: PageOutline.Element, in document: HTMLDocument) {
@@ -45,22 +48,32 @@ enum Boilerplate: Hashable {
       default: break
       }
     }
-    // The id of an element with a class is often made from its heading, which may be about cookies or comments.
-    let name = classes ?? (element.tag == .div || element.role == .list ? id : [])
-    if element.tag == .aside, Self.first(of: Self.notes, in: name) ?? Self.first(of: Self.notes, in: role) != nil {
-      return nil
-    }
+    let name = classes ?? (Self.isNamed(element, by: id, in: document) ? id : [])
+    func has(_ words: Set<Word>) -> Bool { Self.first(of: words, in: name) ?? Self.first(of: words, in: role) != nil }
+    if element.tag == .aside || element.tag == .footer, has(Self.notes) { return nil }
+    if isHidden || element.tag == .button, has(Self.panels) || parent.role == .heading && !isHidden { return nil }
     if Self.isDeclared(element, parent: parent, in: document) || Self.first(of: Self.roles, in: role) != nil {
       self = .declared
-    } else if element.tag == .noscript || isHidden && !role.equals("tabpanel") {
+    } else if element.tag == .noscript || isHidden {
       self = .hidden
-    } else if Self.first(of: Self.names, in: name) != nil {
+    } else if element.tag != .dt, element.tag != .dd, Self.first(of: Self.names, in: name) != nil {
       self = Self.first(of: Self.regions, in: name).map(Self.region) ?? .widget
-    } else if element.tag == .form || element.role == .control && element.tag != .button {
+    } else if element.tag == .button || document.name(of: element.node) == .label
+      || element.tag == .form && element.hasTextField
+    {
       self = .widget
     } else {
       return nil
     }
+  }
+
+  /// An id of several words before a heading is made from that, which may be about cookies or dates.
+  private static func isNamed(_ element: PageOutline.Element, by id: ArraySlice<UInt8>, in document: HTMLDocument)
+    -> Bool
+  {
+    guard !id.isEmpty, element.tag == .div || element.role == .list else { return false }
+    return id.allSatisfy(\.isLetter)
+      || document.firstElement(in: element.node).map { Tag(document.name(of: $0)).isHeading } != true
   }
 
   private static func isDeclared(_ element: PageOutline.Element, parent: PageOutline.Element, in document: HTMLDocument)
@@ -71,8 +84,6 @@ enum Boilerplate: Hashable {
     case .aside: element.amounts.codeBlocks == 0
     // That of a quotation names its source.
     case .footer: parent.role != .quote
-    // That of a heading opens its section.
-    case .button: parent.role != .heading
     case .a: element.amounts.text <= 4 && isPermalink(element.node, in: document)
     default: false
     }

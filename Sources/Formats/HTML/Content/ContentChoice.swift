@@ -8,6 +8,8 @@ struct ContentChoice {
     /// A `main` with less of the page is a shell, or is closed too early.
     static let main = 0.1
     static let article = 0.5
+    /// Of the text beside an article, in paragraphs and other articles.
+    static let peers = 0.25
     static let region = 0.5
     static let widgets = 0.3
     static let linkBlocks = 0.2
@@ -50,6 +52,7 @@ struct ContentChoice {
       return false
     }
     outline.remove(declared, from: root)
+    if root != 0, amounts.titles == 0 { title = titleBeforeMain() }
   }
 
   mutating func applyGuesses() {
@@ -62,13 +65,26 @@ struct ContentChoice {
   private func largestMain() -> Int? {
     var largest: Int?
     outline.search(in: 0) { index in
-      let element = outline[index]
-      guard Double(element.amounts.plainText) > Share.main * Double(outline[0].amounts.plainText) else { return false }
-      let isMain = element.tag == .main || document.attribute(.role, of: element.node)?.equals("main") == true
-      if isMain, element.amounts.plainText > largest.map({ outline[$0].amounts.plainText }) ?? 0 { largest = index }
+      let (element, own) = (outline[index], outline[index].amounts)
+      guard Double(own.plainText) > Share.main * Double(amounts.plainText) || own.titles > 0 else { return false }
+      guard element.tag == .main || document.attribute(.role, of: element.node)?.equals("main") == true else {
+        return true
+      }
+      guard document.attribute(.hidden, of: element.node) == nil else { return false }
+      if own.text > largest.map({ outline[$0].amounts.text }) ?? 0 { largest = index }
       return true
     }
     return largest
+  }
+
+  /// An `h1` there is often the site's name. The page's own title is the one with which its `title` begins.
+  private func titleBeforeMain() -> Int? {
+    guard let heading = (0..<root).last(where: { outline[$0].tag == .h1 && outline[$0].end <= root }),
+      let title = (0..<Node(document.nodeCount)).first(where: { document.name(of: $0) == Tag.title.name })
+    else { return nil }
+    var work = Int.max
+    let texts = [title, outline[heading].node].map { ElementText(document).text(of: $0, work: &work) }
+    return texts[0].utf8.starts(with: texts[1].utf8) ? heading : nil
   }
 
   // MARK: Guesses
@@ -124,9 +140,17 @@ struct ContentChoice {
       if isBody || element.tag == .article && article == nil { article = index }
       return true
     }
-    guard let article else { return }
+    guard let article, !hasContent(outside: article) else { return }
     root = article
     if amounts.titles == 0, let firstTitle, outline[firstTitle].end <= article { title = firstTitle }
+  }
+
+  private func hasContent(outside article: Int) -> Bool {
+    let peers = outline.children(of: outline[article].parent).filter {
+      $0 != article && (outline[$0].tag == .article || outline[$0].role == .paragraph)
+    }
+    return outline[article].amounts.codeBlocks < amounts.codeBlocks
+      || Double(peers.reduce(0) { $0 + outline[$1].amounts.plainText }) > Share.peers * Double(amounts.plainText)
   }
 
   /// Descends while one child has nearly all the prose, and its siblings look like layout instead of sections.
@@ -158,18 +182,19 @@ struct ContentChoice {
 
   private mutating func removeLinkBlocks() {
     var found: [Int] = []
-    // By index: whether it has a paragraph of prose. Links next to one are part of the text.
+    // By index: whether it has a paragraph of text. Links next to one are part of the text.
     var hasParagraph = [Bool](repeating: false, count: outline[root].end)
     outline.search(in: root) { index in
-      if outline[index].role == .paragraph, outline[index].amounts.prose > 0 {
+      if outline[index].role == .paragraph, outline[index].amounts.plainText > 0 {
         hasParagraph[outline[index].parent] = true
       }
-      return outline[index].amounts.prose > 0
+      return outline[index].amounts.plainText > 0
     }
     outline.search(in: root) { index in
       let (element, own) = (outline[index], outline[index].amounts)
       guard own.links > 1, !element.isDataTable, !hasParagraph[element.parent] else { return false }
-      guard element.role == .list || element.role.isBlock && element.isLayout, own.prose + own.tables == 0,
+      guard element.role == .list || element.role.isBlock && element.isLayout,
+        own.prose + own.tables + own.sentences == 0,
         !isProtected(own),
         Double(own.linkText) > Share.linkDensity * Double(own.text)
       else { return true }

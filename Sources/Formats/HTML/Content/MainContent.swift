@@ -1,39 +1,50 @@
 /// The part of a page that a reader came for, without navigation and other boilerplate.
 package struct MainContent {
-  /// A choice with less text has missed, unless the page has no other prose.
+  /// A choice with less text and no heading has missed, unless the page has no other prose.
   private static let leastText = 100
 
   private let document: HTMLDocument
   private var roots: [Node] = [0]
   /// By node.
-  private var isOmitted: [Bool]
+  private var omitted: [Bool]?
 
-  /// Falls back to the landmarks alone, and then to the whole page. Takes time in proportion to the page's size.
-  package init(of document: HTMLDocument) {
+  /// Falls back to the landmarks alone, and then to the whole page. Nil when `work` is used up.
+  package init?(of document: HTMLDocument, work: inout Int) {
+    Self.charge(for: document, work: &work)
+    guard work >= 0 else { return nil }
     self.document = document
-    isOmitted = Array(repeating: false, count: document.nodeCount)
     let page = PageOutline(document)
     let declared = ContentChoice(landmarksOf: page)
     var guessed = declared
     guessed.applyGuesses()
-    let choice = [guessed, declared].first {
-      $0.amounts.text > ($0.amounts.prose < page[0].amounts.prose ? Self.leastText : 0)
+    let choice = [guessed, declared].first { choice in
+      let mayHaveMissed = choice.amounts.headings == 0 && choice.amounts.prose < page[0].amounts.prose
+      return choice.amounts.text > (mayHaveMissed ? Self.leastText : 0)
     }
-    guard let choice else { return }
-    roots = [choice.title, choice.root].compactMap { $0.map { page[$0].node } }
-    for node in choice.outline.removedNodes { isOmitted[Int(node)] = true }
+    var omitted = [Bool](repeating: false, count: document.nodeCount)
+    for node in choice?.outline.removedNodes ?? [] { omitted[Int(node)] = true }
+    self.omitted = omitted
+    if let choice { roots = [choice.title, choice.root].compactMap { $0.map { page[$0].node } } }
   }
 
   /// The elements that a selector has chosen, as `::markdown` writes them. Nil if there are none.
   package init?(_ items: PageItems) {
     guard !items.elements.isEmpty else { return nil }
     (document, roots) = (items.document, items.outermost)
-    isOmitted = (0..<Node(document.nodeCount)).map { items.document.name(of: $0) == Tag.noscript.name }
   }
 
   /// Subtracts its steps from `work`, and returns nil when that is used up.
   package func markdown(work: inout Int, resolve: URLResolver) -> String? {
-    let text = MarkdownWriter.markdown(of: roots, in: document, work: &work, resolve: resolve) { isOmitted[Int($0)] }
+    let text = MarkdownWriter.markdown(of: roots, in: document, work: &work, resolve: resolve, omitting: omitted)
     return work >= 0 ? text : nil
+  }
+
+  /// The choice reads each node and attribute a few times. That is linear in the page, except for the parser's copies
+  /// of an unclosed formatting element, which all have its attributes.
+  private static func charge(for document: HTMLDocument, work: inout Int) {
+    work -= document.nodeCount
+    for node in 0..<Node(document.nodeCount) where work >= 0 && Tag(document.name(of: node)).isFormatting {
+      for (_, value) in document.attributes(of: node) { work -= 1 + value.count }
+    }
   }
 }

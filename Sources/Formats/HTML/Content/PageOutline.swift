@@ -7,6 +7,9 @@ struct PageOutline {
     /// The text outside links, in blocks that have a sentence or two of it.
     var prose = 0
     var links = 0
+    /// Blocks whose links have more than a separator between them, as in a sentence or a signature.
+    var sentences = 0
+    /// Includes formulas.
     var codeBlocks = 0
     var tables = 0
     var headings = 0
@@ -19,7 +22,7 @@ struct PageOutline {
       (sum.text, sum.linkText, sum.prose) = (sum.text + part.text, sum.linkText + part.linkText, sum.prose + part.prose)
       (sum.links, sum.codeBlocks) = (sum.links + part.links, sum.codeBlocks + part.codeBlocks)
       (sum.tables, sum.headings) = (sum.tables + part.tables, sum.headings + part.headings)
-      sum.titles += part.titles
+      (sum.titles, sum.sentences) = (sum.titles + part.titles, sum.sentences + part.sentences)
     }
   }
 
@@ -35,11 +38,14 @@ struct PageOutline {
     var ownText = 0
     var isInLink = false
     var isDataTable = false
+    /// Whether it contains a field for a message, an address or a password. A form with a price has none.
+    var hasTextField = false
     var isRemoved = false
     /// As of the last `measure`.
     var amounts = Amounts()
-    /// The text outside links that belongs to no inner block.
+    /// The text outside links, and the links, that belong to no inner block.
     fileprivate var inlineText = 0
+    fileprivate var inlineLinks = 0
   }
 
   fileprivate static let leastProse = 80
@@ -53,7 +59,9 @@ struct PageOutline {
     document.walk(0) { node, visit in
       guard visit == .start else {
         elements[current].end = elements.count
+        let hasTextField = elements[current].hasTextField
         current = elements[current].parent
+        if hasTextField { elements[current].hasTextField = true }
         return false
       }
       let role = ElementRole(of: node, in: document)
@@ -63,6 +71,7 @@ struct PageOutline {
       element.isInLink =
         node != 0 && elements[current].isInLink || role == .link && document.attribute(.href, of: node) != nil
       element.isDataTable = role == .table && TablePurpose(of: node, in: document) == .data
+      element.hasTextField = element.tag == .textarea || element.tag == .input && Self.isTextField(node, in: document)
       current = elements.count
       elements.append(element)
       return true
@@ -101,18 +110,25 @@ struct PageOutline {
     if !indexes.isEmpty { measure(root) }
   }
 
+  private static func isTextField(_ input: Node, in document: HTMLDocument) -> Bool {
+    guard let type = document.attribute(Tag.type.name, of: input) else { return true }
+    return type.equals("text") || type.equals("email") || type.equals("password") || type.equals("search")
+  }
+
   private mutating func measure(_ root: Int) {
     let range = root..<elements[root].end
     for index in range {
       let (text, isInLink) = (elements[index].ownText, elements[index].isInLink)
       elements[index].amounts = Amounts(text: text, linkText: isInLink ? text : 0)
-      elements[index].inlineText = isInLink ? 0 : text
+      (elements[index].inlineText, elements[index].inlineLinks) = (isInLink ? 0 : text, 0)
     }
     for index in range.reversed() where !elements[index].isRemoved {
       elements[index].countItself()
       guard index != root, case let parent = elements[index].parent else { break }
       elements[parent].amounts += elements[index].amounts
-      if !elements[index].role.isBlock { elements[parent].inlineText += elements[index].inlineText }
+      guard !elements[index].role.isBlock else { continue }
+      elements[parent].inlineText += elements[index].inlineText
+      elements[parent].inlineLinks += elements[index].inlineLinks
     }
   }
 }
@@ -121,7 +137,9 @@ extension PageOutline.Element {
   fileprivate mutating func countItself() {
     guard amounts.text > 0 else { return }
     if role.isBlock, inlineText >= PageOutline.leastProse { amounts.prose += inlineText }
-    if role == .link, isInLink { amounts.links += 1 }
+    if role.isBlock, inlineLinks > 0, inlineText > inlineLinks + 1 { amounts.sentences += 1 }
+    if role == .math { amounts.codeBlocks += 1 }
+    if role == .link, isInLink { (amounts.links, inlineLinks) = (amounts.links + 1, inlineLinks + 1) }
     if role == .heading { amounts.headings += 1 }
     if tag == .h1 { amounts.titles += 1 }
     if isDataTable { amounts.tables += 1 }
@@ -131,7 +149,7 @@ extension PageOutline.Element {
 }
 
 extension ArraySlice<UInt8> {
-  /// Without both bytes of U+00A0, of which no other character consists.
+  /// Skips the two bytes of U+00A0 wherever they are. Any other character keeps at least one of its bytes.
   fileprivate var visibleCount: Int {
     withUnsafeBufferPointer { $0.reduce(0) { $0 &+ ($1 > 0x20 && $1 != 0xC2 && $1 != 0xA0 ? 1 : 0) } }
   }

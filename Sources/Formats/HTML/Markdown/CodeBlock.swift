@@ -2,16 +2,19 @@
 package struct CodeBlock {
   private static let languagePrefixes = ["language-", "lang-", "highlight-source-", "highlight-"].map { Array($0.utf8) }
   private static let unnamedLanguages = ["default", "none"].map { ArraySlice($0.utf8) }
+  private static let gutters = ["gutter", "line-number", "lineno", "linenos", "linenumber", "ln", "lnt"].map {
+    ArraySlice($0.utf8)
+  }
   /// Highlighters put the language on `pre`, on its `code`, or on one of two wrappers.
   private static let wrappers = 2
   /// Many blocks can share a wrapper, so only the start of its attributes is read.
   private static let attributeLimit = (count: 16, bytes: 200)
 
   /// Without blank lines at its ends.
-  let text: ArraySlice<UInt8>
-  private let language: ArraySlice<UInt8>
+  private(set) var text: ArraySlice<UInt8>
+  private var language: ArraySlice<UInt8> = []
 
-  package init(plain text: [UInt8]) { (self.text, language) = (text.dropLast(text.last == 0x0A ? 1 : 0), []) }
+  package init(plain text: [UInt8]) { self.text = text.dropLast(text.last == 0x0A ? 1 : 0) }
 
   init(_ element: Node, in document: HTMLDocument, isOmitted: (Node) -> Bool, work: inout Int) {
     var text: [UInt8] = []
@@ -19,6 +22,7 @@ package struct CodeBlock {
       work -= 1 + document.data(of: node).count
       let role = ElementRole(of: node, in: document)
       if node != element, role == .hidden || role == .control || isOmitted(node) { return false }
+      if visit == .start, Self.isLineNumber(node, in: document) { return false }
       if role == .text { text += document.data(of: node) }
       if role == .lineBreak && visit == .start || role.isBlock && text.last ?? 0x0A != 0x0A { text.append(0x0A) }
       return role != .text
@@ -29,6 +33,9 @@ package struct CodeBlock {
     let start = text[..<first].lastIndex(of: 0x0A).map { $0 + 1 } ?? 0
     self.text = last.map { text[start..<(text[$0...].firstIndex(of: 0x0A) ?? text.count)] } ?? []
     let wrappers = sequence(first: element, next: document.parent).prefix(1 + Self.wrappers)
+    if self.text.allSatisfy(\.isDigitOrSpace), wrappers.contains(where: { Self.isGutter($0, in: document) }) {
+      self.text = []
+    }
     let candidates = [document.firstElement(in: element)].compactMap(\.self) + wrappers
     language = candidates.lazy.compactMap { Self.language(of: $0, in: document) }.first ?? []
   }
@@ -37,6 +44,20 @@ package struct CodeBlock {
   package var markup: [UInt8] {
     let fence = [UInt8](repeating: UInt8(ascii: "`"), count: max(3, text.longestRun(of: UInt8(ascii: "`")) + 1))
     return Array([fence[...], language, [0x0A], text, [0x0A], fence[...]].joined())
+  }
+
+  private static func isLineNumber(_ node: Node, in document: HTMLDocument) -> Bool {
+    guard let child = document.firstChild(of: node), child == document.lastChild(of: node) else { return false }
+    let text = document.data(of: document.firstChild(of: child) ?? child)
+    return (1...8).contains(text.count) && text.allSatisfy(\.isDigitOrSpace) && isGutter(node, in: document)
+  }
+
+  /// Some highlighters give the same class to the code that has the numbers, so the text must be checked too.
+  private static func isGutter(_ node: Node, in document: HTMLDocument) -> Bool {
+    document.attributes(of: node).prefix(attributeLimit.count).contains { name, value in
+      name == .class
+        && value.prefix(attributeLimit.bytes).split(whereSeparator: \.isSpace).contains(where: gutters.contains)
+    }
   }
 
   private static func language(of node: Node, in document: HTMLDocument) -> ArraySlice<UInt8>? {
@@ -51,4 +72,8 @@ package struct CodeBlock {
         && name.allSatisfy { $0.isAlphanumeric || "+#._-".utf8.contains($0) }
     }
   }
+}
+
+extension UInt8 {
+  fileprivate var isDigitOrSpace: Bool { self &- 0x30 < 10 || isSpace }
 }

@@ -14,7 +14,7 @@ enum ElementRole: UInt8 {
     .hidden: "annotation annotation-xml datalist head iframe noembed noframes script select style svg template title",
     .strong: "b strong", .emphasis: "em i var", .strikethrough: "del s strike", .superscript: "sup", .subscript: "sub",
     .code: "code kbd samp tt", .link: "a", .image: "img", .math: "math", .lineBreak: "br",
-    .control: "button input label textarea",
+    .control: "button input label mi mn mo textarea",
     .division: "address article aside body center details dialog div dl fieldset figure footer form header hgroup main "
       + "nav noscript search section",
     .paragraph: "dd dt figcaption legend p summary", .heading: "h1 h2 h3 h4 h5 h6", .quote: "blockquote",

@@ -45,6 +45,8 @@ struct InlineText {
     if styles.contains(where: { $0 == style || $0.isLink && style.isLink }) || isCode && style.isCosmetic {
       return false
     }
+    // Equal URLs share their storage from here on, so that comparing them for each text takes constant time.
+    let style = open.lazy.map { [marks] in marks[$0].style }.first { $0 == style } ?? style
     styles.insert(style, at: styles.count - (isCode ? 1 : 0))
     return true
   }

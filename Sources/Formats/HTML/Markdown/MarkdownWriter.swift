@@ -24,11 +24,12 @@ struct MarkdownWriter {
 
   /// Incomplete if `work` becomes negative.
   ///
-  /// - Parameter isOmitted: is asked about descendants of the roots.
+  /// - Parameter omitted: by node, for descendants of the roots. By default, only `noscript` is, as in `::text`.
   static func markdown(
     of roots: [Node], in document: HTMLDocument, work: inout Int, resolve: URLResolver,
-    omitting isOmitted: @escaping (Node) -> Bool
+    omitting omitted: [Bool]? = nil
   ) -> String {
+    let isOmitted = { (node: Node) in omitted?[Int(node)] ?? (document.name(of: node) == Tag.noscript.name) }
     var writer = MarkdownWriter(document: document, isOmitted: isOmitted, work: work)
     for root in roots {
       document.walk(root) { node, visit in

@@ -28,10 +28,7 @@ enum SelectorOutput: Equatable, Sendable {
       return ElementText(matcher.document).text(of: element, isOwn: self == .ownText, work: &matcher.work)
     case .html: return ElementMarkup.of(element, in: matcher.document, work: &matcher.work)
     case .markdown:
-      let document = matcher.document
-      return MarkdownWriter.markdown(of: [element], in: document, work: &matcher.work, resolve: resolve) {
-        document.name(of: $0) == Tag.noscript.name
-      }
+      return MarkdownWriter.markdown(of: [element], in: matcher.document, work: &matcher.work, resolve: resolve)
     case .attribute(let name), .url(let name):
       guard let bytes = matcher.attribute(name, of: element) else { return nil }
       matcher.work -= bytes.count

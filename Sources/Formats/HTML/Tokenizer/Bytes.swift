@@ -11,7 +11,7 @@ extension UInt8 {
 }
 
 extension Collection<UInt8> {
-  /// Ignores ASCII case.
+  /// Ignores ASCII case, as for `Bytes`.
   func equals(_ lowercased: StaticString) -> Bool {
     lazy.map(\.lowercased).elementsEqual(Bytes(start: lowercased.utf8Start, count: lowercased.utf8CodeUnitCount))
   }

@@ -18,6 +18,7 @@ extension NameID {
   static let href = NameID(standard: "href")
   static let id = NameID(standard: "id")
   static let itemProperty = NameID(standard: "itemprop")
+  static let label = NameID(standard: "label")
   static let reversed = NameID(standard: "reversed")
   static let role = NameID(standard: "role")
   static let rowspan = NameID(standard: "rowspan")

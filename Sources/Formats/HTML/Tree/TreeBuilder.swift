@@ -62,7 +62,7 @@ struct TreeBuilder {
   private mutating func processNextToken() -> Bool {
     let isForeign = editor.open.isInForeignElement
     let containsHTML = !isForeign || editor.open.current.containsHTML
-    var token = reader.next(into: &editor.tree, isForeign: isForeign, containsHTML: containsHTML)
+    var token = reader.next(into: &editor.tree, allowsCDATA: isForeign || isXML, containsHTML: containsHTML)
     let followsPre = skipsNewline
     skipsNewline = false
     switch token {

@@ -40,10 +40,10 @@ struct TokenReader {
 
   mutating func readContent(as state: Tokenizer.State) { tokenizer.state = state }
 
-  /// `isForeign` says whether the current element is SVG or MathML, `containsHTML` whether its text is HTML's.
-  mutating func next(into tree: inout NodeArena, isForeign: Bool, containsHTML: Bool) -> TreeToken {
+  /// `containsHTML` says whether the current element's text is HTML's, and not that of SVG or MathML.
+  mutating func next(into tree: inout NodeArena, allowsCDATA: Bool, containsHTML: Bool) -> TreeToken {
     let source = tokenizer.source
-    tokenizer.allowsCDATA = isForeign
+    tokenizer.allowsCDATA = allowsCDATA
     switch tokenizer.next() {
     case .text(let range):
       let decoder = TextDecoder(references: .inText, null: containsHTML ? .dropped : .replaced)

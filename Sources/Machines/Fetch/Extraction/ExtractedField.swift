@@ -6,6 +6,8 @@ import Messages
 package struct SelectionTooLarge: Error {
   package let message: String
 
+  init(message: String) { self.message = message }
+
   init(_ pointer: String, _ problem: String) { message = "\(pointer) \(problem); use a more specific selector" }
 
   init(outOfStepsAt pointer: String) { self.init(pointer, "takes too many steps on this page") }

@@ -38,9 +38,12 @@ package final class MarkdownArgument: Sendable {
       }
       chosen = MainContent(items)
     }
-    guard let markdown = (chosen ?? MainContent(of: document)).markdown(work: &work, resolve: resolve),
+    let content = chosen ?? MainContent(of: document, work: &work)
+    guard let markdown = content?.markdown(work: &work, resolve: resolve),
       markdown.utf8.count <= FetchLimits.markdownBytes
-    else { throw SelectionTooLarge(pointer, "is too large for this page") }
+    else {
+      throw SelectionTooLarge(message: "\(pointer) is too large for this page; select a part of it (--markdown-from)")
+    }
     return (markdown, selector != nil && chosen == nil)
   }
 }

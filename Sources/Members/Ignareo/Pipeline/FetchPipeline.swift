@@ -102,7 +102,9 @@ struct FetchPipeline {
           ?? ResponseValue.of(page, wanted, fields: hasMarkdown ? output.fieldsWithMarkdown : output.fields)
       )
     }
-    let file = try await store?.finish(response.head, publishes: output.hasBody, markdown: output.markdown) ?? .null
+    let file =
+      try await store?.finish(response, publishes: output.hasBody, markdown: output.isConverted ? output.markdown : nil)
+      ?? .null
     if reading == .markup, plan.extraction != nil, response.bodyBytes > response.body.count {
       warnOfUnreadBody(response)
     }

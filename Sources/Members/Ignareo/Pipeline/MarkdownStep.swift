@@ -20,27 +20,36 @@ struct MarkdownStep: PageStep {
     }
     try page.refuseTruncated(losing: "text")
     let document = try page.document(for: nil)
-    let resolve = try page.resolver(for: document)
+    let resolve = try resolver(for: document, of: page)
     let (markdown, isUnmatched) = try page.select(steps: MarkdownArgument.steps) { work throws(SelectionTooLarge) in
       try argument.convert(document, work: work, resolve: resolve)
     }
-    output.markdown = markdown
+    (output.markdown, output.isConverted) = (markdown, true)
     if isUnmatched {
       output.warnings.append(
         (.notExtracted, "the selector for the Markdown has no match in \(url); used its main content"))
     } else if markdown.isEmpty {
-      output.warnings.append((.notExtracted, "\(url) has no text for its Markdown; scripts do not run"))
+      output.warnings.append(
+        (.notExtracted, "\(url) has no text for its Markdown; check its source, because scripts do not run"))
     }
+  }
+
+  /// A link such as `#top` repeats the page's URL, whose secrets must not reach a file.
+  private func resolver(for document: HTMLDocument, of page: Page) throws -> URLResolver {
+    let resolve = try page.resolver(for: document)
+    let masks = page.masks.filter { $0.matches(page.response.url) }
+    return masks.isEmpty ? resolve : { masks.reduce(resolve($0)) { $1.text($0) } }
   }
 
   /// Markdown stays as it is, and other text becomes a code block.
   private func applyToFile(_ page: Page, text: [UInt8], _ output: inout PageOutput) throws {
     guard expectsPage else { return }
     let (response, type) = (page.response, page.response.head.mediaType)
-    guard !text.isEmpty, response.bodyBytes <= response.body.count else {
+    guard !text.isEmpty else {
       let file = "\(URLTarget.forPeople(response.url)) (\(type ?? "no type"))"
       return output.warnings.append((.notExtracted, "\(file) is not a page, so it has no Markdown"))
     }
+    try page.refuseTruncated(losing: "text")
     output.markdown = String(decoding: type == "text/markdown" ? text : CodeBlock(plain: text).markup, as: UTF8.self)
   }
 }

@@ -124,7 +124,7 @@ final class Page: @unchecked Sendable {
 
   /// For a step whose result would look complete without the end of the page.
   func refuseTruncated(losing lost: String) throws(TaskFailure) {
-    guard response.head.isPage, !response.body.isEmpty, response.bodyBytes > response.body.count else { return }
+    guard !response.body.isEmpty, response.bodyBytes > response.body.count else { return }
     let size = "has more than \(response.body.count) bytes, so \(lost) would be missing"
     throw TaskFailure(.tooLarge, "\(URLTarget.forPeople(response.url)) \(size); raise max_body_bytes")
   }

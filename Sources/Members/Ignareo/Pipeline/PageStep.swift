@@ -14,6 +14,8 @@ struct PageOutput: Sendable {
   var fields: JSONValue?
   var trailingFields: JSONValue?
   var markdown: String?
+  /// Whether `markdown` was made from HTML, and so is saved in its place.
+  var isConverted = false
   /// Nil unless `each` has found items.
   var itemsHash: UInt64?
   /// An object with a crawl's `LinkReport`, which ends the value.

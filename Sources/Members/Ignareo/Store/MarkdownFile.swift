@@ -1,16 +1,20 @@
 internal import Fetch
-internal import Net
+internal import Messages
 
 /// The file that a page's Markdown goes to, in place of its HTML.
 struct MarkdownFile {
-  /// Has the file's target and store.
-  let check: SubstituteCheck
+  let target: SaveTarget
+  let store: any Store
+  let context: TaskContext
 
-  /// Nil if the response must not replace an earlier file.
-  func publish(_ markdown: String, of head: HTTPClientResponse.Head) async throws -> SavedFile? {
+  /// Nil if a page without text would replace an earlier file.
+  func publish(_ markdown: String, of url: String) async throws -> SavedFile? {
+    if markdown.isEmpty, try await store.start(ofFileAt: target, context)?.isEmpty == false {
+      context.run.shared.warn(.nothingSaved, "\(URLTarget.forPeople(url)) has no text; the earlier file was kept")
+      return nil
+    }
     let bytes = markdown.isEmpty ? [] : Array(markdown.utf8) + [0x0A]
-    guard try await check.admits(head, start: Array(bytes.prefix(StoreLimits.sniffedBytes))) else { return nil }
-    let destination = check.store.destination(for: check.target, check.context)
+    let destination = store.destination(for: target, context)
     destination.begin(RemoteVersion(validator: nil, length: bytes.count, contentType: "text/markdown; charset=utf-8"))
     do {
       var rest = bytes[...]

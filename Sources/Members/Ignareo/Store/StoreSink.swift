@@ -64,16 +64,16 @@ final class StoreSink: BodySink {
         pointer: "/save/store")
     }
     let owner = placement.owner ?? FileOwner(request, job: save.job, masks: context.run.shared.masks)
-    func makeCheck(isMarkdown: Bool) throws(TaskFailure) -> SubstituteCheck {
-      let target = try SaveTarget(
-        save, url: request.url, owner: owner, layout: placement.layout, isMarkdown: isMarkdown)
-      return SubstituteCheck(
-        request: request, target: target, store: store, context: context, isMirror: placement.layout != .flat)
+    func target(isMarkdown: Bool) throws(TaskFailure) -> SaveTarget {
+      try SaveTarget(save, url: request.url, owner: owner, layout: placement.layout, isMarkdown: isMarkdown)
     }
     (self.request, self.buffer, self.fetcher) = (request, buffer, fetcher)
     maxBytes = save.maxBytes
-    check = try makeCheck(isMarkdown: false)
-    markdownFile = placement.convertsPages ? MarkdownFile(check: try makeCheck(isMarkdown: true)) : nil
+    check = SubstituteCheck(
+      request: request, target: try target(isMarkdown: false), store: store, context: context,
+      isMirror: placement.layout != .flat)
+    markdownFile =
+      placement.convertsPages ? MarkdownFile(target: try target(isMarkdown: true), store: store, context: context) : nil
     destination = store.destination(for: check.target, context)
     pump = BodyPump(to: destination, on: context.runner.loop)
     self.request.idleTimeout = StoreLimits.idleTimeout
@@ -114,15 +114,17 @@ final class StoreSink: BodySink {
     }
   }
 
+  /// - Parameter markdown: replaces the body, also one that has been streamed because only its content shows the HTML.
   /// - Returns: an object with the file's members of the value.
-  func finish(_ head: HTTPClientResponse.Head, publishes: Bool, markdown: String?) async throws -> JSONValue {
+  func finish(_ response: HTTPClientResponse, publishes: Bool, markdown: String?) async throws -> JSONValue {
     var file: SavedFile?
-    if publishes, case .saving = verdict, try await check.admits(head, start: prefix?.start) {
+    if publishes, markdown == nil, case .saving = verdict, try await check.admits(response.head, start: prefix?.start) {
       file = try await pump.publish()
     } else {
       await abandon(keepingPartial: false)
-      if publishes, case .converting = verdict, let markdown {
-        file = try await markdownFile?.publish(markdown, of: head)
+      let start = Array(response.body.prefix(StoreLimits.sniffedBytes))
+      if publishes, let markdown, try await check.admits(response.head, start: start) {
+        file = try await markdownFile?.publish(markdown, of: response.url)
       }
     }
     guard let file else { return .object { $0.member("path", JSONValue.null) } }

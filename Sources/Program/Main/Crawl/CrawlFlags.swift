@@ -1,4 +1,5 @@
 import Crawl
+import Fetch
 import Flags
 import HTTP
 import JSON
@@ -166,8 +167,8 @@ enum CrawlFlags {
     let extracted = flags.texts("extract") + (arguments["extract"]?.members ?? []).map(\.key.string)
     let fields = extracted.map { String($0.prefix { $0 != "=" && $0 != "[" }) }
     // A saved page's text is in its file, and would make the table hard to open.
-    let content =
-      flags.has("save") ? ["path", "bytes", "sha256"] : ExtractFlag.wantsMarkdown(flags) ? ["markdown"] : []
+    let hasMarkdown = ExtractFlag.wantsMarkdown(flags) || MarkdownArgument.isRequested(in: arguments)
+    let content = flags.has("save") ? ["path", "bytes", "sha256"] : hasMarkdown ? [MarkdownArgument.field] : []
     return ["id", "status", "value.status", "meta.depth", "meta.referrer"]
       + (fields + content + ["content_type", "location"]).map { "value.\($0)" } + ["error.code", "error.message"]
   }

@@ -1,8 +1,8 @@
 import HTTP
 import JSON
 
-/// Finds a secret whichever of its characters are escaped for a URL, JSON or HTML. Encoders differ in what they escape,
-/// but leave ASCII letters and digits alone, so the search starts from the longest run of those.
+/// Finds a secret whichever of its characters are escaped for a URL, JSON, HTML or Markdown. Encoders differ in what
+/// they escape, but leave ASCII letters and digits alone, so the search starts from the longest run of those.
 struct EscapedSecret: Sendable, Equatable {
   /// The spellings of one character, longest first.
   private typealias Spellings = [[UInt8]]
@@ -19,11 +19,11 @@ struct EscapedSecret: Sendable, Equatable {
   private let following: [UInt8]?
 
   /// Nil for a secret with no letter or digit, or with nothing else.
-  init?(_ secret: String) {
+  init?(_ secret: String, knowsMarkdown: Bool) {
     let scalars = Array(secret.unicodeScalars)[...]
     let runs = scalars.split { !Self.isPlain($0) }
     guard let run = runs.max(by: { $0.count < $1.count }), run.count < scalars.count else { return nil }
-    let spellings = Dictionary(uniqueKeysWithValues: Set(scalars).map { ($0, Self.spellings(of: $0)) })
+    let spellings = Dictionary(uniqueKeysWithValues: Set(scalars).map { ($0, Self.spellings(of: $0, knowsMarkdown)) })
     anchor = run.map { UInt8(ascii: $0) }
     before = scalars[..<run.startIndex].reversed().compactMap { spellings[$0] }
     after = scalars[run.endIndex...].compactMap { spellings[$0] }
@@ -65,7 +65,7 @@ struct EscapedSecret: Sendable, Equatable {
     (scalar.value | 0x20) &- 0x61 < 26 || scalar.value &- 0x30 < 10
   }
 
-  private static func spellings(of scalar: Unicode.Scalar) -> Spellings {
+  private static func spellings(of scalar: Unicode.Scalar, _ knowsMarkdown: Bool) -> Spellings {
     let text = String(scalar)
     guard !isPlain(scalar) else { return [Array(text.utf8)] }
     func hex(_ value: some BinaryInteger, _ width: Int) -> String {
@@ -83,6 +83,7 @@ struct EscapedSecret: Sendable, Equatable {
     let nested =
       encoded + encoded.map { $0.replacing("%", with: "%25") } + once.map { $0.replacing("&", with: "&amp;") }
       + once.map { String(decoding: JSONValue.string($0).bytes.dropFirst().dropLast(), as: UTF8.self) }
-    return Set([text] + once + nested).sorted().map { Array($0.utf8) }.sorted { $0.count > $1.count }
+    let markdown = knowsMarkdown && scalar.isASCII ? ["\\" + text] : []
+    return Set([text] + once + nested + markdown).sorted().map { Array($0.utf8) }.sorted { $0.count > $1.count }
   }
 }

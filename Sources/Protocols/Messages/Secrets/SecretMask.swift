@@ -11,6 +11,8 @@ package struct SecretMask: Sendable, Equatable {
   /// The spellings of the secrets, longest first.
   private let spellings: [[UInt8]]
   private let escapedSecrets: [EscapedSecret]
+  /// The same without the escapes of Markdown, which stored identities have never had.
+  private let identitySecrets: [EscapedSecret]
   private let basicEcho: BasicEcho?
   /// JSON that has none of these bytes has no secret.
   private let signs: [[UInt8]]
@@ -30,7 +32,9 @@ package struct SecretMask: Sendable, Equatable {
     basicEcho = BasicEcho(secrets.filter { (1..<Self.shortestInBase64).contains($0.utf8.count) })
     let secrets = secrets.filter { $0.utf8.count >= Self.shortest }
     let texts = Set(secrets.flatMap { Self.base64Spellings(of: $0) + [$0, PercentEncoding.encoded($0), escape($0)] })
-    escapedSecrets = (secrets + secrets.flatMap(Self.base64Spellings)).compactMap(EscapedSecret.init)
+    let forms = secrets + secrets.flatMap(Self.base64Spellings)
+    escapedSecrets = forms.compactMap { EscapedSecret($0, knowsMarkdown: true) }
+    identitySecrets = forms.compactMap { EscapedSecret($0, knowsMarkdown: false) }
     spellings = texts.map { Array($0.utf8) }.sorted { $0.count > $1.count }
     let anchors = escapedSecrets.map(\.anchor) + (basicEcho == nil ? [] : [BasicEcho.scheme])
     signs = texts.union(texts.map(escape) + ["\\u"]).map { Array($0.utf8) } + anchors
@@ -44,14 +48,16 @@ package struct SecretMask: Sendable, Equatable {
   package func names(in text: String) -> [String] { named.filter { $0.value.identity(of: text) != text }.keys.sorted() }
 
   /// A text without the secrets' spellings. Download stores keep digests of it, so it cannot mask more.
-  package func identity(of text: String) -> String { masking(text, mayBeCut: false, basicEcho: nil) }
+  package func identity(of text: String) -> String { masking(text, identitySecrets, mayBeCut: false, basicEcho: nil) }
 
   /// - Parameter mayBeCut: also masks the start of a secret before an ellipsis, or at the end of the text.
   package func text(_ text: String, mayBeCut: Bool = false) -> String {
-    masking(text, mayBeCut: mayBeCut, basicEcho: basicEcho)
+    masking(text, escapedSecrets, mayBeCut: mayBeCut, basicEcho: basicEcho)
   }
 
-  private func masking(_ text: String, mayBeCut: Bool, basicEcho: BasicEcho?) -> String {
+  private func masking(_ text: String, _ escapedSecrets: [EscapedSecret], mayBeCut: Bool, basicEcho: BasicEcho?)
+    -> String
+  {
     let bytes = Array(text.utf8)
     var ranges = escapedSecrets.flatMap { $0.ranges(in: bytes) } + (basicEcho?.ranges(in: bytes) ?? [])
     for spelling in spellings {
