@@ -41,10 +41,14 @@ def cluster_flags(nodes):
 
 
 def content(page):
-    """The body without its navigation bars. The pages are XHTML, so an XML parser reads them."""
+    """The body without navigation and copyright. The pages are XHTML, so an XML parser reads them."""
     body = ElementTree.fromstring(page).find("{*}body")
     body[:] = [child for child in body if child.get("class") not in BARS]
     for element in body.iter():
+        element[:] = [child for child in element if child.get("class") != "copyright"]
+        # A section's own table of contents only repeats its headings.
+        if element.get("class") == "sect1":
+            element[:] = [child for child in element if child.get("class") != "toc"]
         element.tag = element.tag.rpartition("}")[2]
     return body
 

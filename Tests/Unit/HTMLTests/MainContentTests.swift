@@ -42,6 +42,8 @@ private func content(_ page: String) throws -> String {
     "TEXT<h2><button>Kept</button></h2>", "TEXT<p>Written by <a class=author href=a>Kept</a>.",
     "TEXT<table><tr><th>a<th>b<tr><td class=date>Kept<td>\(links)</table>",
     "<title>Kept - Shop</title><header><h1>Kept</h1></header><main>TEXT</main>",
+    "<div class=s><h2>A</h2>TEXT</div><div class=s><h2>See</h2><a href=a>Kept</a>, <a href=b>COMMIT</a></div>",
+    "TEXT<p>[ab89] <span><span class=author>Kept</span></span>",
     "<article>TEXT</article><pre>Kept</pre>", "<article>TEXT TEXT</article><article>Kept TEXT</article>",
     "<div>f(<a href=a>KeptTypeName</a>, <a href=b>OtherTypeName</a>)</div><div>TEXT</div>",
     "TEXT<p>Click <button>Kept</button> now.", "TEXT<h3><button class=accordion-button>Kept</button></h3>",

@@ -19,6 +19,13 @@ struct ContentChoice {
     static let column = 0.9
   }
 
+  /// Siblings of one kind are parts of the same text.
+  private struct Kind: Hashable {
+    let parent: Int
+    let tag: Tag
+    let classes: ArraySlice<UInt8>?
+  }
+
   /// A widget has less prose. A kind of guess may always remove so much text that is not prose.
   private static let smallText = 300
   /// Less prose than this does not show where the content is.
@@ -124,7 +131,8 @@ struct ContentChoice {
     }
     if sign == .hidden { return own.prose <= Self.smallText }
     // A date or an author may be a table's data, or part of a sentence.
-    guard !isInTable, element.role.isBlock || outline[element.parent].ownText <= 3 else { return false }
+    let isInSentence = !element.role.isBlock && max(outline[element.parent].ownText, outline[element.block].ownText) > 3
+    guard !isInTable, !isInSentence else { return false }
     return sign != .widget || own.prose <= Self.smallText
   }
 
@@ -174,25 +182,23 @@ struct ContentChoice {
   private func isColumn(_ element: PageOutline.Element, beside column: PageOutline.Element) -> Bool {
     guard element.amounts.codeBlocks + element.amounts.tables == 0, element.tag != .section, element.tag != .table
     else { return false }
-    let isPeer =
-      element.tag == column.tag
-      && document.attribute(.class, of: element.node) == document.attribute(.class, of: column.node)
-    return element.tag == .h1 || element.isLayout && !isPeer
+    return element.tag == .h1 || element.isLayout && kind(of: element) != kind(of: column)
   }
 
   private mutating func removeLinkBlocks() {
     var found: [Int] = []
-    // By index: whether it has a paragraph of text. Links next to one are part of the text.
-    var hasParagraph = [Bool](repeating: false, count: outline[root].end)
+    // Links are part of the text next to one of its paragraphs, or as one of its sections, such as "See also".
+    var (hasParagraph, sections) = ([Bool](repeating: false, count: outline[root].end), Set<Kind>())
     outline.search(in: root) { index in
-      if outline[index].role == .paragraph, outline[index].amounts.plainText > 0 {
-        hasParagraph[outline[index].parent] = true
-      }
-      return outline[index].amounts.plainText > 0
+      let (element, own) = (outline[index], outline[index].amounts)
+      if element.role == .paragraph, own.plainText > 0 { hasParagraph[element.parent] = true }
+      if own.headings > 0, own.prose > 0 { sections.insert(kind(of: element)) }
+      return own.plainText > 0
     }
     outline.search(in: root) { index in
       let (element, own) = (outline[index], outline[index].amounts)
       guard own.links > 1, !element.isDataTable, !hasParagraph[element.parent] else { return false }
+      if own.headings > 0, own.prose == 0, sections.contains(kind(of: element)) { return false }
       guard element.role == .list || element.role.isBlock && element.isLayout,
         own.prose + own.tables + own.sentences == 0,
         !isProtected(own),
@@ -203,6 +209,10 @@ struct ContentChoice {
     }
     let text = found.reduce(0) { $0 + outline[$1].amounts.text }
     if Double(text) <= Share.linkBlocks * Double(amounts.text) { outline.remove(found, from: root) }
+  }
+
+  private func kind(of element: PageOutline.Element) -> Kind {
+    Kind(parent: element.parent, tag: element.tag, classes: document.attribute(.class, of: element.node))
   }
 
   private func isProtected(_ own: PageOutline.Amounts) -> Bool {

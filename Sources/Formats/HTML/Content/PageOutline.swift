@@ -32,6 +32,8 @@ struct PageOutline {
     let role: ElementRole
     /// An index; the document is its own parent.
     let parent: Int
+    /// The index of the nearest block that is or contains it.
+    var block = 0
     /// The index after its last descendant.
     var end = 0
     /// That of its own text nodes.
@@ -72,6 +74,7 @@ struct PageOutline {
         node != 0 && elements[current].isInLink || role == .link && document.attribute(.href, of: node) != nil
       element.isDataTable = role == .table && TablePurpose(of: node, in: document) == .data
       element.hasTextField = element.tag == .textarea || element.tag == .input && Self.isTextField(node, in: document)
+      element.block = role.isBlock ? elements.count : elements[current].block
       current = elements.count
       elements.append(element)
       return true
