@@ -4,7 +4,7 @@ import Ignareo
 /// A section of the help pages of `run`, `crawl` and `submit`, which have too many flags for one list.
 struct FlagGroup {
   private static let common = FlagGroup(
-    "Flags", "output header limit save extract each markdown columns timeout first dry-run")
+    "Flags", "output header limit save extract each columns timeout first dry-run")
   private static let scope = FlagGroup(
     "Scope", "follow within exclude include skipped depth max-pages sitemap check-external ignore-robots follow-actions"
   )
@@ -13,7 +13,7 @@ struct FlagGroup {
     FlagGroup("Requests", "method data data-binary form upload-file read-store sha256 proxy at"),
     FlagGroup("Credentials", "secret login user cookie oauth2"),
     FlagGroup("Pagination", "next next-while next-total max-pages rows"),
-    FlagGroup("Output", "markdown-from keep-columns csv semicolons summary-by json name"),
+    FlagGroup("Output", "markdown markdown-from keep-columns csv semicolons summary-by json name"),
     FlagGroup("Failures", "attempts outage-timeout stop-after fail-if ok-if ignore-check"),
     FlagGroup("Reruns", "retry-failed only-new id-column resend idempotency-header fresh"),
     FlagGroup("For programs", "events resume flags-from"),
