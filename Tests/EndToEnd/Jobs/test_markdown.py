@@ -144,6 +144,14 @@ def test_a_page_without_a_type_is_saved_as_markdown_too():
     assert files("out") == {"page.md": f"{expected('x')}\n".encode(), "data": b"1,2"}
 
 
+@pytest.mark.parametrize("kind", ["text/csv", "application/xml"])
+def test_a_large_file_that_is_not_a_page_is_saved_as_it_is(kind):
+    body = b"a,b\n" * 5_000_000
+    site = Site(lambda _: (200, body, {"Content-Type": kind}))
+    done = run(site, ["/export"], "--markdown", "--save", "out/")
+    assert (done.returncode, files("out") == {"export": body}) == (0, True), done.stderr
+
+
 def test_a_page_in_place_of_a_document_still_fails():
     responses = [(200, b"%PDF-1.7\0", {"Content-Type": "application/pdf"}), (200, page("Sign in"), HTML)]
     site = Site(lambda _: responses.pop(0))

@@ -1,4 +1,4 @@
-/// What an element's markup says about its not being content. No rule is for a particular site.
+/// A sign in an element's markup that it is not content. No rule is for a particular site.
 enum Boilerplate: Hashable {
   /// By its tag or its ARIA role.
   case declared
@@ -29,7 +29,7 @@ enum Boilerplate: Hashable {
   /// Manuals put these into `aside` or `footer`.
   private static let notes = words(
     "admonition callout caution danger endnotes footnote footnotes note notes sidenote tip topic warning")
-  /// Their buttons are questions or captions, and their hidden parts are content.
+  /// A panel's buttons are questions or captions, and its hidden parts are content.
   private static let panels = words("accordion answer collapsible faq pane tabpanel")
   private static let names = regions.union(widgets)
 
@@ -82,7 +82,7 @@ enum Boilerplate: Hashable {
     switch element.tag {
     case .nav, .dialog: true
     case .aside: element.amounts.codeBlocks == 0
-    // That of a quotation names its source.
+    // A quotation's footer names its source.
     case .footer: parent.role != .quote
     case .a: element.amounts.text <= 4 && isPermalink(element.node, in: document)
     default: false

@@ -8,14 +8,14 @@ struct ContentChoice {
     /// A `main` with less of the page is a shell, or is closed too early.
     static let main = 0.1
     static let article = 0.5
-    /// Of the text beside an article, in paragraphs and other articles.
+    /// The share of the text in an article's sibling paragraphs and articles.
     static let peers = 0.25
     static let region = 0.5
     static let widgets = 0.3
     static let linkBlocks = 0.2
-    /// Of a block's text, in its links.
+    /// The share of a block's text that is in links.
     static let linkDensity = 0.6
-    /// Of the prose, in one column of the layout.
+    /// The share of the prose in one column of the layout.
     static let column = 0.9
   }
 

@@ -36,7 +36,7 @@ struct PageOutline {
     var block = 0
     /// The index after its last descendant.
     var end = 0
-    /// That of its own text nodes.
+    /// The amount of text in the element's own text nodes.
     var ownText = 0
     var isInLink = false
     var isDataTable = false

@@ -1,4 +1,4 @@
-/// What a node means for the structure of a text.
+/// The role of a node in the structure of a text.
 enum ElementRole: UInt8 {
   case text
   /// Has no text for a reader.

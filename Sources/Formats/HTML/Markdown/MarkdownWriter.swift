@@ -1,7 +1,7 @@
 /// Writes elements as CommonMark, with GitHub's tables and strikethrough. It uses HTML only where Markdown has no
 /// syntax: `sup`, `sub`, `del`, and `br` in a cell.
 struct MarkdownWriter {
-  /// What to do at the end of an element.
+  /// The action at the end of an element.
   private enum Ending {
     case nothing, space, division, block, heading, container, list, table, tableSection, row, caption
     case style(InlineText.Style)

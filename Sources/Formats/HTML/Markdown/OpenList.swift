@@ -6,7 +6,7 @@ struct OpenList {
   let element: Node
   /// An item stays open until the next one, because pages put a nested list after its item instead of inside.
   var hasOpenItem = false
-  /// That of the next item; nil for bullets.
+  /// The next item's number; nil for bullets.
   private var number: Int?
   private let step: Int
 

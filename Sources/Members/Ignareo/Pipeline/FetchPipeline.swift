@@ -23,7 +23,8 @@ struct FetchPipeline {
     // Before `extract`, which might parse only the start of the page.
     if let markdown = plan.markdown {
       let isCrawl = if case .links = plan.follower { true } else { false }
-      add(MarkdownStep(argument: markdown, expectsPage: !isCrawl), reading: .markup)
+      let expectsPage = !isCrawl && plan.save?.isDirectory != true
+      add(MarkdownStep(argument: markdown, expectsPage: expectsPage), reading: expectsPage ? .markup : .pages)
       placement.convertsPages = true
     }
     guard let extraction = plan.extraction else { return }

@@ -7,7 +7,7 @@ internal import Net
 /// `markdown`: the content of a page. An error page, a redirect or a binary file has none.
 struct MarkdownStep: PageStep {
   let argument: MarkdownArgument
-  /// False in a crawl, which meets files of any type.
+  /// False for a crawl or a download into a directory, which meet files of any type and size.
   let expectsPage: Bool
 
   func apply(to page: Page, _ output: inout PageOutput) throws {

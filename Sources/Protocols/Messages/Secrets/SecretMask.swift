@@ -11,7 +11,7 @@ package struct SecretMask: Sendable, Equatable {
   /// The spellings of the secrets, longest first.
   private let spellings: [[UInt8]]
   private let escapedSecrets: [EscapedSecret]
-  /// The same without the escapes of Markdown, which stored identities have never had.
+  /// `escapedSecrets` without Markdown's escapes, because stored identities must not change.
   private let identitySecrets: [EscapedSecret]
   private let basicEcho: BasicEcho?
   /// JSON that has none of these bytes has no secret.
