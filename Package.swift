@@ -218,7 +218,7 @@ let package = Package(
       ]),
     tests(of: "Tidy", [], kind: "Style"),
     tests(of: "Interop", ["Gossip", "Swim", "Loop", "JSON", "HTTP", "Clockwork"], kind: "EndToEnd"),
-    tests(of: "Cluster", ["Clockwork", "JSON", "HTTP", "Loop", "Net"], kind: "EndToEnd"),
+    tests(of: "Cluster", ["Clockwork", "JSON", "HTTP", "Messages", "Loop", "Net"], kind: "EndToEnd"),
   ],
   swiftLanguageModes: [.v6]
 )

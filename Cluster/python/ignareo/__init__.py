@@ -41,7 +41,7 @@ __all__ = [
     "joinall",
     "task",
 ]
-__version__ = "0.1.0"
+__version__ = "0.5.0"
 
 _CLIENT = {
     "AddedResult": "futures",

@@ -1,5 +1,6 @@
 import Foundation
 import JSON
+import Messages
 import Testing
 
 @Suite("Metrics in Prometheus' own hands", .timeLimit(.minutes(5))) struct MetricsTests {
@@ -34,7 +35,7 @@ import Testing
       #expect(samples[#"ignareo_worker_processes{"worker": "w"}"#]?.double ?? 0 >= 1)
       #expect(samples[#"ignareo_loop_lag_seconds{"loop": "1"}"#] != nil)
       #expect(samples[#"ignareo_cluster_members{"role": "node", "state": "alive"}"#]?.double == 1)
-      let name = #"ignareo_member_info{"name": "a\"quoted\\name", "role": "node", "version": "0.1.0"}"#
+      let name = #"ignareo_member_info{"name": "a\"quoted\\name", "role": "node", "version": "\#(Release.version)"}"#
       #expect(samples[name]?.double == 1)
       #expect(samples["process_cpu_seconds_total{}"]?.double ?? 0 > 0)
     }

@@ -1,4 +1,5 @@
 import Loop
+import Messages
 import Net
 import Swim
 import Testing
@@ -30,7 +31,8 @@ import Testing
     stranger.stop()
 
     let lines = await metrics(first)
-    #expect(number(#"ignareo_member_info{name="fi\"rst",role="coordinator",version="0.1.0"}"#, in: lines) == 1)
+    let info = #"ignareo_member_info{name="fi\"rst",role="coordinator",version="\#(Release.version)"}"#
+    #expect(number(info, in: lines) == 1)
     #expect(number(#"ignareo_cluster_members{role="node",state="alive"}"#, in: lines) == 1)
     #expect(number(#"ignareo_cluster_members{role="coordinator",state="alive"}"#, in: lines) == 1)
     #expect(number(#"ignareo_cluster_members{role="other",state="dead"}"#, in: lines) == 0)

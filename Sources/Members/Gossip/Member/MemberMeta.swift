@@ -5,7 +5,7 @@ import Messages
 
 /// What a member says of itself in its gossip meta: at most 512 bytes, one JSON object.
 ///
-///     {"ignareo":"0.1.0","role":"node","http":"10.0.0.7:55568","started":1767225600000000,"slow":true}
+///     {"ignareo":"0.5.0","role":"node","http":"10.0.0.7:55568","started":1767225600000000,"slow":true}
 ///
 /// `tags`, `draining`, `slow`, `standby` and `open` are left out when empty or false. JSON, because other memberlist
 /// programs show meta as text. A member with TLS adds `"expires":{"member":1838505600,"ca":2082585600}`.
