@@ -3,7 +3,7 @@ machine's own and the same on every computer. What members send, how fast news a
 and Lifeguard's experiment: whom it takes for dead who is not, where packets are lost or members stand still.
 
 GOSSIP_SCALE_MEMBERS=10,100,1000,10000 sets the sizes; each member holds all others, so 10,000 need some 18 GB.
-Draws Benchmarks/gossip-scale.svg, which Cluster/docs/figures.md shows.
+Draws Benchmarks/gossip-scale.svg, which Cluster/docs/internals/figures.md shows.
 """
 
 import concurrent.futures

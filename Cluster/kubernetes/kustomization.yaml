@@ -1,4 +1,4 @@
-# A secured cluster: create its certificates and keys first, as Cluster/docs/hosts.md shows.
+# A secured cluster: create its certificates and keys first, as Cluster/docs/guides/hosts.md shows.
 #   kubectl apply -k Cluster/kubernetes
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

@@ -78,7 +78,7 @@ def test_the_monitor_orders_once_for_each_customer_when_the_item_is_in_stock(sho
 
 
 def test_the_manual_shows_the_monitor():
-    assert (EXAMPLES / "monitor.py").read_text() in (EXAMPLES.parent / "docs/python.md").read_text()
+    assert (EXAMPLES / "monitor.py").read_text() in (EXAMPLES.parent / "docs/guides/python.md").read_text()
 
 
 @pytest.mark.parametrize("example", ["links_threads.py", "links_cluster.py"])

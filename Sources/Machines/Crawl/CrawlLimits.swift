@@ -1,4 +1,4 @@
-/// The bounds of a crawl. Cluster/docs/crawl.md states each.
+/// The bounds of a crawl. Cluster/docs/reference/crawl.md states each.
 package enum CrawlLimits {
   /// Without `max_pages`.
   package static let defaultPages = 1_000_000

@@ -4,7 +4,7 @@ import HTTP
 package import JSON
 package import Messages
 
-/// The only parser of `http` arguments. One compiler serves a batch, so that what its tasks share is compiled once.
+/// Validates `http` arguments and makes a `FetchPlan`. One compiler serves a batch, so shared parts compile once.
 package final class FetchCompiler {
   private static let flowSelectorLimit = 1_000
 

@@ -5,7 +5,7 @@ import Loop
 import Net
 import Testing
 
-/// A cluster of processes that the README's commands have locked. Each test is a threat of Cluster/docs/security.md.
+/// A cluster of processes that the README's commands have secured. Each test is a threat in `reference/security.md`.
 @Suite("A locked cluster", .timeLimit(.minutes(5))) struct LockedClusterTests {
   private let folder = FileManager.default.temporaryDirectory.appending(path: "ignareo-locked-\(UUID())").path
   private var cluster: String { folder + "/cluster" }

@@ -9,7 +9,7 @@ import urllib.parse
 
 from harness import Site, ignareo, results, write
 
-MANUAL = (pathlib.Path(__file__).parents[3] / "Cluster/docs/flow.md").read_text()
+MANUAL = (pathlib.Path(__file__).parents[3] / "Cluster/docs/reference/flow.md").read_text()
 HTML = {"Content-Type": "text/html"}
 WORKER = """
 import json, sys

@@ -6,7 +6,7 @@ import re
 
 from harness import Site, ignareo, write
 
-MANUAL = (pathlib.Path(__file__).parents[3] / "Cluster/docs/flow.md").read_text()
+MANUAL = (pathlib.Path(__file__).parents[3] / "Cluster/docs/reference/flow.md").read_text()
 
 
 def value_of(flow):

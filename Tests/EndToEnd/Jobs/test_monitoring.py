@@ -45,7 +45,7 @@ def in_network():
 def test_prometheus_scrapes_a_secured_cluster_with_the_documented_job(in_network):
     ignareo("certs", "init", "cluster")
     ignareo("certs", "issue", "host-1", "node-*")
-    job = re.search(r"```yaml\n(.*?)```", (ROOT / "Cluster/docs/monitoring.md").read_text(), re.DOTALL)[1]
+    job = re.search(r"```yaml\n(.*?)```", (ROOT / "Cluster/docs/guides/operating.md").read_text(), re.DOTALL)[1]
     pathlib.Path("prometheus.yml").write_text("global: {scrape_interval: 1s}\n" + job)
     for file in (ALERTS, "cluster/authorities.pem", "cluster/read.token"):
         shutil.copy(file, ".")

@@ -18,7 +18,7 @@ from nginx import Nginx
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
 DEFAULTS = "location /ignareo/ { proxy_pass http://127.0.0.1:55555/; }"
-RECIPE = re.search(r"```nginx\n(.*?)```", (ROOT / "Cluster/docs/operating.md").read_text(), re.S)[1]
+RECIPE = re.search(r"```nginx\n(.*?)```", (ROOT / "Cluster/docs/guides/operating.md").read_text(), re.S)[1]
 BASIC = {"Authorization": "Basic " + base64.b64encode(b"ann:open,s@same").decode()}
 USER_INFO = "ann:open%2Cs%40same@"
 CA = "ca/authorities.pem"

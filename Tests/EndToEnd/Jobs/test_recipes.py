@@ -1,4 +1,4 @@
-"""The jobs of recipes.md, with its own commands, undisturbed and with a kill in the middle."""
+"""The jobs of the guides, with their own commands, undisturbed and with a kill in the middle."""
 
 import asyncio
 import collections
@@ -15,7 +15,8 @@ import subprocess
 import pytest
 from harness import ENVIRONMENT, PROGRAM, Site, finish, results, table, write
 
-RECIPES = (pathlib.Path(__file__).parents[3] / "Cluster/docs/recipes.md").read_text()
+GUIDES = pathlib.Path(__file__).parents[3] / "Cluster/docs/guides"
+RECIPES = "".join(guide.read_text() for guide in GUIDES.glob("*.md")).replace("\\\n", "")
 ROWS = 300
 with_and_without_kill = pytest.mark.parametrize("is_killed", [False, True])
 
@@ -25,7 +26,9 @@ def start(heading, url, is_repeated=False):
     block = re.search(rf"## {heading}\n.*?```sh\n(.*?)```", RECIPES, re.DOTALL).group(1)
     *setup, command = re.sub(r"http://(shop\.example|127\.0\.0\.1:8080)", url, block).splitlines()
     setup = [line for line in setup if not is_repeated or line.startswith("export ")]
-    script = "\n".join([*setup, f'exec "{shutil.which(PROGRAM)}"' + command.removeprefix("ignareo")])
+    program = f'"{shutil.which(PROGRAM)}"'
+    command = f"exec {program}" + command.removeprefix("ignareo")
+    script = "\n".join([f'ignareo() {{ {program} "$@"; }}', *setup, command])
     return subprocess.Popen(
         ["bash", "-c", script], env=ENVIRONMENT, text=True, stdout=subprocess.PIPE, stderr=subprocess.PIPE
     )
@@ -59,6 +62,24 @@ def test_a_list_of_urls(is_killed):
     assert [(row["id"], row["value.status"]) for row in table("pages.csv")] == [
         (f"{site.url}/{n}.jpg", "200") for n in range(ROWS)
     ]
+
+
+def test_a_dry_run_one_row_and_the_rest_send_each_row_once():
+    site, done = run("Send a request for each row", lambda _: (200, "ordered"), is_killed=False)
+    assert done.returncode == 0, done.stderr
+    orders = sorted((request.json for request in site.requests), key=lambda order: order["amount"])
+    assert orders == [{"name": f"user{n}", "amount": n} for n in range(ROWS)]
+    assert {request.headers["authorization"] for request in site.requests} == {"Bearer example-key"}
+
+
+def test_an_upload_may_be_larger_than_a_task():
+    site, content = Site(), os.urandom(3 << 20)
+    pathlib.Path("scans").mkdir()
+    pathlib.Path("scans/large.pdf").write_bytes(content)
+    write("files.csv", ["name", "large.pdf"])
+    done = finish(start("Upload files", site.url, is_repeated=True))
+    assert done.returncode == 0, done.stderr
+    assert [content in request.body for request in site.requests] == [True]
 
 
 @with_and_without_kill

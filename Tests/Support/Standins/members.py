@@ -8,7 +8,6 @@ import json
 import os
 import pathlib
 import select
-import shutil
 import signal
 import subprocess
 import sys
@@ -34,9 +33,6 @@ def main() -> int:
         return 0
     if name == "python3":
         return python(arguments)
-    if name == "curl":
-        real_curl = shutil.which("curl", path=os.environ["STANDINS_PATH"]) or "curl"
-        return subprocess.run([real_curl, *(opened(argument) for argument in arguments)], check=False).returncode
     if name == "scp":
         return copy(arguments)
     if name != "ignareo":
@@ -51,11 +47,7 @@ def ignareo(arguments: list[str]) -> int:
         os.environ["IGNAREO_PYTHON_INTERPRETER"] = sys.executable
     if arguments and arguments[0] in MEMBERS:
         return start([program, *arguments])
-    if arguments[:1] == ["keys"]:
-        # Of the cluster that the page has started with a key.
-        os.environ["IGNAREO_COORDINATOR"] = "http://127.0.0.1:55568"
-    os.environ.update({name: opened(value) for name, value in os.environ.items() if name == "IGNAREO_TOKEN"})
-    arguments = [opened(real(argument, arguments)) for argument in arguments]
+    arguments = [real(argument, arguments) for argument in arguments]
     ended = subprocess.run([program, *arguments], stderr=subprocess.PIPE, text=True, check=False)
     sys.stderr.write(ended.stderr)
     # That tasks have failed is an answer and no fault; a fault has a line that begins with the command's name.
@@ -68,18 +60,12 @@ def python(arguments: list[str]) -> int:
         folder.mkdir(parents=True)
         (folder / "activate").touch()
         return 0
+    if arguments[:2] == ["-m", "http.server"]:
+        return start([sys.executable, "-u", *arguments])
     os.environ["IGNAREO"] = os.environ["STANDINS_PROGRAM"]
     if arguments[:3] == ["-m", "ignareo", "up"]:
         return start([sys.executable, *arguments])
     return subprocess.run([sys.executable, *arguments], check=False).returncode
-
-
-def opened(argument: str) -> str:
-    """A locked cluster's token and authority, which a reader was given; here the page itself has made them."""
-    token = pathlib.Path("cluster/operate.token")
-    if "ign_…" in argument and token.exists():
-        return argument.replace("ign_…", token.read_text().strip())
-    return "cluster/authorities.pem" if argument == "authorities.pem" else argument
 
 
 def copy(arguments: list[str]) -> int:

@@ -23,7 +23,7 @@ import Testing
   }
 
   @Test func theManualNamesEachArgument() throws {
-    let manual = try file("Cluster/docs/http.md")
+    let manual = try file("Cluster/docs/reference/http.md")
     #expect(FetchArgument.names.filter { !manual.contains("`\($0)`") } == [])
   }
 }

@@ -1,4 +1,4 @@
-"""This process's end of the permit messages (Cluster/docs/workers.md)."""
+"""This process's end of the permit messages (Cluster/docs/reference/workers.md)."""
 
 from __future__ import annotations
 

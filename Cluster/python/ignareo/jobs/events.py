@@ -1,4 +1,4 @@
-"""Interprets the events of a job's runs. `Cluster/docs/events.md` specifies them."""
+"""Interprets the events of a job's runs. `Cluster/docs/reference/output.md` specifies them."""
 
 from __future__ import annotations
 

@@ -1,1 +1,1 @@
-"""A worker's process. It speaks the protocol of Cluster/docs/workers.md."""
+"""A worker's process. It speaks the protocol of Cluster/docs/reference/workers.md."""

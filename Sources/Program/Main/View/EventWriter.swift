@@ -6,7 +6,7 @@ import Loop
 import Messages
 import Pagination
 
-/// `--events`: writes a job's results and notices to standard output as JSON lines, which `events.md` specifies.
+/// `--events`: writes a job's results and notices to standard output as JSON lines (`reference/output.md`).
 ///
 /// A write waits for the reader. That is the backpressure: unread results stay in the journal.
 /// Guarded by: the loop's thread, on which the command runs.
