@@ -79,6 +79,7 @@ def test_tasks_of_the_api_ignore_checks(cluster):
 def test_an_unknown_name_lists_the_checks_of_the_manual():
     site = Site()
     done = ignareo("run", site.url, "--ignore-check", "login")
-    manual = (pathlib.Path(__file__).parents[3] / "Cluster/docs/reference/checks.md").read_text().split("\n## Stating")[0]
+    page = pathlib.Path(__file__).parents[3] / "Cluster/docs/reference/checks.md"
+    manual = page.read_text().split("\n## Stating")[0]
     assert (done.returncode, site.requests) == (2, [])
     assert re.search("known: (.*)", done.stderr)[1].split(", ") == re.findall(r"^\| `(\w+)`", manual, re.MULTILINE)

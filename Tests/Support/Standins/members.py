@@ -99,8 +99,6 @@ def real(argument: str, arguments: list[str]) -> str:
     """What a reader would put there."""
     if argument == "ID":
         return sample(arguments[0])
-    if argument == "INDEX":
-        return "0"
     if argument == "FINGERPRINT":
         return old_fingerprint()
     if argument == "DIR":

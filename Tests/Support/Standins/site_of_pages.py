@@ -10,7 +10,6 @@ HOSTS = ["shop.example", "example.com", "example.net"]
 PORTS = [80, 8080]
 FILES = {
     "urls.txt": "http://shop.example/1\nhttp://shop.example/2\n",
-    "pages.txt": "http://shop.example/1\nhttp://shop.example/2\n",
     "rows.csv": "url,First name,amount\nhttp://shop.example/1,Ann,12.50\nhttp://shop.example/2,Bob,3\n",
     "tasks.ndjson": '{"task":"http","args":{"url":"http://shop.example/1"}}\n{"task":"echo","args":{"url":"x"}}\n',
     "search.ndjson": '{"task":"http","args":{"url":"http://shop.example/search","want":["json"]}}\n',
@@ -18,7 +17,6 @@ FILES = {
     "more.ndjson": '{"task":"echo","args":2}\n',
     "pages.ndjson": '"a.html"\n"b.html"\n',
     "accounts.csv": "user,age\nann,31\nbob,27\n",
-    "login.json": '{"task":"flow","args":{"steps":[{"post":"http://shop.example/login","form":{"user":"ann"}}]}}',
 }
 ANSWERS = {
     "/items/42": {"available": True, "sku": "42", "stock": 3},

@@ -57,7 +57,7 @@ final class CodeEndpoint {
 extension Problem {
   fileprivate static let unauthenticatedCode = Problem(
     status: 403, code: "forbidden", title: "An unauthenticated coordinator accepts no code",
-    detail: "Anyone who reaches it could run code on the nodes. Start it with --secure; see guides/hosts.md.")
+    detail: "Anyone who reaches it could run code on the nodes. Start it with --secure (manual: guides/hosts.md).")
 
   fileprivate static let tooMuchCode = Problem(
     status: 413, code: "too_large", title: "The batch has too much code",

@@ -57,7 +57,7 @@ package struct NodeConfiguration: Sendable {
   private func pythonSettings(_ flags: ScannedFlags, _ types: TaskTypes) throws(UsageError) -> PythonSettings {
     guard cluster.locks.authorities != nil, cluster.locks.certificate != nil, cluster.locks.key != nil else {
       throw flags.error(
-        "python", "anyone who reaches this node could run code here; add --secure DIR (guides/hosts.md)")
+        "python", "anyone who reaches this node could run code here; add --secure DIR (manual: guides/hosts.md)")
     }
     guard types[ShippedCode.taskType] == nil, !workers.contains(where: { $0.name == ShippedCode.taskType }) else {
       throw flags.error("python", "another task type is named '\(ShippedCode.taskType)'; rename it")
