@@ -5,9 +5,9 @@ import os
 
 import harness
 import pytest
-from harness import Cluster, Site, ignareo, post, write
+from harness import Cluster, Site, ignareo, post, until, write
 from test_advice import job, listing, moved, posts
-from test_missing_batches import purge
+from test_missing_batches import batches, purge
 from test_reruns import Shop, column, ok
 from test_shared_retries import failed_job
 
@@ -85,7 +85,13 @@ def test_a_large_row_returns_after_the_upgrade():
 
 
 def test_a_stopped_job_whose_batch_is_lost_keeps_a_copy_of_its_receipts():
-    shop = Shop(lambda _: 200 if len(shop.requests) < 3 else 401)
+    def respond(_):
+        if len(shop.requests) == 3:
+            # The released program misses a result that is not durable when its job stops.
+            until(lambda: batches(members)[0]["ok"] == 2)
+        return 200 if len(shop.requests) < 3 else 401
+
+    shop = Shop(respond)
     with contextlib.closing(Cluster()) as members:
         command = shop.job("abcd", "--limit", 1, "--stop-after", 1, "--coordinator", members.url)
         with released():

@@ -6,7 +6,7 @@ import shutil
 import signal
 
 import pytest
-from harness import Site, finish, ignareo, start, until
+from harness import Site, finish, ignareo, post, start, until, write
 from test_reruns import Shop, column, ok, once, where  # noqa: F401
 
 
@@ -39,6 +39,23 @@ def interrupt(command, shop, members):
     finish(process)
     shop.release()
     until(lambda: batches(members)[0]["running"] == 0)
+
+
+def test_a_stopped_job_writes_the_results_that_were_still_arriving(cluster):
+    async def script(request):
+        if request.body == b"b":
+            return 401
+        await site.gate.wait()
+        return 200
+
+    site, members = Site(script), cluster()
+    rows, template = write("in.csv", ["n", "a", "b"]), post(site.url, body="{{n}}")
+    flags = "--limit", "none", "--stop-after", 1, "--coordinator", members.url, "-o", "out.csv"
+    process = start("run", rows, "--template", template, *flags)
+    # The command's own pause replaces the reason of the coordinator's.
+    until(lambda: any(batch.get("paused") and "stop_reason" not in batch for batch in batches(members)))
+    site.open_gate()
+    assert (finish(process).returncode, column("status")) == (1, ["ok"])
 
 
 def test_receipts_outlast_their_batch_and_the_rest_runs_when_it_is_back(cluster):

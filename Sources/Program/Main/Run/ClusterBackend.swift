@@ -17,7 +17,7 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   private static let defaultTimeout = Duration.seconds(60)
   /// For a result to reach the journal after its request has ended.
   private static let drainMargin = Duration.seconds(5)
-  /// For the reads in flight when the job of a program stops.
+  /// For the requests in flight at a stop, if a later run could still get their results.
   private static let readDrainTime = Duration.seconds(2)
   /// A program may read results slowly, so more than these wait on disk.
   private static let unreadResults = 16
@@ -308,6 +308,10 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
     } catch let cause as Failure where cause.status == .interrupted || cause.code == ProgressFollower.stopped {
       if !isRemembered, cluster == nil { await discard(id, at: client.group.text) }
       if isRemembered { await suspend(id) }
+      if isRemembered, cluster == nil, cause.status != .interrupted {
+        // A stop is visible before the results that preceded it are durable. Until then, they count as running.
+        try? await wait(for: id, within: Self.readDrainTime) { $0.running == 0 }
+      }
       return .suspended(cause: cause, isDrained: isDrained)
     } catch let cause as Failure where cause.code == "no_batch" && isRemembered {
       throw Failure(
