@@ -9,6 +9,7 @@ from harness import Site, finish, ignareo, results, start, table, write
 
 HTML = {"Content-Type": "text/html"}
 ITEMS = [f"/item/{number}" for number in range(60)]
+CAPACITY = 4
 
 
 def links(paths):
@@ -43,14 +44,22 @@ def crawl(*words, **options):
 
 
 def where(cluster, nodes):
-    return ("--coordinator", cluster(nodes, ("--capacity", "4")).url) if nodes else ()
+    return ("--coordinator", cluster(nodes, ("--capacity", str(CAPACITY))).url) if nodes else ()
 
 
 @pytest.mark.parametrize("nodes", [0, 3])
 @pytest.mark.parametrize("sets_cookie", [True, False])
 def test_each_node_requests_the_start_url_once_and_only_if_that_sets_cookies(cluster, nodes, sets_cookie):
-    site = Site(shop(sets_cookie=sets_cookie))
-    done = crawl(site.url, *where(cluster, nodes))
+    async def respond(request):
+        # One node may take the whole crawl, unless more pages are in flight than it has slots.
+        if sum(path in ITEMS for path in site.paths()) > CAPACITY:
+            site.gate.set()
+        if request.path in ITEMS:
+            await site.gate.wait()
+        return shop(sets_cookie=sets_cookie)(request)
+
+    site = Site(respond)
+    done = crawl(site.url, "--limit", "none", *where(cluster, nodes))
     assert teas(done) == len(ITEMS)
     used = {result["node"] for result in results(done.stdout)}
     assert (len(used) > 1, site.paths().count("/")) == (nodes > 0, len(used) if sets_cookie else 1)
