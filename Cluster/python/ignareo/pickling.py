@@ -22,13 +22,13 @@ from collections.abc import Callable, Container, Iterator
 from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import Any, NewType, TypeVar
 
-from ignareo import resources
+from ignareo import hints, resources
 from ignareo.state import ABSENT, PROTOCOL, PYTHON, Name, Reference
 from ignareo.worker import rebuilding
 
 CACHED_FUNCTION = type(functools.cache(abs))
 NAMED_TYPES = (FunctionType, type, CACHED_FUNCTION)
-FUNCTION_ATTRIBUTES = ("name", "qualname", "module", "doc", "defaults", "kwdefaults", "annotations", "dict")
+FUNCTION_ATTRIBUTES = ("name", "qualname", "module", "doc", "defaults", "kwdefaults", "dict")
 REBUILDABLE = frozenset({"builtins", "abc", "enum", "typing", "typing_extensions", "pydantic"})
 """Packages whose metaclasses and `__init_subclass__` accept a class that gets its attributes after its creation."""
 COMPRESSED_OUTPUT = "processes cannot share a compressed file; return the rows, and write them in the main program"
@@ -169,11 +169,17 @@ class _Pickler(pickle.Pickler):
         if module in self._own:
             self.result.code.append((module, code))
         attributes = {f"__{name}__": getattr(function, f"__{name}__") for name in FUNCTION_ATTRIBUTES}
+        attributes |= hints.of_function(function)
         if not has_cloudpickle():
             return self._fail(NO_CLOUDPICKLE, attributes, _cell_contents(function))
-        cells = tuple(self._cells.setdefault(id(cell), _EmptyCell(cell)) for cell in function.__closure__ or ())
+        cells = tuple(map(self._cell, code.co_freevars, function.__closure__ or ()))
         arguments = (module, code, code.co_filename == scope.get("__file__"), cells)
         return rebuilding.function, arguments, (attributes, _cell_contents(function)), None, None, rebuilding.fill
+
+    def _cell(self, name: str, cell: object) -> _EmptyCell:
+        # Each annotator of a class and its methods gets another part of the namespace.
+        is_private = name == hints.NAMESPACE_VARIABLE
+        return _EmptyCell(cell) if is_private else self._cells.setdefault(id(cell), _EmptyCell(cell))
 
     def _class(self, kind: type) -> Any:
         self.result.classes.append(kind)
@@ -187,6 +193,9 @@ class _Pickler(pickle.Pickler):
         create, (*arguments, tracker, extra), state, *rest = reduced
         # `copyreg` caches this when it first pickles an instance, which is no change of the class.
         state[0].pop("__slotnames__", None)
+        # cloudpickle omits it, and nothing recreates it.
+        if annotator := vars(kind).get(hints.CLASS_ATTRIBUTE):
+            state[0][hints.CLASS_ATTRIBUTE] = annotator
         # A tracked class is updated in place, under the tasks that use it. A global has a `Reference` instead.
         return rebuilding.empty_class, (create, *arguments, None if has_name(kind) else tracker, extra), state, *rest
 
@@ -207,6 +216,8 @@ class _Pickler(pickle.Pickler):
             return importlib.import_module, (item.__name__,)
         if kind is MethodType:
             return _method(item, self._own)
+        if (kind.__module__, kind.__name__) == ("annotationlib", "ForwardRef"):
+            return hints.reduce_forward_reference(item)
         reducer = _REDUCERS.get(kind)
         return reducer and reducer(item)
 
@@ -278,12 +289,12 @@ def _instances(module: str) -> list[tuple[str, Any]]:
     return [(name, one) for name, one in found if type(one).__module__ == module and (name[0] != "_" or name.isupper())]
 
 
-def _cell_contents(function: FunctionType) -> dict[int, Any]:
-    contents = {}
-    for index, cell in enumerate(function.__closure__ or ()):
+def _cell_contents(function: FunctionType) -> dict[str, Any]:
+    code, contents = function.__code__, {}
+    for name, cell in zip(code.co_freevars, function.__closure__ or ()):
         with contextlib.suppress(ValueError):  # The variable has no value yet.
-            contents[index] = cell.cell_contents
-    return contents
+            contents[name] = cell.cell_contents
+    return hints.used_variables(code, contents) if hints.is_annotator(code) else contents
 
 
 def _code(code: CodeType) -> Any:

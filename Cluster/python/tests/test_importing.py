@@ -5,8 +5,9 @@ import pytest
 
 def test_a_global_client_is_imported_and_the_settings_still_arrive(run_job, tmp_path):
     job = """
-    import codecs, configparser, pathlib, socket, ignareo
+    import codecs, configparser, pathlib, socket, warnings, ignareo
 
+    warnings.filterwarnings("ignore", "codecs.open")
     pathlib.Path("out").unlink(missing_ok=True)
     config, LOG = configparser.ConfigParser(), []
 

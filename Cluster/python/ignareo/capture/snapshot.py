@@ -6,13 +6,12 @@ import collections
 import contextlib
 import importlib.util
 import pickle
-import re
 import sys
 from collections.abc import Callable, Container, Iterable
 from types import CodeType, ModuleType
 from typing import Any
 
-from ignareo import adding, pickling, resources
+from ignareo import adding, hints, pickling, resources
 from ignareo.capture import bytecode, sources
 from ignareo.capture.catalog import Catalog, Seen
 from ignareo.capture.parts import Part
@@ -145,13 +144,15 @@ class Snapshot:
         self._pending.append((visit, *arguments))
 
     def _steps_of(self, pickled: pickling.Pickled, is_required: bool) -> list[Step]:
-        steps: list[Step] = [(Snapshot._visit_code, module, code, is_required) for module, code in pickled.code]
+        # Most tasks never evaluate an annotation.
+        steps: list[Step] = [
+            (Snapshot._visit_code, module, code, is_required and not hints.is_annotator(code))
+            for module, code in pickled.code
+        ]
         steps += [(Snapshot._visit_module, module.__name__) for module in pickled.modules]
         for kind in (kind for kind in pickled.classes if kind.__module__ in self._program.modules):
             # `typing.get_type_hints` evaluates these in the class's module.
-            hints = [hint for hint in vars(kind).get("__annotations__", {}).values() if isinstance(hint, str)]
-            names = re.findall(r"\w+", " ".join(hints))
-            steps += [(Snapshot._visit_global, (kind.__module__, name), False) for name in names]
+            steps += [(Snapshot._visit_global, (kind.__module__, name), False) for name in hints.quoted_names(kind)]
         return steps
 
     def _visit_global(self, name: Name, is_required: bool) -> None:

@@ -34,16 +34,20 @@ def _relocated(body: CodeType, path: str) -> CodeType:
     return body.replace(co_filename=path, co_consts=constants)
 
 
-def fill(target: FunctionType, state: tuple[dict[str, Any], dict[int, Any]]) -> None:
+def fill(target: FunctionType, state: tuple[dict[str, Any], dict[str, Any]]) -> None:
     attributes, contents = state
     for name, value in attributes.items():
         setattr(target, name, value)
-    for index, variable in enumerate(target.__closure__ or ()):
-        if index in contents:
-            variable.cell_contents = contents[index]
+    for name, variable in zip(target.__code__.co_freevars, target.__closure__ or ()):
+        if name in contents:
+            variable.cell_contents = contents[name]
 
 
 def empty_class(create: Callable[..., Any], *arguments: Any) -> Any:
+    if type(arguments[0]) is type and arguments[0].__name__ == "_TypedDictMeta":
+        # It adds this base itself, and refuses it. Before Python 3.12, a subclass does not know its declared bases.
+        metaclass, name, bases, *rest = arguments
+        arguments = (metaclass, name, tuple(base for base in bases if base is not dict), *rest)
     kind = create(*arguments)
     # An instance among its attributes is created before its methods are set.
     if getattr(kind, "__abstractmethods__", None):
