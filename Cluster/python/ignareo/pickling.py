@@ -22,7 +22,7 @@ from collections.abc import Callable, Container, Iterator
 from types import CodeType, FunctionType, MethodType, ModuleType
 from typing import Any, NewType, TypeVar
 
-from ignareo import hints, resources
+from ignareo import generators, hints, resources
 from ignareo.state import ABSENT, PROTOCOL, PYTHON, Name, Reference
 from ignareo.worker import rebuilding
 
@@ -54,6 +54,8 @@ class Pickled:
         """Of the program's functions, each with the module that has its globals."""
         self.classes: list[type] = []
         self.modules: list[ModuleType] = []
+        self.generators: list[Any] = []
+        """Of random numbers."""
         self.has_added_attributes = False
         """Whether it has state that `pickle` would silently omit."""
 
@@ -75,6 +77,7 @@ def dump(
     *,
     is_shared: bool = False,
     is_local: bool = False,
+    keeps_state: Callable[[Any], bool] = lambda _: True,
 ) -> Pickled:
     """Continues after an object that cannot be pickled, because the code around it needs its globals all the same.
 
@@ -83,9 +86,11 @@ def dump(
         refer: returns the reference to an object that travels separately.
         is_shared: whether the tasks of a process share the value. Otherwise a lock in it would guard nothing.
         is_local: whether the workers run on this machine.
+        keeps_state: whether the copy of a random number generator continues its sequence, or is reseeded.
     """
     buffer = io.BytesIO()
-    pickler = _Pickler(buffer, own, refer, functools.partial(resources.reduce, is_shared=is_shared, is_local=is_local))
+    resource = functools.partial(resources.reduce, is_shared=is_shared, is_local=is_local)
+    pickler = _Pickler(buffer, own, refer, resource, keeps_state)
     try:
         pickler.dump(value)
     except Exception as error:  # A `__reduce__` may return anything.
@@ -121,11 +126,17 @@ class _Pickler(pickle.Pickler):
     """It tests `type(item)`, because `isinstance` runs the code of proxies such as `flask.request`."""
 
     def __init__(
-        self, buffer: io.BytesIO, own: Container[str], refer: Callable[[Any], Any], resource: Callable[[Any], Any]
+        self,
+        buffer: io.BytesIO,
+        own: Container[str],
+        refer: Callable[[Any], Any],
+        resource: Callable[[Any], Any],
+        keeps_state: Callable[[Any], bool],
     ) -> None:
         self._own = own
         self._refer = refer
         self._resource = resource
+        self._keeps_state = keeps_state
         self._cells: dict[int, _EmptyCell] = {}
         self.result = Pickled()
         super().__init__(buffer, PROTOCOL)
@@ -226,6 +237,10 @@ class _Pickler(pickle.Pickler):
         if kind.__module__ not in self._own and (name := _library_name(item, self._own)):
             return getattr, (sys.modules[name[0]], name[1])
         self.result.doubt = self.result.doubt or resources.doubt(item)
+        if generators.is_generator(item):
+            self.result.generators.append(item)
+            if not self._keeps_state(item):
+                return generators.reduce_reseeded(item)
         try:
             reducer = copyreg.dispatch_table.get(kind)
             reduced: Any = reducer(item) if reducer else kind.__reduce_ex__(item, PROTOCOL)

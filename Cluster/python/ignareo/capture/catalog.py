@@ -13,6 +13,7 @@ from typing import Any
 from ignareo import pickling
 from ignareo.capture.parts import Dumped, Lineage, Part, is_stateless
 from ignareo.capture.program import Program
+from ignareo.capture.seeds import Seeds
 from ignareo.state import Name, Reference
 
 SMALL_BYTES = 4 << 10
@@ -67,6 +68,7 @@ class Catalog:
         self._program = program
         self._versions = itertools.count()
         self._budget = Budget()
+        self._seeds = Seeds(program)
         # Keeps the parts alive that `_latest` finds by the address of an object, or by the name of a constant.
         self._bound: dict[Name, Part] = {}
         self._latest: weakref.WeakValueDictionary[Hashable, Part] = weakref.WeakValueDictionary()
@@ -158,14 +160,21 @@ class Catalog:
                 children[id(item)] = item, self.part(item, seen)
             return children[id(item)][1].reference(item)
 
+        pickled = self._pickle(objects, refer=refer, keeps_state=lambda _: False)
+        seeded = set(map(id, self._seeds.generators(objects))) if pickled.generators else set()
+        if not seeded.isdisjoint(map(id, pickled.generators)):
+            pickled = self._pickle(objects, refer=refer, keeps_state=lambda generator: id(generator) in seeded)
+        return pickled, children
+
+    def _pickle(self, value: Any, **options: Any) -> pickling.Pickled:
         for _ in range(ATTEMPTS):
             pickled = pickling.dump(
-                objects, self._program.modules, refer, is_shared=True, is_local=self._program.is_local
+                value, self._program.modules, is_shared=True, is_local=self._program.is_local, **options
             )
             # Another thread has changed a container meanwhile.
             if "during iteration" not in (pickled.error or ""):
                 break
-        return pickled, children
+        return pickled
 
 
 class Seen(dict[int, Part]):

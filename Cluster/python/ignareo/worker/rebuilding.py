@@ -67,6 +67,15 @@ def cached_function(body: Callable[..., Any], parameters: dict[str, Any]) -> Any
     return functools.lru_cache(**parameters)(body)
 
 
+def restore_and_reseed(generator: Any, state: Any) -> None:
+    generator.__setstate__(state)
+    generator.seed(None)
+
+
+def numpy_generator(wrapper: Callable[[Any], Any], algorithm: Callable[[], Any]) -> Any:
+    return wrapper(algorithm())
+
+
 def log_handler(kind: type) -> Any:
     handler: Any = object.__new__(kind)
     importlib.import_module("logging").Handler.__init__(handler)
