@@ -20,7 +20,6 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
   }
 
   private static let limit = 32
-  private static let idleLifetime = Duration.seconds(30)
 
   let loop: EventLoop
   let store: CodeStore
@@ -28,6 +27,8 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
   private let log: Log
   private let ownGate: GateContext?
   private var entries: [PythonProgram: Entry] = [:]
+  /// The code that a local cluster's client runs now. Its processes stay while idle, because they hold its globals.
+  private var currentCode: String?
   /// Pools whose processes are ending. Each leaves when they have.
   private var closing: [ObjectIdentifier: WorkerPool] = [:]
   /// Calls of programs beyond the limit. Each tick submits them again.
@@ -70,6 +71,7 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
       guard let oldest = idle.min(by: { $0.value.usedAt < $1.value.usedAt }) else { return nil }
       close(oldest.key)
     }
+    if settings.isLocal, !entries.keys.contains(where: { $0.code == program.code }) { currentCode = program.code }
     // The process imports the first function before its hello, so that the import counts toward no timeout.
     let words = [
       settings.interpreter, store.path(of: program.code), program.engine.rawValue,
@@ -96,13 +98,13 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
       _ = store.touch(program.code)
       if !entry.pool.isIdle {
         entries[program]?.usedAt = loop.now
-      } else if loop.now - entry.usedAt > Self.idleLifetime {
+      } else if program.code != currentCode, loop.now - entry.usedAt > settings.idleLifetime {
         close(program)
       }
     }
     resubmitWaiting()
     // A queued call may still need an attachment that was last touched long ago.
-    if entries.isEmpty { store.evictUnused() }
+    if entries.values.allSatisfy({ loop.now - $0.usedAt > settings.idleLifetime }) { store.evictUnused() }
     summarize()
     timer = loop.schedule(after: .seconds(1)) { [weak self] in self?.tick() }
   }

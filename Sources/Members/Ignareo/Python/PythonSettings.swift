@@ -25,10 +25,14 @@ package struct PythonSettings: Sendable {
   let interpreter: String
   let processes: Int
   let bounds: WorkerBounds
+  /// The node serves only the program that has started it, whose code therefore sees the whole environment.
+  let isLocal: Bool
+  /// How long a program's processes outlive its last task.
+  var idleLifetime = Duration.seconds(30)
   private let tasks: Int?
 
-  /// - Parameter inheritsEnvironment: for code that comes from the user who has started the node.
-  package init(_ flags: ScannedFlags, inheritsEnvironment: Bool = false) throws(UsageError) {
+  package init(_ flags: ScannedFlags, isLocal: Bool = false) throws(UsageError) {
+    self.isLocal = isLocal
     let name = flags.text("python-interpreter") ?? Self.ownInterpreter ?? "python3"
     guard let path = Self.executable(name) else {
       throw UsageError(origin: "flag --python-interpreter", why: "'\(name)' is not an executable; name a Python 3.9+")
@@ -37,7 +41,7 @@ package struct PythonSettings: Sendable {
     processes = try flags.integer("python-processes", in: Limits.workerProcesses) ?? NodeConfiguration.cores
     tasks = try flags.integer("python-tasks", in: Limits.workerTasks)
     var bounds = try WorkerFlags.bounds(flags)
-    if !inheritsEnvironment { bounds.environment = Self.minimalEnvironment + (bounds.environment ?? []) }
+    if !isLocal { bounds.environment = Self.minimalEnvironment + (bounds.environment ?? []) }
     self.bounds = bounds
   }
 

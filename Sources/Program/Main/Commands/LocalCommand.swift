@@ -18,7 +18,7 @@ extension Command {
   ) { flags in
     try flags.expectOperands(atMost: 0)
     var configuration = try NodeConfiguration(tuning: flags)
-    configuration.python = try PythonSettings(flags, inheritsEnvironment: true)
+    configuration.python = try PythonSettings(flags, isLocal: true)
     let token = AccessToken.generate()
     let tokens = try TokenList(TokenList.line(token, name: "local", role: .operate))
     let journal = try ScratchDirectory.create()

@@ -1,5 +1,6 @@
 import Digests
 import Flags
+import Glibc
 import JSON
 import Net
 import Testing
@@ -8,10 +9,11 @@ import Testing
 
 @Suite("A node with --python", .timeLimit(.minutes(2))) struct PythonNodeTests {
   /// The interpreter is a shell, so that the code can be text instead of an archive.
-  private func types() throws -> TaskTypes {
+  private func types(isLocal: Bool = false, idleLifetime: Duration? = nil) throws -> TaskTypes {
     var configuration = NodeConfiguration()
     let flags = try FlagScanner(NodeConfiguration.declarations).scan(["--python-interpreter=/bin/sh"]) { _ in nil }
-    configuration.python = try PythonSettings(flags)
+    configuration.python = try PythonSettings(flags, isLocal: isLocal)
+    if let idleLifetime { configuration.python?.idleLifetime = idleLifetime }
     var types = TaskTypes.builtIn
     try types.addTypes(of: configuration)
     return types
@@ -41,6 +43,24 @@ import Testing
       }
       let escape = #"{"task":"python.call","args":{"code":"../../etc/passwd"}}"#
       #expect(try await node.ask("POST", "/tasks", escape).json.text.contains("must be a SHA-256"))
+    }
+  }
+
+  @Test("idle processes end, except those of a local cluster's latest code", arguments: [false, true])
+  func idleProcesses(isLocal: Bool) async throws {
+    try await withNode(types: try types(isLocal: isLocal, idleLifetime: .zero)) { node async throws in
+      func process(of version: Int) async throws -> pid_t {
+        let code = Self.program(version).replacing("$1 $2", with: "$$")
+        let hash = Digest.sha256(Array(code.utf8))
+        _ = try await node.ask("PUT", "/code/\(hash)", code, type: "application/octet-stream")
+        let task = #"{"task":"python.call","args":{"code":"\#(hash)"}}"#
+        let value = try await node.ask("POST", "/tasks?wait=60", task).json.at(pointer: "/tasks/0/value")
+        return try #require(value?.string?.split(separator: " ").last.flatMap { pid_t($0) })
+      }
+      let old = try await process(of: 1)
+      let latest = try await process(of: 2)
+      try await eventually(node.loop, "idle processes end") { kill(old, 0) != 0 && (isLocal || kill(latest, 0) != 0) }
+      #expect((try await process(of: 2) == latest) == isLocal)
     }
   }
 
