@@ -26,7 +26,7 @@ package struct CrawlStep: Equatable, Sendable {
   /// `CrawlPlan.id`.
   package let crawl: Int
   /// Links from a start URL; for a sitemap, the indexes that led to it.
-  var depth = 0
+  package internal(set) var depth = 0
   package internal(set) var redirects = 0
   /// How many pages of this URL's shape in a row had the same other links, and the digest of those.
   var run = 0

@@ -134,6 +134,48 @@ def test_a_crawl_can_do_without_cookies():
     assert (len(site.requests), any("cookie" in request.headers for request in site.requests)) == (4, False)
 
 
+def bilingual(switch, cookie="lang=fr"):
+    """Only the page at `switch` links to the articles, so they are requested after it."""
+
+    def respond(request):
+        if request.path == "/":
+            return 200, links([switch]), HTML
+        if request.path == switch:
+            return 200, links(ITEMS[:3]), HTML | {"Set-Cookie": f"{cookie}; Path=/", "set-cookie": "visit=1; Path=/"}
+        return 200, f"<h1>{request.headers.get('cookie')}</h1>", HTML
+
+    return Site(respond)
+
+
+def cookies_of_items(site):
+    return {request.headers.get("cookie") for request in site.requests if request.path in ITEMS}
+
+
+@pytest.mark.parametrize(("switch", "cookie"), [("/?lang=fr", "lang=fr"), ("/currency/EUR", "prices=EUR")])
+def test_the_language_or_currency_of_a_link_reaches_no_other_page(switch, cookie):
+    site = bilingual(switch, cookie)
+    assert crawl(site.url, "--fail-if", "warnings>0").returncode == 0
+    assert cookies_of_items(site) == {"visit=1"}
+
+
+@pytest.mark.parametrize("words", ["{}/?lang=fr", "{}/ --follow a"])
+def test_a_language_that_the_user_has_chosen_is_shared(words):
+    site = bilingual("/?lang=fr")
+    assert crawl(*words.format(site.url).split()).returncode == 0
+    assert cookies_of_items(site) == {"lang=fr; visit=1"}
+
+
+def test_a_page_that_waits_for_its_language_cookie_gets_it():
+    def respond(request):
+        if request.path != "/fr/tea":
+            return 200, links(["/fr/tea"]), HTML | {"Set-Cookie": "lang=en; Path=/"}
+        if request.headers.get("cookie") != "lang=fr":
+            return 302, "", {"Location": request.path, "Set-Cookie": "lang=fr; Path=/"}
+        return 200, "<h1>Tea</h1>", HTML
+
+    assert teas(crawl(Site(respond).url)) == 1
+
+
 def test_a_cookie_for_each_page_does_not_outgrow_the_header():
     def respond(request):
         if request.path == "/robots.txt" or len(request.headers.get("cookie", "")) > 8_000:

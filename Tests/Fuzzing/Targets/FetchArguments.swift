@@ -30,5 +30,8 @@ func fuzzFetchArguments(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
     precondition(again?.cookies == login.cookies && again?.tokens == login.tokens, "a cookie file changed its cookies")
   }
   if let url = CrawlURL(cold.request.url), ActionLink.matches(url) { _ = ActionLink.name(of: url) }
+  if let url = CrawlURL(cold.request.url) {
+    _ = CookieField.partition(cold.request.headers) { LocaleChoice.isMade(by: url, name: $0, value: $1) }
+  }
   return 0
 }

@@ -5,27 +5,54 @@ internal import Net
 /// One task's access to the jar of its crawl.
 ///
 /// The cookies that a site hands out may be a session that nobody has declared, so an action link neither gets nor
-/// changes them.
+/// changes them. A language or currency that a link chooses stays in its task, or it would change all later pages.
 ///
 /// Guarded by: its task, as `Page` is.
 final class CrawlCookies: CookieSource, @unchecked Sendable {
   /// Whether the task's own response has set a cookie.
   private(set) var hasReceived = false
-  let jar: SharedCookieJar
-  private let guardedURL: CrawlURL?
+  private let jar: SharedCookieJar
+  private let url: CrawlURL
+  private let mayAct: Bool
+  private let sharesLocale: Bool
+  /// Nil until a `LocaleChoice` is made.
+  private var localeJar: CookieJar?
   /// Lazy, because the rule is slow and most sites set no cookies.
-  private lazy var isWithheld = guardedURL.map { ActionLink.matches($0) } ?? false
+  private lazy var isWithheld = !mayAct && ActionLink.matches(url)
 
-  /// - Parameter guardedURL: the task's URL; nil if the user has chosen to request it with cookies.
-  init(_ jar: SharedCookieJar, guardedURL: CrawlURL?) { (self.jar, self.guardedURL) = (jar, guardedURL) }
+  /// - Parameter sharesLocale: the user has chosen this URL, and so its language.
+  init(_ jar: SharedCookieJar, at position: CrawlPosition, sharesLocale: Bool) {
+    self.jar = jar
+    url = position.url
+    mayAct = position.mayAct
+    self.sharesLocale = sharesLocale
+  }
+
+  /// Whether a response has set a cookie that this task would send.
+  var hasAny: Bool { jar.hasReceived || localeJar != nil }
+
+  /// For a redirect that the same task follows.
+  func continuing(at position: CrawlPosition) -> CrawlCookies {
+    let next = CrawlCookies(jar, at: position, sharesLocale: sharesLocale)
+    next.localeJar = localeJar
+    return next
+  }
 
   func take(_ headers: HTTPHeaders, from place: @autoclosure () -> CookiePlace) {
     guard headers.contains("set-cookie"), !isWithheld else { return }
     hasReceived = true
-    jar.take(headers, from: place())
+    let (locale, shared) = CookieField.partition(headers) { name, value in
+      !sharesLocale && LocaleChoice.isMade(by: url, name: name, value: value)
+    }
+    jar.take(shared, from: place())
+    guard !locale.isEmpty else { return }
+    localeJar = localeJar ?? CookieJar()
+    localeJar?.take(locale, from: place())
   }
 
   func field(for place: @autoclosure () -> CookiePlace) -> [UInt8]? {
-    jar.field(for: place()).flatMap { isWithheld ? nil : $0 }
+    var field = jar.field(for: place())
+    if let locale = localeJar?.field(for: place()) { field = CookieField.value(locale, jar: field) }
+    return field.flatMap { isWithheld ? nil : $0 }
   }
 }

@@ -12,7 +12,7 @@ struct CrawlPosition: Sendable {
   private(set) var crawl: CrawlPlan
   let takenKeys: TakenKeys.Scope?
   /// Set while a redirect loop may still be a `CrawlVisit.CookieTest`.
-  var jar: SharedCookieJar?
+  var cookies: CrawlCookies?
   private let hasCredentials: Bool
 
   /// Nil if the rules have changed since the task was added, and now forbid its URL.
@@ -128,7 +128,7 @@ struct CrawlPosition: Sendable {
     }
     // A loop is a dead link, whereas a long chain is a trap.
     let isLoop = reason == .redirects && step.redirects < CrawlLimits.redirects
-    if isLoop, let target, jar?.hasReceived == true, crawl.site(of: target) != nil {
+    if isLoop, let target, cookies?.hasAny == true, crawl.site(of: target) != nil {
       throw CrawlVisit.CookieTest(target: target)
     }
     // Where a dead link is an error, so is one whose redirects have no end that could be checked.

@@ -16,6 +16,8 @@ struct CrawlVisit {
   let context: TaskContext
 
   private var referrer: String? { context.run.meta?["referrer"]?.string }
+  /// Whether it is a start URL, a link of `follow`, or where one of them redirects to.
+  private var isChosen: Bool { position.step.kind == .start || selectors != nil && position.step.depth > 0 }
 
   func value() async throws -> JSONValue {
     guard plan.request.keepsCookies, let site = position.crawl.site(of: position.url),
@@ -24,21 +26,20 @@ struct CrawlVisit {
       return try await fetch(position, Visit(cookies: CookieJar(), referrer: referrer))
     }
     return try await batch.cookieJars.withJar(login: plan.request.login) { jar in
-      let cookies = CrawlCookies(jar, guardedURL: position.mayAct ? nil : position.url)
+      let cookies = CrawlCookies(jar, at: position, sharesLocale: isChosen)
       let (sources, step) = (position.crawl.cookieSources, position.step)
       let refill = CookieLayer.Refill(
         jar: jar, urls: filled(sources.urls(for: site, before: step), in: batch),
         pendingURLs: filled(sources.pendingURLs(for: site, before: step), in: batch),
         ownURL: step.kind == .start ? position.url.text : nil)
       var first = position
-      first.jar = jar
+      first.cookies = cookies
       let value: JSONValue
       do { value = try await fetch(first, Visit(cookies: cookies, refill: refill, referrer: referrer)) } catch let test
         as CookieTest
       {
         let second = position.returning(to: test.target)
-        let cookies = CrawlCookies(jar, guardedURL: second.mayAct ? nil : second.url)
-        value = try await fetch(second, Visit(cookies: cookies, referrer: referrer))
+        value = try await fetch(second, Visit(cookies: cookies.continuing(at: second), referrer: referrer))
       }
       if let members = sources.changes(after: step, at: position.url, hasCookies: cookies.hasReceived) {
         try context.additions().addContextMembers(members)

@@ -6,8 +6,30 @@ package enum CookieField {
   /// is the request's.
   ///
   /// - Parameter headers: the request's; its `Cookie` fields are not to be sent besides.
-  package static func value(_ headers: HTTPHeaders, jar: [UInt8]?) -> [UInt8]? {
-    let own = pairs(in: headers)
+  package static func value(_ headers: HTTPHeaders, jar: [UInt8]?) -> [UInt8]? { value(pairs(in: headers), jar: jar) }
+
+  /// The same for the fields of two jars.
+  package static func value(_ own: [UInt8], jar: [UInt8]?) -> [UInt8]? { value(pairs(in: own[...]), jar: jar) }
+
+  /// Divides the `Set-Cookie` fields of a response by their cookies' names and values.
+  package static func partition(
+    _ response: HTTPHeaders, by isChosen: (_ name: ArraySlice<UInt8>, _ value: ArraySlice<UInt8>) -> Bool
+  ) -> (chosen: HTTPHeaders, others: HTTPHeaders) {
+    let bytes = response.bytes.span
+    var chosen: [HTTPHeaders.Field] = []
+    var others: [HTTPHeaders.Field] = []
+    for field in response.fields where bytes.equals("set-cookie", in: field.name) {
+      let cookie = SetCookieField(bytes, field.value)
+      if isChosen(response.bytes[cookie.name], response.bytes[cookie.value]) {
+        chosen.append(field)
+      } else {
+        others.append(field)
+      }
+    }
+    return (HTTPHeaders(bytes: response.bytes, fields: chosen), HTTPHeaders(bytes: response.bytes, fields: others))
+  }
+
+  private static func value(_ own: [ArraySlice<UInt8>], jar: [UInt8]?) -> [UInt8]? {
     guard !own.isEmpty else { return jar }
     var field: [UInt8] = []
     if let jar {
