@@ -46,6 +46,10 @@ struct ListingEnd {
     let announcement = flag ?? nextPage
     if isUsersBound { return (shortfall ?? announcement ?? claims.next) == nil ? .complete : .bounded }
     var findings = shortfall.map { [finding(shortfall: $0, isAlone: announcement == nil)] } ?? []
+    if shortfall == nil, argument.total != .ignored, let doubt = tally.missingIDs {
+      let text = "\(doubt); if each row should have its own, sort by the id"
+      findings.append(Finding(check: .unmetTotal, text: text, isOverruled: true))
+    }
     if let announcement { findings.append(Finding(check: .morePages, text: explained(announcement))) }
     if announcement == nil, tally.expectsMore != false, end == .maxPages || end == .emptyPages {
       findings.append(Finding(check: .morePages, text: cause))
@@ -66,8 +70,8 @@ struct ListingEnd {
     if tally.hasAnonymousPage {
       return Finding(check: .unmetTotal, text: "\(shortfall); \(Paginator.anonymousPageAdvice)")
     }
-    if tally.repeats > 0 {
-      let text = "\(shortfall), because \(tally.repeats) repeated an earlier id; sort by a unique field, such as the id"
+    if case let repeats = tally.repeats.rows, repeats > 0 {
+      let text = "\(shortfall), because \(repeats) repeated an earlier row; sort by a unique field, such as the id"
       return Finding(check: .unmetTotal, text: text, isOverruled: isAlone && endOverrulesTotal)
     }
     guard isAlone, hasFoundRows else { return Finding(check: .unmetTotal, text: explained(shortfall)) }

@@ -16,8 +16,8 @@ struct ListingTally: Sendable {
   /// Both are nil if the listing began in the middle, or a node of an earlier version ran one of its pages.
   private var rows: Int?
   private var pages: Int?
-  /// How many of `rows` had the id of an earlier one.
-  private(set) var repeats = 0
+  /// Among `rows`.
+  private(set) var repeats = RecentIDs.Repeats()
   /// Nil if ids do not identify the rows.
   private var ids: RecentIDs? = RecentIDs()
   /// A page was requested without the credentials, so the server may have listed only public rows.
@@ -68,9 +68,7 @@ struct ListingTally: Sendable {
     guard !content.isEmpty else { return }
     totalPages = lowest(totalPages, claims.pageCount)
     rows = content.rows == nil ? nil : rows.map { $0 + (content.rowCount ?? 0) }
-    if let page = content.rows, rows != nil, total != nil {
-      if let count = ids?.add(page) { repeats += count } else { (ids, repeats) = (nil, 0) }
-    }
+    if let page = content.rows, rows != nil, total != nil { countRepeats(in: page) }
     pages = pages.map { $0 + 1 }
     let meetsRows = rows != nil && rows == claims.total && !(claims.isTotalVague && pages == 1)
     let meetsPages = claims.pageCount != nil && claims.pageCount == pages ?? pageNumber
@@ -79,6 +77,16 @@ struct ListingTally: Sendable {
     hasExplicitEnd = claims.more?.value == false
     if meetsTotal { hasGap = false }
     expectsMore = claims.more?.value ?? ((meetsRows || meetsPages) && claims.next == nil ? false : nil)
+  }
+
+  private mutating func countRepeats(in page: JSONValue) {
+    guard let found = ids?.add(page) else {
+      ids = nil
+      repeats = RecentIDs.Repeats()
+      return
+    }
+    repeats.rows += found.rows
+    repeats.ids += found.ids
   }
 
   private func lowest(_ known: Int?, _ claimed: Int?) -> Int? {
@@ -103,8 +111,14 @@ struct ListingTally: Sendable {
   var hasNoRows: Bool { pages == 0 }
 
   private var missingRows: String? {
-    guard let rows, let total, rows - repeats < total else { return nil }
-    return "it has \(rows - repeats) of the \(total) rows that the server announced"
+    guard let rows, let total, rows - repeats.rows < total else { return nil }
+    return "it has \(rows - repeats.rows) of the \(total) rows that the server announced"
+  }
+
+  /// Describes a total that is unmet if the id is a key. A row may have changed before it was repeated.
+  var missingIDs: String? {
+    guard let rows, let total, repeats.ids > 0, rows - repeats.ids < total else { return nil }
+    return "its \(rows) rows have only \(rows - repeats.ids) different ids"
   }
 
   /// Describes an unmet total.
@@ -122,7 +136,8 @@ extension ListingTally {
     (expectsMore, hasGap) = (json["more"]?.bool, json["gap"]?.bool == true)
     (hasExplicitEnd, meetsTotal) = (json["ended"]?.bool == true, json["met"]?.bool == true)
     hasTotalHeader = json["total_header"]?.bool == true
-    (repeats, ids) = (count("repeats") ?? 0, json["ids"]?.string.flatMap(RecentIDs.init))
+    repeats = RecentIDs.Repeats(rows: count("repeats") ?? 0, ids: count("repeated_ids") ?? count("repeats") ?? 0)
+    ids = RecentIDs(tally: json)
     hasAnonymousPage = json["anonymous"]?.bool == true
     unfollowed = json["unfollowed"]?.string
   }
@@ -138,8 +153,9 @@ extension ListingTally {
       $0.member("ended", hasExplicitEnd)
       $0.member("met", meetsTotal)
       $0.member("total_header", hasTotalHeader)
-      $0.member("repeats", repeats)
-      $0.member("ids", ifPresent: ids?.text)
+      $0.member("repeats", repeats.rows)
+      $0.member("repeated_ids", repeats.ids)
+      ids?.write(into: &$0)
       $0.member("anonymous", hasAnonymousPage)
       $0.member("unfollowed", ifPresent: unfollowed)
     }

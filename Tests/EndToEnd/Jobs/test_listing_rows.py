@@ -5,6 +5,8 @@ import json
 import pytest
 from harness import Site, ignareo
 
+STRICT, EMPTY = ("--fail-if", "warnings>0"), {"data": []}
+
 
 def listing(pages, total, *flags, end=()):
     """`end` is the body after the last page."""
@@ -22,13 +24,28 @@ def rows(*ids, **members):
     return [{"id": number, **members} for number in ids]
 
 
-def test_repeated_ids_do_not_meet_a_total():
-    pages = [rows(1, 2), rows(3, 4), rows(5, 1, views=9)]
+def test_repeated_rows_do_not_meet_a_total():
+    pages = [rows(1, 2), rows(3, 4), rows(5, 1)]
     done = listing(pages, 6)
     assert (done.returncode, len(done.stdout.splitlines())) == (1, 6)
     assert "5 of the 6 rows" in done.stderr
     assert listing(pages, 6, end={"error": "no such page"}).returncode == 1
     assert listing(pages, 6, "--ignore-check", "unmet_total").returncode == 0
+
+
+def test_different_rows_with_one_id_meet_a_total_with_a_warning():
+    pages = [rows(1, 2, year=2024), rows(3, 1, year=2025), rows(2, 3, year=2026)]
+    done = listing(pages, 6)
+    assert (done.returncode, len(done.stdout.splitlines())) == (0, 6)
+    assert "6 rows have only 3 different ids" in done.stderr
+    assert listing(pages, 6, *STRICT, end=EMPTY).returncode == 1
+    assert listing(pages, 6, *STRICT, "--next-total", "none", end=EMPTY).returncode == 0
+    assert "6 of the 8 rows" in listing([*pages, pages[1]], 8).stderr
+
+
+def test_ids_that_repeat_within_a_page_are_no_key_and_cause_no_warning():
+    pages = [rows(1, line=1) + rows(1, line=2), rows(1, 2, line=3)]
+    assert listing(pages, 4, *STRICT, end=EMPTY).returncode == 0
 
 
 def test_a_late_repetition_in_a_long_listing_is_found():

@@ -1,0 +1,35 @@
+import Digests
+
+/// A window of the latest distinct hashes, in a form that a task can store.
+struct RecentHashes: Sendable {
+  /// A false match has a probability below 1 in 100,000 for a million rows.
+  private static let hashBytes = 6
+
+  /// Oldest first.
+  private var hashes: [UInt64] = []
+
+  init() {}
+
+  init?(text: String) {
+    guard let bytes = Base64.decode(text), bytes.count.isMultiple(of: Self.hashBytes) else { return nil }
+    hashes = stride(from: 0, to: bytes.count, by: Self.hashBytes).map {
+      bytes[$0..<$0 + Self.hashBytes].reversed().reduce(0) { $0 << 8 | UInt64($1) }
+    }
+  }
+
+  var text: String {
+    var bytes: [UInt8] = []
+    for hash in hashes {
+      for index in 0..<Self.hashBytes { bytes.append(UInt8(truncatingIfNeeded: hash >> (8 * index))) }
+    }
+    return Base64.encode(bytes)
+  }
+
+  /// - Returns: how many of them were known, or equal an earlier one among them.
+  mutating func add(_ added: [UInt64], capacity: Int) -> Int {
+    var known = Set(hashes)
+    let new = added.map { $0 >> (64 - 8 * Self.hashBytes) }.filter { known.insert($0).inserted }
+    hashes = (hashes + new).suffix(capacity)
+    return added.count - new.count
+  }
+}
