@@ -227,6 +227,44 @@ def test_a_link_with_the_value_of_a_cookie_is_followed_but_not_shown():
     assert (members.served[f"/inbox/{session}"], session in done.stdout) == (1, False)
 
 
+WORKSPACE = "6f1c2b9e-4d7a-4c1e-9b35-0a8d2f6e7c41"
+
+
+@pytest.mark.parametrize(
+    ("words", "is_public"),
+    [
+        ("run urls.txt", True),
+        ("run in.csv --task http --arg url=URL/w/{{id}}", True),
+        ("run in.csv --template flow.json", True),
+        ("crawl URL/ URL/w/ID", True),
+        ("crawl URL/ --exclude /w/ID/trash", True),
+        ("run URL/ -H X-Workspace:ID", False),
+        ("run URL/ -d workspace=ID", False),
+        ("run in.csv --task http --arg url=URL/{{note}} --keep-columns", False),
+    ],
+)
+def test_the_value_of_a_cookie_is_public_only_if_the_user_has_it_in_a_url(words, is_public):
+    session = secrets.token_hex(16)
+
+    def respond(request):
+        if request.path == "/login":
+            return 200, "", {"Set-Cookie": f"sessionid={session}", "set-cookie": f"workspace={WORKSPACE}"}
+        return 200, f"<h1>/w/{WORKSPACE}/doc/1 for {session}</h1>", HTML
+
+    def flow(name, step):
+        return write(name, [json.dumps({"task": "flow", "args": {"steps": [step], "return": "{{page.body}}"}})])
+
+    url = Site(respond).url
+    write("urls.txt", [url, f"{url}/w/{WORKSPACE}"])
+    write("in.csv", ["id,note", f"{WORKSPACE},x"])
+    flow("flow.json", {"get": url + "/w/{{id}}", "as": "page"})
+    words = words.replace("URL", url).replace("ID", WORKSPACE).split()
+    fields = ["--extract", "title=h1"] if words[0] == "crawl" else []
+    done = ignareo(*words, *fields, "--login", flow("login.json", {"post": url + "/login", "as": "page"}))
+    assert (done.returncode, session in done.stdout, "/doc/1" in done.stdout) == (0, False, True), done.stderr
+    assert (f"/w/{WORKSPACE}/doc/1" in done.stdout) == is_public
+
+
 def test_flows_their_added_tasks_and_listings_get_the_login():
     members = Members()
     steps = [{"get": members.url + PAGES[0]}, {"add": {"task": "http", "args": {"url": members.url + PAGES[1]}}}]

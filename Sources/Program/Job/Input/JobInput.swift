@@ -136,6 +136,17 @@ package struct JobInput: Sendable {
     return task
   }
 
+  /// Whether a URL of any task contains these bytes. Headers and bodies do not count.
+  package func hasURL(containing text: [UInt8]) throws(JobError) -> Bool {
+    let reader = LineFile.Reader(lines)
+    while let line = try reader.nextLine() {
+      guard line.firstMatch(of: text) != nil else { continue }
+      let locations = TaskOutline(JSONValue(trusted: line)).locations
+      if locations.contains(where: { $0.bytes.firstMatch(of: text) != nil }) { return true }
+    }
+    return false
+  }
+
   /// Makes the content of uploaded files a part of their rows' requests. Call it after the last task.
   package mutating func digestUploads(version: (StoredFile) async throws -> String?) async throws {
     guard hasUploads else { return }

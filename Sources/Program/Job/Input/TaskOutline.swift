@@ -52,6 +52,13 @@ struct TaskOutline {
     let requests = kind == .flow ? FlowOutline(args).requests : args.map { [$0] } ?? []
     return kind == .flow && requests.contains { $0["save"] != nil } ? [] : requests.flatMap(StoredFile.all)
   }
+  /// The arguments that say what it requests: URLs, their queries, and a crawl's scope.
+  var locations: [JSONValue] {
+    guard kind == .flow else { return ["url", "query", "crawl"].compactMap { args?[$0] } }
+    let flow = FlowOutline(args)
+    return flow.requests.flatMap { [flow.url(of: $0).map(JSONValue.string), $0["query"]].compactMap(\.self) }
+      + flow.addedTasks.flatMap { TaskOutline($0).locations }
+  }
   /// It stands in for an invalid row.
   var isStandIn: Bool { kind == nil && type.isString("fail") }
 

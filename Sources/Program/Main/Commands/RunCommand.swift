@@ -52,7 +52,7 @@ extension RunPlan {
         var warnings = preflight.warnings
         if let login, !submit.source.isDryRun {
           let cookies = try await login.logIn(on: client.loop, like: node, warnings: &warnings)
-          plan.submit.secrets = try login.secrets(with: cookies, used: reader.usedSecrets)
+          plan.submit.secrets = try login.secrets(with: cookies, for: reader.tasks, used: reader.usedSecrets)
         }
         return try await JobRun(plan, reader.tasks, inputName: input.name, warnings, client, to: output).run()
       }

@@ -5,6 +5,7 @@ import Flow
 import HTTP
 import Ignareo
 import JSON
+import Job
 import Loop
 import Messages
 import Tables
@@ -26,8 +27,6 @@ struct LoginFlag: Sendable {
   private let account: String
   private let ignoresForm: Bool
   private let secrets: Secrets
-  /// The start URLs and the scope. An id that is both in these and in a cookie is no secret.
-  private let publicText: String
 
   /// Nil without the flag.
   init?(_ flags: ScannedFlags, _ submit: SubmitPlan, isCrawl: Bool) throws(UsageError) {
@@ -46,8 +45,6 @@ struct LoginFlag: Sendable {
     let filled = (try? submit.secrets.fill(flow, isTemplate: true)) ?? flow
     account = String(OnceKey(RedactedTask(filled).document.bytes).hash, radix: 16)
     (ignoresForm, secrets) = (submit.request.ignoredChecks.has(.loginForm), submit.secrets)
-    let scope = ["template", "within", "exclude", "include"].filter(flags.isDeclared).flatMap(flags.texts)
-    publicText = (flags.operands + scope).joined(separator: " ")
   }
 
   private static func flow(in text: [UInt8]) throws(Failure) -> JSONValue {
@@ -129,14 +126,14 @@ struct LoginFlag: Sendable {
   /// so that it is masked wherever a page repeats it, and a link with it still works.
   ///
   /// - Parameter used: the names that the job's tasks use.
-  func secrets(with login: LoginCookies, used: Set<String>) throws(Failure) -> Secrets {
+  func secrets(with login: LoginCookies, for tasks: JobInput, used: Set<String>) throws -> Secrets {
     let kept = secrets.removing(Secrets.names(usedIn: task.bytes).subtracting(used))
     var values = [Self.secretName: login.text]
     for cookie in login.tokens where values.count + kept.names.count < Secrets.maximumCount {
-      let value = String(decoding: cookie.value, as: UTF8.self)
-      guard !publicText.contains(value) else { continue }
+      // An id that the user has written into a URL is no secret.
+      guard try !tasks.hasURL(containing: Array(cookie.value)) else { continue }
       let key = OnceKey(Array(cookie.name) + [0] + cookie.domain + cookie.path)
-      values["\(Self.secretName)_\(String(key.hash >> 32, radix: 16))"] = value
+      values["\(Self.secretName)_\(String(key.hash >> 32, radix: 16))"] = String(decoding: cookie.value, as: UTF8.self)
     }
     return try Self.adding(values, to: kept)
   }
