@@ -13,7 +13,7 @@ struct Lateness {
   private(set) var notes: [String] = []
 
   /// - Parameter limit: in the API's form.
-  init(_ batch: BatchStatus, summary: JSONValue, limit: JSONValue?) {
+  init(_ starts: StartSpan?, summary: JSONValue, limit: JSONValue?) {
     if let worst = summary["late"]?["max_ms"]?.double {
       milliseconds = worst
       let count = summary["late"]?["count"]?.int ?? 0
@@ -23,8 +23,9 @@ struct Lateness {
           : "\(Quantity.counted(count, "task")) started late, by up to \(Quantity.milliseconds(worst)); limits still "
             + "apply at a start time, so use --limit none and enough --connections-per-host")
     }
-    guard let rate = limit?["rate_per_s"]?.double, let span = summary["start_span_ms"]?.double else { return }
-    let intervals = Double(batch.ok + batch.error + batch.unknown + batch.retried - 1)
+    guard let rate = limit?["rate_per_s"]?.double, let starts else { return }
+    let span = starts.milliseconds
+    let intervals = Double(max(0, starts.attempts - 1))
     let behind = max(0, span - 1_000 * intervals / rate)
     milliseconds = max(milliseconds ?? 0, behind)
     // Together with another bound, a rate is a ceiling and not a target.

@@ -36,6 +36,8 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
   private var isDrained = false
   private var scratch: String?
   private var submitted: (batch: String, at: Instant)?
+  /// By batch.
+  private(set) var resumptions: [String: Resumption] = [:]
   /// The last batch that was followed to its end, and how long it took if this command submitted it.
   private(set) var ended: (document: JSONValue, status: BatchStatus, took: Duration?)?
 
@@ -205,6 +207,8 @@ final class ClusterBackend: JobBackend, @unchecked Sendable {
       let total = Quantity.counted(batch.total, "task") + (batch.isGrowing ? " so far" : "")
       view.inform("\(Quantity.count(batch.done)) of \(total) have their results")
     }
+    // A cluster's batch that nobody has paused has run without this command.
+    if cluster != nil || batch.isPaused { resumptions[id] = Resumption(time: MonotonicClock.now, results: batch.done) }
     let change = JSONValue.object {
       // Resuming a batch in doubt gives up its writes and releases held webhooks, which an operator must decide.
       if !batch.isInDoubt || cluster != nil { $0.member("paused", false) }

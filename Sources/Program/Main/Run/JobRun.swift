@@ -211,7 +211,8 @@ struct JobRun: Sendable {
     batch.outputWarnings = warnings
     return try await BatchConclusion(
       printing: shown, batch, took: took, plan.submit, client,
-      hasResultsOnStandardOutput: events != nil || output?.isStandardOutput == true, omitted: omitted, view: view
+      hasResultsOnStandardOutput: events != nil || output?.isStandardOutput == true,
+      resumption: backend.resumptions[status.id], omitted: omitted, view: view
     ).batch
   }
 

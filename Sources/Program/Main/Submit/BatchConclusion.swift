@@ -13,17 +13,23 @@ struct BatchConclusion {
   ///
   /// - Parameters:
   ///   - took: nil if the batch began before this command did.
+  ///   - resumption: the time before it does not count as lateness.
   ///   - omitted: how many results of the batch are a `CrawlSetup`.
   init(
     printing answer: JSONValue, _ batch: BatchStatus, took: Duration?, _ plan: SubmitPlan, _ client: ClusterClient,
-    hasResultsOnStandardOutput: Bool, omitted: Int = 0, view: any NoticeView = NoticePrinter()
+    hasResultsOnStandardOutput: Bool, resumption: Resumption? = nil, omitted: Int = 0,
+    view: any NoticeView = NoticePrinter()
   ) async throws(Failure) {
     let by = plan.summaryBy.map { "?by=\(PercentEncoding.encoded($0))" } ?? ""
     // It may read every result, which may be more than a minute's work.
     var request = client.request("/batches/\(batch.id)/summary\(by)")
     request.timeout = nil
     let summary = CrawlSetup.subtracting(omitted, fromSummary: try await client.ask(request))
-    let lateness = Lateness(batch, summary: summary, limit: plan.limit)
+    var starts = StartSpan(batch, summary: summary)
+    if let resumption, plan.limit?["rate_per_s"] != nil {
+      starts = try await StartSpan(batch, since: resumption, client)
+    }
+    let lateness = Lateness(starts, summary: summary, limit: plan.limit)
     (self.batch, counts) = (batch, SummaryCounts(summary))
     (self.batch.lateMilliseconds, self.batch.warnings) = (lateness.milliseconds, WarningCounts(in: summary))
     self.batch.downloadedBytes = DownloadMeter.totals.received
