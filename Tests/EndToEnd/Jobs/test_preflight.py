@@ -7,13 +7,16 @@ from harness import Site, ignareo, write
 
 REFUSED = [
     ("shared_upload_url", "URL/backups -T {{name}}"),
-    ("shared_upload_url", "URL/backups/ -X PUT --data-binary @{{name}} -H 'Content-Type: text/{{name}}'"),
+    ("shared_upload_url", "URL/backups/scan -X PUT --data-binary @{{name}}.d/scan -H 'Content-Type: text/{{name}}'"),
     ("shared_idempotency_key", "URL -d n={{name}} -H 'idempotency-key: 6f1c'"),
     ("shared_idempotency_key", "URL/{{name}} -X POST -H 'PayPal-Request-Id: {{team}}'"),
     ("unfilled_placeholder", "URL/{{name}} --json @body.json"),
     ("unfilled_placeholder", "URL/{{name}} -F 'm=<body.json'"),
     ("unfilled_placeholder", "URL/{{name}} -F 'm=@body.json;type=application/json'"),
     ("unfilled_placeholder", "URL/{{name}} --data-binary @secret.json"),
+]
+DOUBTFUL = [
+    ("shared_upload_url", "URL/uploads/7 -X PUT --data-binary @{{name}}"),
 ]
 ACCEPTED = [
     "URL/backups/ -T {{name}}",
@@ -32,6 +35,8 @@ ACCEPTED = [
 def files(directory):
     for name in "ab":
         write(name, [name])
+        (directory / f"{name}.d").mkdir()
+        write(f"{name}.d/scan", [name])
     write("in.csv", ["name,team", "a,x", "b,x"])
     write("body.json", ['{"team": "{{team}}"}'])
     write("secret.json", ['{"key": "{{$secret.KEY}}"}'])
@@ -57,6 +62,30 @@ def test_a_refusal_names_its_check_which_can_be_ignored(check, options, mode, cl
     done = job(site, options, *flags, "--ignore-check", check, "--fail-if", "warnings>0", command=command)
     assert (done.returncode, len(site.requests)) == (1, 2)
     assert check in done.stdout + done.stderr
+
+
+@pytest.mark.parametrize(("check", "options"), DOUBTFUL)
+def test_a_doubtful_job_runs_with_a_warning(check, options):
+    site = Site()
+    done = job(site, options)
+    assert (done.returncode, len(site.requests), check in done.stderr) == (0, 2, True), done.stderr
+    assert job(site, options, "--fail-if", "warnings>0").returncode == 1
+
+
+@pytest.mark.parametrize(
+    ("options", "columns", "status"),
+    [
+        ("URL/convert -T {{name}}", "id,value.body", 0),
+        ("URL/convert -T {{name}}", "value.json.pages", 0),
+        ("URL/convert -T {{name}}", "id,value.status", 2),
+        ("URL/scan -T {{name}}.d/scan", "id,value.body", 2),
+    ],
+)
+def test_a_converter_may_get_all_files_at_one_url(options, columns, status):
+    site = Site(lambda _: (200, {"pages": 1}))
+    done = job(site, options, "--columns", columns, "-o", "out.csv")
+    assert (done.returncode, len(site.requests)) == (status, 0 if status else 2), done.stderr
+    assert "replace another file" in done.stderr
 
 
 @pytest.mark.parametrize("options", ACCEPTED)

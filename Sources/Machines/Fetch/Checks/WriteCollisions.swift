@@ -4,6 +4,12 @@ package import Messages
 
 /// Finds different writes of one job of which a server would keep only one, although each gets a successful status.
 package struct WriteCollisions {
+  package struct Collision {
+    package let failure: CheckFailure
+    /// Common servers handle such writes as the user wants, so it only warns.
+    package let isGuess: Bool
+  }
+
   private enum Role { case key, credential, other }
 
   private static let cachedHeaders = 256
@@ -15,24 +21,30 @@ package struct WriteCollisions {
   package static let markers = ["body_file", "dempoten", "DEMPOTEN", "equest-I", "equest-i", "EQUEST-I"]
 
   private let generatedHeader: String?
+  private let showsResponses: Bool
   /// Hashes: the file of each destination, and the request of each idempotency key.
   private var files: [UInt64: UInt64] = [:]
   private var requests: [UInt64: UInt64] = [:]
   /// Classifying a header costs more than the rest of a task.
   private var roles: [String: Role] = [:]
 
-  /// - Parameter generatedHeader: the job replaces its value with a key for each row.
-  package init(generatedHeader: String?) { self.generatedHeader = generatedHeader?.lowercased() }
+  /// - Parameters:
+  ///   - generatedHeader: the job replaces its value with a key for each row.
+  ///   - showsResponses: the user has asked for the bodies of the responses.
+  package init(generatedHeader: String?, showsResponses: Bool = false) {
+    self.generatedHeader = generatedHeader?.lowercased()
+    self.showsResponses = showsResponses
+  }
 
   /// - Parameter args: of an `http` task.
-  package mutating func add(_ args: JSONValue) -> [CheckFailure] {
+  package mutating func add(_ args: JSONValue) -> [Collision] {
     guard let method = args["method"]?.string?.uppercased(), !HTTPMethod.isSafe(method),
       let url = args["url"]?.string.flatMap({ ParsedURL($0) })
     else { return [] }
     return [method == "PUT" ? addUpload(args, url) : nil, addKey(args, url)].compactMap(\.self)
   }
 
-  private mutating func addUpload(_ args: JSONValue, _ url: ParsedURL) -> CheckFailure? {
+  private mutating func addUpload(_ args: JSONValue, _ url: ParsedURL) -> Collision? {
     guard let path = args["body_file"]?["path"]?.string, let name = path.split(separator: "/").last else { return nil }
     let decoded = String(decoding: PercentEncoding.decoded(Array(url.path.utf8), plusIsSpace: false), as: UTF8.self)
     let appendsName = args["body_file"]?["append_name"]?.bool == true
@@ -43,10 +55,13 @@ package struct WriteCollisions {
     let destination = [args["url"], args["query"], args["auth"], headers, isNamed ? .string(String(name)) : nil]
     guard Self.collides([.string(path)], at: destination, in: &files) else { return nil }
     let fix = appendsName && !isNamed ? "end the URL with / to append each file's name" : "give each row its own URL"
-    return CheckFailure([.sharedUploadURL], "\(path) would replace another file that is PUT to the same URL; \(fix)")
+    // Only `-T` says that the URL names a file. Any other body may be a chunk that the server appends.
+    let isGuess = !isNamed && (!appendsName || showsResponses)
+    let cause = "\(path) \(isGuess ? "may" : "would") replace another file that is PUT to the same URL; \(fix)"
+    return Collision(failure: CheckFailure([.sharedUploadURL], cause), isGuess: isGuess)
   }
 
-  private mutating func addKey(_ args: JSONValue, _ url: ParsedURL) -> CheckFailure? {
+  private mutating func addKey(_ args: JSONValue, _ url: ParsedURL) -> Collision? {
     let headers = args["headers"]?.members ?? []
     guard let (name, value) = headers.first(where: { role(of: $0.key.string) == .key }), value.bytes.count > 2
     else { return nil }
@@ -56,10 +71,11 @@ package struct WriteCollisions {
     guard Self.collides(request, at: [value, .string(url.origin), args["auth"]] + account, in: &requests) else {
       return nil
     }
-    return CheckFailure(
+    let failure = CheckFailure(
       [.sharedIdempotencyKey],
       "different requests have the \(name.string) \(value.text.prefix(100)), so the server would perform only the "
         + "first; take the key from a unique column, or let `run --idempotency-header \(name.string)` generate it")
+    return Collision(failure: failure, isGuess: false)
   }
 
   private mutating func role(of name: String) -> Role {

@@ -46,7 +46,7 @@ extension RunPlan {
         var (plan, job) = (self, job)
         if node == nil { job.coordinator = client.group.text }
         let cluster = node == nil && !submit.source.isDryRun ? client : nil
-        let preflight = Preflight(submit.request, idempotencyHeader: job.idempotencyHeader, cluster)
+        let preflight = Preflight(submit, idempotencyHeader: job.idempotencyHeader, cluster)
         if let login { plan.submit.secrets = try login.standIns() }
         let reader = try await JobReader(input, job, plan.submit, preflight, on: client.loop)
         var warnings = preflight.warnings

@@ -52,7 +52,7 @@ extension Command {
     let input = try plan.source.input()
     if plan.source.isDryRun {
       return try ClusterClient.run(flags) { client in
-        try await DryRun(client, input, plan.source.order, preflight: Preflight(plan.request, nil), to: plan.target)
+        try await DryRun(client, input, plan.source.order, preflight: Preflight(plan, nil), to: plan.target)
           .run()
       }
     }

@@ -65,6 +65,12 @@ struct OutputChoice: Equatable {
     return .items(isSelected ? flags.text("each") : nil)
   }
 
+  /// Whether the user has asked for the bodies of responses, or for parts of them.
+  var namesResponseBody: Bool {
+    let paths = (columns ?? []).map { $0.split(separator: ".") }.filter { $0.first == "value" }
+    return split != nil || paths.contains { $0.count == 1 || ["body", "body_base64", "json"].contains($0[1]) }
+  }
+
   /// Rows keep the order of the input, so that repeating a job gives the same file.
   var needsInputOrder: Bool { keepsColumns || split != nil && path ?? "-" != "-" }
 

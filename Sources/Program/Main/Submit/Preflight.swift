@@ -21,9 +21,10 @@ final class Preflight: @unchecked Sendable {
   private var members: JSONValue?
 
   /// - Parameter client: nil if no cluster is to be contacted.
-  init(_ request: RequestFlags, idempotencyHeader: String? = nil, _ client: ClusterClient?) {
-    (self.request, self.client) = (request, client)
-    collisions = WriteCollisions(generatedHeader: idempotencyHeader)
+  init(_ plan: SubmitPlan, idempotencyHeader: String? = nil, _ client: ClusterClient?) {
+    request = plan.request
+    self.client = client
+    collisions = WriteCollisions(generatedHeader: idempotencyHeader, showsResponses: plan.output.namesResponseBody)
   }
 
   /// Braces that name no column are the file's own, as in a Mustache template.
@@ -47,7 +48,9 @@ final class Preflight: @unchecked Sendable {
       guard let args = task["args"] else { continue }
       skipsActionLinks = skipsActionLinks || CrawlCredentials.forbidActions(in: args)
       let ignored = args[CheckSet.argument].flatMap { try? CheckSet(parsing: Argument($0)) } ?? []
-      for failure in collisions.add(args) { try report(failure, ignoring: ignored) }
+      for collision in collisions.add(args) {
+        try report(collision.failure, isGuess: collision.isGuess, ignoring: ignored)
+      }
     }
   }
 
@@ -101,8 +104,8 @@ final class Preflight: @unchecked Sendable {
     markers.contains { text.firstMatch(of: $0) != nil }
   }
 
-  private func report(_ failure: CheckFailure, ignoring ignored: CheckSet = []) throws(Failure) {
-    guard failure.checks.isSubset(of: request.ignoredChecks.union(ignored)) else {
+  private func report(_ failure: CheckFailure, isGuess: Bool = false, ignoring ignored: CheckSet = []) throws(Failure) {
+    guard isGuess || failure.checks.isSubset(of: request.ignoredChecks.union(ignored)) else {
       throw Failure(Table.printable("nothing was sent: \(failure.message)"), status: .usage)
     }
     for check in failure.checks.checks { warn(check.rawValue, failure.cause) }

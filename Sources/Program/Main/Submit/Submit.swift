@@ -15,7 +15,7 @@ final class Submit: @unchecked Sendable {
 
   init(_ plan: SubmitPlan, _ client: ClusterClient, _ input: InputFile, _ output: OutputFile?) {
     (self.plan, self.client, self.input, self.output) = (plan, client, input, output)
-    preflight = Preflight(plan.request, client)
+    preflight = Preflight(plan, client)
   }
 
   func run() async throws(Failure) -> ExitCode {
