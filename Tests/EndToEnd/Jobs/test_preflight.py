@@ -14,9 +14,13 @@ REFUSED = [
     ("unfilled_placeholder", "URL/{{name}} -F 'm=<body.json'"),
     ("unfilled_placeholder", "URL/{{name}} -F 'm=@body.json;type=application/json'"),
     ("unfilled_placeholder", "URL/{{name}} --data-binary @secret.json"),
+    ("unfilled_placeholder", "URL/{{name}} --json @mail.html"),
+    ("unfilled_placeholder", "URL/{{name}} --data-binary @mail.html -H 'Content-Type: application/soap+xml; a=b'"),
 ]
 DOUBTFUL = [
     ("shared_upload_url", "URL/uploads/7 -X PUT --data-binary @{{name}}"),
+    ("unfilled_placeholder", "URL/{{name}} --data-binary @mail.html -H 'Content-Type: text/html'"),
+    ("unfilled_placeholder", "URL/{{name}} -F 'template=<mail.html'"),
 ]
 ACCEPTED = [
     "URL/backups/ -T {{name}}",
@@ -28,6 +32,7 @@ ACCEPTED = [
     "URL/{{name}} -H 'Idempotency-Key: 1'",
     "URL/{{name}} --json @mustache.json",
     "URL/{{name}} -F f=@body.json",
+    "URL/{{name}} -T mail.html",
 ]
 
 
@@ -39,6 +44,7 @@ def files(directory):
         write(f"{name}.d/scan", [name])
     write("in.csv", ["name,team", "a,x", "b,x"])
     write("body.json", ['{"team": "{{team}}"}'])
+    write("mail.html", ["<p>Dear {{name}},"])
     write("secret.json", ['{"key": "{{$secret.KEY}}"}'])
     write("mustache.json", ['{"legend": "{{instance}} {{1}}"}'])
 

@@ -8,8 +8,11 @@ struct CurlData {
 
   private var bytes: [UInt8] = []
   private var file: JSONValue?
+  private let type: String
 
-  init(_ options: [CurlOption], _ files: inout CurlFiles) throws(CurlError) {
+  /// - Parameter type: the body's `Content-Type`.
+  init(_ options: [CurlOption], type: String = formType, _ files: inout CurlFiles) throws(CurlError) {
+    self.type = type.lowercased()
     for option in options {
       if !bytes.isEmpty, option.name != "json" { bytes += "&".utf8 }
       if option.name == "data-urlencode" {
@@ -19,7 +22,7 @@ struct CurlData {
       {
         let isExact = option.name == "data-binary" || option.name == "json"
         if options.count == 1, isExact || path.hasPlaceholders {
-          file = try files.upload(path, isBody: true)
+          file = try files.upload(path, isBody: true, type: type)
         } else {
           bytes += try Self.contents(of: path, files).filter { isExact || $0 != 0x0a && $0 != 0x0d }
         }
@@ -29,10 +32,8 @@ struct CurlData {
     }
   }
 
-  /// - Parameter type: the `Content-Type` that the user set.
-  func argument(type: String?) throws(CurlError) -> (name: String, value: JSONValue) {
+  func argument() throws(CurlError) -> (name: String, value: JSONValue) {
     if let file { return ("body_file", file) }
-    let type = type?.lowercased() ?? Self.formType
     if type.hasPrefix("multipart/"), hasEmptyFilePart {
       throw CurlError("the browser left a file's content out of the copied body; replace the body with -F 'NAME=@FILE'")
     }

@@ -2,10 +2,23 @@ import JSON
 
 /// The files that curl options name.
 package struct CurlFiles {
+  /// A file that every row sends as its body, or as a text or JSON part.
+  package struct ConstantBody: Sendable {
+    package let path: String
+    /// JSON or XML, by its media type or its name.
+    package let isData: Bool
+
+    init(_ path: String, type: String?) {
+      let essence = (type ?? "").prefix { $0 != ";" && $0 != " " }
+      let formats = [essence.split { "/+".contains($0) }.last, path.split(separator: ".").dropFirst().last]
+      self.path = path
+      isData = formats.contains { ["json", "jsonl", "ndjson", "x-ndjson", "xml"].contains($0?.lowercased()) }
+    }
+  }
+
   /// Those that tasks upload.
   package private(set) var paths: [OptionText] = []
-  /// The paths of files that every row sends as its body, or as a text or JSON part.
-  package private(set) var constantBodies: [String] = []
+  package private(set) var constantBodies: [ConstantBody] = []
   /// Reads a file whose content becomes part of the template.
   let contents: (String) throws(CurlError) -> [UInt8]
   private let store: String?
@@ -15,8 +28,9 @@ package struct CurlFiles {
     (self.store, self.contents) = (store, contents)
   }
 
+  /// - Parameter type: the media type of a body, if one is stated.
   /// - Returns: a `StoredFile`.
-  mutating func upload(_ path: OptionText, isBody: Bool = false) throws(CurlError) -> JSONValue {
+  mutating func upload(_ path: OptionText, isBody: Bool = false, type: String? = nil) throws(CurlError) -> JSONValue {
     guard !["", "-", "."].contains(path.text) else {
       throw CurlError("an upload needs a file name; standard input cannot be sent again")
     }
@@ -24,7 +38,7 @@ package struct CurlFiles {
       throw CurlError("an upload on a cluster needs --read-store NAME, which nodes declare with --read-store NAME=DIR")
     }
     paths.append(path)
-    if isBody, !path.hasPlaceholders { constantBodies.append(path.literalPrefix) }
+    if isBody, !path.hasPlaceholders { constantBodies.append(ConstantBody(path.literalPrefix, type: type)) }
     return .object {
       $0.member("store", store)
       $0.member("path", path.text)

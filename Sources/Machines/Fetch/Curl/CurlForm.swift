@@ -21,7 +21,7 @@ struct CurlForm {
           attributes["type"] = attributes["type"] ?? ""
         }
         let isData = value.after("<") != nil || attributes["type"]?.contains("json") == true
-        let file = try files.upload(path, isBody: isData)
+        let file = try files.upload(path, isBody: isData, type: attributes["type"])
         parts.append(Self.part(name, attributes).setting("file", to: file))
       } else {
         let (text, attributes) = try Self.split(value)

@@ -147,7 +147,7 @@ package struct CurlRequest {
       set("url", .string("\(url)\(url.contains("?") ? "&" : "?")\(try CurlData(data, &files).query())"))
     } else if !data.isEmpty {
       let implied = has("json") ? "application/json" : CurlData.formType
-      let (name, value) = try CurlData(data, &files).argument(type: type ?? implied)
+      let (name, value) = try CurlData(data, type: type ?? implied, &files).argument()
       set(name, value)
       impliedMethod = "POST"
       impliedHeaders = (has("json") ? ["Content-Type", "Accept"] : ["Content-Type"]).map { ($0, [implied]) }

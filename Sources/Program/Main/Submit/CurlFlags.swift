@@ -31,7 +31,7 @@ struct CurlFlags {
   /// That of the other flags.
   let request: CurlRequest
   let uploads: [OptionText]
-  let constantBodies: [String]
+  let constantBodies: [CurlFiles.ConstantBody]
 
   /// - Parameter contentType: from `--header`.
   init(_ flags: ScannedFlags, contentType: String?, store: String?) throws(UsageError) {

@@ -27,9 +27,11 @@ final class Preflight: @unchecked Sendable {
     collisions = WriteCollisions(generatedHeader: idempotencyHeader, showsResponses: plan.output.namesResponseBody)
   }
 
-  /// Braces that name no column are the file's own, as in a Mustache template.
+  /// Braces that name no column are the file's own, as in a Mustache template. So may the others be, in a file
+  /// that is not data: a mail template is for the server to fill.
   func checkBodyFiles(against rows: MadeTasks?) throws(Failure) {
-    for path in request.constantBodies {
+    for body in request.constantBodies {
+      let path = body.path
       var facts = stat()
       guard stat(path, &facts) == 0, facts.st_mode & S_IFMT == S_IFREG,
         let bytes = try? TemplateFile.read(path, or: { cause, _ in Failure(cause) }),
@@ -37,7 +39,8 @@ final class Preflight: @unchecked Sendable {
           ?? Secrets.names(usedIn: bytes[...]).min().map({ "$secret.\($0)" })
       else { continue }
       let fix = "put its text into the command, or for a JSON body, use -d @\(path) with a Content-Type header"
-      try report(CheckFailure([.unfilledPlaceholder], "\(path) would be sent unchanged, with {{\(name)}}; \(fix)"))
+      let cause = "\(path) \(body.isData ? "would be" : "is") sent unchanged, with {{\(name)}}; \(fix)"
+      try report(CheckFailure([.unfilledPlaceholder], cause), isGuess: !body.isData)
     }
   }
 

@@ -64,8 +64,7 @@ struct RequestFlags: Sendable {
   let flowConflict: String?
   /// Nil on a cluster.
   let files: ReadableFiles?
-  /// See `CurlFiles.constantBodies`.
-  let constantBodies: [String]
+  let constantBodies: [CurlFiles.ConstantBody]
   let ignoredChecks: CheckSet
 
   init(_ flags: ScannedFlags, isEmbedded: Bool) throws(UsageError) {
