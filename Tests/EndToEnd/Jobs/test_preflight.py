@@ -9,7 +9,7 @@ REFUSED = [
     ("shared_upload_url", "URL/backups -T {{name}}"),
     ("shared_upload_url", "URL/backups/scan -X PUT --data-binary @{{name}}.d/scan -H 'Content-Type: text/{{name}}'"),
     ("shared_idempotency_key", "URL -d n={{name}} -H 'idempotency-key: 6f1c'"),
-    ("shared_idempotency_key", "URL/{{name}} -X POST -H 'PayPal-Request-Id: {{team}}'"),
+    ("shared_idempotency_key", "URL/{{team}} -d n={{name}} -H 'PayPal-Request-Id: {{team}}'"),
     ("unfilled_placeholder", "URL/{{name}} --json @body.json"),
     ("unfilled_placeholder", "URL/{{name}} -F 'm=<body.json'"),
     ("unfilled_placeholder", "URL/{{name}} -F 'm=@body.json;type=application/json'"),
@@ -19,6 +19,8 @@ REFUSED = [
 ]
 DOUBTFUL = [
     ("shared_upload_url", "URL/uploads/7 -X PUT --data-binary @{{name}}"),
+    ("shared_idempotency_key", "URL/{{name}} -X POST -H 'PayPal-Request-Id: {{team}}'"),
+    ("shared_idempotency_key", "URL/?n={{name}} -d n={{name}} -H 'Idempotency-Key: 1'"),
     ("unfilled_placeholder", "URL/{{name}} --data-binary @mail.html -H 'Content-Type: text/html'"),
     ("unfilled_placeholder", "URL/{{name}} -F 'template=<mail.html'"),
 ]
@@ -99,6 +101,13 @@ def test_a_sound_job_has_no_warning(options):
     site = Site()
     done = job(site, options, "--fail-if", "warnings>0")
     assert (done.returncode, len(site.requests)) == (0, 2), done.stderr
+
+
+def test_a_key_is_refused_for_one_url_after_it_has_warned_for_several():
+    site = Site()
+    write("in.csv", ["name,team", "a,x", "b,y", "c,y"])
+    done = job(site, "URL/{{team}} -d n={{name}} -H 'Idempotency-Key: 1'")
+    assert (done.returncode, site.requests) == (2, [])
 
 
 def test_the_advice_works():

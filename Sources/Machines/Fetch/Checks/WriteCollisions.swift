@@ -22,9 +22,10 @@ package struct WriteCollisions {
 
   private let generatedHeader: String?
   private let showsResponses: Bool
-  /// Hashes: the file of each destination, and the request of each idempotency key.
+  /// Hashes: the file of each destination, and the request of each idempotency key, in all and at each URL.
   private var files: [UInt64: UInt64] = [:]
   private var requests: [UInt64: UInt64] = [:]
+  private var requestsAtURL: [UInt64: UInt64] = [:]
   /// Classifying a header costs more than the rest of a task.
   private var roles: [String: Role] = [:]
 
@@ -68,14 +69,15 @@ package struct WriteCollisions {
     // Providers keep the keys of each account apart.
     let account = headers.filter { role(of: $0.key.string) == .credential }.map(\.value)
     let request = ([.method, .url, .query] + RequestContent.names).map { args[$0.text] }
-    guard Self.collides(request, at: [value, .string(url.origin), args["auth"]] + account, in: &requests) else {
-      return nil
-    }
-    let failure = CheckFailure(
-      [.sharedIdempotencyKey],
-      "different requests have the \(name.string) \(value.text.prefix(100)), so the server would perform only the "
-        + "first; take the key from a unique column, or let `run --idempotency-header \(name.string)` generate it")
-    return Collision(failure: failure, isGuess: false)
+    let key = [value, .string(url.origin), args["auth"]] + account
+    let collidesAtURL = Self.collides(request, at: key + [args["url"], args["query"]], in: &requestsAtURL)
+    guard Self.collides(request, at: key, in: &requests) || collidesAtURL else { return nil }
+    let cause =
+      "different requests have the \(name.string) \(value.text.prefix(100)), so the server "
+      + "\(collidesAtURL ? "would" : "may") perform only the first; take the key from a unique column, or let "
+      + "`run --idempotency-header \(name.string)` generate it"
+    // Many servers keep the keys of each URL apart.
+    return Collision(failure: CheckFailure([.sharedIdempotencyKey], cause), isGuess: !collidesAtURL)
   }
 
   private mutating func role(of name: String) -> Role {
