@@ -176,6 +176,37 @@ def test_a_page_that_waits_for_its_language_cookie_gets_it():
     assert teas(crawl(Site(respond).url)) == 1
 
 
+@pytest.mark.parametrize("refusal", [(302, "", {"Location": "/"}), 403, 404])
+def test_the_pages_behind_a_choice_of_country_are_read(refusal):
+    def respond(request):
+        if request.path == "/":
+            return 200, links(["/country/us"]), HTML
+        if request.path == "/country/us":
+            return 302, "", {"Location": "/shop", "Set-Cookie": "country=us; Path=/"}
+        if request.headers.get("cookie") != "country=us":
+            return 404 if request.path == "/robots.txt" else refusal
+        return 200, links(ITEMS) if request.path == "/shop" else "<h1>Tea</h1>", HTML
+
+    site = Site(respond)
+    assert teas(crawl(site.url, "--fail-if", "warnings>0")) == len(ITEMS)
+    assert site.paths().count(ITEMS[-1]) == 2
+
+
+def test_dead_links_cost_few_requests_and_do_not_spread_a_language():
+    dead = [f"/dead/{number}" for number in range(30)]
+    pages = {"/": ["/?lang=fr"], "/?lang=fr": [*dead, "/last"], "/last": ITEMS[:3]}
+
+    def respond(request):
+        cookie = "lang=fr" if "lang" in request.path else request.headers.get("cookie")
+        fields = HTML | ({"Set-Cookie": f"{cookie}; Path=/"} if cookie else {})
+        return 404 if request.path in dead else 200, links(pages.get(request.path, [])), fields
+
+    site = Site(respond)
+    assert crawl(site.url, "--limit", "1").returncode == 0
+    assert cookies_of_items(site) == {None}
+    assert len(dead) < sum(path in dead for path in site.paths()) < 1.5 * len(dead)
+
+
 def test_a_cookie_for_each_page_does_not_outgrow_the_header():
     def respond(request):
         if request.path == "/robots.txt" or len(request.headers.get("cookie", "")) > 8_000:

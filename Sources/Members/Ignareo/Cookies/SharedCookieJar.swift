@@ -27,6 +27,7 @@ final class SharedCookieJar: CookieSource {
   /// Servers refuse a header of more than 8 KiB, which a crawl reaches if each page sets a cookie of its own.
   private static let addedFieldBytes = 7 << 10
 
+  let reserved = ReservedCookies()
   private let state: Lock<State>
   private let fieldBytes: Int
 
@@ -35,7 +36,7 @@ final class SharedCookieJar: CookieSource {
 
   /// Whether a response has set a cookie.
   var hasReceived: Bool { state.withLock { $0.hasReceived } }
-  var byteCount: Int { state.withLock { $0.jar.byteCount } }
+  var byteCount: Int { state.withLock { $0.jar.byteCount } + reserved.byteCount }
 
   /// Whether a response has set a cookie since the last call.
   func takeChange() -> Bool { state.withLock { exchange(&$0.isChanged, with: false) } }

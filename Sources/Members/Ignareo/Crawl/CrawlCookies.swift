@@ -17,23 +17,39 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
   private let sharesLocale: Bool
   /// Nil until a `LocaleChoice` is made.
   private var localeJar: CookieJar?
+  /// Of the reserved cookies that it sends. A site that repeats them must not get them into the shared jar.
+  private var reservedNames: Set<ArraySlice<UInt8>> = []
   /// Lazy, because the rule is slow and most sites set no cookies.
   private lazy var isWithheld = !mayAct && ActionLink.matches(url)
 
   /// - Parameter sharesLocale: the user has chosen this URL, and so its language.
-  init(_ jar: SharedCookieJar, at position: CrawlPosition, sharesLocale: Bool) {
+  init(_ jar: SharedCookieJar, at url: CrawlURL, mayAct: Bool, sharesLocale: Bool) {
     self.jar = jar
-    url = position.url
-    mayAct = position.mayAct
+    self.url = url
+    self.mayAct = mayAct
     self.sharesLocale = sharesLocale
   }
 
   /// Whether a response has set a cookie that this task would send.
   var hasAny: Bool { jar.hasReceived || localeJar != nil }
 
+  /// Nil if this task has made a choice of its own, or may not use them.
+  var reserved: ReservedCookies? { localeJar == nil && !isWithheld ? jar.reserved : nil }
+
+  /// For another request of the same URL.
+  func adding(_ reserved: [StoredCookie]) -> CrawlCookies {
+    let next = CrawlCookies(jar, at: url, mayAct: mayAct, sharesLocale: sharesLocale)
+    next.localeJar = CookieJar()
+    for cookie in reserved {
+      next.localeJar?.set(cookie)
+      next.reservedNames.insert(cookie.name)
+    }
+    return next
+  }
+
   /// For a redirect that the same task follows.
   func continuing(at position: CrawlPosition) -> CrawlCookies {
-    let next = CrawlCookies(jar, at: position, sharesLocale: sharesLocale)
+    let next = CrawlCookies(jar, at: position.url, mayAct: position.mayAct, sharesLocale: sharesLocale)
     next.localeJar = localeJar
     return next
   }
@@ -42,12 +58,13 @@ final class CrawlCookies: CookieSource, @unchecked Sendable {
     guard headers.contains("set-cookie"), !isWithheld else { return }
     hasReceived = true
     let (locale, shared) = CookieField.partition(headers) { name, value in
-      !sharesLocale && LocaleChoice.isMade(by: url, name: name, value: value)
+      reservedNames.contains(name) || !sharesLocale && LocaleChoice.isMade(by: url, name: name, value: value)
     }
     jar.take(shared, from: place())
     guard !locale.isEmpty else { return }
     localeJar = localeJar ?? CookieJar()
     localeJar?.take(locale, from: place())
+    jar.reserved.take(locale, from: place())
   }
 
   func field(for place: @autoclosure () -> CookiePlace) -> [UInt8]? {

@@ -26,7 +26,7 @@ struct CrawlVisit {
       return try await fetch(position, Visit(cookies: CookieJar(), referrer: referrer))
     }
     return try await batch.cookieJars.withJar(login: plan.request.login) { jar in
-      let cookies = CrawlCookies(jar, at: position, sharesLocale: isChosen)
+      let cookies = CrawlCookies(jar, at: position.url, mayAct: position.mayAct, sharesLocale: isChosen)
       let (sources, step) = (position.crawl.cookieSources, position.step)
       let refill = CookieLayer.Refill(
         jar: jar, urls: filled(sources.urls(for: site, before: step), in: batch),

@@ -57,6 +57,9 @@ struct Fetcher {
     if let login = request.login {
       layer = LoginLayer(login: login, model: request, visit: visit, context: context, next: layer)
     }
+    if let cookies = visit?.cookies as? CrawlCookies {
+      layer = LocaleLayer(cookies: cookies, context: context, next: layer)
+    }
     if let cookies = visit?.cookies ?? request.login.map(CookieJar.init) {
       layer = CookieLayer(cookies: cookies, refill: visit?.refill, context: context, next: layer)
     }

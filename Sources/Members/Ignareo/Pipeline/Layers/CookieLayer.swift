@@ -57,7 +57,7 @@ struct CookieLayer: FetchLayer {
     context.run.shared.warn(.missingCookies, "\(obstacle); pages that need them may be missing")
   }
 
-  private static func mayLackCookie(_ response: HTTPClientResponse) -> Bool {
+  static func mayLackCookie(_ response: HTTPClientResponse) -> Bool {
     guard response.status / 100 == 3, let source = ParsedURL(response.url) else {
       return response.status == 401 || response.status == 403
     }

@@ -1,0 +1,27 @@
+internal import HTTP
+internal import Net
+
+/// Requests a crawl's page again with the `ReservedCookies`, if it cannot be read without them.
+struct LocaleLayer: FetchLayer {
+  let cookies: CrawlCookies
+  let context: TaskContext
+  let next: any FetchLayer
+
+  func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
+    let response = try await next.send(&request, into: sink)
+    guard response.status == 404 || CookieLayer.mayLackCookie(response), let reserved = cookies.reserved,
+      case let need = reserved.need, need != .unlikely
+    else { return response }
+    var retry = request
+    retry.cookies = cookies.adding(reserved.cookies)
+    // Most such responses are dead links and ordinary redirects, which must not depend on a language.
+    if need == .possible {
+      let probe = try await next.sendAside(
+        retry.sideRequest(for: retry.url), into: BufferSink(reading: .headsOnly), context)
+      let helped = probe.response.map { $0.status / 100 == 2 } ?? false
+      reserved.recordProbe(helped: helped)
+      guard helped else { return response }
+    }
+    return try await next.send(&retry, into: sink)
+  }
+}
