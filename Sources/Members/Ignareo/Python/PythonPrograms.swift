@@ -27,8 +27,8 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
   private let log: Log
   private let ownGate: GateContext?
   private var entries: [PythonProgram: Entry] = [:]
-  /// The code that a local cluster's client runs now. Its processes stay while idle, because they hold its globals.
-  private var currentCode: String?
+  /// On a local cluster, the code that has arrived last. Its processes stay while idle, because they hold its globals.
+  private var latestCode: String?
   /// Pools whose processes are ending. Each leaves when they have.
   private var closing: [ObjectIdentifier: WorkerPool] = [:]
   /// Calls of programs beyond the limit. Each tick submits them again.
@@ -71,7 +71,7 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
       guard let oldest = idle.min(by: { $0.value.usedAt < $1.value.usedAt }) else { return nil }
       close(oldest.key)
     }
-    if settings.isLocal, !entries.keys.contains(where: { $0.code == program.code }) { currentCode = program.code }
+    if settings.isLocal, !entries.keys.contains(where: { $0.code == program.code }) { latestCode = program.code }
     // The process imports the first function before its hello, so that the import counts toward no timeout.
     let words = [
       settings.interpreter, store.path(of: program.code), program.engine.rawValue,
@@ -98,7 +98,7 @@ final class PythonPrograms: WorkerBackend, @unchecked Sendable {
       _ = store.touch(program.code)
       if !entry.pool.isIdle {
         entries[program]?.usedAt = loop.now
-      } else if program.code != currentCode, loop.now - entry.usedAt > settings.idleLifetime {
+      } else if program.code != latestCode, loop.now - entry.usedAt > settings.idleLifetime {
         close(program)
       }
     }
