@@ -41,6 +41,8 @@ def quoted_names(kind: type) -> list[str]:
 
 def used_variables(annotator: CodeType, variables: dict[str, Any]) -> dict[str, Any]:
     """Of those in an annotator's closure."""
+    # An alias that a function's `type` statement has created cannot be pickled.
+    variables = {name: one for name, one in variables.items() if type(one).__name__ != "TypeAliasType"}
     if NAMESPACE_VARIABLE in variables:
         # The class's whole namespace, parts of which cannot be pickled.
         namespace, names = variables[NAMESPACE_VARIABLE], (*annotator.co_names, *annotator.co_freevars)

@@ -38,7 +38,7 @@ def test_a_class_keeps_its_annotations(run_job, head, base):
 
 def test_annotations_are_inherited_and_may_name_local_and_class_variables(run_job):
     job = """
-    import typing, ignareo
+    import functools, typing, ignareo
     from rows import Named
 
     class Priced(Named, total=False):
@@ -55,11 +55,15 @@ def test_annotations_are_inherited_and_may_name_local_and_class_variables(run_jo
 
         return Order
 
+    @functools.cache
+    def cached(count: int) -> str:
+        pass
+
     def fields(kind):
         return [one.__name__ for one in typing.get_type_hints(kind).values()]
 
     with ignareo.Cluster(ship=True) as cluster:
-        for kind in (Priced, local(int), local(str).find):
+        for kind in (Priced, local(int), local(str).find, cached):
             print(*cluster.submit(fields, kind).result())
     """
     rows = """
@@ -68,7 +72,7 @@ def test_annotations_are_inherited_and_may_name_local_and_class_variables(run_jo
     class Named(typing.TypedDict):
         weight: decimal.Decimal
     """
-    assert run_job(job, rows=rows) == (["Decimal float", "bytes int", "bytes str"], "")
+    assert run_job(job, rows=rows) == (["Decimal float", "bytes int", "bytes str", "int str"], "")
 
 
 @on_demand
@@ -113,10 +117,18 @@ def test_annotations_that_no_task_evaluates_need_not_travel(run_job, base):
         tree: Tree
         kind: Aliased
 
-    def name(client: Client):
-        return Row.__name__
+    def local():
+        type Id = int
+
+        class Order({base}):
+            id: Id
+
+        return Order
+
+    def names(client: Client, other):
+        return Row.__name__, other.__name__
 
     with ignareo.Cluster(ship=True) as cluster:
-        print(cluster.submit(name, None).result())
+        print(*cluster.submit(names, None, local()).result())
     """
-    assert run_job(job) == (["Row"], "")
+    assert run_job(job) == (["Row Order"], "")

@@ -64,7 +64,11 @@ def method(body: Callable[..., Any], owner: object) -> MethodType:
 
 
 def cached_function(body: Callable[..., Any], parameters: dict[str, Any]) -> Any:
-    return functools.lru_cache(**parameters)(body)
+    cached = functools.lru_cache(**parameters)(body)
+    # Python 3.14 copies only the function that computes them, which `fill` has replaced by their values.
+    if not getattr(body, "__annotate__", None):
+        cached.__annotations__ = getattr(body, "__annotations__", {})
+    return cached
 
 
 def restore_and_reseed(generator: Any, state: Any) -> None:
