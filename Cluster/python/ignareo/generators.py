@@ -24,9 +24,9 @@ def reduce_reseeded(generator: Any) -> Any:
         # The state of a subclass may have other attributes too.
         reduced = generator.__reduce__()
         return (*reduced[:3], None, None, rebuilding.restore_and_reseed) if len(reduced) > 2 else reduced
-    if algorithm := getattr(generator, "_bit_generator", None):
-        return rebuilding.numpy_generator, (type(generator), type(algorithm))
-    return type(generator), ()
+    # numpy's `Generator` and `RandomState` wrap an algorithm, which has the state.
+    algorithm = getattr(generator, "_bit_generator", None)
+    return type(generator), () if algorithm is None else (algorithm,)
 
 
 def shared_by(package: str) -> list[Any]:

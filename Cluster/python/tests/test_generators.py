@@ -4,15 +4,19 @@ import pytest
 from conftest import python
 
 HEAD = """
-import copy, dataclasses, functools, os, random, time, types
+import copy, dataclasses, functools, datetime, os, pickle, random, time, types
 import faker, numpy, ignareo, dice
 from numpy.random import default_rng as new_rng
 from random import Random
 
-FIXED, ABSENT = 7, None
+FIXED, ABSENT, CONFIG = 7, None, {"seed": None}
 
 class Subclass(Random):
     pass
+
+class Fixed(Random):
+    def __init__(self):
+        super().__init__(42)
 
 class Client:
     def __init__(self, seed=None):
@@ -20,6 +24,11 @@ class Client:
 
     def reset(self):
         self.given.seed(3)
+
+class Stored:
+    def __init__(self, seed=None):
+        self.seed = seed
+        self.rng = Random(self.seed)
 
 class Child(Client):
     def __init__(self):
@@ -86,6 +95,14 @@ SEEDED = {
     "u = []; u.append(Random(1))": "u[0]",
     "v, first_free = copy.deepcopy(a), Random()": "v",
     "mixed = {'fixed': Random(1), 'free': Random()}": "mixed['fixed']",
+    "x = new_rng(FIXED or int(time.time()))": "x",
+    "y = Random(datetime.datetime.now().strftime('%Y%m%d'))": "y",
+    "z = Random(os.environ.get('PATH', time.time()))": "z",
+    "chosen = FIXED\nif chosen is None: chosen = time.time()\naa = Random(chosen)": "aa",
+    "bb = list(map(new_rng, [1, 2]))": "bb[0]",
+    "cc = pickle.loads(pickle.dumps(a))": "cc",
+    "dd = Stored(1)": "dd.rng",
+    "ee = Fixed()": "ee",
     "w = dice.seeded()": "w",
     "dice.late.seed(1)": "dice.late",
     "assign()": "assigned",
@@ -109,6 +126,12 @@ UNSEEDED = {
     "R = Random(); R.seed(); random.seed(1)": "R",
     "numpy.random.seed(1); U, V = random.Random(), numpy.random.default_rng()": "U",
     "'after a seed of numpy itself'": "V",
+    "W = Random(os.environ.get('NO_SUCH_SEED'))": "W",
+    "X = new_rng(CONFIG['seed'])": "X",
+    "now = int(time.time()); Y = Random(now)": "Y",
+    "Z = [new_rng(child) for child in numpy.random.SeedSequence().spawn(2)]": "Z[0]",
+    "AA = Stored()": "AA.rng",
+    "BB = faker.Faker('de_DE')": "BB.random",
     "S = types.SimpleNamespace(deep=[{'er': (new_rng(),)}])": "S.deep[0]['er'][0]",
     "T = functools.partial(draw, Random())": "T.args[0]",
     "'beside a seeded attribute'": "k.free",
@@ -163,6 +186,38 @@ def test_no_two_processes_draw_the_same_numbers(run_job):
         print(len({key for some in cluster.map(keys, range(200)) for key in some}))
     """
     assert run_job(job) == (["800"], "")
+
+
+def test_a_program_whose_generators_all_have_seeds_may_store_them_in_any_way(run_job):
+    job = """
+    import random, types, ignareo
+
+    holder = types.SimpleNamespace()
+    setattr(holder, "rng", (lambda seed: random.Random(seed))(1))
+
+    with ignareo.Cluster(ship=True) as cluster:
+        print(cluster.submit(lambda: holder.rng.random()).result() == random.Random(1).random())
+    """
+    assert run_job(job) == (["True"], "")
+
+
+def test_an_optional_seed_counts_only_if_it_is_given(run_job):
+    job = """
+    import argparse, random, ignareo
+
+    def main(cluster, words):
+        global rng
+        parser = argparse.ArgumentParser()
+        parser.add_argument("--seed")
+        args = parser.parse_args(words)
+        rng = random.Random(args.seed)
+        print(cluster.submit(lambda: rng.random()).result() == rng.random())
+
+    with ignareo.Cluster(ship=True) as cluster:
+        main(cluster, [])
+        main(cluster, ["--seed", "1"])
+    """
+    assert run_job(job) == (["False", "True"], "")
 
 
 def test_an_argument_keeps_its_state(run_job):

@@ -8,54 +8,65 @@ from __future__ import annotations
 
 import ast
 import collections
+import functools
+import itertools
 import re
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from types import ModuleType
 from typing import Any
 
+from ignareo.capture.seed_arguments import ANY, CONSTRUCTORS, Path, SeedArguments, arguments_of, key_of
 from ignareo.capture.sources import DEFINITIONS, dotted
 
-CONSTRUCTORS = re.compile(r"Random|RandomState|default_rng|SeedSequence|BitGenerator")
 SEEDING_METHODS = re.compile(r"seed(_instance|_locale)?|set_?state")
 SEED_KEYWORDS = ("seed", "random_seed", "random_state")
-ENTROPY = re.compile(r"time|time_ns|now|monotonic|perf_counter|getpid|urandom|uuid[14]|randbits|token_\w+")
-"""A seed from one of these functions is meant to differ in each process."""
+UNPICKLERS = re.compile(r"(\w*pickle|dill|joblib)\.loads?")
+"""They restore a checkpoint, whose sequence continues."""
 ADDING_METHODS = ("append", "extend", "insert", "add", "update", "setdefault")
-INITIALIZERS = ("__init__", "__post_init__")
+FORWARDERS = ("map", "partial", "defaultdict")
+INITIALIZERS = ("__init__", "__post_init__", "model_post_init")
 CALL_DEPTH = 6
+CALL_LIMIT = 10_000
+"""Methods are matched by name, so in a large program nearly every call may lead to a seed."""
 
-Path = tuple[Any, ...]
-"""The attributes and keys that lead into a value. `ANY` stands for a computed key."""
 Paths = frozenset[Path]
-ANY = ...
 NOTHING: Paths = frozenset()
 WHOLE: Paths = frozenset({()})
 RESULT = "return"
 """The variable that holds a function's result."""
 
 
+class TooManyCalls(Exception):
+    pass
+
+
 class Seeding:
     """The search through all modules of a program."""
 
-    def __init__(self, trees: Mapping[str, ast.Module], value_of: Callable[[str, Path], Any]) -> None:
-        """`value_of` returns what a dotted name means in a module now."""
+    def __init__(self, trees: Mapping[str, ast.Module], value_of: Callable[[str, str, Path], Any]) -> None:
+        """`value_of(module, function, path)` returns what a variable holds now. A global has no function."""
         self.value_of = value_of
         self.globals: dict[str, set[Path]] = {module: set() for module in trees}
         """What is seeded, by module. Each path starts with the name of a global."""
         self.definitions: dict[str, list[tuple[str, Any]]] = collections.defaultdict(list)
         """The functions, methods and classes that may seed something, by name and with their modules."""
-        self._variables: dict[ast.AST, tuple[set[str], set[str]]] = {}
+        self.has_seed: set[bool] = set()
+        """Of the calls that create a generator."""
+        self.variables: dict[ast.AST, set[str]] = {}
+        """The local ones of each of the `definitions`."""
         self._summaries: dict[tuple[Any, ...], Paths] = {}
+        self._calls = itertools.count()
         self._index(trees)
         for module, tree in trees.items():
-            _Scope(self, module, set(), frozenset(), 0).visit(tree)
+            _Scope(self, module, None, frozenset(), 0).visit(tree)
 
     def summary(self, module: str, definition: Any, depth: int, unset: frozenset[str] = frozenset()) -> Paths:
         """What a body seeds, if the parameters in `unset` hold no seed. Each path starts with one of its variables."""
+        if definition in self.variables and next(self._calls) > CALL_LIMIT:
+            raise TooManyCalls
         key = (definition, depth, unset)
-        if key not in self._summaries and definition in self._variables and depth <= CALL_DEPTH:
-            variables, assigned = self._variables[definition]
-            scope = _Scope(self, module, variables, unset - assigned, depth)
+        if key not in self._summaries and definition in self.variables and depth <= CALL_DEPTH:
+            scope = _Scope(self, module, definition, unset, depth)
             scope.visit(ast.Module(definition.body, []))
             self._summaries[key] = frozenset(scope.locals)
         return self._summaries.get(key, NOTHING)
@@ -70,8 +81,8 @@ class Seeding:
         names = [name for name in callers if CONSTRUCTORS.fullmatch(name) or SEEDING_METHODS.fullmatch(name)]
         for name in names:
             for module, definition in callers.pop(name, ()):
-                if definition not in self._variables:
-                    self._variables[definition] = _variables(definition)
+                if definition not in self.variables:
+                    self.variables[definition] = _variables(definition)
                     self.definitions[definition.name].append((module, definition))
                     names += [definition.name] if definition.name not in INITIALIZERS else []
 
@@ -79,18 +90,22 @@ class Seeding:
         """A class calls its bases, and a keyword such as `random_state=` counts as a call of `seed`."""
         nodes = list(ast.walk(definition))
         callees = [*getattr(definition, "bases", ()), *(node.func for node in nodes if isinstance(node, ast.Call))]
-        names = {name for one in callees for name in _names(one, self.value_of(module, (*dotted(one),)))}
+        scope = SeedArguments(functools.partial(self.value_of, module, ""), ())
+        names = {name for one in callees for name in scope.names_of(one)}
         return names | {"seed" for node in nodes if isinstance(node, ast.keyword) and node.arg in SEED_KEYWORDS}
 
 
 class _Scope(ast.NodeVisitor):
     """A visit records what a node seeds, and returns the paths to what is seeded in its value."""
 
-    def __init__(self, search: Seeding, module: str, variables: set[str], unset: frozenset[str], depth: int) -> None:
+    def __init__(self, search: Seeding, module: str, definition: Any, unset: frozenset[str], depth: int) -> None:
+        """A top level has no `definition`."""
         self._search = search
         self._module = module
-        self._variables = variables
-        self._unset = unset
+        self._name = definition.name if definition else ""
+        self._variables = search.variables[definition] if definition else set()
+        self._arguments = SeedArguments(self._value_of, unset)
+        self._is_conditional = False
         self._depth = depth
         self._aliases: dict[str, set[Path]] = {}
         self.locals: set[Path] = set()
@@ -105,18 +120,30 @@ class _Scope(ast.NodeVisitor):
         return _below(self.visit(node.value), node.attr)
 
     def visit_Dict(self, node: ast.Dict) -> Paths:
-        return self._keyed(zip(map(_key, node.keys), node.values))
+        return self._keyed(zip(map(key_of, node.keys), node.values))
 
     def visit_Tuple(self, node: Any) -> Paths:
         return self._keyed(_indexed(node.elts))
 
     def visit_Assign(self, node: Any) -> Paths:
-        paths: Paths = self.visit(node.value) if node.value else NOTHING
+        if node.value is None:
+            return NOTHING
+        paths: Paths = self.visit(node.value)
         for target in getattr(node, "targets", None) or [node.target]:
-            self._assign(target, paths, self._places(node.value) if node.value else set())
+            self._assign(target, paths, self._places(node.value))
+            # A function may replace a global's None before it is used, so its present value decides.
+            if self._name or key_of(node.value) is not None:
+                self._arguments.assign(target, node.value, is_certain=not self._is_conditional)
+        return paths
+
+    def visit_If(self, node: Any) -> Paths:
+        was_conditional, self._is_conditional = self._is_conditional, True
+        paths = self.generic_visit(node)
+        self._is_conditional = was_conditional
         return paths
 
     def visit_For(self, node: Any) -> Paths:
+        self._arguments.assign(node.target, node.iter, is_certain=True)
         self._assign(node.target, self._merged([node.iter]), _extended(self._places(node.iter), ANY))
         return self.generic_visit(node)
 
@@ -140,23 +167,32 @@ class _Scope(ast.NodeVisitor):
 
     visit_List = visit_Tuple
     visit_AnnAssign = visit_AugAssign = visit_NamedExpr = visit_Assign
+    visit_ExceptHandler = visit_match_case = visit_If
     visit_comprehension = visit_For
     visit_DictComp = visit_GeneratorExp = visit_ListComp
     visit_AsyncFunctionDef = visit_FunctionDef
 
     def visit_Call(self, node: ast.Call) -> Paths:
-        names, arguments = self._callee_names(node), _arguments(node)
+        names, arguments = self._arguments.names_of(node.func), arguments_of(node)
         receiver = getattr(node.func, "value", node.func)
         derived = self._merged(arguments)
-        has_seed = any(map(self._is_seed, arguments))
-        if any(map(CONSTRUCTORS.fullmatch, names)):
+        # As in `map(Random, seeds)` and `defaultdict(Random)`.
+        passed = [one for one in arguments if any(map(CONSTRUCTORS.fullmatch, self._arguments.names_of(one)))]
+        has_seed = any(self._arguments.is_seed(one) for one in arguments if one not in passed)
+        definitions = [one for name in names for one in self._search.definitions.get(name, ())]
+        if any(map(CONSTRUCTORS.fullmatch, names)) or (passed and names[0] in FORWARDERS):
+            # The arguments of `Faker` are locales.
+            has_seed = "Faker" not in names and (has_seed or any(_seeds_itself(one) for _, one in definitions))
+            self._search.has_seed.add(has_seed)
             return WHOLE if has_seed else derived
+        if UNPICKLERS.fullmatch(".".join(dotted(node.func))):
+            return WHOLE
         # What a seeded object returns may be seeded, as with `spawn`. That does not hold after `random.seed(1)`.
-        if receiver is not node.func and not issubclass(type(self._global_value(receiver)), ModuleType):
+        if receiver is not node.func and not issubclass(type(self._value_of((*dotted(receiver),))), ModuleType):
             derived |= self._merged([node.func])
-        if definitions := [one for name in names for one in self._search.definitions.get(name, ())]:
+        if definitions:
             derived |= self._call(node, definitions)
-        elif any(self._is_seed(one.value) for one in node.keywords if one.arg in SEED_KEYWORDS):
+        elif any(self._arguments.is_seed(one.value) for one in node.keywords if one.arg in SEED_KEYWORDS):
             derived = WHOLE
         if (SEEDING_METHODS.fullmatch(names[0]) and has_seed) or (names[0] in ADDING_METHODS and derived):
             self._record(self._places(receiver), WHOLE)
@@ -181,10 +217,10 @@ class _Scope(ast.NodeVisitor):
         names = [one.arg for one in (*signature.posonlyargs, *signature.args)]
         given = dict(zip(reversed(names), reversed(signature.defaults)))
         given.update((one.arg, value) for one, value in zip(signature.kwonlyargs, signature.kw_defaults) if value)
-        unset = {name for name, default in given.items() if _is_none(default)}
+        unset = {name for name, default in given.items() if key_of(default) is None}
         receiver = [getattr(node.func, "value", ast.Constant(0))] if names[:1] in (["self"], ["cls"]) else []
         passed = dict(zip(names, (*receiver, *node.args))) | {one.arg or "": one.value for one in node.keywords}
-        unset = (unset - passed.keys()) | {name for name, value in passed.items() if not self._is_seed(value)}
+        unset = (unset - passed.keys()) | {name for name, value in passed.items() if not self._arguments.is_seed(value)}
         if "" in passed or any(isinstance(one, ast.Starred) for one in node.args):
             unset = set()
         summary = self._search.summary(module, function, self._depth + 1, frozenset(unset))
@@ -192,29 +228,19 @@ class _Scope(ast.NodeVisitor):
             self._record(self._places(value), _below(summary, name))
         return summary
 
-    def _callee_names(self, node: ast.Call) -> list[str]:
-        return _names(node.func, self._global_value(node.func))
-
-    def _is_seed(self, node: ast.expr) -> bool:
-        if _is_none(node) or getattr(node, "id", None) in self._unset or self._global_value(node) is None:
-            return False
-        calls = (one for one in ast.walk(node) if isinstance(one, ast.Call))
-        return not any(
-            ENTROPY.fullmatch(name) or (CONSTRUCTORS.fullmatch(name) and not _arguments(call))
-            for call in calls
-            for name in self._callee_names(call)
-        )
-
-    def _global_value(self, node: ast.expr) -> Any:
-        path = dotted(node)
-        return self._search.value_of(self._module, (*path,)) if path and path[0] not in self._variables else ANY
+    def _value_of(self, path: Path) -> Any:
+        is_local = bool(path) and path[0] in self._variables
+        # A running function, such as `main`, may have had other arguments before, but not other options.
+        if not path or (is_local and (len(path) == 1 or path[0] == "self")):
+            return ANY
+        return self._search.value_of(self._module, self._name if is_local else "", path)
 
     def _places(self, node: ast.AST) -> set[Path]:
         """The variables and their members that may hold a node's value."""
         if isinstance(node, ast.Name):
             return {(node.id,), *self._aliases.get(node.id, ())}
         if isinstance(node, (ast.Attribute, ast.Subscript)):
-            key = node.attr if isinstance(node, ast.Attribute) else _key(node.slice)
+            key = node.attr if isinstance(node, ast.Attribute) else key_of(node.slice)
             return _extended(self._places(node.value), key)
         # As in `generators.values()` or `enumerate(generators)`.
         parts = [*ast.iter_child_nodes(node.func), *node.args] if isinstance(node, ast.Call) else []
@@ -247,23 +273,19 @@ class _Scope(ast.NodeVisitor):
         return frozenset((key, *path) for key, node in members for path in self.visit(node))
 
 
-def _variables(definition: ast.AST) -> tuple[set[str], set[str]]:
-    """Those of its body, and the ones among them that it assigns."""
+def _variables(definition: ast.AST) -> set[str]:
     _, *nodes = ast.walk(definition)
-    assigned = {node.id for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)}
-    assigned.update(node.name for node in nodes if isinstance(node, DEFINITIONS))
-    assigned.difference_update(*(node.names for node in nodes if isinstance(node, ast.Global)))
-    return {RESULT, *assigned, *(node.arg for node in nodes if isinstance(node, ast.arg))}, assigned
+    names = {node.id for node in nodes if isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store)}
+    names.update(node.name for node in nodes if isinstance(node, DEFINITIONS))
+    names.update(node.arg for node in nodes if isinstance(node, ast.arg))
+    return {RESULT, *names}.difference(*(node.names for node in nodes if isinstance(node, ast.Global)))
 
 
-def _names(node: ast.expr, callee: Any) -> list[str]:
-    """As it is written, then as it was defined before any `import ... as`, and those of a class's bases."""
-    names = [getattr(node, "attr", None) or getattr(node, "id", "")]
-    if issubclass(type(callee), type):
-        names += [base.__name__ for base in callee.__mro__]
-    elif "function" in type(callee).__name__:
-        names.append(getattr(callee, "__name__", ""))
-    return list(dict.fromkeys(names))
+def _seeds_itself(subclass: ast.AST) -> bool:
+    """As with `super().__init__(42)`."""
+    calls = (node for node in ast.walk(subclass) if isinstance(node, ast.Call))
+    seeding = (call for call in calls if getattr(call.func, "attr", None) in ("__init__", "seed"))
+    return any(key_of(argument) not in (None, ANY) for call in seeding for argument in call.args)
 
 
 def _below(paths: Iterable[Path], key: Any) -> Paths:
@@ -277,15 +299,3 @@ def _extended(places: set[Path], key: Any) -> set[Path]:
 def _indexed(elements: list[ast.expr]) -> Iterator[tuple[Any, ast.expr]]:
     is_exact = not any(isinstance(one, ast.Starred) for one in elements)
     return ((index if is_exact else ANY, one) for index, one in enumerate(elements))
-
-
-def _key(node: ast.expr | None) -> Any:
-    return node.value if isinstance(node, ast.Constant) else ANY
-
-
-def _arguments(call: ast.Call) -> list[ast.expr]:
-    return [*call.args, *(one.value for one in call.keywords)]
-
-
-def _is_none(node: ast.expr) -> bool:
-    return isinstance(node, ast.Constant) and node.value is None

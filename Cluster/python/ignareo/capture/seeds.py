@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import ast
 import inspect
+import sys
+import traceback
 from collections.abc import Iterator
 from types import ModuleType
 from typing import Any
@@ -11,7 +13,8 @@ from typing import Any
 from ignareo import generators, pickling
 from ignareo.capture import sources
 from ignareo.capture.program import Program
-from ignareo.capture.seeding import Path, Seeding
+from ignareo.capture.seed_arguments import Path
+from ignareo.capture.seeding import Seeding, TooManyCalls
 from ignareo.state import ABSENT
 
 
@@ -25,6 +28,8 @@ class Seeds:
         self._program = program
         self._searched: list[bytes] | None = None
         self._paths: dict[str, set[Path]] = {}
+        self._unset: set[tuple[str, str, Path]] = set()
+        """The variables that were None during the search. A seed in one of them outdates it."""
 
     def generators(self, holders: list[Any]) -> list[Any]:
         """The seeded ones that the values of these globals may hold."""
@@ -48,11 +53,12 @@ class Seeds:
     def _trails(self) -> Iterator[list[Any]]:
         """For each seeded object, the objects that lead to it from a module."""
         script = self._script_texts()
-        if script != self._searched:
+        if script != self._searched or any(self._value_of(*one) is not None for one in list(self._unset)):
+            self._unset.clear()
             self._paths = self._search(script)
             self._searched = script
         for name, module in self._program.modules.items():
-            # Nothing shows that a module lacks a seed if it could not be searched.
+            # Without paths, nothing shows that a generator of the module lacks a seed.
             paths = self._paths[name] if name in self._paths else {(one,) for one in list(vars(module))}
             trails = (_follow(module, path) for path in paths)
             yield from (trail for trail in trails if trail[-1] is not ABSENT)
@@ -69,13 +75,23 @@ class Seeds:
         if any(script):
             trees["__main__"] = ast.Module([node for text in script for node in sources.parse(text).body], [])
         try:
-            return Seeding(trees, self._value_of).globals
-        except RecursionError:  # An expression may have hundreds of operands.
+            found = Seeding(trees, self._value_of)
+        except (TooManyCalls, RecursionError):  # An expression may have hundreds of operands.
             return {}
+        # If all are created with a seed, it does not matter by which way they have reached a global.
+        return {} if found.has_seed == {True} else found.globals
 
-    def _value_of(self, module: str, path: Path) -> Any:
-        trail = _follow(self._program.modules[module], path)
-        return trail[-1] if len(trail) > len(path) else ABSENT
+    def _value_of(self, module: str, function: str, path: Path) -> Any:
+        scope = vars(self._program.modules[module])
+        if function:
+            frames = (frame for frame, _ in traceback.walk_stack(sys._getframe()) if frame.f_globals is scope)
+            scope = next((dict(frame.f_locals) for frame in frames if frame.f_code.co_name == function), {})
+        trail = _follow(scope, path)
+        if len(trail) <= len(path):
+            return ABSENT
+        if trail[-1] is None:
+            self._unset.add((module, function, path))
+        return trail[-1]
 
     def _library_of(self, seeded: Any) -> str | None:
         """The package whose own generators a call such as `random.seed(1)` or `Faker.seed(1)` has seeded."""
@@ -85,9 +101,9 @@ class Seeds:
         return None if module in self._program.modules else module.partition(".")[0]
 
 
-def _follow(module: ModuleType, path: Path) -> list[Any]:
+def _follow(start: object, path: Path) -> list[Any]:
     """It runs none of the objects' code, so it ends at an object whose member is computed."""
-    trail: list[Any] = [module]
+    trail: list[Any] = [start]
     for key in path:
         owner = trail[-1]
         if type(owner) in (list, tuple):

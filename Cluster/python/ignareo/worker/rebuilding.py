@@ -76,10 +76,6 @@ def restore_and_reseed(generator: Any, state: Any) -> None:
     generator.seed(None)
 
 
-def numpy_generator(wrapper: Callable[[Any], Any], algorithm: Callable[[], Any]) -> Any:
-    return wrapper(algorithm())
-
-
 def log_handler(kind: type) -> Any:
     handler: Any = object.__new__(kind)
     importlib.import_module("logging").Handler.__init__(handler)
