@@ -30,6 +30,10 @@ class Stored:
         self.seed = seed
         self.rng = Random(self.seed)
 
+class Holder:
+    def use(self, value):
+        self.value = value
+
 class Child(Client):
     def __init__(self):
         super().__init__(5)
@@ -103,6 +107,8 @@ SEEDED = {
     "cc = pickle.loads(pickle.dumps(a))": "cc",
     "dd = Stored(1)": "dd.rng",
     "ee = Fixed()": "ee",
+    "ff = Holder(); ff.use(Random(1))": "ff.value",
+    "gg = Holder(); setattr(gg, 'value', Random(1))": "gg.value",
     "w = dice.seeded()": "w",
     "dice.late.seed(1)": "dice.late",
     "assign()": "assigned",
@@ -132,6 +138,7 @@ UNSEEDED = {
     "Z = [new_rng(child) for child in numpy.random.SeedSequence().spawn(2)]": "Z[0]",
     "AA = Stored()": "AA.rng",
     "BB = faker.Faker('de_DE')": "BB.random",
+    "CC = Holder(); CC.rng = Random(); CC.use(a.random())": "CC.rng",
     "S = types.SimpleNamespace(deep=[{'er': (new_rng(),)}])": "S.deep[0]['er'][0]",
     "T = functools.partial(draw, Random())": "T.args[0]",
     "'beside a seeded attribute'": "k.free",

@@ -22,7 +22,8 @@ SEEDING_METHODS = re.compile(r"seed(_instance|_locale)?|set_?state")
 SEED_KEYWORDS = ("seed", "random_seed", "random_state")
 UNPICKLERS = re.compile(r"(\w*pickle|dill|joblib)\.loads?")
 """They restore a checkpoint, whose sequence continues."""
-ADDING_METHODS = ("append", "extend", "insert", "add", "update", "setdefault")
+DERIVING_METHODS = ("spawn", "jumped", "copy", "get", "pop", "values", "items")
+"""They return generators, where other methods of a seeded object return numbers."""
 FORWARDERS = ("map", "partial", "defaultdict")
 INITIALIZERS = ("__init__", "__post_init__", "model_post_init")
 CALL_DEPTH = 6
@@ -187,14 +188,17 @@ class _Scope(ast.NodeVisitor):
             return WHOLE if has_seed else derived
         if UNPICKLERS.fullmatch(".".join(dotted(node.func))):
             return WHOLE
-        # What a seeded object returns may be seeded, as with `spawn`. That does not hold after `random.seed(1)`.
-        if receiver is not node.func and not issubclass(type(self._value_of((*dotted(receiver),))), ModuleType):
-            derived |= self._merged([node.func])
+        # A method may keep what it is given. After `random.seed(1)`, a module's other generators are still unseeded.
+        is_method = receiver is not node.func and not issubclass(type(self._value_of((*dotted(receiver),))), ModuleType)
+        if derived and (is_method or names[0] == "setattr"):
+            self._record(self._places(receiver if is_method else arguments[0]), WHOLE)
+        if is_method and self._merged([node.func]) and names[0] in DERIVING_METHODS:
+            derived = WHOLE
         if definitions:
             derived |= self._call(node, definitions)
         elif any(self._arguments.is_seed(one.value) for one in node.keywords if one.arg in SEED_KEYWORDS):
             derived = WHOLE
-        if (SEEDING_METHODS.fullmatch(names[0]) and has_seed) or (names[0] in ADDING_METHODS and derived):
+        if SEEDING_METHODS.fullmatch(names[0]) and has_seed:
             self._record(self._places(receiver), WHOLE)
         return derived
 
