@@ -17,7 +17,7 @@ package enum LocaleChoice {
     su sv sw sx sy sz ta tc td te tf tg th ti tj tk tl tm tn to tr ts tt tv tw ty tz ua ug uk um ur us uy uz va vc ve
     vg vi vn vo vu wa wf wo ws xh ye yi yo yt za zh zm zu zw
     """)
-  /// ISO 4217.
+  /// ISO 4217, without the code for no currency.
   private static let currencies = words(
     """
     aed afn all amd ang aoa ars aud awg azn bam bbd bdt bgn bhd bif bmd bnd bob bov brl bsd btn bwp byn bzd cad cdf
@@ -26,7 +26,7 @@ package enum LocaleChoice {
     lkr lrd lsl lyd mad mdl mga mkd mmk mnt mop mru mur mvr mwk mxn mxv myr mzn nad ngn nio nok npr nzd omr pab pen
     pgk php pkr pln pyg qar ron rsd rub rwf sar sbd scr sdg sek sgd shp sle sll sos srd ssp stn svc syp szl thb tjs
     tmt tnd top try ttd twd tzs uah ugx usd usn uyi uyu uyw uzs ved ves vnd vuv wst xaf xag xau xba xbb xbc xbd xcd
-    xdr xof xpd xpf xpt xsu xts xua xxx yer zar zmw zwl
+    xdr xof xpd xpf xpt xsu xts xua yer zar zmw zwl
     """)
   private static let scripts = words("arab cyrl hans hant latn")
   /// Codes that a consent link may have as its answer.
