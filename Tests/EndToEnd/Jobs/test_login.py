@@ -238,12 +238,13 @@ WORKSPACE = "6f1c2b9e-4d7a-4c1e-9b35-0a8d2f6e7c41"
         ("run in.csv --template flow.json", True),
         ("crawl URL/ URL/w/ID", True),
         ("crawl URL/ --exclude /w/ID/trash", True),
+        ('run in.csv --template {"task":"http","args":{"url":"URL/{{note}}","headers":{"X-W":"ID+SESSION"}}}', True),
         ("run URL/ -H X-Workspace:ID", False),
         ("run URL/ -d workspace=ID", False),
         ("run in.csv --task http --arg url=URL/{{note}} --keep-columns", False),
     ],
 )
-def test_the_value_of_a_cookie_is_public_only_if_the_user_has_it_in_a_url(words, is_public):
+def test_the_value_of_a_cookie_is_public_only_in_a_url_or_an_inline_template(words, is_public):
     session = secrets.token_hex(16)
 
     def respond(request):
@@ -258,7 +259,7 @@ def test_the_value_of_a_cookie_is_public_only_if_the_user_has_it_in_a_url(words,
     write("urls.txt", [url, f"{url}/w/{WORKSPACE}"])
     write("in.csv", ["id,note", f"{WORKSPACE},x"])
     flow("flow.json", {"get": url + "/w/{{id}}", "as": "page"})
-    words = words.replace("URL", url).replace("ID", WORKSPACE).split()
+    words = words.replace("URL", url).replace("ID", WORKSPACE).replace("SESSION", session).split()
     fields = ["--extract", "title=h1"] if words[0] == "crawl" else []
     done = ignareo(*words, *fields, "--login", flow("login.json", {"post": url + "/login", "as": "page"}))
     assert (done.returncode, session in done.stdout, "/doc/1" in done.stdout) == (0, False, True), done.stderr

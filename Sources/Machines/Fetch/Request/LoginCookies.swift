@@ -100,7 +100,7 @@ package final class LoginCookies: Sendable {
   }
 
   /// Judges by the name, as in `sessionid` or `csrftoken`.
-  private static func isCredential(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) -> Bool {
+  package static func isCredential(name: ArraySlice<UInt8>, value: ArraySlice<UInt8>) -> Bool {
     // `cookie_consent` and `cookietest` name no credential.
     value.count >= shortestNamedToken && CredentialName(name) != .unrelated
       && CredentialName.words(of: name).first?.starts(with: "cookie".utf8) != true

@@ -27,6 +27,8 @@ struct LoginFlag: Sendable {
   private let account: String
   private let ignoresForm: Bool
   private let secrets: Secrets
+  /// The text of `--template`. Released jobs rely on an id in it being public, even in a header.
+  private let template: ArraySlice<UInt8>
 
   /// Nil without the flag.
   init?(_ flags: ScannedFlags, _ submit: SubmitPlan, isCrawl: Bool) throws(UsageError) {
@@ -45,6 +47,7 @@ struct LoginFlag: Sendable {
     let filled = (try? submit.secrets.fill(flow, isTemplate: true)) ?? flow
     account = String(OnceKey(RedactedTask(filled).document.bytes).hash, radix: 16)
     (ignoresForm, secrets) = (submit.request.ignoredChecks.has(.loginForm), submit.secrets)
+    template = ArraySlice((flags.text("template") ?? "").utf8)
   }
 
   private static func flow(in text: [UInt8]) throws(Failure) -> JSONValue {
@@ -132,6 +135,8 @@ struct LoginFlag: Sendable {
     for cookie in login.tokens where values.count + kept.names.count < Secrets.maximumCount {
       // An id that the user has written into a URL is no secret.
       guard try !tasks.hasURL(containing: Array(cookie.value)) else { continue }
+      let isCredential = LoginCookies.isCredential(name: cookie.name, value: cookie.value)
+      guard isCredential || template.firstMatch(of: Array(cookie.value)) == nil else { continue }
       let key = OnceKey(Array(cookie.name) + [0] + cookie.domain + cookie.path)
       values["\(Self.secretName)_\(String(key.hash >> 32, radix: 16))"] = String(decoding: cookie.value, as: UTF8.self)
     }
