@@ -138,3 +138,13 @@ def test_what_cannot_be_reproduced_is_refused(options, advice):
     done = ignareo("run", "--curl", f"curl {site.url} {options}")
     assert (done.returncode, advice in done.stderr, site.requests) == (2, True, []), done.stderr
     assert not pathlib.Path("ran").exists()
+
+
+@pytest.mark.parametrize("has_rows", [False, True])
+def test_arg_overrides_the_command(has_rows):
+    production, staging = Site(), Site()
+    rows = [write("in.csv", ["name,n", "a,1"]), "-H", "X-Name: {{name}}"] if has_rows else []
+    command = rf"curl {production.url}/orders -d '\{{{{a}}}}'"
+    done = ignareo("run", *rows, "--curl", command, "--arg", f"url={staging.url}/orders", "--arg", "method=PATCH")
+    assert (done.returncode, production.requests) == (0, []), done.stderr
+    assert [(request.method, request.body) for request in staging.requests] == [("PATCH", b"{{a}}")]

@@ -52,8 +52,9 @@ struct SourcePlan: Sendable {
       throw flags.error("format", "tasks cannot be used with --template or --task: they are already complete")
     }
     // Without rows, nothing else removes the escapes of literal braces.
-    task =
-      curl.map { JSONValue(trusted: Array($0.text.replacing(#"\\{{"#, with: "{{").utf8)[...]) } ?? order.template?.task
+    task = order.template.map {
+      curl == nil ? $0.task : JSONValue(trusted: Array($0.task.text.replacing(#"\\{{"#, with: "{{").utf8)[...])
+    }
     if file == nil { order.template = nil }
     (self.file, self.order, isDryRun) = (file, order, flags.has("dry-run"))
     recoding = try EncodingChoice.stream(flags)
