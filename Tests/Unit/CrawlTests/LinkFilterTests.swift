@@ -108,6 +108,12 @@ struct LinkFilterTests {
     #expect(crawl.paths == ["/", "/%e8%8c%b6/1"])
   }
 
+  @Test(arguments: ["/Q&A/c+/", "/Q%26A/c%2b/"]) mutating func aPrefixMatchesDecoded(prefix: String) throws {
+    crawl.options.within = [try #require(CrawlURL(ModelCrawl.origin + prefix))]
+    try crawl.run { _ in .links(["/Q&A/c+/1", "/Q%26A/c%2B/2", "/Q%26A%2Fc+/3", "/Q%26A/c%20/4"]) }
+    #expect(crawl.paths == ["/", "/Q&A/c+/1", "/Q%26A/c%2B/2"])
+  }
+
   @Test mutating func includeOverrulesTrapsAndDuplicatesOnly() throws {
     (crawl.options.include, crawl.options.exclude) = (
       [try Pattern("utm_|/a/a|private|b.example")], [try Pattern("zip")]

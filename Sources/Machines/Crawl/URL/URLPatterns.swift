@@ -22,11 +22,17 @@ extension CrawlURL {
     return false
   }
 
-  /// Servers write escapes in either case.
+  /// Sites differ in which characters they escape, so the decoded forms count too.
   func hasPrefix(_ prefix: CrawlURL) -> Bool {
     if bytes[...].hasPrefix(prefix.bytes) { return true }
-    return prefix.bytes.contains(.percent) && originBytes == prefix.originBytes
-      && PercentEncoding.normalized(pathAndQuery).starts(with: PercentEncoding.normalized(prefix.pathAndQuery))
+    guard originBytes == prefix.originBytes, pathAndQuery.contains(.percent) || prefix.bytes.contains(.percent) else {
+      return false
+    }
+    return decodedPathAndQuery.starts(with: prefix.decodedPathAndQuery)
+  }
+
+  private var decodedPathAndQuery: [UInt8] {
+    Self.decoded(PercentEncoding.normalized(pathAndQuery)[...], plusIsSpace: false)
   }
 
   private func spellings(_ decoder: CharsetDecoder?) -> [[UInt8]] {
