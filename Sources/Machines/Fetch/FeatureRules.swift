@@ -67,7 +67,7 @@ struct FeatureRules {
     }
     guard plan.request.fileBody == nil else { throw next.refused("would upload the file again for each page") }
     var request = plan.request
-    var first = PageRequest(url: request.url, body: request.body ?? [], contentType: request.headers["content-type"])
+    var first = PageRequest(url: request.url, body: request.body ?? [], headers: request.headers)
     first.hasCredentials = CrawlCredentials.are(in: given.json)
     let paginator: Paginator
     do { paginator = try Paginator(NextArgument(next.value), first: first, ignoring: request.ignoredChecks) } catch {

@@ -41,7 +41,8 @@ struct PageClaims {
   /// A header has the total or the page count, which therefore is not a field of the data, such as an invoice's total.
   private(set) var hasTotalHeader = false
 
-  init(_ response: PageResponse, rows: PagePointer?, _ argument: NextArgument) {
+  /// - Parameter range: the response's, if it counts the whole listing exactly.
+  init(_ response: PageResponse, rows: PagePointer?, _ argument: NextArgument, range: ContentRange? = nil) {
     let fields = Self.fields(around: rows?.tokens ?? [], in: response.document)
     if !argument.runsBackward { readDirections(fields, response.headers["link"] ?? "") }
     switch argument.total {
@@ -50,7 +51,7 @@ struct PageClaims {
     case .detected:
       // A total counts neither the rows inside one row nor sideloaded ones.
       guard rows?.tokens.contains(where: { Int($0) != nil || $0.hasPrefix("include") }) != true else { break }
-      readTotals(fields, response.headers)
+      readTotals(fields, response.headers, range)
     }
   }
 
@@ -81,7 +82,7 @@ struct PageClaims {
     }
   }
 
-  private mutating func readTotals(_ fields: [Field], _ headers: HTTPHeaders) {
+  private mutating func readTotals(_ fields: [Field], _ headers: HTTPHeaders, _ range: ContentRange?) {
     func find(headers names: [String] = [], _ members: [String]) -> Int? {
       for name in names {
         if let count = headers[name].flatMap({ Self.count(.string($0)) }) {
@@ -97,6 +98,11 @@ struct PageClaims {
       return nil
     }
     total = find(headers: ["x-total-count", "x-total", "x-wp-total"], Self.totalNames)
+    if let range, !hasTotalHeader {
+      total = range.total
+      hasTotalHeader = true
+      hasPrevious = hasPrevious || range.isMidway
+    }
     if total == nil { (total, isTotalVague) = (find(Self.vagueTotalNames), true) }
     pageCount = find(headers: ["x-total-pages", "x-wp-totalpages"], ["totalpages", "lastpage"])
   }

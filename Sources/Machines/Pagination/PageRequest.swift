@@ -1,3 +1,5 @@
+package import HTTP
+
 /// The parts of a request that differ from page to page.
 package struct PageRequest: Equatable, Sendable {
   package var url: String
@@ -7,8 +9,15 @@ package struct PageRequest: Equatable, Sendable {
   package var isForeign = false
   /// Whether the first page's request may be authenticated, by its headers or its client certificate.
   package var hasCredentials = false
+  /// Whether the total in `Content-Range` may be inexact.
+  private(set) var asksForEstimate = false
 
   package init(url: String, body: [UInt8] = [], contentType: String? = nil) {
     (self.url, self.body, self.contentType) = (url, body, contentType?.lowercased() ?? "")
+  }
+
+  package init(url: String, body: [UInt8], headers: HTTPHeaders) {
+    self.init(url: url, body: body, contentType: headers["content-type"])
+    asksForEstimate = ContentRange.isEstimated(by: headers)
   }
 }

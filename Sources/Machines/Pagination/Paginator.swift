@@ -76,7 +76,7 @@ package struct Paginator: Sendable {
     var state = argument.state
     let content = PageContent(
       body: response.body, document: response.document, rows: argument.rows, hadRows: state.rowCount != nil)
-    let claims = PageClaims(response, rows: content.pointer, argument)
+    let claims = PageClaims(response, rows: content.pointer, argument, range: range(of: response))
     if state.number == 1 {
       (state.listing, state.visited) = (listing, firstPositions(response, isSecret))
       state.tally = ListingTally(
@@ -130,6 +130,14 @@ package struct Paginator: Sendable {
     state.referrer = storedReferrer(response, isSecret)
     outcome.child = child(at: position, after: state, content, hashes: (contentHash, positionHash))
     return outcome
+  }
+
+  /// A later page that starts at 0 was selected by a filter, and counts only the remaining rows.
+  private func range(of response: PageResponse) -> ContentRange? {
+    guard !first.asksForEstimate, let range = response.headers["content-range"].flatMap(ContentRange.init) else {
+      return nil
+    }
+    return argument.pageNumber > 1 && range.start == 0 ? nil : range
   }
 
   /// Nil unless the next page is reached by a link.

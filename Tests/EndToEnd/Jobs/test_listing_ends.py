@@ -12,6 +12,10 @@ def page(*rows, **members):
     return 200, {"data": rows, **members}
 
 
+def ranged(text, *rows):
+    return 206, {"data": rows}, {"Content-Range": text}
+
+
 def run(flags, responses):
     """The last response repeats. A first word with `?` is the URL's query."""
     site = Site(lambda _: responses[min(len(site.requests), len(responses)) - 1])
@@ -27,6 +31,8 @@ INCOMPLETE = {
     "/pageInfo/hasNextPage is true": (CURSOR, [page(1, next="a"), page(2, pageInfo={"hasNextPage": True})]),
     "2 of the 9 rows": (CURSOR, [page(1, next="a", meta={"total": 9}), page(2)]),
     "2 of the 50 rows": ("?from=2024 " + PAGE, [page(1, 2, total_count=50)]),
+    "2 of the 250 rows": ("--next offset=+1000", [ranged("0-1/250", 1, 2), (416, "", {"Content-Range": "*/250"})]),
+    "2 of the 66 rows": (CURSOR, [ranged("items 1-2/66", 1, 2)]),
     "2 of the 3 pages": (PAGE, [page(1, total_pages=3), page(2), page()]),
     "has status 404": (PAGE, [page(1, 2, has_more=True), 404]),
     "responded 400": (PAGE, [page(1, 2, count=2), 400]),
@@ -52,6 +58,13 @@ COMPLETE = {
     "negated": (PAGE + " --next-while !/done", [page(1, done=False), page(2), page(3, done=True), 500]),
     "wordpress": (PAGE, [(*page(1, 2), {"X-WP-Total": 3}), (*page(3), {"X-WP-Total": 3}), 400]),
     "wordpress from page 2": ("?page=2 " + PAGE, [(*page(1, 2, 3), {"X-WP-Total": 13, "X-WP-TotalPages": 2}), 400]),
+    "range": ("--next offset=+rows", [ranged("0-1/3", 1, 2), ranged("2-2/3", 3), 416]),
+    "range of bytes": (PAGE, [ranged("bytes 0-18/900", 1, 2, 3), page()]),
+    "range without a total": (PAGE, [ranged("0-2/*", 1, 2, 3), page()]),
+    "range from the middle": (PAGE, [ranged("posts 6-8/9", 1, 2, 3), page()]),
+    "range of the remaining rows": (PAGE, [ranged("0-0/3", 1), ranged("0-0/2", 2), ranged("0-0/1", 3), page()]),
+    "estimated range": ("-H Prefer:return=minimal,count=planned " + PAGE, [ranged("0-2/900", 1, 2, 3), page()]),
+    "range of a requested size": ("?limit=3", [ranged("0-2/900", 1, 2, 3)]),
     "last page repeats": (PAGE, [page(1, 2, total=3), page(3, total=3)]),
     "begun in the middle": ("?offset=6 --next /next", [page(1, 2, 3, total=9, next=None)]),
     "never truncated": (CURSOR, [page(1, next="a", truncated=False), page(2, 3, truncated=False)]),
@@ -86,6 +99,11 @@ def test_a_bound_of_the_user_succeeds_and_says_so(bound):
 def test_a_link_that_the_counter_misses_is_a_warning():
     status, rows, text = run(PAGE + " --fail-if warnings>0", [(*page(1), {"Link": '</?c=a>; rel="next"'}), page()])
     assert (status, rows, "the Link header of page 1" in text) == (1, [1], True), text
+
+
+def test_a_partial_range_without_next_is_a_warning():
+    status, rows, text = run("--fail-if warnings>0", [ranged("0-1/250", 1, 2)])
+    assert (status, rows, "2 of the 250 rows" in text) == (1, [1, 2], True), text
 
 
 def test_a_typo_in_rows_is_named_and_keeps_the_previous_export():

@@ -4,13 +4,18 @@ import Messages
 import Pagination
 
 /// The first line is the argument `next`, and each further line a page. Every page fails, ends its listing or adds one.
+/// What follows a tab in a page's line is its `Content-Range`.
 func fuzzListings(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let lines = input(start, count).split(separator: 0x0a).map(Array.init)
   guard var next = try? JSONValue.parse(lines.first ?? []), next.kind == .object else { return 0 }
-  for body in lines.dropFirst() {
+  for line in lines.dropFirst() {
+    let body = Array(line.prefix { $0 != 0x09 })
+    let range = String(decoding: line.dropFirst(body.count + 1), as: UTF8.self)
+    var headers = HTTPHeaders()
+    if HTTPHeaders.isValue(range) { headers.add("Content-Range", range) }
     guard let paginator = try? Paginator(NextArgument(next), first: PageRequest(url: "http://a/")) else { break }
     let response = PageResponse(
-      status: 200, url: paginator.request.url, headers: [:], body: body, document: try? JSONValue.parse(body))
+      status: 200, url: paginator.request.url, headers: headers, body: body, document: try? JSONValue.parse(body))
     let outcome = paginator.outcome(of: response, listing: 1) { _ in false }
     require(outcome.failure != nil || outcome.end != nil || outcome.child != nil, "a listing ends without a reason")
     guard let state = outcome.child?.json["args"]?["next"]?["state"] else { break }
