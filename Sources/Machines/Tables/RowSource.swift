@@ -69,7 +69,7 @@ struct RowSource: Sendable {
 
   var isRecoded: Bool { coding.name != nil }
 
-  private(set) var addedSchemes: (count: Int, first: String)?
+  private(set) var remarks = RowRemarks()
 
   /// Of the row that `next` found, in the file.
   var line: Int { isJSON ? lines.rowLine : cells.row.line }
@@ -144,6 +144,11 @@ struct RowSource: Sendable {
       rowsToPassOver -= 1
       return false
     }
+    if origin == .sheet, isTotalsRow {
+      let position = position
+      remarks.totals.add(position)
+      return false
+    }
     if isList {
       guard countsInList() else { return false }
     } else {
@@ -152,12 +157,27 @@ struct RowSource: Sendable {
       if let most = shape?.mostCells, filled > most {
         problem =
           "the row has \(filled) cells but the header has \(most): a cell that contains a "
-          + "\(Self.noun(of: cells.separator)) must be quoted"
+          + "\(FileDescription.noun(of: cells.separator)) must be quoted"
       }
     }
     if SecretPlaceholder.occurrences(in: cells.row.text[...]) > 0 { problem = SecretPlaceholder.refusal }
     problem = cells.row.problem ?? problem
     return true
+  }
+
+  /// The totals of a table next to the used columns leave the row as it is.
+  private var isTotalsRow: Bool {
+    func isTotal(_ index: Int) -> Bool { CellMark(of: cells.row[index]) == .total }
+    guard (0..<cells.row.count).contains(where: isTotal) else { return false }
+    let used = indexes.isEmpty ? [0] : indexes
+    return used.contains(where: isTotal) || used.allSatisfy { Blank.isAll(cells.row[$0]) }
+  }
+
+  /// Remarks on the current row if it fills a placeholder with a failed formula's text.
+  mutating func checkForErrorCells() {
+    guard isTable, let index = indexes.first(where: { RowRemarks.isError(cells.row[$0]) }) else { return }
+    let example = "\(position) has \(String(decoding: cells.row[index], as: UTF8.self)) in column '\(cellNames[index])'"
+    remarks.errorCells.add(example)
   }
 
   private mutating func countsInList() -> Bool {
@@ -167,7 +187,7 @@ struct RowSource: Sendable {
       switch URLLine(cells.row[0]) {
       case .url(let url):
         guard needsURLs, url.count > Blank.trimmed(cells.row[0]).count else { break }
-        addedSchemes = ((addedSchemes?.count ?? 0) + 1, addedSchemes?.first ?? URLLine.quoted(url[...]))
+        remarks.addedSchemes.add(URLLine.quoted(url[...]))
       case .passedOver:
         // A sitemap has no comments, and a row is not empty if a later cell is filled.
         guard origin == .sitemap || Blank.isAll(cells.row[0]) && cells.row.filledCount > 0 else { return false }
@@ -203,7 +223,7 @@ struct RowSource: Sendable {
   func values(for places: [Place], from first: Int = 0) throws(TableError) -> JSONValue {
     var writer = JSONWriter(appendingTo: [UInt8(ascii: "[")])
     for (number, place) in places.enumerated() {
-      if origin == .sheet, isUncomputed(indexes[first + number]) { throw UncomputedCell.error(column: place.column) }
+      if origin == .sheet, isUncomputed(indexes[first + number]) { throw UncomputedCells.error(column: place.column) }
       switch kind {
       case .json, .tasks: break
       case .lines, .list: try RowFiller.write(Blank.trimmed(cells.row[0]), for: place, decimals, into: &writer)
@@ -218,13 +238,13 @@ struct RowSource: Sendable {
     return JSONValue(trusted: (writer.bytes + [UInt8(ascii: "]")])[...])
   }
 
-  private func isUncomputed(_ index: Int) -> Bool { origin == .sheet && UncomputedCell.isMarked(cells.row[index]) }
+  private func isUncomputed(_ index: Int) -> Bool { origin == .sheet && CellMark(of: cells.row[index]) == .uncomputed }
 
   /// - Parameter number: among those given to `find`.
   func cell(ofPlaceholder number: Int) -> ArraySlice<UInt8> { isTable ? cell(indexes[number]) : cells.row[0] }
 
   func cell(_ index: Int) -> ArraySlice<UInt8> {
-    origin == .file ? TextMark.removed(from: cells.row[index]) : cells.row[index]
+    origin == .file ? TextMark.removed(from: cells.row[index]) : text(ofCell: index)
   }
 
   /// The row as an object, with every cell as it was written.
@@ -240,15 +260,19 @@ struct RowSource: Sendable {
       let names =
         count > cellNames.count ? Columns(headings: cellNames, areNamed: true).uniqueNames(count: count) : cellNames
       for (index, name) in names.enumerated() {
-        writer.member(name, isUncomputed(index) ? "" : String(decoding: cells.row[index], as: UTF8.self))
+        writer.member(name, String(decoding: text(ofCell: index), as: UTF8.self))
       }
     }
+  }
+
+  private func text(ofCell index: Int) -> ArraySlice<UInt8> {
+    origin == .sheet ? CellMark.text(of: cells.row[index]) : cells.row[index]
   }
 
   /// The row as a pool's item.
   func writeItem(_ writer: inout JSONWriter) throws(TableError) {
     if let index = (0..<cells.row.count).first(where: isUncomputed) {
-      throw UncomputedCell.error(column: "\(index + 1)")
+      throw UncomputedCells.error(column: "\(index + 1)")
     }
     switch kind {
     case .json, .rows, .tasks: writer.value(value)
@@ -318,7 +342,7 @@ extension RowSource {
       ? "no column holds URLs" : "several columns may hold the URL (\(found.map(placeholder).joined(separator: ", ")))"
     throw TableError(
       .usage,
-      "the file is \(table(shape)), and \(cause): name one, as in \(Self.example(placeholder(found.first ?? 0))). If "
+      "the file is \(description.table(shape)), and \(cause): name one, as in \(Self.example(placeholder(found.first ?? 0))). If "
         + "each whole line is a URL, pass --format urls")
   }
 
@@ -338,47 +362,9 @@ extension RowSource {
     #"--template '{"task":"http","args":{"url":"{{\#(column)}}"}}'"#
   }
 
-  /// `a table of 3 columns separated by semicolons: url, name, amount`.
-  private func table(_ shape: TableShape) -> String {
-    let headings = shape.columns.headings.map { $0.isEmpty ? "(no heading)" : $0 }
-    let count = headings.count == 1 ? "1 column" : "\(headings.count) columns"
-    let parted =
-      (origin == .file ? shape.separator : nil).map { _ in " separated by \(Self.noun(of: shape.separator))s" } ?? ""
-    let more = headings.count > 8 ? ", …" : ""
-    return "a table\(codingNote) of \(count)\(parted)"
-      + (shape.columns.areNamed ? ": \(headings.prefix(8).joined(separator: ", "))\(more)" : " without headings")
-  }
-
-  private var codingNote: String { coding.name.map { " in \($0)" } ?? "" }
-
-  private static func noun(of separator: UInt8?) -> String {
-    switch separator {
-    case UInt8(ascii: "\t"): "tab"
-    case UInt8(ascii: ";"): "semicolon"
-    case UInt8(ascii: ","): "comma"
-    case UInt8(ascii: "|"): "bar"
-    default: "separator"
-    }
-  }
+  private var description: FileDescription { FileDescription(kind: kind, shape: shape, coding: coding, origin: origin) }
 
   var note: String? {
-    switch kind {
-    case .json, .tasks: return isRecoded ? "JSON\(codingNote)" : nil
-    case .list:
-      if origin == .sitemap { return "a sitemap" }
-      return "a list\(needsURLs ? " of URLs" : "")\(codingNote)"
-        + (listHeading.map {
-          " below the heading \(TableError.quoted($0))" + (needsURLs ? "" : " (otherwise use --no-headings)")
-        } ?? "")
-    case .lines: return "lines of text\(codingNote)"
-    case .rows: return "rows of JSON\(codingNote)"
-    case .table:
-      guard let shape else { return nil }
-      let above =
-        shape.rowsAbove == 1 ? "the row above the headings is" : "\(shape.rowsAbove) rows above the headings are"
-      let guess =
-        guessesHeadings && shape.columns.areNamed ? "; these are treated as headings (otherwise use --no-headings)" : ""
-      return table(shape) + (shape.rowsAbove == 0 ? "" : "; \(above) skipped") + guess
-    }
+    description.note(listHeading: listHeading, needsURLs: needsURLs, guessesHeadings: guessesHeadings)
   }
 }

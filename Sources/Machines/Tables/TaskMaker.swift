@@ -59,8 +59,8 @@ package struct TaskMaker: Sendable {
   /// The text's beginning in UTF-8.
   package let head: [UInt8]
 
-  /// The lines of a list of URLs that had no scheme, so far: how many, and what the first became.
-  package var addedSchemes: (count: Int, first: String)? { source.addedSchemes }
+  /// On the rows so far.
+  package var remarks: RowRemarks { source.remarks }
 
   /// Of the latest row, in the file.
   package var line: Int { source.line }
@@ -74,6 +74,7 @@ package struct TaskMaker: Sendable {
   package private(set) var dateOrder = DateOrder()
 
   private var normalizesRows = false
+  private var mayWrite = false
   private var digest: RowDigest?
   private let pieceBytes: Int
   private var source: RowSource
@@ -112,7 +113,8 @@ package struct TaskMaker: Sendable {
     } else if let template {
       rowTasks = try RowTasks(template, order, &source, text, isWhole)
       if order.digestsRows { digest = RowDigest(columns: source.columns.headings) }
-      normalizesRows = !template.onlyReads
+      mayWrite = !template.onlyReads
+      normalizesRows = mayWrite
     } else if case .table = kind {
       try source.columns.checkNames()
       if order.format == .auto, source.columns.headings.count < 2, !isNamedTable {
@@ -194,6 +196,7 @@ package struct TaskMaker: Sendable {
     do throws(TableError) {
       if let rowTasks {
         try rowTasks.write(source, to: &writer)
+        if mayWrite { source.checkForErrorCells() }
       } else if let taskFile {
         writer.value(try taskFile.task(source.value))
       } else {

@@ -3,7 +3,7 @@ import Tables
 /// Zip archives and workbooks: an entry yields exactly its declared size or an error, and an error is one line.
 ///
 /// No mutation survives a CRC check, so any input that is not an archive is wrapped in a valid workbook: its parts,
-/// separated by zero bytes, are the sheet, the shared strings and the styles.
+/// separated by zero bytes, are the sheet, the shared strings, the styles and a table.
 func fuzzZip(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   let bytes = input(start, count)
   do throws(TableError) {
@@ -29,11 +29,12 @@ private func readEntries(_ archive: ZipArchive) throws(TableError) {
 }
 
 private func workbook(_ bytes: [UInt8]) -> [UInt8] {
-  let types = ["worksheet", "sharedStrings", "styles"]
+  let types = ["worksheet", "sharedStrings", "styles", "table"]
   let parts = Array(zip(types, bytes.split(separator: 0).map(Array.init)))
   let relationships = parts.map { "<Relationship Id='\($0.0)' Type='/\($0.0)' Target='/\($0.0)'/>" }.joined()
   let fixed = [
-    ("xl/workbook.xml", "<w><sheet id='worksheet'/></w>"), ("xl/_rels/workbook.xml.rels", "<r>\(relationships)</r>"),
+    ("xl/workbook.xml", "<w><sheet id='worksheet'/><calcPr fullCalcOnLoad='1'/></w>"),
+    ("xl/_rels/workbook.xml.rels", "<r>\(relationships)</r>"), ("_rels/worksheet.rels", "<r>\(relationships)</r>"),
   ]
   return stored(fixed.map { ($0, Array($1.utf8)) } + parts)
 }

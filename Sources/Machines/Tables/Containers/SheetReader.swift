@@ -11,6 +11,8 @@ final class SheetReader {
     var isInValue = false
     var inline = RichText()
     var hasFormula = false
+    /// The cells that its array formula fills.
+    var array: CellRange?
   }
 
   /// Excel's own limit.
@@ -29,8 +31,9 @@ final class SheetReader {
   /// The column that the CSV record has reached.
   private var writtenColumn = 1
   private var cell: Cell?
-  /// Those in which a formula had a real result, so that a 0 is one too.
-  private var computedColumns: Set<Int> = []
+  /// The columns of the current row that hold a table's totals.
+  private var totals: [ClosedRange<Int>] = []
+  private var uncomputed = UncomputedCells()
 
   init(_ workbook: Workbook) throws(TableError) {
     (self.workbook, source) = (workbook, try workbook.archive.reader(of: workbook.sheet))
@@ -67,10 +70,12 @@ final class SheetReader {
       }
       text += repeatElement(0x0a, count: number - row)
       (row, lastRow, lastColumn, writtenColumn) = (number, number, 0, 1)
+      totals = workbook.totals.filter { $0.rows.contains(number) }.map(\.columns)
+    case .end(let tag) where isInData && tag.isNamed("row"): markOmittedCells(before: .max)
     case .start(let tag) where isInData && tag.isNamed("c"):
-      let letters = try tag["r"]?.utf8.prefix(4).prefix { $0 >= UInt8(ascii: "A") } ?? "".utf8.prefix(0)
-      let column = letters.isEmpty ? lastColumn + 1 : letters.reduce(0) { $0 * 26 + Int($1 & 0x1f) }
+      let column = try tag["r"].flatMap { CellRange.column(of: $0.utf8) } ?? lastColumn + 1
       guard column > lastColumn else { throw problem(column, "is out of order: the sheet is corrupt") }
+      markOmittedCells(before: column)
       lastColumn = column
       cell = Cell(column: column, type: try tag["t"] ?? "n", style: Int(try tag["s"] ?? "") ?? 0)
     default: break
@@ -83,7 +88,9 @@ final class SheetReader {
     case .end(let tag) where tag.isNamed("c"): return try write(cell)
     case .start(let tag) where tag.isNamed("v"): (cell.value, cell.isInValue) = ([], true)
     case .end(let tag) where tag.isNamed("v"): cell.isInValue = false
-    case .start(let tag) where tag.isNamed("f"): cell.hasFormula = true
+    case .start(let tag) where tag.isNamed("f"):
+      cell.hasFormula = true
+      if try tag["t"] == "array" { cell.array = try tag["ref"].flatMap(CellRange.init) }
     case .text(let part) where cell.isInValue: cell.value?.append(contentsOf: part)
     default: cell.inline.read(event)
     }
@@ -94,21 +101,39 @@ final class SheetReader {
   }
 
   private func write(_ cell: Cell) throws(TableError) {
-    var value = try value(of: cell)
-    if cell.hasFormula, workbook.needsCalculation, !computedColumns.contains(cell.column) {
-      if value.isEmpty || cell.value == [UInt8(ascii: "0")] {
-        value += UncomputedCell.mark
-      } else {
-        computedColumns.insert(cell.column)
-      }
-    }
+    let value = try markedValue(of: cell)
     guard !value.isEmpty else { return }
     guard cell.column <= TableLimits.columns else {
       throw problem(cell.column, "is beyond the limit of \(TableLimits.columns) columns")
     }
-    text += repeatElement(UInt8(ascii: ","), count: cell.column - writtenColumn)
-    writtenColumn = cell.column
+    append(value, inColumn: cell.column)
+  }
+
+  private func markOmittedCells(before column: Int) {
+    for omitted in uncomputed.omitted(inRow: row, among: lastColumn + 1..<column) {
+      append(CellMark.uncomputed.bytes, inColumn: omitted)
+      lastColumn = omitted
+    }
+  }
+
+  private func append(_ value: [UInt8], inColumn column: Int) {
+    text += repeatElement(UInt8(ascii: ","), count: column - writtenColumn)
+    writtenColumn = column
     TextOrigin.append(cell: value, to: &text)
+  }
+
+  private func markedValue(of cell: Cell) throws(TableError) -> [UInt8] {
+    // No task uses a total, so its formula needs no result.
+    if totals.contains(where: { $0.contains(cell.column) }) {
+      return ((try? value(of: cell)) ?? []) + CellMark.total.bytes
+    }
+    let value = try value(of: cell)
+    let isZero = value.isEmpty || cell.value == [UInt8(ascii: "0")]
+    guard workbook.needsCalculation,
+      uncomputed.isPlaceholder(
+        row: row, column: cell.column, hasFormula: cell.hasFormula, array: cell.array, isZero: isZero)
+    else { return value }
+    return value + CellMark.uncomputed.bytes
   }
 
   private func value(of cell: Cell) throws(TableError) -> [UInt8] {

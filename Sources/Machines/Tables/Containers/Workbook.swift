@@ -13,6 +13,11 @@ struct Workbook {
   let uses1904: Bool
   /// `fullCalcOnLoad`, which libraries set that store 0 as the result of every formula.
   let needsCalculation: Bool
+  /// The totals rows of the sheet's tables.
+  let totals: [CellRange]
+
+  private static let mostTables = 256
+  private static let tableBytes = 4 << 20
 
   private struct Relationship {
     let id: String
@@ -52,6 +57,7 @@ struct Workbook {
     }
     (self.archive, self.uses1904, sheet) = (archive, uses1904, try part((chosen ?? first).path))
     self.needsCalculation = needsCalculation
+    totals = Self.totals(of: sheet, in: archive)
     note =
       sheets.count > 1 && chosen == nil
       ? "sheet \(TableError.quoted(first.name.utf8)), the first of \(sheets.count)" : nil
@@ -64,6 +70,22 @@ struct Workbook {
     self.strings = strings
     let styles = parts.first { $0.type.hasSuffix("/styles") }
     formats = try styles.map { styles throws(TableError) in try Self.formats(try part(styles.path), in: archive) } ?? []
+  }
+
+  /// A table's part holds no cells, so an unreadable one does not reject the workbook.
+  private static func totals(of sheet: ZipArchive.Entry, in archive: ZipArchive) -> [CellRange] {
+    let tables = ((try? relationships(of: sheet.name, in: archive)) ?? []).filter { $0.type.hasSuffix("/table") }
+    var ranges: [CellRange] = []
+    for entry in tables.prefix(mostTables).compactMap({ archive.entry(named: $0.path) }) {
+      var totals: CellRange?
+      try? scan(entry, in: archive, limit: tableBytes) { event throws(TableError) in
+        guard case .start(let tag) = event, tag.isNamed("table"), let count = Int(try tag["totalsRowCount"] ?? "")
+        else { return }
+        totals = try tag["ref"].flatMap(CellRange.init)?.lastRows(count)
+      }
+      if let totals { ranges.append(totals) }
+    }
+    return ranges
   }
 
   /// Sheet names are unique regardless of letter case.

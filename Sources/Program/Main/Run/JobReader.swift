@@ -25,7 +25,7 @@ struct JobReader {
   {
     (tasks, self.input, self.submit, self.preflight) = (JobInput(job), input, submit, preflight)
     let file = SubmissionFile(input)
-    let made = try await MadeTasks(file, order(of: file, job, on: loop), named: input.name, on: loop)
+    let made = try await MadeTasks(file, order(of: file, job, on: loop), named: input.name, preflight, on: loop)
     try preflight.checkBodyFiles(against: made)
     if let made {
       if let note = made.note, submit.source.urls.isEmpty { Terminal.say("\(Table.printable(input.name)): \(note)") }

@@ -31,7 +31,7 @@ final class DryRun: @unchecked Sendable {
     let file = SubmissionFile(input)
     var order = order
     order.isOneByOne = true
-    let tasks = try await MadeTasks(file, order, named: input.name, on: client.loop)
+    let tasks = try await MadeTasks(file, order, named: input.name, preflight, on: client.loop)
     if let note = tasks?.note { Terminal.say("\(Table.printable(input.name)): \(note)") }
     try preflight?.checkBodyFiles(against: tasks)
     let isEmpty = tasks == nil && Submission.isEmpty(file.text)

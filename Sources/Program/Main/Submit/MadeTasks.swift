@@ -25,15 +25,16 @@ final class MadeTasks: @unchecked Sendable {
 
   private let name: String
   private let file: SubmissionFile
+  private let preflight: Preflight?
   private let loop: EventLoop
   private let makesItems: Bool
   private var maker: TaskMaker
   private var isWhole = false
-  private var hasNotedSchemes = false
+  private var hasReportedRemarks = false
 
   /// - Returns: nil for a file whose own bytes can be sent. Then no more of it was read than is needed to see that.
   init?(
-    _ file: SubmissionFile, _ order: TaskMaker.Order, named name: String, on loop: EventLoop
+    _ file: SubmissionFile, _ order: TaskMaker.Order, named name: String, _ preflight: Preflight?, on loop: EventLoop
   ) async throws(Failure) {
     repeat {
       try await file.read(on: loop) { $0.count >= Submission.headBytes || Submission.isDecided(by: $0) }
@@ -55,6 +56,7 @@ final class MadeTasks: @unchecked Sendable {
     }
     guard !maker.changesNothing else { return nil }
     (self.maker, self.name, self.file, self.loop) = (maker, name, file, loop)
+    self.preflight = preflight
     makesItems = order.makesItems
   }
 
@@ -67,9 +69,7 @@ final class MadeTasks: @unchecked Sendable {
         if let piece = try maker.next() { return piece }
       } catch { throw failure(error) }
       if isWhole {
-        if let (count, first) = maker.addedSchemes, !exchange(&hasNotedSchemes, with: true) {
-          Terminal.say("added http:// to \(Quantity.counted(count, "line")), such as \(Table.printable(first))")
-        }
+        if !exchange(&hasReportedRemarks, with: true) { report(maker.remarks) }
         return nil
       }
       let piece = try await file.next(on: loop)
@@ -98,6 +98,24 @@ final class MadeTasks: @unchecked Sendable {
     throw Failure(
       "\(Table.printable(name)) contains no tasks: all of its rows are empty, skipped, or treated as headings "
         + "(--no-headings makes the first one a row)")
+  }
+
+  private func report(_ remarks: RowRemarks) {
+    if case let lines = remarks.addedSchemes, lines.count > 0 {
+      Terminal.say("added http:// to \(Quantity.counted(lines.count, "line")), such as \(Table.printable(lines.first))")
+    }
+    if case let rows = remarks.totals, rows.count > 0 {
+      let others = rows.count > 1 ? ", and \(Quantity.counted(rows.count - 1, "more such row"))" : ""
+      Terminal.say("skipped \(rows.first), which has a table's totals\(others)")
+    }
+    if case let rows = remarks.errorCells, rows.count > 0 {
+      let count = Quantity.counted(rows.count, "row")
+      warn("error_cell", "a formula's error is sent as text in \(count): \(rows.first); correct the formula")
+    }
+  }
+
+  private func warn(_ code: String, _ text: String) {
+    if let preflight { preflight.warn(code, text) } else { Terminal.say(Table.printable("warning: \(text)")) }
   }
 
   private func failure(_ error: TableError) -> Failure {

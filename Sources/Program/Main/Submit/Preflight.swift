@@ -114,7 +114,7 @@ final class Preflight: @unchecked Sendable {
     for check in failure.checks.checks { warn(check.rawValue, failure.cause) }
   }
 
-  private func warn(_ code: String, _ text: String) {
+  func warn(_ code: String, _ text: String) {
     guard !warnings.entries.contains(where: { $0.code == code }) else { return }
     Terminal.say(Table.printable("warning: \(text)"))
     warnings.add(code: code, text)

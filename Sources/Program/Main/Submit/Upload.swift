@@ -46,7 +46,7 @@ final class Upload: @unchecked Sendable {
 
   func send() async throws(Failure) -> Answer {
     let file = SubmissionFile(input)
-    let tasks = try await MadeTasks(file, order, named: input.name, on: client.loop)
+    let tasks = try await MadeTasks(file, order, named: input.name, preflight, on: client.loop)
     try preflight?.checkBodyFiles(against: tasks)
     if let tasks {
       if let note = tasks.note { view.inform("\(Table.printable(input.name)): \(note)") }

@@ -1,0 +1,43 @@
+/// Finds the placeholders in a workbook that is marked for recalculation, whose writer stores 0 for each formula.
+struct UncomputedCells {
+  /// Those in which a formula had a real result, so that a 0 is one too.
+  private var computedColumns: Set<Int> = []
+  /// By column, the last row of an uncomputed array formula. Only the first cell of its range has the formula.
+  private var arrayEnds: [Int] = []
+  private var lastArrayRow = 0
+
+  static func error(column: String) -> TableError {
+    TableError(
+      .content,
+      "column '\(column)': its formula has not been computed: open the workbook in a spreadsheet, recalculate all "
+        + "cells (in LibreOffice, Ctrl+Shift+F9) and save it")
+  }
+
+  /// Call it for each cell, in the sheet's order.
+  ///
+  /// - Parameter array: the range of the cell's own array formula.
+  mutating func isPlaceholder(row: Int, column: Int, hasFormula: Bool, array: CellRange?, isZero: Bool) -> Bool {
+    guard hasFormula || isInArray(row, column), !computedColumns.contains(column) else { return false }
+    guard isZero else {
+      computedColumns.insert(column)
+      return false
+    }
+    if let array, !isInArray(row, column) { add(array) }
+    return true
+  }
+
+  /// The columns among these in which an array formula would fill a cell that the sheet omits.
+  func omitted(inRow row: Int, among columns: Range<Int>) -> [Int] {
+    guard row <= lastArrayRow else { return [] }
+    return columns.clamped(to: arrayEnds.indices).filter { isInArray(row, $0) && !computedColumns.contains($0) }
+  }
+
+  private func isInArray(_ row: Int, _ column: Int) -> Bool { column < arrayEnds.count && row <= arrayEnds[column] }
+
+  private mutating func add(_ array: CellRange) {
+    let columns = array.columns.clamped(to: 1...TableLimits.columns)
+    arrayEnds += repeatElement(0, count: max(0, columns.upperBound + 1 - arrayEnds.count))
+    for column in columns { arrayEnds[column] = array.rows.upperBound }
+    lastArrayRow = max(lastArrayRow, array.rows.upperBound)
+  }
+}

@@ -1,0 +1,54 @@
+/// Says what a file is taken for, as the end of a sentence.
+struct FileDescription {
+  let kind: FileKind
+  let shape: TableShape?
+  let coding: TextCoding
+  let origin: TextOrigin
+
+  /// Nil for JSON that is sent as it is.
+  ///
+  /// - Parameter guessesHeadings: nothing but its looks says that the first row has headings.
+  func note(listHeading: ArraySlice<UInt8>?, needsURLs: Bool, guessesHeadings: Bool) -> String? {
+    switch kind {
+    case .json, .tasks: return coding.name == nil ? nil : "JSON\(codingNote)"
+    case .list:
+      if origin == .sitemap { return "a sitemap" }
+      return "a list\(needsURLs ? " of URLs" : "")\(codingNote)"
+        + (listHeading.map {
+          " below the heading \(TableError.quoted($0))" + (needsURLs ? "" : " (otherwise use --no-headings)")
+        } ?? "")
+    case .lines: return "lines of text\(codingNote)"
+    case .rows: return "rows of JSON\(codingNote)"
+    case .table:
+      guard let shape else { return nil }
+      let above =
+        shape.rowsAbove == 1 ? "the row above the headings is" : "\(shape.rowsAbove) rows above the headings are"
+      let guess =
+        guessesHeadings && shape.columns.areNamed ? "; these are treated as headings (otherwise use --no-headings)" : ""
+      return table(shape) + (shape.rowsAbove == 0 ? "" : "; \(above) skipped") + guess
+    }
+  }
+
+  /// `a table of 3 columns separated by semicolons: url, name, amount`.
+  func table(_ shape: TableShape) -> String {
+    let headings = shape.columns.headings.map { $0.isEmpty ? "(no heading)" : $0 }
+    let count = headings.count == 1 ? "1 column" : "\(headings.count) columns"
+    let parted =
+      (origin == .file ? shape.separator : nil).map { _ in " separated by \(Self.noun(of: shape.separator))s" } ?? ""
+    let more = headings.count > 8 ? ", …" : ""
+    return "a table\(codingNote) of \(count)\(parted)"
+      + (shape.columns.areNamed ? ": \(headings.prefix(8).joined(separator: ", "))\(more)" : " without headings")
+  }
+
+  private var codingNote: String { coding.name.map { " in \($0)" } ?? "" }
+
+  static func noun(of separator: UInt8?) -> String {
+    switch separator {
+    case UInt8(ascii: "\t"): "tab"
+    case UInt8(ascii: ";"): "semicolon"
+    case UInt8(ascii: ","): "comma"
+    case UInt8(ascii: "|"): "bar"
+    default: "separator"
+    }
+  }
+}
