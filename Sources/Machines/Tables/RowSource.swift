@@ -68,6 +68,7 @@ struct RowSource: Sendable {
   }
 
   var isRecoded: Bool { coding.name != nil }
+  var hasHeading: Bool { shape?.columns.areNamed ?? (listHeading != nil) }
 
   private(set) var remarks = RowRemarks()
 

@@ -75,6 +75,9 @@ struct RowTasks: Sendable {
     writer.value(task)
   }
 
+  /// Whether every placeholder is a column's number.
+  var countsColumns: Bool { filler.places.allSatisfy { $0.number != nil } }
+
   func firstColumn(namedIn text: String) -> String? {
     var column: String?
     _ = try? Place.replaced(in: .string(text)) { place in

@@ -56,6 +56,9 @@ package struct TaskMaker: Sendable {
   /// Whether `next` gives the file's JSON text in UTF-8, which may be a document, and not tasks.
   package var isText: Bool { source.kind == .json }
 
+  /// Whether it skips a heading that no placeholder names.
+  package var guessesHeading: Bool { source.hasHeading && rowTasks?.countsColumns == true }
+
   /// The text's beginning in UTF-8.
   package let head: [UInt8]
 

@@ -128,3 +128,39 @@ def test_a_redirect_to_a_result_is_followed(status, body):
     site = moved(status)
     assert ignareo("run", site.url + "/new", "-d", body).returncode == 0
     assert [request.method for request in site.requests] == ["POST", "GET"]
+
+
+FLOW = {"task": "flow", "args": {"steps": [{"put": "URL", "body_file": {"store": "s", "path": "{{1}}"}}]}}
+
+
+@pytest.mark.parametrize("names", [["files/lease.pdf", "files/deed.pdf"], ["README", "deed.pdf"], ["files/only"]])
+@pytest.mark.parametrize(
+    "flags", ["-T {{1}}", "-F f=@{{1}} -F logo=@private", "--data-binary @{{1}}", "--read-store s=. --template flow"]
+)
+def test_the_first_file_of_a_list_is_no_heading(names, flags):
+    site = Site()
+    for name in names:
+        write(name, [f"<{name}>"])
+    write("flow", [json.dumps(FLOW).replace("URL", site.url)])
+    target = [] if "flow" in flags else ["--task", "http", "--arg", f"url={site.url}/"]
+    done = ignareo("run", write("list", names), *target, *flags.split(), "--fail-if", "warnings>0")
+    assert (done.returncode, len(site.requests)) == (0, len(names)), done.stderr
+    assert all(any(f"<{name}>".encode() in request.body for request in site.requests) for name in names)
+
+
+@pytest.mark.parametrize(
+    ("heading", "flags", "status"),
+    [
+        ("path", "-T {{1}}", 0),
+        ("files", "-T {{1}}", 0),
+        ("file path", "-T {{1}}", 0),
+        ("private", "-T {{private}}", 0),
+        ("path", "-F name={{1}} -F logo=@private", 0),
+        ("files/missing", "-T {{1}}", 1),
+    ],
+)
+def test_a_heading_stays_one_and_a_missing_first_file_warns(heading, flags, status):
+    site = Site()
+    target = "--task", "http", "--arg", f"url={site.url}/"
+    done = ignareo("run", write("list", [heading, "files/deep/a"]), *target, *flags.split(), "--fail-if", "warnings>0")
+    assert (done.returncode, len(site.requests), "is not uploaded" in done.stderr) == (status, 1, bool(status))

@@ -45,19 +45,38 @@ final class MadeTasks: @unchecked Sendable {
     if Submission.isPlainJSON(file.text), order.passesThrough(file.text[...]) { return nil }
     try await file.read(on: loop) { $0.count >= TableLimits.headBytes }
     let text = file.text
-    let maker: TaskMaker
-    do throws(TableError) {
-      maker = try TaskMaker(
-        order, name: file.name, origin: file.origin, head: text.prefix(TableLimits.headBytes),
-        isWhole: text.count < TableLimits.headBytes)
-    } catch {
-      let offers = error.code == .charset ? EncodingChoice.offers(for: text) : ""
-      throw Failure(error, in: name, advice: offers)
+    let (head, isWhole) = (text.prefix(TableLimits.headBytes), text.count < TableLimits.headBytes)
+    func start(_ order: TaskMaker.Order) throws(Failure) -> TaskMaker {
+      do throws(TableError) {
+        return try TaskMaker(order, name: file.name, origin: file.origin, head: head, isWhole: isWhole)
+      } catch {
+        let offers = error.code == .charset ? EncodingChoice.offers(for: text) : ""
+        throw Failure(error, in: name, advice: offers)
+      }
+    }
+    var maker = try start(order)
+    var heading = UploadHeading.heading
+    if maker.guessesHeading {
+      heading = UploadHeading(order, files: preflight?.files) { trial in
+        var maker = try? start(trial)
+        maker?.take(Array(head) + (isWhole ? [0x0a] : []))
+        return maker
+      }
+    }
+    if case .data = heading {
+      var order = order
+      order.hasNoHeadings = true
+      maker = try start(order)
     }
     guard !maker.changesNothing else { return nil }
     (self.maker, self.name, self.file, self.loop) = (maker, name, file, loop)
     self.preflight = preflight
     makesItems = order.makesItems
+    if case .doubtful(let path) = heading {
+      warn(
+        "first_line", "the first line is taken for a heading, so '\(path)' is not uploaded; otherwise use --no-headings"
+      )
+    }
   }
 
   /// Tasks, a line each; nil at the end.

@@ -27,6 +27,9 @@ final class Preflight: @unchecked Sendable {
     collisions = WriteCollisions(generatedHeader: idempotencyHeader, showsResponses: plan.output.namesResponseBody)
   }
 
+  /// Nil on a cluster.
+  var files: ReadableFiles? { request.files }
+
   /// Braces that name no column are the file's own, as in a Mustache template. So may the others be, in a file
   /// that is not data: a mail template is for the server to fill.
   func checkBodyFiles(against rows: MadeTasks?) throws(Failure) {

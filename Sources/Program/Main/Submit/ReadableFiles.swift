@@ -41,14 +41,22 @@ struct ReadableFiles: Sendable {
     (self.stores, checksPaths) = (stores, !flags.has("skip-invalid"))
   }
 
+  static func uploads(of task: JSONValue) -> [StoredFile] {
+    guard task.bytes.firstMatch(of: marker) != nil, let kind = FetchKind(task: task), let args = task["args"] else {
+      return []
+    }
+    return (kind == .flow ? FlowOutline(args).requests : [args]).flatMap(StoredFile.all)
+  }
+
+  /// Whether it is a regular file that the node may read.
+  func has(_ file: StoredFile) -> Bool { (try? stores[file.store]?.check(file.path)) != nil }
+
   func check(_ task: JSONValue) throws(Failure) {
-    guard task.bytes.firstMatch(of: Self.marker) != nil, let kind = FetchKind(task: task), let args = task["args"]
-    else { return }
-    for file in (kind == .flow ? FlowOutline(args).requests : [args]).flatMap(StoredFile.all) {
+    for file in Self.uploads(of: task) {
       func failure(_ cause: String) -> Failure { Failure(Table.printable("cannot upload '\(file.path)': \(cause)")) }
       guard let store = stores[file.store] else { throw failure("pass --read-store \(file.store)=DIR") }
       // A flow may save the file first, and only the node fills in secrets.
-      guard checksPaths, kind == .http, !file.path.contains("{{$") else { continue }
+      guard checksPaths, FetchKind(task: task) == .http, !file.path.contains("{{$") else { continue }
       do { try store.check(file.path) } catch { throw failure(error.cause) }
     }
   }

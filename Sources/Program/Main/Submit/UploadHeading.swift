@@ -1,0 +1,48 @@
+import Fetch
+import JSON
+import Tables
+
+/// What a first line is that looks like a heading, in a job that uploads the files which its rows name. The output of
+/// `find` has no heading, and its paths look like any other words.
+enum UploadHeading {
+  case heading
+  /// Its upload is a regular file.
+  case data
+  /// Its upload looks like the next row's, but is missing, or is on a cluster's nodes.
+  case doubtful(path: String)
+
+  /// - Parameters:
+  ///   - files: nil on a cluster.
+  ///   - maker: starts to read the file with an order.
+  init(_ order: TaskMaker.Order, files: ReadableFiles?, maker: (TaskMaker.Order) -> TaskMaker?) {
+    let template = TaskLayers(defaults: order.defaults, overrides: order.overrides)
+      .applied(to: order.template?.value ?? .object { $0.member("task", "http") })
+    let patterns = ReadableFiles.uploads(of: template)
+    var trial = order
+    trial.hasNoHeadings = true
+    trial.isOneByOne = true
+    trial.skipsInvalid = true
+    self = .heading
+    guard !patterns.isEmpty, var maker = maker(trial) else { return }
+    func nextUploads() -> [StoredFile] {
+      (try? maker.next()).flatMap { try? JSONValue.parse($0) }.map(ReadableFiles.uploads) ?? []
+    }
+    let (first, second) = (nextUploads(), nextUploads())
+    // A file that every row attaches says nothing about this one.
+    let filled = zip(first, patterns).enumerated().filter { $1.0.path != $1.1.path }.map(\.offset)
+    if let files, filled.contains(where: { files.has(first[$0]) }) {
+      self = .data
+    } else if let index = filled.first, index < second.count,
+      Self.isPath(first[index].path, like: second[index].path, from: patterns[index].path)
+    {
+      self = .doubtful(path: first[index].path)
+    }
+  }
+
+  /// Whether the cells have added a directory to the pattern, or the extension that the next row has.
+  private static func isPath(_ path: String, like next: String, from pattern: String) -> Bool {
+    func suffix(_ path: String) -> Substring? { path.split(separator: ".").dropFirst().last }
+    return path.count { $0 == "/" } > pattern.count { $0 == "/" }
+      || pattern.hasSuffix("}}") && suffix(path) != nil && suffix(path) == suffix(next)
+  }
+}
