@@ -101,9 +101,45 @@ def test_a_spelling_does_not_hide_a_changed_template():
 
 def test_a_price_may_lose_its_zero_but_other_values_make_a_new_row():
     shop = Shop()
-    for rows in ["01,19.90", "02,ann", "2026-03-04"], ["1,19.9", "2,bob", "2026-04-03"]:
+    for rows in ["01,19.90", "02,ann", "2026-03-04"], ["1,19.9", "3,ann", "2026-04-03"]:
         ok(*shop.job(rows, "--id-column", "n"))
-    assert shop.counts() == once(["01", "02", "2026-03-04", "2", "2026-04-03"])
+    assert shop.counts() == once(["01", "02", "2026-03-04", "3", "2026-04-03"])
+
+
+@pytest.mark.parametrize("flags", [[], ["--only-new"], ["--dry-run"]])
+@pytest.mark.parametrize(
+    ("old", "new"), [("00101", "101"), ("1.10", "1.1"), ("2026-03-04", "3/4/26"), ("Jose\u0301", "Jos\u00e9")]
+)
+def test_a_respelled_id_with_other_cells_is_refused(old, new, flags):
+    shop, ids = Shop(), ("--id-column", "n")
+    ok(*shop.job([f"{old},open"], *ids))
+    for _ in range(2):
+        assert "restore the ids" in refused(*shop.job([f"{new},filed", "7,new"], *ids, *flags))
+    ok(*shop.job([f"{old},filed", "7,new"], *ids))
+    ok(*shop.job([f"{old},filed", f"{new},other"], *ids))
+    assert shop.counts() == once([old, "7", new])
+
+
+@pytest.mark.parametrize("start", ["killed", "without ids"])
+def test_a_respelled_id_is_refused_although_no_result_has_it(start):
+    shop, ids = Shop(allowed=0 if start == "killed" else 9), ("--id-column", "n")
+    if start == "killed":
+        shop.cut(shop.job(["007"], *ids), 1)
+    else:
+        ok(*shop.job(["007"]))
+        ok(*shop.job(["007"], *ids))
+    assert 'was: "007"' in refused(*shop.job(["7,filed"], *ids))
+
+
+@pytest.mark.parametrize(
+    "files",
+    [["1.1", "1.10"], ["03/04/2026", "04/03/2026"], ["007", "8", "7"], ["2026-03-04 10:00:01", "2026-03-04 10:00:02"]],
+)
+def test_ids_that_follow_each_other_make_new_rows(files):
+    shop = Shop()
+    for number, row in enumerate(files):
+        ok(*shop.job([f"{row},note {number}"], "--id-column", "n"))
+    assert shop.counts() == once(files)
 
 
 @pytest.mark.parametrize("upload", [("--data-binary", "@doc"), ("-F", "file=@doc")])

@@ -28,6 +28,8 @@ import Testing
     var orders = Array(1...6)
     var padding = "00"
     var attachment = "old"
+    /// A column that the requests do not use. It is edited only while the ids identify the rows.
+    var note = ""
     let output = Output()
 
     /// - Returns: whether the run has written its output.
@@ -37,8 +39,9 @@ import Testing
         let args = #"{"url":"http://a/","method":"POST","body":"\#(cell)","body_file":{"store":"s","path":"f"}}"#
         var normalized = NormalizedRow()
         normalized.add(ArraySlice(cell.utf8), seed: 0, order: &dates)
+        normalized.add(ArraySlice(note.utf8), seed: 1, order: &dates)
         let task = try JSONValue.parse(#"{"task":"http","id":"\#(cell)","args":\#(args)}"#)
-        try input.add(task, content: Digest(cell).bits, normalized: normalized)
+        try input.add(task, content: Digest(cell + note).bits, normalized: normalized)
       }
       try await input.digestUploads { (_: StoredFile) in attachment }
       var emitted: [JSONValue] = []
@@ -48,6 +51,7 @@ import Testing
       guard let runner else { return false }
       let ending: JobRunner.Ending
       do { ending = try await runner.run(to: output) } catch {
+        if !note.isEmpty, "\(error)".contains("restore the ids") { return false }
         let isRightlyRefused = (error as? JobError)?.isRefusal == true && attachment != "old" && !job.sendsOnlyNew
         guard isRightlyRefused || error is FakeCluster.Killed else { throw error }
         return false
@@ -88,6 +92,37 @@ import Testing
         oneIn(3), oneIn(2), oneIn(2) ? "n" : nil
       )
     }
+    try await finish(&user, on: cluster)
+  }
+
+  @Test("an edit beside a respelled id sends no row twice", arguments: UInt64(0)..<40)
+  func editsBesideRespelledIDs(seed: UInt64) async throws {
+    let (directory, cluster) = (try ScratchDirectory.create(), FakeCluster(seed: seed))
+    defer { ScratchDirectory.remove(directory) }
+    var (user, random) = (User(), SplitMix64(seed: ~seed))
+    func oneIn(_ count: Int) -> Bool { Int.random(in: 0..<count, using: &random) == 0 }
+    user.job.stateDirectory = directory + "/state"
+    user.job.coordinator = "fake"
+    user.job.emitsResults = true
+    user.job.idColumn = "n"
+    for step in 0..<12 {
+      cluster.fate = oneIn(2) ? nil : (Int.random(in: 0..<12, using: &random), oneIn(2))
+      _ = try await user.run(on: cluster)
+      try #require(Set(cluster.effects).count == cluster.effects.count)
+      if oneIn(4) { cluster.loseBatches() } else if oneIn(2) { cluster.restoreBatches() }
+      if oneIn(2) { user.orders = Array(1...user.orders.count + 4).shuffled(using: &random) }
+      if oneIn(2) { user.padding = user.padding.isEmpty ? "00" : "" }
+      if oneIn(2) { user.note = "edit \(step)" }
+      user.job.sendsOnlyNew = oneIn(2)
+    }
+    // One of the two spellings is the one that the refusal advises.
+    cluster.fate = nil
+    if try await !user.run(on: cluster) { user.padding = user.padding.isEmpty ? "00" : "" }
+    try await finish(&user, on: cluster)
+  }
+
+  /// Every order ends with one effect and its own result.
+  private func finish(_ user: inout User, on cluster: FakeCluster) async throws {
     cluster.restoreBatches()
     (cluster.fate, cluster.isShopHealthy, user.job.sendsOnlyNew, user.job.resend.safeFailures) = (nil, true, true, true)
     // The first run may only finish an interrupted round.

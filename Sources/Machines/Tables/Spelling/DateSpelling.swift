@@ -78,8 +78,8 @@ struct DateSpelling {
 package struct DateOrder: OptionSet, Sendable {
   package let rawValue: UInt8
 
-  static var dayFirst: DateOrder { DateOrder(rawValue: 1) }
-  static var monthFirst: DateOrder { DateOrder(rawValue: 2) }
+  package static var dayFirst: DateOrder { DateOrder(rawValue: 1) }
+  package static var monthFirst: DateOrder { DateOrder(rawValue: 2) }
 
   package init(rawValue: UInt8) { self.rawValue = rawValue }
 }

@@ -3,9 +3,10 @@ import JSON
 import Messages
 
 extension RerunPlan.Findings {
-  /// Reads the stored results only if the flags need them.
+  /// Reads the stored results only if the flags or the ids need them.
   init(_ ledger: JobLedger, _ input: JobInput, results: () throws(JobError) -> LineFile) throws(JobError) {
     self.init()
+    respelledIDs = try RespelledIDs(ledger, input, results: results)
     if !ledger.rows.isEmpty, input.rows.contains(where: { !$0.waived.isEmpty }) {
       let reader = LineFile.Reader(try results())
       for (number, row) in ledger.rows.enumerated() where row.resultOffset >= 0 && row.outcome != .ok {

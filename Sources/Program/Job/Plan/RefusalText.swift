@@ -49,6 +49,17 @@ struct RefusalText {
         If it is the same row, write its cells as they were\(zeros). \
         If it is new, keep the old row in the input for one run
         """)
+    case .respelledID(let match):
+      let column = input.job.idColumn ?? "id"
+      return .refusal(
+        """
+        row \(match.position + 1) may be a row that was sent and has left the input: its \(column) is another \
+        spelling, but other cells differ too, so nothing was sent.
+          was: \(Self.excerpt(JSONValue.string(match.old).text, from: 0))
+          now: \(Self.excerpt(JSONValue.string(match.new).text, from: 0))
+        If it is the same row, restore the ids as they were; a spreadsheet keeps them if it imports their column as \
+        text. If it is new, keep the old row in the input for one run
+        """)
     case .hasAddedTasks(let position):
       return .refusal("--resend: row \(position + 1) has added tasks, which would run again; use another --output")
     case .lostFirstPage(let count):

@@ -12,6 +12,8 @@ struct RerunPlan {
     case edited(number: Int, position: Int, count: Int)
     /// A new row may be another spelling of one that vanished.
     case ambiguous(number: Int, position: Int)
+    /// A new row has such an id, and other cells.
+    case respelledID(RespelledIDs.Match)
     /// Resending it would repeat the tasks that it added.
     case hasAddedTasks(position: Int)
     /// Rows whose later pages the job has are no longer in the input.
@@ -24,6 +26,7 @@ struct RerunPlan {
     var missingFiles: Set<Int> = []
     var chosenAddedTasks: Set<Int> = []
     var failedChecks: [Int: CheckSet] = [:]
+    var respelledIDs = RespelledIDs()
   }
 
   private let input: JobInput
@@ -99,6 +102,7 @@ struct RerunPlan {
       if hasGrown, input.target != old.target || !input.job.sendsOnlyNew { throw .anotherJob }
     }
     if let (number, position) = matching.ambiguity { throw .ambiguous(number: number, position: position) }
+    if let match = findings.respelledIDs.match(besides: matching) { throw .respelledID(match) }
     var changed: (number: Int, position: Int, count: Int)?
     for (position, row) in input.rows.enumerated() {
       guard let number = matching[position] else { continue }

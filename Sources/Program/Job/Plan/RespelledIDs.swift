@@ -1,0 +1,96 @@
+import JSON
+import Tables
+
+/// Finds a new row whose id is another spelling of a write's that has just vanished, whatever its other cells are.
+struct RespelledIDs {
+  struct Match: Equatable {
+    let position: Int
+    let old: String
+    let new: String
+  }
+
+  private static let longestPaddedID = 24
+
+  /// The stored writes that the input lacks. A row has only its id's digest, so the text is its result's, if any.
+  private var vanished: [(number: Int, digest: Digest, text: String?)] = []
+  private var appeared: [(position: Int, id: String)] = []
+  private var order = DateOrder()
+
+  init() {}
+
+  /// Reads tasks and results only if ids have both vanished and appeared.
+  init(_ ledger: JobLedger, _ input: JobInput, results: () throws(JobError) -> LineFile) throws(JobError) {
+    let columns = ledger.record.idColumns
+    guard input.hasWrites, let name = input.job.idColumn?.lowercased(), let index = columns.firstIndex(of: name)
+    else { return }
+    let identified = ledger.rows.indices.filter { ledger.rows[$0].idColumn == index + 1 }
+    let current = Set(input.rows.lazy.map(\.id))
+    let numbers = identified.filter { Self.isProtected(ledger.rows[$0]) && !current.contains(ledger.rows[$0].id) }
+    guard !numbers.isEmpty else { return }
+    let (known, tasks) = (Set(identified.lazy.map { ledger.rows[$0].id }), LineFile.Reader(input.lines))
+    for (position, row) in input.rows.enumerated() {
+      guard let line = try tasks.nextLine(), !row.isRead, !known.contains(row.id) else { continue }
+      if let id = Self.id(of: JSONValue(trusted: line)) { appeared.append((position, id)) }
+    }
+    guard !appeared.isEmpty else { return }
+    let reader = LineFile.Reader(try results())
+    for number in numbers {
+      let row = ledger.rows[number]
+      let result = row.resultOffset < 0 ? nil : try? reader.line(at: row.resultOffset)
+      let text = result.flatMap { try? JSONValue.parse($0, depthLimit: 2 * JSONLimits.depth) }.flatMap(Self.id)
+      // A result keeps the id that its row had when it was sent, which may be another column's.
+      vanished.append((number, row.id, text.flatMap { columns.count == 1 || Digest($0) == row.id ? $0 : nil }))
+    }
+    order = input.dateOrder
+  }
+
+  private static func isProtected(_ row: StoredRow) -> Bool {
+    row.position >= 0 && (row.flags[.mayHaveActed] || row.outcome == .ok && row.normalized.key != 0)
+  }
+
+  private static func id(of json: JSONValue) -> String? { json["id"].map { $0.string ?? $0.text } }
+
+  /// The first one among the rows that nothing else has paired.
+  func match(besides matching: RowMatching) -> Match? {
+    var byForm: [Form: String] = [:]
+    var withoutText: Set<Digest> = []
+    for (number, digest, text) in vanished where !matching.isMatched(number) {
+      if text.map(Digest.init) != digest { withoutText.insert(digest) }
+      for form in text.map(forms) ?? [] { for saved in form.savedForms { byForm[saved] = text } }
+    }
+    for (position, id) in appeared where matching[position] == nil {
+      let guess = withoutText.isEmpty ? nil : Self.spellings(ofInteger: id).first { withoutText.contains(Digest($0)) }
+      if let old = guess ?? forms(of: id).lazy.compactMap({ byForm[$0] }).first {
+        return Match(position: position, old: old, new: id)
+      }
+    }
+    return nil
+  }
+
+  /// An id under one order of day and month. Both ids are read alike, because 04/03 follows 03/04 in a monthly file.
+  private struct Form: Hashable {
+    let cell: NormalizedRow
+    let order: UInt8
+
+    /// A spreadsheet drops trailing zeros and seconds, but adds none: `1.10` after `1.1` is a new id.
+    var savedForms: [Form] {
+      [cell, cell.ignoringTrailingZeros, cell.withoutSeconds].map { Form(cell: $0, order: order) }
+    }
+  }
+
+  private func forms(of id: String) -> [Form] {
+    var (cell, ignored) = (NormalizedRow(), DateOrder())
+    cell.add(ArraySlice(id.utf8), seed: 0, order: &ignored)
+    let orders: [DateOrder] = [.dayFirst, .monthFirst]
+    return (orders.contains(order) ? [order] : orders).map { Form(cell: cell.resolved(by: $0), order: $0.rawValue) }
+  }
+
+  /// The usual ones, to be tried against a digest.
+  private static func spellings(ofInteger id: String) -> [String] {
+    let whole = id.dropFirst(id.hasPrefix("+") ? 1 : 0).dropLast(id.hasSuffix(".0") ? 2 : 0)
+    guard !whole.isEmpty, whole.count < longestPaddedID, whole.utf8.allSatisfy({ $0 &- 0x30 < 10 }) else { return [] }
+    let digits = String(whole.dropLast().drop { $0 == "0" } + whole.suffix(1))
+    return (0...longestPaddedID - digits.count).map { String(repeating: "0", count: $0) + digits }
+      + ["+" + digits, digits + ".0"]
+  }
+}
