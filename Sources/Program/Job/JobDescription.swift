@@ -10,8 +10,13 @@ package struct JobDescription: Sendable {
     package var failed = false
     package var unknown = false
     package var ids: Set<String> = []
+    /// The rows whose uploaded file has changed. Sending a row ends that, so repeating this choice repeats nothing.
+    package var changedFiles = false
 
     package var isEmpty: Bool { self == Resend() }
+
+    /// Whether it means nothing for a job's first run. A command that keeps files up to date may be one.
+    package var needsEarlierRun: Bool { safeFailures || repeatsEffects }
 
     package var repeatsEffects: Bool { failed || unknown || !ids.isEmpty }
 

@@ -38,6 +38,8 @@ package struct RerunSummary: Equatable, Sendable {
   package internal(set) var kept = 0
   /// Kept rows whose request has changed.
   package internal(set) var changed = 0
+  /// Kept rows whose uploaded file has changed.
+  package internal(set) var changedFiles = 0
   /// Rows that count as sent because only their request is the same as before.
   package internal(set) var matchedByRequest = 0
   /// Kept rows whose cells have changed only in spelling.

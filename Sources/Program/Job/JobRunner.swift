@@ -77,7 +77,7 @@ package final class JobRunner {
   /// What `run` would do, with the first tasks that it would send.
   package func preview(tasks count: Int) async throws -> (RerunSummary, [JSONValue]) {
     var ledger = try storedLedger() ?? Self.newLedger()
-    guard !ledger.rows.isEmpty || job.resend.isEmpty else { return (RerunSummary(), []) }
+    guard !ledger.rows.isEmpty || !job.resend.needsEarlierRun else { return (RerunSummary(), []) }
     var summary: RerunSummary
     do {
       try checkTraversal(ledger)
@@ -104,8 +104,10 @@ package final class JobRunner {
         guard let partial = try rounds.salvage(ledger) else { throw JobError(lost.description) }
         return try await suspend(partial, committed: &ledger, output, cause: lost)
       }
-    } else if job.resend.isEmpty {
-      if job.sendsOnlyNew, !job.isFresh, !output.isEmpty, store.readableRecord() == nil { emit(.outputWithoutState) }
+    } else if !job.resend.needsEarlierRun {
+      if job.continuesFinishedJob, !job.isFresh, !output.isEmpty, store.readableRecord() == nil {
+        emit(.outputWithoutState)
+      }
       try await begin(&ledger, output)
     } else {
       guard output.isEmpty || !job.resend.ids.isEmpty || store.readableRecord() != nil else { return .nothingToResend }

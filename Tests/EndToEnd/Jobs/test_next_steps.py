@@ -142,6 +142,34 @@ def test_ids_that_follow_each_other_make_new_rows(files):
     assert shop.counts() == once(files)
 
 
+@pytest.mark.parametrize("only_new", [[], ["--only-new"]])
+@pytest.mark.parametrize("option", ["-T", "--data-binary"])
+def test_a_changed_file_warns_until_it_is_resent(option, only_new):
+    shop = Shop(lambda _: 422 if len(shop.requests) == 3 else 200)
+    names = write("list", [write("a", ["old a"]), write("b", ["old b"])])
+    source = "{{line}}" if option == "-T" else "@{{line}}"
+    command = "run", names, "--task", "http", "--arg", f"url={shop.url}/{{{{line}}}}", option, source, "-o", "out.csv"
+    strict, resend = ("--fail-if", "warnings>0"), ("--resend", "changed", *only_new)
+    ok(*command, *strict, *resend)
+    write("b", ["new b"])
+    for _ in range(2):
+        done = ignareo(*command, *strict, "--only-new")
+        assert (done.returncode, "1 row, and the server keeps the old content; --resend changed" in done.stderr) == (
+            1,
+            True,
+        )
+    assert ignareo(*command, *resend).returncode == 1
+    ok(*command, *strict, *resend, *([] if only_new or option != "-T" else ["--retry-failed"]))
+    for flags in resend, ["--only-new"]:
+        ok(*command, *strict, *flags)
+    assert shop.counts() == {"old a\n": 1, "old b\n": 1, "new b\n": 2}
+
+
+def test_a_cluster_cannot_resend_changed_files():
+    flags = "--resend", "changed", "--coordinator", Shop().url
+    assert "cannot compare" in refused(*Shop().job("a", *flags))
+
+
 @pytest.mark.parametrize("upload", [("--data-binary", "@doc"), ("-F", "file=@doc")])
 def test_a_changed_file_is_a_changed_request(upload):
     shop = Shop(lambda _: 400 if len(shop.requests) == 2 else 200)

@@ -89,7 +89,9 @@ package struct JobInput: Sendable {
   /// Equal for two runs that would submit the same tasks, but for their limit.
   var fingerprint: Digest {
     let flags = "\(job.first ?? -1) \(job.sendsOnlyNew) \(job.idempotencyHeader ?? "") \(job.start?.text ?? "")"
-    return everything.appending(Digest(flags)).appending(job.resend.digest)
+    let digest = everything.appending(Digest(flags)).appending(job.resend.digest)
+    // Stored rounds have fingerprints without this choice.
+    return job.resend.changedFiles ? digest.appending(Digest("changed")) : digest
   }
 
   /// - Parameter content: the digest of its row's cells; nil in a file of tasks.

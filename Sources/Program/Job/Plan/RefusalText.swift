@@ -22,7 +22,7 @@ struct RefusalText {
       if ledger.rows[number].outcome == .failedAfterSending {
         resend = "--resend failed sends the failed rows again, which may repeat their effects; "
       } else if !ledger.rows[number].hasFiles(of: input.rows[position]) {
-        resend = "--resend @FILE sends the rows whose ids it lists again, which may repeat their effects; "
+        resend = "--resend changed uploads the changed files again, which may repeat their rows' effects; "
       }
       return .refusal(
         """

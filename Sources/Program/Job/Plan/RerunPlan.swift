@@ -129,10 +129,14 @@ struct RerunPlan {
 
   private func conflicts(_ stored: StoredRow, _ row: InputRow, at position: Int) -> Bool {
     let isSame = (stored.request == row.request || matching.respelled.contains(position)) && stored.hasFiles(of: row)
-    return !isSame && stored.isBoundToRequest && !isExplicitlyResent(stored, isChosen: row.isChosen)
+    return !isSame && stored.isBoundToRequest && !isExplicitlyResent(stored, as: row)
   }
 
   // MARK: Choosing
+
+  private func isExplicitlyResent(_ stored: StoredRow, as row: InputRow) -> Bool {
+    input.job.resend.changedFiles && !stored.hasFiles(of: row) || isExplicitlyResent(stored, isChosen: row.isChosen)
+  }
 
   private func isExplicitlyResent(_ stored: StoredRow, isChosen: Bool) -> Bool {
     if continuesResend { return stored.flags[.queued] }
@@ -243,7 +247,7 @@ struct RerunPlan {
     if row.id != Digest() { (stored.id, stored.idColumn) = (row.id, idColumn) }
     stored.normalized = row.normalized.resolved(by: input.dateOrder)
     if stored.files == Digest() { stored.files = row.files }
-    let isExplicit = isExplicitlyResent(stored, isChosen: row.isChosen)
+    let isExplicit = isExplicitlyResent(stored, as: row)
     if matching.respelled.contains(position), stored.isBoundToRequest, !isExplicit {
       summary.respelled += 1
       // A provider may scope its keys by URL, so a respelled request is not retried unasked.
@@ -252,7 +256,8 @@ struct RerunPlan {
     if stored.hasRequest(of: row), !isExplicit { waive(row.waived, for: &stored, number, &summary) }
     if conflicts(stored, row, at: position) {
       stored.flags[.queued] = false
-      summary.changed += 1
+      if !stored.hasFiles(of: row) { summary.changedFiles += 1 }
+      if stored.request != row.request { summary.changed += 1 }
     } else if stored.outcome != .pending, position < input.job.first ?? .max,
       !stored.hasRequest(of: row) || isExplicit || isSafelyResent(stored, number, isRead: row.isRead)
         || lacksColumns(stored, row)

@@ -78,7 +78,7 @@ struct JobMessages: Sendable {
     switch event {
     case .planned(let summary): warnings(about: summary)
     case .outputWithoutState:
-      [("no_state", "\(output) exists, but \(state)/ does not, so --only-new treats every row as new")]
+      [("no_state", "\(output) exists, but \(state)/ does not, so this run treats every row as new")]
     case .retriesUnknown(let coordinator, let count):
       [("other_coordinator", "\(rows(count)) failed at \(coordinator); this run cannot see or prevent a retry there")]
     default: []
@@ -98,6 +98,12 @@ struct JobMessages: Sendable {
         "\(rows(summary.respelled)) changed only in spelling (such as 00101 and 101, or the format of a date), and "
         + "kept the earlier result; to send such a row again, use --id-column NAME --resend @FILE"
       warnings.append(("respelled_row", text))
+    }
+    if summary.changedFiles > 0 {
+      let text =
+        "the uploaded file has changed for \(rows(summary.changedFiles)), and the server keeps the old content; "
+        + "--resend changed sends such rows again, which may repeat their effects"
+      warnings.append(("file_changed", text))
     }
     // A terminal shows the changed settings, and a program would not.
     if summary.hasNewFilters, job.emitsResults {

@@ -204,7 +204,7 @@ struct JobRun: Sendable {
     let omitted = totals?.results ?? status.total == status.total ? omittedResults : 0
     var shown = CrawlSetup.subtracting(omitted, from: document)
     // A program must not notice that a resumed job took several batches.
-    if plan.submit.wantsJSON, plan.job.resend.isEmpty, let counted, status.cancelled == 0 {
+    if plan.submit.wantsJSON, !plan.job.resend.needsEarlierRun, let counted, status.cancelled == 0 {
       shown = Self.document(shown, with: counted)
     }
     var batch = BatchStatus(shown) ?? status

@@ -20,8 +20,9 @@ enum RerunFlags {
       "retry-failed", .toggle, "rerun the failed tasks that are safe to resend, and merge their results",
       isFromEnvironment: false),
     Flag(
-      "resend", .repeated("unknown|failed|@FILE"),
-      "send these rows, or the ids in FILE, again; this may repeat their effects", isFromEnvironment: false),
+      "resend", .repeated("unknown|failed|changed|@FILE"),
+      "send these rows, those whose uploaded file has changed, or the ids in FILE again; this may repeat their effects",
+      isFromEnvironment: false),
     Flag(
       "idempotency-header", .value("NAME"),
       "send a key for each row, and retry after a crash or a 5xx for up to 23 hours", isFromEnvironment: false),
@@ -39,8 +40,11 @@ enum RerunFlags {
       switch choice {
       case "unknown": job.resend.unknown = true
       case "failed": job.resend.failed = true
+      case "changed" where flags.has("coordinator"):
+        throw flags.error("resend", "changed cannot compare the files on a cluster's nodes; list their rows in @FILE")
+      case "changed": job.resend.changedFiles = true
       case _ where choice.hasPrefix("@"): job.resend.ids.formUnion(try ids(in: String(choice.dropFirst()), flags))
-      default: throw flags.error("resend", "takes unknown, failed, or @FILE with one id per line")
+      default: throw flags.error("resend", "takes unknown, failed, changed, or @FILE with one id per line")
       }
     }
     if job.isFresh, let flag = ["retry-failed", "resend"].first(where: flags.has) {
