@@ -48,6 +48,8 @@ package struct RerunSummary: Equatable, Sendable {
   package internal(set) var unsafe = 0
   /// Stored failures that an ignored check turns into warnings.
   package internal(set) var waived = 0
+  /// Those that stay failures, because they have no response for `--ok-if` to test.
+  package internal(set) var untested = 0
   /// Rows whose status `--ok-if` has changed, and rows whose stored results do not suffice for a new condition.
   package internal(set) var reassessed = 0
   package internal(set) var unassessed = 0

@@ -61,6 +61,27 @@ def test_an_ignored_check_does_not_start_a_job_of_puts_over():
     assert ([request.method for request in site.requests].count("PUT"), column("status")) == (2, ["ok", "ok"])
 
 
+@pytest.mark.parametrize(("method", "flags"), [("POST", []), ("POST", ["--retry-failed"]), ("PUT", ["--only-new"])])
+def test_an_ignored_check_does_not_pass_an_untested_condition(method, flags):
+    site = Site(lambda request: (303, "", {"Location": "/login"}) if request.method == method else (200, {"id": 1}))
+    command = *job(site, "a", method=method), "--ok-if", "/id"
+    assert ignareo(*command).returncode == 1
+    for _ in range(2):
+        done = ignareo(*command, "--ignore-check", "login_page", *flags)
+        assert (done.returncode, "--ok-if has no stored response" in done.stderr) == (1, True), done.stderr
+        assert "--ignore-check" not in done.stderr + column("error.message")[0]
+    assert (column("status"), len(site.requests)) == (["error"], 2)
+    ok(*command, "--ignore-check", "login_page", "--resend", "failed")
+    assert len(site.requests) == 4
+
+
+def test_a_later_condition_warns_of_a_row_that_an_ignored_check_has_settled():
+    command = job(moved(), "a")
+    ignareo(*command)
+    ok(*command, "--ignore-check", "redirected_write")
+    assert "cannot be applied" in ok(*command, "--ignore-check", "redirected_write", "--ok-if", "/id")
+
+
 def test_a_write_whose_response_was_to_be_saved_stays_failed():
     site = moved()
     for flags in (), ("--ignore-check", "redirected_write"):

@@ -26,4 +26,6 @@ struct InputRow: Sendable {
   var isChosen = false
   /// The ignored checks whose stored failures become warnings.
   var waived = CheckSet()
+  /// A write with `ok_if`. A check fails it before that is tested, and stores no response.
+  var needsResponse = false
 }

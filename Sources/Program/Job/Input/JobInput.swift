@@ -191,6 +191,7 @@ package struct JobInput: Sendable {
       task.isRepeatable == false, task.isRead && task.kind == .http, task.mayAddTasks
     )
     if digests[Role.remedies.rawValue] != Digest() { row.waived = Waiver.checks(of: task) }
+    row.needsResponse = task.hasCondition && !task.isRead && !task.mayAddTasks
     row.echo = UInt32(truncatingIfNeeded: task.echo.bits)
     if let column = job.idColumn {
       if let id = task.id, id.bytes.count > 2 {

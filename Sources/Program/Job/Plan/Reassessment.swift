@@ -16,9 +16,13 @@ enum Reassessment {
     for (position, number) in ledger.inputOrder.enumerated() {
       var row = ledger.rows[number]
       guard let line = try tasks.nextLine(), isAffected(row, by: input),
-        let result = try? JSONValue.parse(results.line(at: row.resultOffset)),
-        let response = result["value"] ?? rejectedResponse(in: result)
+        let result = try? JSONValue.parse(results.line(at: row.resultOffset))
       else { continue }
+      guard let response = result["value"] ?? rejectedResponse(in: result) else {
+        // An ignored check has made it a success without a response.
+        if isNew, row.outcome == .ok { summary.unassessed += 1 }
+        continue
+      }
       let task = TaskOutline(JSONValue(trusted: line))
       guard let isOK = verdict(on: response, in: result, of: task) else {
         if isNew, !row.flags[.queued] { summary.unassessed += 1 }

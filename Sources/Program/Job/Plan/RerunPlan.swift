@@ -172,11 +172,21 @@ struct RerunPlan {
       && !stored.fetched.isEmpty && !row.shown.isSubset(of: available)
   }
 
-  /// Turns a failure into a success if all checks that caused it are waived.
-  private func waive(_ checks: CheckSet, for stored: inout StoredRow, _ number: Int, _ summary: inout RerunSummary) {
+  /// Turns a failure into a success if all checks that caused it are waived, and the user's condition needs no test.
+  private func waive(
+    _ checks: CheckSet, for stored: inout StoredRow, _ number: Int, needsResponse: Bool = false,
+    _ summary: inout RerunSummary
+  ) {
     guard findings.failedChecks[number]?.isSubset(of: checks) == true else { return }
-    (stored.outcome, stored.flags[.queued]) = (.ok, false)
-    summary.waived += 1
+    stored.flags[.queued] = false
+    guard needsResponse else {
+      stored.outcome = .ok
+      return summary.waived += 1
+    }
+    // If the check was wrong, the request was performed.
+    stored.outcome = .failedAfterSending
+    stored.flags[.mayHaveActed] = stored.flags[.sideEffects]
+    summary.untested += 1
   }
 
   /// Puts the input's rows into the ledger, and queues those that are to be sent again.
@@ -253,7 +263,9 @@ struct RerunPlan {
       // A provider may scope its keys by URL, so a respelled request is not retried unasked.
       if stored.request != row.request { (stored.request, stored.flags[.keyed]) = (row.request, false) }
     }
-    if stored.hasRequest(of: row), !isExplicit { waive(row.waived, for: &stored, number, &summary) }
+    if stored.hasRequest(of: row), !isExplicit {
+      waive(row.waived, for: &stored, number, needsResponse: row.needsResponse, &summary)
+    }
     if conflicts(stored, row, at: position) {
       stored.flags[.queued] = false
       if !stored.hasFiles(of: row) { summary.changedFiles += 1 }

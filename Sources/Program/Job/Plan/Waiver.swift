@@ -30,6 +30,14 @@ enum Waiver {
       ?? releasedPhrases.first { message.contains($0.text) }.map { CheckFailure([$0.check], message) }
   }
 
+  /// The result of a row that stays failed, without the advice that the user has followed.
+  static func untested(_ result: JSONValue, after failure: CheckFailure) -> JSONValue {
+    let message =
+      "--ok-if cannot be tested, because an ignored check had failed the row and stored no response; it may have "
+      + "taken effect: \(failure.cause.prefix { $0 != ";" })"
+    return result.setting("error", to: result["error"]?.setting("message", to: .string(message)))
+  }
+
   /// The result of a row that counts as ok. A failure stores no response, so its value is null.
   static func applied(to result: JSONValue) -> JSONValue {
     guard result["status"]?.isString("ok") == false, let failure = failure(in: result) else { return result }

@@ -42,7 +42,11 @@ struct ResultExport {
     if row.outcome == .ok {
       result = Waiver.applied(to: result)
     } else if let failure = Waiver.failure(in: result) {
-      totals.failedChecks.formUnion(failure.checks)
+      if !row.flags[.added], input.rows[index].needsResponse, failure.checks.isSubset(of: input.rows[index].waived) {
+        result = Waiver.untested(result, after: failure)
+      } else {
+        totals.failedChecks.formUnion(failure.checks)
+      }
     }
     var outcome = row.outcome
     if !adapt(&result, of: row, at: index), outcome == .ok {

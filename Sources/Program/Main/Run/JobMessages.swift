@@ -145,6 +145,11 @@ struct JobMessages: Sendable {
         "now ok, with a warning and without a value: \(rows(summary.waived)) that only an ignored check had failed; "
           + "only --resend @FILE sends such a row again")
     }
+    if summary.untested > 0 {
+      notes.append(
+        "still failed, and not sent again: \(rows(summary.untested)) that only an ignored check had failed, because "
+          + "--ok-if has no stored response to test. Check them at the server before any --resend")
+    }
     if summary.repeated > 0 { notes.append("--resend repeats \(rows(summary.repeated)) that had already succeeded") }
     if hasUploads, job.coordinator != nil, summary.kept > 0 {
       notes.append("files on the nodes are compared only by path; --resend @FILE uploads a changed one again")
