@@ -36,7 +36,8 @@ package struct RowTemplate: Sendable {
 
   /// Whether each of its tasks is an ordinary GET.
   var onlyReads: Bool {
-    FetchKind(task: value) == .http && value["repeatable"] == nil && value["args"]?["method"]?.isString("GET") != false
+    FetchKind(task: value) == .http && value["repeatable"].map { $0.bool == true } != false
+      && value["args"]?["method"]?.isString("GET") != false
   }
 
   /// The template with the defaults and overrides. Without one, each row is fetched.

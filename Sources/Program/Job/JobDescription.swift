@@ -33,6 +33,8 @@ package struct JobDescription: Sendable {
   package var coordinator: String?
   package var isFresh = false
   package var sendsOnlyNew = false
+  /// `--repeatable`, which the tasks already have as their default.
+  package var isRepeatable = false
   package var resend = Resend()
   package var first: Int?
   /// If set, each task's `id` is its row's identity.

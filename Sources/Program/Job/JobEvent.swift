@@ -57,6 +57,10 @@ package struct RerunSummary: Equatable, Sendable {
   package internal(set) var postponed = 0
   /// Rows with a result that have left the input since the last run.
   package internal(set) var removed = 0
+  /// `--repeatable` is new, and the job does not start over.
+  package internal(set) var becomesRepeatable = false
+  /// Of the oldest results of a finished job, unless a flag asks to keep them.
+  package internal(set) var age: Duration?
   package internal(set) var changedSettings: [String] = []
   /// A crawl's filters have changed, but its skipped links stay skipped.
   package internal(set) var hasNewFilters = false

@@ -39,10 +39,11 @@ package final class JobRunner {
   /// Nil if this run starts from nothing.
   private func storedLedger() throws(JobError) -> JobLedger? {
     guard !job.isFresh, var ledger = try store.load(for: input),
-      !RerunPlan.startsOver(ledger, job) || RerunPlan.onlyWaivesWrites(ledger, input)
+      !RerunPlan.startsOver(ledger, input) || RerunPlan.onlyWaivesWrites(ledger, input)
     else { return nil }
     try ReleasedIdentity.adopt(&ledger, by: &input, results: store.results)
-    return ledger.rows.isEmpty || RerunPlan.replacesWrites(ledger, input) ? nil : ledger
+    let isReplaced = RerunPlan.replacesWrites(ledger, input) || Repeatability.restarts(ledger, input)
+    return ledger.rows.isEmpty || isReplaced ? nil : ledger
   }
 
   /// - Throws: a refusal, or `Restart`.

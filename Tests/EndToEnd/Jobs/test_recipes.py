@@ -104,6 +104,22 @@ def test_rows_to_an_llm_api(is_killed):
     assert (max(paid.values()), done.returncode) == (1, int(is_killed))
 
 
+def test_a_graphql_export_is_retried_and_fresh_in_each_run():
+    def api(request):
+        if len(site.requests) == 2:
+            return 502
+        start = int(request.json.get("variables", {}).get("after", 0))
+        nodes = [{"sku": sku, "stock": 1} for sku in skus[start : start + 2]]
+        info = {"endCursor": str(start + 2), "hasNextPage": start + 2 < len(skus)}
+        return 200, {"data": {"products": {"nodes": nodes, "pageInfo": info}}}
+
+    site, skus = Site(api), ["a", "b"]
+    for added in "cd":
+        skus.append(added)
+        done = finish(start("Export a GraphQL query", site.url))
+        assert (done.returncode, [row["sku"] for row in table("products.csv")]) == (0, skus), done.stderr
+
+
 @with_and_without_kill
 def test_downloads(is_killed):
     def content(path):

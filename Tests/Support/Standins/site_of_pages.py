@@ -22,6 +22,7 @@ ANSWERS = {
     "/items/42": {"available": True, "sku": "42", "stock": 3},
     "/token": {"access_token": "example-token", "token_type": "Bearer", "expires_in": 3600},
     "/api/items": {"data": [{"sku": "42", "stock": 3}]},
+    "/graphql": {"data": {"products": {"nodes": [{"sku": "42", "stock": 3}], "pageInfo": {"hasNextPage": False}}}},
     "/orders": {"number": 17},
     "/search": {"detail_url": "http://shop.example/detail"},
 }

@@ -47,7 +47,8 @@ struct JobDefaults {
   ///   task decides that itself.
   func apply(to task: TaskOutline, hasSideEffects: Bool, into line: inout [UInt8]) -> (shown: Wants, fetched: Wants) {
     let isSplit = job.splitsResponses && Self.splitWants.contains(task.args?["want"]) && task.args?["save"] == nil
-    let keepsAll = hasSideEffects && job.stateDirectory != nil
+    // A repeatable POST may have been paid for too.
+    let keepsAll = (hasSideEffects || job.isRepeatable && task.isWrite) && job.stateDirectory != nil
     guard isSplit, keepsAll, !task.mayAddTasks, let args = task.args else {
       return write(task, isSplit: isSplit, keepsAll: keepsAll, into: &line)
     }

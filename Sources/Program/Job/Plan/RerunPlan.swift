@@ -46,8 +46,9 @@ struct RerunPlan {
   private let matching: RowMatching
 
   /// Whether the job is forgotten before this run.
-  static func startsOver(_ ledger: JobLedger, _ job: JobDescription) -> Bool {
-    ledger.record.isFinished && !ledger.hasSideEffects && !job.continuesFinishedJob
+  static func startsOver(_ ledger: JobLedger, _ input: JobInput) -> Bool {
+    let lacksFlag = ledger.record.isRepeatable && input.hasSideEffects
+    return ledger.record.isFinished && !ledger.hasSideEffects && !lacksFlag && !input.job.continuesFinishedJob
   }
 
   /// Whether finished PUTs or DELETEs were kept only for a later `--only-new`, and the input is another job.
@@ -134,6 +135,8 @@ struct RerunPlan {
 
   // MARK: Choosing
 
+  private var repeatability: Repeatability { Repeatability(old, input.job) }
+
   private func isExplicitlyResent(_ stored: StoredRow, as row: InputRow) -> Bool {
     input.job.resend.changedFiles && !stored.hasFiles(of: row) || isExplicitlyResent(stored, isChosen: row.isChosen)
   }
@@ -194,6 +197,7 @@ struct RerunPlan {
     var summary = RerunSummary(
       matchedByRequest: matching.matchedByRequest, changedSettings: input.settings.changes(since: old.settings))
     summary.hasNewFilters = input.settings.differs(in: .filters, from: old.settings)
+    summary.becomesRepeatable = input.job.isRepeatable && !input.hasSideEffects && ledger.hasSideEffects
     for number in ledger.rows.indices {
       update(&ledger.rows[number], number, &summary)
     }
@@ -208,6 +212,9 @@ struct RerunPlan {
     }
     update(&ledger.record)
     count(ledger, in: &summary)
+    if old.isFinished, !input.job.continuesFinishedJob {
+      summary.age = Timestamp(rfc3339: old.startedAt)?.duration(to: now)
+    }
     return summary
   }
 
@@ -232,6 +239,9 @@ struct RerunPlan {
     // A choice to repeat an effect holds only for the command that made it.
     if stored.flags[.mayHaveActed], !continuesResend { stored.flags[.queued] = false }
     if !keepsKeys { stored.flags[.keyed] = false }
+    if stored.flags[.added] || !matching.isMatched(number) {
+      repeatability.update(&stored, hasSideEffects: input.hasSideEffects)
+    }
     if stored.flags[.added] {
       waive(parents.waived, for: &stored, number, &summary)
       guard stored.outcome != .invalid else { return }
@@ -248,6 +258,7 @@ struct RerunPlan {
   private func update(
     _ stored: inout StoredRow, _ number: Int, from row: InputRow, at position: Int, _ summary: inout RerunSummary
   ) {
+    repeatability.update(&stored, hasSideEffects: row.hasSideEffects)
     if stored.outcome == .pending {
       stored.request = row.request
     } else if stored.echo != row.echo {
@@ -284,6 +295,7 @@ struct RerunPlan {
     (record.requests, record.target, record.settings) = (input.requests, input.target, input.settings)
     (record.idColumns, record.idempotencyHeader) = (idColumns, job.idempotencyHeader?.lowercased())
     record.template = input.template
+    record.isRepeatable = job.isRepeatable
     record.resend = job.resend.repeatsEffects ? job.resend.digest : nil
     if record.isFinished || job.start?.text != record.startText {
       (record.startText, record.startTime) = (job.start?.text, job.start?.time.rfc3339)

@@ -37,6 +37,8 @@ struct JobRecord: Equatable, Sendable {
   var isFinished = false
   /// It has run with `--only-new`, so it is not forgotten when it succeeds.
   var keepsResults = false
+  /// Its latest run had `--repeatable`.
+  var isRepeatable = false
   /// Whether the output file is empty, or has a successful result for every row of the run that wrote it.
   var isOutputComplete = false
   /// These four are the latest input's.
@@ -93,6 +95,7 @@ extension JobRecord {
       round: json["round"].flatMap(Round.init), origins: origins.compactMap(Round.init),
       digestedSettings: json["digested_settings"]?.elements)
     template = Digest(json: json["template"])
+    isRepeatable = json["repeatable"]?.bool == true
     formerBatches = json["former_batches"]?.elements?.compactMap(\.string) ?? []
     json["key_requests"]?.forEachMember { key, request in
       if let row = Digest(json: .string(key.string)) { keyRequests[row] = Digest(json: request) }
@@ -111,6 +114,7 @@ extension JobRecord {
     object.member("journal", journal)
     object.member("finished", isFinished)
     object.member("keeps_results", keepsResults)
+    object.member("repeatable", isRepeatable)
     object.member("output_complete", isOutputComplete)
     object.member("requests", requests.text)
     object.member("target", target.text)

@@ -20,7 +20,8 @@ extension Command {
 
       An output file is replaced, in input order, when the job ends or is interrupted. OUTPUT.ignareo/ remembers each \
       row, so repeating the command sends only rows without a result: after kill -9, with a new token, or with new \
-      rows. A finished job of repeatable tasks such as GET requests starts over, unless you pass --only-new.
+      rows. A finished job of repeatable tasks such as GET requests starts over, unless you pass --only-new. \
+      For POSTs that change nothing, such as a search, pass --repeatable.
       --dry-run checks every row, and says what this run would send and skip.
       Coming from curl: for --json and -k, use --arg with json and verify_tls; for -O, --save ./
       A CSV file gets no response bodies of GET requests unless --columns names value.body or value.json.

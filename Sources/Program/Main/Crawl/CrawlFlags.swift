@@ -37,7 +37,7 @@ enum CrawlFlags {
   private static let withheld = Set(
     SourcePlan.flags.map(\.name).filter { $0 != "dry-run" } + CurlFlags.bodyNames + [
       "method", "keep-columns", "skip-invalid", "open", "results-to", "rows", "next", "next-while", "max-pages",
-      "next-total", "curl", "read-store", "sha256", "ok-if",
+      "next-total", "curl", "read-store", "sha256", "ok-if", "repeatable",
     ])
 
   static let flags = own + RunPlan.flags.filter { !withheld.contains($0.name) }

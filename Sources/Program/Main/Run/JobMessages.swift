@@ -1,3 +1,4 @@
+import Clockwork
 import Job
 import Messages
 
@@ -11,6 +12,9 @@ struct JobMessages: Sendable {
   /// The job has listings or crawls, and starting over repeats no side effect.
   let rereadsPages: Bool
   let hasUploads: Bool
+  let hasPages: Bool
+  /// A `--fail-if` condition on durations.
+  let latencyCondition: String?
 
   private var state: String { Table.printable(job.stateDirectory ?? "") }
 
@@ -87,6 +91,7 @@ struct JobMessages: Sendable {
 
   private func warnings(about summary: RerunSummary) -> [Warning] {
     var warnings: [Warning] = []
+    if let text = staleness(summary) { warnings.append(("stale_results", text)) }
     if summary.matchedByRequest > 0 {
       let text =
         "\(rows(summary.matchedByRequest)) with other cells, but a request that was already sent, kept that result; "
@@ -120,6 +125,22 @@ struct JobMessages: Sendable {
     return warnings
   }
 
+  /// An export or a measurement is repeated for today's results. A run that fixes failures only continues it.
+  private func staleness(_ summary: RerunSummary) -> String? {
+    guard let age = summary.age, summary.kept > 0, summary.resent + summary.waived + summary.reassessed == 0 else {
+      return nil
+    }
+    let earlier = "the run that started \(Quantity.span(seconds: max(0, age.inSeconds))) ago"
+    let advice =
+      job.isRepeatable
+      ? "; with --repeatable, the next run starts over"
+      : ". If the requests change nothing, add --repeatable, with which a finished job starts over and sends all of them "
+        + "again; --only-new keeps the results without this warning"
+    if hasPages { return "the output has the pages of \(earlier), which were not requested again\(advice)" }
+    guard summary.toSend == 0, let latencyCondition else { return nil }
+    return "no new request has tested --fail-if '\(latencyCondition)'; the durations are those of \(earlier)\(advice)"
+  }
+
   private func notes(_ summary: RerunSummary) -> [Notice] {
     guard summary.changed > 0 else { return details(summary).map(Notice.info) }
     let flag = job.emitsResults ? "the job" : "--only-new"
@@ -136,6 +157,11 @@ struct JobMessages: Sendable {
     if !summary.changedSettings.isEmpty {
       notes.append(
         "changed: \(summary.changedSettings.joined(separator: ", ")); that applies only to what is still to run")
+    }
+    if summary.becomesRepeatable {
+      notes.append(
+        "--repeatable is new: this run keeps the successes and sends the rest; a later one starts over, unless it has "
+          + "--only-new")
     }
     if summary.reassessed > 0 {
       notes.append("--ok-if differs, which changes the status of \(rows(summary.reassessed))")

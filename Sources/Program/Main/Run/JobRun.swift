@@ -32,7 +32,8 @@ struct JobRun: Sendable {
     let name = plan.submit.output.path ?? plan.resumeDirectory?.path ?? "-"
     messages = JobMessages(
       job: plan.job, output: Table.printable(name), mayGrow: tasks.mayGrow,
-      rereadsPages: tasks.hasPages && !tasks.hasSideEffects, hasUploads: tasks.hasUploads)
+      rereadsPages: tasks.hasPages && !tasks.hasSideEffects, hasUploads: tasks.hasUploads, hasPages: tasks.hasPages,
+      latencyCondition: plan.submit.conditions.all.first { $0.unit == .milliseconds }?.text)
   }
 
   func run() async throws -> ExitCode {

@@ -36,6 +36,10 @@ enum RerunFlags {
     if let name = job.idempotencyHeader, !HTTPHeaders.isName(name) {
       throw flags.error("idempotency-header", "takes a header's name, such as Idempotency-Key")
     }
+    job.isRepeatable = flags.has("repeatable")
+    if job.isRepeatable, job.idempotencyHeader != nil {
+      throw flags.error("repeatable", "says that the requests change nothing, so they need no --idempotency-header")
+    }
     for choice in flags.texts("resend") {
       switch choice {
       case "unknown": job.resend.unknown = true

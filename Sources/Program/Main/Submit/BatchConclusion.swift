@@ -52,7 +52,7 @@ struct BatchConclusion {
     guard counts.notRepeatable > 0 else { return }
     view.inform(
       "\(Quantity.counted(counts.notRepeatable, "task")) had attempts left, but the server may have executed the "
-        + "request; if sending it twice does no harm, `run --resend failed` repeats it, and \"repeatable\":true in the "
-        + "template allows retries")
+        + "request; if sending it twice does no harm, `run --resend failed` repeats it. --repeatable allows retries, and "
+        + "makes a finished `run` start over unless it has --only-new")
   }
 }

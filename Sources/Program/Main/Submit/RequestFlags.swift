@@ -16,6 +16,10 @@ struct RequestFlags: Sendable {
         short: "H"),
       Flag("method", .value("METHOD"), "the request method (default GET)", short: "X"),
       Flag("attempts", .value("N"), "maximum attempts per task, with backoff between retries"),
+      Flag(
+        "repeatable", .toggle,
+        "the POSTs change nothing, as in a search: retry them like GETs; a finished `run` then starts over",
+        isFromEnvironment: false),
       Flag("timeout", .value("SECONDS"), "timeout per attempt (default 60)"),
       Flag("proxy", .value("URL"), "send requests through an http, https, socks4a or socks5h proxy"),
       Flag(
@@ -140,9 +144,10 @@ struct RequestFlags: Sendable {
   }
 
   private static func defaults(_ flags: ScannedFlags, _ request: CurlRequest) -> JSONValue? {
-    let paging = PagingFlags.defaults(flags)
-    guard let implied = request.implied else { return paging }
-    return (paging ?? .null).setting("args", to: implied.appending(membersOf: paging?["args"] ?? .null))
+    var task = PagingFlags.defaults(flags)
+    if flags.has("repeatable") { task = (task ?? .null).setting("repeatable", to: .bool(true)) }
+    guard let implied = request.implied else { return task }
+    return (task ?? .null).setting("args", to: implied.appending(membersOf: task?["args"] ?? .null))
   }
 
   private static func condition(_ flags: ScannedFlags) throws(UsageError) -> JSONValue? {

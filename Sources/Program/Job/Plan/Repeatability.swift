@@ -1,0 +1,33 @@
+/// Applies `--repeatable`, or its removal, to rows that were sent under the other choice.
+struct Repeatability {
+  private let isDeclared: Bool
+  private let wasDeclared: Bool
+
+  init(_ record: JobRecord, _ job: JobDescription) {
+    isDeclared = job.isRepeatable
+    wasDeclared = record.isRepeatable
+  }
+
+  /// Whether the command only adds the flag to a job that has succeeded. With any other difference, the user is
+  /// continuing that job, and may have paid for its results.
+  static func restarts(_ ledger: JobLedger, _ input: JobInput) -> Bool {
+    let job = input.job
+    guard job.isRepeatable, !input.hasSideEffects, ledger.record.isFinished, !job.continuesFinishedJob,
+      ledger.rows.allSatisfy({ !$0.isInOutput || $0.outcome == .ok })
+    else { return false }
+    let stored = ledger.inputOrder.map { ledger.rows[$0].request.appending(ledger.rows[$0].files).bits }
+    return stored.sorted() == input.rows.map { $0.request.appending($0.files).bits }.sorted()
+  }
+
+  /// - Parameter hasSideEffects: as the current input says of this row.
+  func update(_ stored: inout StoredRow, hasSideEffects: Bool) {
+    // A forgotten flag must not send the rows again.
+    if wasDeclared, hasSideEffects, stored.outcome == .ok { stored.flags.formUnion([.sideEffects, .mayHaveActed]) }
+    guard isDeclared, !hasSideEffects, stored.flags[.sideEffects] || stored.outcome == .failedAfterSending else {
+      return
+    }
+    stored.flags.subtract([.sideEffects, .nonRepeatable, .mayHaveActed, .presumedSent])
+    if stored.outcome == .failedAfterSending || stored.outcome == .unknown { stored.outcome = .failed }
+    if stored.outcome == .failed || stored.outcome == .denied { stored.flags[.queued] = true }
+  }
+}
