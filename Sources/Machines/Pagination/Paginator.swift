@@ -55,6 +55,9 @@ package struct Paginator: Sendable {
     argument.state.hasCookies && !request.isForeign && request.url != first.url ? first.url : nil
   }
 
+  /// The first page's URL, on a later page of a counter. No server keeps a position for it, as for a cursor.
+  package var countedFirstPage: String? { argument.rule.isCounter && request.url != first.url ? first.url : nil }
+
   /// Statuses that succeed on this page, besides those that the task expects.
   package var extraStatuses: [Int] {
     (Self.endStatuses + (followsLastPage ? Self.refusalStatuses : [])).filter(isPastEnd)

@@ -12,9 +12,12 @@ package struct LoginDenial: Equatable, Sendable {
     case suspicious
     /// A 403, which fails anyway, or a write that leads to the home page.
     case ordinary
+    /// A 404 that would count as a success. Most are dead links, but some sites respond so to a visitor.
+    case missing
   }
 
   package static let passwordField = LoginDenial(.suspicious, "got a page that asks for a password")
+  package static let notFound = LoginDenial(.missing, "got status 404")
 
   package let kind: Kind
   /// Whether a write was refused before it could act.

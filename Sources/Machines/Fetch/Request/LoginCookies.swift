@@ -21,13 +21,17 @@ package final class LoginCookies: Sendable {
   package let hasFormEverywhere: Bool
   /// A page that was requested with the login and had no password field. It shows whether the login still works.
   package let landingURL: String?
+  /// That page has opened a second time, right after the login.
+  package let landingOpensAgain: Bool
   /// Differs for each login.
   package let identity: OnceKey
 
   package init(
-    cookies: [StoredCookie], account: String?, formURLs: [String], landingURL: String?, hasFormEverywhere: Bool
+    cookies: [StoredCookie], account: String?, formURLs: [String], landingURL: String?, landingOpensAgain: Bool,
+    hasFormEverywhere: Bool
   ) {
     (self.cookies, self.account, self.formURLs, self.landingURL) = (cookies, account, formURLs, landingURL)
+    self.landingOpensAgain = landingOpensAgain
     self.hasFormEverywhere = hasFormEverywhere
     identity = OnceKey(cookies.flatMap { $0.value + [0] })
   }
@@ -52,7 +56,8 @@ package final class LoginCookies: Sendable {
     self.init(
       cookies: cookies, account: comments["Account:"]?.last,
       formURLs: Array(comments["Form:", default: []].prefix(LoginTrail.formLimit)),
-      landingURL: comments["Landing:"]?.last, hasFormEverywhere: comments["Form-Everywhere:"] != nil)
+      landingURL: comments["Landing:"]?.last, landingOpensAgain: comments["Landing-Opens-Again:"] != nil,
+      hasFormEverywhere: comments["Form-Everywhere:"] != nil)
   }
 
   private static func cookie(_ line: ArraySlice<UInt8>) -> StoredCookie? {
@@ -72,7 +77,10 @@ package final class LoginCookies: Sendable {
   package var text: String {
     func string(_ bytes: some Collection<UInt8>) -> String { String(decoding: bytes, as: UTF8.self) }
     func flag(_ isSet: Bool) -> String { isSet ? "TRUE" : "FALSE" }
-    let notes = [("Account", account), ("Landing", landingURL), ("Form-Everywhere", hasFormEverywhere ? "TRUE" : nil)]
+    let notes = [
+      ("Account", account), ("Landing", landingURL), ("Landing-Opens-Again", landingOpensAgain ? "TRUE" : nil),
+      ("Form-Everywhere", hasFormEverywhere ? "TRUE" : nil),
+    ]
     let comments = (notes + formURLs.map { ("Form", $0) }).compactMap { name, value in value.map { "# \(name): \($0)" }
     }
     let lines = cookies.map { cookie in

@@ -22,6 +22,8 @@ final class CookieJarCache: Sendable {
     fileprivate let cache: CookieJarCache
     fileprivate let batch: String
 
+    var loginProbes: LoginProbes { cache.loginProbes }
+
     /// Lends out a jar, and counts its size afterwards.
     ///
     /// - Parameter listing: nil for a crawl. The pages of a listing run one at a time, so an unchanged jar is not kept.
@@ -69,6 +71,7 @@ final class CookieJarCache: Sendable {
 
   private let generationBytes: Int
   private let state = Lock(State())
+  private let loginProbes = LoginProbes()
 
   init(generationBytes: Int = 16 << 20) { self.generationBytes = generationBytes }
 

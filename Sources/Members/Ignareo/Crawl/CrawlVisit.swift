@@ -23,7 +23,7 @@ struct CrawlVisit {
     guard plan.request.keepsCookies, let site = position.crawl.site(of: position.url),
       let batch = context.run.shared.batch
     else {
-      return try await fetch(position, Visit(cookies: CookieJar(), referrer: referrer))
+      return try await fetch(position, Visit(cookies: CookieJar(), referrer: referrer, traversal: .crawl))
     }
     return try await batch.cookieJars.withJar(login: plan.request.login) { jar in
       let cookies = CrawlCookies(jar, at: position.url, mayAct: position.mayAct, sharesLocale: isChosen)
@@ -35,11 +35,14 @@ struct CrawlVisit {
       var first = position
       first.cookies = cookies
       let value: JSONValue
-      do { value = try await fetch(first, Visit(cookies: cookies, refill: refill, referrer: referrer)) } catch let test
+      do {
+        value = try await fetch(first, Visit(cookies: cookies, refill: refill, referrer: referrer, traversal: .crawl))
+      } catch let test
         as CookieTest
       {
         let second = position.returning(to: test.target)
-        value = try await fetch(second, Visit(cookies: cookies.continuing(at: second), referrer: referrer))
+        value = try await fetch(
+          second, Visit(cookies: cookies.continuing(at: second), referrer: referrer, traversal: .crawl))
       }
       if let members = sources.changes(after: step, at: position.url, hasCookies: cookies.hasReceived) {
         try context.additions().addContextMembers(members)

@@ -25,13 +25,16 @@ package final class LoginRun: @unchecked Sendable {
 
   /// - Parameters:
   ///   - account: see `LoginCookies.account`.
+  ///   - checksLanding: the job may take a 404 for a success.
   ///   - node: an embedded node, whose target rules apply.
   /// - Throws: `TaskFailure` with its secrets masked, or `CancellationError`.
-  package func run(_ task: JSONValue, as account: String, secrets: Secrets, like node: NodeConfiguration?) async throws
+  package func run(
+    _ task: JSONValue, as account: String, secrets: Secrets, checksLanding: Bool, like node: NodeConfiguration?
+  ) async throws
     -> Outcome
   {
     var (types, fields, http) = (TaskTypes(), TaskFields(for: .node), HTTPClientConfiguration())
-    types.add(FlowTask.type(isLogin: true) { [self] in session = $0 })
+    types.add(FlowTask.type(purpose: .login(checksLanding: checksLanding)) { [self] in session = $0 })
     task.forEachMember { fields.take($0, $1) }
     let draft = try CheckedTask(fields, bytes: task.bytes.count, types: types, secrets: ShardSecrets(secrets))
     if let rules = node?.cluster.targets, !rules.isEmpty { http.targets = TargetGuard(rules) }
@@ -56,7 +59,7 @@ package final class LoginRun: @unchecked Sendable {
     let forms = trail.forms.map { Sensitivity.mayHaveKey($0) ? ParsedURL($0.path, base: $0) : $0 }
     let cookies = LoginCookies(
       cookies: session.cookies.cookies, account: account, formURLs: texts(forms),
-      landingURL: texts([trail.landing]).first,
+      landingURL: texts([trail.landing]).first, landingOpensAgain: session.landingCheck?.opensAgain == true,
       hasFormEverywhere: trail.endsWithPasswordField)
     return Outcome(cookies: cookies, verdict: trail.verdict, warnings: record.remarks.warnings ?? TaskWarnings())
   }

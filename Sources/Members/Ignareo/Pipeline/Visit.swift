@@ -2,6 +2,13 @@ internal import Net
 
 /// The state that a request shares with the others of its flow, crawl or listing, as a browser tab would.
 final class Visit: Sendable {
+  /// Both take a 404 for a success: a dead link, or the end.
+  enum Traversal {
+    case crawl
+    /// The URL is nil unless requesting it again is harmless, which it is not for a cursor.
+    case listing(firstPage: String?)
+  }
+
   let cookies: any CookieSource
   let refill: CookieLayer.Refill?
   /// The URL of the page that linked to the request.
@@ -10,11 +17,13 @@ final class Visit: Sendable {
   let acceptsLoginPage: Bool
   /// A flow may need the value of a `Set-Cookie` header, and chooses itself what its result shows.
   let readsCookies: Bool
+  let traversal: Traversal?
 
   init(
     cookies: any CookieSource, refill: CookieLayer.Refill? = nil, referrer: String? = nil,
-    acceptsLoginPage: Bool = false, readsCookies: Bool = false
+    acceptsLoginPage: Bool = false, readsCookies: Bool = false, traversal: Traversal? = nil
   ) {
+    self.traversal = traversal
     (self.cookies, self.refill, self.referrer) = (cookies, refill, referrer)
     (self.acceptsLoginPage, self.readsCookies) = (acceptsLoginPage, readsCookies)
   }

@@ -27,6 +27,8 @@ final class FlowSession {
   let cookies: CookieJar
   /// Nil unless the flow is that of `--login`.
   private(set) var trail: LoginTrail?
+  /// Nil until that flow has sent a request.
+  private(set) var landingCheck: LandingCheck?
   /// Nil until a request is saved.
   private var files: FlowFiles?
   /// An added flow inherits `save`, and may be the one that saves the file.
@@ -59,6 +61,7 @@ final class FlowSession {
 
   private func record(_ response: HTTPClientResponse, to request: FetchRequest, after earlier: [StoredCookie]) {
     guard let url = ParsedURL(request.url), let end = ParsedURL(response.url) else { return }
+    landingCheck = LandingCheck(after: request)
     let hasNewCookie = cookies.cookies.contains { new in !earlier.contains { $0.value == new.value } }
     trail?.add(
       LoginTrail.Step(

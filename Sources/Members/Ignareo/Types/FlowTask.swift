@@ -5,10 +5,16 @@ internal import Messages
 
 /// `flow`: several requests in one session, as data. `FlowMachine` decides, and `FlowRun` performs.
 enum FlowTask {
-  static let type = type(isLogin: false) { _ in }
+  enum Purpose: Equatable {
+    case task
+    /// The flow of `--login`. See `LandingCheck`.
+    case login(checksLanding: Bool)
+  }
+
+  static let type = type(purpose: .task) { _ in }
 
   /// - Parameter observe: gets the session of each attempt, on its loop.
-  static func type(isLogin: Bool, observe: @escaping @Sendable (FlowSession) -> Void) -> TaskType {
+  static func type(purpose: Purpose, observe: @escaping @Sendable (FlowSession) -> Void) -> TaskType {
     TaskType(
       name: "flow", summary: "makes several HTTP requests in one session, with conditions between them",
       timeout: .seconds(3600), schema: FlowSchema.value
@@ -18,10 +24,14 @@ enum FlowTask {
       var task = PreparedTask(isRepeatable: plan.isRepeatable, waitsForPlace: true) { context in
         // Fails before the first request, instead of after it.
         if plan.addsTasks, context.run.shared.batch == nil { throw AdditionBuffer.noBatch }
-        let session = FlowSession(flow: value, overrides: overrides, isLogin: isLogin)
+        let session = FlowSession(flow: value, overrides: overrides, isLogin: purpose != .task)
         observe(session)
         var run = FlowRun(plan, session, context)
-        return try await run.value()
+        let value = try await run.value()
+        if purpose == .login(checksLanding: true), let landing = session.trail?.landing {
+          try await session.landingCheck?.run(on: landing, cookies: session.cookies, context)
+        }
+        return value
       }
       task.observesStartTime = true
       task.parsedBytes = plan.stepCount * Limits.flowStepBytes

@@ -22,7 +22,8 @@ struct ListingVisit {
   private func fetch(_ listing: UInt64, with jar: SharedCookieJar?) async throws -> JSONValue {
     var pipeline = FetchPipeline(plan, context)
     pipeline.fetcher.visit = Visit(
-      cookies: jar ?? CookieJar(), refill: jar.flatMap(refill), referrer: paginator.referrer)
+      cookies: jar ?? CookieJar(), refill: jar.flatMap(refill), referrer: paginator.referrer,
+      traversal: .listing(firstPage: isRepeatableRead ? paginator.countedFirstPage : nil))
     pipeline.add(
       PagingStep(paginator: paginator, listing: listing, jar: jar, wantsJSON: plan.wants.contains(.json)),
       reading: .everything)
@@ -32,10 +33,12 @@ struct ListingVisit {
     }
   }
 
+  private var isRepeatableRead: Bool {
+    plan.request.method == "GET" && plan.request.body == nil && context.run.shared.saysRepeatable != false
+  }
+
   private func refill(of jar: SharedCookieJar) -> CookieLayer.Refill? {
-    guard plan.request.method == "GET", plan.request.body == nil, context.run.shared.saysRepeatable != false else {
-      return nil
-    }
+    guard isRepeatableRead else { return nil }
     guard paginator.argument.pageNumber > 1 else { return CookieLayer.Refill(jar: jar, ownURL: paginator.request.url) }
     return paginator.cookieSource.map { CookieLayer.Refill(jar: jar, urls: [$0]) }
   }

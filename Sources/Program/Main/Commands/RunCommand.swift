@@ -52,7 +52,7 @@ extension RunPlan {
         let reader = try await JobReader(input, job, plan.submit, preflight, on: client.loop)
         var warnings = preflight.warnings
         if let login, !submit.source.isDryRun {
-          let cookies = try await login.logIn(on: client.loop, like: node, warnings: &warnings)
+          let cookies = try await login.logIn(for: reader.tasks, on: client.loop, like: node, warnings: &warnings)
           plan.submit.secrets = try login.secrets(with: cookies, for: reader.tasks, used: reader.usedSecrets)
         }
         return try await JobRun(plan, reader.tasks, inputName: input.name, warnings, client, to: output).run()

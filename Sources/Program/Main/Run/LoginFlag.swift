@@ -26,6 +26,7 @@ struct LoginFlag: Sendable {
   private let task: JSONValue
   private let account: String
   private let ignoresForm: Bool
+  private let ignoresLoss: Bool
   private let secrets: Secrets
   /// The text of `--template`. Released jobs rely on an id in it being public, even in a header.
   private let template: ArraySlice<UInt8>
@@ -47,6 +48,7 @@ struct LoginFlag: Sendable {
     let filled = (try? submit.secrets.fill(flow, isTemplate: true)) ?? flow
     account = String(OnceKey(RedactedTask(filled).document.bytes).hash, radix: 16)
     (ignoresForm, secrets) = (submit.request.ignoredChecks.has(.loginForm), submit.secrets)
+    ignoresLoss = submit.request.ignoredChecks.has(.loginPage)
     template = ArraySlice((flags.text("template") ?? "").utf8)
   }
 
@@ -94,7 +96,8 @@ struct LoginFlag: Sendable {
   /// The job's secrets before the login, with which its tasks can be checked.
   func standIns() throws(Failure) -> Secrets { try Self.adding([Self.secretName: Secrets.standIn], to: secrets) }
 
-  func logIn(on loop: EventLoop, like node: NodeConfiguration?, warnings all: inout WarningCounts) async throws(Failure)
+  func logIn(for tasks: JobInput, on loop: EventLoop, like node: NodeConfiguration?, warnings all: inout WarningCounts)
+    async throws(Failure)
     -> LoginCookies
   {
     func failure(_ cause: String) -> Failure {
@@ -102,7 +105,10 @@ struct LoginFlag: Sendable {
         "the login failed, so the job did not start: \(Table.printable(secrets.mask.text(cause, mayBeCut: true)))")
     }
     let outcome: LoginRun.Outcome
-    do { outcome = try await LoginRun(on: loop).run(task, as: account, secrets: secrets, like: node) } catch let error
+    do {
+      outcome = try await LoginRun(on: loop).run(
+        task, as: account, secrets: secrets, checksLanding: tasks.hasPages && !ignoresLoss, like: node)
+    } catch let error
       as TaskFailure
     {
       let hint = "; if only the page after the login is missing, post the form's hidden fields too, such as next"

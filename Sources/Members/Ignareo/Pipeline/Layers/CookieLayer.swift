@@ -20,9 +20,6 @@ struct CookieLayer: FetchLayer {
     var ownURL: String?
   }
 
-  private static let firstPause = Duration.milliseconds(2)
-  private static let longestPause = Duration.milliseconds(250)
-
   let cookies: any CookieSource
   let refill: Refill?
   let context: TaskContext
@@ -64,18 +61,10 @@ struct CookieLayer: FetchLayer {
     return response.headers["location"].flatMap { ParsedURL($0, base: source) }?.hasSameOrigin(as: source) == true
   }
 
-  /// Polls, because the claim's holder may be on another loop, and a sleep ends when this task is cancelled. The wait
-  /// lasts for one request, and does not count toward this attempt's timeout.
   private func claim(_ url: String, in jar: SharedCookieJar) async throws -> SharedCookieJar.Claim {
-    var pause = Self.firstPause
-    while true {
+    try await context.poll {
       let claim = jar.claim(url, at: MonotonicClock.now)
-      guard claim == .taken else { return claim }
-      context.run.shared.noteHeld(true)
-      defer { context.run.shared.noteHeld(false) }
-      context.run.shared.pass?.noteHold(.backoff)
-      try await context.sleep(pause)
-      pause = min(pause * 2, Self.longestPause)
+      return claim == .taken ? nil : claim
     }
   }
 
@@ -99,9 +88,9 @@ struct CookieLayer: FetchLayer {
     let obstacle = "this node could not get the cookies of \(URLTarget.forPeople(url)): \(cause)"
     // The tasks then spend at most a fifth of their time on a start URL that is broken.
     let now = MonotonicClock.now
-    outcome = .failed(obstacle, until: now + max(Self.longestPause, (now - start) * 4))
+    outcome = .failed(obstacle, until: now + max(TaskContext.longestPollPause, (now - start) * 4))
     return obstacle
   }
 
-  private static func isTransient(_ status: Int) -> Bool { status >= 500 || status == 429 }
+  static func isTransient(_ status: Int) -> Bool { status >= 500 || status == 429 }
 }

@@ -21,24 +21,35 @@ struct LoginLayer: FetchLayer {
     }
     var response = try await next.send(&request, into: sink)
     if visit?.readsCookies != true { Self.hideCookieValues(in: &response.head.headers) }
-    if !model.ignoredChecks.has(.loginPage) { try await check(response, to: request) }
+    if !model.ignoredChecks.has(.loginPage) { try await check(response, to: request, with: cookies) }
     return response
   }
 
   /// A site responds alike to a lost login and to a page that the account may not read, so a witness decides.
-  private func check(_ response: HTTPClientResponse, to request: HTTPClientRequest) async throws {
+  private func check(_ response: HTTPClientResponse, to request: HTTPClientRequest, with cookies: (any CookieSource)?)
+    async throws
+  {
     let redirected = LoginDenial(request, like: model, response)
     let hasForm = redirected == nil && !login.hasFormEverywhere && PasswordField.isIn(response)
-    guard let denial = hasForm ? .passwordField : redirected else { return warnIfSentBack(response, request) }
+    guard let denial = hasForm ? .passwordField : redirected ?? notFound(response, with: cookies) else {
+      return warnIfSentBack(response, request)
+    }
     let witness = LoginWitness(
-      login: login, model: model, referrer: hasForm ? nil : visit?.referrer, context: context, next: next)
+      login: login, model: model, earlierPage: hasForm ? nil : earlierPage(for: denial), context: context, next: next)
     let event = "\(request.method) \(URLTarget.forPeople(request.url)) \(denial.cause)"
-    switch (try await witness.finding(after: request, needsProof: denial.kind != .ordinary), denial.kind) {
-    case (.alive, _), (.unknown, .ordinary): break
-    case (.unknown, .suspicious):
+    switch (try await witness.finding(on: denial, to: request), denial.kind) {
+    case (.alive, _), (.unknown, .missing), (.unknown, .ordinary), (.unavailable, .ordinary): break
+    case (.unavailable, .missing):
+      let cause = "\(event), and no page responded that shows whether the login still works"
+      let shared = context.run.shared
+      if request.method == "GET", shared.saysRepeatable != false, shared.attemptsLeft > 0 {
+        throw TaskFailure(.lost, cause)
+      }
+      shared.warn(.check(.loginPage), cause)
+    case (.unknown, .suspicious), (.unavailable, .suspicious):
       let fix = "to have that checked, end the login's flow with a GET of a page that only members see"
       context.run.shared.warn(.check(.loginPage), "\(event), so the login may be lost; \(fix)")
-    case (.lost, _), (.unknown, .conventional):
+    case (.lost, _), (_, .conventional):
       let cause =
         "the login was lost: \(event). If that happens at the same page after a new login, leave out that page, or a "
         + "link that logs out"
@@ -48,6 +59,17 @@ struct LoginLayer: FetchLayer {
       (failure.answer, failure.pausesBatch) = (TaskFailure.Answer(url: response.url, status: response.status), true)
       throw failure
     }
+  }
+
+  private func notFound(_ response: HTTPClientResponse, with cookies: (any CookieSource)?) -> LoginDenial? {
+    guard response.status == 404, visit?.traversal != nil, model.expected.contains(404) else { return nil }
+    // `LocaleLayer` is about to repeat it with cookies that the referrer may need too.
+    return (cookies as? CrawlCookies)?.reserved?.need == .proven ? nil : .notFound
+  }
+
+  private func earlierPage(for denial: LoginDenial) -> String? {
+    guard case .listing(let firstPage) = visit?.traversal else { return visit?.referrer }
+    return denial.kind == .missing ? firstPage : nil
   }
 
   /// A site that still wants a second factor sends every request back to that step.

@@ -1,0 +1,108 @@
+"""`--login` at a site that responds 404 to a visitor, as Gitea and WordPress do."""
+
+import asyncio
+import json
+import secrets
+
+import pytest
+from harness import Site, ignareo, table, write
+from test_login import HTML, where
+
+NOTES = [f"/notes/{number}" for number in range(12)]
+
+
+class Notes(Site):
+    """The first session ends after `lifetime` notes or pages of the listing."""
+
+    def __init__(self, landing="/home", lifetime=10_000, dead=("/gone",)):
+        self.landing, self.lifetime, self.dead = landing, lifetime, dead
+        self.sessions, self.welcomed, self.special = {}, set(), {}
+        super().__init__(self.respond)
+
+    def respond(self, request):
+        path, session = request.path, request.headers.get("cookie")
+        if request.method == "POST":
+            session = f"session={secrets.token_hex(8)}"
+            self.sessions[session] = 10_000 if self.sessions else self.lifetime
+            return 303, "", {"Location": self.landing, "Set-Cookie": session}
+        if path in self.special:
+            return self.special[path](request)
+        if path == "/public":
+            return 200, "Hello", HTML
+        return self.private_page(path, session) if self.sessions.get(session, 0) > 0 else 404
+
+    def private_page(self, path, session):
+        if path == "/home" or (path == "/once" and session not in self.welcomed):
+            self.welcomed.add(session)
+            return 200, "Welcome", HTML
+        if path == "/notes":
+            return 200, "".join(f"<a href={link}>link</a>" for link in [*self.dead, *NOTES]), HTML
+        number = int(path.partition("page=")[2] or 0)
+        if path not in NOTES and not 0 < number <= len(NOTES):
+            return 404
+        self.sessions[session] -= 1
+        return (200, {"data": [number], "padding": "x" * 300_000}) if number else (200, "A note", HTML)
+
+    def job(self, command, *flags):
+        flow = write("login.json", [json.dumps({"task": "flow", "args": {"steps": [{"post": self.url + "/login"}]}})])
+        listing = self.url + "/api?page=1", "--next", "page=+1", "--rows", "/data"
+        source = [self.url + "/notes"] if command == "crawl" else listing
+        return ignareo(command, *source, "--login", flow, "--fail-if", "warnings>0", "-o", "out.csv", *flags)
+
+    def found(self, command):
+        rows = table("out.csv")
+        return len(rows) if command == "run" else sum(row["value.status"] == "200" for row in rows) - 1
+
+
+@pytest.mark.parametrize("landing", ["/home", "/public", "/once"])
+@pytest.mark.parametrize(("command", "nodes"), [("crawl", 0), ("run", 0), ("crawl", 2)])
+def test_a_lost_login_stops_the_job_and_a_rerun_keeps_no_404(cluster, command, nodes, landing):
+    notes, flags = Notes(landing, lifetime=5), where(cluster, nodes)
+    stopped = notes.job(command, *flags)
+    assert (stopped.returncode, "the login was lost" in stopped.stderr) == (1, True), stopped.stderr
+    done = notes.job(command, *flags)
+    assert (done.returncode, notes.found(command)) == (0, len(NOTES)), done.stderr
+
+
+@pytest.mark.parametrize("landing", ["/home", "/public", "/once"])
+@pytest.mark.parametrize("command", ["crawl", "run"])
+def test_a_dead_link_and_the_end_of_a_listing_stay_ok(command, landing):
+    notes = Notes(landing)
+    done = notes.job(command)
+    assert (done.returncode, notes.found(command)) == (0, len(NOTES)), done.stderr
+
+
+def test_a_deleted_referrer_is_no_lost_login_while_the_landing_page_opens():
+    notes = Notes(dead=["/old"])
+    notes.special["/old"] = lambda _: 404 if notes.paths().count("/old") > 1 else (200, "<a href=/gone>x</a>", HTML)
+    assert notes.job("crawl").returncode == 0
+
+
+def test_concurrent_404s_share_a_check_that_begins_after_them():
+    dead = [f"/gone/{number}" for number in range(20)]
+    notes = Notes(dead=dead)
+
+    async def together(_):
+        if set(dead) <= set(notes.paths()):
+            notes.gate.set()
+        await notes.gate.wait()
+        return 404
+
+    async def slowly(request):
+        await asyncio.sleep(0.3)
+        return (200, "Welcome", HTML) if "cookie" in request.headers else 404
+
+    notes.special = dict.fromkeys(dead, together) | {"/home": slowly}
+    assert notes.job("crawl", "--limit", "none").returncode == 0
+    last = max(notes.paths().index(path) for path in dead)
+    assert 1 <= sum("cookie" in r.headers for r in notes.requests[last:] if r.path == "/home") < len(dead) / 2
+
+
+@pytest.mark.parametrize(("failures", "status"), [(1, 0), (9, 1)])
+def test_a_404_that_cannot_be_checked_is_retried_and_then_warns(failures, status):
+    notes = Notes("/public")
+    index = 200, "<a href=/gone>link</a>", HTML
+    notes.special["/notes"] = lambda _: 500 if 1 < notes.paths().count("/notes") <= 1 + failures else index
+    done = notes.job("crawl", "--attempts", 2)
+    assert (done.returncode, notes.paths().count("/gone")) == (status, 2), done.stderr
+    assert {row["status"] for row in table("out.csv")} == {"ok"}
