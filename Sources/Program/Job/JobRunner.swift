@@ -21,6 +21,8 @@ package final class JobRunner {
   private let backend: any JobBackend
   private let emit: (JobEvent) -> Void
   private let feed: ResultFeed?
+  /// By index in the last batch that has ended, the index in the output. Empty if they are the same.
+  package private(set) var outputIndexes: [Int32] = []
 
   /// Nil for a job without a state directory.
   package init?(_ input: JobInput, on backend: any JobBackend, emit: @escaping (JobEvent) -> Void) {
@@ -235,7 +237,9 @@ package final class JobRunner {
       store.forget()
       return .done(JobTotals(ok: state.ok))
     }
+    let (members, known) = (ledger.members, ledger.rows.count)
     try await rounds.fold(into: &ledger, storesResults: true)
+    outputIndexes = ledger.outputIndexes(of: members + Array(known..<ledger.rows.count))
     try store.commit(ledger)
     try await reconcile(&ledger)
     return nil

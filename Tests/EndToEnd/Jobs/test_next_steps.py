@@ -19,6 +19,14 @@ def test_only_new_can_be_added_to_repeatable_writes(method):
     assert shop.counts()["a"] == 2
 
 
+def test_the_summary_numbers_a_failure_as_the_output_does(where):  # noqa: F811
+    shop = Shop(lambda request: 422 if request.body == b"c" else 200)
+    ok(*shop.job("abcd", "--first", 1, *where))
+    for rows, flags in ("abcd", []), ("cdab", ["--retry-failed"]), ("dabc", ["--retry-failed"]):
+        summary = ignareo(*shop.job(rows, *flags, *where)).stdout
+        assert f"task {column('index')[column('status').index('error')]}: " in summary
+
+
 def test_only_new_does_not_take_deletes_for_earlier_puts():
     shop = Shop()
     ok(*shop.job("a", "-X", "PUT"))

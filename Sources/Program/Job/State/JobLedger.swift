@@ -19,6 +19,13 @@ struct JobLedger: Equatable, Sendable {
   /// The input's rows, and then the tasks that results added.
   var outputOrder: [Int] { inputOrder + rows.indices.filter { rows[$0].flags[.added] } }
 
+  /// The indexes that these rows have in the output.
+  func outputIndexes(of numbers: [Int]) -> [Int32] {
+    var indexes = [Int32](repeating: Int32(StoredRow.absent), count: rows.count)
+    for (index, number) in outputOrder.enumerated() { indexes[number] = Int32(index) }
+    return numbers.map { indexes[$0] }
+  }
+
   /// The numbers of the open round's rows, by their index in its batch.
   var members: [Int] {
     guard record.round?.isCopied == true else { return inputOrder.filter { rows[$0].flags[.inRound] } }

@@ -153,7 +153,7 @@ struct JobRun: Sendable {
       }
       warnings.add(planWarnings())
       warnings.add(try endCrawl(isComplete: totals.pending == 0 && totals.cancelled == 0))
-      let last = try await conclude(totals: all, omitted: omitted, warnings)
+      let last = try await conclude(totals: all, omitted: omitted, warnings, outputIndexes: runner.outputIndexes)
       for entry in results.warnings.entries where last == nil {
         let text = "\(Quantity.counted(entry.count, "stored result")): \(entry.example)"
         view.show(.warning(code: entry.code, Table.printable(text)))
@@ -193,7 +193,9 @@ struct JobRun: Sendable {
   }
 
   /// Prints the summary of the last batch; nil if this run has sent nothing.
-  private func conclude(totals: JobTotals?, omitted omittedResults: Int, _ warnings: WarningCounts) async throws
+  private func conclude(
+    totals: JobTotals?, omitted omittedResults: Int, _ warnings: WarningCounts, outputIndexes: [Int32] = []
+  ) async throws
     -> BatchStatus?
   {
     let counted = totals?.omitting(omittedResults)
@@ -213,7 +215,7 @@ struct JobRun: Sendable {
     return try await BatchConclusion(
       printing: shown, batch, took: took, plan.submit, client,
       hasResultsOnStandardOutput: events != nil || output?.isStandardOutput == true,
-      resumption: backend.resumptions[status.id], omitted: omitted, view: view
+      resumption: backend.resumptions[status.id], omitted: omitted, outputIndexes: outputIndexes, view: view
     ).batch
   }
 

@@ -15,9 +15,10 @@ struct BatchConclusion {
   ///   - took: nil if the batch began before this command did.
   ///   - resumption: the time before it does not count as lateness.
   ///   - omitted: how many results of the batch are a `CrawlSetup`.
+  ///   - outputIndexes: see `SummaryCounts`.
   init(
     printing answer: JSONValue, _ batch: BatchStatus, took: Duration?, _ plan: SubmitPlan, _ client: ClusterClient,
-    hasResultsOnStandardOutput: Bool, resumption: Resumption? = nil, omitted: Int = 0,
+    hasResultsOnStandardOutput: Bool, resumption: Resumption? = nil, omitted: Int = 0, outputIndexes: [Int32] = [],
     view: any NoticeView = NoticePrinter()
   ) async throws(Failure) {
     let by = plan.summaryBy.map { "?by=\(PercentEncoding.encoded($0))" } ?? ""
@@ -30,13 +31,13 @@ struct BatchConclusion {
       starts = try await StartSpan(batch, since: resumption, client)
     }
     let lateness = Lateness(starts, summary: summary, limit: plan.limit)
-    (self.batch, counts) = (batch, SummaryCounts(summary))
+    (self.batch, counts) = (batch, SummaryCounts(summary, outputIndexes: outputIndexes))
     (self.batch.lateMilliseconds, self.batch.warnings) = (lateness.milliseconds, WarningCounts(in: summary))
     self.batch.downloadedBytes = DownloadMeter.totals.received
     if plan.wantsJSON {
       Terminal.write(SummaryReport.json(answer, summary, outputWarnings: batch.outputWarnings).line)
     } else {
-      let text = SummaryReport(self.batch, summary, field: plan.summaryBy, took: took).text(
+      let text = SummaryReport(self.batch, summary, counts, field: plan.summaryBy, took: took).text(
         width: Terminal.outputColumns)
       if hasResultsOnStandardOutput { view.inform(String(text.dropLast())) } else { Terminal.write(text) }
     }
