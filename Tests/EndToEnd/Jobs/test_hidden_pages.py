@@ -106,3 +106,31 @@ def test_a_404_that_cannot_be_checked_is_retried_and_then_warns(failures, status
     done = notes.job("crawl", "--attempts", 2)
     assert (done.returncode, notes.paths().count("/gone")) == (status, 2), done.stderr
     assert {row["status"] for row in table("out.csv")} == {"ok"}
+
+
+def test_a_first_page_that_always_redirects_is_no_lost_login():
+    notes = Notes("/public")
+    notes.special = {"/api?page=1": lambda _: (301, "", {"Location": "/api"}), "/api": lambda _: (200, {"data": [1]})}
+    done = notes.job("run")
+    assert (done.returncode, notes.found("run")) == (0, len(NOTES)), done.stderr
+
+
+def test_a_landing_page_that_refuses_a_replay_keeps_the_session():
+    notes = Notes("/finish")
+    refusal = 400, "Expired", {"Set-Cookie": "session=guest"}
+    notes.special["/finish"] = lambda _: refusal if notes.paths().count("/finish") > 1 else (200, "Welcome", HTML)
+    assert (notes.job("crawl").returncode, notes.found("crawl")) == (0, len(NOTES))
+
+
+def test_a_single_use_code_is_not_replayed():
+    notes = Notes("/finish?code=abc")
+    notes.special[notes.landing] = lambda _: (200, "Welcome", HTML)
+    assert (notes.job("crawl").returncode, notes.paths().count(notes.landing)) == (0, 1)
+
+
+@pytest.mark.parametrize(("failures", "warns"), [(1, False), (3, True)])
+def test_a_busy_landing_page_is_retried_and_then_warns(failures, warns):
+    notes = Notes()
+    notes.special["/home"] = lambda _: 503 if 1 < notes.paths().count("/home") <= 1 + failures else (200, "Hi", HTML)
+    done = notes.job("crawl")
+    assert (done.returncode, "did not respond a second time" in done.stderr) == (warns, warns), done.stderr

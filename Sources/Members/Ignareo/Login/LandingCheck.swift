@@ -1,5 +1,6 @@
 internal import Fetch
 internal import HTTP
+internal import Messages
 internal import Net
 
 /// Requests the page that a login has just ended on a second time. Only a page that opens again can later show, by a
@@ -7,22 +8,45 @@ internal import Net
 ///
 /// Guarded by: the loop of the login's attempt.
 final class LandingCheck {
-  private(set) var opensAgain = false
+  /// Those of single sign-on, whose server may revoke the session if one is replayed.
+  private static let singleUseParameters: Set = ["code", "state", "ticket"]
+  private static let attempts = 3
+  private static let backoff = Duration.seconds(1)
+
+  /// The login's cookies after the page has opened again, since a site may renew them with each response. Nil if it
+  /// has not: a site that refuses the page may reset the session's cookie too.
+  private(set) var renewedCookies: [StoredCookie]?
   private let lastRequest: FetchRequest
 
   init(after request: FetchRequest) { lastRequest = request }
 
   func run(on landing: ParsedURL, cookies: CookieJar, _ context: TaskContext) async throws {
-    guard LoginWitness.mayRequest(landing.text) else { return }
+    let names = Query((landing.query ?? "").utf8).items.map { $0.name.lowercased() }
+    guard LoginWitness.mayRequest(landing.text), Self.singleUseParameters.isDisjoint(with: names) else { return }
+    for attempt in 1...Self.attempts {
+      if attempt > 1 { try await context.sleep(Self.backoff) }
+      let jar = CookieJar()
+      for cookie in cookies.cookies { jar.set(cookie) }
+      let response = try await Transport(context: context)
+        .sendAside(probe(of: landing, jar), into: BufferSink(reading: .pages), context).response
+      guard let response, !CookieLayer.isTransient(response.status) else { continue }
+      if response.status / 100 == 2, !PasswordField.isIn(response) { renewedCookies = jar.cookies }
+      return
+    }
+    let page = URLTarget.forPeople(landing.text)
+    context.run.shared.warn(
+      .check(.loginPage), "\(page) did not respond a second time, so a 404 after a lost login may count as a success")
+  }
+
+  private func probe(of landing: ParsedURL, _ jar: CookieJar) -> HTTPClientRequest {
     var model = lastRequest
     if ParsedURL(model.url)?.hasSameOrigin(as: landing) != true { model.removeCredentials() }
     var request = HTTPClientRequest(model.url)
     request.configure(for: model)
     var probe = request.sideRequest(for: landing.text)
-    probe.cookies = cookies
+    probe.cookies = jar
     probe.followsRedirects = false
     probe.maxBodyBytes = PasswordField.searchedBytes
-    let outcome = try await Transport(context: context).sendAside(probe, into: BufferSink(reading: .pages), context)
-    opensAgain = outcome.response.map { $0.status / 100 == 2 && !PasswordField.isIn($0) } ?? false
+    return probe
   }
 }

@@ -57,9 +57,10 @@ package final class LoginRun: @unchecked Sendable {
     }
     // A password in the flow itself may be in a URL too.
     let forms = trail.forms.map { Sensitivity.mayHaveKey($0) ? ParsedURL($0.path, base: $0) : $0 }
+    let renewed = session.landingCheck?.renewedCookies
     let cookies = LoginCookies(
-      cookies: session.cookies.cookies, account: account, formURLs: texts(forms),
-      landingURL: texts([trail.landing]).first, landingOpensAgain: session.landingCheck?.opensAgain == true,
+      cookies: renewed ?? session.cookies.cookies, account: account, formURLs: texts(forms),
+      landingURL: texts([trail.landing]).first, landingOpensAgain: renewed != nil,
       hasFormEverywhere: trail.endsWithPasswordField)
     return Outcome(cookies: cookies, verdict: trail.verdict, warnings: record.remarks.warnings ?? TaskWarnings())
   }

@@ -63,6 +63,8 @@ struct LoginWitness {
       if member.isOpen, needsProof, try await guest(since: nil)?.isTurnedAway == true { return .alive }
       if member.denial == .conventional { return .lost }
       guard member.isTurnedAway, member.status != 404 || page.opensAgain else { continue }
+      // The first page of a listing may always have redirected, as from `?page=1` to the bare path.
+      if denial.kind == .missing, page.url == earlierPage, member.wasRedirected, member.status < 300 { continue }
       // A page that has moved may still lead members elsewhere than guests.
       guard let guest = try await guest(since: doubt) else {
         finding = .unavailable
