@@ -18,7 +18,7 @@ package struct UnfetchedPages {
   /// - Parameter headers: as in a task's value.
   package mutating func add(url: String, headers: JSONValue, document: JSONValue, rows: PagePointer) {
     count += 1
-    if count == 1 { firstSign = signOfMore(headers, document, rows) ?? unmetRange(url, headers, document, rows) }
+    if count == 1 { firstSign = signOfMore(headers, document, rows) }
     guard count <= Self.mostResponses, let page = ParsedURL(url) else { return }
     fetched.insert(Self.key(page))
     let target = headers["link"]?.string.flatMap { LinkHeader.target(of: "next", in: $0) }
@@ -40,15 +40,6 @@ package struct UnfetchedPages {
     let claims = PageClaims(response, rows: rows, argument)
     if let more = claims.more { return more.value ? more.source : nil }
     return claims.next.map { "\($0) names a next page" }
-  }
-
-  /// A page size that the URL asks for is the user's own bound.
-  private func unmetRange(_ url: String, _ headers: JSONValue, _ document: JSONValue, _ rows: PagePointer) -> String? {
-    guard let range = headers["content-range"]?.string.flatMap(ContentRange.init), !range.isMidway,
-      let count = rows.value(in: document)?.elements?.count, count < range.total,
-      !Query((ParsedURL(url)?.query ?? "").utf8).items.contains(where: { $0.value == String(count) })
-    else { return nil }
-    return "it has \(count) of the \(range.total) rows in Content-Range"
   }
 
   /// A server may link to another host or path prefix than the input has, and reorder the query.

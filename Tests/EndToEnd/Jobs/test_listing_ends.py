@@ -64,7 +64,7 @@ COMPLETE = {
     "range from the middle": (PAGE, [ranged("posts 6-8/9", 1, 2, 3), page()]),
     "range of the remaining rows": (PAGE, [ranged("0-0/3", 1), ranged("0-0/2", 2), ranged("0-0/1", 3), page()]),
     "estimated range": ("-H Prefer:return=minimal,count=planned " + PAGE, [ranged("0-2/900", 1, 2, 3), page()]),
-    "range of a requested size": ("?limit=3", [ranged("0-2/900", 1, 2, 3)]),
+    "one range": ("-H Range:0-2", [ranged("0-2/900", 1, 2, 3)]),
     "last page repeats": (PAGE, [page(1, 2, total=3), page(3, total=3)]),
     "begun in the middle": ("?offset=6 --next /next", [page(1, 2, 3, total=9, next=None)]),
     "never truncated": (CURSOR, [page(1, next="a", truncated=False), page(2, 3, truncated=False)]),
@@ -99,11 +99,6 @@ def test_a_bound_of_the_user_succeeds_and_says_so(bound):
 def test_a_link_that_the_counter_misses_is_a_warning():
     status, rows, text = run(PAGE + " --fail-if warnings>0", [(*page(1), {"Link": '</?c=a>; rel="next"'}), page()])
     assert (status, rows, "the Link header of page 1" in text) == (1, [1], True), text
-
-
-def test_a_partial_range_without_next_is_a_warning():
-    status, rows, text = run("--fail-if warnings>0", [ranged("0-1/250", 1, 2)])
-    assert (status, rows, "2 of the 250 rows" in text) == (1, [1, 2], True), text
 
 
 def test_a_typo_in_rows_is_named_and_keeps_the_previous_export():

@@ -153,7 +153,7 @@ def test_the_first_file_of_a_list_is_no_heading(names, flags):
     [
         ("path", "-T {{1}}", 0),
         ("files", "-T {{1}}", 0),
-        ("file path", "-T {{1}}", 0),
+        ("file/path", "-T {{1}}", 0),
         ("private", "-T {{private}}", 0),
         ("path", "-F name={{1}} -F logo=@private", 0),
         ("files/missing", "-T {{1}}", 1),

@@ -29,7 +29,7 @@ enum UploadHeading {
     }
     let (first, second) = (nextUploads(), nextUploads())
     // A file that every row attaches says nothing about this one.
-    let filled = zip(first, patterns).enumerated().filter { $1.0.path != $1.1.path }.map(\.offset)
+    let filled = (0..<min(first.count, patterns.count)).filter { first[$0].path != patterns[$0].path }
     if let files, filled.contains(where: { files.has(first[$0]) }) {
       self = .data
     } else if let index = filled.first, index < second.count,
@@ -39,10 +39,12 @@ enum UploadHeading {
     }
   }
 
-  /// Whether the cells have added a directory to the pattern, or the extension that the next row has.
+  /// Whether the cells have given two paths the same directory or extension.
   private static func isPath(_ path: String, like next: String, from pattern: String) -> Bool {
+    let literal = pattern.prefix { $0 != "{" }.count
+    func directory(_ path: String) -> Substring? { path.dropFirst(literal).split(separator: "/").dropLast().first }
     func suffix(_ path: String) -> Substring? { path.split(separator: ".").dropFirst().last }
-    return path.count { $0 == "/" } > pattern.count { $0 == "/" }
+    return directory(path) != nil && directory(path) == directory(next)
       || pattern.hasSuffix("}}") && suffix(path) != nil && suffix(path) == suffix(next)
   }
 }
