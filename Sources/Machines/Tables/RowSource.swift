@@ -343,8 +343,8 @@ extension RowSource {
       ? "no column holds URLs" : "several columns may hold the URL (\(found.map(placeholder).joined(separator: ", ")))"
     throw TableError(
       .usage,
-      "the file is \(description.table(shape)), and \(cause): name one, as in \(Self.example(placeholder(found.first ?? 0))). If "
-        + "each whole line is a URL, pass --format urls")
+      "the file is \(description.table(shape)), and \(cause): name one, as in "
+        + "\(Self.example(placeholder(found.first ?? 0))). If each whole line is a URL, pass --format urls")
   }
 
   private static func urlColumn(of row: JSONValue?) throws(TableError) -> String {

@@ -68,6 +68,9 @@ package struct JobDescription: Sendable {
 
   package init() {}
 
+  /// Whether each run sends what is still missing, and so the repeatable rows that have failed.
+  var sendsWhatIsMissing: Bool { sendsOnlyNew || resend.changedFiles }
+
   /// Whether a finished job of repeatable tasks keeps its results instead of starting over.
   var continuesFinishedJob: Bool { sendsOnlyNew || !resend.isEmpty }
 }

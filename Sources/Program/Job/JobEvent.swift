@@ -59,7 +59,7 @@ package struct RerunSummary: Equatable, Sendable {
   package internal(set) var removed = 0
   /// `--repeatable` is new, and the job does not start over.
   package internal(set) var becomesRepeatable = false
-  /// Of the oldest results of a finished job, unless a flag asks to keep them.
+  /// Of the oldest results of a finished job, unless the command asks only for what is missing.
   package internal(set) var age: Duration?
   package internal(set) var changedSettings: [String] = []
   /// A crawl's filters have changed, but its skipped links stay skipped.

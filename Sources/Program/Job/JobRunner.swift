@@ -44,7 +44,7 @@ package final class JobRunner {
       !RerunPlan.startsOver(ledger, input) || RerunPlan.onlyWaivesWrites(ledger, input)
     else { return nil }
     try ReleasedIdentity.adopt(&ledger, by: &input, results: store.results)
-    let isReplaced = RerunPlan.replacesWrites(ledger, input) || Repeatability.restarts(ledger, input)
+    let isReplaced = RerunPlan.replacesWrites(ledger, input) || Repeatability.isOnlyChange(ledger, input)
     return ledger.rows.isEmpty || isReplaced ? nil : ledger
   }
 

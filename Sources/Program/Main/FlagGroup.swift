@@ -15,7 +15,7 @@ struct FlagGroup {
     FlagGroup("Pagination", "next next-while next-total max-pages rows"),
     FlagGroup("Output", "markdown markdown-from keep-columns csv semicolons summary-by json name"),
     FlagGroup("Failures", "attempts outage-timeout stop-after fail-if ok-if ignore-check"),
-    FlagGroup("Reruns", "retry-failed only-new id-column resend idempotency-header fresh"),
+    FlagGroup("Reruns", "retry-failed only-new repeatable id-column resend idempotency-header fresh"),
     FlagGroup("For programs", "events resume flags-from"),
     FlagGroup("On a cluster", "coordinator secure ca store detach open results-to idempotency-key"),
     FlagGroup(

@@ -1,6 +1,7 @@
 """Ordinary steps after a job of writes: none repeats a write, loses a response, or reports a stale success."""
 
 import asyncio
+import json
 import os
 import signal
 
@@ -25,6 +26,8 @@ def test_the_summary_numbers_a_failure_as_the_output_does(where):  # noqa: F811
     for rows, flags in ("abcd", []), ("cdab", ["--retry-failed"]), ("dabc", ["--retry-failed"]):
         summary = ignareo(*shop.job(rows, *flags, *where)).stdout
         assert f"task {column('index')[column('status').index('error')]}: " in summary
+    errors = json.loads(ignareo(*shop.job("abcd", "--retry-failed", "--json", *where)).stdout)["summary"]["errors"]
+    assert errors["http_status"]["statuses"]["422"]["example"]["index"] == 2
 
 
 def test_only_new_does_not_take_deletes_for_earlier_puts():
@@ -128,6 +131,12 @@ def test_a_respelled_id_with_other_cells_is_refused(old, new, flags):
     assert shop.counts() == once([old, "7", new])
 
 
+def test_a_respelled_id_is_refused_in_another_column():
+    shop = Shop()
+    ok(*shop.job(["007,x"], "--id-column", "n"))
+    assert "restore the ids" in refused(*shop.job(["y,7"], "--id-column", "note", "--only-new"))
+
+
 @pytest.mark.parametrize("start", ["killed", "without ids"])
 def test_a_respelled_id_is_refused_although_no_result_has_it(start):
     shop, ids = Shop(allowed=0 if start == "killed" else 9), ("--id-column", "n")
@@ -167,7 +176,7 @@ def test_a_changed_file_warns_until_it_is_resent(option, only_new):
             True,
         )
     assert ignareo(*command, *resend).returncode == 1
-    ok(*command, *strict, *resend, *([] if only_new or option != "-T" else ["--retry-failed"]))
+    ok(*command, *strict, *resend)
     for flags in resend, ["--only-new"]:
         ok(*command, *strict, *flags)
     assert shop.counts() == {"old a\n": 1, "old b\n": 1, "new b\n": 2}

@@ -38,6 +38,16 @@ def test_a_repeated_listing_warns_until_it_is_repeatable(where):  # noqa: F811
         search.names.append("newer")
 
 
+@pytest.mark.parametrize("flags", [[], ["--retry-failed"], ["--resend", "unknown"]])
+@pytest.mark.parametrize("paging", [[], ["--next", "offset=+rows"]])
+def test_a_choice_to_resend_does_not_silence_the_warning(paging, flags):
+    search = Search()
+    command = *search.job()[:3], *paging, "--rows", "/data", "-o", "out.csv"
+    ok(*command)
+    said = ok(*command, *flags)
+    assert ("not requested again" in said, "(without --retry-failed" in said) == (True, bool(flags))
+
+
 def test_the_flag_continues_a_failed_listing(where):  # noqa: F811
     search = Search()
     search.broken.add(2)

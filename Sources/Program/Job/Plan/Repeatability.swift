@@ -10,7 +10,7 @@ struct Repeatability {
 
   /// Whether the command only adds the flag to a job that has succeeded. With any other difference, the user is
   /// continuing that job, and may have paid for its results.
-  static func restarts(_ ledger: JobLedger, _ input: JobInput) -> Bool {
+  static func isOnlyChange(_ ledger: JobLedger, _ input: JobInput) -> Bool {
     let job = input.job
     guard job.isRepeatable, !input.hasSideEffects, ledger.record.isFinished, !job.continuesFinishedJob,
       ledger.rows.allSatisfy({ !$0.isInOutput || $0.outcome == .ok })

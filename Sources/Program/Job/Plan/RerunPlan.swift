@@ -157,7 +157,7 @@ struct RerunPlan {
     case .ok: !stored.flags[.sideEffects] && findings.missingFiles.contains(number)
     case .failed where hasNewRemedies && isRead && !stored.flags[.sideEffects]: true
     case .denied where hasNewCredentials: true
-    case .failed, .denied, .invalid: resend.safeFailures || input.job.sendsOnlyNew && !stored.flags[.sideEffects]
+    case .failed, .denied, .invalid: resend.safeFailures || input.job.sendsWhatIsMissing && !stored.flags[.sideEffects]
     case .failedAfterSending: (resend.safeFailures || stored.key == .inProgress) && hasLiveKey(stored)
     case .unknown: hasLiveKey(stored)
     }
@@ -184,7 +184,8 @@ struct RerunPlan {
     stored.flags[.queued] = false
     guard needsResponse else {
       stored.outcome = .ok
-      return summary.waived += 1
+      summary.waived += 1
+      return
     }
     // If the check was wrong, the request was performed.
     stored.outcome = .failedAfterSending
@@ -212,7 +213,7 @@ struct RerunPlan {
     }
     update(&ledger.record)
     count(ledger, in: &summary)
-    if old.isFinished, !input.job.continuesFinishedJob {
+    if old.isFinished, !input.job.sendsWhatIsMissing {
       summary.age = Timestamp(rfc3339: old.startedAt)?.duration(to: now)
     }
     return summary

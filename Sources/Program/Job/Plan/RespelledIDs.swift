@@ -21,13 +21,14 @@ struct RespelledIDs {
   /// Reads tasks and results only if ids have both vanished and appeared.
   init(_ ledger: JobLedger, _ input: JobInput, results: () throws(JobError) -> LineFile) throws(JobError) {
     let columns = ledger.record.idColumns
-    guard input.hasWrites, let name = input.job.idColumn?.lowercased(), let index = columns.firstIndex(of: name)
-    else { return }
-    let identified = ledger.rows.indices.filter { ledger.rows[$0].idColumn == index + 1 }
+    // The column may have been renamed too.
+    guard input.hasWrites, input.job.idColumn != nil, !columns.isEmpty else { return }
     let current = Set(input.rows.lazy.map(\.id))
-    let numbers = identified.filter { Self.isProtected(ledger.rows[$0]) && !current.contains(ledger.rows[$0].id) }
+    let numbers = ledger.rows.indices.filter {
+      Self.isProtected(ledger.rows[$0]) && !current.contains(ledger.rows[$0].id)
+    }
     guard !numbers.isEmpty else { return }
-    let (known, tasks) = (Set(identified.lazy.map { ledger.rows[$0].id }), LineFile.Reader(input.lines))
+    let (known, tasks) = (Set(ledger.rows.lazy.map(\.id)), LineFile.Reader(input.lines))
     for (position, row) in input.rows.enumerated() {
       guard let line = try tasks.nextLine(), !row.isRead, !known.contains(row.id) else { continue }
       if let id = Self.id(of: JSONValue(trusted: line)) { appeared.append((position, id)) }
@@ -45,7 +46,8 @@ struct RespelledIDs {
   }
 
   private static func isProtected(_ row: StoredRow) -> Bool {
-    row.position >= 0 && (row.flags[.mayHaveActed] || row.outcome == .ok && row.normalized.key != 0)
+    row.position >= 0 && row.idColumn != 0
+      && (row.flags[.mayHaveActed] || row.outcome == .ok && row.normalized.key != 0)
   }
 
   private static func id(of json: JSONValue) -> String? { json["id"].map { $0.string ?? $0.text } }

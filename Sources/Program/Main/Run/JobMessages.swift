@@ -12,7 +12,9 @@ struct JobMessages: Sendable {
   /// The job has listings or crawls, and starting over repeats no side effect.
   let rereadsPages: Bool
   let hasUploads: Bool
-  let hasPages: Bool
+  /// It reads listings, or the rows of one response, with a method that may write.
+  let exportsByWrite: Bool
+  let hasSideEffects: Bool
   /// A `--fail-if` condition on durations.
   let latencyCondition: String?
 
@@ -131,15 +133,24 @@ struct JobMessages: Sendable {
       return nil
     }
     let earlier = "the run that started \(Quantity.span(seconds: max(0, age.inSeconds))) ago"
-    let advice =
-      job.isRepeatable
-      ? "; with --repeatable, the next run starts over"
-      : ". If the requests change nothing, add --repeatable, with which a finished job starts over and sends all of them "
-        + "again; --only-new keeps the results without this warning"
-    if hasPages { return "the output has the pages of \(earlier), which were not requested again\(advice)" }
+    if exportsByWrite { return "the output has the rows of \(earlier), which were not requested again\(restartAdvice)" }
     guard summary.toSend == 0, let latencyCondition else { return nil }
-    return "no new request has tested --fail-if '\(latencyCondition)'; the durations are those of \(earlier)\(advice)"
+    return "no new request has tested --fail-if '\(latencyCondition)'; the durations are those of \(earlier)"
+      + restartAdvice
   }
+
+  private var restartAdvice: String {
+    guard job.isRepeatable else {
+      return
+        ". If the requests change nothing, add --repeatable, with which a finished job starts over\(withoutResend) "
+        + "and sends all of them again; --only-new keeps the results without this warning"
+    }
+    return hasSideEffects
+      ? "; some tasks are not repeatable, so only --fresh starts over, which sends all of them again"
+      : "; with --repeatable, the next run starts over\(withoutResend)"
+  }
+
+  private var withoutResend: String { job.resend.isEmpty ? "" : " (without --retry-failed and --resend)" }
 
   private func notes(_ summary: RerunSummary) -> [Notice] {
     guard summary.changed > 0 else { return details(summary).map(Notice.info) }
@@ -160,8 +171,8 @@ struct JobMessages: Sendable {
     }
     if summary.becomesRepeatable {
       notes.append(
-        "--repeatable is new: this run keeps the successes and sends the rest; a later one starts over, unless it has "
-          + "--only-new")
+        "--repeatable is new: this run keeps the successes and sends the rest; a later one starts over"
+          + "\(withoutResend), unless it has --only-new")
     }
     if summary.reassessed > 0 {
       notes.append("--ok-if differs, which changes the status of \(rows(summary.reassessed))")

@@ -32,8 +32,10 @@ struct JobRun: Sendable {
     let name = plan.submit.output.path ?? plan.resumeDirectory?.path ?? "-"
     messages = JobMessages(
       job: plan.job, output: Table.printable(name), mayGrow: tasks.mayGrow,
-      rereadsPages: tasks.hasPages && !tasks.hasSideEffects, hasUploads: tasks.hasUploads, hasPages: tasks.hasPages,
-      latencyCondition: plan.submit.conditions.all.first { $0.unit == .milliseconds }?.text)
+      rereadsPages: tasks.hasPages && !tasks.hasSideEffects, hasUploads: tasks.hasUploads,
+      exportsByWrite: tasks.hasWrites && (tasks.hasPages || tasks.count == 1 && plan.job.splitsResponses),
+      hasSideEffects: tasks.hasSideEffects,
+      latencyCondition: plan.submit.conditions.all.first { tasks.hasWrites && $0.unit == .milliseconds }?.text)
   }
 
   func run() async throws -> ExitCode {

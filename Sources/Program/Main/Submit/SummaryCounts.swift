@@ -18,9 +18,7 @@ struct SummaryCounts {
   /// Errors of tasks that had attempts left, but may have been executed.
   private(set) var notRepeatable = 0
 
-  /// - Parameter outputIndexes: by index in the batch, that in the output of a job that has taken several batches.
-  init(_ summary: JSONValue, outputIndexes: [Int32] = []) {
-    func example(_ entry: JSONValue) -> String { Self.example(entry["example"], outputIndexes) }
+  init(_ summary: JSONValue) {
     summary["counts"]?.forEachMember { text, count in
       if let count = count.int { values.append((text.string, count)) }
     }
@@ -31,10 +29,10 @@ struct SummaryCounts {
       var rest = count
       for (status, entry) in statuses.map({ ($0.key.string, $0.value) }) {
         let count = entry["count"]?.int ?? 0
-        errors.append(Kind(code: "\(code.string) \(status)", count: count, example: example(entry)))
+        errors.append(Kind(code: "\(code.string) \(status)", count: count, example: Self.example(entry["example"])))
         rest -= count
       }
-      if rest > 0 { errors.append(Kind(code: code.string, count: rest, example: example(entry))) }
+      if rest > 0 { errors.append(Kind(code: code.string, count: rest, example: Self.example(entry["example"]))) }
       // A released coordinator does not say.
       worthRetrying += entry["worth_retrying"]?.int ?? count
       notRepeatable += entry["not_repeatable"]?.int ?? 0
@@ -42,10 +40,9 @@ struct SummaryCounts {
     errors.sort { ($1.count, $0.code) < ($0.count, $1.code) }
   }
 
-  private static func example(_ value: JSONValue?, _ outputIndexes: [Int32]) -> String {
+  private static func example(_ value: JSONValue?) -> String {
     guard let value else { return "" }
-    let index = value["index"]?.int.map { outputIndexes.indices.contains($0) ? Int(outputIndexes[$0]) : $0 }
-    let place = value["id"]?.string ?? index.map { "task \($0)" }
+    let place = value["id"]?.string ?? value["index"]?.int.map { "task \($0)" }
     let message = value["error"]?["message"]?.string ?? value["message"]?.string ?? ""
     return place.map { "\($0): \(message)" } ?? message
   }

@@ -9,7 +9,6 @@ struct SummaryReport {
   let batch: BatchStatus
   /// The coordinator's answer to `GET /batches/{id}/summary`.
   let summary: JSONValue
-  let counts: SummaryCounts
   let field: String?
   /// Nil where nobody took the time.
   let took: Duration?
@@ -19,8 +18,7 @@ struct SummaryReport {
   private static let widest = 160
   private static let longestExample = 300
 
-  init(_ batch: BatchStatus, _ summary: JSONValue, _ counts: SummaryCounts? = nil, field: String?, took: Duration?) {
-    self.counts = counts ?? SummaryCounts(summary)
+  init(_ batch: BatchStatus, _ summary: JSONValue, field: String?, took: Duration?) {
     (self.batch, self.summary, self.field, self.took) = (batch, summary, field, took)
   }
 
@@ -42,7 +40,7 @@ struct SummaryReport {
   /// - Parameter width: the columns that there are.
   func text(width: Int = .max) -> String {
     let width = min(width, Self.widest)
-    return head + facts + values(width) + Self.section("errors", counts.errors, width)
+    return head + facts + values(width) + Self.section("errors", SummaryCounts(summary).errors, width)
       + Self.text(of: WarningCounts(in: summary).entries + batch.outputWarnings.entries, width: width)
   }
 
@@ -77,7 +75,7 @@ struct SummaryReport {
   /// How often each value of the field came, the most frequent first.
   private func values(_ width: Int) -> String {
     guard let field else { return "" }
-    let counts = counts.values
+    let counts = SummaryCounts(summary).values
     var table = Table([.left("", .cut), .right("")])
     for (value, count) in counts.prefix(Self.mostValues) { table.add([value, Quantity.count(count)]) }
     let more = counts.count - Self.mostValues
