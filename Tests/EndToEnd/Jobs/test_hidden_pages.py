@@ -21,7 +21,7 @@ class Notes(Site):
 
     def respond(self, request):
         path, session = request.path, request.headers.get("cookie")
-        if request.method == "POST":
+        if path == "/login":
             session = f"session={secrets.token_hex(8)}"
             self.sessions[session] = 10_000 if self.sessions else self.lifetime
             return 303, "", {"Location": self.landing, "Set-Cookie": session}
@@ -72,6 +72,12 @@ def test_a_dead_link_and_the_end_of_a_listing_stay_ok(command, landing):
     assert (done.returncode, notes.found(command)) == (0, len(NOTES)), done.stderr
 
 
+def test_a_repeatable_listing_by_post_continues_after_a_lost_login():
+    notes = Notes(lifetime=5)
+    assert [notes.job("run", "-X", "POST", "--repeatable").returncode for _ in range(2)] == [1, 0]
+    assert (notes.found("run"), notes.paths().count("/api?page=1")) == (len(NOTES), 1)
+
+
 def test_a_deleted_referrer_is_no_lost_login_while_the_landing_page_opens():
     notes = Notes(dead=["/old"])
     notes.special["/old"] = lambda _: 404 if notes.paths().count("/old") > 1 else (200, "<a href=/gone>x</a>", HTML)
@@ -102,7 +108,8 @@ def test_concurrent_404s_share_a_check_that_begins_after_them():
 def test_a_404_that_cannot_be_checked_is_retried_and_then_warns(failures, status):
     notes = Notes("/public")
     index = 200, "<a href=/gone>link</a>", HTML
-    notes.special["/notes"] = lambda _: 500 if 1 < notes.paths().count("/notes") <= 1 + failures else index
+    responses = iter([index, *[500] * failures])
+    notes.special["/notes"] = lambda request: next(responses, index) if "cookie" in request.headers else 404
     done = notes.job("crawl", "--attempts", 2)
     assert (done.returncode, notes.paths().count("/gone")) == (status, 2), done.stderr
     assert {row["status"] for row in table("out.csv")} == {"ok"}
@@ -134,3 +141,34 @@ def test_a_busy_landing_page_is_retried_and_then_warns(failures, warns):
     notes.special["/home"] = lambda _: 503 if 1 < notes.paths().count("/home") <= 1 + failures else (200, "Hi", HTML)
     done = notes.job("crawl")
     assert (done.returncode, "did not respond a second time" in done.stderr) == (warns, warns), done.stderr
+
+
+def profile(notes, links):
+    """A public page that shows members their private notes."""
+
+    def respond(request):
+        is_member = notes.sessions.get(request.headers.get("cookie"), 0) > 0
+        return 200, "".join(f"<a href={link}>link</a>" for link in links if is_member), HTML
+
+    notes.special["/notes"] = respond
+
+
+def test_a_page_that_the_crawl_has_read_decides_if_the_referrer_is_public():
+    notes = Notes("/public", lifetime=5)
+    profile(notes, [*NOTES, "/gone"])
+    assert [notes.job("crawl", "--limit", 1).returncode for _ in range(2)] == [1, 0]
+    assert notes.found("crawl") == len(NOTES)
+
+
+def test_a_page_that_opens_once_is_overruled_by_one_that_opens_again():
+    notes = Notes("/public")
+    profile(notes, [NOTES[0], "/once", "/gone"])
+    assert notes.job("crawl", "--limit", 1).returncode == 0
+
+
+def test_a_site_without_private_pages_gets_few_checks():
+    notes, numbers = Notes("/public"), range(60)
+    profile(notes, [link for number in numbers for link in (f"/open/{number}", f"/gone/{number}")])
+    notes.special |= {f"/open/{number}": lambda _: (200, "Open", HTML) for number in numbers}
+    assert notes.job("crawl", "--limit", 1).returncode == 0
+    assert len(notes.requests) < 2 * len(numbers) + 40

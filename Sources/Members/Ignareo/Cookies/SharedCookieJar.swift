@@ -28,6 +28,7 @@ final class SharedCookieJar: CookieSource {
   private static let addedFieldBytes = 7 << 10
 
   let reserved = ReservedCookies()
+  let openedPages = OpenedPages()
   private let state: Lock<State>
   private let fieldBytes: Int
 

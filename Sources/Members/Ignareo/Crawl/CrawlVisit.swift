@@ -23,7 +23,7 @@ struct CrawlVisit {
     guard plan.request.keepsCookies, let site = position.crawl.site(of: position.url),
       let batch = context.run.shared.batch
     else {
-      return try await fetch(position, Visit(cookies: CookieJar(), referrer: referrer, traversal: .crawl))
+      return try await fetch(position, Visit(cookies: CookieJar(), referrer: referrer, traversal: .crawl(nil)))
     }
     return try await batch.cookieJars.withJar(login: plan.request.login) { jar in
       let cookies = CrawlCookies(jar, at: position.url, mayAct: position.mayAct, sharesLocale: isChosen)
@@ -36,13 +36,15 @@ struct CrawlVisit {
       first.cookies = cookies
       let value: JSONValue
       do {
-        value = try await fetch(first, Visit(cookies: cookies, refill: refill, referrer: referrer, traversal: .crawl))
+        value = try await fetch(
+          first, Visit(cookies: cookies, refill: refill, referrer: referrer, traversal: .crawl(jar.openedPages)))
       } catch let test
         as CookieTest
       {
         let second = position.returning(to: test.target)
         value = try await fetch(
-          second, Visit(cookies: cookies.continuing(at: second), referrer: referrer, traversal: .crawl))
+          second, Visit(cookies: cookies.continuing(at: second), referrer: referrer, traversal: .crawl(jar.openedPages))
+        )
       }
       if let members = sources.changes(after: step, at: position.url, hasCookies: cookies.hasReceived) {
         try context.additions().addContextMembers(members)

@@ -26,19 +26,11 @@ struct LoginWitness {
   let model: FetchRequest
   /// A page that this job has read: the one that linked to the request, or the first of its listing.
   let earlierPage: String?
-  let probes: LoginProbes
+  let opened: OpenedPages?
   let context: TaskContext
   let next: any FetchLayer
-  private let doubt = MonotonicClock.now
-
-  init(login: LoginCookies, model: FetchRequest, earlierPage: String?, context: TaskContext, next: any FetchLayer) {
-    self.login = login
-    self.model = model
-    self.earlierPage = earlierPage
-    self.context = context
-    self.next = next
-    probes = context.run.shared.batch?.cookieJars.loginProbes ?? LoginProbes()
-  }
+  /// When the response in question had arrived.
+  let doubt: Instant
 
   /// Whether a GET of the URL is likely to be harmless.
   static func mayRequest(_ url: String) -> Bool {
@@ -46,43 +38,69 @@ struct LoginWitness {
   }
 
   func finding(on denial: LoginDenial, to request: HTTPClientRequest) async throws -> Finding {
-    let pages = pages(for: request, isMissing: denial.kind == .missing)
+    let isMissing = denial.kind == .missing
+    let pages = pages(for: request, isMissing: isMissing)
+    let others = isMissing ? (opened?.witnesses ?? []).filter { url in !pages.contains { $0.url == url } } : []
     var finding = Finding.unknown
     for page in pages {
-      func guest(since doubt: Instant?) async throws -> ProbeOutcome? {
-        try await outcome(of: page, like: request, asGuest: true, since: doubt)
+      // Without a proof, a login that works stays `unknown`. After a 404, a proof only spares other requests.
+      let needsProof = isMissing ? page != pages.last || opened != nil : denial.kind != .ordinary
+      switch try await testimony(of: page, like: request, isMissing: isMissing, needsProof: needsProof) {
+      case .alive: return .alive
+      case .lost: return .lost
+      case .unavailable: finding = .unavailable
+      case .unknown: break
       }
-      // Without a proof, a login that works stays `unknown`. After a 404, a proof only spares the remaining pages.
-      let needsProof = denial.kind == .missing ? page != pages.last : denial.kind != .ordinary
-      // A public page proves nothing.
-      if denial.kind == .missing, needsProof, try await guest(since: nil)?.isOpen == true { continue }
-      guard let member = try await outcome(of: page, like: request, asGuest: false, since: doubt) else {
-        finding = .unavailable
-        continue
+    }
+    // Any one of these may have been deleted, or open only once, so each of the others can overrule it.
+    for url in others where Self.mayRequest(url, like: request) {
+      switch try await testimony(of: Page(url: url), like: request, isMissing: true, needsProof: true) {
+      case .alive: return .alive
+      case .lost: finding = .lost
+      case .unavailable, .unknown: break
       }
-      if member.isOpen, needsProof, try await guest(since: nil)?.isTurnedAway == true { return .alive }
-      if member.denial == .conventional { return .lost }
-      guard member.isTurnedAway, member.status != 404 || page.opensAgain else { continue }
-      // The first page of a listing may always have redirected, as from `?page=1` to the bare path.
-      if denial.kind == .missing, page.url == earlierPage, member.wasRedirected, member.status < 300 { continue }
-      // A page that has moved may still lead members elsewhere than guests.
-      guard let guest = try await guest(since: doubt) else {
-        finding = .unavailable
-        continue
-      }
-      if guest.isTurnedAway, member.status == guest.status, member.end == guest.end { return .lost }
     }
     return finding
   }
 
-  /// They get the request's headers, so they must have its origin.
+  private func testimony(of page: Page, like request: HTTPClientRequest, isMissing: Bool, needsProof: Bool)
+    async throws -> Finding
+  {
+    func guest(since doubt: Instant?) async throws -> ProbeOutcome? {
+      try await outcome(of: page, like: request, asGuest: true, since: doubt)
+    }
+    // A public page proves nothing.
+    if isMissing, needsProof, try await guest(since: nil)?.isOpen == true {
+      opened?.recordPublic(page.url)
+      return .unknown
+    }
+    guard let member = try await outcome(of: page, like: request, asGuest: false, since: doubt) else {
+      return .unavailable
+    }
+    if member.isOpen, needsProof, try await guest(since: nil)?.isTurnedAway == true {
+      opened?.recordMembersOnly(page.url)
+      return .alive
+    }
+    if member.denial == .conventional { return .lost }
+    guard member.isTurnedAway, member.status != 404 || page.opensAgain else { return .unknown }
+    // The first page of a listing may always have redirected, as from `?page=1` to the bare path.
+    if isMissing, page.url != login.landingURL, member.wasRedirected, member.status < 300 { return .unknown }
+    // A page that has moved may still lead members elsewhere than guests.
+    guard let guest = try await guest(since: doubt) else { return .unavailable }
+    return guest.isTurnedAway && member.status == guest.status && member.end == guest.end ? .lost : .unknown
+  }
+
   private func pages(for request: HTTPClientRequest, isMissing: Bool) -> [Page] {
     var pages = earlierPage.map { [Page(url: $0)] } ?? []
     if let url = login.landingURL, url != earlierPage, login.landingOpensAgain || !isMissing {
       pages.insert(Page(url: url, opensAgain: login.landingOpensAgain), at: 0)
     }
-    let origin = ParsedURL(request.url)?.origin
-    return pages.filter { Self.mayRequest($0.url) && ParsedURL($0.url)?.origin == origin }
+    return pages.filter { Self.mayRequest($0.url, like: request) }
+  }
+
+  /// It gets the request's headers, so it must have its origin.
+  private static func mayRequest(_ url: String, like request: HTTPClientRequest) -> Bool {
+    mayRequest(url) && ParsedURL(url)?.origin == ParsedURL(request.url)?.origin
   }
 
   /// Nil without a response, and while the site is overloaded or broken.
@@ -97,6 +115,7 @@ struct LoginWitness {
     if asGuest { probe.cookies = CookieJar() }
     let text = ([page.url] + probe.headers.all.flatMap { [$0.name, $0.value] }).joined(separator: "\n")
     let key = LoginProbes.Key(login: login.identity, request: OnceKey(text.utf8), isGuest: asGuest)
+    let probes = context.run.shared.batch?.cookieJars.loginProbes ?? LoginProbes()
     let claim = try await context.poll {
       let claim = probes.claim(key, since: doubt)
       return claim == .taken ? nil : claim

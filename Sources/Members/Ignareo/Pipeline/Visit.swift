@@ -4,7 +4,8 @@ internal import Net
 final class Visit: Sendable {
   /// Both take a 404 for a success: a dead link, or the end.
   enum Traversal {
-    case crawl
+    /// Without pages for a request that gets no cookies.
+    case crawl(OpenedPages?)
     /// The URL is nil unless requesting it again is harmless, which it is not for a cursor.
     case listing(firstPage: String?)
   }

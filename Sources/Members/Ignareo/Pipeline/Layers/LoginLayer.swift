@@ -1,5 +1,7 @@
+internal import Clockwork
 internal import Fetch
 internal import HTTP
+internal import Loop
 internal import Messages
 internal import Net
 
@@ -32,10 +34,12 @@ struct LoginLayer: FetchLayer {
     let redirected = LoginDenial(request, like: model, response)
     let hasForm = redirected == nil && !login.hasFormEverywhere && PasswordField.isIn(response)
     guard let denial = hasForm ? .passwordField : redirected ?? notFound(response, with: cookies) else {
+      if response.head.isPage, !response.wasRedirected { openedPages?.add(request.url) }
       return warnIfSentBack(response, request)
     }
     let witness = LoginWitness(
-      login: login, model: model, earlierPage: hasForm ? nil : earlierPage(for: denial), context: context, next: next)
+      login: login, model: model, earlierPage: hasForm ? nil : earlierPage(for: denial), opened: openedPages,
+      context: context, next: next, doubt: MonotonicClock.now)
     let event = "\(request.method) \(URLTarget.forPeople(request.url)) \(denial.cause)"
     switch (try await witness.finding(on: denial, to: request), denial.kind) {
     case (.alive, _), (.unknown, .missing), (.unknown, .ordinary), (.unavailable, .ordinary): break
@@ -66,6 +70,8 @@ struct LoginLayer: FetchLayer {
     // `LocaleLayer` is about to repeat it with cookies that the referrer may need too.
     return (cookies as? CrawlCookies)?.reserved?.need == .proven ? nil : .notFound
   }
+
+  private var openedPages: OpenedPages? { if case .crawl(let pages) = visit?.traversal { pages } else { nil } }
 
   private func earlierPage(for denial: LoginDenial) -> String? {
     guard case .listing(let firstPage) = visit?.traversal else { return visit?.referrer }
