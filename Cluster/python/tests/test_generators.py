@@ -179,15 +179,19 @@ def test_a_seed_of_a_library_applies_to_its_shared_generator(run_job):
 
 def test_no_two_processes_draw_the_same_numbers(run_job):
     job = """
-    import os, random, time, faker, numpy, ignareo
+    import os, random, threading, time, faker, numpy, ignareo
 
     plain, fake, fast = random.Random(), faker.Faker(), numpy.random.default_rng()
+    # numpy's `spawn` is not thread-safe: two threads of one process may get the same child.
+    spawning = threading.Lock()
 
     def keys(_):
         open(f"started-{os.getpid()}", "w").close()
         while sum(name.startswith("started-") for name in os.listdir()) < 2:
             time.sleep(0.01)
-        return [plain.random(), fake.uuid4(), fast.random(), fast.spawn(1)[0].random()]
+        with spawning:
+            child = fast.spawn(1)[0]
+        return [plain.random(), fake.uuid4(), fast.random(), child.random()]
 
     with ignareo.Cluster.local(processes=2) as cluster:
         print(len({key for some in cluster.map(keys, range(200)) for key in some}))
