@@ -57,8 +57,8 @@ struct BatchConclusion {
     view.inform(
       "\(Quantity.counted(counts.notRepeatable, "task")) had attempts left, but the server may have executed the "
         + "request; if sending it twice does no harm, `run --resend failed` repeats it. --repeatable, or "
-        + "\"repeatable\":true in a task, allows retries, and makes a finished `run` start over unless it has --only-new"
-    )
+        + "\"repeatable\":true in a task, allows retries, and makes a finished `run` start over unless it has "
+        + "--only-new")
   }
 
   /// Each code, and each status below one, has a result as its example.
