@@ -114,6 +114,12 @@ struct LinkFilterTests {
     #expect(crawl.paths == ["/", "/Q&A/c+/1", "/Q%26A/c%2B/2"])
   }
 
+  @Test mutating func aPrefixMayEndAQueryValue() throws {
+    crawl.options.within = [try #require(CrawlURL(ModelCrawl.origin + "/s?tag=R&"))]
+    try crawl.run { _ in .links(["/s?tag=R&n=1", "/s?tag=R%26D&n=1"]) }
+    #expect(crawl.paths == ["/", "/s?tag=R&n=1"])
+  }
+
   @Test mutating func includeOverrulesTrapsAndDuplicatesOnly() throws {
     (crawl.options.include, crawl.options.exclude) = (
       [try Pattern("utm_|/a/a|private|b.example")], [try Pattern("zip")]
