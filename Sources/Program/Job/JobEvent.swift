@@ -48,7 +48,7 @@ package struct RerunSummary: Equatable, Sendable {
   package internal(set) var unsafe = 0
   /// Stored failures that an ignored check turns into warnings.
   package internal(set) var waived = 0
-  /// Those that stay failures, because they have no response for `--ok-if` to test.
+  /// Ignored failures that remain, because they have no response for `--ok-if` to test.
   package internal(set) var untested = 0
   /// Rows whose status `--ok-if` has changed, and rows whose stored results do not suffice for a new condition.
   package internal(set) var reassessed = 0
@@ -59,7 +59,7 @@ package struct RerunSummary: Equatable, Sendable {
   package internal(set) var removed = 0
   /// `--repeatable` is new, and the job does not start over.
   package internal(set) var becomesRepeatable = false
-  /// Of the oldest results of a finished job, unless the command asks only for what is missing.
+  /// The age of a finished job's oldest results; nil if the command asks only for what is missing.
   package internal(set) var age: Duration?
   package internal(set) var changedSettings: [String] = []
   /// A crawl's filters have changed, but its skipped links stay skipped.

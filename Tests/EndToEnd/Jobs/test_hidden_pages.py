@@ -129,8 +129,9 @@ def test_a_landing_page_that_refuses_a_replay_keeps_the_session():
     assert (notes.job("crawl").returncode, notes.found("crawl")) == (0, len(NOTES))
 
 
-def test_a_single_use_code_is_not_replayed():
-    notes = Notes("/finish?code=abc")
+@pytest.mark.parametrize("landing", ["/finish?code=abc", "/sso/finish", "/users/callback"])
+def test_a_single_use_landing_page_is_not_replayed(landing):
+    notes = Notes(landing)
     notes.special[notes.landing] = lambda _: (200, "Welcome", HTML)
     assert (notes.job("crawl").returncode, notes.paths().count(notes.landing)) == (0, 1)
 
@@ -164,6 +165,13 @@ def test_a_page_that_opens_once_is_overruled_by_one_that_opens_again():
     notes = Notes("/public")
     profile(notes, [NOTES[0], "/once", "/gone"])
     assert notes.job("crawl", "--limit", 1).returncode == 0
+
+
+def test_one_page_that_no_longer_opens_only_warns():
+    notes = Notes("/public")
+    profile(notes, ["/once", "/gone"])
+    done = notes.job("crawl", "--limit", 1)
+    assert ("may be lost" in done.stdout, [row["status"] for row in table("out.csv")]) == (True, ["ok"] * 3)
 
 
 def test_a_site_without_private_pages_gets_few_checks():

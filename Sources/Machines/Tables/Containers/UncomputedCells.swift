@@ -1,6 +1,6 @@
 /// Finds the placeholders in a workbook that is marked for recalculation, whose writer stores 0 for each formula.
 struct UncomputedCells {
-  /// Those in which a formula had a real result, so that a 0 is one too.
+  /// The columns in which a formula had a real result, so that a 0 counts as computed.
   private var computedColumns: Set<Int> = []
   /// By column, the last row of an uncomputed array formula. Only the first cell of its range has the formula.
   private var arrayEnds: [Int] = []

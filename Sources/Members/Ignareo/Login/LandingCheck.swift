@@ -8,8 +8,10 @@ internal import Net
 ///
 /// Guarded by: the loop of the login's attempt.
 final class LandingCheck {
-  /// Those of single sign-on, whose server may revoke the session if one is replayed.
-  private static let singleUseParameters: Set = ["code", "state", "ticket"]
+  /// Parameters and path segments of single sign-on and of login links. A replay may revoke the session.
+  private static let singleUseNames: Set = [
+    "code", "state", "ticket", "callback", "sso", "saml", "oauth", "oauth2", "oidc", "auth", "verify", "magic",
+  ]
   private static let attempts = 3
   private static let backoff = Duration.seconds(1)
 
@@ -21,8 +23,10 @@ final class LandingCheck {
   init(after request: FetchRequest) { lastRequest = request }
 
   func run(on landing: ParsedURL, cookies: CookieJar, _ context: TaskContext) async throws {
-    let names = Query((landing.query ?? "").utf8).items.map { $0.name.lowercased() }
-    guard LoginWitness.mayRequest(landing.text), Self.singleUseParameters.isDisjoint(with: names) else { return }
+    let names =
+      Query((landing.query ?? "").utf8).items.map { $0.name.lowercased() }
+      + landing.path.lowercased().split(separator: "/").map(String.init)
+    guard LoginWitness.mayRequest(landing.text), Self.singleUseNames.isDisjoint(with: names) else { return }
     for attempt in 1...Self.attempts {
       if attempt > 1 { try await context.sleep(Self.backoff) }
       let jar = CookieJar()

@@ -23,7 +23,7 @@ struct ProbeOutcome: Equatable, Sendable {
 final class LoginProbes: Sendable {
   struct Key: Hashable, Sendable {
     let login: OnceKey
-    /// Of its URL and headers.
+    /// A digest of the URL and the headers.
     let request: OnceKey
     let isGuest: Bool
   }

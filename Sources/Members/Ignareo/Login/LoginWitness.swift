@@ -12,6 +12,8 @@ struct LoginWitness {
     case lost, alive, unknown
     /// A page that might have decided it gave no usable response.
     case unavailable
+    /// The only evidence of a loss is one page, which may open only once.
+    case doubtful
   }
 
   private struct Page: Equatable {
@@ -49,15 +51,16 @@ struct LoginWitness {
       case .alive: return .alive
       case .lost: return .lost
       case .unavailable: finding = .unavailable
-      case .unknown: break
+      case .unknown, .doubtful: break
       }
     }
     // Any one of these may have been deleted, or open only once, so each of the others can overrule it.
     for url in others where Self.mayRequest(url, like: request) {
       switch try await testimony(of: Page(url: url), like: request, isMissing: true, needsProof: true) {
       case .alive: return .alive
-      case .lost: finding = .lost
-      case .unavailable, .unknown: break
+      case .lost:
+        finding = [.doubtful, .lost].contains(finding) || opened?.hasMembersOnlyPage == true ? .lost : .doubtful
+      case .unavailable, .unknown, .doubtful: break
       }
     }
     return finding

@@ -23,6 +23,8 @@ final class OpenedPages: Sendable {
     }
   }
 
+  var hasMembersOnlyPage: Bool { state.withLock { $0.membersOnly != nil } }
+
   func add(_ url: String) {
     state.withLock { state in
       if state.latest.count == Self.keptPages { state.latest.removeFirst() }

@@ -2,8 +2,8 @@ import Fetch
 import JSON
 import Tables
 
-/// What a first line is that looks like a heading, in a job that uploads the files which its rows name. The output of
-/// `find` has no heading, and its paths look like any other words.
+/// Classifies an apparent heading in a job that uploads the files which its rows name. The output of `find` has no
+/// heading, and its paths look like any other words.
 enum UploadHeading {
   case heading
   /// Its upload is a regular file.

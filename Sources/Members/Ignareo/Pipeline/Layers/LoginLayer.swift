@@ -50,7 +50,7 @@ struct LoginLayer: FetchLayer {
         throw TaskFailure(.lost, cause)
       }
       shared.warn(.check(.loginPage), cause)
-    case (.unknown, .suspicious), (.unavailable, .suspicious):
+    case (.unknown, .suspicious), (.unavailable, .suspicious), (.doubtful, _):
       let fix = "to have that checked, end the login's flow with a GET of a page that only members see"
       context.run.shared.warn(.check(.loginPage), "\(event), so the login may be lost; \(fix)")
     case (.lost, _), (_, .conventional):
