@@ -255,6 +255,24 @@ import Testing
     #expect(driver.sent() == 1)
   }
 
+  @Test("tasks that a gate hands back keep the rate on a node without a gate")
+  func refundWithoutGate() throws {
+    var driver = Driver()
+    driver.gatedNode("a")
+    _ = driver.fetch(10, from: "shop", limit: TaskLimit(ratePerSecond: 5))
+    let shard = try #require(driver.open.first)
+    driver.hold(shard, .limit)
+    driver.pass(.seconds(10))
+    driver.node("a", .draining, types: ["http"])
+    driver.node("released", types: ["http"])
+    for entry in shard.entries {
+      driver.take(.attempts(shard.id, [AttemptEnd(index: Int(entry.index), outcome: .notBegun)]))
+    }
+    #expect(driver.sent(to: "released") == 1)
+    driver.pass(.seconds(1))
+    #expect(driver.sent(to: "released") == 6)
+  }
+
   @Test("a task that is cancelled at a gate has made no attempt")
   func cancelled() throws {
     var driver = Driver()

@@ -146,7 +146,7 @@ struct Ledger: Sendable {
     if task.hasLosses { nodes[shards[shard].node].crashes.mark(1) }
     if let key = apply(Transition(from: nil, to: .sent), profile, shard) {
       keys.setExample(index, in: batch, of: key)
-      if let limit = profile.limit { keys[key].limiter.assumeStart(limit, at: now) }
+      if let limit = profile.limit { keys[key].limiter.assumeStart(limit, hasGate: shards[shard].hasGate, at: now) }
     }
     return Shard.Entry(index: UInt32(index), attempt: task.attempts + 1, isRepeatable: task.isRepeatable)
   }
@@ -178,7 +178,7 @@ struct Ledger: Sendable {
     let batch = shards[shard].batch
     keys.setExample(Int(last.index), in: batch, of: key)
     guard let limit = profile.limit else { return key }
-    keys[key].limiter.charge(transition.tasks, limit, at: now)
+    keys[key].limiter.charge(transition.tasks, limit, hasGate: shards[shard].hasGate, at: now)
     if let rate = limit.ratePerSecond, case let interval = Duration(secondsClamped: 1 / rate),
       interval >= SchedulerLimits.journaledInterval, let start = keys[key].limiter.lastStart
     {

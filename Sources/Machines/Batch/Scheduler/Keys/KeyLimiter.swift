@@ -40,6 +40,8 @@ struct KeyLimiter: Sendable {
   private(set) var lastStart: Instant?
   /// Until when `lastStart` matters although no share says so.
   private var inheritedUntil = Instant.zero
+  /// The last start on a node without a gate. It has happened, so no refund may move the pace before it.
+  private var ungatedStart: Instant?
 
   /// When all rates allow a start again.
   var settled: Instant { shares.reduce(inheritedUntil) { max($0, $1.due) } }
@@ -124,26 +126,33 @@ struct KeyLimiter: Sendable {
     shares[index].startedAt = now
   }
 
-  mutating func charge(_ tasks: Int, _ limit: TaskLimit, at now: Instant) {
+  mutating func charge(_ tasks: Int, _ limit: TaskLimit, hasGate: Bool, at now: Instant) {
     guard let rate = limit.ratePerSecond else { return lastStart = max(lastStart ?? now, now) }
     let (index, highest) = (index(of: limit, at: now), highestRate(besides: rate, at: now))
     shares[index].lastStart = max(shares[index].due, now) + Self.seconds(Double(tasks - 1) / rate)
     lastStart = max(Self.due(after: lastStart, rate: highest), now) + Self.seconds(Double(tasks - 1) / highest)
+    if !hasGate { ungatedStart = shares[index].lastStart }
   }
 
   /// For tasks that an earlier coordinator paid for, and that may have started just now.
-  mutating func assumeStart(_ limit: TaskLimit, at now: Instant) {
+  mutating func assumeStart(_ limit: TaskLimit, hasGate: Bool, at now: Instant) {
     let index = index(of: limit, at: now)
     shares[index].lastStart = max(shares[index].lastStart ?? now, now)
     lastStart = max(lastStart ?? now, now)
+    if !hasGate { ungatedStart = shares[index].lastStart }
   }
 
   /// For a task that came back from a gate without having started.
   mutating func refund(_ limit: TaskLimit, at now: Instant) {
     guard let rate = limit.ratePerSecond, let index = shares.firstIndex(where: { $0.limit == limit }) else { return }
-    shares[index].lastStart = shares[index].lastStart.map { $0 + Self.seconds(-1 / rate) }
-    let highest = highestRate(besides: rate, at: now)
-    lastStart = lastStart.map { $0 + Self.seconds(-1 / highest) }
+    shares[index].lastStart = refunded(shares[index].lastStart, rate: rate)
+    lastStart = refunded(lastStart, rate: highestRate(besides: rate, at: now))
+  }
+
+  private func refunded(_ start: Instant?, rate: Double) -> Instant? {
+    guard let start else { return nil }
+    let earlier = start + Self.seconds(-1 / rate)
+    return ungatedStart.map { max(earlier, min(start, $0)) } ?? earlier
   }
 
   private mutating func index(of limit: TaskLimit, at now: Instant) -> Int {
