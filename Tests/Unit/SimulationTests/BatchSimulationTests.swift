@@ -15,6 +15,18 @@ struct BatchSimulationTests {
   @Test("a node that restarts as a release without a gate takes no shard that relies on one")
   func rollback() throws { try expectSuccess("chaos", [(76, 3)]) }
 
+  @Test(
+    "seeds that have failed a checker pass",
+    arguments: [
+      // A draining gate hands its tasks back, and a node without a gate gets them.
+      ("chaos", 595, 3),
+      // A shard of a crashed node outlives the last batch.
+      ("chaos", 896, 3), ("side-by-side", 63, 4),
+      // A power failure corrupts the record that takes back an undelivered POST.
+      ("power", 421, 3),
+    ])
+  func regressions(_ name: String, _ seed: Int, _ nodes: Int) throws { try expectSuccess(name, [(seed, nodes)]) }
+
   @Test("long tasks keep their throughput while nodes are replaced, and one that crashes nodes late is found")
   func churn() throws {
     for name in ["spot", "late-poison"] { try expectSuccess(name, (1...20).map { ($0, 5) }) }

@@ -97,6 +97,7 @@ extension BatchWorld {
     if case .ejected(let node) = story { trace.line(now, "\(node.name) is ejected") }
     if case .restored(let node) = story { trace.line(now, "\(node) is restored") }
     guard case .over(let shard, let end, _) = story else { return }
+    checkers.idleness.shardEnded(at: now)
     guard end != .finished else {
       coordinator?.shards[shard.id] = nil
       return

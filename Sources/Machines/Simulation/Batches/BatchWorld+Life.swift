@@ -98,6 +98,7 @@ extension BatchWorld {
     batch.ended?.counts = recovery.table.counts
     coordinator?.adopt(batch)
     checkers.losses.inherited(batch.number)
+    if !recovery.damage.isEmpty { checkers.grace.corrupted(batch.number) }
     for (index, sent) in recovery.sent {
       let node = workers.first { $0.name == sent.node && $0.history.id == sent.history }
       guard let node, !node.taken.contains(sent.shard) else { continue }

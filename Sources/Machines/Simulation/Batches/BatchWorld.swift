@@ -156,7 +156,7 @@ struct BatchWorld {
     case .cancelAnswered(let batch, let life): if isLife(life) { promiseEnd(of: batch) }
     case .pause(let batch): pause(batch)
     case .calm: calm()
-    case .quiet: checkers.idleness.isWatching = true
+    case .quiet: watchIdleness()
     case .over: isOver = true
     case .lease(let event): happen(event)
     case .reachesHost(let run): reachHost(run)
@@ -243,7 +243,11 @@ struct BatchWorld {
     trace.line(now, "all batches have ended")
     for seat in seats.indices { checkTheEnd(of: seats[seat]) }
     heap.plan(.quiet, at: now + IdleChecker.settling)
-    heap.plan(.over, at: now + IdleChecker.settling + IdleChecker.watch)
+  }
+
+  private mutating func watchIdleness() {
+    if let later = checkers.idleness.beginWatching(at: now) { return heap.plan(.quiet, at: later) }
+    heap.plan(.over, at: now + IdleChecker.watch)
   }
 
   private func isThrough(_ seat: Int) -> Bool {

@@ -11,6 +11,7 @@ struct GraceChecker {
   private struct Delivery {
     let node: Int
     let at: Instant
+    var isReceived = true
     var isRetained = false
   }
 
@@ -68,7 +69,12 @@ struct GraceChecker {
 
   /// A coordinator starts with the task journaled as sent to a process that lives and has not got it.
   mutating func undelivered(_ index: Int, of batch: Int, to node: Int) {
-    deliveries[BatchTask(batch: batch, index: index)] = Delivery(node: node, at: .zero)
+    deliveries[BatchTask(batch: batch, index: index)] = Delivery(node: node, at: .zero, isReceived: false)
+  }
+
+  /// A documented exception: a corrupt journal may have lost a later intent, so non-delivery proves nothing.
+  mutating func corrupted(_ batch: Int) {
+    deliveries = deliveries.filter { $0.key.batch != batch || $0.value.isReceived }
   }
 
   /// The attempt has ended without being cancelled while it ran, on a node that retains results.

@@ -2,14 +2,25 @@ import Batch
 import Clockwork
 
 /// A coordinator without a batch that runs sends nothing, decides nothing and asks for no timer; a while after the last
-/// end, for the timers of what was put off until then have yet to pass.
+/// end, for the timers of what was put off until then have yet to pass. That end may be a shard's: one whose tasks have
+/// finished elsewhere outlives its batch until its node's silence is noticed.
 struct IdleChecker {
   /// The longest rest of a node.
   static let settling = Duration.seconds(65)
   static let watch = Duration.seconds(10)
 
   private(set) var failures: [Finding] = []
-  var isWatching = false
+  private(set) var isWatching = false
+  private var lastShardEnd = Instant.zero
+
+  mutating func shardEnded(at now: Instant) { lastShardEnd = now }
+
+  /// - Returns: when to try again, if a shard has ended too recently.
+  mutating func beginWatching(at now: Instant) -> Instant? {
+    let settled = lastShardEnd + Self.settling
+    isWatching = settled <= now
+    return isWatching ? nil : settled
+  }
 
   mutating func took(_ input: DispatchMachine.Input, _ effects: [DispatchMachine.Effect], at now: Instant) {
     guard isWatching, failures.count < 3 else { return }
