@@ -80,7 +80,8 @@ def test_an_answer_of_a_proxy_whose_coordinator_is_away(breaker, url, only):
         breaker.breaks = 2
         assert list(cluster.map("echo", range(5))) == list(range(5))
     assert newest(url)["total"] == 5
-    assert breaker.breaks < 2
+    # The batch's end, which the block waits for, can overtake the response to `/close` on its other connection.
+    until(lambda: breaker.breaks < 2)
 
 
 def test_nothing_is_lost_or_run_twice_when_connections_break(breaker, url):

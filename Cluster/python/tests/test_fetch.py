@@ -160,7 +160,10 @@ def test_a_stopped_job_raises_after_its_results(shop):
     results = []
     with pytest.raises(JobError, match="401"):
         results.extend(fetch(shop.pages(500), stop_after=3, limit=1))
-    assert [page.url for page in results] == shop.pages(5)
+    # Each shard has its own connection, so results that finish close together can overtake each other.
+    assert sorted(page.url for page in results if page.ok) == shop.pages(5)
+    # A denial that overtakes the last success is not part of the streak, and is reported.
+    assert sum(not page.ok for page in results) < 3
 
 
 def test_a_condition_and_a_missing_cluster_raise(shop, silent_url):
