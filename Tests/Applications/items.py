@@ -1,12 +1,11 @@
 """Runs `ignareo crawl --each`, and computes the expected rows independently with parsel."""
 
 import contextlib
-import json
 import urllib.parse
 import urllib.request
 
 import parsel
-from harness import TIMEOUT_S, Cluster, ignareo, table, until
+from harness import TIMEOUT_S, Cluster, ignareo, table
 
 
 def crawl(url, nodes, each, fields, *flags):
@@ -15,7 +14,7 @@ def crawl(url, nodes, each, fields, *flags):
     with contextlib.ExitStack() as stack:
         if nodes:
             cluster = stack.enter_context(contextlib.closing(Cluster(nodes)))
-            until(lambda: len(json.loads(cluster.call("/nodes")[1])["nodes"]) > nodes)
+            cluster.wait_for_nodes()
             words += ["--coordinator", cluster.url]
         done = ignareo("crawl", url, *words, "-o", "items.csv")
     assert done.returncode == 0, done.stderr

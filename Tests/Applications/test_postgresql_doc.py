@@ -12,7 +12,7 @@ import venv
 from xml.etree import ElementTree
 
 import pytest
-from harness import Cluster, ignareo, results, until
+from harness import Cluster, ignareo, results
 from markdown_reader import leaves, plain, read, texts
 
 MANUAL = pathlib.Path("/usr/share/doc/postgresql-doc-15/html")
@@ -35,8 +35,9 @@ def cluster_flags(nodes):
     if not nodes:
         yield []
         return
-    with contextlib.closing(Cluster(nodes, ["--store", "disk=."])) as cluster:
-        until(lambda: len(json.loads(cluster.call("/nodes")[1])["nodes"]) > nodes)
+    # A host's pages leave its home node only when that is full. The first page has more links than all have capacity.
+    with contextlib.closing(Cluster(nodes, ["--store", "disk=.", "--capacity", "8"])) as cluster:
+        cluster.wait_for_nodes()
         yield ["--coordinator", cluster.url, "--store", "disk", "--limit", "none"]
 
 

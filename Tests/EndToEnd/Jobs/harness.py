@@ -160,6 +160,11 @@ class Cluster:
         self.members.append(process)
         return process, json.loads(process.stdout.readline())
 
+    def wait_for_nodes(self):
+        """Gossip lists a node at once, but it gets tasks only after it has reported its capacity."""
+        count = len(self.nodes)
+        until(lambda: sum("capacity" in node for node in json.loads(self.call("/nodes")[1])["nodes"]) == count)
+
     def restart_coordinator(self):
         self.coordinator.kill()
         self.coordinator.wait()

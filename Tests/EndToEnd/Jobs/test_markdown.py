@@ -7,7 +7,7 @@ import json
 import pathlib
 
 import pytest
-from harness import Cluster, Site, ignareo, results, table, until, write
+from harness import Cluster, Site, ignareo, results, table, write
 
 HTML = {"Content-Type": "text/html"}
 TEXT = "Tea needs water that has only just boiled, and then some patience. " * 5 + "Enjoy."
@@ -51,7 +51,7 @@ def test_a_crawl_saves_each_page_in_place_of_its_html(nodes):
     with contextlib.ExitStack() as stack:
         if nodes:
             cluster = stack.enter_context(contextlib.closing(Cluster(nodes, ["--store", "disk=."])))
-            until(lambda: len(json.loads(cluster.call("/nodes")[1])["nodes"]) > nodes)
+            cluster.wait_for_nodes()
             flags = ["--coordinator", cluster.url, "--store", "disk"]
         for _ in range(2):
             done = ignareo("crawl", site.url + "/", "--markdown", "--save", "docs/", *flags)
