@@ -1,3 +1,5 @@
+import contextlib
+
 import pytest
 from harness import Cluster, Site
 
@@ -26,3 +28,15 @@ def cluster():
     yield start
     for cluster in started:
         cluster.close()
+
+
+@pytest.fixture(scope="session")
+def shared_cluster(tmp_path_factory):
+    """For a test that uses only its own batches, and whose sites neither fail nor ask for a pause.
+
+    A cluster remembers that about a host, and all sites are on one.
+    """
+    with contextlib.chdir(tmp_path_factory.mktemp("cluster")):
+        cluster = Cluster()
+    with contextlib.closing(cluster):
+        yield cluster

@@ -66,8 +66,8 @@ def test_a_page_is_saved_as_a_file_only_on_request():
     assert pathlib.Path("out/cat.jpg").read_text() == page[1]
 
 
-def test_tasks_of_the_api_ignore_checks(cluster):
-    url, cluster = redirecting(303, "/login").url, cluster()
+def test_tasks_of_the_api_ignore_checks(shared_cluster):
+    url, cluster = redirecting(303, "/login").url, shared_cluster
     tasks = [json.loads(post(url, json={}, ignore_checks=names)) for names in (["login_page"], [], ["login"])]
     batch = json.loads(cluster.call("/batches", {"tasks": tasks})[1])["id"]
     ignored, checked, invalid = results(cluster.call(f"/batches/{batch}/results?follow=true")[1])

@@ -6,8 +6,8 @@ import pytest
 from harness import Site, ignareo, results
 
 
-def test_a_password_in_a_multipart_form_is_redacted(cluster):
-    members, site = cluster(), Site()
+def test_a_password_in_a_multipart_form_is_redacted(shared_cluster):
+    members, site = shared_cluster, Site()
     form = ["-F", "note=visible;type=text/plain", "-F", "password=Planted7Word"]
     batch = json.loads(ignareo("submit", site.url, *form, "--coordinator", members.url, "--json").stdout)["id"]
     _, shown = members.call(f"/batches/{batch}/tasks/0")

@@ -18,9 +18,9 @@ def test_fields_become_columns():
     assert rows == [("Зелёный чай", ["hot", "new"]), ("", []), ("End", [])]
 
 
-def test_the_body_is_kept_only_if_wanted(cluster):
+def test_the_body_is_kept_only_if_wanted(shared_cluster):
     site = Site(lambda _: (200, "<p>ok"))
-    job = "run", site.url + "/", "--extract", "title=h1", "--coordinator", cluster().url
+    job = "run", site.url + "/", "--extract", "title=h1", "--coordinator", shared_cluster.url
     value = {"status": 200, "url": site.url + "/", "http_version": "1.1", "title": None}
     assert results(ignareo(*job).stdout)[0]["value"] == value
     with_body = ignareo(*job, "--task", "http", "--arg", 'want=["status","body"]')

@@ -210,8 +210,8 @@ def test_stored_results_without_items_warn_and_keep_their_table():
     assert [row["value.n"] for row in table("out.previous.csv")] == ["1"]
 
 
-def test_a_detached_crawl_gives_the_same_table(cluster):
-    site, place = shop(3), ("--coordinator", cluster().url)
+def test_a_detached_crawl_gives_the_same_table(shared_cluster):
+    site, place = shop(3), ("--coordinator", shared_cluster.url)
     batch = ignareo(*crawl(site, "--follow", "a.next", *ITEMS, "--detach", *place)).stdout.strip()
     done = ignareo("results", batch, "--follow", "--items", "-o", "out.csv", "--fail-if", "warnings>0", *place)
     assert (done.returncode, table("out.csv")) == (0, products(site, 3)), done.stderr

@@ -34,10 +34,10 @@ def ids():
 
 
 @pytest.mark.parametrize("command", ["run", "submit"])
-def test_each_input_row_has_its_pages_together(command, cluster):
+def test_each_input_row_has_its_pages_together(command, shared_cluster):
     site = Site(linked)
     write("in.csv", ["id,url", *(f"{n},{site.url}/{name}" for n, name in enumerate("aba"))])
-    where = ["--coordinator", cluster().url] if command == "submit" else []
+    where = ["--coordinator", shared_cluster.url] if command == "submit" else []
     done = ignareo(command, "in.csv", "--keep-columns", "--next", "link", *ROWS, *where)
     assert (done.returncode, len(site.requests)) == (0, 9)
     output = table("out.csv")
@@ -48,8 +48,8 @@ def test_each_input_row_has_its_pages_together(command, cluster):
     assert not os.path.exists("out.csv.ignareo")
 
 
-def test_results_makes_rows_of_bodies(cluster):
-    site, where = Site(linked), ("--coordinator", cluster().url)
+def test_results_makes_rows_of_bodies(shared_cluster):
+    site, where = Site(linked), ("--coordinator", shared_cluster.url)
     batch = ignareo("submit", site.url + "/a", "--next", "link", "--detach", *where).stdout.strip()
     done = ignareo("results", batch, "--follow", "--rows", "/data", *where)
     assert [json.loads(line) for line in done.stdout.splitlines()] == [{"id": name} for name in expected("a")]
@@ -184,10 +184,10 @@ def test_a_refused_page_stops_the_job_until_it_is_repeated():
     assert (ignareo(*job).returncode, ids()) == (0, expected("a"))
 
 
-def test_duplicate_tasks_are_dropped_and_counted(cluster):
+def test_duplicate_tasks_are_dropped_and_counted(shared_cluster):
     write("tasks.ndjson", (json.dumps({"task": "echo", "args": n, "once": str(n % 2)}) for n in range(3)))
     assert "dropped 1 task " in ignareo("run", "tasks.ndjson", "-o", "out.ndjson").stderr
     assert [result["value"] for result in results(pathlib.Path("out.ndjson").read_text())] == [0, 1]
-    where = "--coordinator", cluster().url
+    where = "--coordinator", shared_cluster.url
     batch = ignareo("submit", "tasks.ndjson", "--open", "--detach", *where).stdout.strip()
     assert "dropped 3 tasks" in ignareo("add", batch, "tasks.ndjson", *where).stderr

@@ -67,10 +67,10 @@ def test_a_json_file_is_one_array():
 
 
 @pytest.mark.parametrize("command", ["run", "submit"])
-def test_input_columns_come_first_and_unchanged(command, cluster):
+def test_input_columns_come_first_and_unchanged(command, shared_cluster):
     site = Site()
     write("rows.csv", ["status,a.b,url", *(f"=1+{n},+49 {n},{site.url}/{n}" for n in range(40))])
-    flags = ["--coordinator", cluster().url] if command == "submit" else []
+    flags = ["--coordinator", shared_cluster.url] if command == "submit" else []
     assert ignareo(command, "rows.csv", "--keep-columns", "-o", "out.csv", *flags).returncode == 0
     output = table("out.csv")
     assert list(output[0])[:3] == ["status", "a.b", "url"]

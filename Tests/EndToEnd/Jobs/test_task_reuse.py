@@ -24,8 +24,8 @@ def test_similar_tasks_reach_their_own_urls():
         assert {request.headers["x-job"] for request in site.requests} == {"7"}
 
 
-def test_a_second_crawl_on_the_same_node_gets_every_page(cluster):
-    site, started = linked_site(), cluster()
+def test_a_second_crawl_on_the_same_node_gets_every_page(shared_cluster):
+    site, started = linked_site(), shared_cluster
     for _ in range(2):
         done = ignareo("crawl", site.url + "/", "--coordinator", started.url)
         depths = {row["id"].removeprefix(site.url): row["meta"]["depth"] for row in results(done.stdout)}
