@@ -60,7 +60,8 @@ import Testing
 
   private func holds(_ member: Member, _ keys: [String]) throws {
     let text = try String(contentsOfFile: member.file, encoding: .utf8)
-    #expect(text.split(separator: "\n").filter { !$0.hasPrefix("#") }.map(String.init) == keys)
+    let lines = text.split(separator: "\n").map { String($0) }
+    #expect(lines.filter { !$0.hasPrefix("#") } == keys)
   }
 
   @Test("the key is rotated through any member while all live, each key file follows, and a restart has the new key")

@@ -19,6 +19,13 @@ package final class PostgresServer: Sendable {
 
   package static let password = "correct-horse"
 
+  /// `initdb` takes more than a second of CPU time, so each server starts from a copy of its output.
+  private static let template = Result {
+    let directory = try ServerDirectory()
+    try directory.run("initdb --no-sync --no-locale --encoding UTF8 --username postgres --wal-segsize 1 data")
+    return directory
+  }
+
   package let port: UInt16
   private let directory: ServerDirectory
 
@@ -34,7 +41,7 @@ package final class PostgresServer: Sendable {
   /// - Parameter settings: further lines of postgresql.conf.
   package init(authentication: Authentication = .scram, tls: Bool = false, settings: [String] = []) throws {
     (directory, port) = (try ServerDirectory(), try Self.freePort())
-    try directory.run("initdb --no-sync --no-locale --encoding UTF8 --username postgres --wal-segsize 1 data")
+    try directory.run("cp -a \(try Self.template.get().path)/data data")
     var lines = [
       "listen_addresses = '127.0.0.1'", "fsync = off", "shared_buffers = 16MB", "dynamic_shared_memory_type = mmap",
       "password_encryption = '\(authentication == .md5 ? "md5" : "scram-sha-256")'",

@@ -54,7 +54,7 @@ import Testing
     }
     #expect(out(driver, on: "a") > 100)
     let other = driver.batch(of: 500)
-    #expect(driver.open.filter { $0.batch == other }.map(\.entries.count).reduce(0, +) > 400)
+    #expect(driver.sent(of: other) > 400)
   }
 
   /// Hands back what the scheduler asks for.

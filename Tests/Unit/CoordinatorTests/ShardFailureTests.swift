@@ -245,7 +245,8 @@ import Testing
       let path = try await coordinator.submit(tasks(2))
       _ = try await coordinator.done(path)
       let results = try await coordinator.get("\(path)/results").lines
-      #expect(results.map { $0["value"]?.string?.utf8.count } == [3 << 20, 3 << 20])
+      let lengths = results.map { $0["value"]?.string?.utf8.count }
+      #expect(lengths == [Int](repeating: 3 << 20, count: 2))
     }
   }
 }

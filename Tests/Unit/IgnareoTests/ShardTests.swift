@@ -210,7 +210,8 @@ struct ShardTests {
       let shard = Shard(node, tasks)
       try await eventually(node.loop, "the end") { shard.end != nil }
       #expect(shard.isComplete)
-      for index in 0..<6 { #expect(shard[index]?["value"]?["body"]?.bytes.count == 6 * (100 << 10) + 2) }
+      let escapedBytes = 6 * (100 << 10) + 2
+      for index in 0..<6 { #expect(shard[index]?["value"]?["body"]?.bytes.count == escapedBytes) }
       try await eventually(node.loop, "all is given back") { bodies.heldBytes == 0 }
     }
   }

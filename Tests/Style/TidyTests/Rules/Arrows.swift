@@ -63,6 +63,7 @@ enum Arrows {
   static func imports(_ file: TreeFile) -> [(line: Int, module: String)] {
     let kinds: Set<Substring> = ["struct", "class", "enum", "protocol", "func", "var", "let", "typealias"]
     return (file.swift?.code ?? []).enumerated().compactMap { index, line in
+      guard line.mentions("import") else { return nil }
       let words = line.split(separator: " ")
       guard let place = words.firstIndex(of: "import"), place + 1 < words.count,
         words[..<place].allSatisfy({ $0.first == "@" || $0.allSatisfy(\.isLowercase) })

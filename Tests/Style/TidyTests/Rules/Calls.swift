@@ -33,7 +33,7 @@ enum Calls {
 
   /// What follows each place where `word` stands alone and is no member of something (`x.word`).
   static func occurrences(of word: String, in line: String) -> [Substring] {
-    guard line.utf8.count >= word.utf8.count else { return [] }
+    guard line.mentions(word) else { return [] }
     var found: [Substring] = []
     var rest = line[...]
     while let range = rest.firstRange(of: word) {

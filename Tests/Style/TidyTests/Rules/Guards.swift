@@ -7,7 +7,7 @@ enum Guards {
   static func unchecked(_ file: TreeFile) -> [Complaint] {
     guard file.path.hasPrefix("Sources/") else { return [] }
     return file.complaints(
-      aboutCode: { $0.contains("@unchecked Sendable") || $0.contains("nonisolated(unsafe)") },
+      aboutCode: { $0.mentions("@unchecked Sendable") || $0.mentions("nonisolated(unsafe)") },
       without: ["guard"],
       text: "the compiler no longer checks this: say in a comment what does (\"Guarded by: the loop's thread; …\")")
   }
@@ -22,7 +22,7 @@ enum Guards {
   }
 
   private static func keepsPointer(_ line: String) -> Bool {
-    guard let range = line.firstRange(of: "Unsafe") else { return false }
+    guard line.mentions("Unsafe"), let range = line.firstRange(of: "Unsafe") else { return false }
     let rest = line[range.lowerBound...].prefix { $0.isLetter }
     guard rest.hasSuffix("Pointer") else { return false }
     // A declaration puts the type or the making of the pointer right behind its own name.

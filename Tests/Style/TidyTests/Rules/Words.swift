@@ -13,10 +13,10 @@ enum Words {
 
   static func machinePath(_ file: TreeFile) -> [Complaint] {
     complaints(file) { line in
-      if let path = machinePaths.first(where: { line.contains($0) }) {
+      if let path = machinePaths.first(where: line.mentions) {
         return "\(path) is a folder of one machine: take it from an argument, the environment or #filePath"
       }
-      if let host = registries.first(where: { line.contains($0) }) {
+      if let host = registries.first(where: line.mentions) {
         return "\(host) is a package registry: the project needs the compiler and apt only"
       }
       return nil
@@ -29,7 +29,7 @@ enum Words {
       return "\(word): do it, or open an issue and leave the code whole without it"
     }
     let phrases = (file.swift?.comments ?? []).enumerated().compactMap { index, line -> Complaint? in
-      guard let phrase = postponedPhrases.first(where: { line.contains($0 + " ") || line.hasSuffix($0) }) else {
+      guard let phrase = postponedPhrases.first(where: { line.mentions($0 + " ") || line.hasSuffix($0) }) else {
         return nil
       }
       return file.complain(index + 1, "\"\(phrase)\": build what is meant, and say what is, not what will be")

@@ -65,8 +65,8 @@ import Testing
     for _ in 0..<7 { bench.feed(.itemsAdded(Self.p, 1)) }
     #expect([Self.a, Self.b, Self.c].map { bench.made[$0]?.count } == [3, 2, 2])
     bench.feed(.itemsAdded(Self.p, 30))
-    #expect([Self.a, Self.b, Self.c].compactMap { bench.made[$0]?.count }.reduce(0, +) == 37)
-    #expect([Self.a, Self.b, Self.c].allSatisfy { (12...13).contains(bench.made[$0]?.count ?? 0) })
+    let shares = [Self.a, Self.b, Self.c].map { bench.made[$0]?.count ?? 0 }
+    #expect(shares.sorted() == [12, 12, 13])
   }
 
   @Test("an item that goes back is free before fresh ones, as its next use; three failures give it up")
