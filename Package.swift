@@ -18,6 +18,8 @@ let common: [SwiftSetting] =
   // `.ci/run` knows its compiler; a user's newer one may warn of what nobody could know here.
   + (Context.environment["IGNAREO_STRICT"] == nil ? [] : [.treatAllWarnings(as: .error)])
   + (testBuild == "whole" ? [.unsafeFlags(["-wmo", "-num-threads", "2", "-no-emit-module-separately-wmo"])] : [])
+  // Verifying LLVM's IR looks for bugs in the compiler.
+  + (testBuild == nil ? [] : [.unsafeFlags(["-Xfrontend", "-disable-llvm-verify"])])
 
 /// Without the optimizer, this pass of Swift 6.3 makes code read freed memory after a `_read` accessor or an indirect
 /// enum's payload (swiftlang/swift#89836 and #91283, fixed in 6.4). `Cluster/demo` turns it off too.
@@ -41,14 +43,18 @@ func path(of target: String) -> String {
   return "Sources/\(layer.key)/\(target)"
 }
 
+/// What `Tests/run` optimizes, with all assertions: the parsers of large inputs, and what the simulator runs. For any
+/// other target, the optimizer takes longer than it saves.
+let hot: Set = [
+  "Clockwork", "JSON", "Digests", "Pattern", "HTML", "XML", "HTTP", "Swim", "Gate", "Batch", "Simulation",
+]
+
 /// Pure: no I/O, no clock, no randomness of its own, no Foundation.
-///
-/// `Tests/run` has the optimizer for these, and all assertions: their tests compute for many minutes without it.
 func machine(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
-  let optimized = ["-O", "-assert-config", "Debug"]
+  let optimized = common + [.unsafeFlags(["-O", "-assert-config", "Debug"])]
   return .target(
     name: name, dependencies: dependencies, path: path(of: name),
-    swiftSettings: testBuild != nil ? common + [.unsafeFlags(optimized)] : settings)
+    swiftSettings: testBuild != nil && hot.contains(name) ? optimized : settings)
 }
 
 func target(_ name: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []) -> Target {

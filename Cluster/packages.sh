@@ -40,7 +40,18 @@ need_python_tools() {
     python3 -c 'import ensurepip' 2> /dev/null || need python3-venv
     python3 -m venv "$directory"
   fi
-  "$directory/bin/pip" install --quiet --disable-pip-version-check -r "$2"
+  # Compiling every module takes longer than the installation, and few of them are ever imported.
+  "$directory/bin/pip" install --quiet --disable-pip-version-check --no-compile -r "$2"
+}
+
+# cache_bytecode DIRECTORY: Python keeps its bytecode in that temporary directory, and none in the tree. The modules
+# that tests write there get none, because Python misses an edit that keeps a file's size and second.
+cache_bytecode() {
+  unset PYTHONDONTWRITEBYTECODE
+  export PYTHONPYCACHEPREFIX=$1/bytecode
+  mkdir -p "$PYTHONPYCACHEPREFIX${1%/*}"
+  # A file in the place of their cache directory.
+  : > "$PYTHONPYCACHEPREFIX$1"
 }
 
 # A program may have come another way than as Debian's package; then that one is taken.
