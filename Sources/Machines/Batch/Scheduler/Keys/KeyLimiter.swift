@@ -26,6 +26,8 @@ struct KeyLimiter: Sendable {
     var occupancy = Occupancy()
     /// The scheduled start of the last task that was sent, which may be in the future.
     var lastStart: Instant?
+    /// The same among tasks for nodes without a gate. Those start on arrival, so no refund can undo it.
+    var ungatedStart: Instant?
     /// Reported starts, decaying within about a second; roughly the starts per second.
     var recentStarts = 0.0
     var startedAt = Instant.zero
@@ -40,8 +42,6 @@ struct KeyLimiter: Sendable {
   private(set) var lastStart: Instant?
   /// Until when `lastStart` matters although no share says so.
   private var inheritedUntil = Instant.zero
-  /// The last start on a node without a gate. It has happened, so no refund may move the pace before it.
-  private var ungatedStart: Instant?
 
   /// When all rates allow a start again.
   var settled: Instant { shares.reduce(inheritedUntil) { max($0, $1.due) } }
@@ -131,7 +131,7 @@ struct KeyLimiter: Sendable {
     let (index, highest) = (index(of: limit, at: now), highestRate(besides: rate, at: now))
     shares[index].lastStart = max(shares[index].due, now) + Self.seconds(Double(tasks - 1) / rate)
     lastStart = max(Self.due(after: lastStart, rate: highest), now) + Self.seconds(Double(tasks - 1) / highest)
-    if !hasGate { ungatedStart = shares[index].lastStart }
+    if !hasGate { shares[index].ungatedStart = shares[index].lastStart }
   }
 
   /// For tasks that an earlier coordinator paid for, and that may have started just now.
@@ -139,7 +139,7 @@ struct KeyLimiter: Sendable {
     let index = index(of: limit, at: now)
     shares[index].lastStart = max(shares[index].lastStart ?? now, now)
     lastStart = max(lastStart ?? now, now)
-    if !hasGate { ungatedStart = shares[index].lastStart }
+    if !hasGate { shares[index].ungatedStart = shares[index].lastStart }
   }
 
   /// For a task that came back from a gate without having started.
@@ -152,7 +152,9 @@ struct KeyLimiter: Sendable {
   private func refunded(_ start: Instant?, rate: Double) -> Instant? {
     guard let start else { return nil }
     let earlier = start + Self.seconds(-1 / rate)
-    return ungatedStart.map { max(earlier, min(start, $0)) } ?? earlier
+    guard let floor = shares.compactMap(\.ungatedStart).max() else { return earlier }
+    // The floor may come from another limit, and a refund never delays anything.
+    return min(start, max(earlier, floor))
   }
 
   private mutating func index(of limit: TaskLimit, at now: Instant) -> Int {
