@@ -98,6 +98,7 @@ extension BatchWorld {
     batch.ended?.counts = recovery.table.counts
     coordinator?.adopt(batch)
     checkers.losses.inherited(batch.number)
+    // Before the loop, which demands the guarantee again for the intents that the recovery still trusts.
     if !recovery.damage.isEmpty { checkers.grace.corrupted(batch.number) }
     for (index, sent) in recovery.sent {
       let node = workers.first { $0.name == sent.node && $0.history.id == sent.history }

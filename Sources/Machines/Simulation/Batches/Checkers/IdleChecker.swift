@@ -12,13 +12,16 @@ struct IdleChecker {
   private(set) var failures: [Finding] = []
   private(set) var isWatching = false
   private var lastShardEnd = Instant.zero
+  private var wasPostponed = false
 
   mutating func shardEnded(at now: Instant) { lastShardEnd = now }
 
+  /// Postpones only once, or a coordinator that keeps sending shards would never be watched.
+  ///
   /// - Returns: when to try again, if a shard has ended too recently.
   mutating func beginWatching(at now: Instant) -> Instant? {
     let settled = lastShardEnd + Self.settling
-    isWatching = settled <= now
+    isWatching = exchange(&wasPostponed, with: true) || settled <= now
     return isWatching ? nil : settled
   }
 
