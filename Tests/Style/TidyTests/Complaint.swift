@@ -16,7 +16,7 @@ struct TreeFile {
 
   init(_ path: String, _ text: String) {
     self.path = path
-    var lines = text.split(separator: "\n", omittingEmptySubsequences: false).map(String.init)
+    var lines = String.lines(of: Array(text.utf8))
     if lines.last == "" { lines.removeLast() }
     self.lines = lines
     swift = path.hasSuffix(".swift") ? SourceText(text) : nil

@@ -7,13 +7,8 @@ struct SourceText {
   init(_ text: String) {
     var scan = Scan(bytes: Array(text.utf8))
     scan.code(untilParenthesis: false)
-    code = Self.lines(scan.codeBytes)
-    comments = Self.lines(scan.commentBytes)
-  }
-
-  private static func lines(_ bytes: [UInt8]) -> [String] {
-    bytes.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
-      .map { String(decoding: $0, as: UTF8.self) }
+    code = String.lines(of: scan.codeBytes)
+    comments = String.lines(of: scan.commentBytes)
   }
 }
 
