@@ -43,10 +43,10 @@ func path(of target: String) -> String {
   return "Sources/\(layer.key)/\(target)"
 }
 
-/// What `Tests/run` optimizes, with all assertions: the parsers of large inputs, and what the simulator runs. For any
-/// other target, the optimizer takes longer than it saves.
+/// What `Tests/run` optimizes, with all assertions: the parsers of large inputs, and the machines that tests simulate.
+/// For any other target, the optimizer takes longer than it saves.
 let hot: Set = [
-  "Clockwork", "JSON", "Digests", "Pattern", "HTML", "XML", "HTTP", "Swim", "Gate", "Batch", "Simulation",
+  "Clockwork", "JSON", "Digests", "Pattern", "HTML", "XML", "HTTP", "Crawl", "Swim", "Gate", "Batch", "Simulation",
 ]
 
 /// Pure: no I/O, no clock, no randomness of its own, no Foundation.

@@ -33,22 +33,26 @@ need() {
   fi
 }
 
-# need_python_tools NAME REQUIREMENTS: packages from PyPI, in the virtual environment .build/NAME-tools.
+# need_python_tools NAME REQUIREMENTS [PACKAGE...]: packages from PyPI, in the virtual environment .build/NAME-tools.
+# If packages are named, the file only gives their versions.
 need_python_tools() {
-  local directory=.build/$1-tools
+  local directory=.build/$1-tools option=--requirement
+  if (($# > 2)); then option=--constraint; fi
   if [[ ! -x $directory/bin/pip ]]; then
     python3 -c 'import ensurepip' 2> /dev/null || need python3-venv
     python3 -m venv "$directory"
   fi
   # Compiling every module takes longer than the installation, and few of them are ever imported.
-  "$directory/bin/pip" install --quiet --disable-pip-version-check --no-compile -r "$2"
+  "$directory/bin/pip" install --quiet --disable-pip-version-check --no-compile "$option" "${@:2}"
 }
 
-# cache_bytecode DIRECTORY: Python keeps its bytecode in that temporary directory, and none in the tree. The modules
-# that tests write there get none, because Python misses an edit that keeps a file's size and second.
+# cache_bytecode TEMPORARY: Python keeps its bytecode in .build. The modules that tests write into that temporary
+# directory get none, because Python misses an edit that keeps a file's size and second.
 cache_bytecode() {
+  # A calling script has done this.
+  if [[ ${PYTHONPYCACHEPREFIX:-} == "$PWD/.build/bytecode" ]]; then return; fi
   unset PYTHONDONTWRITEBYTECODE
-  export PYTHONPYCACHEPREFIX=$1/bytecode
+  export PYTHONPYCACHEPREFIX=$PWD/.build/bytecode
   mkdir -p "$PYTHONPYCACHEPREFIX${1%/*}"
   # A file in the place of their cache directory.
   : > "$PYTHONPYCACHEPREFIX$1"
