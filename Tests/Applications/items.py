@@ -14,7 +14,6 @@ def crawl(url, nodes, each, fields, *flags):
     with contextlib.ExitStack() as stack:
         if nodes:
             cluster = stack.enter_context(contextlib.closing(Cluster(nodes)))
-            cluster.wait_for_nodes()
             words += ["--coordinator", cluster.url]
         done = ignareo("crawl", url, *words, "-o", "items.csv")
     assert done.returncode == 0, done.stderr

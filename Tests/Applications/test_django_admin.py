@@ -164,7 +164,6 @@ def admin(server):
 def cluster():
     """Each of the three nodes runs one task at a time, so three held requests occupy all of them."""
     with contextlib.closing(Cluster(3, ("--capacity", "1"))) as cluster:
-        cluster.wait_for_nodes()
         yield cluster
 
 

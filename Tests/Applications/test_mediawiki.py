@@ -98,7 +98,6 @@ def test_crawl_finds_every_article_and_no_special_page(wiki, nodes):
     with contextlib.ExitStack() as stack:
         if nodes:
             cluster = stack.enter_context(contextlib.closing(Cluster(nodes)))
-            cluster.wait_for_nodes()
             flags += ["--coordinator", cluster.url, "--limit", "none"]
         done = ignareo("crawl", url, *flags, "--skipped", "skipped.csv", "-o", "pages.csv")
     assert done.returncode == 0, done.stderr

@@ -37,7 +37,6 @@ def cluster_flags(nodes):
         return
     # A host's pages leave its home node only when that is full. The first page has more links than all have capacity.
     with contextlib.closing(Cluster(nodes, ["--store", "disk=.", "--capacity", "8"])) as cluster:
-        cluster.wait_for_nodes()
         yield ["--coordinator", cluster.url, "--store", "disk", "--limit", "none"]
 
 

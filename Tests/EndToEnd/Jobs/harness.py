@@ -151,7 +151,17 @@ class Cluster:
         self.command = ("coordinator", *data, *coordinator_flags)
         self.coordinator, ready = self.member(*self.command)
         self.url, self.gossip = f"http://{ready['http']}", ready["gossip"]
-        self.nodes = [self.member("node", "--join", self.gossip, *node_flags)[1]["http"] for _ in range(nodes)]
+        tags = [("--tag", f"number={number}") if nodes > 1 else () for number in range(nodes)]
+        self.nodes = [self.member("node", "--join", self.gossip, *node_flags, *tag)[1]["http"] for tag in tags]
+        if nodes > 1:
+            self.run_a_task_on_each_node()
+
+    def run_a_task_on_each_node(self):
+        """`/nodes` lists a node before the coordinator has claimed it. The first one could finish a job alone."""
+        tasks = [{"task": "echo", "where": {"number": str(number)}} for number in range(len(self.nodes))]
+        path = "/batches/" + json.loads(self.call("/batches", {"tasks": tasks})[1])["id"]
+        assert {result["status"] for result in results(self.call(f"{path}/results?follow=true")[1])} == {"ok"}
+        until(lambda: self.call(f"{path}?purge=true", method="DELETE")[0] in (404, 410))
 
     def member(self, *words, http="127.0.0.1:0", gossip="127.0.0.1:0", env=None):
         command = [PROGRAM, *words, "--http", http, "--gossip", gossip, "--log-level", "debug"]
@@ -159,11 +169,6 @@ class Cluster:
             process = subprocess.Popen(command, env={**ENVIRONMENT, **(env or {})}, stdout=subprocess.PIPE, stderr=log)
         self.members.append(process)
         return process, json.loads(process.stdout.readline())
-
-    def wait_for_nodes(self):
-        """Gossip lists a node at once, but it gets tasks only after it has reported its capacity."""
-        count = len(self.nodes)
-        until(lambda: sum("capacity" in node for node in json.loads(self.call("/nodes")[1])["nodes"]) == count)
 
     def restart_coordinator(self):
         self.coordinator.kill()

@@ -51,7 +51,6 @@ def test_a_crawl_saves_each_page_in_place_of_its_html(nodes):
     with contextlib.ExitStack() as stack:
         if nodes:
             cluster = stack.enter_context(contextlib.closing(Cluster(nodes, ["--store", "disk=."])))
-            cluster.wait_for_nodes()
             flags = ["--coordinator", cluster.url, "--store", "disk"]
         for _ in range(2):
             done = ignareo("crawl", site.url + "/", "--markdown", "--save", "docs/", *flags)
