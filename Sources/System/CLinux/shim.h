@@ -22,6 +22,12 @@
 // prctl is variadic, which Swift cannot call. Names the calling thread, 15 bytes at most.
 static inline int shim_name_thread(const char *name) { return prctl(PR_SET_NAME, (unsigned long)name, 0, 0, 0); }
 
+// memmem is hidden behind a feature macro.
+extern void *memmem(const void *bytes, size_t count, const void *needle, size_t needle_count);
+static inline const void *shim_find(const void *bytes, size_t count, const void *needle, size_t needle_count) {
+  return memmem(bytes, count, needle, needle_count);
+}
+
 // accept4 is hidden behind a feature macro.
 extern int accept4(int descriptor, struct sockaddr *address, socklen_t *length, int flags);
 static inline int shim_accept(int descriptor, struct sockaddr *address, socklen_t *length) {

@@ -1,3 +1,5 @@
+import CLinux
+
 /// What a process hands on to all that it starts, by which they are found wherever they have gone: a variable and, for
 /// those who begin with an environment of their own, a limit that Linux has not heeded since 2.4 and still hands on
 /// (RLIMIT_LOCKS, getrlimit(2)).
@@ -28,11 +30,20 @@ package struct ProcessMark: Sendable {
   var limit: UInt { number * Self.parts + part }
 
   /// Whether a process carries it, by its files in `/proc`. A part is known by the limit alone.
-  func isCarried(environment: [UInt8], limits: String) -> Bool {
-    let line = limits.split(separator: "\n").first { $0.hasPrefix("Max file locks") }
-    let limit = line?.split(separator: " ").dropFirst(3).first.flatMap { UInt($0) } ?? 0
+  func isCarried(environment: @autoclosure () -> [UInt8], limits: [UInt8]) -> Bool {
+    let label = Array("\nMax file locks".utf8)
+    let rest = Self.find(label, in: limits).map { limits[($0 + label.count)...] } ?? []
+    let soft = rest.drop { $0 == UInt8(ascii: " ") }.prefix { $0 != UInt8(ascii: " ") }
+    let limit = UInt(String(decoding: soft, as: UTF8.self)) ?? 0
     guard part == 0 else { return limit == self.limit }
-    return limit / Self.parts == number
-      || environment.split(separator: 0).contains { $0.elementsEqual(entry.utf8) }
+    return limit / Self.parts == number || Self.find(Array("\0\(entry)\0".utf8), in: [0] + environment() + [0]) != nil
+  }
+
+  /// Each look for strays searches the files of every process.
+  private static func find(_ needle: [UInt8], in bytes: [UInt8]) -> Int? {
+    bytes.withUnsafeBytes { buffer in
+      guard let start = buffer.baseAddress else { return nil }
+      return shim_find(start, buffer.count, needle, needle.count).map { $0 - start }
+    }
   }
 }

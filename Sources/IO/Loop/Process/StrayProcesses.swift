@@ -7,8 +7,7 @@ package enum StrayProcesses {
   package static func end(with mark: ProcessMark, patience: Duration) {
     func strays() -> [pid_t] {
       all.filter { id in
-        id != getpid()
-          && mark.isCarried(environment: environment(of: id), limits: KernelFile.text(at: "/proc/\(id)/limits"))
+        id != getpid() && mark.isCarried(environment: environment(of: id), limits: limits(of: id))
       }
     }
     for stray in strays() { kill(stray, SIGTERM) }
@@ -39,6 +38,8 @@ package enum StrayProcesses {
 
   /// Empty for one that has ended, and for other users' processes.
   private static func environment(of id: pid_t) -> [UInt8] { KernelFile.bytes(at: "/proc/\(id)/environ") ?? [] }
+
+  private static func limits(of id: pid_t) -> [UInt8] { KernelFile.bytes(at: "/proc/\(id)/limits") ?? [] }
 
   private static func state(of id: pid_t) -> (isZombie: Bool, parent: pid_t)? {
     // The name before it, in parentheses, may hold anything.

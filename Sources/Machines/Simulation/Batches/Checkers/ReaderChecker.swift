@@ -32,7 +32,8 @@ struct ReaderChecker {
   ///
   /// - Returns: the lines that are new.
   mutating func read(_ batch: VirtualCoordinator.Batch, at now: Instant) -> [[UInt8]] {
-    var view = seen[batch.manifest.id] ?? Seen()
+    // Taken out, so that adding a line does not copy the others.
+    var view = seen.removeValue(forKey: batch.manifest.id) ?? Seen()
     var new: [[UInt8]] = []
     while view.through < batch.published {
       view.through += 1
