@@ -43,18 +43,20 @@ func path(of target: String) -> String {
   return "Sources/\(layer.key)/\(target)"
 }
 
-/// What `Tests/run` optimizes, with all assertions: the parsers of large inputs, and the machines that tests simulate.
-/// For any other target, the optimizer takes longer than it saves.
+/// What `Tests/run` optimizes, with all assertions: the parsers of large inputs, the state machines that tests
+/// simulate, and the tests' own inner loops. For any other target, the optimizer takes longer than it saves.
 let hot: Set = [
   "Clockwork", "JSON", "Digests", "Pattern", "HTML", "XML", "HTTP", "Crawl", "Swim", "Gate", "Batch", "Simulation",
+  "Optimized",
 ]
+
+func swiftSettings(of target: String) -> [SwiftSetting] {
+  testBuild != nil && hot.contains(target) ? common + [.unsafeFlags(["-O", "-assert-config", "Debug"])] : settings
+}
 
 /// Pure: no I/O, no clock, no randomness of its own, no Foundation.
 func machine(_ name: String, _ dependencies: [Target.Dependency] = []) -> Target {
-  let optimized = common + [.unsafeFlags(["-O", "-assert-config", "Debug"])]
-  return .target(
-    name: name, dependencies: dependencies, path: path(of: name),
-    swiftSettings: testBuild != nil && hot.contains(name) ? optimized : settings)
+  .target(name: name, dependencies: dependencies, path: path(of: name), swiftSettings: swiftSettings(of: name))
 }
 
 func target(_ name: String, _ dependencies: [Target.Dependency] = [], exclude: [String] = []) -> Target {
@@ -77,7 +79,7 @@ func tests(of name: String, _ dependencies: [Target.Dependency], kind: String = 
 
 /// What test targets share.
 func sharedByTests(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
-  .target(name: name, dependencies: dependencies, path: "Tests/Support/\(name)", swiftSettings: settings)
+  .target(name: name, dependencies: dependencies, path: "Tests/Support/\(name)", swiftSettings: swiftSettings(of: name))
 }
 
 let package = Package(
@@ -168,6 +170,7 @@ let package = Package(
     sharedByTests("Contract", ["HTTP", "JSON"]),
     sharedByTests("Certificates", ["COpenSSL"]),
     sharedByTests("PostgresServer", ["Certificates"]),
+    sharedByTests("Optimized", ["Clockwork"]),
 
     tests(of: "Clockwork", ["Clockwork"]),
     tests(of: "JSONScan", ["JSON", "Clockwork"]),
@@ -176,7 +179,7 @@ let package = Package(
     tests(of: "Pages", ["Pages"]),
     tests(of: "OpenAPIFiles", ["OpenAPIFiles"]),
     tests(of: "Pattern", ["Pattern", "Clockwork", "JSON"], resources: [.copy("Vectors")]),
-    tests(of: "HTML", ["HTML", "Clockwork"]),
+    tests(of: "HTML", ["HTML", "Clockwork", "Optimized"]),
     tests(of: "XML", ["XML"]),
     tests(of: "Substitution", ["Substitution"]),
     tests(of: "Flow", ["Flow", "Clockwork", "JSON", "Batch"]),
@@ -186,17 +189,17 @@ let package = Package(
     tests(of: "Swim", ["Swim", "Clockwork"], resources: [.copy("Vectors")]),
     tests(of: "Messages", ["Messages", "Digests", "Clockwork", "JSON", "HTTP"]),
     tests(of: "Pagination", ["Pagination", "JSON", "HTTP", "Messages"]),
-    tests(of: "Gate", ["Gate", "Clockwork", "HTTP", "Messages"]),
+    tests(of: "Gate", ["Gate", "Clockwork", "HTTP", "Messages", "Optimized"]),
     tests(of: "Crawl", ["Crawl", "HTML", "HTTP", "JSON", "Messages", "Pattern"]),
     tests(of: "Fetch", ["Fetch", "HTTP", "JSON", "Messages"]),
     tests(of: "Checksum", ["Checksum"]),
     tests(of: "Batch", ["Batch", "Fetch", "Messages", "Clockwork", "JSON"]),
     tests(of: "Tables", ["Tables", "JSON", "Messages"]),
     tests(of: "TLS", ["TLS", "Certificates", "COpenSSL"]),
-    tests(of: "Loop", ["Loop", "DNS", "Clockwork"]),
+    tests(of: "Loop", ["Loop", "DNS", "Clockwork", "Optimized"]),
     tests(of: "Flags", ["Flags", "Loop", "HTTP"]),
     tests(of: "Charsets", ["Charsets", "Clockwork"]),
-    tests(of: "Net", ["Net", "TLS", "Certificates", "Loop", "HTTP", "Clockwork", "Messages"]),
+    tests(of: "Net", ["Net", "TLS", "Certificates", "Loop", "HTTP", "Clockwork", "Messages", "Optimized"]),
     tests(
       of: "Gossip", ["Gossip", "Digests", "Messages", "Swim", "Flags", "Net", "Loop", "JSON", "HTTP", "Clockwork"],
       resources: [.copy("Vectors")]),
@@ -212,7 +215,7 @@ let package = Package(
       [
         "Coordinator", "Digests", "Contract", "Messages", "Batch", "Flags", "Gossip", "Swim", "Net", "Loop", "JSON",
         "HTTP",
-        "Clockwork", "Postgres", "PostgresServer",
+        "Clockwork", "Postgres", "PostgresServer", "Optimized",
       ]),
     tests(of: "Job", ["Job", "Batch", "Clockwork", "Fetch", "JSON", "Loop", "Tables"]),
     tests(of: "Simulation", ["Simulation", "Swim"]),

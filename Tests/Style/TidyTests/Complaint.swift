@@ -10,12 +10,13 @@ struct Complaint: CustomStringConvertible, Equatable {
 /// A file of the tree: its path from the package's root, its text, and that text's lines.
 struct TreeFile {
   let path: String
+  let text: String
   let lines: [String]
   /// Code and comments apart; empty for what is not Swift.
   let swift: SourceText?
 
   init(_ path: String, _ text: String) {
-    self.path = path
+    (self.path, self.text) = (path, text)
     var lines = String.lines(of: Array(text.utf8))
     if lines.last == "" { lines.removeLast() }
     self.lines = lines

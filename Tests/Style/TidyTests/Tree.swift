@@ -35,7 +35,7 @@ struct Tree {
     }
     read("")
     files = found
-    manifest = Manifest(found.first { $0.path == "Package.swift" }?.lines.joined(separator: "\n") ?? "")
+    manifest = Manifest(found.first { $0.path == "Package.swift" }?.text ?? "")
     topLevel = entries("")
     let paths = found.map(\.path).filter { $0.hasPrefix("Sources/") || $0.hasPrefix("Tests/") }
     grouped = Set(paths.map { $0.split(separator: "/").prefix(3).joined(separator: "/") }).sorted()

@@ -153,13 +153,24 @@ package final class DescribedAPI: Sendable {
   private func bodyFaults(_ body: [UInt8], _ type: String?, _ operation: JSONValue) -> [String] {
     guard !body.isEmpty, let type, let media = operation["requestBody"]?["content"]?[type] else { return [] }
     if let line = media["x-line"] {
-      return Self.some(of: body.split(separator: 0x0a)).flatMap { faults(inRequest: $0, by: line) }
+      return Self.some(of: Self.lines(of: body)).flatMap { faults(inRequest: $0, by: line) }
     }
     return media["schema"].map { faults(inRequest: body[...], by: $0) } ?? []
   }
 
   private func faults(inRequest bytes: ArraySlice<UInt8>, by schema: JSONValue) -> [String] {
     (try? JSONValue.parse(bytes)).map { taken.faults(of: $0, by: schema) } ?? []
+  }
+
+  /// Without the optimizer, `split` takes seconds for a large body.
+  private static func lines(of body: [UInt8]) -> [ArraySlice<UInt8>] {
+    var (lines, rest) = ([ArraySlice<UInt8>](), body[...])
+    while !rest.isEmpty {
+      let end = rest.firstMatch(of: [0x0a]) ?? rest.endIndex
+      if end > rest.startIndex { lines.append(rest[..<end]) }
+      rest = rest[end...].dropFirst()
+    }
+    return lines
   }
 
   /// Of thousands of lines, what lies between is like its ends.

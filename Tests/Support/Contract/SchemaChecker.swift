@@ -1,4 +1,5 @@
 package import JSON
+import Synchronization
 
 /// Holds values against JSON Schema (2020-12), as far as the roles' own descriptions go: a keyword that is not known
 /// here is a fault too.
@@ -150,12 +151,23 @@ package struct SchemaChecker: Sendable {
       return (keyword == "minLength" ? count >= bound : count <= bound) ? nil : "\(count) is beyond the \(keyword)"
     case "pattern":
       guard let text = value.string else { return nil }
-      guard let pattern = try? Regex(rule.string ?? "(") else { return "\(rule.text) is no pattern" }
-      return text.contains(pattern) ? nil : "\"\(text)\" does not match \(rule.text)"
+      guard let matches = try? matches(text, rule.string ?? "(") else { return "\(rule.text) is no pattern" }
+      return matches ? nil : "\"\(text)\" does not match \(rule.text)"
     case "format":
       guard let text = value.string else { return nil }
       return isFormatted(text, as: rule.string ?? "") ? nil : "\"\(text)\" is no \(rule.text)"
     default: return "the keyword \(keyword) is not known"
+    }
+  }
+
+  /// By their source, because compiling one takes far longer than matching it.
+  private static let patterns = Mutex<[String: Regex<AnyRegexOutput>]>([:])
+
+  private static func matches(_ text: String, _ source: String) throws -> Bool {
+    try patterns.withLock { patterns in
+      let pattern = try patterns[source] ?? Regex(source)
+      patterns[source] = pattern
+      return text.contains(pattern)
     }
   }
 
@@ -169,8 +181,8 @@ package struct SchemaChecker: Sendable {
 
   private static func isFormatted(_ text: String, as format: String) -> Bool {
     switch format {
-    case "uuid": text.wholeMatch(of: /[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/) != nil
-    case "date-time": text.wholeMatch(of: /\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z/) != nil
+    case "uuid": (try? matches(text, #"\A[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}\z"#)) == true
+    case "date-time": (try? matches(text, #"\A\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z\z"#)) == true
     case "uri": !text.isEmpty
     case "regex": true
     default: false

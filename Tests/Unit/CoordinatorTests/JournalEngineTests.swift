@@ -2,6 +2,7 @@ import Batch
 import Clockwork
 import Glibc
 import Loop
+import Optimized
 import Testing
 
 @testable import Coordinator
@@ -51,7 +52,7 @@ import Testing
       engine.engine.create(Self.log)
       var bytes: [UInt8] = []
       for round in 0..<40 {
-        let record = (0..<30_000).map { UInt8(truncatingIfNeeded: $0 &* 31 &+ round) }
+        let record = [UInt8](count: 30_000) { $0 * 31 + round }
         #expect(engine.engine.append(record, to: Self.log) == bytes.count)
         bytes += record
         #expect(engine.engine.end(of: Self.log) == bytes.count)
@@ -121,7 +122,7 @@ import Testing
     try await Self.run(kind) { engine in
       let other = LogID(UUIDv7("0197a000-0000-7000-8000-000000000002")!, .results)
       for log in [Self.log, other] { engine.engine.create(log) }
-      let large = Array(repeating: UInt8(1), count: 24 << 20)
+      let large = [UInt8](count: 24 << 20) { _ in 1 }
       engine.engine.append(large, to: Self.log)
       let told = Told()
       engine.engine.makeDurable(Self.log) { told.count += 1 }

@@ -3,6 +3,7 @@ import HTTP
 import JSON
 import Loop
 import Net
+import Optimized
 import Testing
 
 @testable import Coordinator
@@ -72,7 +73,7 @@ import Testing
   @Test("a batch of which no task can be made counts them all", arguments: [false, true])
   func refused(inMemory: Bool) async throws {
     try await TestCoordinator.run(inMemory: inMemory) { coordinator in
-      let long = (0..<40).map { _ in "\"\(String(repeating: "q", count: 600_000))\"" }
+      let long = (0..<40).map { _ in "\"\(String(filledWith: "q", count: 600_000))\"" }
       try await Self.bring(coordinator, "p", long)
       #expect(try await coordinator.send("POST", "/pools/p/close").status == 200)
       let path = try await Self.take(coordinator, ["p"], args: #""{{p}}{{p}}""#)

@@ -1,6 +1,7 @@
 import Clockwork
 import Gate
 import Messages
+import Optimized
 
 /// Gates and a lease table in virtual time. It records what reaches the host, and knows no rule of the limiter.
 final class GateWorld {
@@ -18,12 +19,6 @@ final class GateWorld {
     var isConnected = true
   }
 
-  private struct Event: Comparable {
-    let due: Instant
-    let serial: Int
-    static func < (left: Event, right: Event) -> Bool { (left.due, left.serial) < (right.due, right.serial) }
-  }
-
   static let host = TaskKey("host".utf8)
   private static let origin = Instant.zero + .seconds(100)
 
@@ -39,9 +34,7 @@ final class GateWorld {
   var responseTime: () -> Double = { 0.01 }
   private let transit = 0.0003
   private var inFlight = 0
-  private var events = MinHeap<Event>()
-  private var actions: [Int: (node: Int?, run: () -> Void)] = [:]
-  private var serial = 0
+  private var events = EventQueue()
 
   init(nodes count: Int = 1, seed: UInt64 = 1) {
     nodes = (0..<count).map { _ in Node() }
@@ -58,21 +51,17 @@ final class GateWorld {
   }
 
   private func schedule(_ due: Instant, on node: Int?, _ action: @escaping () -> Void) {
-    serial += 1
-    actions[serial] = (node, action)
-    events.insert(Event(due: max(now, due), serial: serial))
+    guard let node else { return events.add(at: max(now, due), action) }
+    events.add(at: max(now, due)) { [self] in
+      if nodes[node].stalledUntil > now { schedule(nodes[node].stalledUntil, on: node, action) } else { action() }
+    }
   }
 
   func run(for seconds: Double) {
     let end = now + Duration(secondsClamped: seconds)
-    while let event = events.first, event.due <= end, let action = actions.removeValue(forKey: event.serial) {
-      _ = events.removeFirst()
+    while let event = events.removeFirst(dueBy: end) {
       now = event.due
-      if let node = action.node, nodes[node].stalledUntil > now {
-        schedule(nodes[node].stalledUntil, on: node, action.run)
-      } else {
-        action.run()
-      }
+      event.action()
     }
     now = end
   }

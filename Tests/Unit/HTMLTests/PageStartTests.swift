@@ -1,4 +1,5 @@
 import Clockwork
+import Optimized
 import Testing
 
 @testable import HTML
@@ -14,7 +15,7 @@ import Testing
   /// - Returns: whether the parser has stopped early.
   @discardableResult private func check(_ text: String, _ head: String, _ rest: String) throws -> Bool {
     let selector = try Selector(text)
-    let page = repeatElement(0x20, count: Limits.firstCheckpoint - head.utf8.count) + Array((head + rest).utf8)
+    let page = Array((String(filledWith: " ", count: Limits.firstCheckpoint - head.utf8.count) + head + rest).utf8)
     let start = HTMLDocument(page) { !selector.looksAhead && first(selector, in: $0) != nil }
     #expect(first(selector, in: start) == first(selector, in: HTMLDocument(page)), "\(text) in \(head)|\(rest)")
     return start.openElement != nil

@@ -7,6 +7,10 @@ struct Exposition {
   /// The type of each family.
   private(set) var types: [String: String] = [:]
   private var helps: Set<String> = []
+  // A literal is compiled each time that it is evaluated.
+  private let familyName = /[a-z][a-z0-9_]*/
+  private let label = #/[a-z_]+="(?:[^"\\\n]|\\["\\n])*"/#
+  private let pattern = #/(?<name>[a-z_]+)(?:\{(?<labels>.*)\})? (?<value>\S+)/#
 
   init(_ text: String) {
     #expect(text.hasSuffix("\n"))
@@ -38,15 +42,13 @@ struct Exposition {
   /// https://prometheus.io/docs/practices/naming/
   private func check(_ name: String, _ type: String, _ line: Substring) {
     if !["gauge", "counter", "histogram"].contains(type) { bad(line, "an unknown type") }
-    if name.wholeMatch(of: /[a-z][a-z0-9_]*/) == nil { bad(line, "a bad name") }
+    if name.wholeMatch(of: familyName) == nil { bad(line, "a bad name") }
     if !name.hasPrefix("ignareo_"), !name.hasPrefix("process_") { bad(line, "no prefix") }
     if name.hasSuffix("_total") != (type == "counter") { bad(line, "_total is for counters, and for them alone") }
     for unit in ["_ms", "_s", "_millis", "_kb", "_mb"] where name.hasSuffix(unit) { bad(line, "no base unit") }
   }
 
   private mutating func sample(_ line: Substring) {
-    let label = #/[a-z_]+="(?:[^"\\\n]|\\["\\n])*"/#
-    let pattern = #/(?<name>[a-z_]+)(?:\{(?<labels>.*)\})? (?<value>\S+)/#
     guard let match = line.wholeMatch(of: pattern), let value = Double(match.value) else {
       return bad(line, "no sample")
     }

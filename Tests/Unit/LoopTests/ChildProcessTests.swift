@@ -1,6 +1,7 @@
 import Clockwork
 import Glibc
 import Loop
+import Optimized
 import Testing
 
 /// Hears what a child process says; everything is on the loop of the test.
@@ -89,7 +90,7 @@ private func exists(_ pid: Int32) -> Bool { kill(pid, 0) == 0 }
   func throughput() async throws {
     try await onLoop { loop in
       let (child, listener) = try shell("cat", loop)
-      let payload = (0..<3_000_000).map { UInt8(truncatingIfNeeded: $0 &* 31) }
+      let payload = [UInt8](count: 3_000_000) { $0 * 31 }
       child.write { $0 += payload }
       #expect(child.isCongested && child.writtenBytes == payload.count)
       await listener.wait { $0.drained > 0 }

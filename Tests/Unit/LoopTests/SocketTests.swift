@@ -1,4 +1,5 @@
 import Loop
+import Optimized
 import Testing
 
 @Suite struct SocketTests {
@@ -82,7 +83,7 @@ import Testing
       let probe = Probe()
       connection.delegate = probe
       connection.startReading()
-      let payload = (0..<3_000_000).map { UInt8(truncatingIfNeeded: $0 &* 31) }
+      let payload = [UInt8](count: 3_000_000) { $0 * 31 }
       connection.write(payload)
       #expect(connection.isCongested)
       await probe.wait { $0.received.count == payload.count && $0.drained == 1 }

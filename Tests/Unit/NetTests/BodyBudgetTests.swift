@@ -1,5 +1,6 @@
 import HTTP
 import Loop
+import Optimized
 import Testing
 
 @testable import Net
@@ -12,21 +13,27 @@ import Testing
     var configuration = HTTPClientConfiguration()
     configuration.bodies = bodies
     try await withClient(engines, configuration) { loop, client in
+      // No body ends before the budget was seen full. Else all could come and go between two looks.
+      var peak = 0
+      var endings: [() -> Void] = []
       let server = try ScriptedServer(loop) { connection, request in
-        connection.send(body: String(repeating: request.target.last!, count: size))
+        let letter = request.target.last!
+        connection.send("HTTP/1.1 200 OK\r\nContent-Length: \(size)\r\n\r\n")
+        connection.send(String(filledWith: letter, count: size - 1))
+        endings.append { connection.send(String(letter)) }
       }
       defer { server.close() }
-      var peak = 0
       let ended = Ended()
       for index in 0..<count {
         let letter = UInt8(ascii: "a") + UInt8(index)
         loop.spawn {
           let answer = try await client.fetch(HTTPClientRequest(server.url("/\(Character(UnicodeScalar(letter)))")))
-          if answer.body.count == size, answer.body.allSatisfy({ $0 == letter }) { ended.whole += 1 }
+          if answer.body == [UInt8](count: size, value: { _ in Int(letter) }) { ended.whole += 1 }
         }
       }
       try await eventually(loop, "all are whole") {
         peak = max(peak, bodies.heldBytes)
+        while peak >= limit, let end = endings.popLast() { end() }
         return ended.whole == count
       }
       // Each may have read one piece more before it was told to wait, and the oldest goes on.
@@ -43,7 +50,7 @@ import Testing
     let size = 200 << 10
     try await withClient(.both, configuration) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
-        connection.send(body: String(repeating: "a", count: size))
+        connection.send(body: String(filledWith: "a", count: size))
       }
       defer { server.close() }
       var answers: [HTTPClientResponse] = []
@@ -68,7 +75,7 @@ import Testing
     configuration.bodies = bodies
     try await withClient(engines, configuration) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
-        connection.send(body: String(repeating: "h", count: 400 << 10))
+        connection.send(body: String(filledWith: "h", count: 400 << 10))
       }
       defer { server.close() }
       var hog: BodyShare? = BodyShare(of: bodies)
@@ -89,7 +96,8 @@ import Testing
     configuration.bodies = bodies
     try await withClient(.both, configuration) { loop, client in
       let server = try ScriptedServer(loop) { connection, _ in
-        connection.send("HTTP/1.1 200 OK\r\nContent-Length: \(size + 1)\r\n\r\n" + String(repeating: "x", count: size))
+        let head = "HTTP/1.1 200 OK\r\nContent-Length: \(size + 1)\r\n\r\n"
+        connection.send(head + String(filledWith: "x", count: size))
       }
       defer { server.close() }
       for _ in 0..<count { loop.spawn { _ = try? await client.fetch(HTTPClientRequest(server.url())) } }
@@ -105,7 +113,7 @@ import Testing
     let bodies = BodyBudget(limit: 336 << 10)
     configuration.bodies = bodies
     try await withClient(engines, configuration) { loop, client in
-      let half = String(repeating: "h", count: 200 << 10)
+      let half = String(filledWith: "h", count: 200 << 10)
       let server = try ScriptedServer(loop) { connection, request in
         guard request.target == "/slow" else { return connection.send(body: half + half) }
         connection.send("HTTP/1.1 200 OK\r\nContent-Length: \(half.utf8.count * 3)\r\n\r\n\(half)\(half)")

@@ -1,5 +1,6 @@
 import HTTP
 import Loop
+import Optimized
 import Testing
 
 @testable import Net
@@ -10,7 +11,7 @@ struct ClientBodyUseTests {
   func dropped(engines: Engines) async throws {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, request in
-        connection.send(body: String(repeating: "x", count: request.target == "/small" ? 2000 : 3_000_000))
+        connection.send(body: String(filledWith: "x", count: request.target == "/small" ? 2000 : 3_000_000))
       }
       defer { server.close() }
       var request = HTTPClientRequest(server.url("/small"))

@@ -2,6 +2,7 @@ import Clockwork
 import Glibc
 import HTTP
 import Loop
+import Optimized
 import Testing
 
 @testable import Net
@@ -88,7 +89,7 @@ struct ClientTests {
     try await withClient(engines) { loop, client in
       let server = try ScriptedServer(loop) { connection, request in connection.send(body: "\(request.body.count)") }
       defer { server.close() }
-      let body = (0..<size).map { UInt8(truncatingIfNeeded: $0 &* 31) }
+      let body = [UInt8](count: size) { $0 * 31 }
       for method in ["POST", "PUT", "GET"] {
         let request = HTTPClientRequest(server.url(), method: method, body: .bytes(body))
         #expect(try await client.fetch(request).body == Array("\(size)".utf8))

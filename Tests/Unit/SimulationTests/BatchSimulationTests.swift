@@ -9,8 +9,9 @@ struct BatchSimulationTests {
   @Test("so do chaos with a hundred nodes and a loss of power with forty", arguments: [("chaos", 100), ("power", 40)])
   func many(_ name: String, _ nodes: Int) throws { try expectSuccess(name, [(9, nodes)]) }
 
-  @Test("work leaves a broken node and returns after its repair, on 200 seeds")
-  func brokenNode() throws { try expectSuccess("broken-node", (1...200).map { ($0, 3) }) }
+  /// In parts, which run in parallel.
+  @Test("work leaves a broken node and returns after its repair, on 200 seeds", arguments: 0..<10)
+  func brokenNode(part: Int) throws { try expectSuccess("broken-node", (1...20).map { (20 * part + $0, 3) }) }
 
   @Test("a node that restarts as a release without a gate takes no shard that relies on one")
   func rollback() throws { try expectSuccess("chaos", [(76, 3)]) }

@@ -3,6 +3,7 @@ enum Lengths {
   static let linesInFile = 400
   static let linesInFunction = 70
   static let columnsInLine = 120
+  private static let keywords: Set = ["func", "init", "deinit", "subscript", "var"]
 
   static func file(_ file: TreeFile) -> [Complaint] {
     guard file.lines.count > linesInFile else { return [] }
@@ -44,8 +45,7 @@ enum Lengths {
     var found: [Function] = []
     var tokens = Tokens(code)
     while let token = tokens.next() {
-      guard ["func", "init", "deinit", "subscript", "var"].contains(token.text), token.before != UInt8(ascii: ".")
-      else { continue }
+      guard keywords.contains(token.text), token.before != UInt8(ascii: ".") else { continue }
       var body = tokens
       let name = token.text == "func" || token.text == "var" ? body.next()?.text ?? "" : token.text
       guard body.skipToBody(ofVariable: token.text == "var"), let end = body.skipBraces() else { continue }

@@ -12,7 +12,7 @@ enum Words {
   ]
 
   static func machinePath(_ file: TreeFile) -> [Complaint] {
-    complaints(file) { line in
+    complaints(file, about: machinePaths + registries) { line in
       if let path = machinePaths.first(where: line.mentions) {
         return "\(path) is a folder of one machine: take it from an argument, the environment or #filePath"
       }
@@ -24,7 +24,7 @@ enum Words {
   }
 
   static func postponedWork(_ file: TreeFile) -> [Complaint] {
-    let words = complaints(file) { line in
+    let words = complaints(file, about: postponed) { line in
       guard let word = postponed.first(where: { !Calls.occurrences(of: $0, in: line).isEmpty }) else { return nil }
       return "\(word): do it, or open an issue and leave the code whole without it"
     }
@@ -63,7 +63,8 @@ enum Words {
     return words.filter { !$0.isEmpty }
   }
 
-  private static func complaints(_ file: TreeFile, _ says: (String) -> String?) -> [Complaint] {
-    file.lines.enumerated().compactMap { index, line in says(line).map { file.complain(index + 1, $0) } }
+  private static func complaints(_ file: TreeFile, about words: [String], _ says: (String) -> String?) -> [Complaint] {
+    guard words.contains(where: file.text.mentions) else { return [] }
+    return file.lines.enumerated().compactMap { index, line in says(line).map { file.complain(index + 1, $0) } }
   }
 }

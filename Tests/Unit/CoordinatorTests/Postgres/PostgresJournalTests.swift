@@ -64,7 +64,11 @@ import Testing
       let cold = try await make("cold")
       for standby in [active, warm, cold] {
         try await standby.catchUp()
-        for (log, bytes) in expected { #expect((standby.cached(log) ?? []).elementsEqual(bytes) == true) }
+        for (log, bytes) in expected {
+          // Outside the macro, which would print megabytes.
+          let isEqual = (standby.cached(log) ?? []) == bytes
+          #expect(isEqual)
+        }
         for log in dropped { #expect(standby.cached(log) == nil) }
         await standby.close()
       }

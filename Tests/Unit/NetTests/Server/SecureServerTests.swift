@@ -2,6 +2,7 @@ import Certificates
 import Clockwork
 import HTTP
 import Loop
+import Optimized
 import TLS
 import Testing
 
@@ -23,7 +24,7 @@ struct SecureServerTests {
       let client = HTTPClient(loop: loop, configuration: configuration)
       defer { client.close() }
       for size in [0, 1, 16_384, 1_000_000, 5_000_000] {
-        let body = (0..<size).map { UInt8(truncatingIfNeeded: $0 &* 31) }
+        let body = [UInt8](count: size) { $0 * 31 }
         let url = "https://localhost:\(server.localAddress.port)/"
         var request = HTTPClientRequest(url, method: "PUT", body: .bytes(body))
         // libcurl's own way to believe an authority is a test of its own.

@@ -1,4 +1,5 @@
 import HTTP
+import Optimized
 
 extension ConformanceCase {
   static let framing =
@@ -167,7 +168,7 @@ extension ConformanceCase {
     ]
 
   /// Printable, and not the same everywhere.
-  private static func filler(_ count: Int) -> [UInt8] { (0..<count).map { UInt8(0x20 + $0 % 95) } }
+  private static func filler(_ count: Int) -> [UInt8] { [UInt8](count: count) { 0x20 + $0 % 95 } }
 
   private static func fragmented(_ payload: [UInt8], by size: Int, isWhole: Bool = true) -> [UInt8] {
     stride(from: 0, to: payload.count, by: size).flatMap { start in

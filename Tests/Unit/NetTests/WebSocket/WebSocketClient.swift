@@ -2,6 +2,7 @@ import Clockwork
 import HTTP
 import Loop
 import Net
+import Optimized
 import Testing
 
 /// What a client was sent, frame headers and reasons aside.
@@ -140,7 +141,7 @@ func rawFrame(_ first: UInt8, _ payload: [UInt8] = [], isMasked: Bool = true, le
   let said = length ?? shortest
   let key: [UInt8] = [0x37, 0xfa, 0x21, 0x3d]
   let head = [first, said[0] | mask] + said.dropFirst()
-  return isMasked ? head + key + payload.enumerated().map { $1 ^ key[$0 & 3] } : head + payload
+  return isMasked ? head + key + [UInt8](count: count) { Int(payload[$0] ^ key[$0 & 3]) } : head + payload
 }
 
 func frame(_ opcode: Opcode, _ payload: [UInt8] = [], isFinal: Bool = true) -> [UInt8] {
