@@ -4,6 +4,7 @@ import importlib
 import json
 import os
 import pathlib
+import re
 import shlex
 import shutil
 import signal
@@ -24,6 +25,11 @@ HERE = pathlib.Path(__file__).resolve().parent
 PROGRAM = shutil.which(os.environ.get("IGNAREO") or "ignareo")
 # Far more than any step takes: a machine that is busy with a build may be slow.
 PATIENCE_S = 40
+SHOWN = r"""
+return [...document.querySelectorAll(arguments[0])]
+  .filter(node => (node.closest("select") ?? node).checkVisibility({opacityProperty: true, visibilityProperty: true}))
+  .map(node => [node, (node.innerText ?? node.textContent).replace(/[\t\u00a0]/g, " ")])
+"""
 
 
 class Cluster:
@@ -115,8 +121,12 @@ class Page:
             pytest.fail(f"it never came; the page shows {self.texts('body')}")
 
     def texts(self, selector):
-        shown = (element.text for element in self.driver.find_elements(By.CSS_SELECTOR, selector))
-        return [text for text in shown if text]
+        return [text for _, text in self.shown(selector) if text]
+
+    def shown(self, selector):
+        """The visible elements with their text. Selenium would send a large script to the browser for each one."""
+        found = self.driver.execute_script(SHOWN, selector)
+        return [(node, re.sub(r"\s*\n", "\n", text.strip())) for node, text in found]
 
     def sees(self, selector, part):
         """Waits for an element with this text in it, and gives the whole of it."""
@@ -124,8 +134,7 @@ class Page:
 
     def click(self, selector, part=""):
         def click():
-            elements = self.driver.find_elements(By.CSS_SELECTOR, selector)
-            next(element for element in elements if element.is_displayed() and part in element.text).click()
+            next(element for element, text in self.shown(selector) if part in text).click()
             return True
 
         self.until(click)
@@ -147,8 +156,9 @@ class Page:
 @pytest.fixture(scope="session")
 def driver():
     options = webdriver.ChromeOptions()
-    options.binary_location = shutil.which("chromium") or ""
-    arguments = ["--headless=new", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--lang=en"]
+    # Chromium without its window and toolbars, which would take a quarter of these tests' CPU time.
+    options.binary_location = shutil.which("chromium-headless-shell") or ""
+    arguments = ["--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--lang=en"]
     for argument in [*arguments, "--window-size=1400,1000"]:
         options.add_argument(argument)
     # The secured cluster and nginx have certificates that the tests make.

@@ -21,6 +21,7 @@ enum PeerProgram {
     process.executableURL = go
     process.arguments = ["build", "-o", binary.path(percentEncoded: false), "peer.go"]
     process.currentDirectoryURL = root.appending(path: "Tests/EndToEnd/Interop/memberlist-peer")
+    // `Tests/run` fills the cache with the same settings.
     let settings = [
       "GO111MODULE": "off", "GOPATH": "/usr/share/gocode", "GOFLAGS": "",
       "GOCACHE": folder.appending(path: "go-cache").path(percentEncoded: false),
