@@ -73,6 +73,27 @@ def test_no_reply_is_lost_among_many_waiting_requests(prelude, tmp_path):
     assert run(tmp_path, script, prelude=prelude) == ["3001"]
 
 
+def test_the_newest_request_takes_over_the_reading_while_others_come_and_go(tmp_path):
+    script = """
+        import sys
+        from ignareo.gate.client import source
+        from ignareo.gate.mailbox import Mailbox
+        gate, newest = source.get(), Mailbox()
+        newest.wake = lambda: print("woken")
+        gate._waiting.update((permit, newest) for permit in range(100))
+        for permit in range(99): del gate._waiting[permit]
+        def other_thread(frame, event, function):
+            if event == "c_call" and function is next:
+                gate._waiting.clear()
+                gate._waiting[100] = newest
+        sys.setprofile(other_thread)
+        gate._leave(0, Mailbox())
+        sys.setprofile(None)
+        gate._waiting.clear()
+    """
+    assert run(tmp_path, script) == ["woken"]
+
+
 def test_a_forked_child_and_a_killed_gate_get_new_gates(site, tmp_path):
     script = """
         import os, sys, ignareo

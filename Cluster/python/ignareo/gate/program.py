@@ -60,11 +60,10 @@ class ProgramGate(Gate):
         super()._leave(permit, mailbox)
         if self._reader.get("role") is mailbox:
             self._reader.clear()
-        while self._waiting and not self._reader:
-            # Another thread has changed the dictionary.
-            with contextlib.suppress(RuntimeError, StopIteration):
-                next(reversed(self._waiting.values())).wake()
-                return
+        if not self._reader:
+            # In one step: if another thread replaces an entry after `reversed`, CPython may read beyond the dictionary.
+            for newest in map(next, map(reversed, [self._waiting.values()])):
+                newest.wake()
 
     def _read(self) -> None:
         if not any(b"\n" in piece for piece in self._unread):
