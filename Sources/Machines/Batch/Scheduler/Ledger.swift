@@ -59,6 +59,13 @@ struct Ledger: Sendable {
     outliers.remove(node, at: now)
   }
 
+  /// The node does not get this type again until its next report.
+  mutating func withdraw(_ type: TypeID, from node: NodeID) {
+    guard nodes.node(node, runs: type) else { return }
+    nodes.withdraw(type, from: node)
+    agenda.add(.nodesChanged(opened: false))
+  }
+
   // MARK: Queueing
 
   /// Queues a task that was running or in backoff.
@@ -243,6 +250,22 @@ struct Ledger: Sendable {
       nodes[node].apply(transition, toWorker: type)
     }
     return keys.apply(transition, profile, on: node, hasGate: shards[shard].hasGate, at: now)
+  }
+
+  // MARK: Failed attempts
+
+  mutating func reportFailure(_ index: Int, of shard: ShardID, _ end: AttemptEnd?, _ error: ArraySlice<UInt8>) {
+    let failed = FailedAttempt(index, of: shard, attempt: nil, end, error, self)
+    effects.append(.attemptFailed(failed))
+  }
+
+  /// Like `reportFailure`, and counts it in the batch's `retried`.
+  mutating func reportRetry(
+    _ index: Int, of shard: ShardID, attempt: Int? = nil, _ end: AttemptEnd?, _ error: ArraySlice<UInt8>
+  ) {
+    let failed = FailedAttempt(index, of: shard, attempt: attempt, end, error, self)
+    batches[shards[shard].batch].countRetry()
+    effects.append(.attemptFailed(failed))
   }
 
   // MARK: Ending

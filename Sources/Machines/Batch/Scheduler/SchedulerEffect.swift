@@ -150,18 +150,3 @@ package struct KeyPause: Sendable {
   /// For a slow rate, the interval that ends then; nil for a `Retry-After`.
   package var interval: Duration?
 }
-
-package struct FailedAttempt: Sendable {
-  let shard: ShardID
-  package let batch: UUIDv7
-  package let index: Int
-  package let attempt: Int
-  /// How many of the task's attempts count now: one that was lost does not.
-  package let attemptsCounted: Int
-  package let node: String
-  package let startedAt: Instant
-  package let endedAt: Instant
-  package let target: TaskTarget
-  /// The error object's JSON bytes.
-  package let error: ArraySlice<UInt8>
-}

@@ -22,17 +22,14 @@ struct Settlement: Sendable {
   }
 
   private var random: SplitMix64
-  /// By batch and index, the nodes whose worker did not start.
-  private var detours: [BatchID: [Int: Set<String>]] = [:]
-
-  /// Why the batch whose attempts were just settled has to be paused.
-  private var stopReason: String?
+  private var workerDetours = WorkerDetours()
+  private var stopRules = StopRules()
   /// The `ConflictBackoff` of the attempt that is being settled.
   private var conflictDelay: Duration?
 
   init(seed: UInt64) { random = SplitMix64(seed: seed) }
 
-  mutating func forget(_ batch: BatchID) { if !detours.isEmpty { detours[batch] = nil } }
+  mutating func forget(_ batch: BatchID) { workerDetours.forget(batch) }
 
   // MARK: Attempts
 
@@ -66,19 +63,19 @@ struct Settlement: Sendable {
       ledger.nodes[node].attemptsEnded(attempts, roundTrip: roundTrip, at: ledger.now)
     }
     ledger.agenda.touch(node)
-    return stopReason.take()
+    return stopRules.takeReason()
   }
 
   private mutating func settle(_ end: AttemptEnd, _ excuse: Excuse?, of shard: ShardID, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     switch end.outcome {
     case .ok(let value):
-      endDenials(in: batch, &ledger)
+      stopRules.endDenials(in: batch, &ledger)
       ledger.batches[batch].countAttempt(of: end.index, 1 + end.stepRetries)
       if end.additions != nil { ledger.batches[batch].countParents(1) }
       ledger.finish(end.index, of: shard, .ok, .value(value), end)
     case .error(let error) where !error.hasBegun: refuse(end, error, of: shard, &ledger)
-    case .error(let error) where error.isOfWorkerAlone && detour(end, error, of: shard, &ledger): break
+    case .error(let error) where error.isOfWorkerAlone && workerDetours.requeue(end, error, of: shard, &ledger): break
     case .error(let error): fail(end, error, excuse, of: shard, &ledger)
     case .notBegun: giveBack(end.index, of: shard, nil, &ledger)
     case .lostTask(let error): ledger.finish(end.index, of: shard, .error, .error(error), end)
@@ -102,8 +99,8 @@ struct Settlement: Sendable {
   ) {
     let (batch, index) = (ledger.shards[shard].batch, end.index)
     obey(error.retryAfter, of: index, in: shard, &ledger)
-    if error.isAccessDenied || error.pausesBatch, holdBack(end, error, of: shard, &ledger) { return }
-    if error.code == .httpStatus, !error.isRetryable { endDenials(in: batch, &ledger) }
+    if stopRules.holdBack(end, error, of: shard, &ledger) { return }
+    if error.code == .httpStatus, !error.isRetryable { stopRules.endDenials(in: batch, &ledger) }
     ledger.batches[batch].countAttempt(of: index, end.stepRetries)
     let task = ledger.batches[batch].tasks[index]
     let mayRepeat =
@@ -118,50 +115,10 @@ struct Settlement: Sendable {
       return ledger.finish(index, of: shard, status, .error(error.explained(for: task)), end)
     }
     if Deadlines.finishIfOverdue(index, of: shard, mayHaveActed: false, end, &ledger) { return }
-    reportRetry(index, of: shard, attempt: Int(task.attempts) + 1, end, error.json, &ledger)
+    ledger.reportRetry(index, of: shard, attempt: Int(task.attempts) + 1, end, error.json)
     ledger.batches[batch].allowCopy(of: index)
     if error.code == .timeout { ledger.batches[batch].forbidHedging(index) }
     backOff(index, in: batch, after: error.retryAfter ?? conflictDelay ?? .zero, &ledger)
-  }
-
-  // MARK: Stopping a batch
-
-  /// Keeps a task whose failure may be the whole batch's for another run, without using up an attempt.
-  ///
-  /// - Returns: false if it has to fail like any other.
-  private mutating func holdBack(_ end: AttemptEnd, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger)
-    -> Bool
-  {
-    let (batch, index) = (ledger.shards[shard].batch, end.index)
-    let task = ledger.batches[batch].tasks[index]
-    guard !ledger.batches[batch].isCancelled else { return false }
-    if error.pausesBatch { stopReason = stopReason ?? error.message }
-    guard task.isRepeatable || !error.mayHaveActed, !task.isOverdue,
-      error.pausesBatch || ledger.batches[batch].denials.threshold > 0 && ledger.batches[batch].targetsOneHost()
-    else { return false }
-    report(index, of: shard, attempt: Int(task.attempts) + 1, end, error.json, &ledger)
-    guard stopReason == nil, !ledger.batches[batch].isPaused else {
-      ledger.requeue(index, in: batch, atFront: true)
-      return true
-    }
-    let result = ledger.result(
-      index, of: shard, .error, .error(error.explained(for: task)), end, uncounted: 1 + end.stepRetries)
-    ledger.batches[batch].withhold(index)
-    guard ledger.batches[batch].denials.add(result) else { return true }
-    let count = ledger.batches[batch].denials.threshold
-    stopReason = "\(count) consecutive requests were denied (--stop-after 0 disables this): \(error.message)"
-    ledger.batches[batch].denials.end()
-    for result in ledger.batches[batch].denials.takeWithheld().reversed()
-    where ledger.batches[batch].tasks[result.index].state == .backoff {
-      ledger.requeue(result.index, in: batch, atFront: true)
-    }
-    return true
-  }
-
-  private func endDenials(in batch: BatchID, _ ledger: inout Ledger) {
-    guard ledger.batches[batch].denials.isUnderWay else { return }
-    ledger.batches[batch].denials.end()
-    ledger.finishDenied(in: batch)
   }
 
   // MARK: Backoff
@@ -198,8 +155,7 @@ struct Settlement: Sendable {
       || ledger.batches[batch].hasChangedLimits && ledger.shards[shard].hasGate
     if !(isExpected && end.wasHandedBack) { blameNode(for: error, end.index, of: shard, &ledger) }
     if !end.wasHandedBack, !ledger.batches[batch].tasks[end.index].isOverdue {
-      let attempt = Int(ledger.batches[batch].tasks[end.index].attempts) + 1
-      reportRetry(end.index, of: shard, attempt: attempt, end, error.json, &ledger)
+      ledger.reportRetry(end.index, of: shard, end, error.json)
     }
     giveBack(end.index, of: shard, end, &ledger)
   }
@@ -208,46 +164,10 @@ struct Settlement: Sendable {
   private func blameNode(for error: AttemptError, _ index: Int, of shard: ShardID, _ ledger: inout Ledger) {
     let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
     if error.code == .unknownTask {
-      withdraw(ledger.profile(of: ledger.lane(of: index, in: batch)).type, from: node, &ledger)
+      ledger.withdraw(ledger.profile(of: ledger.lane(of: index, in: batch)).type, from: node)
     } else if ledger.nodes[node].backoffUntil <= ledger.now {
       ledger.backOff(node)
     }
-  }
-
-  private func withdraw(_ type: TypeID, from node: NodeID, _ ledger: inout Ledger) {
-    guard ledger.nodes.node(node, runs: type) else { return }
-    ledger.nodes.withdraw(type, from: node)
-    ledger.agenda.add(.nodesChanged(opened: false))
-  }
-
-  /// The node's worker does not start, which has nothing to do with the task: another node may have one that does.
-  ///
-  /// - Returns: false once every node with the type has been tried.
-  private mutating func detour(_ end: AttemptEnd, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger)
-    -> Bool
-  {
-    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
-    let task = ledger.batches[batch].tasks[end.index]
-    let type = ledger.batches[batch].type(of: task.lane)
-    let name = ledger.nodes[type].constraint.type
-    guard ledger.nodes[node].report.workerSlots[name] != nil, !ledger.batches[batch].isCancelled, !task.isOverdue else {
-      return false
-    }
-    let tried = (detours[batch]?[end.index] ?? []).union([ledger.nodes[node].name])
-    let hasOther = ledger.nodes.ids.contains {
-      !tried.contains(ledger.nodes[$0].name)
-        && (ledger.nodes[$0].report.taskTypes.contains(name) || ledger.nodes[$0].withdrawnTypes.contains(name))
-    }
-    // An open batch may live for months, so tasks that have ended elsewhere must not pile up.
-    if let count = detours[batch]?.count, count >= 1_024, count.nonzeroBitCount == 1 {
-      detours[batch] = detours[batch]?.filter { !ledger.batches[batch].tasks[$0.key].state.hasEnded }
-    }
-    detours[batch, default: [:]][end.index] = hasOther ? tried : nil
-    guard hasOther else { return false }
-    withdraw(type, from: node, &ledger)
-    reportRetry(end.index, of: shard, attempt: Int(task.attempts) + 1, end, error.json, &ledger)
-    ledger.requeue(end.index, in: batch, atFront: true)
-    return true
   }
 
   private func giveBack(_ index: Int, of shard: ShardID, _ end: AttemptEnd?, _ ledger: inout Ledger) {
@@ -271,8 +191,7 @@ struct Settlement: Sendable {
       if !error.hasBegun { blameNode(for: error, end.index, of: shard, &ledger) }
       if error.code == .timeout { ledger.batches[batch].forbidHedging(end.index) }
       obey(error.retryAfter, of: end.index, in: shard, &ledger)
-      let attempt = Int(ledger.batches[batch].tasks[end.index].attempts) + 1
-      if !end.wasHandedBack { report(end.index, of: shard, attempt: attempt, end, error.json, &ledger) }
+      if !end.wasHandedBack { ledger.reportFailure(end.index, of: shard, end, error.json) }
       return false
     case .ok, .error:
       ledger.abandon(end.index, in: ledger.shard(of: ledger.batches[batch].tasks[end.index]))
@@ -287,7 +206,7 @@ struct Settlement: Sendable {
     guard !end.tookNothing else { return }
     ledger.batches[batch].markActed(index)
     let error = TaskResult.error(.lost, Loss.connection.text(node: ledger.nodes[ledger.shards[shard].node].name))
-    report(index, of: shard, attempt: Int(ledger.batches[batch].tasks[index].attempts) + 1, nil, error, &ledger)
+    ledger.reportFailure(index, of: shard, nil, error)
   }
 
   // MARK: Shards
@@ -350,7 +269,7 @@ struct Settlement: Sendable {
     } else if ledger.batches[batch].isCancelled {
       ledger.finish(index, of: shard, .cancelled, .none, nil)
     } else if !Deadlines.finishIfOverdue(index, of: shard, mayHaveActed: false, nil, &ledger) {
-      reportRetry(index, of: shard, attempt: Int(task.attempts) + 1, nil, TaskResult.error(.lost, cause), &ledger)
+      ledger.reportRetry(index, of: shard, nil, TaskResult.error(.lost, cause))
       ledger.requeue(index, in: batch, atFront: true)
     }
   }
@@ -369,31 +288,7 @@ struct Settlement: Sendable {
     guard task.attempts + 1 < max(task.attemptsAllowed, SchedulerLimits.garbledAttempts) else {
       return ledger.finish(index, of: shard, .error, .error(error.json), nil)
     }
-    reportRetry(index, of: shard, attempt: Int(task.attempts) + 1, nil, error.json, &ledger)
+    ledger.reportRetry(index, of: shard, attempt: Int(task.attempts) + 1, nil, error.json)
     backOff(index, in: batch, &ledger)
-  }
-
-  // MARK: Reports
-
-  private func reportRetry(
-    _ index: Int, of shard: ShardID, attempt: Int, _ end: AttemptEnd?, _ error: ArraySlice<UInt8>,
-    _ ledger: inout Ledger
-  ) {
-    ledger.batches[ledger.shards[shard].batch].countRetry()
-    report(index, of: shard, attempt: attempt, end, error, &ledger)
-  }
-
-  private func report(
-    _ index: Int, of shard: ShardID, attempt: Int, _ end: AttemptEnd?, _ error: ArraySlice<UInt8>,
-    _ ledger: inout Ledger
-  ) {
-    let batch = ledger.shards[shard].batch
-    let started = ledger.shards[shard].origin + Duration(secondsClamped: (end?.startedMilliseconds ?? 0) / 1e3)
-    let failed = FailedAttempt(
-      shard: shard, batch: ledger.batches[batch].id, index: index, attempt: attempt,
-      attemptsCounted: Int(ledger.batches[batch].tasks[index].attempts),
-      node: ledger.nodes[ledger.shards[shard].node].name, startedAt: min(started, ledger.now), endedAt: ledger.now,
-      target: ledger.target(of: index, in: batch), error: error)
-    ledger.effects.append(.attemptFailed(failed))
   }
 }

@@ -1,0 +1,32 @@
+import Messages
+
+/// Sends a task to another node if its node's worker does not start. That is no fault of the task, and uses no attempt.
+struct WorkerDetours: Sendable {
+  private var tried = TriedNodes()
+
+  mutating func forget(_ batch: BatchID) { tried.forget(batch) }
+
+  /// - Returns: false if the task has to fail, as it does once it has tried every node with its type.
+  mutating func requeue(_ end: AttemptEnd, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) -> Bool {
+    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    let task = ledger.batches[batch].tasks[end.index]
+    let type = ledger.batches[batch].type(of: task.lane)
+    let name = ledger.nodes[type].constraint.type
+    guard ledger.nodes[node].report.workerSlots[name] != nil, !ledger.batches[batch].isCancelled, !task.isOverdue else {
+      return false
+    }
+    let names = tried.add(node, for: end.index, in: batch, ledger)
+    let hasOther = ledger.nodes.ids.contains {
+      !names.contains(ledger.nodes[$0].name)
+        && (ledger.nodes[$0].report.taskTypes.contains(name) || ledger.nodes[$0].withdrawnTypes.contains(name))
+    }
+    guard hasOther else {
+      tried.forget(end.index, in: batch)
+      return false
+    }
+    ledger.withdraw(type, from: node)
+    ledger.reportRetry(end.index, of: shard, end, error.json)
+    ledger.requeue(end.index, in: batch, atFront: true)
+    return true
+  }
+}
