@@ -14,6 +14,20 @@ import Testing
   }
 
   @Test(
+    "errors names a suspect node and its problem, and advises a retry except after a status", arguments: [false, true])
+  func suspect(hasStatus: Bool) throws {
+    let status = hasStatus ? #","http_status":403"# : ""
+    let errors = try JSONValue.parse(
+      #"{"id":"b1","groups":[{"count":9,"code":"x","hosts":4,"nodes":["c"],"suspect_node":"c"\#(status)}]}"#)
+    let nodes = try JSONValue.parse(
+      #"{"nodes":[{"name":"c","state":"alive","problem":"hangs"},{"name":"d","state":"alive","problem":"full"}]}"#)
+    let text = ErrorsCommand.text(errors, nodes: nodes)
+    #expect(text.contains("Only node c") && text.contains("Node c: hangs.") && !text.contains("Node d"))
+    #expect(text.contains("ignareo retry b1 --code x") == !hasStatus)
+    #expect(WhyCommand.failures(errors).joined().contains("all on node c"))
+  }
+
+  @Test(
     "why does not blame capacity for the network",
     arguments: [("dns", "DNS"), ("host_down", "is down"), ("connection", "per-host")])
   func reasons(reason: String, words: String) throws {

@@ -15,9 +15,14 @@ struct ErrorsDocument {
 
   init(_ errors: ErrorGroups, of batch: BatchRecord, _ dispatcher: Dispatcher) {
     (self.batch, self.errors) = (batch, errors)
-    let failing = batch.failingAttempts(dispatcher.progress(of: batch), at: dispatcher.loop.now)?.groups ?? []
-    groups = errors.groups.sorted { $0.count > $1.count }.map(Self.json)
-    groups += failing.sorted { $0.count > $1.count }.prefix(Self.mostFailing).map(Self.json)
+    let progress = dispatcher.progress(of: batch)
+    let failing = batch.failingAttempts(progress, at: dispatcher.loop.now)?.groups ?? []
+    let blame = NodeBlame(
+      errors, ok: progress.counts.ok, resultsByNode: batch.figures.nodeCounts,
+      ejected: dispatcher.machine.scheduler.ejectedNodes.map(\.name))
+    let listed =
+      errors.groups.sorted { $0.count > $1.count } + failing.sorted { $0.count > $1.count }.prefix(Self.mostFailing)
+    groups = listed.map { Self.json($0, suspect: blame.suspect(of: $0)) }
   }
 
   var bytes: [UInt8] {
@@ -33,13 +38,14 @@ struct ErrorsDocument {
     return writer.bytes
   }
 
-  private static func json(_ group: ErrorGroups.Group) -> JSONValue {
+  private static func json(_ group: ErrorGroups.Group, suspect: String?) -> JSONValue {
     .object {
       group.writeCause(into: &$0)
       $0.member("message", group.message)
       $0.member("first_at", group.firstAt.rfc3339)
       $0.member("last_at", group.lastAt.rfc3339)
       $0.member("nodes", group.nodes)
+      $0.member("suspect_node", ifPresent: suspect)
       $0.array("examples") { examples in for index in group.examples { examples.int(index) } }
     }
   }

@@ -16,15 +16,25 @@ extension Command {
     let wantsJSON = flags.has("json")
     return try ClusterClient.run(flags) { client in
       let answer = try await client.ask("/batches/\(id)/errors")
-      Terminal.write(wantsJSON ? answer.line : ErrorsCommand.text(answer, width: Terminal.outputColumns))
+      guard !wantsJSON else {
+        Terminal.write(answer.line)
+        return .well
+      }
+      // The failures stand even if the nodes cannot be listed.
+      let nodes = try? await client.poll("/nodes?role=node")
+      Terminal.write(ErrorsCommand.text(answer, nodes: nodes, width: Terminal.outputColumns))
       return .well
     }
   }
 }
 
 enum ErrorsCommand {
-  /// - Parameter width: the terminal's columns.
-  static func text(_ response: JSONValue, width: Int = .max) -> String {
+  private static let mostAdvice = 5
+
+  /// - Parameters:
+  ///   - nodes: the body of `GET /nodes`.
+  ///   - width: the terminal's columns.
+  static func text(_ response: JSONValue, nodes: JSONValue? = nil, width: Int = .max) -> String {
     let (final, failing) = (FailureCause.all(in: response["groups"]), FailureCause.all(in: response["failing"]))
     var sections: [String] = []
     if !final.isEmpty {
@@ -35,6 +45,14 @@ enum ErrorsCommand {
       sections.append("recent failed attempts, which are retried:\n" + list(failing, width: width))
     }
     if sections.isEmpty { sections.append("nothing has failed\n") }
+    let advice =
+      final.compactMap { $0.nodeAdvice(retrying: response["id"]?.string) }
+      + failing.compactMap { $0.nodeAdvice(retrying: nil) }
+    let problems = nodes.map { WhyCommand.problems($0, of: Set((final + failing).flatMap(\.nodes))) } ?? []
+    let notes = advice.prefix(mostAdvice) + problems
+    if !notes.isEmpty {
+      sections.append(notes.map { Explained.folded(Table.printable($0), to: width) + "\n" }.joined())
+    }
     let warnings = WarningCounts(in: response).entries
     if !warnings.isEmpty { sections.append(SummaryReport.text(of: warnings, width: width)) }
     return sections.joined(separator: "\n")

@@ -35,7 +35,7 @@ extension Command {
           if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { text.append(advice) }
         }
         // The explanation of the batch stands even if the nodes cannot be listed.
-        if let nodes = try? await client.poll("/nodes?role=node") { text += WhyCommand.ejections(nodes) }
+        if let nodes = try? await client.poll("/nodes?role=node") { text += WhyCommand.problems(nodes) }
         let lines = text.map { Explained.folded(Table.printable($0), to: Terminal.outputColumns) + "\n" }
         Terminal.write(lines.joined() + WhyCommand.diagnostics(answer))
       }
@@ -115,11 +115,17 @@ enum WhyCommand {
     ]
   }
 
-  /// - Parameter response: the body of `GET /nodes`.
-  static func ejections(_ response: JSONValue) -> [String] {
-    (response["nodes"]?.elements ?? []).filter { $0["ejected"]?.bool == true }.prefix(3).map {
-      "Node \($0["name"]?.string ?? "?"): \($0["problem"]?.string ?? "ejected")."
+  /// - Parameters:
+  ///   - response: the body of `GET /nodes`.
+  ///   - names: the nodes of interest; nil for all.
+  static func problems(_ response: JSONValue, of names: Set<String>? = nil) -> [String] {
+    let lines: [String] = (response["nodes"]?.elements ?? []).compactMap { node in
+      guard node["state"]?.string == "alive", let name = node["name"]?.string, names?.contains(name) ?? true else {
+        return nil
+      }
+      return node["problem"]?.string.map { "Node \(name): \($0)." }
     }
+    return Array(lines.prefix(3))
   }
 
   /// The most frequent cause of retries, and of final errors.

@@ -23,8 +23,29 @@ struct FailureCause {
     return "\(Quantity.count(count))\(count >= Self.mostHosts ? "+" : "") hosts\(top)"
   }
 
-  /// `31 × timeout at shop.example`
-  var text: String { "\(Quantity.count(count)) × \(code)\(hosts.map { " at \($0)" } ?? "")" }
+  var nodes: [String] { group["nodes"]?.elements?.compactMap(\.string) ?? [] }
+  /// The one node with these failures, if it is a likelier cause than the hosts.
+  var suspectNode: String? { group["suspect_node"]?.string }
+
+  /// `31 × timeout at shop.example`, or `31 × timeout at 9 hosts (shop.example, …), all on node c`
+  var text: String {
+    let node = suspectNode.map { ", all on node \($0)" } ?? ""
+    return "\(Quantity.count(count)) × \(code)\(hosts.map { " at \($0)" } ?? "")\(node)"
+  }
+
+  /// What to do about a `suspectNode`. A retry after a status could evade a ban, so it is not advised.
+  ///
+  /// - Parameter batch: nil if the tasks are still being retried.
+  func nodeAdvice(retrying batch: String?) -> String? {
+    guard let node = suspectNode else { return nil }
+    let finding =
+      "Only node \(node) had these failures, while other nodes succeeded: \(Quantity.count(count)) × \(code)."
+    guard group["http_status"] == nil else {
+      return "\(finding) Check its proxy, and whether the hosts permit requests from its address."
+    }
+    let retry = batch.map { ", then run `ignareo retry \($0) --code \(code)`" } ?? ""
+    return "\(finding) Repair or drain that node\(retry)."
+  }
 
   static func all(in groups: JSONValue?) -> [FailureCause] { (groups?.elements ?? []).map(FailureCause.init) }
 }

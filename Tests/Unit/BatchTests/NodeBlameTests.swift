@@ -1,0 +1,42 @@
+import Batch
+import Clockwork
+import JSON
+import Testing
+
+@Suite struct NodeBlameTests {
+  /// Eight failures, in turns on these nodes.
+  private func suspects(
+    hosts: Int = 8, on nodes: [String] = ["c"], status: Int? = nil, ok: [String: Int] = ["a": 1], ejected: [String] = []
+  ) throws -> [String] {
+    var (errors, results) = (ErrorGroups(), ok)
+    for index in 0..<8 {
+      let (host, node) = ("shop\(index % hosts).test", nodes[index % nodes.count])
+      let http = status.map { #","http":{"url":"http://\#(host)/","status":\#($0)}"# } ?? ""
+      let error = try JSONValue.parse(#"{"code":"x","message":"\#(host):80: failed"\#(http)}"#)
+      errors.add(error, of: index, on: node, at: Timestamp(milliseconds: 0))
+      results[node, default: 0] += 1
+    }
+    let blame = NodeBlame(errors, ok: ok.values.reduce(0, +), resultsByNode: results, ejected: ejected)
+    return errors.groups.compactMap(blame.suspect)
+  }
+
+  @Test("failures on several hosts and one node name it", arguments: [nil, 403])
+  func oneNode(status: Int?) throws {
+    #expect(try suspects(status: status) == ["c"])
+    #expect(try suspects(status: status, ok: ["a": 1, "c": 50]) == ["c"])
+    #expect(try suspects(on: ["b", "c"], status: status).isEmpty)
+  }
+
+  @Test("only a success on another node is evidence")
+  func noSuccessElsewhere() throws {
+    #expect(try suspects(ok: [:]).isEmpty)
+    #expect(try suspects(ok: ["c": 50]).isEmpty)
+  }
+
+  @Test("the failures of one host name only an ejected node, and never for a status")
+  func oneHost() throws {
+    #expect(try suspects(hosts: 1).isEmpty)
+    #expect(try suspects(hosts: 1, ejected: ["c"]) == ["c"])
+    #expect(try suspects(hosts: 1, status: 403, ejected: ["c"]).isEmpty)
+  }
+}
