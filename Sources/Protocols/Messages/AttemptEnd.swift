@@ -75,6 +75,10 @@ package struct AttemptError: Sendable {
   package var isAccessDenied = false
   /// No task of the batch can succeed until an operator acts.
   package var pausesBatch = false
+  /// With `pausesBatch`: the directory store that failed. Other nodes have other disks, and may still succeed.
+  package var failedStore: String?
+  /// A timeout or a lost connection came after the head of a response, so the node does reach the host.
+  package var hadResponse = false
 
   package init(
     code: ErrorCode?, json: ArraySlice<UInt8>, isRetryable: Bool, mayHaveActed: Bool, hasBegun: Bool = true,

@@ -107,6 +107,8 @@ package enum ShardLine: Sendable {
     var isExcused = false
     var isAccessDenied = false
     var pausesBatch = false
+    var failedStore: String?
+    var hadResponse = false
     var lateMilliseconds: Double?
     var stepRetries = 0
     var additions: JSONValue?
@@ -132,6 +134,8 @@ package enum ShardLine: Sendable {
       case "excused": isExcused = value.bool ?? false
       case "denied": isAccessDenied = value.bool ?? false
       case "pauses": pausesBatch = value.bool ?? false
+      case "store": failedStore = value.string
+      case "responded": hadResponse = value.bool ?? false
       case "late_ms": lateMilliseconds = value.double
       case "step_retries": stepRetries = min(max(0, value.int ?? 0), 1_000)
       case "add": additions = value
@@ -179,8 +183,10 @@ package enum ShardLine: Sendable {
       var read = AttemptError(reading: error, effect: effect, hasBegun: hasBegun)
       read.retryAfter = retryAfter
       (read.isExcused, read.pausesBatch) = (isExcused, pausesBatch)
+      read.failedStore = pausesBatch ? failedStore : nil
       // Older nodes give only the status.
       let httpStatus = error["http"]?["status"]?.int ?? 0
+      read.hadResponse = hadResponse || httpStatus != 0
       read.isAccessDenied = isAccessDenied || (401...403).contains(httpStatus) && !read.isRetryable
       return .error(read)
     }
@@ -233,6 +239,8 @@ extension AttemptEnd {
         if error.isExcused { line.member("excused", true) }
         if error.isAccessDenied { line.member("denied", true) }
         if error.pausesBatch { line.member("pauses", true) }
+        line.member("store", ifPresent: error.failedStore)
+        if error.hadResponse { line.member("responded", true) }
         if let pause = error.retryAfter { line.member("retry_after_ms", pause.inMilliseconds) }
       case .cancelled(let mayHaveActed):
         line.member("status", "cancelled")

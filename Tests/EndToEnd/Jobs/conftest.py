@@ -2,6 +2,7 @@ import contextlib
 
 import pytest
 from harness import Cluster, Site
+from namespaces import Processes
 
 
 @pytest.fixture(autouse=True)
@@ -40,3 +41,9 @@ def shared_cluster(tmp_path_factory):
         cluster = Cluster()
     with contextlib.closing(cluster):
         yield cluster
+
+
+@pytest.fixture
+def processes():
+    with contextlib.closing(Processes()) as started:
+        yield started

@@ -6,7 +6,7 @@ import select
 import subprocess
 
 import pytest
-from harness import ENVIRONMENT, PROGRAM, TIMEOUT_S
+from harness import ENVIRONMENT, PROGRAM, TIMEOUT_S, write
 
 PATH = f"{os.environ['PATH']}:/usr/sbin:/sbin"
 
@@ -58,3 +58,19 @@ class Machine:
 
     def shell(self, script):
         return self.run("sh", "-ec", script)
+
+
+def debian_hosts(processes, count):
+    """Each has Debian's hosts file, and first an address that no other host reaches, as Docker's bridge is."""
+    switch = processes.machine("--net")
+    switch.shell("ip link add lan type bridge; ip link set lan up")
+    hosts = [processes.machine("--net", inside=switch) for _ in range(count)]
+    for number, host in enumerate(hosts, 1):
+        others = [f"10.9.0.{other} host-{other}" for other in range(1, count + 1) if other != number]
+        write(f"hosts-{number}", ["127.0.0.1 localhost", f"127.0.1.1 host-{number}", *others])
+        host.shell(f"mount --bind hosts-{number} /etc/hosts; ip link set lo up; ip addr add 172.17.0.1/32 dev lo")
+        switch.shell(f"ip link add port{number} master lan up type veth peer name eth0 netns {host.pid}")
+        host.shell(f"ip addr add 10.9.0.{number}/24 dev eth0; ip link set eth0 up")
+    # The nodes have no default route: they find their address by the route to the coordinator.
+    hosts[0].shell("ip route add default dev eth0")
+    return hosts

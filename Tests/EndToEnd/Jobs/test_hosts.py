@@ -15,15 +15,9 @@ import time
 
 import pytest
 from harness import PROGRAM, TIMEOUT_S, ignareo, results, until, write
-from namespaces import Processes
+from namespaces import debian_hosts
 
 ECHO = {"task": "echo"}
-
-
-@pytest.fixture
-def processes():
-    with contextlib.closing(Processes()) as started:
-        yield started
 
 
 def call(member, path, body=None, method=None):
@@ -34,22 +28,6 @@ def call(member, path, body=None, method=None):
         response = connection.getresponse()
         status, text = response.status, response.read().decode()
     return status, json.loads(text) if text.startswith("{") else text
-
-
-def debian_hosts(processes, count):
-    """Each has Debian's hosts file, and first an address that no other host reaches, as Docker's bridge is."""
-    switch = processes.machine("--net")
-    switch.shell("ip link add lan type bridge; ip link set lan up")
-    hosts = [processes.machine("--net", inside=switch) for _ in range(count)]
-    for number, host in enumerate(hosts, 1):
-        others = [f"10.9.0.{other} host-{other}" for other in range(1, count + 1) if other != number]
-        write(f"hosts-{number}", ["127.0.0.1 localhost", f"127.0.1.1 host-{number}", *others])
-        host.shell(f"mount --bind hosts-{number} /etc/hosts; ip link set lo up; ip addr add 172.17.0.1/32 dev lo")
-        switch.shell(f"ip link add port{number} master lan up type veth peer name eth0 netns {host.pid}")
-        host.shell(f"ip addr add 10.9.0.{number}/24 dev eth0; ip link set eth0 up")
-    # The nodes have no default route: they find their address by the route to the coordinator.
-    hosts[0].shell("ip route add default dev eth0")
-    return hosts
 
 
 def test_the_readmes_secured_cluster_forms_with_debians_hosts_file(processes):

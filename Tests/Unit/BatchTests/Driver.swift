@@ -15,8 +15,10 @@ struct Driver {
   var losses: [NodeLossReport] = []
   /// The node of every ejection, including those that have ended.
   var ejections: [String] = []
+  var impairments: [String] = []
   var pauses: [KeyPause] = []
   var stopped: [UUIDv7] = []
+  var stopReasons: [String] = []
   var ignored: [Scheduler.Ignored] = []
   var cancelled: [ShardID] = []
   /// Tasks that were to be cancelled by themselves.
@@ -51,10 +53,13 @@ struct Driver {
       case .attemptFailed(let attempt): failed.append(attempt)
       case .nodeLost(let loss): losses.append(loss)
       case .nodeEjected(let node): ejections.append(node.name)
+      case .nodeImpaired(let node): impairments.append(node.name)
       case .nodeRestored: break
       case .paused(let pause): pauses.append(pause)
       case .batchEnded(let id, let progress): ended[id] = progress
-      case .stopped(let id, _): stopped.append(id)
+      case .stopped(let id, let reason):
+        stopped.append(id)
+        stopReasons.append(reason)
       case .wake(let at): wakeAt = at
       case .ignored(let why): ignored.append(why)
       }
@@ -75,10 +80,18 @@ struct Driver {
   mutating func gatedNode(
     _ name: String, capacity: Int = 10_000, connections: Int = 256, workers: [String: Int] = [:]
   ) {
+    take(.node(gatedReport(name, capacity: capacity, connections: connections, workers: workers)))
+  }
+
+  /// The node has the stores `files` and `other`.
+  func gatedReport(
+    _ name: String, capacity: Int = 10_000, connections: Int = 256, workers: [String: Int] = [:]
+  ) -> NodeReport {
     var report = NodeReport(
       name: name, capacity: capacity, taskTypes: ["echo", "http", "flow"] + workers.keys.sorted(), workerSlots: workers)
     (report.enforcesLimits, report.connectionsPerHost) = (true, connections)
-    take(.node(report))
+    for store in ["files", "other"] { report.tags[NodeTag.store(store).name] = "" }
+    return report
   }
 
   /// Reports all tasks of a shard as held, except the first ones.

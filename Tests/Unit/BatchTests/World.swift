@@ -198,7 +198,8 @@ extension World {
         ended.insert(id)
         if progress.counts.total != sizes[id] { complain("a batch ended with \(progress.counts)") }
       case .wake(let at): later(at - now, .wake)
-      case .attemptFailed, .nodeLost, .paused, .ignored, .recall, .stopped, .nodeEjected, .nodeRestored: break
+      case .attemptFailed, .nodeLost, .paused, .ignored, .recall, .stopped, .nodeEjected, .nodeRestored, .nodeImpaired:
+        break
       }
     }
     if !scheduler.recountHolds() { complain("the sums do not hold after \(input)") }

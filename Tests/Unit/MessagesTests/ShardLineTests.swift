@@ -3,6 +3,19 @@ import Messages
 import Testing
 
 @Suite struct ShardLineTests {
+  @Test(
+    "an error says which store failed and whether a response had begun, which older nodes show by a status",
+    arguments: [
+      (#"{},"pauses":true,"store":"files""#, "files", false), (#"{},"store":"files","responded":true"#, nil, true),
+      (#"{"http":{"status":200}},"pauses":true"#, nil, true),
+    ] as [(String, String?, Bool)])
+  func nodeEvidence(_ rest: String, _ store: String?, _ hadResponse: Bool) throws {
+    guard case .attempt(let end) = ShardLine(Array(#"{"index":0,"status":"error","error":\#(rest)}"#.utf8)[...]),
+      case .error(let error) = end.outcome
+    else { return #expect(Bool(false), "not an error") }
+    #expect(error.failedStore == store && error.hadResponse == hadResponse)
+  }
+
   @Test("a node's lines are attempts, loads and the end, and anything else is nothing")
   func shardLines() throws {
     func line(_ text: String) -> ShardLine? { ShardLine(Array(text.utf8)[...]) }

@@ -117,6 +117,13 @@ struct BatchCheckerTests {
   @Test("ejection: a broken node is never ejected")
   func ejection() throws { try expect("ejection", .ejectsNobody, in: "broken-node", nodes: 3, seeds: 1...3) }
 
+  @Test(
+    "defects: retries return to a node whose requests hang, or one full store stops a batch",
+    arguments: [PlantedBatchFault.hidesHangs, .namesNoStore])
+  func defects(_ fault: PlantedBatchFault) throws {
+    try expect("defects", fault, in: "broken-node", nodes: 3, seeds: 1...3)
+  }
+
   @Test("pauses: the machine hears of none")
   func pauses() throws {
     let text = "at 0.1s submit 900\nat 0.15s pause 0\nat 5s resume 0\nuntil 9s"

@@ -10,7 +10,9 @@ struct BatchSimulationTests {
   func many(_ name: String, _ nodes: Int) throws { try expectSuccess(name, [(9, nodes)]) }
 
   /// In parts, which run in parallel.
-  @Test("work leaves a broken node and returns after its repair, on 200 seeds", arguments: 0..<10)
+  @Test(
+    "work leaves a node that has no route, hangs or is full, and returns after a repair, on 200 seeds",
+    arguments: 0..<10)
   func brokenNode(part: Int) throws { try expectSuccess("broken-node", (1...20).map { (20 * part + $0, 3) }) }
 
   @Test("a node that restarts as a release without a gate takes no shard that relies on one")

@@ -117,6 +117,7 @@ extension DispatchMachine {
     case withheld(Shard)
     case notAsked(String, why: String)
     case ejected(EjectedNode)
+    case impaired(ImpairedNode)
     case restored(node: String)
     case ignored(Scheduler.Ignored)
   }

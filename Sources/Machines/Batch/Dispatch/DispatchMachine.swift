@@ -188,6 +188,7 @@ package struct DispatchMachine: Sendable {
     case .stopped(let id, let reason): effects.append(.stopped(id, reason: reason))
     case .nodeLost(let loss): effects.append(.nodeLost(loss))
     case .nodeEjected(let node): effects.append(.tell(.ejected(node)))
+    case .nodeImpaired(let node): effects.append(.tell(.impaired(node)))
     case .nodeRestored(let name): effects.append(.tell(.restored(node: name)))
     case .paused(let pause): effects.append(.paused(pause))
     case .batchEnded(let id, let progress):

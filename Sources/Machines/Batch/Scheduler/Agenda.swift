@@ -17,6 +17,7 @@ struct Agenda: Sendable {
     case awaitsSilence(ShardID)
     /// A `Retry-After` from this node has paused the key.
     case keyPaused(TaskKey, by: NodeID)
+    case storeFailed(on: NodeID)
   }
 
   private var events: [Event] = []
@@ -53,6 +54,7 @@ enum SchedulerTimer: Sendable {
   case stragglers(BatchID)
   case key(KeyID)
   case node(NodeID)
+  case failedStore(String, NodeID)
   case routing
   case silence
   case review

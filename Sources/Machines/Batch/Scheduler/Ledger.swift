@@ -8,6 +8,7 @@ struct Ledger: Sendable {
   var keys = KeyTable()
   var shards = ShardTable(vacant: ShardState(batch: .none, node: .none, hasGate: false, at: .zero))
   var outliers: OutlierDetector
+  var failedStores = FailedStores()
   var agenda = Agenda()
   var timers = Timers<SchedulerTimer>()
   /// The time and the effects of the current input.
@@ -43,6 +44,11 @@ struct Ledger: Sendable {
     batches[batch].lanes[batches[batch].tasks[index].lane.offset].target
   }
 
+  /// Whether a store that the type saves to has failed on the node.
+  func hasFailedStore(for type: TypeID, on node: NodeID) -> Bool {
+    !failedStores.isEmpty(at: now) && failedStores.contains(anyOf: nodes[type].stores, on: node, at: now)
+  }
+
   /// The shard of a running task's first copy.
   func shard(of task: TaskSlot) -> ShardID { shards.id(at: Int(task.shardSlot))! }
 
@@ -57,6 +63,7 @@ struct Ledger: Sendable {
   mutating func removeNode(_ node: NodeID) {
     nodes.remove(node)
     outliers.remove(node, at: now)
+    failedStores.remove(node)
   }
 
   /// The node does not get this type again until its next report.

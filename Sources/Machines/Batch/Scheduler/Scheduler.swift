@@ -9,7 +9,8 @@ import Messages
 /// - `StartTracker` applies the nodes' start reports, and `Recaller` asks for held tasks back.
 /// - `Settlement` turns the ends of attempts and shards into results and retries.
 /// - `Hedger` duplicates stragglers, and `Quarantine` finds tasks that take nodes down.
-/// - `OutlierDetector` ejects nodes that cannot reach hosts, and `Prober` tests them.
+/// - `OutlierDetector` ejects nodes that cannot reach hosts, and `Prober` tests them. `NodePreference` keeps tasks
+///   off those, and off nodes whose store has failed.
 ///
 /// Limits are enforced by the nodes' gates. The scheduler only bounds how many tasks wait there, and paces tasks itself
 /// for nodes of older releases.
@@ -79,7 +80,10 @@ package struct Scheduler: Sendable {
     case .cancel(let id): if let batch = findActive(id) { BatchControl.cancel(batch, &ledger) }
     case .cancelTasks(let id, let request):
       if let batch = findActive(id) { request.apply(to: batch, recaller, &ledger) }
-    case .pause(let id, let isPaused): if let batch = findActive(id) { setPaused(isPaused, batch) }
+    case .pause(let id, let isPaused):
+      guard let batch = findActive(id) else { return }
+      if !isPaused { settlement.resumeStores(of: batch, &ledger) }
+      setPaused(isPaused, batch)
     case .change(let id, let change):
       guard let batch = findActive(id) else { return }
       BatchControl.change(batch, change, &ledger)
@@ -116,6 +120,7 @@ package struct Scheduler: Sendable {
       case .stragglers(let batch): hedger.timerFired(for: batch)
       case .key(let key): if ledger.keys.contains(key) { ledger.keys.markChanged(key) }
       case .node(let node): if ledger.nodes.contains(node) { ledger.recheck(node) }
+      case .failedStore(let store, let node): settlement.review(store, on: node, &ledger)
       case .review: isReviewDue = true
       case .routing: planner.resumeRouting(&ledger)
       case .silence: break
@@ -140,6 +145,9 @@ package struct Scheduler: Sendable {
       case .hasSuspects(let batch): quarantine.add(batch)
       case .awaitsSilence(let shard): starts.awaitSilence(of: shard, ledger)
       case .keyPaused(let key, let node): recaller.keyPaused(key, by: node, &ledger)
+      case .storeFailed(let node):
+        recaller.evacuate([node], &ledger)
+        planner.handle(.nodesChanged(opened: false), &ledger)
       case .nodesChanged, .resumed, .reprioritized, .limitsChanged: planner.handle(event, &ledger)
       }
     }
@@ -193,13 +201,19 @@ package struct Scheduler: Sendable {
     if let node = ledger.nodes.id(of: report.name) {
       let process = ledger.nodes[node].process
       let affectsRouting = ledger.nodes.update(node, report, at: ledger.now)
-      if process != nil, process != ledger.nodes[node].process { ledger.outliers.restarted(node, at: ledger.now) }
+      if process != nil, process != ledger.nodes[node].process { restarted(node) }
       guard affectsRouting else { return ledger.recheck(node) }
     } else {
       _ = ledger.addNode(report)
     }
     ledger.agenda.add(.nodesChanged(opened: report.availability == .open))
     recaller.scheduleReview(&ledger)
+  }
+
+  /// A restart is the usual end of a repair.
+  private mutating func restarted(_ node: NodeID) {
+    ledger.outliers.restarted(node, at: ledger.now)
+    if ledger.failedStores.remove(node) { ledger.agenda.add(.nodesChanged(opened: true)) }
   }
 
   private mutating func removeNode(_ name: String) {
@@ -224,6 +238,7 @@ package struct Scheduler: Sendable {
         vacated.insert(node)
         ledger.agenda.add(.nodesChanged(opened: false))
         ledger.effects.append(.nodeEjected(EjectedNode(node, ledger)))
+      case .hanging(let node): ledger.effects.append(.nodeImpaired(ImpairedNode(node, ledger)))
       case .restored(let node):
         ledger.agenda.add(.nodesChanged(opened: true))
         ledger.effects.append(.nodeRestored(ledger.nodes[node].name))

@@ -27,6 +27,8 @@ extension Scheduler {
     indirect case nodeEjected(EjectedNode)
     /// The ejection of this node has ended.
     case nodeRestored(String)
+    /// A node has a new problem that does not eject it.
+    indirect case nodeImpaired(ImpairedNode)
     /// The scheduler has paused a batch by itself, for this reason.
     case stopped(UUIDv7, reason: String)
     /// Every task has its result; the scheduler has forgotten the batch.

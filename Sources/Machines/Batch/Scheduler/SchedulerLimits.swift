@@ -87,6 +87,8 @@ enum SchedulerLimits {
   static let retryAfterCap: Duration = .seconds(60)
   /// For a batch whose tasks could not be read from the journal.
   static let withheldBackoff: Duration = .milliseconds(500)
+  /// How long a node gets no downloads for a directory store that has failed there.
+  static let failedStore: Duration = .seconds(60)
   /// A task whose responses are garbled gets at least so many attempts.
   static let garbledAttempts: UInt16 = 3
   /// By then a node has sent the results that an adopted shard already had.

@@ -9,7 +9,7 @@ extension NodeTag {
     (number: $0.key, tag: NodeTag(name: "@messages:\($0.key)", value: ""), features: $0.value)
   }
 
-  private static func store(_ name: String) -> NodeTag { NodeTag(name: storePrefix + name, value: "") }
+  package static func store(_ name: String) -> NodeTag { NodeTag(name: storePrefix + name, value: "") }
   private static func readStore(_ name: String) -> NodeTag { NodeTag(name: readStorePrefix + name, value: "") }
 
   /// A task's own tags, and those for the version and the stores that it needs.
@@ -25,6 +25,9 @@ extension NodeTag {
     return Dictionary(tags.map { ($0.name, $0.value) }) { $1 }
   }
 
+  /// Nil unless this is the tag of a store that tasks save to.
+  var storeName: String? { name.hasPrefix(Self.storePrefix) ? String(name.dropFirst(Self.storePrefix.count)) : nil }
+
   /// What to do when no node has this tag; nil unless it is reserved.
   var remedy: String? {
     if let version = Self.versions.first(where: { $0.tag == self }) {
@@ -33,7 +36,6 @@ extension NodeTag {
     if name.hasPrefix(Self.readStorePrefix), case let store = name.dropFirst(Self.readStorePrefix.count) {
       return "no node may read the store '\(store)'; start one with --read-store \(store)=DIR"
     }
-    guard name.hasPrefix(Self.storePrefix), case let store = name.dropFirst(Self.storePrefix.count) else { return nil }
-    return "no node has the store '\(store)'; start one with --store \(store)=DIR"
+    return storeName.map { "no node has the store '\($0)'; start one with --store \($0)=DIR" }
   }
 }

@@ -62,10 +62,10 @@ extension BatchScenario {
     case ("fetch", 3):
       guard let tasks = Int(words[1]), 1...BatchSimulation.tasksInBatch ~= tasks else { return nil }
       return limit(words[2]).map { .fetch(tasks: tasks, $0) }
-    case ("sweep", 3):
+    case ("sweep", 3), ("download", 3):
       let sizes = 1...BatchSimulation.tasksInBatch
       guard let tasks = Int(words[1]), let hosts = Int(words[2]), sizes ~= tasks, sizes ~= hosts else { return nil }
-      return .sweep(tasks: tasks, hosts: hosts)
+      return words[0] == "sweep" ? .sweep(tasks: tasks, hosts: hosts) : .download(tasks: tasks, hosts: hosts)
     case ("work", 3):
       guard let tasks = Int(words[1]), 1...BatchSimulation.tasksInBatch ~= tasks else { return nil }
       return Scenario.duration(words[2]).map { .work(tasks: tasks, each: $0) }
@@ -117,8 +117,10 @@ extension BatchScenario {
     case "fast": .slow(node, false)
     case "refuse": .refuse(node, true)
     case "accept": .refuse(node, false)
-    case "break": .egress(node, works: false)
-    case "repair": .egress(node, works: true)
+    case "break": .defect(node, .noRoute)
+    case "hang": .defect(node, .hangs)
+    case "fill": .defect(node, .fullStore)
+    case "repair": .defect(node, nil)
     case "suspect": .suspect(node)
     case "drain": .drain(node)
     default: nil

@@ -19,6 +19,7 @@ package struct BatchScenario: Sendable {
     case submit(tasks: Int)
     case fetch(tasks: Int, TaskLimit)
     case sweep(tasks: Int, hosts: Int)
+    case download(tasks: Int, hosts: Int)
     case work(tasks: Int, each: Duration)
     case join(items: Int)
     case crawl(pages: Int)
@@ -30,7 +31,8 @@ package struct BatchScenario: Sendable {
     case heal(NodeReference)
     case slow(NodeReference, Bool)
     case refuse(NodeReference, Bool)
-    case egress(NodeReference, works: Bool)
+    /// Nil repairs the node.
+    case defect(NodeReference, Defect?)
     case stall(NodeReference, Duration)
     case suspect(NodeReference)
     case drain(NodeReference)
@@ -39,6 +41,9 @@ package struct BatchScenario: Sendable {
     case start(coordinator: Int)
     case full(Bool)
   }
+
+  /// What is wrong with a node that is alive.
+  package enum Defect: Sendable { case noRoute, hangs, fullStore }
 
   /// What goes wrong now and then.
   package enum Chance: String, CaseIterable, Sendable {
@@ -59,5 +64,21 @@ package struct BatchScenario: Sendable {
 
   package init(name: String, steps: [Step], end: Duration) {
     (self.name, self.steps, self.end) = (name, steps, end)
+  }
+
+  /// The defects in order, if they are all on one node, and nothing else happens but requests to healthy hosts.
+  var defectsOfOneNode: [Defect]? {
+    var defects: [(node: NodeReference, defect: Defect)] = []
+    for step in steps {
+      switch step.action {
+      case .defect(let node, let defect): if let defect { defects.append((node, defect)) }
+      case .sweep, .download, .fetch: break
+      default: return nil
+      }
+    }
+    guard coordinators == 1, let first = defects.first, defects.allSatisfy({ $0.node == first.node }) else {
+      return nil
+    }
+    return defects.map(\.defect)
   }
 }

@@ -45,7 +45,7 @@ extension BatchWorld {
     case .attemptFailed(let attempt, let shard):
       let note = AttemptNote(attempt, toldBy: fault == .hearsTwice ? nil : shard) { _ in wallClock }
       record(.record(attempt.batch, JournalRecord(attempt, note), commits: false))
-    case .stopped: preconditionFailure("no simulated task stops its batch")
+    case .stopped(let id, _): if let number = numbers[id] { stopped(number, id) }
     case .nodeLost(let loss): record(.record(loss.batch, JournalRecord(loss, at: wallClock), commits: true))
     case .paused(let pause):
       let left = coordinator.map { pause.until - $0.clock.shown(at: now) } ?? .zero
@@ -86,6 +86,15 @@ extension BatchWorld {
     }
   }
 
+  /// Its submitter resumes it when all faults have ended.
+  private mutating func stopped(_ number: Int, _ id: UUIDv7) {
+    trace.line(now, "batch \(number) stops")
+    checkers.defects.stopped(number, at: now)
+    record(.record(id, .suspended(true), commits: true))
+    batches[number].pausePromised = true
+    if isCalm { heap.plan(.pause(number), at: now) }
+  }
+
   private mutating func wake(at time: Instant) {
     guard let coordinator else { return }
     let due = max(now, coordinator.clock.worldTime(of: time))
@@ -95,6 +104,7 @@ extension BatchWorld {
 
   private mutating func tell(_ story: DispatchMachine.Story) {
     if case .ejected(let node) = story { trace.line(now, "\(node.name) is ejected") }
+    if case .impaired(let node) = story { trace.line(now, "\(node.name) is impaired") }
     if case .restored(let node) = story { trace.line(now, "\(node) is restored") }
     guard case .over(let shard, let end, _) = story else { return }
     checkers.idleness.shardEnded(at: now)

@@ -18,6 +18,8 @@ extension BatchWorld {
       submit(Workload.batch(batches.count, upTo: tasks, poison: chance(.poison), using: &generator))
     case .fetch(let tasks, let limit): submit(Workload.fetch(batches.count, tasks, limit, using: &generator))
     case .sweep(let tasks, let hosts): submit(Workload.sweep(batches.count, tasks, hosts: hosts, using: &generator))
+    case .download(let tasks, let hosts):
+      submit(Workload.sweep(batches.count, tasks, hosts: hosts, saves: true, using: &generator))
     case .work(let tasks, let each):
       let batch = Workload.work(batches.count, tasks, each: each, poison: chance(.poison), using: &generator)
       checkers.throughput.submitted(batch, at: now)
@@ -38,7 +40,7 @@ extension BatchWorld {
     case .heal(let node): heal(number(node))
     case .slow(let node, let isSlow): workers[number(node)].slowness = isSlow ? 20 : 1
     case .refuse(let node, let isRefusing): workers[number(node)].isRefusing = isRefusing
-    case .egress(let node, let works): workers[number(node)].hasEgress = works
+    case .defect(let node, let defect): workers[number(node)].defect = defect
     case .stall(let node, let length): stall(number(node), for: length)
     case .suspect(let node): suspect(number(node))
     case .drain(let node): drain(number(node))
@@ -181,7 +183,7 @@ extension BatchWorld {
     for node in workers.indices {
       heal(node)
       restart(node)
-      (workers[node].slowness, workers[node].hasEgress) = (1, true)
+      (workers[node].slowness, workers[node].defect) = (1, nil)
       (workers[node].isRefusing, workers[node].isDraining) = (false, false)
     }
     for seat in seats.indices {

@@ -8,7 +8,7 @@ extension BatchWorld {
     guard let number = coordinator?.batches[id]?.number, let life = coordinator?.life else { return }
     for end in ends {
       checkers.attempts.ended(end, of: number, at: now)
-      checkers.ejection.ended(end, of: batches[number], at: now)
+      checkers.defects.ended(end, of: batches[number], at: now)
       checkers.throughput.ended(end, of: number, at: now)
       checkers.losses.ended(end, of: number, at: now)
       checkers.takeovers.ended(end, of: number, during: life, runs: runs(end, of: number), at: now)

@@ -102,6 +102,7 @@ struct BatchWorld {
     seats = (0..<scenario.coordinators).map { _ in Seat() }
     checkers.take(seats.count)
     checkers.ejection.watch(scenario, nodes: nodes)
+    checkers.defects.watch(scenario, nodes: nodes)
     checkers.throughput.watch(scenario)
     drawable = (1..<max(nodes, 2)).map { $0 % nodes }.shuffled(using: &generator)
     membership = Self.membership(of: nodes, coordinators: seats.count, seed: generator.next())

@@ -92,7 +92,9 @@ extension BatchScenario {
     (
       "broken-node",
       "at 3s sweep 40 1\nat 3.1s break a\nat 3.2s sweep 30 1\nat 4s sweep 60 30\nat 8s sweep 60 60\n"
-        + "at 11s sweep 30 30\nat 12s repair a\nat 45s sweep 20 1\nat 47s sweep 60 60\nuntil 50s"
+        + "at 11s sweep 30 30\nat 12s repair a\nat 45s sweep 20 1\nat 47s sweep 60 60\n"
+        + "at 50s sweep 40 1\nat 50.05s hang a\nat 50.1s fetch 12 10/s,2\nat 50.5s sweep 30 15\n"
+        + "at 60s fill a\nat 60s download 30 15\nat 62s download 12 12\nuntil 64s"
     ),
     ("upgrade", "released 60%\n" + submissions + "at 0.3s fetch 30 20/s,4\nat 1s drain a\nat 3s restart a\nuntil 6s"),
   ]

@@ -38,10 +38,13 @@ struct VirtualTask {
   let duration: Duration
   /// Its `id` in a crawl.
   var name: String?
+  /// Whether it saves its response to the store that every node has.
+  var saves = false
 
   /// The type whose tasks are repeatable by the nodes' word, unless they say otherwise.
   static let repeatableType = "http"
   static let siteTag = "site"
+  static let store = "files"
   var followsType: Bool { isRepeatable && type == Self.repeatableType }
 
   static func name(ofHost host: UInt32) -> String { "host\(host)" }
@@ -50,8 +53,10 @@ struct VirtualTask {
   var hasHostKey: Bool { key?.hasPrefix("host") == true }
 
   var traits: TaskTraits {
-    TaskTraits(
-      NodeConstraint(type: type, tags: site.map { [NodeTag(name: Self.siteTag, value: $0)] } ?? []), priority: priority,
+    var tags = saves ? [NodeTag.store(Self.store)] : []
+    if let site { tags.append(NodeTag(name: Self.siteTag, value: site)) }
+    return TaskTraits(
+      NodeConstraint(type: type, tags: tags), priority: priority,
       key: key.map { TaskKey($0.utf8) }, limit: limit,
       host: route.first.map { HostAddress(key: TaskKey(Self.name(ofHost: $0).utf8), port: 80) },
       delay: delay, deadline: deadline)
@@ -152,16 +157,21 @@ struct Workload {
   }
 
   /// A list of GETs and POSTs with the defaults of `ignareo run`, for hosts that no other batch has.
-  static func sweep(_ number: Int, _ count: Int, hosts: Int, using generator: inout SplitMix64) -> VirtualBatch {
+  ///
+  /// - Parameter saves: makes them downloads with a single attempt, which a detour must not use.
+  static func sweep(_ number: Int, _ count: Int, hosts: Int, saves: Bool = false, using generator: inout SplitMix64)
+    -> VirtualBatch
+  {
     var limit = TaskLimit()
     limit.isAuto = true
     let first = UInt32.random(in: 1_000..<1 << 31, using: &generator)
     let tasks = (0..<count).map { index in
       let host = first + UInt32(index % hosts)
       return VirtualTask(
-        type: "echo", key: VirtualTask.name(ofHost: host), limit: limit, attempts: 3,
-        isRepeatable: Bool.random(using: &generator), priority: 0, route: [host], delay: 0, deadline: 0, site: nil,
-        temper: .good, duration: .milliseconds(Int.random(in: 2...30, using: &generator)))
+        type: "echo", key: VirtualTask.name(ofHost: host), limit: limit, attempts: saves ? 1 : 3,
+        isRepeatable: saves || Bool.random(using: &generator), priority: 0, route: [host], delay: 0, deadline: 0,
+        site: nil,
+        temper: .good, duration: .milliseconds(Int.random(in: 2...30, using: &generator)), saves: saves)
     }
     return VirtualBatch(number: number, tasks: tasks, first: count)
   }

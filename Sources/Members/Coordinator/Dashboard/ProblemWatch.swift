@@ -103,6 +103,9 @@ final class ProblemWatch {
     }
     let named = Set(inDoubt.map(\.name) + unreachable.map(\.name))
     let ejected = dispatcher.machine.scheduler.ejectedNodes.filter { !named.contains($0.name) }
+    let impaired = dispatcher.machine.scheduler.impairedNodes
+      .filter { node in !named.contains(node.name) && !ejected.contains { $0.name == node.name } }
+      .prefix(CoordinatorLimits.nodesListed)
     func idle(_ name: String, _ state: String, _ cause: String) -> ClusterProblem {
       ClusterProblem(kind: .node(name), tasks: 0) {
         $0.member("node", name)
@@ -111,7 +114,7 @@ final class ProblemWatch {
       }
     }
     return busy + unreachable.map { idle($0.name, "unreachable", $0.cause) }
-      + ejected.map { idle($0.name, "ejected", $0.cause) }
+      + ejected.map { idle($0.name, "ejected", $0.cause) } + impaired.map { idle($0.name, "impaired", $0.problem) }
   }
 
   private func journal(_ totals: TaskCounts) -> [ClusterProblem] {

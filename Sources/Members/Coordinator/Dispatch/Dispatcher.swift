@@ -293,6 +293,7 @@ final class Dispatcher: @unchecked Sendable {
       log.warning("node_not_asked", ["node": node, "cause": why, "effect": "it is asked again"])
     case .ejected(let node):
       log.warning("node_ejected", ["node": node.name, "cause": node.cause, "effect": "its tasks run on other nodes"])
+    case .impaired(let node): log.warning("node_impaired", ["node": node.name, "problem": node.problem])
     case .restored(let node): log.info("node_restored", ["node": node])
     case .ignored(let why): log.debug("input_ignored", ["why": "\(why)"])
     }

@@ -31,8 +31,12 @@ final class ClusterView: @unchecked Sendable {
       membership: membership, client: service.client, calls: service.dispatcher.calls, mode: .follow)
     nodes = NodesView(
       membership: membership, board: board,
-      ejections: { [dispatcher = service.dispatcher] in
-        Dictionary(uniqueKeysWithValues: dispatcher.machine.scheduler.ejectedNodes.map { ($0.name, $0.cause) })
+      faults: { [dispatcher = service.dispatcher] in
+        let scheduler = dispatcher.machine.scheduler
+        var faults: [String: NodeFault] = [:]
+        for node in scheduler.ejectedNodes { faults[node.name, default: NodeFault()].ejection = node.cause }
+        for node in scheduler.impairedNodes { faults[node.name, default: NodeFault()].impairment = node.problem }
+        return faults
       })
     keys = KeysView(membership: membership)
     watch = NodeWatch(membership: membership, board: board, dispatcher: service.dispatcher)

@@ -13,25 +13,22 @@ package struct NodesReport: Sendable {
   private let silences: [String: String]
   /// By the name of a suspect: how long ago it answered this process over HTTP all the same.
   private let answers: [String: Duration]
-  /// By name: why the coordinator has ejected the node.
-  private let ejections: [String: String]
+  /// By name.
+  private let faults: [String: NodeFault]
 
   package init(
     members: [ClusterMember], loads: [String: MemberLoad], silences: [String: String] = [:],
-    answers: [String: Duration] = [:], ejections: [String: String] = [:]
+    answers: [String: Duration] = [:], faults: [String: NodeFault] = [:]
   ) {
     (self.members, self.loads, self.silences, self.answers) = (members, loads, silences, answers)
-    self.ejections = ejections
+    self.faults = faults
   }
 
   func problem(of member: ClusterMember) -> String? {
     if let problem = member.problem { return problem }
     guard member.isListening else { return nil }
     if let reason = silences[member.name] { return "gets no tasks because it does not respond over HTTP: \(reason)" }
-    return ejections[member.name].map {
-      "ejected after failing to connect while other nodes succeeded (\($0)). If that host is up, check the node's "
-        + "DNS, routes and CA certificates. A successful probe task or a restart restores it"
-    }
+    return faults[member.name]?.problem
   }
 
   /// How many nodes are in which state, and what the living ones can do and do now.
@@ -140,7 +137,7 @@ package struct NodesReport: Sendable {
       if let load { Self.write(load, into: &object) }
       if load != nil || (member.meta.role == .node && member.isListening) { object.member("slow", isSlow(member)) }
       for expiry in member.meta.expiries { object.member(expiry.kind.field, expiry.time.rfc3339) }
-      if member.isListening, ejections[member.name] != nil { object.member("ejected", true) }
+      if member.isListening, faults[member.name]?.isEjected == true { object.member("ejected", true) }
       if member.isListening, member.meta.isStandby { object.member("standby", true) }
       if member.meta.isOpen { object.member("open", true) }
       if member.meta.role != nil { object.member("draining", member.meta.isDraining || load?.isDraining == true) }

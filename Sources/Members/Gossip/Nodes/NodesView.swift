@@ -11,16 +11,16 @@ package final class NodesView: @unchecked Sendable {
   let membership: Membership
   private let board: LoadBoard
   private let ownStatus: (() -> [UInt8])?
-  private let ejections: () -> [String: String]
+  private let faults: () -> [String: NodeFault]
 
   /// - Parameters:
   ///   - ownStatus: the body of this process's own `GET /status`, if it is a node; it is not asked over HTTP.
-  ///   - ejections: by name, why this process has ejected a node, if it is a coordinator.
+  ///   - faults: by name, what this process has found wrong with nodes, if it is a coordinator.
   package init(
     membership: Membership, board: LoadBoard, ownStatus: (() -> [UInt8])? = nil,
-    ejections: @escaping () -> [String: String] = { [:] }
+    faults: @escaping () -> [String: NodeFault] = { [:] }
   ) {
-    (self.membership, self.board, self.ownStatus, self.ejections) = (membership, board, ownStatus, ejections)
+    (self.membership, self.board, self.ownStatus, self.faults) = (membership, board, ownStatus, faults)
   }
 
   /// The cluster as this process sees it now.
@@ -31,7 +31,7 @@ package final class NodesView: @unchecked Sendable {
     let suspects = members.filter { $0.state == .suspect }.map(\.name)
     return NodesReport(
       members: members, loads: loads, silences: board.silences, answers: board.answers(of: suspects),
-      ejections: ejections())
+      faults: faults())
   }
 
   /// `GET /nodes`: JSON, or a page where HTML is more welcome.

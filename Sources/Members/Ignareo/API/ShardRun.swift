@@ -375,6 +375,8 @@ extension AttemptEnd.Outcome {
         mayHaveActed: failure.mayHaveTakenEffect, hasBegun: hasBegun, retryAfter: failure.retryAfter,
         isExcused: failure.isExcused)
       (error.isAccessDenied, error.pausesBatch) = (failure.isAccessDenied, failure.pausesBatch)
+      error.failedStore = failure.failedStore
+      error.hadResponse = failure.hadResponse
       self = .error(error)
     case .cancelled: self = .cancelled(mayHaveActed: startedAt != nil)
     }

@@ -3,6 +3,13 @@ internal import Messages
 internal import Net
 
 extension TaskFailure {
+  /// A `lost` attempt whose host has responded, but not usefully.
+  static func badResponse(_ message: String, isRetryable: Bool = true) -> TaskFailure {
+    var failure = TaskFailure(.lost, message, isRetryable: isRetryable)
+    failure.hadResponse = true
+    return failure
+  }
+
   /// With its texts cut to what a result line carries.
   var bounded: TaskFailure {
     var failure = self

@@ -53,6 +53,10 @@ public struct TaskFailure: Error, Sendable, Equatable {
   /// No task of the batch can succeed until an operator acts, as on a full disk. The coordinator pauses the batch, and
   /// runs the task again on resume if that is safe.
   var pausesBatch = false
+  /// With `pausesBatch`: the directory store that failed. The coordinator tries other nodes before it pauses.
+  var failedStore: String?
+  /// A timeout or a lost connection came after the head of a response, which `answer` does not always show.
+  var hadResponse = false
   /// The server refused the credentials, which counts toward the batch's `stop_after`.
   var isAccessDenied = false
   /// The start of the body of `answer`.

@@ -21,7 +21,9 @@ enum FetchFailure {
       error.surelyNoEffect
       ? "no request had been sent to \(host) when the attempt's timeout_s expired: no connection was made"
       : "\(host) had not sent a complete response when the attempt's timeout_s expired"
-    return TaskFailure(.timeout, "\(cause) (\(request.summary))", mayHaveTakenEffect: !error.surelyNoEffect)
+    var failure = TaskFailure(.timeout, "\(cause) (\(request.summary))", mayHaveTakenEffect: !error.surelyNoEffect)
+    failure.hadResponse = error.response != nil
+    return failure
   }
 
   static func unexpected(_ response: HTTPClientResponse, _ request: FetchRequest) -> TaskFailure {

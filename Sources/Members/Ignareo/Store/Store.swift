@@ -51,9 +51,12 @@ extension SideThread {
 
 extension TaskFailure {
   /// A fault that affects every download, so the batch pauses until an operator has fixed it.
-  static func storeFault(_ message: String) -> TaskFailure {
+  ///
+  /// - Parameter store: the name of a directory store, whose fault may affect only this node.
+  static func storeFault(_ message: String, directory store: String? = nil) -> TaskFailure {
     var failure = TaskFailure(.internal, message)
     failure.pausesBatch = true
+    failure.failedStore = store
     return failure
   }
 

@@ -163,14 +163,16 @@ final class StoreSink: BodySink {
     switch outcome {
     case .success(let response):
       guard case .saving = verdict, offset < version.length ?? 0 else { return .success(response) }
-      return .failure(TaskFailure(.lost, "\(request.host) sent only \(offset) of \(version.length ?? 0) bytes"))
+      return .failure(TaskFailure.badResponse("\(request.host) sent only \(offset) of \(version.length ?? 0) bytes"))
     case .failure(let failure as TaskFailure):
       if isResuming, let status = failure.answer?.status, Self.rejectsRange(status) { verdict = .mismatched }
       return .failure(failure)
     case .failure(let error):
-      if pump.didDisconnect { return .failure(TaskFailure(.lost, "the store was too slow to keep the connection")) }
+      if pump.didDisconnect {
+        return .failure(TaskFailure.badResponse("the store was too slow to keep the connection"))
+      }
       guard case .mismatched = verdict else { throw error }
-      return .failure(TaskFailure(.lost, "\(request.host) sent a range of a different file"))
+      return .failure(TaskFailure.badResponse("\(request.host) sent a range of a different file"))
     }
   }
 
@@ -208,7 +210,7 @@ final class StoreSink: BodySink {
   private func begin(_ head: HTTPClientResponse.Head, _ route: inout BodyRoute) -> Verdict {
     let isPartial = head.status == 206 && mayUseRanges
     if isPartial, ContentRange(head.headers)?.first != 0 {
-      return .failed(TaskFailure(.lost, "\(request.host) sent a range that was not requested"))
+      return .failed(TaskFailure.badResponse("\(request.host) sent a range that was not requested"))
     }
     let encoding = SavedEncoding(head, name: check.target.path.names[0])
     if encoding == .archive, head.mediaType != "text/html", route.use == .truncated { route.use = .counted }
@@ -298,6 +300,7 @@ final class StoreSink: BodySink {
         "\(request.host): its body decompresses to more than \(limit) bytes; set max_body_bytes to allow that")
     }
     guard let length = version.length, size > length else { return nil }
-    return TaskFailure(.lost, "\(request.host) sent more than the \(length) bytes it announced", isRetryable: false)
+    return TaskFailure.badResponse(
+      "\(request.host) sent more than the \(length) bytes it announced", isRetryable: false)
   }
 }

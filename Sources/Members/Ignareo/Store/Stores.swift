@@ -47,6 +47,6 @@ package struct Stores: Sendable {
     guard !location.isEmpty, location.firstRange(of: "://") == nil else {
       throw StoreSetupError("must be a directory or s3://bucket/prefix")
     }
-    return try DirectoryStore(location)
+    return try DirectoryStore(location, named: name)
   }
 }

@@ -183,6 +183,7 @@ extension TaskFailure {
     var failure = self
     (failure.responseText, failure.isAccessDenied) = (request.responseText, request.isAccessDenied)
     failure.pausesBatch = request.pausesBatch
+    failure.failedStore = request.failedStore
     return failure
   }
 }

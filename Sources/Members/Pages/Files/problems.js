@@ -10,8 +10,8 @@ import { t } from "./texts.js";
 /** Kinds of problems by level, in order. The user asked for a limit, and upgrades take time: both only inform. */
 const levels = {
   bad: [
-    "journal", "expired", "dead", "unreachable", "ejected", "task_type", "where", "errors", "retries", "host_down",
-    "expiry_bad",
+    "journal", "expired", "dead", "unreachable", "ejected", "impaired", "task_type", "where", "errors", "retries",
+    "host_down", "expiry_bad",
   ],
   warn: ["suspect", "node", "dns", "silent", "unknown", "expiry_warn", "failed"],
   info: ["limit", "outdated"],

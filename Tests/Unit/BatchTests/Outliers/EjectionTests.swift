@@ -148,7 +148,9 @@ import Testing
       case 0: fleet.driver.take(.nodeGone(name: name))
       case 1: fleet.driver.node(name, [.slow, .draining].randomElement(using: &random)!, types: ["http", "flow"])
       case 2, 3: fleet.driver.gatedNode(name, capacity: 8)
-      case 4: fleet.breakNodes(name, "a", with: Fleet.failure(excused: Bool.random(using: &random)))
+      case 4:
+        let (isHang, isExcused) = (Bool.random(using: &random), Bool.random(using: &random))
+        fleet.breakNodes(name, "a", with: Fleet.failure(.timeout, acted: isHang, excused: isExcused))
       default:
         let limit = Bool.random(using: &random) ? TaskLimit(concurrency: 2) : nil
         batches.append(

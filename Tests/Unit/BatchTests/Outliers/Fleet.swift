@@ -24,12 +24,17 @@ struct Fleet {
 
   static func hosts(_ numbers: Range<Int>) -> [HostAddress?] { numbers.map { HostAddress(integerLiteral: $0) } }
 
-  /// So many tasks for one host whose home among `a`, `b` and `c` is the node.
-  static func host(at node: String, tasks: Int) -> [HostAddress?] {
+  /// Hosts whose home among `a`, `b` and `c` is the node.
+  static func hosts(at node: String, count: Int) -> [HostAddress?] {
     var fleet = Fleet()
     let candidates = hosts(1_000..<1_040)
     fleet.run(candidates)
-    return Array(repeating: fleet.attempts.first { $0.node == node }.flatMap { candidates[$0.index] }, count: tasks)
+    return fleet.attempts.filter { $0.node == node }.prefix(count).map { candidates[$0.index] }
+  }
+
+  /// So many tasks for one such host.
+  static func host(at node: String, tasks: Int) -> [HostAddress?] {
+    Array(repeating: hosts(at: node, count: 1)[0], count: tasks)
   }
 
   static func failure(_ code: ErrorCode = .connect, acted: Bool = false, excused: Bool = false) -> AttemptError {
@@ -51,12 +56,13 @@ struct Fleet {
 
   /// One task for each element.
   mutating func submit(
-    _ hosts: [HostAddress?], type: String = "http", attempts: Int = 3, limit: TaskLimit? = nil, repeatable: Bool = true
+    _ hosts: [HostAddress?], type: String = "http", attempts: Int = 3, limit: TaskLimit? = nil, repeatable: Bool = true,
+    store: String? = nil
   ) -> UUIDv7 {
+    let constraint = NodeConstraint(type: type, tags: store.map { [.store($0)] } ?? [])
     let batch = driver.batch { table in
       for host in hosts {
-        let traits = TaskTraits(
-          NodeConstraint(type: type), key: limit == nil ? nil : host?.key, limit: limit, host: host)
+        let traits = TaskTraits(constraint, key: limit == nil ? nil : host?.key, limit: limit, host: host)
         table.append(traits, attempts: attempts, repeatable: repeatable)
       }
     }

@@ -46,6 +46,16 @@ extension AttemptEnd {
 extension AttemptError {
   var message: String { JSONValue(trusted: json)["message"]?.string ?? "" }
 
+  /// The code and the start of the message, for a node's `problem`. A message reads "cause; fix (request)": the fix is
+  /// for the task, not the node, and the URL is its owner's.
+  var cause: String {
+    let message = message
+    let end = ["; ", " ("].compactMap { message.firstRange(of: $0)?.lowerBound }.min()
+    let text = message[..<(end ?? message.endIndex)]
+    guard let name = code?.rawValue, !text.contains("\(name): ") else { return String(text) }
+    return "\(name): \(text)"
+  }
+
   /// The error object of a task's result. It says whether resending a non-repeatable task is safe, and why attempts
   /// were left unused.
   ///

@@ -3,7 +3,7 @@ import Messages
 
 /// Asks nodes to hand back tasks that they hold:
 /// - at once, if they are to be cancelled, their batch is paused, or their key is and the node's gate does not know it;
-/// - at once, if their host has moved from the node, or the node is ejected;
+/// - at once, if their host has moved from the node, their store has failed there, or the node is ejected;
 /// - if far more wait for a worker or a connection than will start soon, because tasks turned out slower than before;
 /// - if they wait for a worker that is idle on another node, unless they have a key.
 ///
@@ -71,7 +71,8 @@ struct Recaller: Sendable {
     guard let reason = task.stage.holdReason, !ledger.shards[shard].isProbe else { return false }
     let host = reason == .dns ? nil : ledger.batches[batch].lanes[task.lane.offset].host
     guard
-      ledger.outliers.isEjected(node) || host.flatMap({ ledger.outliers.avoidedNode(for: $0, at: ledger.now) }) == node
+      ledger.outliers.isEjected(node) || host.flatMap({ ledger.outliers.move(of: $0, at: ledger.now)?.avoided }) == node
+        || ledger.hasFailedStore(for: ledger.batches[batch].type(of: task.lane), on: node)
     else { return false }
     return !Admission(index, in: batch, waiting: 1, ledger).preference.permits(node, ledger)
   }

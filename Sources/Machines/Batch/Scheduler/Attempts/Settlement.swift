@@ -23,13 +23,23 @@ struct Settlement: Sendable {
 
   private var random: SplitMix64
   private var workerDetours = WorkerDetours()
+  private var storeDetours = StoreDetours()
   private var stopRules = StopRules()
   /// The `ConflictBackoff` of the attempt that is being settled.
   private var conflictDelay: Duration?
 
   init(seed: UInt64) { random = SplitMix64(seed: seed) }
 
-  mutating func forget(_ batch: BatchID) { workerDetours.forget(batch) }
+  mutating func forget(_ batch: BatchID) {
+    workerDetours.forget(batch)
+    storeDetours.forget(batch)
+  }
+
+  mutating func resumeStores(of batch: BatchID, _ ledger: inout Ledger) { storeDetours.resume(batch, &ledger) }
+
+  func review(_ store: String, on node: NodeID, _ ledger: inout Ledger) {
+    storeDetours.timerFired(for: store, on: node, &ledger)
+  }
 
   // MARK: Attempts
 
@@ -54,6 +64,9 @@ struct Settlement: Sendable {
       conflictDelay = ConflictBackoff.delay(for: end, of: ledger.batches[batch].tasks[end.index])
       if end.mayHaveActed { ledger.batches[batch].markActed(end.index) }
       let excuse = RequestAttempt(end, of: shard, ledger).flatMap { ledger.outliers.record($0, at: ledger.now) }
+      if case .error(let error) = end.outcome, let store = error.failedStore {
+        storeDetours.recordFailure(of: store, error, on: node, &ledger)
+      }
       if ledger.batches[batch].tasks[end.index].isHedged, !settleCopy(end, of: shard, &ledger) { continue }
       settle(end, excuse, of: shard, &ledger)
     }
@@ -99,7 +112,7 @@ struct Settlement: Sendable {
   ) {
     let (batch, index) = (ledger.shards[shard].batch, end.index)
     obey(error.retryAfter, of: index, in: shard, &ledger)
-    if stopRules.holdBack(end, error, of: shard, &ledger) { return }
+    if spares(end, error, of: shard, &ledger) { return }
     if error.code == .httpStatus, !error.isRetryable { stopRules.endDenials(in: batch, &ledger) }
     ledger.batches[batch].countAttempt(of: index, end.stepRetries)
     let task = ledger.batches[batch].tasks[index]
@@ -107,7 +120,7 @@ struct Settlement: Sendable {
       (error.isRetryable || error.isExcused || conflictDelay != nil)
       && (task.isRepeatable || !error.mayHaveActed && !task.isOverdue) && !ledger.batches[batch].isCancelled
     // While its host is down under an adaptive limit, a task uses no attempts.
-    let isOutage = error.isExcused || excuse == .hostOutage
+    let isOutage = error.isExcused && excuse != .void || excuse == .hostOutage
     let isExcused = mayRepeat && (isOutage || excuse == .ejectedNode && ledger.batches[batch].claimRefund(for: index))
     if !isExcused { ledger.batches[batch].countAttempt(of: index) }
     guard isExcused || mayRepeat && task.attempts + 1 < task.attemptsAllowed else {
@@ -119,6 +132,18 @@ struct Settlement: Sendable {
     ledger.batches[batch].allowCopy(of: index)
     if error.code == .timeout { ledger.batches[batch].forbidHedging(index) }
     backOff(index, in: batch, after: error.retryAfter ?? conflictDelay ?? .zero, &ledger)
+  }
+
+  /// - Returns: whether the failure is the node's or the whole batch's, and the task is kept without using an attempt.
+  private mutating func spares(_ end: AttemptEnd, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger)
+    -> Bool
+  {
+    guard let store = error.failedStore else { return stopRules.holdBack(end, error, of: shard, &ledger) }
+    return switch storeDetours.detour(end, error, from: store, of: shard, &ledger) {
+    case .requeued: true
+    case .failed: false
+    case .exhausted(let reason): stopRules.holdBack(end, error, text: reason, of: shard, &ledger)
+    }
   }
 
   // MARK: Backoff

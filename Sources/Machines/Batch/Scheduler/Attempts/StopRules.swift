@@ -1,7 +1,7 @@
 import Messages
 
-/// Decides when a failure pauses its whole batch: at once if no task can succeed, as with a lost login or a broken
-/// store, and after `stop_after` consecutive denials.
+/// Decides when a failure pauses its whole batch: at once if no task can succeed, as with a lost login or a store
+/// that no node can write to, and after `stop_after` consecutive denials.
 struct StopRules: Sendable {
   /// Why the batch whose attempts are being settled has to be paused.
   private var reason: String?
@@ -10,12 +10,15 @@ struct StopRules: Sendable {
 
   /// Keeps a task whose failure may be the whole batch's for another run, without using up an attempt.
   ///
+  /// - Parameter text: the reason for a pause, if the error's message does not say all.
   /// - Returns: false if it has to fail like any other.
-  mutating func holdBack(_ end: AttemptEnd, _ error: AttemptError, of shard: ShardID, _ ledger: inout Ledger) -> Bool {
+  mutating func holdBack(
+    _ end: AttemptEnd, _ error: AttemptError, text: String? = nil, of shard: ShardID, _ ledger: inout Ledger
+  ) -> Bool {
     let (batch, index) = (ledger.shards[shard].batch, end.index)
     let task = ledger.batches[batch].tasks[index]
     guard error.isAccessDenied || error.pausesBatch, !ledger.batches[batch].isCancelled else { return false }
-    if error.pausesBatch { reason = reason ?? error.message }
+    if error.pausesBatch { reason = reason ?? text ?? error.message }
     guard task.isRepeatable || !error.mayHaveActed, !task.isOverdue,
       error.pausesBatch || ledger.batches[batch].denials.threshold > 0 && ledger.batches[batch].targetsOneHost()
     else { return false }

@@ -14,6 +14,16 @@ struct TriedNodes: Sendable {
     return tried
   }
 
+  /// Whether a task that has tried the node is about to be placed again.
+  func hasWaitingTask(thatTried node: NodeID, _ ledger: borrowing Ledger) -> Bool {
+    names.contains { batch, tasks in
+      guard ledger.batches.isActive(batch), !ledger.batches[batch].isPaused else { return false }
+      return tasks.contains { index, tried in
+        ledger.batches[batch].tasks[index].state == .queued && tried.contains(ledger.nodes[node].name)
+      }
+    }
+  }
+
   mutating func forget(_ index: Int, in batch: BatchID) { names[batch]?[index] = nil }
 
   mutating func forget(_ batch: BatchID) { if !names.isEmpty { names[batch] = nil } }

@@ -9,6 +9,8 @@ struct TypeState: Sendable {
   let name: TaskKey
   /// A flow needs a connection to start, and afterwards only now and then.
   let isFlow: Bool
+  /// The stores that its tasks save to.
+  let stores: [String]
   /// In the order of their appearance.
   fileprivate(set) var nodes: [NodeID] = []
   /// Whether all of these nodes declare it repeatable. Nodes of the first release never do.
@@ -16,9 +18,10 @@ struct TypeState: Sendable {
   fileprivate var batches = 0
 
   fileprivate init(_ constraint: NodeConstraint) {
-    (self.constraint, name, isFlow) = (
-      constraint, TaskKey(constraint.type.utf8), FetchKind(type: constraint.type) == .flow
-    )
+    self.constraint = constraint
+    name = TaskKey(constraint.type.utf8)
+    isFlow = FetchKind(type: constraint.type) == .flow
+    stores = constraint.tags.compactMap(\.storeName)
   }
 }
 

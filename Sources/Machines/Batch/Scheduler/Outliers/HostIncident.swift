@@ -1,6 +1,6 @@
 import Clockwork
 
-/// The recent connect failures on one host, over all nodes.
+/// The recent connect failures on one host over all nodes, and its move.
 struct HostIncident: Sendable {
   /// How a response bears on the nodes that have failed.
   enum Testimony {

@@ -1,7 +1,7 @@
 import Clockwork
 
-/// The move of a host's tasks away from a node that could not connect. It tests whether the node or the host is at
-/// fault, so a host that fails on its next node too visits no third one.
+/// The move of a host's tasks away from a node that could not connect, or whose request hung. It tests whether the node
+/// or the host is at fault, so a host that fails on its next node too visits no third one.
 struct HostMove: Sendable {
   private enum Phase: Equatable {
     case untried
@@ -16,6 +16,8 @@ struct HostMove: Sendable {
   private(set) var expiry: Instant
   /// Whether the origin's gate takes the failures for an outage of the host, and so counts no attempts.
   private(set) var isOutage: Bool
+  /// How long the request hung; nil after a connect failure.
+  private let hang: Duration?
   private let originRespondedAt: Instant?
   private var phase = Phase.untried
 
@@ -23,9 +25,26 @@ struct HostMove: Sendable {
   init(after attempt: RequestAttempt, respondedAt: Instant?, at now: Instant) {
     (origin, avoided, since, expiry) = (attempt.node, attempt.node, now, now + OutlierLimits.untriedMove)
     (isOutage, originRespondedAt) = (attempt.isExcused, respondedAt)
+    hang = attempt.isHang ? attempt.endedAt - attempt.beganAt : nil
   }
 
   var hasSucceeded: Bool { phase == .succeeded }
+
+  /// During an outage the origin's gate sends one request at a time. The next node's gate knows of no outage, and would
+  /// lose a window of POSTs to a host that hangs. So the scheduler sends one task until it knows the outcome.
+  func trialEnd(at now: Instant) -> Instant? {
+    guard let hang, isOutage, phase == .untried else { return nil }
+    let end = since + hang * 2 + OutlierLimits.trialMargin
+    return now < end ? end : nil
+  }
+
+  /// Whether this is the first response of a host that has hung only on the origin.
+  func accusesOrigin(_ response: RequestAttempt) -> Bool { hang != nil && phase == .untried && response.node != origin }
+
+  /// Whether the next node's gate excuses a hang only because the URL is new to it.
+  func voidsExcuse(of attempt: RequestAttempt) -> Bool {
+    hang != nil && hasSucceeded && attempt.node != origin && attempt.isRetry && !attempt.isHostDown
+  }
 
   /// Whether this failure calls for a new move. When both nodes have failed, one may be broken while the host was only
   /// restarting. So a new task moves the host again, unless its gate waits for the end of an outage; a retry does not.

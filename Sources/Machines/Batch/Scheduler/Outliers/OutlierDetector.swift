@@ -7,20 +7,30 @@ import Messages
 /// attempt began **moves** the host (`HostMove`) and extends the node's `FailureStreak`. The peers' outcomes decide
 /// whether that streak **ejects** the node. Any response **restores** it.
 ///
+/// A hang moves the host too, but ejects nobody, because a probe that hangs could be a POST. It extends the node's
+/// `HangRecord`, which only warns.
+///
 /// A pure machine: `Settlement` feeds it, and `NodePreference` and `Prober` read it.
 struct OutlierDetector: Sendable {
   enum Change: Sendable {
     case moved(HostAddress, from: NodeID)
     case ejected(NodeID)
     case restored(NodeID)
+    /// The node's `HangRecord` has become conclusive.
+    case hanging(NodeID)
   }
 
   /// Why a failure need not use an attempt.
-  enum Excuse { case hostOutage, ejectedNode }
+  enum Excuse {
+    case hostOutage, ejectedNode
+    /// It uses one although its gate has excused it, because the task has had that excuse on another node.
+    case void
+  }
 
   private struct Health: Sendable {
     var id = NodeID.none
     var streak = FailureStreak()
+    var hangs = HangRecord()
     var respondedAt: Instant?
     var failure: AttemptError?
     var failedAt = Instant.zero
@@ -53,12 +63,15 @@ struct OutlierDetector: Sendable {
 
   func lastFailure(of node: NodeID) -> AttemptError? { self[node].failure }
 
+  /// The node's latest hang, if it is the likely cause.
+  func hang(of node: NodeID) -> AttemptError? { self[node].hangs.isConclusive ? self[node].hangs.lastFailure : nil }
+
   /// Whether the node's ejection applies to a task.
   func withholds(from node: NodeID, canProbe: Bool, at now: Instant) -> Bool {
     isEjected(node) && (canProbe || now - self[node].failedAt < OutlierLimits.unprobedEjection)
   }
 
-  func avoidedNode(for host: HostAddress, at now: Instant) -> NodeID? { incident(of: host, at: now)?.move?.avoided }
+  func move(of host: HostAddress, at now: Instant) -> HostMove? { incident(of: host, at: now)?.move }
 
   mutating func drainChanges() -> [Change] { exchange(&changes, with: []) }
 
@@ -82,8 +95,11 @@ struct OutlierDetector: Sendable {
     nodeCount += 1
   }
 
-  /// A restart is the usual end of a repair, and there may be no task to probe with.
-  mutating func restarted(_ node: NodeID, at now: Instant) { restore(node, at: now) }
+  /// There may be no task to probe with.
+  mutating func restarted(_ node: NodeID, at now: Instant) {
+    self[node].hangs = HangRecord()
+    restore(node, at: now)
+  }
 
   mutating func remove(_ node: NodeID, at now: Instant) {
     self[node] = Health()
@@ -108,6 +124,7 @@ struct OutlierDetector: Sendable {
       recordResponse(attempt, at: now)
       return nil
     }
+    if attempt.isHang { return recordHang(attempt, failure, at: now) }
     (self[attempt.node].failure, self[attempt.node].failedAt) = (failure, now)
     if let host = attempt.host {
       var incident = incident(of: host, at: now) ?? HostIncident(at: now)
@@ -122,11 +139,24 @@ struct OutlierDetector: Sendable {
     return isEjected(attempt.node) && attempt.isUnsent ? .ejectedNode : nil
   }
 
-  private func hasNoResponse(since attempt: RequestAttempt) -> Bool {
-    attempt.isUnsent && (self[attempt.node].respondedAt ?? .zero) <= attempt.beganAt
+  /// A hang stays out of the incident's failed nodes, so that one slow URL clears no node that cannot connect.
+  private mutating func recordHang(_ attempt: RequestAttempt, _ failure: AttemptError, at now: Instant) -> Excuse? {
+    guard let host = attempt.host else { return nil }
+    var incident = incident(of: host, at: now) ?? HostIncident(at: now)
+    // The host has responded since the move, so the URL is at fault.
+    if attempt.isExcused, incident.move?.voidsExcuse(of: attempt) == true { return .void }
+    if hasNoResponse(since: attempt) { self[attempt.node].hangs.recordHang(failure) }
+    if !incident.isStale(attempt) { move(host, after: attempt, &incident, at: now) }
+    if incident.move != nil { incidents.store(incident, of: host) }
+    return incident.excuses(attempt) ? .hostOutage : nil
   }
 
-  /// A failed retry moves its host even from a node that gets responses, which may lack just one route or CA.
+  private func hasNoResponse(since attempt: RequestAttempt) -> Bool {
+    (attempt.isUnsent || attempt.isHang) && (self[attempt.node].respondedAt ?? .zero) <= attempt.beganAt
+  }
+
+  /// A retry that cannot connect moves its host even from a node that gets responses, which may lack just one route
+  /// or CA.
   private mutating func move(
     _ host: HostAddress, after attempt: RequestAttempt, _ incident: inout HostIncident, at now: Instant
   ) {
@@ -135,7 +165,7 @@ struct OutlierDetector: Sendable {
     guard avoided == nil || !isEjected(node) else { return }
     if let move = incident.move, !move.isSuperseded(by: attempt), !isEjected(move.origin) {
       incident.move?.recordFailure(attempt, respondedAt: self[node].respondedAt, at: now)
-    } else if hasNoResponse(since: attempt) || attempt.isRetry {
+    } else if hasNoResponse(since: attempt) || attempt.isRetry && !attempt.isHang {
       incident.move = HostMove(after: attempt, respondedAt: self[node].respondedAt, at: now)
     }
     if incident.move?.avoided != avoided { changes.append(.moved(host, from: node)) }
@@ -162,15 +192,22 @@ struct OutlierDetector: Sendable {
     let node = attempt.node
     self[node].respondedAt = max(self[node].respondedAt ?? .zero, attempt.endedAt)
     respondedAt = max(respondedAt ?? .zero, attempt.endedAt)
+    if !self[node].hangs.isEmpty { self[node].hangs = HangRecord() }
     restore(node, at: now)
     if !suspects.isEmpty { reviewSuspects(after: attempt, at: now) }
     guard let host = attempt.host, var incident = incident(of: host, at: now) else { return }
+    if let move = incident.move, move.accusesOrigin(attempt) { accuse(move, of: host) }
     switch incident.recordResponse(attempt, at: now) {
     case .accuses(let nodes): for peer in nodes { update(peer, at: now) { $0.record(.succeeded, on: host) } }
     case .clears(let nodes): for peer in nodes { update(peer, at: now) { $0.forget(host) } }
     case .inconclusive: break
     }
     incidents.store(incident, of: host)
+  }
+
+  private mutating func accuse(_ move: HostMove, of host: HostAddress) {
+    guard (self[move.origin].respondedAt ?? .zero) < move.since else { return }
+    if self[move.origin].hangs.recordResponseElsewhere(from: host) { changes.append(.hanging(move.origin)) }
   }
 
   /// Failures are quicker than responses, so a streak may be complete before the first peer succeeds. A later job

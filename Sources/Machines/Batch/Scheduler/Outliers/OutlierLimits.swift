@@ -3,6 +3,8 @@ enum OutlierLimits {
   static let failuresToEject = 5
   /// Failures on so many hosts need no peer that reached one of them.
   static let hostsToEject = 5
+  /// So many hosts that hung on a node and responded elsewhere give the node a `problem`.
+  static let hostsToWarn = 5
   /// A peer's first attempt that is dispatched longer after a failure may find a host that was started in between.
   static let witnessWindow: Duration = .seconds(5)
 
@@ -12,6 +14,8 @@ enum OutlierLimits {
   static let untriedMove: Duration = .seconds(3600)
   /// A restored node may reach only some hosts, so the retries of its latest failures still run elsewhere.
   static let moveFromRestored: Duration = .seconds(5)
+  /// The time that a trial has for its dispatch, in addition to twice the duration of the hang.
+  static let trialMargin: Duration = .seconds(5)
 
   static let firstProbeDelay: Duration = .seconds(1)
   static let longestProbeDelay: Duration = .seconds(30)

@@ -6,9 +6,13 @@ struct RequestAttempt: Sendable {
   let node: NodeID
   /// Nil for a flow that computes its first URL.
   let host: HostAddress?
-  /// A DNS, connect or TLS failure. Nil if the host responded, with any status.
+  /// A DNS, connect or TLS failure, or a hang. Nil if the host responded, with any status.
   let failure: AttemptError?
+  /// Whether the request was sent, and then timed out or lost its connection without a response.
+  let isHang: Bool
   let isRetry: Bool
+  /// Whether a gate has reported that it holds the host's tasks for an outage.
+  let isHostDown: Bool
   let dispatchedAt: Instant
   let beganAt: Instant
   let endedAt: Instant
@@ -22,14 +26,22 @@ struct RequestAttempt: Sendable {
     guard ledger.nodes.ids.count > 1 else { return nil }
     let batch = ledger.shards[shard].batch
     let task = ledger.batches[batch].tasks[end.index]
+    var isFlow: Bool { ledger.nodes[ledger.batches[batch].type(of: task.lane)].isFlow }
     host = ledger.batches[batch].lanes[task.lane.offset].host
-    guard host != nil || ledger.nodes[ledger.batches[batch].type(of: task.lane)].isFlow else { return nil }
+    guard host != nil || isFlow else { return nil }
     switch end.outcome {
     case .ok: failure = nil
-    case .error(let error) where error.followsResponse: failure = nil
+    case .error(let error) where error.isResponse: failure = nil
     case .error(let error) where error.isConnectFailure: failure = error
+    // A flow may time out after many responses.
+    case .error(let error) where error.isHang && !isFlow: failure = error
     case .error, .cancelled, .notBegun, .lostTask: return nil
     }
+    isHang = failure?.isHang == true
+    isHostDown = isHang && host.flatMap { ledger.keys.id(of: $0.key) }.map { ledger.keys[$0].health } == .hostDown
+    // A gate excuses the first failure of any URL. Taking that for an outage would give a hanging URL a free attempt
+    // on the next node too, so the retry decides.
+    if isHang, failure?.isExcused == true, task.isRepeatable, !task.hasFailed, !isHostDown { return nil }
     let (origin, now) = (ledger.shards[shard].origin, ledger.now)
     func moment(_ milliseconds: Double) -> Instant {
       min(now, Instant(nanoseconds: origin.nanoseconds + Int64(min(max(0, milliseconds), 1e12) * 1e6)))
@@ -42,7 +54,7 @@ struct RequestAttempt: Sendable {
 }
 
 extension AttemptError {
-  fileprivate var followsResponse: Bool {
+  fileprivate var isResponse: Bool {
     hasBegun && (code == .httpStatus || mayHaveActed && (code == .assertion || code == .tooLarge))
   }
 
@@ -50,4 +62,7 @@ extension AttemptError {
   fileprivate var isConnectFailure: Bool {
     hasBegun && !pausesBatch && (code == .dns || code == .connect || code == .tls || code == .timeout && !mayHaveActed)
   }
+
+  /// A body that breaks off is no hang: its node may have a partial download that the retry can resume.
+  fileprivate var isHang: Bool { hasBegun && mayHaveActed && !hadResponse && (code == .timeout || code == .lost) }
 }

@@ -76,7 +76,9 @@ struct Admission {
 
   /// A custom key keeps its tasks on one node, so it probes only a node that it will return to.
   func admitsProbe(on node: NodeID, home: NodeID, _ ledger: borrowing Ledger) -> Bool {
-    guard preference.canProbe, canStart(on: node, sendsAhead: true, ledger) else { return false }
+    guard preference.canProbe, !ledger.hasFailedStore(for: profile.type, on: node),
+      canStart(on: node, sendsAhead: true, ledger)
+    else { return false }
     guard profile.target.hasCustomKey, let key = profile.target.key else { return true }
     return key.rank(ofNodeWithSeed: ledger.nodes[node].seed) >= key.rank(ofNodeWithSeed: ledger.nodes[home].seed)
   }
@@ -97,10 +99,12 @@ struct Admission {
     guard byLimit > 0 else {
       return .wait(Obstacle(key: subject, reason: health(of: subjectID, ledger) ?? .limit, until: retryAt))
     }
-    guard let host = profile.target.host, let slots = ledger.nodes[node].report.connectionsPerHost else {
-      return .send(byLimit)
-    }
+    guard let host = profile.target.host else { return .send(byLimit) }
     let backlog = hostID.map { ledger.keys[$0].backlog(on: node, port: profile.port) } ?? Backlog()
+    if let end = preference.trialEnd {
+      return backlog.occupancy.outstanding == 0 ? .send(1) : .wait(Obstacle(key: host, reason: .hostDown, until: end))
+    }
+    guard let slots = ledger.nodes[node].report.connectionsPerHost else { return .send(byLimit) }
     let byHost = connectionCredit(backlog, slots: slots, hasGate: ledger.nodes[node].report.enforcesLimits)
     guard byHost <= 0 else { return .send(min(byLimit, byHost)) }
     let health = health(of: hostID, ledger)

@@ -1,16 +1,22 @@
 import Clockwork
 import Messages
 
-/// Keeps tasks off ejected nodes, and off the node that their host has moved from, unless no better node can run them.
+/// Keeps tasks off ejected nodes, off nodes where their store has failed, and off the node that their host has moved
+/// from, unless no better node can run them.
 struct NodePreference {
   private enum Rank: Comparable {
     case preferred
     /// The host has moved from the node, or the node is slow or suspect. Waiting is better than an ejected node.
     case fallback
+    /// Its failure pauses the batch, whereas an ejected node would use up the tasks' attempts.
+    case failedStore
     case ejected
   }
 
+  private let type: TypeID
   private let avoided: NodeID?
+  /// Until when the host gets one request at a time on each node; see `HostMove.trialEnd`.
+  let trialEnd: Instant?
   /// Whether the outcome of these tasks would show that a node has recovered.
   let canProbe: Bool
   /// The best rank among the nodes that can run the tasks; nil if there is none, or nothing to avoid.
@@ -18,10 +24,14 @@ struct NodePreference {
 
   /// Without a host, this is the preference of the type's shared run queue.
   init(_ type: TypeID, host: HostAddress? = nil, needsGate: Bool = false, _ ledger: borrowing Ledger) {
-    let avoided = host.flatMap { ledger.outliers.avoidedNode(for: $0, at: ledger.now) }
-    self.avoided = avoided.flatMap { ledger.outliers.isEjected($0) ? nil : $0 }
+    let move = host.flatMap { ledger.outliers.move(of: $0, at: ledger.now) }
+    self.type = type
+    avoided = move.flatMap { ledger.outliers.isEjected($0.avoided) ? nil : $0.avoided }
+    trialEnd = move?.trialEnd(at: ledger.now)
     canProbe = host != nil || ledger.nodes[type].isFlow
-    guard avoided != nil || !ledger.outliers.ejections.isEmpty else { return }
+    guard move != nil || !ledger.outliers.ejections.isEmpty || !ledger.failedStores.isEmpty(at: ledger.now) else {
+      return
+    }
     for node in ledger.nodes[type].nodes {
       guard ledger.nodes[node].report.availability != .draining, !needsGate || ledger.nodes[node].report.enforcesLimits
       else { continue }
@@ -34,6 +44,9 @@ struct NodePreference {
   /// Whether the host avoids a node that other tasks of its type may use.
   var hasMoved: Bool { avoided != nil }
 
+  /// While something is to be avoided: whether a node that is neither ejected nor has a failed store can run the tasks.
+  var hasWorkingNode: Bool { best.map { $0 <= .fallback } ?? false }
+
   func permits(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
     guard let best else { return true }
     return rank(node, ledger) <= best
@@ -41,6 +54,7 @@ struct NodePreference {
 
   private func rank(_ node: NodeID, _ ledger: borrowing Ledger) -> Rank {
     if ledger.outliers.withholds(from: node, canProbe: canProbe, at: ledger.now) { return .ejected }
+    if ledger.hasFailedStore(for: type, on: node) { return .failedStore }
     return node == avoided ? .fallback : .preferred
   }
 }

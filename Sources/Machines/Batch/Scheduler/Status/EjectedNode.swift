@@ -10,13 +10,6 @@ package struct EjectedNode: Sendable {
   init(_ node: NodeID, _ ledger: borrowing Ledger) {
     let failure = ledger.outliers.lastFailure(of: node)
     (name, code) = (ledger.nodes[node].name, failure?.code ?? .connect)
-    let text = Self.cause(in: failure?.message ?? "")
-    cause = text.contains("\(code.rawValue): ") ? String(text) : "\(code.rawValue): \(text)"
-  }
-
-  /// A message reads "cause; fix (request)". The fix is for the task, not the node, and the URL is its owner's.
-  private static func cause(in message: String) -> Substring {
-    let end = ["; ", " ("].compactMap { message.firstRange(of: $0)?.lowerBound }.min()
-    return message[..<(end ?? message.endIndex)]
+    cause = failure?.cause ?? ""
   }
 }

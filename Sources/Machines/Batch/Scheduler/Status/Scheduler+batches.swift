@@ -116,6 +116,10 @@ extension Scheduler {
 
   package var ejectedNodes: [EjectedNode] { ledger.outliers.ejections.map { EjectedNode($0.node, ledger) } }
 
+  package var impairedNodes: [ImpairedNode] {
+    ledger.nodes.ids.lazy.map { ImpairedNode($0, ledger) }.filter { !$0.problem.isEmpty }
+  }
+
   /// Whether the task is in this shard and has not ended.
   package func isOut(_ index: Int, in shard: ShardID) -> Bool {
     ledger.shards.contains(shard) && ledger.isOutstanding(index, in: shard)

@@ -1,8 +1,7 @@
-import Batch
 import Clockwork
 
-/// While one node of several cannot connect, no task of a sweep fails, the node soon gets only probes, and it gets work
-/// again after its repair. It sees only attempts and results.
+/// While one node of several cannot connect, it soon gets only probes, and it gets work again after its repair. It sees
+/// only attempts.
 struct EjectionChecker {
   /// After so many failures and this delay, peers have had the chance to show that the hosts are up.
   private static let evidence = (failures: 5, delay: Duration.seconds(3))
@@ -21,23 +20,16 @@ struct EjectionChecker {
   private var workDue = Instant.zero
   private var hostsElsewhere: Set<UInt32> = []
 
-  /// Any other fault or workload could explain a failed task, or leave the broken node as the only choice.
   mutating func watch(_ scenario: BatchScenario, nodes: Int) {
-    var breaks = 0
-    for step in scenario.steps {
-      switch step.action {
-      case .egress(_, let works): breaks += works ? 0 : 1
-      case .sweep: break
-      default: return
-      }
-    }
-    isWatching = breaks == 1 && nodes > 1 && scenario.coordinators == 1
+    isWatching = scenario.defectsOfOneNode?.count { $0 == .noRoute } == 1 && nodes > 1
   }
 
   mutating func began(_ run: VirtualRun, among workers: [VirtualWorker], at now: Instant) {
     guard isWatching else { return }
-    guard workers[run.node].hasEgress else { return fails(on: workers[run.node], at: now) }
-    guard let node = brokenNode, workers[node].hasEgress else { return }
+    guard workers[run.node].defect != .noRoute else { return fails(on: workers[run.node], at: now) }
+    guard let node = brokenNode, workers[node].defect != .noRoute else { return }
+    // Its next defect keeps work away too.
+    guard workers[node].defect == nil else { return isWatching = false }
     if run.node == node {
       (attemptsSinceRepair, workDue, hostsElsewhere) = (attemptsSinceRepair + 1, now + .seconds(1), [])
     }
@@ -47,11 +39,6 @@ struct EjectionChecker {
     hostsElsewhere.insert(run.host)
     guard hostsElsewhere.count > Self.hostsPerNode * workers.count else { return }
     complain("\(workers[node].name) is repaired, and got none of \(hostsElsewhere.count) hosts", at: now)
-  }
-
-  mutating func ended(_ end: TaskEnd, of batch: VirtualBatch, at now: Instant) {
-    guard isWatching, end.status != .ok else { return }
-    complain("task \(end.index) of batch \(batch.number) fails although other nodes work", at: now)
   }
 
   private mutating func fails(on worker: VirtualWorker, at now: Instant) {

@@ -42,9 +42,12 @@ struct VirtualGate {
     return isGranted(claim, for: run, by: effects, at: now)
   }
 
-  mutating func leave(_ claim: Claim, _ outcome: HostOutcome, url: Int, at now: Instant) {
+  /// - Returns: whether the gate excuses a failure.
+  mutating func leave(_ claim: Claim, _ outcome: HostOutcome, url: Int, at now: Instant) -> Bool {
     waiting[claim.id] = nil
-    update(at: now) { $0.leave(claim, outcome, url: UInt64(url), at: now, into: &$1) }
+    var isExcused = false
+    update(at: now) { isExcused = $0.leave(claim, outcome, url: UInt64(url), at: now, into: &$1) }
+    return isExcused
   }
 
   mutating func pause(_ key: TaskKey, until end: Instant, at now: Instant) {

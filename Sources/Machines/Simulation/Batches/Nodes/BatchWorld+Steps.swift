@@ -148,6 +148,12 @@ extension BatchWorld {
   }
 
   private mutating func receive(_ run: VirtualRun) {
+    if case .hang(var error) = run.ending {
+      error.isExcused = endRequest(of: run, .timedOut)
+      run.ending = .hang(error)
+      run.step = .finish
+      return
+    }
     let isLast = run.responses == run.task.route.count - 1
     // Before the request's slot is free, or the next request would slip through.
     if isLast, case .error(let error) = run.ending, let length = error.retryAfter, let key = run.task.traits.key,
@@ -180,12 +186,15 @@ extension BatchWorld {
     if let ticket = run.taskTicket.take() { leave(ticket, of: run, .abandoned) }
   }
 
-  private mutating func endRequest(of run: VirtualRun, _ outcome: HostOutcome) {
+  /// - Returns: whether the gate excuses a failure.
+  @discardableResult
+  private mutating func endRequest(of run: VirtualRun, _ outcome: HostOutcome) -> Bool {
     release(.connection(host: run.host), of: run)
-    if let ticket = run.requestTicket.take() { leave(ticket, of: run, outcome) }
+    return run.requestTicket.take().map { leave($0, of: run, outcome) } ?? false
   }
 
-  private mutating func leave(_ ticket: VirtualRun.Ticket, of run: VirtualRun, _ outcome: HostOutcome) {
+  @discardableResult
+  private mutating func leave(_ ticket: VirtualRun.Ticket, of run: VirtualRun, _ outcome: HostOutcome) -> Bool {
     withGate(of: run.owner, on: run.node) { $0.leave(ticket.claim, outcome, url: run.index, at: $1) }
   }
 

@@ -6,6 +6,7 @@ import Messages
 extension BatchWorld {
   private static let stragglerFactor = 30
   private static let longestAttempt = Duration.seconds(20)
+  private static let timeout = Duration.seconds(1)
 
   mutating func take(_ shard: Shard, _ id: UUIDv7, on node: Int) {
     guard let batch = numbers[shard.batch] else { preconditionFailure("a shard of a batch that nobody submitted") }
@@ -41,6 +42,7 @@ extension BatchWorld {
     if case .unbegun = run.ending { return }
     figures.attempts += 1
     checkers.ejection.began(run, among: workers, at: now)
+    checkers.defects.began(run, on: workers[node], at: now)
     checkers.fairness.began(run.seat)
     checkers.attempts.began(run.index, of: run.batch)
     checkers.losses.began(run.index, of: run.batch)
@@ -52,29 +54,23 @@ extension BatchWorld {
     var lasts = task.duration * workers[node].slowness
     if happens(.straggles) { lasts = lasts * Self.stragglerFactor }
     run.serviceTime = min(lasts, max(task.duration, Self.longestAttempt)) / max(1, task.route.count)
+    if case .hang = run.ending { run.serviceTime = Self.timeout }
   }
 
   private mutating func ending(of task: VirtualTask, on node: Int) -> VirtualRun.Ending {
-    func error(_ code: ErrorCode, retryable: Bool, acts: Bool, hasBegun: Bool = true) -> AttemptError {
-      AttemptError(
-        code: code, json: Array("{\"code\":\"\(code.rawValue)\"}".utf8)[...], isRetryable: retryable,
-        mayHaveActed: acts, hasBegun: hasBegun)
-    }
     if !isCalm, generator.happens(0.005) {
-      return .unbegun(error(.internal, retryable: true, acts: false, hasBegun: false))
+      return .unbegun(.virtual(.internal, retryable: true, acts: false, hasBegun: false))
     }
-    guard workers[node].hasEgress || task.route.isEmpty else {
-      return .error(error(.connect, retryable: true, acts: false))
-    }
+    if let ending = workers[node].defectEnding(of: task, fault) { return ending }
     switch task.temper {
     case .good: return .ok
     case .shaky:
-      var refusal = error(.httpStatus, retryable: true, acts: true)
+      var refusal = AttemptError.virtual(.httpStatus, retryable: true, acts: true)
       if !isCalm, generator.happens(0.2) { refusal.retryAfter = .seconds(Int.random(in: 1...5, using: &generator)) }
       return generator.happens(0.6) ? .error(refusal) : .ok
-    case .unconnected: return generator.happens(0.6) ? .error(error(.connect, retryable: true, acts: false)) : .ok
-    case .hopeless: return .error(error(.badArguments, retryable: false, acts: false))
-    case .endless: return .error(error(.timeout, retryable: true, acts: true))
+    case .unconnected: return generator.happens(0.6) ? .error(.virtual(.connect, retryable: true, acts: false)) : .ok
+    case .hopeless: return .error(.virtual(.badArguments, retryable: false, acts: false))
+    case .endless: return .error(.virtual(.timeout, retryable: true, acts: true))
     case .poison: return .nodeDown
     }
   }
@@ -83,7 +79,7 @@ extension BatchWorld {
     let outcome: AttemptEnd.Outcome
     switch run.ending {
     case .ok: outcome = .ok(Array("{\"node\":\"\(workers[run.node].name)\",\"run\":\(run.number)}".utf8)[...])
-    case .error(let error), .unbegun(let error): outcome = .error(error)
+    case .error(let error), .hang(let error), .unbegun(let error): outcome = .error(error)
     case .nodeDown: return poison(run)
     case nil: preconditionFailure("an attempt finishes that has not begun")
     }

@@ -20,6 +20,8 @@ final class VirtualRun {
   enum Ending {
     case ok
     case error(AttemptError)
+    /// Its first request reaches the host, and times out without a response.
+    case hang(AttemptError)
     /// The node finds that it cannot begin the task.
     case unbegun(AttemptError)
     /// The node's process ends with it.
@@ -27,7 +29,7 @@ final class VirtualRun {
 
     var acts: Bool {
       switch self {
-      case .ok, .nodeDown: true
+      case .ok, .hang, .nodeDown: true
       case .error(let error): error.mayHaveActed
       case .unbegun: false
       }
@@ -80,4 +82,12 @@ final class VirtualRun {
   var hasBegun: Bool { ending != nil }
   /// Of its current request.
   var host: UInt32 { task.route[responses] }
+}
+
+extension AttemptError {
+  static func virtual(_ code: ErrorCode, retryable: Bool, acts: Bool, hasBegun: Bool = true) -> AttemptError {
+    AttemptError(
+      code: code, json: Array("{\"code\":\"\(code.rawValue)\"}".utf8)[...], isRetryable: retryable,
+      mayHaveActed: acts, hasBegun: hasBegun)
+  }
 }

@@ -4,6 +4,8 @@ import Messages
 
 /// One node's process, as far as a coordinator has to do with it.
 struct VirtualWorker {
+  private static let storeTags = [NodeTag.store(VirtualTask.store).name: ""]
+
   let number: Int
   let name: String
   let capacity: Int
@@ -27,8 +29,7 @@ struct VirtualWorker {
   var cutRound = 0
   /// Takes no shards: 503.
   var isRefusing = false
-  /// False while its connections to hosts fail.
-  var hasEgress = true
+  var defect: BatchScenario.Defect?
   var isDraining = false
   /// So many times as long as others.
   var slowness = 1
@@ -102,6 +103,20 @@ struct VirtualWorker {
     return runs[number]
   }
 
+  /// How its defect ends an attempt of the task; nil if it does not affect that.
+  func defectEnding(of task: VirtualTask, _ fault: PlantedBatchFault?) -> VirtualRun.Ending? {
+    guard let defect, !task.route.isEmpty else { return nil }
+    switch defect {
+    case .noRoute: return .error(.virtual(.connect, retryable: true, acts: false))
+    case .hangs: return .hang(.virtual(fault == .hidesHangs ? .internal : .timeout, retryable: true, acts: true))
+    case .fullStore:
+      var error = AttemptError.virtual(.internal, retryable: true, acts: true)
+      error.pausesBatch = true
+      error.failedStore = fault == .namesNoStore ? nil : VirtualTask.store
+      return task.saves ? .error(error) : nil
+    }
+  }
+
   /// The tasks of a shard that have not begun, by index.
   func held(of shard: UUIDv7, at now: Instant) -> [HeldTask] {
     runs.values.filter { $0.shard == shard && !$0.hasBegun }.sorted { $0.index < $1.index }.map { run in
@@ -141,7 +156,8 @@ struct VirtualWorker {
     report.connectionsPerHost = toHost
     if enforcesLimits { report.shardHistory = history.id }
     if fault != .forgivesDeaths, fault != .trustsGossip { report.process = UInt64(life) }
-    if let site { report.tags = [VirtualTask.siteTag: site] }
+    report.tags = Self.storeTags
+    report.tags[VirtualTask.siteTag] = site
     report.repeatableTypes = [VirtualTask.repeatableType]
     return report
   }

@@ -50,7 +50,7 @@ struct CookieLayer: FetchLayer {
 
   /// A page that seems to miss the cookies is retried while the task has attempts.
   private func report(_ obstacle: String, despite response: HTTPClientResponse) throws(TaskFailure) {
-    if Self.mayLackCookie(response), context.run.shared.attemptsLeft > 0 { throw TaskFailure(.lost, obstacle) }
+    if Self.mayLackCookie(response), context.run.shared.attemptsLeft > 0 { throw TaskFailure.badResponse(obstacle) }
     context.run.shared.warn(.missingCookies, "\(obstacle); pages that need them may be missing")
   }
 

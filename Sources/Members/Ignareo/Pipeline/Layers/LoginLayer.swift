@@ -47,7 +47,7 @@ struct LoginLayer: FetchLayer {
       let cause = "\(event), and no page responded that shows whether the login still works"
       let shared = context.run.shared
       if request.method == "GET", shared.saysRepeatable != false, shared.attemptsLeft > 0 {
-        throw TaskFailure(.lost, cause)
+        throw TaskFailure.badResponse(cause)
       }
       shared.warn(.check(.loginPage), cause)
     case (.unknown, .suspicious), (.unavailable, .suspicious), (.doubtful, _):

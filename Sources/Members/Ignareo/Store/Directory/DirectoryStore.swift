@@ -3,15 +3,17 @@ internal import Loop
 
 /// A store in a directory of the node. Two threads do its I/O and hashing, however many downloads there are.
 final class DirectoryStore: Store {
+  private let name: String
   private let root: String
   private let area: StagingArea
   /// Separate from the commit thread, so that large files keep streaming during a sync.
   private let writer: SideThread
   private let committer: GroupCommit
 
-  init(_ location: String) throws(StoreSetupError) {
+  init(_ location: String, named name: String) throws(StoreSetupError) {
     // A file over `ulimit -f` must fail its task with EFBIG, and not end the node.
     signal(SIGXFSZ, SIG_IGN)
+    self.name = name
     root = try Self.create(location)
     area = StagingArea(in: root)
     writer = try .forStore("store-write")
@@ -46,13 +48,15 @@ final class DirectoryStore: Store {
   private func translatingErrors<Value>(_ body: () async throws -> Value) async throws -> Value {
     do { return try await body() } catch let error as FileError {
       let cause = "cannot write to \(root): \(error.text)"
-      switch error.code {
-      case ENOSPC, EDQUOT: throw TaskFailure.storeFault("\(cause); free some disk space")
-      case EROFS, EACCES, EPERM, ENOTDIR: throw TaskFailure.storeFault("\(cause); make it a writable directory")
-      case ENODEV: throw TaskFailure.storeFault("\(cause); create or mount the directory")
-      case EFBIG: throw TaskFailure(.tooLarge, cause)
-      default: throw TaskFailure(.internal, cause)
-      }
+      let fix =
+        switch error.code {
+        case ENOSPC, EDQUOT: "free some disk space"
+        case EROFS, EACCES, EPERM, ENOTDIR: "make it a writable directory"
+        case ENODEV: "create or mount the directory"
+        case EFBIG: throw TaskFailure(.tooLarge, cause)
+        default: throw TaskFailure(.internal, cause)
+        }
+      throw TaskFailure.storeFault("\(cause); \(fix)", directory: name)
     }
   }
 

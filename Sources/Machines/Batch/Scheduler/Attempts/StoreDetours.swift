@@ -1,0 +1,98 @@
+import Clockwork
+import Messages
+
+/// Sends downloads to other nodes when a node's directory store fails. That is no fault of the task, and uses no
+/// attempt.
+///
+/// Placement knows only `FailedStores`. So that a task tries each node once, those that it has tried stay in there
+/// for as long as it waits.
+struct StoreDetours: Sendable {
+  enum Verdict {
+    /// Another node has the task now.
+    case requeued
+    /// Other nodes can run the rest of the batch, but this task must not be sent again.
+    case failed
+    /// No other node can run the task, so its batch has to pause for this reason.
+    case exhausted(String)
+  }
+
+  private static let nodesNamed = 10
+
+  private var tried = TriedNodes()
+
+  mutating func forget(_ batch: BatchID) { tried.forget(batch) }
+
+  /// Call it for every failure, including that of a straggler's copy.
+  func recordFailure(of store: String, _ error: AttemptError, on node: NodeID, _ ledger: inout Ledger) {
+    guard exclude(node, from: store, message: error.message, &ledger) else { return }
+    ledger.effects.append(.nodeImpaired(ImpairedNode(node, ledger)))
+  }
+
+  /// Follows `recordFailure`.
+  mutating func detour(
+    _ end: AttemptEnd, _ error: AttemptError, from store: String, of shard: ShardID, _ ledger: inout Ledger
+  ) -> Verdict {
+    let (batch, node) = (ledger.shards[shard].batch, ledger.shards[shard].node)
+    let task = ledger.batches[batch].tasks[end.index]
+    let profile = ledger.batches[batch].profile(of: task.lane)
+    for name in tried.add(node, for: end.index, in: batch, ledger).sorted() {
+      if let id = ledger.nodes.id(of: name) { renew(store, on: id, &ledger) }
+    }
+    // Placement cannot avoid a store that the task's constraint does not name.
+    guard ledger.nodes[profile.type].stores.contains(store),
+      NodePreference(profile.type, needsGate: profile.needsGate, ledger).hasWorkingNode
+    else { return .exhausted(stopReason(error, store, on: node, profile.type, ledger)) }
+    guard task.isRepeatable || !error.mayHaveActed, !task.isOverdue, !ledger.batches[batch].isCancelled else {
+      return .failed
+    }
+    ledger.reportRetry(end.index, of: shard, end, error.json)
+    ledger.requeue(end.index, in: batch, atFront: true)
+    return .requeued
+  }
+
+  /// A resume says that the batch's stores are repaired.
+  mutating func resume(_ batch: BatchID, _ ledger: inout Ledger) {
+    tried.forget(batch)
+    let stores = Set(ledger.batches[batch].types.flatMap { ledger.nodes[$0.type].stores })
+    if ledger.failedStores.remove(stores) { ledger.agenda.add(.nodesChanged(opened: true)) }
+  }
+
+  func timerFired(for store: String, on node: NodeID, _ ledger: inout Ledger) {
+    guard let entry = ledger.failedStores.entry(for: store, on: node) else { return }
+    if ledger.now < entry.until {
+      ledger.timers.set(entry.until, .failedStore(store, node))
+    } else if tried.hasWaitingTask(thatTried: node, ledger) {
+      renew(store, on: node, &ledger)
+    } else {
+      ledger.agenda.add(.nodesChanged(opened: true))
+    }
+  }
+
+  private func renew(_ store: String, on node: NodeID, _ ledger: inout Ledger) {
+    guard let entry = ledger.failedStores.entry(for: store, on: node) else { return }
+    _ = exclude(node, from: store, message: entry.message, &ledger)
+  }
+
+  /// - Returns: false if the node was excluded already, and only stays so for longer.
+  private func exclude(_ node: NodeID, from store: String, message: String, _ ledger: inout Ledger) -> Bool {
+    let isNew = !ledger.failedStores.contains(anyOf: [store], on: node, at: ledger.now)
+    let until = ledger.now + SchedulerLimits.failedStore
+    ledger.failedStores.insert(store, on: node, message: message, until: until)
+    guard isNew else { return false }
+    ledger.timers.set(until, .failedStore(store, node))
+    ledger.agenda.add(.storeFailed(on: node))
+    return true
+  }
+
+  private func stopReason(
+    _ error: AttemptError, _ store: String, on node: NodeID, _ type: TypeID, _ ledger: borrowing Ledger
+  ) -> String {
+    let others = ledger.nodes[type].nodes
+      .filter { $0 != node && ledger.failedStores.contains(anyOf: [store], on: $0, at: ledger.now) }
+      .map { ledger.nodes[$0].name }.sorted()
+    var place = "store '\(store)' on node \(ledger.nodes[node].name)"
+    if !others.isEmpty { place += "; it also failed on \(others.prefix(Self.nodesNamed).joined(separator: ", "))" }
+    if others.count > Self.nodesNamed { place += " and \(others.count - Self.nodesNamed) more" }
+    return "\(error.message) (\(place))"
+  }
+}
