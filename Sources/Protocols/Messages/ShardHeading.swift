@@ -20,6 +20,8 @@ package struct ShardHeading: Sendable, Equatable {
   package var durableBytes = 0
   /// The only `ShardHistory` that may take it. Another process cannot know what its predecessor has proven.
   package var history: UInt64?
+  /// Whether another node would take over a download if this node's store fails. Its partial file is then of no use.
+  package var hasStorePeer = false
 
   private static let beginName = "begin_within_ms"
 
@@ -40,6 +42,7 @@ package struct ShardHeading: Sendable, Equatable {
     version = max(1, try query.number(MessageVersion.name))
     durableBytes = try query.number("durable_bytes")
     history = query["history"].flatMap { UInt64($0, radix: 16) }
+    hasStorePeer = query["store_peer"] == "true"
     var done: [UUIDv7] = []
     for list in query.values("done") {
       for text in list.split(separator: ",") { done.append(try Query.identifier(String(text), of: "done")) }
@@ -58,6 +61,7 @@ package struct ShardHeading: Sendable, Equatable {
     if version > 1 { items.append(Query.Item(name: MessageVersion.name, value: String(version))) }
     if durableBytes > 0 { items.append(Query.Item(name: "durable_bytes", value: String(durableBytes))) }
     if let history { items.append(Query.Item(name: "history", value: String(history, radix: 16))) }
+    if hasStorePeer { items.append(Query.Item(name: "store_peer", value: "true")) }
     if !done.isEmpty { items.append(Query.Item(name: "done", value: done.map(\.text).joined(separator: ","))) }
     return items
   }

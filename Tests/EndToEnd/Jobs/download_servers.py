@@ -102,6 +102,8 @@ class File:
     cuts: list = dataclasses.field(default_factory=list)
     # Instead of closing at a cut, the connection goes silent.
     hangs: bool = False
+    # So many requests for a range get no response: their connection closes.
+    dropped_ranges: int = 0
     # Replaces this file after its first response.
     successor: "File | None" = None
     # Added to the start of a requested range.
@@ -130,6 +132,10 @@ class SiteHandler(Handler):
             return self.respond(406)
         self.server.files[self.path] = file.successor or file
         file.ranges.append(self.headers["Range"])
+        if self.headers["Range"] and file.dropped_ranges:
+            file.dropped_ranges -= 1
+            self.close_connection = True
+            return None
         headers = dict(file.headers)
         if file.has_etag:
             headers["ETag"] = f'"{id(file)}"'

@@ -1,12 +1,15 @@
 """One node of three is half broken: a firewall drops its responses, its disk is full, or the hosts refuse it."""
 
 import collections
+import contextlib
 import json
 import pathlib
 import subprocess
 
 import pytest
 from download_checks import mounted
+from download_servers import File
+from download_servers import Site as FileSite
 from harness import ENVIRONMENT, PROGRAM, TIMEOUT_S, Site, ignareo, post, results, until, write
 from namespaces import debian_hosts
 from nginx import NGINX
@@ -122,11 +125,13 @@ def test_a_status_moves_nothing_and_errors_names_the_node(hosts):
 
 def test_downloads_leave_a_full_disk_and_pause_when_all_are_full(cluster, processes, directory):
     members = cluster(nodes=0)
+    stores = []
     for name, size in ("a", "2m"), ("b", "2m"), ("c", "16k"):
         store = directory / name
         flags = "--name", name, "--store", f"files={store}", "--join", members.gossip
         processes.member("node", *flags, on=mounted(store, "tmpfs", f"size={size}"))
-    site = Site(lambda request: (200, bytes(int(request.path.split("/")[1]))))
+        stores.append(pathlib.Path(f"/proc/{processes.started[-1].pid}/root{store}"))
+    site = Site(lambda request: (200, bytes(int(request.path.split("/")[1])), {"ETag": '"1"'}))
 
     def submit(size, keys):
         tasks = [{"task": "http", "key": str(key), "attempts": 1} for key in range(keys)]
@@ -146,7 +151,22 @@ def test_downloads_leave_a_full_disk_and_pause_when_all_are_full(cluster, proces
     reason = json.loads(members.call(f"/batches/{batch}")[1])["stop_reason"]
     assert reason.endswith(("on node a; it also failed on b, c)", "on node b; it also failed on a, c)"))
     assert site.paths().count("/3000000/0") == 2
+    assert sum(len(list(store.glob(".ignareo-partial/*.part"))) for store in stores) == 1
 
     assert ignareo("resume", batch, "--coordinator", members.url).returncode == 0
     until(lambda: "stop_reason" in members.call(f"/batches/{batch}")[1])
     assert site.paths().count("/3000000/0") == 5
+
+
+def test_a_download_that_breaks_off_stays_with_its_partial_file(cluster, processes):
+    members = cluster(nodes=0)
+    for name in "ab":
+        processes.member("node", "--name", name, "--store", f"files={name}", "--join", members.gossip)
+    until(lambda: sum("capacity" in node for node in json.loads(members.call("/nodes")[1])["nodes"]) == 2)
+    file = File(bytes(3_000_000), cuts=[2_000_000], dropped_ranges=4)
+    with contextlib.closing(FileSite()) as site:
+        arguments = {"url": site.add("/f", file), "save": {"store": "files", "path": "f"}}
+        batch = json.loads(members.call("/batches", {"tasks": [{"task": "http", "attempts": 2, "args": arguments}]})[1])
+        (result,) = results(members.call(f"/batches/{batch['id']}/results?follow=true")[1])
+    assert (result["status"], result["attempts"]) == ("ok", 2)
+    assert file.ranges.count(None) == 1

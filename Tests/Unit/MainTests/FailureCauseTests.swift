@@ -24,7 +24,15 @@ import Testing
     let text = ErrorsCommand.text(errors, nodes: nodes)
     #expect(text.contains("Only node c") && text.contains("Node c: hangs.") && !text.contains("Node d"))
     #expect(text.contains("ignareo retry b1 --code x") == !hasStatus)
+    #expect(text.contains("resends POSTs") == !hasStatus)
     #expect(WhyCommand.failures(errors).joined().contains("all on node c"))
+  }
+
+  @Test("timeouts that only one node has are no reason to raise --timeout")
+  func timeoutsOfOneNode() throws {
+    let errors = try JSONValue.parse(#"{"groups":[{"code":"timeout","message":"timeout_s","suspect_node":"c"}]}"#)
+    let advice = try #require(TimeoutAdvice.text(errors: errors))
+    #expect(advice.contains("Only node c") && !advice.contains("--timeout"))
   }
 
   @Test(

@@ -69,7 +69,7 @@ extension Dispatcher {
       preamble.isEmpty ? body.bytes : preamble + body.bytes, id: wireID, batch: shard.batch, done: done,
       trace: book[shard.batch]?.manifest.trace,
       beginWithin: beginWithin, durableBytes: durableBytes(of: shard.batch), history: shard.history,
-      from: sender)
+      hasStorePeer: machine.scheduler.hasStorePeer(for: shard), from: sender)
     begin(request, at: ResultReceipts.Cursor(shard: shard, wireID: wireID), since: body.chosen) { [weak self] answer in
       switch answer {
       case .refused, .unsent: self?.acknowledgements.add(done, of: shard.node, at: authority)

@@ -19,11 +19,12 @@ struct ShardRequest {
   ///   - trace: the story that the batch belongs to.
   func post(
     _ body: [UInt8], id: UUIDv7, batch: UUIDv7, done: [UUIDv7], trace: TraceParent? = nil,
-    beginWithin: Duration? = nil, durableBytes: Int, history: UInt64?, from sender: ShardSender
+    beginWithin: Duration? = nil, durableBytes: Int, history: UInt64?, hasStorePeer: Bool, from sender: ShardSender
   ) -> HTTPClientRequest {
     var heading = ShardHeading(
       id: id, batch: batch.text, sender: sender, done: done, trace: trace, beginWithin: beginWithin)
     (heading.durableBytes, heading.history) = (durableBytes, history)
+    heading.hasStorePeer = hasStorePeer
     var request = request("/shards", heading.items, method: "POST")
     request.headers.add("Content-Type", "application/x-ndjson")
     request.body = .bytes(body)

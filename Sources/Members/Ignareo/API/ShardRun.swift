@@ -71,7 +71,7 @@ final class ShardRun: @unchecked Sendable {
     let takesAdditions = heading.batch != nil && heading.version >= MessageVersion.scraping
     startLine = StartLine(
       sender: heading.sender.name, batchID: heading.batch, trace: heading.trace,
-      batch: takesAdditions ? contents.batch(version: heading.version) : nil)
+      batch: takesAdditions ? contents.batch(version: heading.version) : nil, hasStorePeer: heading.hasStorePeer)
     receivedAt = MonotonicClock.now
     if let time = heading.beginWithin { beginBy = receivedAt + time }
   }

@@ -84,7 +84,10 @@ struct FetchPipeline {
   private func download(_ save: SaveArgument) async throws -> Fetched {
     let store = try StoreSink(plan.request, save, placement, buffer, fetcher)
     do { return try await finish(store.fetch(), store: store) } catch {
-      await store.abandon(keepingPartial: (error as? TaskFailure)?.isRetryable ?? true)
+      let failure = error as? TaskFailure
+      // A file that fits nowhere would otherwise leave every node's disk full.
+      let isLeaving = failure?.failedStore != nil && context.run.shared.origin?.line.hasStorePeer == true
+      await store.abandon(keepingPartial: (failure?.isRetryable ?? true) && !isLeaving)
       throw error
     }
   }

@@ -12,12 +12,18 @@ final class StartLine: Sendable {
   let trace: TraceParent?
   /// Nil unless they belong to a batch that takes additions.
   let batch: ShardBatch?
+  /// As in `ShardHeading`.
+  let hasStorePeer: Bool
   /// Attempts that loops were given and have not picked up.
   private let inTransit = Atomic<Int>(0)
   private let isWatched = Atomic<Bool>(false)
 
-  init(sender: String?, batchID: String? = nil, trace: TraceParent? = nil, batch: ShardBatch? = nil) {
+  init(
+    sender: String?, batchID: String? = nil, trace: TraceParent? = nil, batch: ShardBatch? = nil,
+    hasStorePeer: Bool = false
+  ) {
     (self.sender, self.batchID, self.trace, self.batch) = (sender, batchID, trace, batch)
+    self.hasStorePeer = hasStorePeer
   }
 
   var isPickedUp: Bool { inTransit.load(ordering: .acquiring) == 0 }

@@ -92,7 +92,7 @@ final class StoreSink: BodySink {
     }
     var (furthest, stalls) = (offset, 0)
     while true {
-      let failure: TaskFailure
+      var failure: TaskFailure
       switch try await send() {
       case .success(var response):
         if isResuming, response.status == 206 {
@@ -107,6 +107,8 @@ final class StoreSink: BodySink {
         offset = 0
         continue
       }
+      // Even if the request for the rest got no response, the retry has to stay on the node with the partial file.
+      if hasSaved { failure.hadResponse = true }
       (furthest, stalls) = offset > furthest ? (offset, 0) : (furthest, stalls + 1)
       guard stalls <= StoreLimits.stalledResumes, shouldResume(after: failure) else { throw failure }
       guard stalls > 0 else { continue }

@@ -43,8 +43,9 @@ struct FailureCause {
     guard group["http_status"] == nil else {
       return "\(finding) Check its proxy, and whether the hosts permit requests from its address."
     }
-    let retry = batch.map { ", then run `ignareo retry \($0) --code \(code)`" } ?? ""
-    return "\(finding) Repair or drain that node\(retry)."
+    guard let batch else { return "\(finding) Repair or drain that node." }
+    let caveat = ["dns", "connect", "tls"].contains(code) ? "" : " That also resends POSTs that may have taken effect."
+    return "\(finding) Repair or drain that node, then run `ignareo retry \(batch) --code \(code)`.\(caveat)"
   }
 
   static func all(in groups: JSONValue?) -> [FailureCause] { (groups?.elements ?? []).map(FailureCause.init) }

@@ -67,7 +67,10 @@ final class ProgressFollower: @unchecked Sendable {
       for warning in batch.warnings.entries where reportedWarnings.insert(warning.code).inserted {
         view.show(.warning(code: warning.code, Table.printable(warning.example)))
       }
-      if let reason = batch.stopReason { throw Failure("stopped: \(Table.printable(reason))", code: Self.stopped) }
+      // A job without a cluster has no node to speak of.
+      if let reason = batch.stopReason?.replacing(" (on node \(EmbeddedNode.name))", with: "") {
+        throw Failure("stopped: \(Table.printable(reason))", code: Self.stopped)
+      }
       if let notice = try journal.check(batch, at: MonotonicClock.now) { view.alert(notice) }
       try checkOutput()
       try await checkUnservable(batch)

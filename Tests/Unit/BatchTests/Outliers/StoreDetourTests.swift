@@ -69,7 +69,7 @@ import Testing
     let tried = fleet.nodes(of: batch)
     #expect(tried.sorted() == ["a", "b", "c"] && fleet.driver.ends.isEmpty)
     let others = tried.dropLast().sorted().joined(separator: ", ")
-    #expect(fleet.driver.stopReasons == ["no space (store 'files' on node \(tried[2]); it also failed on \(others))"])
+    #expect(fleet.driver.stopReasons == ["no space (on node \(tried[2]); it also failed on \(others))"])
     fleet.breakNodes(tried[0], tried[1], with: Self.full())
     fleet.driver.take(.pause(batch, false))
     for _ in 0..<40 where fleet.driver.ended[batch] == nil {
@@ -85,7 +85,7 @@ import Testing
     fleet.breakNodes("a", with: Self.full())
     _ = fleet.submit([1], store: "files")
     fleet.step()
-    #expect(fleet.driver.stopReasons == ["no space (store 'files' on node a)"])
+    #expect(fleet.driver.stopReasons == ["no space (on node a)"])
     fleet.breakNodes()
     #expect(nodes() == ["a"])
   }

@@ -5,7 +5,7 @@ import Messages
 ///
 /// A lost attempt is repeated at once if the task is repeatable or certainly did not act. Otherwise it ends `unknown`.
 struct Settlement: Sendable {
-  private typealias Excuse = OutlierDetector.Excuse
+  private typealias Ruling = OutlierDetector.Ruling
 
   private enum Loss {
     case connection, inherited, cancelledByNode, nodeLeft
@@ -63,12 +63,12 @@ struct Settlement: Sendable {
       if isComplete || end.isCancelled { attempts += 1 }
       conflictDelay = ConflictBackoff.delay(for: end, of: ledger.batches[batch].tasks[end.index])
       if end.mayHaveActed { ledger.batches[batch].markActed(end.index) }
-      let excuse = RequestAttempt(end, of: shard, ledger).flatMap { ledger.outliers.record($0, at: ledger.now) }
+      let ruling = RequestAttempt(end, of: shard, ledger).flatMap { ledger.outliers.record($0, at: ledger.now) }
       if case .error(let error) = end.outcome, let store = error.failedStore {
         storeDetours.recordFailure(of: store, error, on: node, &ledger)
       }
       if ledger.batches[batch].tasks[end.index].isHedged, !settleCopy(end, of: shard, &ledger) { continue }
-      settle(end, excuse, of: shard, &ledger)
+      settle(end, ruling, of: shard, &ledger)
     }
     if attempts > 0 {
       let age = ledger.shards[shard].adoptedFrom == nil ? ledger.now - ledger.shards[shard].sentAt : nil
@@ -79,7 +79,7 @@ struct Settlement: Sendable {
     return stopRules.takeReason()
   }
 
-  private mutating func settle(_ end: AttemptEnd, _ excuse: Excuse?, of shard: ShardID, _ ledger: inout Ledger) {
+  private mutating func settle(_ end: AttemptEnd, _ ruling: Ruling?, of shard: ShardID, _ ledger: inout Ledger) {
     let batch = ledger.shards[shard].batch
     switch end.outcome {
     case .ok(let value):
@@ -89,7 +89,7 @@ struct Settlement: Sendable {
       ledger.finish(end.index, of: shard, .ok, .value(value), end)
     case .error(let error) where !error.hasBegun: refuse(end, error, of: shard, &ledger)
     case .error(let error) where error.isOfWorkerAlone && workerDetours.requeue(end, error, of: shard, &ledger): break
-    case .error(let error): fail(end, error, excuse, of: shard, &ledger)
+    case .error(let error): fail(end, error, ruling, of: shard, &ledger)
     case .notBegun: giveBack(end.index, of: shard, nil, &ledger)
     case .lostTask(let error): ledger.finish(end.index, of: shard, .error, .error(error), end)
     case .cancelled(let mayHaveActed):
@@ -108,7 +108,7 @@ struct Settlement: Sendable {
   }
 
   private mutating func fail(
-    _ end: AttemptEnd, _ error: AttemptError, _ excuse: Excuse?, of shard: ShardID, _ ledger: inout Ledger
+    _ end: AttemptEnd, _ error: AttemptError, _ ruling: Ruling?, of shard: ShardID, _ ledger: inout Ledger
   ) {
     let (batch, index) = (ledger.shards[shard].batch, end.index)
     obey(error.retryAfter, of: index, in: shard, &ledger)
@@ -120,8 +120,8 @@ struct Settlement: Sendable {
       (error.isRetryable || error.isExcused || conflictDelay != nil)
       && (task.isRepeatable || !error.mayHaveActed && !task.isOverdue) && !ledger.batches[batch].isCancelled
     // While its host is down under an adaptive limit, a task uses no attempts.
-    let isOutage = error.isExcused && excuse != .void || excuse == .hostOutage
-    let isExcused = mayRepeat && (isOutage || excuse == .ejectedNode && ledger.batches[batch].claimRefund(for: index))
+    let isOutage = ruling == .hostOutage || (error.isExcused && ruling != .excuseSpent)
+    let isExcused = mayRepeat && (isOutage || ruling == .ejectedNode && ledger.batches[batch].claimRefund(for: index))
     if !isExcused { ledger.batches[batch].countAttempt(of: index) }
     guard isExcused || mayRepeat && task.attempts + 1 < task.attemptsAllowed else {
       let status = error.leavesUnknown && !task.isRepeatable ? TaskState.unknown : .error

@@ -8,7 +8,7 @@ import Messages
 /// for as long as it waits.
 struct StoreDetours: Sendable {
   enum Verdict {
-    /// Another node has the task now.
+    /// The task is queued for another node.
     case requeued
     /// Other nodes can run the rest of the batch, but this task must not be sent again.
     case failed
@@ -90,7 +90,7 @@ struct StoreDetours: Sendable {
     let others = ledger.nodes[type].nodes
       .filter { $0 != node && ledger.failedStores.contains(anyOf: [store], on: $0, at: ledger.now) }
       .map { ledger.nodes[$0].name }.sorted()
-    var place = "store '\(store)' on node \(ledger.nodes[node].name)"
+    var place = "on node \(ledger.nodes[node].name)"
     if !others.isEmpty { place += "; it also failed on \(others.prefix(Self.nodesNamed).joined(separator: ", "))" }
     if others.count > Self.nodesNamed { place += " and \(others.count - Self.nodesNamed) more" }
     return "\(error.message) (\(place))"

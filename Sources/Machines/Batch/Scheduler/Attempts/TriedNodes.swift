@@ -6,7 +6,7 @@ struct TriedNodes: Sendable {
   /// - Returns: all nodes that the task has tried.
   mutating func add(_ node: NodeID, for index: Int, in batch: BatchID, _ ledger: borrowing Ledger) -> Set<String> {
     // An open batch may live for months, so tasks that have ended elsewhere must not pile up.
-    if let count = names[batch]?.count, count >= 1_024, count.nonzeroBitCount == 1 {
+    if names[batch]?[index] == nil, let count = names[batch]?.count, count >= 1_024, count.nonzeroBitCount == 1 {
       names[batch] = names[batch]?.filter { !ledger.batches[batch].tasks[$0.key].state.hasEnded }
     }
     let tried = (names[batch]?[index] ?? []).union([ledger.nodes[node].name])

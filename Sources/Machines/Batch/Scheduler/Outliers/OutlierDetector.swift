@@ -20,11 +20,14 @@ struct OutlierDetector: Sendable {
     case hanging(NodeID)
   }
 
-  /// Why a failure need not use an attempt.
-  enum Excuse {
-    case hostOutage, ejectedNode
-    /// It uses one although its gate has excused it, because the task has had that excuse on another node.
-    case void
+  /// Overrides the gate's decision whether a failure uses an attempt.
+  enum Ruling {
+    /// It uses none, because the gate of the host's previous node would have excused it.
+    case hostOutage
+    /// It uses none, once for each task.
+    case ejectedNode
+    /// It uses one, because the task has had the gate's excuse on another node.
+    case excuseSpent
   }
 
   private struct Health: Sendable {
@@ -119,7 +122,7 @@ struct OutlierDetector: Sendable {
 
   // MARK: Evidence
 
-  mutating func record(_ attempt: RequestAttempt, at now: Instant) -> Excuse? {
+  mutating func record(_ attempt: RequestAttempt, at now: Instant) -> Ruling? {
     guard let failure = attempt.failure else {
       recordResponse(attempt, at: now)
       return nil
@@ -140,11 +143,11 @@ struct OutlierDetector: Sendable {
   }
 
   /// A hang stays out of the incident's failed nodes, so that one slow URL clears no node that cannot connect.
-  private mutating func recordHang(_ attempt: RequestAttempt, _ failure: AttemptError, at now: Instant) -> Excuse? {
+  private mutating func recordHang(_ attempt: RequestAttempt, _ failure: AttemptError, at now: Instant) -> Ruling? {
     guard let host = attempt.host else { return nil }
     var incident = incident(of: host, at: now) ?? HostIncident(at: now)
     // The host has responded since the move, so the URL is at fault.
-    if attempt.isExcused, incident.move?.voidsExcuse(of: attempt) == true { return .void }
+    if attempt.isExcused, incident.move?.voidsExcuse(of: attempt) == true { return .excuseSpent }
     if hasNoResponse(since: attempt) { self[attempt.node].hangs.recordHang(failure) }
     if !incident.isStale(attempt) { move(host, after: attempt, &incident, at: now) }
     if incident.move != nil { incidents.store(incident, of: host) }

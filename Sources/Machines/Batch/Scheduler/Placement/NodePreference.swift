@@ -29,9 +29,8 @@ struct NodePreference {
     avoided = move.flatMap { ledger.outliers.isEjected($0.avoided) ? nil : $0.avoided }
     trialEnd = move?.trialEnd(at: ledger.now)
     canProbe = host != nil || ledger.nodes[type].isFlow
-    guard move != nil || !ledger.outliers.ejections.isEmpty || !ledger.failedStores.isEmpty(at: ledger.now) else {
-      return
-    }
+    let mayLackStore = !ledger.failedStores.isEmpty(at: ledger.now) && !ledger.nodes[type].stores.isEmpty
+    guard move != nil || !ledger.outliers.ejections.isEmpty || mayLackStore else { return }
     for node in ledger.nodes[type].nodes {
       guard ledger.nodes[node].report.availability != .draining, !needsGate || ledger.nodes[node].report.enforcesLimits
       else { continue }

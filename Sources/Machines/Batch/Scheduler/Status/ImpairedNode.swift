@@ -8,8 +8,7 @@ package struct ImpairedNode: Sendable {
 
   init(_ node: NodeID, _ ledger: borrowing Ledger) {
     var problems = ledger.failedStores.active(on: node, at: ledger.now).map {
-      "the store '\($0.store)' failed: \($0.message). Downloads avoid this node for a minute, or until "
-        + "`ignareo resume`"
+      "the store '\($0.store)' failed: \($0.message). Downloads avoid this node for a minute after each failure"
     }
     if let failure = ledger.outliers.hang(of: node) {
       problems.append(

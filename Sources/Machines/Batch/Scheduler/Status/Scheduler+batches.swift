@@ -120,6 +120,19 @@ extension Scheduler {
     ledger.nodes.ids.lazy.map { ImpairedNode($0, ledger) }.filter { !$0.problem.isEmpty }
   }
 
+  /// Whether the shard's batch has downloads, and another node would take them over if the store of this one failed.
+  package func hasStorePeer(for shard: Shard) -> Bool {
+    guard let batch = ledger.batches.id(of: shard.batch) else { return false }
+    let types = ledger.batches[batch].types.lazy.map(\.type).filter { !ledger.nodes[$0].stores.isEmpty }
+    return !types.isEmpty
+      && types.allSatisfy { type in
+        ledger.nodes[type].nodes.contains {
+          ledger.nodes[$0].name != shard.node && ledger.nodes[$0].report.availability != .draining
+            && !ledger.outliers.isEjected($0) && !ledger.hasFailedStore(for: type, on: $0)
+        }
+      }
+  }
+
   /// Whether the task is in this shard and has not ended.
   package func isOut(_ index: Int, in shard: ShardID) -> Bool {
     ledger.shards.contains(shard) && ledger.isOutstanding(index, in: shard)
