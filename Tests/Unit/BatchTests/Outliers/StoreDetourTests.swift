@@ -107,13 +107,14 @@ import Testing
     #expect(fleet.driver.stopped == [batch] && fleet.nodes(of: batch) == ["c"])
   }
 
-  @Test("a POST that has acted fails, and those that its node still holds are recalled")
-  mutating func posts() throws {
-    let batch = fleet.submit(Fleet.host(at: "c", tasks: 3), repeatable: false, store: "files")
+  @Test("held tasks are recalled, and a POST that has acted fails and pauses its batch", arguments: [false, true])
+  mutating func heldTasks(isPost: Bool) throws {
+    let batch = fleet.submit(Fleet.host(at: "c", tasks: 3), repeatable: !isPost, store: "files")
     let shard = try #require(fleet.driver.open.first)
     fleet.driver.hold(shard, .connection, started: 1)
     fleet.driver.take(.attempts(shard.id, [AttemptEnd(index: 0, outcome: .error(Self.full()))]))
-    #expect(fleet.driver.status(batch, 0) == .error && fleet.driver.stopped.isEmpty)
+    #expect(fleet.driver.status(batch, 0) == (isPost ? .error : nil))
+    #expect(fleet.driver.stopReasons == (isPost ? ["no space (on node c)"] : []))
     #expect(fleet.driver.fetched[shard.id] == [2, 1])
   }
 }

@@ -10,7 +10,7 @@ struct StoreDetours: Sendable {
   enum Verdict {
     /// The task is queued for another node.
     case requeued
-    /// Other nodes can run the rest of the batch, but this task must not be sent again.
+    /// Other nodes can run the rest of the batch, but this task is overdue or cancelled.
     case failed
     /// No other node can run the task, so its batch has to pause for this reason.
     case exhausted(String)
@@ -38,13 +38,12 @@ struct StoreDetours: Sendable {
     for name in tried.add(node, for: end.index, in: batch, ledger).sorted() {
       if let id = ledger.nodes.id(of: name) { renew(store, on: id, &ledger) }
     }
-    // Placement cannot avoid a store that the task's constraint does not name.
-    guard ledger.nodes[profile.type].stores.contains(store),
+    // Without a pause, the node would lose more POSTs each minute. And placement cannot avoid a store that the task's
+    // constraint does not name.
+    guard task.isRepeatable || !error.mayHaveActed, ledger.nodes[profile.type].stores.contains(store),
       NodePreference(profile.type, needsGate: profile.needsGate, ledger).hasWorkingNode
     else { return .exhausted(stopReason(error, store, on: node, profile.type, ledger)) }
-    guard task.isRepeatable || !error.mayHaveActed, !task.isOverdue, !ledger.batches[batch].isCancelled else {
-      return .failed
-    }
+    guard !task.isOverdue, !ledger.batches[batch].isCancelled else { return .failed }
     ledger.reportRetry(end.index, of: shard, end, error.json)
     ledger.requeue(end.index, in: batch, atFront: true)
     return .requeued
