@@ -1,3 +1,4 @@
+import Clockwork
 import Flags
 import HTTP
 import Loop
@@ -25,7 +26,12 @@ struct AdvertisedHost {
     guard let advertise = options.advertise else {
       let isWidened = listening.isUnspecified && !options.gossip.hostIsAddress
       host = nil
-      candidates = isWidened ? await Self.addresses(forOwnName: options.gossip.host, options, on: loop) : []
+      if isWidened {
+        candidates = await Self.addresses(forOwnName: options.gossip.host, options, on: loop)
+      } else {
+        candidates =
+          listening.isUnspecified ? await Self.privateRoutes(to: options.join, like: listening, on: loop) : []
+      }
       return
     }
     let resolved: [SocketAddress]
@@ -67,7 +73,9 @@ struct AdvertisedHost {
     let port = options.advertisedPort ?? bound.port
     let fitting = candidates.first { $0.isIPv6 == bound.isIPv6 }
     guard let host else {
-      return (bound.isUnspecified ? fitting ?? Self.ownAddress(like: bound) : bound).with(port: port)
+      return
+        (bound.isUnspecified ? fitting ?? InterfaceChoice.best(of: LocalAddresses.all, isIPv6: bound.isIPv6) : bound)
+        .with(port: port)
     }
     guard let fitting else {
       let family = bound.isIPv6 ? "IPv6" : "IPv4"
@@ -99,27 +107,19 @@ struct AdvertisedHost {
     return (found + LocalAddresses.ofDefaultRoute).filter(\.isRoutable)
   }
 
-  /// The first address of a network interface that is up, private networks first; loopback where there is none.
-  private static func ownAddress(like bound: SocketAddress) -> SocketAddress {
-    let candidates = LocalAddresses.all.map(\.address).filter { $0.isIPv6 == bound.isIPv6 && $0.isRoutable }
-    return candidates.first { $0.isPrivate } ?? candidates.first
-      ?? SocketAddress(ip: bound.isIPv6 ? "::1" : "127.0.0.1", port: 0)!
-  }
-}
-
-extension SocketAddress {
-  /// Neither loopback nor link-local.
-  fileprivate var isRoutable: Bool {
-    if isLoopback { return false }
-    return isIPv6 ? !(ipBytes[0] == 0xfe && ipBytes[1] & 0xc0 == 0x80) : !(ipBytes[0] == 169 && ipBytes[1] == 254)
-  }
-
-  /// RFC 1918, RFC 4193.
-  fileprivate var isPrivate: Bool {
-    if isIPv6 { return ipBytes[0] & 0xfe == 0xfc }
-    switch (ipBytes[0], ipBytes[1]) {
-    case (10, _), (172, 16...31), (192, 168): return true
-    default: return false
+  /// This machine's addresses on its routes to the first seed member that a private network leads to.
+  private static func privateRoutes(
+    to seeds: [Authority], like listening: SocketAddress, on loop: EventLoop
+  ) async -> [SocketAddress] {
+    // For all names together, or a long list without DNS would delay the start.
+    let deadline = loop.now + hintTimeout
+    for seed in seeds where seed.hostIsAddress || loop.now < deadline {
+      let timeout = max(deadline - loop.now, .milliseconds(1))
+      let peers = try? await Resolver.resolve(host: seed.host, port: seed.port, on: loop, timeout: timeout)
+      let sources = (peers ?? []).compactMap(LocalAddresses.source(toward:))
+      let found = sources.filter { $0.isIPv6 == listening.isIPv6 && ($0.isPrivate || $0.isShared) }
+      if !found.isEmpty { return found }
     }
+    return []
   }
 }
