@@ -25,6 +25,9 @@ extension Swim {
     case join([Address])
     /// Exchange whole states with whoever is at this address, once.
     case meet(Address)
+    /// Sends a suspect or dead member its accusation, so that it can refute it to this process directly. `overStream`
+    /// also uses push-pull, for a member that datagrams do not reach.
+    case challenge(String, overStream: Bool)
     /// Somebody opened a stream and sent its state. Answered by `.reply` or `.close` with the same exchange.
     case pushPullReceived(PushPull, exchange: IncomingExchange)
     /// Somebody opened a stream and pinged. Answered by `.reply` or `.close` with the same exchange.

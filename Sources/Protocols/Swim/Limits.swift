@@ -23,6 +23,8 @@ extension Swim {
     package static let incomingExchanges = 127
     /// Dead members that one member dials in one interval at most.
     package static let redialsAtOnce = 8
+    /// Push-pulls with accused members at once. Each response has the whole table.
+    package static let challengeExchanges = 32
     /// How often the same complaint is raised again.
     package static let complaintInterval = Duration.seconds(60)
 

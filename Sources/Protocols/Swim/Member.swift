@@ -72,6 +72,8 @@ package struct Member: Sendable, Equatable {
   package var suspectedBy: [String]
   /// Of the direct probes, smoothed; nil before the first answer and for this process itself.
   package var roundTrip: Duration?
+  /// Consecutive probes that it acknowledged only on a stream.
+  package internal(set) var streamOnlyProbes = 0
 
   package init(
     name: String, address: Swim.Address, meta: [UInt8] = [], versions: Versions = .plain, incarnation: UInt32,

@@ -78,8 +78,9 @@ extension Swim {
 
   mutating func hear(_ ack: Ack, from source: Address) {
     if let probe, probe.sequence == ack.sequence {
-      if source == probe.target.address, let place = table.place(of: probe.target.name) {
-        table[place].member.noteRoundTrip(now - probe.sentAt)
+      if let place = table.place(of: probe.target.name) {
+        table[place].member.streamOnlyProbes = 0
+        if source == probe.target.address { table[place].member.noteRoundTrip(now - probe.sentAt) }
       }
       finishProbe(trust: -1)
     } else {
@@ -116,7 +117,7 @@ extension Swim {
       return accuse(target)
     }
     if stream == .answered {
-      tellDatagramLoss(target)
+      noteDatagramLoss(target)
       return finishProbe(trust: -1)
     }
     finishProbe(trust: expected > 0 ? max(expected - heard, 0) : 1)
@@ -132,6 +133,23 @@ extension Swim {
       table[place].member.state == .suspect, table[place].member.incarnation == target.incarnation
     else { return }
     emit(.send([.suspect(accusation)], to: table[place].member.address))
+  }
+
+  /// A refutation is gossiped to random members, which the accused may be unable to reach. The accusation precedes the
+  /// ping, so that the refutation is piggybacked on the ack.
+  mutating func challenge(_ name: String, overStream: Bool) {
+    guard let member = accused(name) else { return ignore(.nothingToDo) }
+    let accusation = Accusation(incarnation: member.incarnation, node: name, from: me.name)
+    let ping = Ping(sequence: nextSequence(), node: name, source: ownSource)
+    emit(.send([.suspect(accusation), .ping(ping)], to: member.address))
+    if overStream { openChallenge(to: member, isRepeat: false) }
+  }
+
+  /// Nil unless the member is suspect or dead.
+  func accused(_ name: String) -> Member? {
+    guard let place = table.place(of: name) else { return nil }
+    let member = table[place].member
+    return member.state == .suspect || member.state == .dead ? member : nil
   }
 
   /// The target does not answer what never left this machine; others may have a way to it, and a stream may. Without
@@ -151,8 +169,10 @@ extension Swim {
     if probeIsOverdue, phase == .running { startProbe() }
   }
 
-  private mutating func tellDatagramLoss(_ target: Member) {
-    guard let place = table.place(of: target.name), isTimeToTell(table[place].datagramLossTold) else { return }
+  private mutating func noteDatagramLoss(_ target: Member) {
+    guard let place = table.place(of: target.name) else { return }
+    table[place].member.streamOnlyProbes += 1
+    guard isTimeToTell(table[place].datagramLossTold) else { return }
     table[place].datagramLossTold = now
     emit(.event(.unreachableByDatagram(table[place].member)))
   }

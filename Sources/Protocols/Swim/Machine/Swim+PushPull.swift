@@ -6,6 +6,7 @@ enum Purpose: Sendable, Equatable {
   case exchange
   case join(Swim.Address)
   case redial(name: String, address: Swim.Address, triesLeft: Int)
+  case challenge(name: String, isRepeat: Bool)
 }
 
 extension Swim {
@@ -24,9 +25,21 @@ extension Swim {
   }
 
   mutating func openPushPull(_ purpose: Purpose, to address: Address, isJoin: Bool) {
+    open(purpose, to: address, sending: ownState(isJoin: isJoin))
+  }
+
+  /// Sends only the two members' states: with the whole table, each accusation would cost as much as a join.
+  mutating func openChallenge(to member: Member, isRepeat: Bool) {
+    let challenged = exchanges.values.compactMap { if case .challenge(let name, _) = $0 { name } else { nil } }
+    guard challenged.count < Limits.challengeExchanges, !challenged.contains(member.name) else { return }
+    let state = PushPull(isJoin: false, states: [PushPull.State(me), PushPull.State(member)])
+    open(.challenge(name: member.name, isRepeat: isRepeat), to: member.address, sending: state)
+  }
+
+  private mutating func open(_ purpose: Purpose, to address: Address, sending state: PushPull) {
     let exchange = nextExchange(purpose)
     set(.exchange(exchange), after: configuration.streamTimeout)
-    emit(.openPushPull(exchange, to: address, ownState(isJoin: isJoin)))
+    emit(.openPushPull(exchange, to: address, state))
   }
 
   mutating func nextExchange(_ purpose: Purpose) -> OutgoingExchange {
@@ -55,14 +68,23 @@ extension Swim {
     case .join(let address): joinAnswered(address, state)
     case .redial(let name, let address, let tries):
       if merge(state, with: address) { redialAnswered(name, address, tries) }
+    case .challenge(let name, let isRepeat): challengeAnswered(name, state, isRepeat: isRepeat)
     }
+  }
+
+  /// A member responds before it merges, so its refutation comes with a second exchange. Its view of the others is
+  /// dropped: it accuses all that it cannot reach, and each of them would be challenged in turn.
+  private mutating func challengeAnswered(_ name: String, _ state: PushPull, isRepeat: Bool) {
+    let own = PushPull(isJoin: false, states: state.states.filter { $0.name == name })
+    guard merge(own, with: nil), !isRepeat, let member = accused(name) else { return }
+    openChallenge(to: member, isRepeat: true)
   }
 
   mutating func exchangeFailed(_ exchange: OutgoingExchange, _ reason: String) {
     switch exchanges.removeValue(forKey: exchange) {
     case nil: ignore(.unknownExchange)
     case .join(let address): joinFailed(address, reason)
-    case .streamPing, .exchange, .redial: ignore(.nothingToDo)
+    case .streamPing, .exchange, .redial, .challenge: ignore(.nothingToDo)
     }
   }
 

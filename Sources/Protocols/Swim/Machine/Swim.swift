@@ -137,7 +137,8 @@ extension Swim {
       for message in messages { hear(message, from: source) }
     case (.datagramUnsent(let address), _): datagramUnsent(to: address)
     case (.meet(let address), .running): openPushPull(.exchange, to: address, isJoin: false)
-    case (.meet, _): ignore(.leaving)
+    case (.challenge(let name, let overStream), .running): challenge(name, overStream: overStream)
+    case (.meet, _), (.challenge, _): ignore(.leaving)
     case (.pushPullReceived(let state, let exchange), _): pushPullReceived(state, exchange)
     case (.streamPingReceived(let ping, let exchange), _): streamPingReceived(ping, exchange)
     case (.pushPullAnswered(let exchange, let state), _): pushPullAnswered(exchange, state)

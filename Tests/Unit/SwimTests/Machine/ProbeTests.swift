@@ -129,6 +129,9 @@ struct ProbeTests {
     }
     #expect(told == 1)
     #expect(lab.swim.awareness == 0)
+    #expect(try #require(lab.swim.member(named: "n1")).streamOnlyProbes >= 3)
+    lab.hear(.ack(Ack(sequence: try lab.passUntilPing().ping.sequence)), from: 1)
+    #expect(lab.swim.member(named: "n1")?.streamOnlyProbes == 0)
   }
 
   @Test("an answer on the stream with another number does not count")
