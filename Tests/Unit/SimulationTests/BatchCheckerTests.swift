@@ -124,6 +124,9 @@ struct BatchCheckerTests {
     try expect("defects", fault, in: "broken-node", nodes: 3, seeds: 1...3)
   }
 
+  @Test("repeats: the coordinator believes what nodes behind firewalls say of each other")
+  func accusations() throws { try expect("repeats", .obeysAccusations, in: "star", seeds: 1...3) }
+
   @Test("pauses: the machine hears of none")
   func pauses() throws {
     let text = "at 0.1s submit 900\nat 0.15s pause 0\nat 5s resume 0\nuntil 9s"

@@ -15,6 +15,9 @@ struct BatchSimulationTests {
     arguments: 0..<10)
   func brokenNode(part: Int) throws { try expectSuccess("broken-node", (1...20).map { (20 * part + $0, 3) }) }
 
+  @Test("nodes that reach only the coordinator repeat no task and stay busy, on 200 seeds", arguments: 0..<10)
+  func star(part: Int) throws { try expectSuccess("star", (1...20).map { (20 * part + $0, 8) }) }
+
   @Test("a node that restarts as a release without a gate takes no shard that relies on one")
   func rollback() throws { try expectSuccess("chaos", [(76, 3)]) }
 

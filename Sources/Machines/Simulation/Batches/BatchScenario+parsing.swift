@@ -37,6 +37,9 @@ extension BatchScenario {
     case ("throughput", 2):
       throughput = Self.limit(words[1])?.ratePerSecond
       return throughput != nil
+    case ("repeats", 2):
+      forbidsRepeats = words[1] == "none"
+      return forbidsRepeats
     case ("at", 3...):
       guard let time = Scenario.duration(words[1]) else { return false }
       return add(Array(words.dropFirst(2)), at: time)
@@ -79,6 +82,7 @@ extension BatchScenario {
     case ("kill", 2): return coordinator(words[1]).map { .kill(coordinator: $0) }
     case ("power", 2): return coordinator(words[1]).map { .power(coordinator: $0) }
     case ("start", 2): return coordinator(words[1]).map { .start(coordinator: $0) }
+    case ("star", 1): return .star
     case ("full", 1): return .full(true)
     case ("room", 1): return .full(false)
     case (_, 2): return Scenario.reference(words[1]).flatMap { action(words[0], on: $0) }
@@ -113,6 +117,7 @@ extension BatchScenario {
     case "restart": .restart(node)
     case "partition": .partition(node)
     case "heal": .heal(node)
+    case "mute": .mute(node)
     case "slow": .slow(node, true)
     case "fast": .slow(node, false)
     case "refuse": .refuse(node, true)

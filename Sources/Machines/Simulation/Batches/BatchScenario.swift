@@ -29,6 +29,8 @@ package struct BatchScenario: Sendable {
     case restart(NodeReference)
     case partition(NodeReference)
     case heal(NodeReference)
+    case star
+    case mute(NodeReference)
     case slow(NodeReference, Bool)
     case refuse(NodeReference, Bool)
     /// Nil repairs the node.
@@ -61,6 +63,8 @@ package struct BatchScenario: Sendable {
   package var fleet: (nodes: Int, capacity: Int)?
   /// The results per second that `work` must reach.
   var throughput: Double?
+  /// Whether even repeatable tasks must run only once.
+  var forbidsRepeats = false
 
   package init(name: String, steps: [Step], end: Duration) {
     (self.name, self.steps, self.end) = (name, steps, end)

@@ -20,6 +20,7 @@ extension BatchScenario {
                                round-robin
       fleet 10 50              10 equal nodes with 50 slots each, whatever --nodes says
       throughput 20/s          the least results per second of `work`; none of its tasks may fail
+      repeats none             no task may start twice, not even a repeatable one
       drift 2%                 maximum clock drift of the coordinator
       at 2s submit 60          submits a batch of up to 60 tasks; `cancel 0` cancels the first batch
       at 2s fetch 200 5/s,2    submits 200 HTTP tasks with this limit per host; some have redirects or
@@ -33,6 +34,8 @@ extension BatchScenario {
       at 5s crash a            kills a node, until `restart a`
       at 5s partition a        isolates a node from the coordinator, and possibly from all members,
                                until `heal a`
+      at 5s star               from now on, nodes reach only the coordinators
+      at 5s mute a             from now on, a node's gossip passes only over TCP
       at 5s slow a             makes a node 20 times slower, until `fast a`
       at 5s stall a 3s         a node runs no tasks for 3 s, and may not renew its leases
       at 5s refuse a           a node responds with 503, until `accept a`

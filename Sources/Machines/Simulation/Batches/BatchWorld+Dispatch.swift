@@ -24,7 +24,7 @@ extension BatchWorld {
   private mutating func take(_ input: DispatchMachine.Input) {
     guard let time = coordinator?.clock.shown(at: now) else { return }
     if let coordinator, coordinator.machine.takeover.count > 0 {
-      let nodes = coordinator.polled.sorted().map { workers[$0].name }
+      let nodes = coordinator.liveNodes.sorted().map { workers[$0].name }
       coordinator.machine.expectedNodes = nodes.isEmpty ? nil : nodes
     }
     var effects: [DispatchMachine.Effect] = []

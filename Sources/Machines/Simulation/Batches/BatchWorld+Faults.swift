@@ -38,6 +38,8 @@ extension BatchWorld {
     case .restart(let node): restart(number(node))
     case .partition(let node): partition(number(node))
     case .heal(let node): heal(number(node))
+    case .star: separateNodes()
+    case .mute(let node): blockUDP(of: number(node))
     case .slow(let node, let isSlow): workers[number(node)].slowness = isSlow ? 20 : 1
     case .refuse(let node, let isRefusing): workers[number(node)].isRefusing = isRefusing
     case .defect(let node, let defect): workers[number(node)].defect = defect

@@ -60,6 +60,12 @@ extension BatchWorld {
     hear(rumour, of: node)
   }
 
+  mutating func challenge(_ node: Int, overStream: Bool) {
+    guard !endsWatched else { return }
+    let member = ownMember
+    atMembership { $0.deliver(.challenge(VirtualNode.name(node), overStream: overStream), to: member) }
+  }
+
   // MARK: What befalls a member
 
   mutating func beginMembership(of node: Int) {
@@ -94,6 +100,19 @@ extension BatchWorld {
         world.cut(node, other)
         world.cut(other, node)
       }
+    }
+  }
+
+  mutating func separateNodes() {
+    for one in workers.indices {
+      for other in workers.indices where other != one { membership.cut(one, other) }
+    }
+  }
+
+  mutating func blockUDP(of node: Int) {
+    for other in members where other != node {
+      membership.mute(node, other, true)
+      membership.mute(other, node, true)
     }
   }
 

@@ -9,28 +9,53 @@ extension BatchWorld {
   private static let silencesAllowed = 2
 
   mutating func hear(_ rumour: Rumour, of node: Int) {
-    trace.line(now, "\(workers[node].name) has \(rumour)")
+    let name = workers[node].name
+    trace.line(now, "\(name) has \(rumour)")
     switch rumour {
     case .joined:
-      coordinator?.suspects.remove(node)
+      coordinator?.liveNodes.insert(node)
+      review(.gossip(name, .alive))
       if coordinator?.polled.insert(node).inserted == true { poll(node) }
-      set(.open, of: node)
-    case .suspected:
-      coordinator?.suspects.insert(node)
-      set(.suspect, of: node)
-    case .died:
-      coordinator?.polled.remove(node)
-      coordinator?.known[node] = nil
-      withBroker { broker, _ in broker.nodeGone(node) }
-      feed(fault == .trustsGossip ? .nodeGone(workers[node].name) : .nodeUnreachable(workers[node].name))
+    case .suspected: review(.gossip(name, .suspect))
+    case .died: review(.gossip(name, .dead))
     case .left:
+      review(.removed(name))
       coordinator?.polled.remove(node)
+      coordinator?.liveNodes.remove(node)
       withBroker { broker, _ in broker.nodeGone(node) }
       if let known = coordinator?.known.removeValue(forKey: node) { feed(.nodeLeft(known.report)) }
     }
   }
 
-  /// Gossip's word counts at once, without waiting for the node's own.
+  mutating func review(_ input: AccusationReview.Input) {
+    guard let coordinator else { return }
+    var effects: [AccusationReview.Effect] = []
+    coordinator.review.handle(input, at: now, into: &effects)
+    for effect in effects {
+      switch effect {
+      case .apply(let name, let state): if let node = VirtualNode.number(of: name) { apply(state, to: node) }
+      case .challenge(let name, let overStream):
+        guard let node = VirtualNode.number(of: name), fault != .obeysAccusations else { continue }
+        heap.plan(.challenge(node, life: coordinator.life, overStream: overStream), at: now)
+      case .wake(let time): if !endsWatched { heap.plan(.review(life: coordinator.life), at: time) }
+      }
+    }
+  }
+
+  private mutating func apply(_ state: AccusationReview.State, to node: Int) {
+    switch state {
+    case .alive:
+      coordinator?.liveNodes.insert(node)
+      set(.open, of: node)
+    case .suspect: set(.suspect, of: node)
+    case .dead:
+      coordinator?.liveNodes.remove(node)
+      coordinator?.known[node] = nil
+      withBroker { broker, _ in broker.nodeGone(node) }
+      feed(fault == .trustsGossip ? .nodeGone(workers[node].name) : .nodeUnreachable(workers[node].name))
+    }
+  }
+
   private mutating func set(_ availability: NodeReport.Availability, of node: Int) {
     guard var report = coordinator?.known[node]?.report, report.availability != availability else { return }
     report.availability = availability
@@ -39,7 +64,7 @@ extension BatchWorld {
   }
 
   mutating func poll(_ node: Int) {
-    guard let life = coordinator?.life, coordinator?.polled.contains(node) == true else { return }
+    guard let life = coordinator?.life, coordinator?.keepsPolling(node, at: now) == true else { return }
     heap.plan(.poll(node, life: life), at: now + pollInterval)
     if fault == .restless { feed(.wake) }
     guard workers[node].isReachable else {
@@ -57,11 +82,14 @@ extension BatchWorld {
 
   mutating func take(_ report: NodeReport, of node: Int, enforcesLimits: Bool) {
     guard coordinator?.polled.contains(node) == true else { return }
+    if fault != .obeysAccusations { review(.responded(report.name, process: report.process)) }
+    let state = coordinator?.review.state(of: report.name)
+    guard state != .dead else { return }
     if enforcesLimits { coordinator?.released.remove(report.name) } else { coordinator?.released.insert(report.name) }
     withBroker { $0.nodeSeen(node, enforcesLimits: enforcesLimits, at: $1) }
     var report = report
     report.enforcesLimits = enforcesLimits
-    if coordinator?.suspects.contains(node) == true { report.availability = .suspect }
+    if state == .suspect { report.availability = .suspect }
     coordinator?.known[node] = VirtualCoordinator.Known(report: report)
     coordinator?.known[node]?.report.process = nil
     feed(.node(report))

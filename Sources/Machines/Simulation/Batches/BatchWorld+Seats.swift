@@ -44,7 +44,7 @@ extension BatchWorld {
     case .lease(let event): seat(ofLife: event.life)
     case .bring(let pool): pools[pool].seat
     case .cancelAnswered(_, let life), .wake(let life, _), .journal(let life, _), .committed(let life),
-      .retryDisk(let life),
+      .retryDisk(let life), .review(let life), .challenge(_, let life, _),
       .told(let life, _), .asked(_, let life, _), .cancels(_, let life, _, _, _), .poll(_, let life),
       .report(_, let life, _, _):
       seat(ofLife: life)

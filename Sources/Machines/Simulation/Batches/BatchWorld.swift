@@ -20,6 +20,8 @@ struct BatchWorld {
     case wake(life: Int, at: Instant)
     case committed(life: Int)
     case retryDisk(life: Int)
+    case review(life: Int)
+    case challenge(Int, life: Int, overStream: Bool)
     case journal(life: Int, JournalMachine.Input)
     /// Something short that it asked for has an answer.
     case told(life: Int, DispatchMachine.Input)
@@ -104,6 +106,7 @@ struct BatchWorld {
     checkers.ejection.watch(scenario, nodes: nodes)
     checkers.defects.watch(scenario, nodes: nodes)
     checkers.throughput.watch(scenario)
+    checkers.repeats.watch(scenario)
     drawable = (1..<max(nodes, 2)).map { $0 % nodes }.shuffled(using: &generator)
     membership = Self.membership(of: nodes, coordinators: seats.count, seed: generator.next())
     for number in 0..<nodes {
@@ -162,7 +165,7 @@ struct BatchWorld {
     case .lease(let event): happen(event)
     case .reachesHost(let run): reachHost(run)
     case .leavesHost(let run): leaveHost(run)
-    case .wake, .committed, .retryDisk, .journal, .told: happenAtCoordinator(event)
+    case .wake, .committed, .retryDisk, .review, .challenge, .journal, .told: happenAtCoordinator(event)
     case .arrives, .heard, .fails, .garbles, .silence: happenOnTheWay(event)
     case .asked, .cancels, .forgets, .letsGo, .handsBack, .loop, .poll, .report, .wakesUp, .leave, .comesBack:
       happenAtNode(event)
@@ -177,6 +180,8 @@ struct BatchWorld {
       feed(.wake)
     case .committed(let life): if isLife(life) { committed() }
     case .retryDisk(let life): if isLife(life) { retryDisk() }
+    case .review(let life): if isLife(life) { review(.wake) }
+    case .challenge(let node, let life, let overStream): if isLife(life) { challenge(node, overStream: overStream) }
     case .journal(let life, let input): if isLife(life) { record(input) }
     case .told(let life, let input): if isLife(life) { feed(input) }
     default: preconditionFailure("\(event) is not for the coordinator")

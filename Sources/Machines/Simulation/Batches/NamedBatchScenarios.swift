@@ -96,6 +96,11 @@ extension BatchScenario {
         + "at 50s sweep 40 1\nat 50.05s hang a\nat 50.1s fetch 12 10/s,2\nat 50.5s sweep 30 15\n"
         + "at 60s fill a\nat 60s download 30 15\nat 62s download 12 12\nuntil 64s"
     ),
+    (
+      "star",
+      "fleet 8 3\nrepeats none\nthroughput 1.6/s\nat 3s star\nat 3s mute a\nat 4s work 24 14s\nat 5s work 24 14s\n"
+        + "until 6s"
+    ),
     ("upgrade", "released 60%\n" + submissions + "at 0.3s fetch 30 20/s,4\nat 1s drain a\nat 3s restart a\nuntil 6s"),
   ]
 }

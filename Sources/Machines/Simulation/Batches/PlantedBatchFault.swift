@@ -22,6 +22,8 @@ package enum PlantedBatchFault: Sendable, Hashable, CaseIterable {
   case forgivesDeaths
   /// The coordinator takes a node that gossip declares dead for a process that has ended.
   case trustsGossip
+  /// The coordinator applies gossip's accusations at once, and challenges nobody.
+  case obeysAccusations
   /// A node forgets results at the end of the grace period.
   case forgetsResults
   /// A node does not prove that it never took a shard.

@@ -95,9 +95,11 @@ final class VirtualCoordinator {
   var requests: [ShardID: Int] = [:]
 
   var known: [Int: Known] = [:]
-  /// Nodes that gossip holds alive or suspect, and which it holds suspect.
+  /// Nodes that gossip holds alive or suspect, and those whose death may still be refuted.
   var polled: Set<Int> = []
-  var suspects: Set<Int> = []
+  /// Those of them whose death has not applied.
+  var liveNodes: Set<Int> = []
+  var review = AccusationReview(probeInterval: .seconds(1))
   /// The names of the nodes whose latest report is from a released version.
   var released: Set<String> = []
 
@@ -116,6 +118,13 @@ final class VirtualCoordinator {
     lastRequest += 1
     clients[JournalMachine.Request(lastRequest)] = client
     return JournalMachine.Request(lastRequest)
+  }
+
+  func keepsPolling(_ node: Int, at now: Instant) -> Bool {
+    if !liveNodes.contains(node), !review.awaitsRefutation(by: VirtualWorker.name(node), at: now) {
+      polled.remove(node)
+    }
+    return polled.contains(node)
   }
 
   func adopt(_ batch: Batch) {

@@ -7,14 +7,18 @@ struct RepeatChecker {
   private struct Attempts {
     var underWay = 0
     var acted = 0
+    var hasBegun = false
   }
 
   private(set) var failures: [Finding] = []
   private var tasks: [BatchTask: Attempts] = [:]
+  private var forbidsAll = false
+
+  mutating func watch(_ scenario: BatchScenario) { forbidsAll = scenario.forbidsRepeats }
 
   mutating func begins(_ index: Int, of batch: Int, isRepeatable: Bool, on node: String, at now: Instant) {
     let attempts = tasks[BatchTask(batch: batch, index: index)] ?? Attempts()
-    if !isRepeatable, attempts.underWay + attempts.acted > 0 {
+    if !isRepeatable && attempts.underWay + attempts.acted > 0 || forbidsAll && attempts.hasBegun {
       let before = attempts.acted > 0 ? "has acted" : "is under way"
       failures.append(
         Finding(
@@ -23,6 +27,7 @@ struct RepeatChecker {
         ))
     }
     tasks[BatchTask(batch: batch, index: index), default: Attempts()].underWay += 1
+    tasks[BatchTask(batch: batch, index: index)]?.hasBegun = true
   }
 
   mutating func ends(_ index: Int, of batch: Int, hasActed: Bool) {

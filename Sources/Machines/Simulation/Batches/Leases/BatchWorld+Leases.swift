@@ -44,7 +44,7 @@ extension BatchWorld {
     guard let coordinator else { return }
     let time = coordinator.clock.shown(at: now)
     body(&coordinator.broker, time)
-    coordinator.broker.expect(coordinator.polled, at: time)
+    coordinator.broker.expect(coordinator.liveNodes, at: time)
     for output in coordinator.broker.takeOutputs() {
       switch output {
       case .send(let poll): send(poll)

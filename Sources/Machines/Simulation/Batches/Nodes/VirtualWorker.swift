@@ -64,9 +64,11 @@ struct VirtualWorker {
   ) {
     (self.number, self.capacity, self.types, self.places) = (number, capacity, types, places)
     (self.toHost, self.site) = (toHost, site)
-    name = "n\(number)"
+    name = Self.name(number)
     slots = VirtualSlots(processes: places, connectionsPerHost: toHost)
   }
+
+  static func name(_ number: Int) -> String { "n\(number)" }
 
   static func drawn(_ number: Int, using generator: inout SplitMix64) -> VirtualWorker {
     let capacity = [1, 4, 16, 100].randomElement(using: &generator)!

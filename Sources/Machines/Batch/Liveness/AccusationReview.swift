@@ -1,0 +1,111 @@
+package import Clockwork
+
+/// Decides when gossip's accusation of a node applies to its tasks.
+///
+/// Nodes behind firewalls cannot reach each other, so they accuse each other all the time. A coordinator has better
+/// evidence, because it polls each node over HTTP. It challenges an accused node until the node refutes, and suspends
+/// the accusation while the node responds.
+package struct AccusationReview: Sendable {
+  package enum State: Sendable { case alive, suspect, dead }
+
+  package enum Input: Sendable {
+    case gossip(String, State)
+    /// `process` is nil for releases that do not report it.
+    case responded(String, process: UInt64?)
+    /// The node has left, or gossip has forgotten it.
+    case removed(String)
+    case wake
+  }
+
+  package enum Effect: Equatable, Sendable {
+    /// The state that scheduling uses has changed.
+    case apply(String, State)
+    case challenge(String, overStream: Bool)
+    case wake(Instant)
+  }
+
+  private struct Node {
+    var applied = State.alive
+    var accusation: OpenAccusation?
+    var process: UInt64?
+    var respondedAt: Instant?
+    var history = FalseAccusations()
+    var timerDue: Instant?
+  }
+
+  /// Two poll intervals, and less than the shortest suspicion, so that a silent node dies when gossip says so.
+  private static let silenceLimit = Duration.seconds(2)
+
+  private let symptomLifetime: Duration
+  private var nodes: [String: Node] = [:]
+  private var timers = Timers<String>()
+
+  /// - Parameter probeInterval: gossip's, with which the time between two accusations grows.
+  package init(probeInterval: Duration) { symptomLifetime = probeInterval * 120 }
+
+  package mutating func handle(_ input: Input, at now: Instant, into effects: inout [Effect]) {
+    switch input {
+    case .gossip(let name, let state):
+      recordGossip(state, of: name, at: now)
+      review(name, at: now, into: &effects)
+    case .responded(let name, let process):
+      recordResponse(of: name, process: process, at: now)
+      review(name, at: now, into: &effects)
+    case .removed(let name): nodes[name] = nil
+    case .wake: while let name = timers.next(at: now) { review(name, at: now, into: &effects) }
+    }
+    if let due = timers.wake() { effects.append(.wake(due)) }
+  }
+
+  /// The state that scheduling uses.
+  package func state(of name: String) -> State { nodes[name]?.applied ?? .alive }
+
+  /// Whether a response can still suspend the node's accusation, so that it must be polled even if it is dead.
+  package func awaitsRefutation(by name: String, at now: Instant) -> Bool {
+    nodes[name]?.accusation?.hasExpired(at: now) == false
+  }
+
+  /// The symptom outlasts the accusation, so that it does not flap with the node's state.
+  package func symptom(of name: String, at now: Instant) -> GossipSymptom? { nodes[name]?.history.symptom(at: now) }
+
+  private mutating func recordGossip(_ state: State, of name: String, at now: Instant) {
+    var node = nodes[name] ?? Node()
+    defer { nodes[name] = node }
+    guard state != .alive else {
+      if node.accusation.take()?.isFalse == true { node.history.recordRefuted(at: now, lifetime: symptomLifetime) }
+      return
+    }
+    node.accusation = node.accusation ?? OpenAccusation(at: now)
+    if state == .dead { node.accusation?.recordDeath(at: now) }
+  }
+
+  private mutating func recordResponse(of name: String, process: UInt64?, at now: Instant) {
+    var node = nodes[name] ?? Node()
+    if node.respondedAt != nil, process != node.process {
+      // Another process at the same address is no evidence for the accused one.
+      guard node.accusation == nil else { return }
+      node.history = FalseAccusations()
+    }
+    (node.process, node.respondedAt) = (process, now)
+    nodes[name] = node
+  }
+
+  private mutating func review(_ name: String, at now: Instant, into effects: inout [Effect]) {
+    guard var node = nodes[name] else { return }
+    defer { nodes[name] = node }
+    let respondsUntil = node.respondedAt.map { $0 + Self.silenceLimit }.flatMap { $0 > now ? $0 : nil }
+    let state = node.accusation?.state(isResponding: respondsUntil != nil, at: now) ?? .alive
+    if exchange(&node.applied, with: state) != state { effects.append(.apply(name, state)) }
+
+    guard var accusation = node.accusation, !accusation.hasExpired(at: now) else { return }
+    defer { node.accusation = accusation }
+    if respondsUntil == nil { accusation.recordSilence() }
+    if accusation.isIgnored(at: now) { node.history.recordIgnored(at: now, lifetime: symptomLifetime) }
+    if let attempt = accusation.takeChallenge(at: now) {
+      // A stream costs far more than a datagram, so it is only for a node that is known to run.
+      effects.append(.challenge(name, overStream: attempt > 1 && respondsUntil != nil))
+    }
+    let due = min(accusation.nextReview, respondsUntil ?? accusation.nextReview)
+    if exchange(&node.timerDue, with: due) != due { timers.set(due, name) }
+  }
+}
