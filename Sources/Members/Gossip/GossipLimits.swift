@@ -42,6 +42,8 @@ enum GossipLimits {
   static let suspectSamples = 32
   /// Addresses that one log line names.
   static let addressesLogged = 8
+  /// Packet loss explains fewer consecutive probes that succeed only over TCP.
+  static let notableStreamOnlyProbes = 3
   /// A wake that comes so late says that this process is slow, and the machine should know.
   static let notableLag: Duration = .milliseconds(100)
 

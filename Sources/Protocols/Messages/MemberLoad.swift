@@ -30,6 +30,8 @@ package struct MemberLoad: Equatable, Sendable {
   package var process: Int?
   /// The id of its `ShardHistory`; nil for older releases.
   package var shardHistory: UInt64?
+  /// Its wall clock when it responded, since 1970; nil for older releases.
+  package var clockMicroseconds: Int64?
 
   package init(
     capacity: Int, running: Int, queued: Int = 0, coordinators: Int = 0, done: Int = 0, failed: Int = 0,
@@ -66,6 +68,7 @@ package struct MemberLoad: Equatable, Sendable {
     version = status[MessageVersion.name]?.int ?? 1
     process = status["process"]?.int
     shardHistory = status["shard_history"]?.string.flatMap { UInt64($0, radix: 16) }
+    clockMicroseconds = status["clock_us"]?.int.map { Int64(Self.sane($0, upTo: 1 << 53)) }
     repeatableTypes = status["repeatable_types"]?.elements?.compactMap(\.string) ?? []
     readStores = status["read_stores"]?.elements?.compactMap(\.string) ?? []
     stores = status["stores"]?.elements?.compactMap(\.string) ?? []
@@ -82,6 +85,7 @@ package struct MemberLoad: Equatable, Sendable {
     object.member(MessageVersion.name, version)
     object.member("process", ifPresent: process)
     object.member("shard_history", ifPresent: shardHistory.map { String($0, radix: 16) })
+    object.member("clock_us", ifPresent: clockMicroseconds.map { Int($0) })
     object.member("task_types", taskTypes)
     object.member("repeatable_types", repeatableTypes)
     if !stores.isEmpty { object.member("stores", stores) }

@@ -161,7 +161,7 @@ enum BatchDocument {
 
   /// The scheduler does not know the task types and tags of such a node, which may be the one that the tasks need.
   private static func writeUnreachableNodes(_ dispatcher: Dispatcher, into writer: inout JSONWriter) {
-    let nodes = dispatcher.unreachableNodes().prefix(CoordinatorLimits.nodesListed)
+    let nodes = dispatcher.findings.unreachable.prefix(CoordinatorLimits.nodesListed)
     guard !nodes.isEmpty else { return }
     writer.array("unreachable_nodes") { array in
       for node in nodes {

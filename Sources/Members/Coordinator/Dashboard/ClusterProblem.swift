@@ -12,7 +12,7 @@ struct ClusterProblem {
     /// No node that has the type has the tags.
     case tags(NodeConstraint)
     case limit(TaskKey)
-    /// A node that is slow or suspect and has tasks, whose HTTP port is unreachable, or that is ejected or impaired.
+    /// A node that is slow or suspect and has tasks, or that has a `problem`.
     case node(String)
     case journal
     /// Many of the last minute's results are this failure.

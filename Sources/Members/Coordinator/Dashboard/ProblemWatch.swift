@@ -93,7 +93,7 @@ final class ProblemWatch {
 
   private func nodes() -> [ClusterProblem] {
     let inDoubt = dispatcher.machine.scheduler.nodesInDoubt
-    let unreachable = dispatcher.unreachableNodes().prefix(CoordinatorLimits.nodesListed)
+    let unreachable = dispatcher.findings.unreachable.prefix(CoordinatorLimits.nodesListed)
       .filter { node in !inDoubt.contains { $0.name == node.name } }
     let busy = inDoubt.map { node in
       ClusterProblem(kind: .node(node.name), tasks: node.tasks) {
@@ -106,6 +106,8 @@ final class ProblemWatch {
     let impaired = dispatcher.machine.scheduler.impairedNodes
       .filter { node in !named.contains(node.name) && !ejected.contains { $0.name == node.name } }
       .prefix(CoordinatorLimits.nodesListed)
+    let degraded = dispatcher.findings.degraded.filter { !named.contains($0.name) }
+      .prefix(CoordinatorLimits.nodesListed)
     func idle(_ name: String, _ state: String, _ cause: String) -> ClusterProblem {
       ClusterProblem(kind: .node(name), tasks: 0) {
         $0.member("node", name)
@@ -115,6 +117,7 @@ final class ProblemWatch {
     }
     return busy + unreachable.map { idle($0.name, "unreachable", $0.cause) }
       + ejected.map { idle($0.name, "ejected", $0.cause) } + impaired.map { idle($0.name, "impaired", $0.problem) }
+      + degraded.map { idle($0.name, "degraded", $0.cause) }
   }
 
   private func journal(_ totals: TaskCounts) -> [ClusterProblem] {

@@ -103,7 +103,7 @@ extension Dispatcher {
         onAnswer(answer)
       }
       receipts.note(news, at: &cursor)
-      feed(.heard(id, news))
+      feed(.heard(id, findings.addingClockWarnings(to: news, from: node)))
     }
     exchanges[id] = exchange
     exchange.start(request, on: client)

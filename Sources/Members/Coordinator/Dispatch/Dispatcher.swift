@@ -55,8 +55,7 @@ final class Dispatcher: @unchecked Sendable {
   /// Nodes that are in the cluster now, as far as it knows; nil while it has heard of none: then nothing could be sent
   /// anyway, and the nodes may hold all of an earlier coordinator's still.
   var expectedNodes: () -> [String]? = { [] }
-  /// The first few nodes that are alive in gossip but do not respond over HTTP, so that they get no tasks.
-  var unreachableNodes: () -> [(name: String, cause: String)] = { [] }
+  var findings = NodeFindings()
   /// By node, why it last took nothing: told once, until it takes something again.
   private var refusals: [String: String] = [:]
   /// Whether there is no room for results: then nothing new is sent.

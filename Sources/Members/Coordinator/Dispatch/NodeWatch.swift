@@ -1,10 +1,12 @@
 import Batch
+import Clockwork
 import Gossip
 import HTTP
 import Loop
 import Messages
 
-/// Tells the dispatcher of the nodes: what gossip says of their lives, and they themselves of their load.
+/// Reports the nodes to the dispatcher: their load from polls, and their state from gossip, once `AccusationReview`
+/// applies it.
 ///
 /// Guarded by: the loop's thread.
 final class NodeWatch: @unchecked Sendable {
@@ -19,59 +21,65 @@ final class NodeWatch: @unchecked Sendable {
   private let membership: Membership
   private let dispatcher: Dispatcher
   private var known: [String: Known] = [:]
+  private var review: AccusationReview
+  private var pendingEffects = FIFO<AccusationReview.Effect>()
+  private var timer: LoopTimer?
+  private var isClosed = false
 
   init(membership: Membership, board: LoadBoard, dispatcher: Dispatcher) {
     (self.membership, self.dispatcher) = (membership, dispatcher)
+    review = AccusationReview(probeInterval: membership.probeInterval)
     board.onLoad = { [weak self] in self?.take($1, of: $0) }
     board.onSilence = { [weak self] in self?.noteSilence(of: $0, times: $1, $2) }
-    dispatcher.unreachableNodes = { [weak board, weak membership] in
-      let silences = (board?.silences ?? [:]).filter { membership?.member(named: $0.key)?.isAlive == true }
-      return silences.sorted { $0.key < $1.key }.map { ($0.key, $0.value) }
-    }
+    board.doubtsDeath = { [weak self] in self?.review.awaitsRefutation(by: $0, at: dispatcher.loop.now) ?? false }
     membership.observe { [weak self] in self?.note($0, $1) }
+    for member in membership.members where !member.isAlive && member.isListening { note(.suspected, member) }
   }
+
+  func close() {
+    isClosed = true
+    timer?.cancel()
+  }
+
+  /// The nodes that are alive or suspect, and those whose death is suspended.
+  var liveNodes: [ClusterMember] {
+    membership.members.filter { $0.meta.role == .node && ($0.isListening || known[$0.name] != nil) }
+  }
+
+  /// Why gossip fails for a node that responds over HTTP, with the fix.
+  func gossipProblem(of member: ClusterMember) -> String? {
+    switch review.symptom(of: member.name, at: dispatcher.loop.now) {
+    case .accusedByPeers:
+      "members keep suspecting it although it responds to the coordinator, so it still gets tasks. If a firewall "
+        + "blocks their probes, allow UDP and TCP from all members to \(member.gossip)"
+    case .ignoresChallenges:
+      "it responds over HTTP but not to gossip, so it is declared dead and loses its tasks. Allow UDP and TCP from "
+        + "the coordinators to \(member.gossip), and check its --advertise and its gossip key"
+    case nil: nil
+    }
+  }
+
+  // MARK: Polls
 
   private func take(_ load: MemberLoad, of member: ClusterMember) {
     guard let authority = member.meta.http else { return }
+    // Older releases name their process only in gossip, which lags a restart by a moment.
+    let process = (load.process ?? member.meta.started.map { Int($0) }).map { UInt64(truncatingIfNeeded: $0) }
+    feed(.responded(member.name, process: process))
+    guard review.state(of: member.name) != .dead else { return }
     let awaited = dispatcher.machine.awaitsReturn(of: member.name) ? dispatcher.authorities[member.name] : nil
     if let former = known[member.name]?.authority ?? awaited, former != authority { dispatcher.nodeGone(member.name) }
     var report = dispatcher.report(
-      of: member.name, at: authority, load, Self.availability(of: member, load), tags: member.meta.tags)
+      of: member.name, at: authority, load, availability(of: member, load), tags: member.meta.tags)
     known[member.name] = Known(report: report, authority: authority)
-    // Older releases name their process only in gossip, which lags a restart by a moment.
-    report.process = (load.process ?? member.meta.started.map { Int($0) }).map { UInt64(truncatingIfNeeded: $0) }
+    report.process = process
     dispatcher.nodeSeen(report, at: authority)
   }
 
-  private static func availability(of member: ClusterMember, _ load: MemberLoad?) -> NodeReport.Availability {
-    if !member.isAlive { return .suspect }
+  private func availability(of member: ClusterMember, _ load: MemberLoad?) -> NodeReport.Availability {
+    if review.state(of: member.name) != .alive { return .suspect }
     if member.meta.isDraining || load?.isDraining == true { return .draining }
     return load?.isSlow ?? member.meta.isSlow ? .slow : .open
-  }
-
-  /// Gossip's word counts at once, without waiting for the node's own.
-  private func note(_ change: MemberChange, _ member: ClusterMember) {
-    guard let node = known[member.name] else { return }
-    switch change {
-    case .left:
-      known[member.name] = nil
-      dispatcher.nodeLeft(node.report, at: node.authority)
-    case .died, .forgotten:
-      known[member.name] = nil
-      dispatcher.nodeUnreachable(member.name)
-    case .suspected: set(.suspect, of: member.name)
-    case .joined, .updated, .refuted:
-      if member.meta.http != node.authority {
-        known[member.name] = nil
-        dispatcher.nodeGone(member.name)
-      } else if member.meta.isDraining {
-        set(.draining, of: member.name)
-      } else if member.meta.isSlow {
-        set(.slow, of: member.name)
-      } else if node.report.availability == .suspect, change != .updated {
-        set(.open, of: member.name)
-      }
-    }
   }
 
   private func noteSilence(of member: ClusterMember, times: Int, _ reason: String) {
@@ -81,6 +89,68 @@ final class NodeWatch: @unchecked Sendable {
     }
     guard times >= Self.silencesAllowed, known[member.name]?.report.availability == .open else { return }
     set(.slow, of: member.name)
+  }
+
+  // MARK: Gossip
+
+  private func note(_ change: MemberChange, _ member: ClusterMember) {
+    switch change {
+    case .left:
+      feed(.removed(member.name))
+      if let node = known.removeValue(forKey: member.name) { dispatcher.nodeLeft(node.report, at: node.authority) }
+    case .forgotten:
+      feed(.removed(member.name))
+      apply(.dead, to: member.name)
+    case .suspected, .died:
+      guard member.meta.role == .node else { return }
+      feed(.gossip(member.name, change == .died ? .dead : .suspect))
+    case .joined, .updated, .refuted:
+      noteMeta(of: member)
+      if change != .updated { feed(.gossip(member.name, .alive)) }
+    }
+  }
+
+  /// A node's own announcement counts at once, without waiting for the next poll.
+  private func noteMeta(of member: ClusterMember) {
+    guard let node = known[member.name] else { return }
+    if member.meta.http != node.authority {
+      known[member.name] = nil
+      dispatcher.nodeGone(member.name)
+    } else if member.meta.isDraining {
+      set(.draining, of: member.name)
+    } else if member.meta.isSlow {
+      set(.slow, of: member.name)
+    }
+  }
+
+  /// A challenge runs gossip's timers, which may bring the next input. The queue keeps the effects in order.
+  private func feed(_ input: AccusationReview.Input) {
+    guard !isClosed else { return }
+    var effects: [AccusationReview.Effect] = []
+    review.handle(input, at: dispatcher.loop.now, into: &effects)
+    for effect in effects { pendingEffects.append(effect) }
+    while let effect = pendingEffects.popFirst() {
+      switch effect {
+      case .apply(let name, let state): apply(state, to: name)
+      case .challenge(let name, let overStream): membership.challenge(name, overStream: overStream)
+      case .wake(let moment):
+        timer?.cancel()
+        timer = dispatcher.loop.schedule(at: moment) { [weak self] in self?.feed(.wake) }
+      }
+    }
+  }
+
+  private func apply(_ state: AccusationReview.State, to name: String) {
+    guard let node = known[name] else { return }
+    switch state {
+    case .alive:
+      guard node.report.availability == .suspect, let member = membership.member(named: name) else { return }
+      set(availability(of: member, nil), of: name)
+    case .suspect: set(.suspect, of: name)
+    case .dead:
+      known[name] = nil
+      dispatcher.nodeUnreachable(name)
+    }
   }
 
   private func set(_ availability: NodeReport.Availability, of name: String) {

@@ -83,8 +83,8 @@ extension ClusterView {
 
   private func writeNodes(into metrics: inout MetricsWriter) {
     metrics.gauge(
-      "ignareo_nodes_unreachable", "Nodes that are alive in gossip, but whose HTTP API does not respond.",
-      service.dispatcher.unreachableNodes().count)
+      "ignareo_nodes_unreachable", "Nodes that gossip, but whose HTTP API does not respond.",
+      service.dispatcher.findings.unreachable.count)
     let ejected = service.dispatcher.machine.scheduler.ejectedNodes
     metrics.gauge("ignareo_nodes_ejected", "Nodes that cannot connect while their peers can, by name and error code.") {
       for node in ejected { $0.sample(1, ["node": node.name, "cause": node.code.rawValue]) }

@@ -29,22 +29,26 @@ final class ClusterView: @unchecked Sendable {
     (self.service, self.membership, self.journalID) = (service, membership, journalID)
     board = LoadBoard(
       membership: membership, client: service.client, calls: service.dispatcher.calls, mode: .follow)
+    watch = NodeWatch(membership: membership, board: board, dispatcher: service.dispatcher)
     nodes = NodesView(
       membership: membership, board: board,
-      faults: { [dispatcher = service.dispatcher] in
+      faults: { [dispatcher = service.dispatcher, watch] members in
         let scheduler = dispatcher.machine.scheduler
         var faults: [String: NodeFault] = [:]
         for node in scheduler.ejectedNodes { faults[node.name, default: NodeFault()].ejection = node.cause }
         for node in scheduler.impairedNodes { faults[node.name, default: NodeFault()].impairment = node.problem }
+        for member in members {
+          if let text = watch.gossipProblem(of: member) { faults[member.name, default: NodeFault()].gossip = text }
+        }
         return faults
       })
     keys = KeysView(membership: membership)
-    watch = NodeWatch(membership: membership, board: board, dispatcher: service.dispatcher)
     startedAt = service.loop.now
-    service.dispatcher.expectedNodes = { [weak membership] in
-      let nodes = (membership?.members ?? []).filter { $0.meta.role == .node && $0.isListening }.map(\.name)
+    service.dispatcher.expectedNodes = { [weak watch] in
+      let nodes = (watch?.liveNodes ?? []).map(\.name)
       return nodes.isEmpty ? nil : nodes
     }
+    service.dispatcher.findings = NodeFindings(board: board, nodes: nodes)
     noteLag()
   }
 
@@ -53,6 +57,7 @@ final class ClusterView: @unchecked Sendable {
   func close() {
     service.loop.execute { [self] in
       board.close()
+      watch.close()
       timer?.cancel()
     }
   }
@@ -113,7 +118,7 @@ final class ClusterView: @unchecked Sendable {
 
   /// `GET /task-types`: what the nodes say that can be run, each type from one of the nodes that have it.
   private func answerTaskTypes(_ exchange: HTTPExchange) {
-    let living = membership.members.filter { $0.meta.role == .node && $0.isListening }
+    let living = watch.liveNodes
     let loads = board.loads
     var nodesOfType: [String: [ClusterMember]] = [:]
     for member in living {

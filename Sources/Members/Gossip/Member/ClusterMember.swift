@@ -21,17 +21,20 @@ package struct ClusterMember: Sendable {
   package let roundTrip: Duration?
   /// What is wrong with it, with the way out, in words for people; nil when all is well.
   package let problem: String?
+  /// Whether this process's recent probes reached it only over TCP.
+  package let lacksUDP: Bool
   /// Whether it is this process.
   package let isSelf: Bool
 
   package init(
     name: String, gossip: SocketAddress, state: MemberState, incarnation: UInt32, since: Timestamp, meta: MemberMeta,
     suspectedBy: [String] = [], diesIn: Duration? = nil, roundTrip: Duration? = nil, problem: String? = nil,
-    isSelf: Bool = false
+    lacksUDP: Bool = false, isSelf: Bool = false
   ) {
     (self.name, self.gossip, self.state, self.incarnation) = (name, gossip, state, incarnation)
     (self.since, self.meta, self.suspectedBy) = (since, meta, suspectedBy)
-    (self.diesIn, self.roundTrip, self.problem, self.isSelf) = (diesIn, roundTrip, problem, isSelf)
+    (self.diesIn, self.roundTrip, self.problem) = (diesIn, roundTrip, problem)
+    (self.lacksUDP, self.isSelf) = (lacksUDP, isSelf)
   }
 
   /// Where it can be dialled, as far as that is known without a name server.

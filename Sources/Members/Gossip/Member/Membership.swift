@@ -221,6 +221,11 @@ package final class Membership: @unchecked Sendable {
     feed(.setMeta(bytes))
   }
 
+  package var probeInterval: Duration { machine.configuration.probeInterval }
+
+  /// Asks a suspect or dead member to refute; see `Swim.Input.challenge`.
+  package func challenge(_ name: String, overStream: Bool) { feed(.challenge(name, overStream: overStream)) }
+
   /// Says good-bye and returns once the cluster had time to hear it: about a second, `Swim.Limits.leave` at most.
   package func leave() async {
     await withUnsafeContinuation { (continuation: UnsafeContinuation<Void, Never>) in
@@ -365,7 +370,9 @@ package final class Membership: @unchecked Sendable {
       state: member.state, incarnation: member.incarnation, since: calendar.time(of: began, now: loop.now),
       meta: MemberMeta(bytes: member.meta), suspectedBy: member.suspectedBy,
       diesIn: member.state == .suspect ? machine.deathDue(of: member.name).map { $0 - loop.now } : nil,
-      roundTrip: isListening ? member.roundTrip : nil, problem: problem(of: member), isSelf: member.name == name)
+      roundTrip: isListening ? member.roundTrip : nil, problem: problem(of: member),
+      lacksUDP: isListening && member.streamOnlyProbes >= GossipLimits.notableStreamOnlyProbes,
+      isSelf: member.name == name)
   }
 
   private func problem(of member: Member) -> String? {

@@ -1,3 +1,4 @@
+import HTTP
 import Loop
 import Messages
 package import Net
@@ -18,8 +19,21 @@ extension LoadBoard {
         }
         return .load(load)
       } catch {
-        return .none(reason: error.message)
+        guard mode == .follow, let fix = Self.fix(for: error, at: authority) else {
+          return .none(reason: error.message)
+        }
+        return .none(reason: "\(error.message). \(fix)")
       }
+    }
+  }
+
+  private static func fix(for error: HTTPClientError, at authority: Authority) -> String? {
+    switch error.code {
+    case .connect, .timeout, .dns:
+      "If it is running, allow TCP from the coordinators to \(authority). Behind NAT or in a container, forward its "
+        + "HTTP and gossip ports and set --advertise, or connect the hosts with WireGuard"
+    case .tls: "Give it a certificate of this cluster's CA: `ignareo certs issue NAME`"
+    default: nil
     }
   }
 }

@@ -27,12 +27,13 @@ package final class LoadBoard: @unchecked Sendable {
 
   private struct Entry {
     var http: Authority
+    /// Identifies the process that `history` is about.
+    var started: Int64?
+    var history: PollHistory
     var load: MemberLoad?
-    var isAsking = false
-    /// Times in a row that it gave no answer, and why not.
-    var silences = 0
-    var reason = ""
-    var answeredAt: Instant?
+    var clock = ClockFilter()
+    /// The number of the poll that is queued or in progress.
+    var poll: Int?
   }
 
   private static let period: Duration = .seconds(1)
@@ -40,8 +41,7 @@ package final class LoadBoard: @unchecked Sendable {
   private static let followTimeout: Duration = .seconds(5)
   private static let demandTimeout: Duration = .milliseconds(500)
   private static let concurrency = 256
-  /// One that is busy may miss an answer or two.
-  package static let notableSilences = 3
+  package static let notableSilences = PollHistory.notableFailures
 
   private let membership: Membership
   private let ask: Ask
@@ -52,15 +52,20 @@ package final class LoadBoard: @unchecked Sendable {
   /// When everybody who answers in time had answered.
   private var freshSince: Instant?
   private var waiting: [() -> Void] = []
-  private var queue: [String] = []
+  private var queue = FIFO<(name: String, poll: Int)>()
+  private var lastPoll = 0
+  /// The number of nodes that the last round asked.
+  private var roundSize = 0
   private var asking = 0
   private var isClosed = false
   /// When any node last responded.
   package private(set) var lastResponse: Instant?
   /// A node answered; its own words, not yet old.
   package var onLoad: ((ClusterMember, MemberLoad) -> Void)?
-  /// A node that gossip calls alive did not answer, so many times in a row.
+  /// A node did not respond, so many times in a row.
   package var onSilence: ((ClusterMember, _ times: Int, _ reason: String) -> Void)?
+  /// Whether to keep polling a node that gossip has declared dead.
+  package var doubtsDeath: (_ name: String) -> Bool = { _ in false }
 
   package init(membership: Membership, mode: Mode, ask: @escaping Ask) {
     membership.loop.assertCurrent()
@@ -82,16 +87,30 @@ package final class LoadBoard: @unchecked Sendable {
     return entries.compactMapValues(\.load)
   }
 
-  /// Why nodes that gossip calls alive do not answer, by name.
-  package var silences: [String: String] {
+  package func silence(of member: ClusterMember) -> NodeSilence? {
     loop.assertCurrent()
-    return entries.compactMapValues { $0.silences >= Self.notableSilences ? $0.reason : nil }
+    return entries[member.name]?.history.silence(in: member.state, at: loop.now)
+  }
+
+  /// The nodes that run but do not respond, by name.
+  package var unreachableNodes: [(name: String, cause: String)] {
+    loop.assertCurrent()
+    return entries.filter { $0.value.history.failures > 0 }.keys.sorted().compactMap { name in
+      guard let silence = membership.member(named: name).flatMap(silence), silence.isRunning else { return nil }
+      return (name, silence.reason)
+    }
+  }
+
+  /// Only a coordinator measures it.
+  package func clockOffset(of name: String) -> ClockOffset? {
+    loop.assertCurrent()
+    return entries[name]?.clock.best
   }
 
   /// How long ago they answered, by name; without those that never did.
   func answers(of names: [String]) -> [String: Duration] {
     loop.assertCurrent()
-    let times = names.compactMap { name in entries[name]?.answeredAt.map { (name, loop.now - $0) } }
+    let times = names.compactMap { name in entries[name]?.history.respondedAt.map { (name, loop.now - $0) } }
     return Dictionary(uniqueKeysWithValues: times)
   }
 
@@ -121,62 +140,84 @@ package final class LoadBoard: @unchecked Sendable {
   private func note(_ change: MemberChange, _ member: ClusterMember) {
     switch change {
     case .joined, .updated, .refuted:
+      entries[member.name]?.history.recordGossip()
+      // A poll from before the node's death may hang until its timeout.
+      if change == .joined { entries[member.name]?.poll = nil }
       guard mode == .follow, !isClosed else { return }
-      enqueue(member)
+      enqueue(member, hasJustJoined: true)
       askNext()
-    case .died, .left, .forgotten: entries[member.name] = nil
-    case .suspected: break
+    case .died where mode == .onDemand, .left, .forgotten: entries[member.name] = nil
+    case .suspected, .died: break
     }
   }
 
-  private var freshness: Duration { max(.milliseconds(100), .milliseconds(entries.count)) }
+  private var freshness: Duration { max(.milliseconds(100), .milliseconds(roundSize)) }
 
   private func askEverybody() {
-    for member in membership.members { enqueue(member) }
+    roundSize = 0
+    for member in membership.members where !member.isSelf && member.meta.role == .node {
+      guard member.isListening || doubtsDeath(member.name) else {
+        entries[member.name]?.load = nil
+        continue
+      }
+      roundSize += 1
+      enqueue(member, hasJustJoined: false)
+    }
     askNext()
   }
 
-  private func enqueue(_ member: ClusterMember) {
-    guard !member.isSelf, member.meta.role == .node, let http = member.meta.http else { return }
-    guard member.state == .alive || member.state == .suspect else { return }
-    if entries[member.name]?.http != http { entries[member.name] = Entry(http: http) }
-    guard entries[member.name]?.isAsking == false else { return }
-    entries[member.name]?.isAsking = true
-    queue.append(member.name)
+  private func enqueue(_ member: ClusterMember, hasJustJoined: Bool) {
+    guard member.meta.role == .node, let http = member.meta.http else { return }
+    let fresh = Entry(http: http, started: member.meta.started, history: PollHistory(hasJustJoined: hasJustJoined))
+    var entry = entries[member.name].flatMap { $0.http == http ? $0 : nil } ?? fresh
+    if entry.started != fresh.started { (entry.started, entry.history) = (fresh.started, fresh.history) }
+    if entry.poll == nil {
+      lastPoll += 1
+      entry.poll = lastPoll
+      queue.append((member.name, lastPoll))
+    }
+    entries[member.name] = entry
   }
 
   private func askNext() {
-    while asking < Self.concurrency, !queue.isEmpty {
-      let name = queue.removeFirst()
-      guard let entry = entries[name] else { continue }
+    while asking < Self.concurrency, let (name, poll) = queue.popFirst() {
+      guard let entry = entries[name], entry.poll == poll else { continue }
       asking += 1
-      loop.spawn { [self] in
-        let answer = await ask(name, entry.http, mode == .follow ? Self.followTimeout : Self.demandTimeout)
+      loop.spawn { [self, http = entry.http] in
+        let start = MonotonicClock.now
+        let answer = await ask(name, http, mode == .follow ? Self.followTimeout : Self.demandTimeout)
         asking -= 1
-        take(answer, from: name, at: entry.http)
+        // The node may have left or returned meanwhile.
+        if entries[name]?.poll == poll { take(answer, from: name, roundTrip: MonotonicClock.now - start) }
         askNext()
         if asking == 0 { finishWaiting() }
       }
     }
   }
 
-  private func take(_ answer: Answer, from name: String, at http: Authority) {
-    // Gone, or started again elsewhere, while it was asked.
-    guard entries[name]?.http == http else { return }
-    entries[name]?.isAsking = false
+  private func take(_ answer: Answer, from name: String, roundTrip: Duration) {
+    entries[name]?.poll = nil
     guard !isClosed, let member = membership.member(named: name) else { return }
     switch answer {
     case .load(let load):
       entries[name]?.load = load
-      entries[name]?.silences = 0
-      entries[name]?.answeredAt = loop.now
+      entries[name]?.history.recordResponse(at: loop.now)
+      if mode == .follow { measureClock(of: name, load, roundTrip: roundTrip) }
       lastResponse = loop.now
       onLoad?(member, load)
     case .none(let reason):
-      entries[name]?.silences += 1
-      entries[name]?.reason = reason
-      onSilence?(member, entries[name]?.silences ?? 0, reason)
+      entries[name]?.history.recordFailure(reason, at: loop.now)
+      onSilence?(member, entries[name]?.history.failures ?? 0, reason)
     }
+  }
+
+  private func measureClock(of name: String, _ load: MemberLoad, roundTrip: Duration) {
+    guard let time = load.clockMicroseconds else {
+      entries[name]?.clock = ClockFilter()
+      return
+    }
+    let sample = ClockOffset(nodeMicroseconds: time, ownMicroseconds: WallClock.microseconds, roundTrip: roundTrip)
+    entries[name]?.clock.add(sample)
   }
 
   private func finishWaiting() {

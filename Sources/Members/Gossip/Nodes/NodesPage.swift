@@ -30,7 +30,7 @@ struct NodesPage {
     let isAccused = member.state == .suspect || member.state == .dead
     let accusers =
       isAccused && !member.suspectedBy.isEmpty ? " by \(member.suspectedBy.joined(separator: ", "))" : ""
-    let problem = report.problem(of: member).map { ": \($0)" } ?? ""
+    let problem = report.problem(of: member).map { ": \($0.text)" } ?? ""
     let tags = member.meta.tags.sorted { $0.key < $1.key }.map { "\($0.key)=\($0.value)" }.joined(separator: " ")
     let cells: [String] = [
       member.name, member.meta.roleName, "\(member.state)\(marks)\(accusers)\(problem)",

@@ -9,26 +9,22 @@ package struct NodesReport: Sendable {
   package let members: [ClusterMember]
   /// By name; who was not asked or has not answered yet is missing.
   package let loads: [String: MemberLoad]
-  /// By name: why it does not say what it does.
-  private let silences: [String: String]
   /// By the name of a suspect: how long ago it answered this process over HTTP all the same.
   private let answers: [String: Duration]
   /// By name.
   private let faults: [String: NodeFault]
+  private let isFromCoordinator: Bool
 
   package init(
-    members: [ClusterMember], loads: [String: MemberLoad], silences: [String: String] = [:],
-    answers: [String: Duration] = [:], faults: [String: NodeFault] = [:]
+    members: [ClusterMember], loads: [String: MemberLoad], answers: [String: Duration] = [:],
+    faults: [String: NodeFault] = [:]
   ) {
-    (self.members, self.loads, self.silences, self.answers) = (members, loads, silences, answers)
-    self.faults = faults
+    (self.members, self.loads, self.answers, self.faults) = (members, loads, answers, faults)
+    isFromCoordinator = members.contains { $0.isSelf && $0.meta.role == .coordinator }
   }
 
-  func problem(of member: ClusterMember) -> String? {
-    if let problem = member.problem { return problem }
-    guard member.isListening else { return nil }
-    if let reason = silences[member.name] { return "gets no tasks because it does not respond over HTTP: \(reason)" }
-    return faults[member.name]?.problem
+  package func problem(of member: ClusterMember) -> NodeProblem? {
+    (faults[member.name] ?? NodeFault()).problem(of: member, isCoordinator: isFromCoordinator)
   }
 
   /// How many nodes are in which state, and what the living ones can do and do now.
@@ -125,7 +121,10 @@ package struct NodesReport: Sendable {
       }
       object.member("dead_in_s", ifPresent: member.diesIn.map(Self.seconds))
       object.member("last_answer_s", ifPresent: answers[member.name].map(Self.seconds))
-      object.member("problem", ifPresent: problem(of: member))
+      if let problem = problem(of: member) {
+        object.member("problem", problem.text)
+        object.member("problem_severity", problem.severity.rawValue)
+      }
       object.member("version", ifPresent: member.meta.version)
       object.member("tags") { value in
         value.object { tags in
@@ -133,6 +132,9 @@ package struct NodesReport: Sendable {
         }
       }
       object.member("rtt_ms", ifPresent: member.roundTrip.map { Self.rounded($0.inMilliseconds) })
+      if member.isListening, let clock = faults[member.name]?.clock {
+        object.member("clock_offset_s", clock.offset.inMilliseconds.rounded() / 1_000)
+      }
       let load = load(of: member)
       if let load { Self.write(load, into: &object) }
       if load != nil || (member.meta.role == .node && member.isListening) { object.member("slow", isSlow(member)) }

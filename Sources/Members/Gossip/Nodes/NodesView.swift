@@ -11,14 +11,14 @@ package final class NodesView: @unchecked Sendable {
   let membership: Membership
   private let board: LoadBoard
   private let ownStatus: (() -> [UInt8])?
-  private let faults: () -> [String: NodeFault]
+  private let faults: ([ClusterMember]) -> [String: NodeFault]
 
   /// - Parameters:
   ///   - ownStatus: the body of this process's own `GET /status`, if it is a node; it is not asked over HTTP.
   ///   - faults: by name, what this process has found wrong with nodes, if it is a coordinator.
   package init(
     membership: Membership, board: LoadBoard, ownStatus: (() -> [UInt8])? = nil,
-    faults: @escaping () -> [String: NodeFault] = { [:] }
+    faults: @escaping ([ClusterMember]) -> [String: NodeFault] = { _ in [:] }
   ) {
     (self.membership, self.board, self.ownStatus, self.faults) = (membership, board, ownStatus, faults)
   }
@@ -29,9 +29,12 @@ package final class NodesView: @unchecked Sendable {
     if let ownStatus { loads[membership.name] = MemberLoad(status: ownStatus()) }
     let members = membership.members
     let suspects = members.filter { $0.state == .suspect }.map(\.name)
-    return NodesReport(
-      members: members, loads: loads, silences: board.silences, answers: board.answers(of: suspects),
-      faults: faults())
+    var faults = faults(members)
+    for member in members where member.meta.role == .node {
+      faults[member.name, default: NodeFault()].silence = board.silence(of: member)?.reason
+      faults[member.name]?.clock = board.clockOffset(of: member.name)
+    }
+    return NodesReport(members: members, loads: loads, answers: board.answers(of: suspects), faults: faults)
   }
 
   /// `GET /nodes`: JSON, or a page where HTML is more welcome.

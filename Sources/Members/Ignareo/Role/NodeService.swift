@@ -129,7 +129,7 @@ package final class NodeService: @unchecked Sendable {
     (told.version, told.connectionsPerHost) = (MessageVersion.current, connectionsPerHost)
     told.readStores = runners[0].stores.readableNames
     (told.stores, told.process) = (runners[0].stores.names, process.update(lag: loop.lag))
-    told.shardHistory = api.shardHistory
+    (told.shardHistory, told.clockMicroseconds) = (api.shardHistory, WallClock.microseconds)
     (told.taskTypes, told.repeatableTypes) = (pool.types.names, pool.types.repeatableNames)
     var writer = JSONWriter()
     writer.object { object in

@@ -13,7 +13,7 @@ const levels = {
     "journal", "expired", "dead", "unreachable", "ejected", "impaired", "task_type", "where", "errors", "retries",
     "host_down", "expiry_bad",
   ],
-  warn: ["suspect", "node", "dns", "silent", "unknown", "expiry_warn", "failed"],
+  warn: ["suspect", "node", "degraded", "dns", "silent", "unknown", "expiry_warn", "failed"],
   info: ["limit", "outdated"],
 };
 const order = Object.values(levels).flat();
@@ -49,8 +49,9 @@ function calmHeadline(isEmpty, isLimited) {
   return t(isLimited ? "well_limited" : live.tasks.running + live.tasks.queued ? "well" : "well_done");
 }
 
+/** A node with a `problem` has the texts of its state. */
 const reported = () =>
-  live.problems.map(problem => (levels.bad.includes(problem.state) ? { ...problem, kind: problem.state } : problem));
+  live.problems.map(problem => (problem.node && problem.text ? { ...problem, kind: problem.state } : problem));
 
 /** The coordinator reports a node only while it holds tasks. One entry for each state keeps the list short. */
 function nodeProblems() {

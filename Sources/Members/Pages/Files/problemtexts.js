@@ -7,6 +7,7 @@ export const problemTexts = {
   headline_unreachable: ["{node} is unreachable", "无法连接 {node}"],
   headline_ejected: ["{node} is ejected", "{node} 已被摘除"],
   headline_impaired: ["{node} is impaired", "{node} 部分故障"],
+  headline_degraded: ["{node} needs attention", "{node} 需要注意"],
   headline_node: ["{node} is {state}", "{node}：{state}"],
   headline_task_type: ["{tasks} cannot run", "{tasks}无法运行"],
   headline_where: ["{tasks} cannot run", "{tasks}无法运行"],
@@ -22,6 +23,7 @@ export const problemTexts = {
   problem_unreachable: ["The coordinator cannot reach {node} over HTTP: {text}", "协调器无法通过 HTTP 连接 {node}：{text}"],
   problem_ejected: ["{node} cannot connect while other nodes can: {text}", "{node} 无法建立连接，而其他节点可以：{text}"],
   problem_impaired: ["{node}: {text}", "{node}：{text}"],
+  problem_degraded: ["{node}: {text}", "{node}：{text}"],
   problem_outdated: [
     "{nodes} outdated, without some features of the coordinator's release: {names}",
     "{nodes}版本较旧，缺少协调器版本的功能：{names}",

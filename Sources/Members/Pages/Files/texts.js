@@ -60,6 +60,7 @@ const texts = {
   n_cancelled: ["{n} cancelled", "{n} 个已取消"],
   alive: ["alive", "正常"],
   ejected: ["ejected", "已摘除"],
+  degraded: ["degraded", "降级"],
   impaired: ["impaired", "部分故障"],
   outdated: ["outdated", "版本较旧"],
   missing_features: ["Gets no tasks that need {features}", "不会收到需要以下功能的任务：{features}"],

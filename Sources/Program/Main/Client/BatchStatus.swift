@@ -56,6 +56,8 @@ struct BatchStatus {
   var limits: [(key: String, words: String)] = []
   /// Types of waiting tasks that no node has.
   var missingTypes: [String] = []
+  /// Nodes that may have those types or tags, but that the coordinator cannot reach.
+  var unreachableNodes: [(name: String, cause: String)] = []
   var nodes: [NodeShare] = []
   var duration: Percentiles?
   /// What of it the coordinator's disk has lost, in its words.
@@ -102,6 +104,9 @@ struct BatchStatus {
     awaited = value["awaited"].map { ($0["host"]?.string ?? "", $0["reason"]?.string ?? "") }
     journalError = value["journal_error"].map { ($0["code"]?.string == "no_space", $0["message"]?.string ?? "") }
     unservable = ["task_type", "where"].compactMap { value["waiting"]?[$0]?.int }.reduce(0, +)
+    unreachableNodes = (value["unreachable_nodes"]?.elements ?? []).map {
+      ($0["node"]?.string ?? "?", $0["cause"]?.string ?? "?")
+    }
     missingTypes = value["missing_task_types"]?.elements?.compactMap(\.string) ?? []
     if !missingTypes.isEmpty { waitingFor = "a node with \(missingTypes.joined(separator: ", "))" }
     if waitingFor == nil, let pools = value["missing_items"]?.elements?.compactMap(\.string), !pools.isEmpty {

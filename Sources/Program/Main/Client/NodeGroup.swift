@@ -6,6 +6,8 @@ struct NodeGroup {
 
   private(set) var members: [String]
   let text: String
+  /// Whether the members' `problem` is only a warning.
+  let isWarning: Bool
 
   /// `a, b, c and 30 more`.
   var names: String {
@@ -13,8 +15,11 @@ struct NodeGroup {
     return members.count > Self.namesShown ? "\(first) and \(members.count - Self.namesShown) more" : first
   }
 
-  /// By their `problem`.
-  static func withProblems(in response: JSONValue) -> [NodeGroup] { groups(in: response) { $0["problem"]?.string } }
+  /// By their `problem`, errors first.
+  static func withProblems(in response: JSONValue, named isWanted: (String) -> Bool = { _ in true }) -> [NodeGroup] {
+    let all = groups(in: response) { $0["name"]?.string.map(isWanted) == true ? $0["problem"]?.string : nil }
+    return all.filter { !$0.isWarning } + all.filter(\.isWarning)
+  }
 
   /// By the features of the coordinator's release that they lack.
   static func outdated(in response: JSONValue) -> [NodeGroup] {
@@ -27,7 +32,7 @@ struct NodeGroup {
       guard let name = node["name"]?.string, let text = text(node) else { return }
       if let offset = offsets[text] { return groups[offset].members.append(name) }
       offsets[text] = groups.count
-      groups.append(NodeGroup(members: [name], text: text))
+      groups.append(NodeGroup(members: [name], text: text, isWarning: node["problem_severity"]?.string == "warning"))
     }
     return groups
   }

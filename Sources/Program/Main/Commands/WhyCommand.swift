@@ -70,7 +70,7 @@ enum WhyCommand {
     if batch.isPaused {
       lines.append(batch.stopReason.map { "It is paused: \($0)." } ?? sentence("paused", answer))
     } else if let nodes = answer["unreachable_nodes"]?.elements {
-      lines += unreachable(nodes, answer)
+      lines.append(unreachable(nodes, answer))
     } else if let lease = answer["silent_lease"] {
       lines += silentHolder(lease)
     } else if let reason = answer["waiting_for"]?.string {
@@ -94,14 +94,13 @@ enum WhyCommand {
     return lines
   }
 
-  /// An unreachable node is the likelier cause than a missing task type or tag, so it comes first.
-  private static func unreachable(_ nodes: [JSONValue], _ batch: JSONValue) -> [String] {
+  /// An unreachable node is the likelier cause than a missing task type or tag, so it comes first. `problems` has
+  /// the details.
+  private static func unreachable(_ nodes: [JSONValue], _ batch: JSONValue) -> String {
     let types = batch["missing_task_types"]?.elements?.compactMap(\.string).joined(separator: ", ")
     let need = types.map { "the task type \($0)" } ?? "the tags that `where` asks for"
-    let causes = nodes.map {
-      "Node \($0["node"]?.string ?? "?") is alive, but unreachable over HTTP: \($0["cause"]?.string ?? "?")."
-    }
-    return causes + ["No reachable node has \(need). Check firewalls and certificates with `ignareo doctor`."]
+    let names = nodes.compactMap { $0["node"]?.string }.joined(separator: ", ")
+    return "The coordinator cannot reach \(names), and no reachable node has \(need)."
   }
 
   private static func silentHolder(_ lease: JSONValue) -> [String] {
@@ -119,13 +118,8 @@ enum WhyCommand {
   ///   - response: the body of `GET /nodes`.
   ///   - names: the nodes of interest; nil for all.
   static func problems(_ response: JSONValue, of names: Set<String>? = nil) -> [String] {
-    let lines: [String] = (response["nodes"]?.elements ?? []).compactMap { node in
-      guard node["state"]?.string == "alive", let name = node["name"]?.string, names?.contains(name) ?? true else {
-        return nil
-      }
-      return node["problem"]?.string.map { "Node \(name): \($0)." }
-    }
-    return Array(lines.prefix(3))
+    let groups = NodeGroup.withProblems(in: response) { names?.contains($0) ?? true }
+    return groups.prefix(3).map { "\($0.members.count == 1 ? "Node" : "Nodes") \($0.names): \($0.text)." }
   }
 
   /// The most frequent cause of retries, and of final errors.

@@ -77,8 +77,9 @@ enum ClusterHealth {
     do throws(Failure) { answer = try await client.poll("/nodes") } catch {
       return error.status == .unreachable ? [.ill("cluster", "no active coordinator was reached", error.text)] : []
     }
-    let problems = NodeGroup.withProblems(in: answer).map {
-      Diagnosis.ill("node", "\($0.names) \($0.members.count == 1 ? "has" : "have") a problem", $0.text)
+    let problems = NodeGroup.withProblems(in: answer).map { group -> Diagnosis in
+      let finding = "\(group.names) \(group.members.count == 1 ? "has" : "have") a problem"
+      return group.isWarning ? .advice("node", finding, group.text) : .ill("node", finding, group.text)
     }
     let start = firstNode(answer, isLocked: client.access.authorities != nil)
     let count =

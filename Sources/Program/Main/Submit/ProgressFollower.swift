@@ -30,6 +30,7 @@ final class ProgressFollower: @unchecked Sendable {
   /// When it was first seen that no node has a type of the batch's tasks.
   private var missingSince: Instant?
   private var hasToldMissing = false
+  private var hasReportedUnreachable = false
   private var toldDetail: String?
   private var reportedWarnings: Set<String> = []
   private var sleeper: Task<Void, any Error>?
@@ -101,6 +102,10 @@ final class ProgressFollower: @unchecked Sendable {
       if batch.done + batch.unservable == batch.total { throw Failure("stopped: \(obstacle)", code: Self.stopped) }
       if exchange(&toldDetail, with: obstacle) != obstacle { view.alert(obstacle) }
       return
+    }
+    if let node = batch.unreachableNodes.first {
+      guard !exchange(&hasReportedUnreachable, with: true) else { return }
+      return view.alert(Table.printable("the batch is waiting, and node \(node.name) is unreachable: \(node.cause)"))
     }
     if let detail = batch.detail, batch.waitingFor == "where", exchange(&toldDetail, with: detail) != detail {
       view.alert("the batch is waiting: \(Table.printable(detail))")

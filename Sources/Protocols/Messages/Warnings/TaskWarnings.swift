@@ -6,6 +6,7 @@ package struct TaskWarnings: Equatable, Sendable {
     package static let masked = Code(rawValue: "masked")
     package static let truncated = Code(rawValue: "truncated")
     package static let actionLinks = Code(rawValue: "action_links")
+    package static let clockOffset = Code(rawValue: "clock_offset")
     package static let errorInBody = Code(rawValue: "error_in_body")
     package static let headersWithheld = Code(rawValue: "headers_withheld")
     package static let listingChanged = Code(rawValue: "listing_changed")

@@ -1,0 +1,39 @@
+import Batch
+import Gossip
+import Messages
+
+/// What polls and gossip have found wrong with nodes, for batches, results and the dashboard. An embedded coordinator
+/// has neither, and so no findings.
+///
+/// Guarded by: the loop's thread.
+struct NodeFindings {
+  weak var board: LoadBoard?
+  weak var nodes: NodesView?
+
+  /// The nodes that run but do not respond over HTTP, so that they get no tasks.
+  var unreachable: [(name: String, cause: String)] { board?.unreachableNodes ?? [] }
+
+  /// The members whose `problem` is only a warning.
+  var degraded: [(name: String, cause: String)] {
+    guard let report = nodes?.report else { return [] }
+    return report.members.compactMap { member in
+      report.problem(of: member).flatMap { $0.severity == .warning ? (member.name, $0.text) : nil }
+    }
+  }
+
+  /// A node measures `late_ms` by its own clock, so a wrong clock makes late results look punctual.
+  func addingClockWarnings(to news: ShardNews, from node: String) -> ShardNews {
+    guard case .results(var ends) = news, ends.contains(where: { $0.lateMilliseconds != nil }),
+      let discrepancy = board?.clockOffset(of: node)?.discrepancy
+    else { return news }
+    let message =
+      "the clock of node \(node) is \(discrepancy) the coordinator's, and late_ms does not include that; "
+      + "synchronize both machines with NTP"
+    for index in ends.indices where ends[index].lateMilliseconds != nil {
+      var warnings = ends[index].warnings ?? TaskWarnings()
+      warnings.add(.clockOffset, message)
+      ends[index].warnings = warnings
+    }
+    return .results(ends)
+  }
+}
