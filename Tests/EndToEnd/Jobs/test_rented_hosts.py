@@ -132,7 +132,7 @@ def test_a_node_behind_nat_has_a_problem_also_while_it_is_dead(processes, behind
     why = client.text("why", batch)
     assert "The coordinator cannot reach laptop" in why
     assert problem in why
-    assert "✗ node laptop has a problem" in client.text("doctor")
+    assert problem in client.text("doctor")
 
 
 @pytest.mark.skipif(not os.access("/dev/net/tun", os.W_OK), reason="wireguard-go needs /dev/net/tun")

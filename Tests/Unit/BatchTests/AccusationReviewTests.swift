@@ -65,11 +65,13 @@ import Testing
     #expect(bench.symptom == nil)
   }
 
-  @Test("a successor at the same address does not save the accused process")
-  func successor() {
+  @Test(
+    "a successor at the same address does not save the process, until it announces itself", arguments: [1_500, 2_500])
+  func successor(accusedAt: Int) {
     var bench = Bench()
-    bench.gossip(.dead, at: 1_500)
+    bench.run(until: 1_000)
     bench.process = 2
+    bench.gossip(.dead, at: accusedAt)
     bench.gossip(.alive, at: 6_500)
     bench.gossip(.suspect, at: 7_500)
     #expect(bench.applied == ["dead 3000", "alive 6500"])
@@ -108,18 +110,22 @@ import Testing
     #expect(bench.challenges == ["udp 1500"])
   }
 
-  @Test("three false accusations are a symptom, until two quiet minutes or a restart", arguments: [true, false])
-  func symptom(restarts: Bool) {
+  @Test(
+    "three false accusations are a symptom, for two quiet minutes at most", arguments: ["quiet", "restart", "kill"])
+  func symptom(end: String) {
     var bench = Bench()
     for time in [10_000, 100_000, 200_000] {
       #expect(bench.symptom == nil)
       bench.gossip(.suspect, at: time)
       bench.gossip(.alive, at: time + 100)
     }
-    bench.run(until: 319_000)
+    bench.run(until: 317_000)
     #expect(bench.symptom == .accusedByPeers)
-    if restarts { bench.process = 2 }
-    bench.run(until: restarts ? 320_000 : 320_100)
+    if end != "quiet" {
+      bench.process = end == "kill" ? nil : 2
+      bench.gossip(end == "kill" ? .suspect : .alive, at: 317_500)
+    }
+    bench.run(until: end == "quiet" ? 320_100 : 319_000)
     #expect(bench.symptom == nil)
   }
 

@@ -14,7 +14,7 @@ import Testing
 
   private static func failed(_ history: PollHistory, times: Int = 3) -> PollHistory {
     var history = history
-    for _ in 0..<times { history.recordFailure("no route", at: .zero) }
+    for _ in 0..<times { history.recordFailure("no route", took: .zero, at: .zero) }
     return history
   }
 
@@ -39,14 +39,14 @@ import Testing
     #expect(filter.best?.offset == .zero)
   }
 
-  @Test("a node that joins and never responds stays unreachable while it is dead, for ten minutes")
+  @Test("a node that joins and never responds stays unreachable while it is dead, for three push-pulls")
   func neverReached() {
     #expect(Self.failed(PollHistory(hasJustJoined: true), times: 2).silence(in: .alive, at: .zero) == nil)
     let history = Self.failed(PollHistory(hasJustJoined: true))
     for state in [MemberState.alive, .suspect, .dead] {
-      #expect(history.silence(in: state, at: .zero + .seconds(599)) == NodeSilence(reason: "no route", isRunning: true))
+      #expect(history.silence(in: state, at: .zero + .seconds(89)) == NodeSilence(reason: "no route", isRunning: true))
     }
-    #expect(history.silence(in: .dead, at: .zero + .seconds(600)) == nil)
+    #expect(history.silence(in: .dead, at: .zero + .seconds(90)) == nil)
     #expect(history.silence(in: .left, at: .zero) == nil)
   }
 
@@ -64,20 +64,39 @@ import Testing
     #expect(history.silence(in: .alive, at: .zero) == nil)
   }
 
-  @Test("only a problem that costs tasks is an error")
+  @Test("one timeout suffices only for a node that is known to run", arguments: [true, false])
+  func hang(hasJustJoined: Bool) {
+    var history = PollHistory(hasJustJoined: hasJustJoined)
+    history.recordFailure("timed out", took: .seconds(5), at: .zero)
+    #expect((history.silence(in: .suspect, at: .zero) != nil) == hasJustJoined)
+  }
+
+  @Test("a problem is an error only if a live node gets no tasks or fails them")
   func severity() throws {
-    let member = ClusterMember(
-      name: "n", gossip: try #require(SocketAddress(ip: "10.0.0.7", port: 7947)), state: .alive, incarnation: 1,
-      since: Timestamp(milliseconds: 0), meta: MemberMeta(role: .node, http: nil), lacksUDP: true)
+    func member(_ role: MemberRole, _ state: MemberState, at ip: String) throws -> ClusterMember {
+      ClusterMember(
+        name: ip, gossip: try #require(SocketAddress(ip: ip, port: 7947)), state: state, incarnation: 1,
+        since: Timestamp(milliseconds: 0), meta: MemberMeta(role: role, http: nil), lacksUDP: true)
+    }
+    let (coordinator, node) = (
+      try member(.coordinator, .alive, at: "10.0.0.1"), try member(.node, .alive, at: "10.0.0.7")
+    )
     var fault = NodeFault()
-    fault.clock = Self.sample(offset: 9_000, roundTrip: 2)
-    let warning = try #require(fault.problem(of: member, isCoordinator: true))
+    (fault.clock, fault.gossip) = (Self.sample(offset: 9_000, roundTrip: 2), "it is accused")
+    let warning = try #require(fault.problem(of: node, seenBy: coordinator))
     #expect(warning.severity == .warning)
-    #expect(warning.text.contains("10.0.0.7:7947 only over TCP") && warning.text.contains("9.0 s ahead"))
+    #expect(["is accused", "10.0.0.1:7947 and 10.0.0.7:7947", "9.0 s ahead"].allSatisfy { warning.text.contains($0) })
     fault.impairment = "its disk is full"
-    #expect(fault.problem(of: member, isCoordinator: true)?.severity == .error)
+    #expect(fault.problem(of: node, seenBy: coordinator)?.severity == .error)
     fault.silence = "no route"
-    #expect(fault.problem(of: member, isCoordinator: true)?.severity == .error)
-    #expect(fault.problem(of: member, isCoordinator: false)?.severity == .warning)
+    #expect(fault.problem(of: node, seenBy: coordinator)?.severity == .error)
+    #expect(fault.problem(of: node, seenBy: node)?.severity == .warning)
+    #expect(fault.problem(of: try member(.node, .dead, at: "10.0.0.7"), seenBy: coordinator)?.severity == .warning)
+  }
+}
+
+extension PollHistory {
+  fileprivate func silence(in state: MemberState, at now: Instant) -> NodeSilence? {
+    silence(in: state, pushPullInterval: .seconds(30), at: now)
   }
 }

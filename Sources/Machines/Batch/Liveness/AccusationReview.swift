@@ -9,8 +9,9 @@ package struct AccusationReview: Sendable {
   package enum State: Sendable { case alive, suspect, dead }
 
   package enum Input: Sendable {
+    /// `alive` is any announcement of the node, whether or not it was accused.
     case gossip(String, State)
-    /// `process` is nil for releases that do not report it.
+    /// `process` differs for each start; nil if the node does not report it.
     case responded(String, process: UInt64?)
     /// The node has left, or gossip has forgotten it.
     case removed(String)
@@ -28,11 +29,15 @@ package struct AccusationReview: Sendable {
     var applied = State.alive
     var accusation: OpenAccusation?
     var process: UInt64?
+    /// Gossip announces each start, so only the first response after an announcement may name a new process.
+    var mayHaveRestarted = true
     var respondedAt: Instant?
     var history = FalseAccusations()
     var timerDue: Instant?
   }
 
+  /// A node that cannot refute its death, such as one whose gossip key was removed, is expelled after this time.
+  package static let refutationLimit = Duration.seconds(10)
   /// Two poll intervals, and less than the shortest suspicion, so that a silent node dies when gossip says so.
   private static let silenceLimit = Duration.seconds(2)
 
@@ -72,7 +77,9 @@ package struct AccusationReview: Sendable {
     var node = nodes[name] ?? Node()
     defer { nodes[name] = node }
     guard state != .alive else {
-      if node.accusation.take()?.isFalse == true { node.history.recordRefuted(at: now, lifetime: symptomLifetime) }
+      node.mayHaveRestarted = true
+      let wasFalse = node.accusation.take()?.hasAlwaysResponded == true
+      if wasFalse { node.history.recordRefuted(at: now, lifetime: symptomLifetime) }
       return
     }
     node.accusation = node.accusation ?? OpenAccusation(at: now)
@@ -81,12 +88,12 @@ package struct AccusationReview: Sendable {
 
   private mutating func recordResponse(of name: String, process: UInt64?, at now: Instant) {
     var node = nodes[name] ?? Node()
-    if node.respondedAt != nil, process != node.process {
-      // Another process at the same address is no evidence for the accused one.
-      guard node.accusation == nil else { return }
+    if process != node.process {
+      // A stranger that has taken over the address is no evidence for the member.
+      guard node.mayHaveRestarted else { return }
       node.history = FalseAccusations()
     }
-    (node.process, node.respondedAt) = (process, now)
+    (node.process, node.mayHaveRestarted, node.respondedAt) = (process, false, now)
     nodes[name] = node
   }
 
@@ -99,8 +106,11 @@ package struct AccusationReview: Sendable {
 
     guard var accusation = node.accusation, !accusation.hasExpired(at: now) else { return }
     defer { node.accusation = accusation }
-    if respondsUntil == nil { accusation.recordSilence() }
-    if accusation.isIgnored(at: now) { node.history.recordIgnored(at: now, lifetime: symptomLifetime) }
+    if respondsUntil == nil {
+      accusation.recordSilence()
+      node.history = FalseAccusations()
+    }
+    if accusation.ignoresChallenges(at: now) { node.history.recordIgnored(at: now, lifetime: symptomLifetime) }
     if let attempt = accusation.takeChallenge(at: now) {
       // A stream costs far more than a datagram, so it is only for a node that is known to run.
       effects.append(.challenge(name, overStream: attempt > 1 && respondsUntil != nil))

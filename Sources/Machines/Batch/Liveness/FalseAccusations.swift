@@ -13,6 +13,7 @@ struct FalseAccusations: Sendable {
   /// Packet loss or a short stall explains fewer.
   private static let notableCount = 3
 
+  /// Consecutive ones, each within the lifetime of the one before.
   private var refuted = 0
   private var refutedUntil = Instant.zero
   private var ignoredUntil = Instant.zero

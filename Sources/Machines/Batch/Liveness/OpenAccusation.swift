@@ -2,8 +2,6 @@ import Clockwork
 
 /// A suspicion, or the death that follows it, until the node refutes.
 struct OpenAccusation: Sendable {
-  /// A node that cannot refute its death, such as one whose gossip key was removed, is expelled after this time.
-  private static let refutationLimit = Duration.seconds(10)
   private static let challengeInterval = Duration.seconds(1)
   /// Packet loss explains a shorter wait for a refutation.
   private static let notableWait = Duration.seconds(5)
@@ -13,21 +11,20 @@ struct OpenAccusation: Sendable {
   private var nextChallenge: Instant
   /// Nil until gossip declares the node dead.
   private var expiry: Instant?
-  /// Whether the node has responded all the time.
-  private(set) var isFalse = true
+  private(set) var hasAlwaysResponded = true
 
   init(at now: Instant) { (since, nextChallenge) = (now, now) }
 
   var nextReview: Instant { min(nextChallenge, expiry ?? nextChallenge) }
 
-  mutating func recordDeath(at now: Instant) { expiry = expiry ?? now + Self.refutationLimit }
+  mutating func recordDeath(at now: Instant) { expiry = expiry ?? now + AccusationReview.refutationLimit }
 
-  mutating func recordSilence() { isFalse = false }
+  mutating func recordSilence() { hasAlwaysResponded = false }
 
   func hasExpired(at now: Instant) -> Bool { expiry.map { $0 <= now } ?? false }
 
   /// Whether the node runs, and challenges evidently do not get through.
-  func isIgnored(at now: Instant) -> Bool { isFalse && now - since >= Self.notableWait }
+  func ignoresChallenges(at now: Instant) -> Bool { hasAlwaysResponded && now - since >= Self.notableWait }
 
   func state(isResponding: Bool, at now: Instant) -> AccusationReview.State {
     if isResponding, !hasExpired(at: now) { return .alive }

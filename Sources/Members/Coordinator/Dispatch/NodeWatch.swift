@@ -33,7 +33,17 @@ final class NodeWatch: @unchecked Sendable {
     board.onSilence = { [weak self] in self?.noteSilence(of: $0, times: $1, $2) }
     board.doubtsDeath = { [weak self] in self?.review.awaitsRefutation(by: $0, at: dispatcher.loop.now) ?? false }
     membership.observe { [weak self] in self?.note($0, $1) }
-    for member in membership.members where !member.isAlive && member.isListening { note(.suspected, member) }
+    adoptAccusations()
+  }
+
+  /// A standby challenges nobody, so its accusations are still open when it takes over.
+  private func adoptAccusations() {
+    let now = WallClock.now
+    for member in membership.members {
+      let age = Duration.milliseconds(now.milliseconds - member.since.milliseconds)
+      if member.isSuspect { note(.suspected, member) }
+      if member.isDead, age < AccusationReview.refutationLimit { note(.died, member) }
+    }
   }
 
   func close() {
@@ -53,7 +63,7 @@ final class NodeWatch: @unchecked Sendable {
       "members keep suspecting it although it responds to the coordinator, so it still gets tasks. If a firewall "
         + "blocks their probes, allow UDP and TCP from all members to \(member.gossip)"
     case .ignoresChallenges:
-      "it responds over HTTP but not to gossip, so it is declared dead and loses its tasks. Allow UDP and TCP from "
+      "it has responded over HTTP but not to gossip, and such a node is declared dead. Allow UDP and TCP from "
         + "the coordinators to \(member.gossip), and check its --advertise and its gossip key"
     case nil: nil
     }
@@ -65,7 +75,8 @@ final class NodeWatch: @unchecked Sendable {
     guard let authority = member.meta.http else { return }
     // Older releases name their process only in gossip, which lags a restart by a moment.
     let process = (load.process ?? member.meta.started.map { Int($0) }).map { UInt64(truncatingIfNeeded: $0) }
-    feed(.responded(member.name, process: process))
+    // `process` also changes after a blocked event loop.
+    feed(.responded(member.name, process: load.shardHistory ?? process))
     guard review.state(of: member.name) != .dead else { return }
     let awaited = dispatcher.machine.awaitsReturn(of: member.name) ? dispatcher.authorities[member.name] : nil
     if let former = known[member.name]?.authority ?? awaited, former != authority { dispatcher.nodeGone(member.name) }
@@ -99,6 +110,7 @@ final class NodeWatch: @unchecked Sendable {
       feed(.removed(member.name))
       if let node = known.removeValue(forKey: member.name) { dispatcher.nodeLeft(node.report, at: node.authority) }
     case .forgotten:
+      // A full table forgets members early, even before their death has applied.
       feed(.removed(member.name))
       apply(.dead, to: member.name)
     case .suspected, .died:
@@ -106,7 +118,7 @@ final class NodeWatch: @unchecked Sendable {
       feed(.gossip(member.name, change == .died ? .dead : .suspect))
     case .joined, .updated, .refuted:
       noteMeta(of: member)
-      if change != .updated { feed(.gossip(member.name, .alive)) }
+      feed(.gossip(member.name, .alive))
     }
   }
 

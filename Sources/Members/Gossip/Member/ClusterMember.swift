@@ -44,6 +44,8 @@ package struct ClusterMember: Sendable {
   }
 
   package var isAlive: Bool { state == .alive }
+  package var isSuspect: Bool { state == .suspect }
+  package var isDead: Bool { state == .dead }
   /// A suspect one may still answer.
   package var isListening: Bool { state == .alive || state == .suspect }
 }

@@ -222,6 +222,7 @@ package final class Membership: @unchecked Sendable {
   }
 
   package var probeInterval: Duration { machine.configuration.probeInterval }
+  var pushPullInterval: Duration { machine.pushPullInterval }
 
   /// Asks a suspect or dead member to refute; see `Swim.Input.challenge`.
   package func challenge(_ name: String, overStream: Bool) { feed(.challenge(name, overStream: overStream)) }

@@ -89,7 +89,8 @@ package final class LoadBoard: @unchecked Sendable {
 
   package func silence(of member: ClusterMember) -> NodeSilence? {
     loop.assertCurrent()
-    return entries[member.name]?.history.silence(in: member.state, at: loop.now)
+    return entries[member.name]?.history.silence(
+      in: member.state, pushPullInterval: membership.pushPullInterval, at: loop.now)
   }
 
   /// The nodes that run but do not respond, by name.
@@ -206,7 +207,7 @@ package final class LoadBoard: @unchecked Sendable {
       lastResponse = loop.now
       onLoad?(member, load)
     case .none(let reason):
-      entries[name]?.history.recordFailure(reason, at: loop.now)
+      entries[name]?.history.recordFailure(reason, took: roundTrip, at: loop.now)
       onSilence?(member, entries[name]?.history.failures ?? 0, reason)
     }
   }

@@ -1,8 +1,9 @@
 /// The `problem` of a member in `/nodes`.
 package struct NodeProblem: Equatable, Sendable {
   package enum Severity: String, Sendable {
-    /// Tasks fail on the member, or it gets none.
+    /// The member is in the cluster, and gets no tasks or fails them.
     case error
+    /// It works, or may have been stopped or expelled on purpose.
     case warning
   }
 
@@ -27,18 +28,20 @@ package struct NodeFault: Sendable {
 
   var isEjected: Bool { ejection != nil }
 
-  /// - Parameter isCoordinator: whether this process is one. Nodes need not reach each other.
-  func problem(of member: ClusterMember, isCoordinator: Bool) -> NodeProblem? {
+  /// - Parameter observer: this process. Only a coordinator must reach the nodes.
+  func problem(of member: ClusterMember, seenBy observer: ClusterMember?) -> NodeProblem? {
     if let text = member.problem { return NodeProblem(text: text, severity: .error) }
     if let silence {
-      return isCoordinator
-        ? NodeProblem(text: "gets no tasks because it does not respond over HTTP: \(silence)", severity: .error)
-        : NodeProblem(text: "does not respond to this node over HTTP: \(silence)", severity: .warning)
+      guard observer?.meta.role == .coordinator else {
+        return NodeProblem(text: "does not respond to this node over HTTP: \(silence)", severity: .warning)
+      }
+      let text = "gets no tasks because it does not respond over HTTP: \(silence)"
+      return NodeProblem(text: text, severity: member.isListening ? .error : .warning)
     }
     let errors = member.isListening ? [ejectionText, impairment].compactMap(\.self) : []
-    let texts = errors + [gossip ?? Self.udpText(member), member.isListening ? clockText : nil].compactMap(\.self)
-    guard !texts.isEmpty else { return nil }
-    return NodeProblem(text: texts.joined(separator: ". Also, "), severity: errors.isEmpty ? .warning : .error)
+    let warnings = [gossip, Self.udpText(member, observer), member.isListening ? clockText : nil].compactMap(\.self)
+    let text = (errors + warnings).joined(separator: ". Also, ")
+    return text.isEmpty ? nil : NodeProblem(text: text, severity: errors.isEmpty ? .warning : .error)
   }
 
   private var ejectionText: String? {
@@ -54,9 +57,9 @@ package struct NodeFault: Sendable {
     }
   }
 
-  private static func udpText(_ member: ClusterMember) -> String? {
-    guard member.lacksUDP else { return nil }
-    return "gossip reaches \(member.gossip) only over TCP, so changes of members spread slowly. Allow UDP between "
-      + "the gossip ports, in both directions"
+  private static func udpText(_ member: ClusterMember, _ observer: ClusterMember?) -> String? {
+    guard member.lacksUDP, let observer else { return nil }
+    return "gossip between \(observer.gossip) and \(member.gossip) works only over TCP, so it is slow. Allow UDP to "
+      + "both ports, and if gossip is encrypted, compare the keys with `ignareo keys list`"
   }
 }

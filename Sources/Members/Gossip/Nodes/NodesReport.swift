@@ -13,18 +13,19 @@ package struct NodesReport: Sendable {
   private let answers: [String: Duration]
   /// By name.
   private let faults: [String: NodeFault]
-  private let isFromCoordinator: Bool
+  /// This process.
+  private let observer: ClusterMember?
 
   package init(
     members: [ClusterMember], loads: [String: MemberLoad], answers: [String: Duration] = [:],
     faults: [String: NodeFault] = [:]
   ) {
     (self.members, self.loads, self.answers, self.faults) = (members, loads, answers, faults)
-    isFromCoordinator = members.contains { $0.isSelf && $0.meta.role == .coordinator }
+    observer = members.first(where: \.isSelf)
   }
 
   package func problem(of member: ClusterMember) -> NodeProblem? {
-    (faults[member.name] ?? NodeFault()).problem(of: member, isCoordinator: isFromCoordinator)
+    (faults[member.name] ?? NodeFault()).problem(of: member, seenBy: observer)
   }
 
   /// How many nodes are in which state, and what the living ones can do and do now.

@@ -98,7 +98,7 @@ enum WhyCommand {
   /// the details.
   private static func unreachable(_ nodes: [JSONValue], _ batch: JSONValue) -> String {
     let types = batch["missing_task_types"]?.elements?.compactMap(\.string).joined(separator: ", ")
-    let need = types.map { "the task type \($0)" } ?? "the tags that `where` asks for"
+    let need = types.map { "the task type \($0): `ignareo tasks` lists theirs" } ?? "the tags that `where` asks for"
     let names = nodes.compactMap { $0["node"]?.string }.joined(separator: ", ")
     return "The coordinator cannot reach \(names), and no reachable node has \(need)."
   }

@@ -103,9 +103,8 @@ final class ProgressFollower: @unchecked Sendable {
       if exchange(&toldDetail, with: obstacle) != obstacle { view.alert(obstacle) }
       return
     }
-    if let node = batch.unreachableNodes.first {
-      guard !exchange(&hasReportedUnreachable, with: true) else { return }
-      return view.alert(Table.printable("the batch is waiting, and node \(node.name) is unreachable: \(node.cause)"))
+    if let node = batch.unreachableNodes.first, !exchange(&hasReportedUnreachable, with: true) {
+      view.alert(Table.printable("the batch is waiting, and node \(node.name) is unreachable: \(node.cause)"))
     }
     if let detail = batch.detail, batch.waitingFor == "where", exchange(&toldDetail, with: detail) != detail {
       view.alert("the batch is waiting: \(Table.printable(detail))")

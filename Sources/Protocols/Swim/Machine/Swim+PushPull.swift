@@ -11,7 +11,7 @@ enum Purpose: Sendable, Equatable {
 
 extension Swim {
   /// Longer in a large cluster, where each exchange is larger and gossip does most of the work.
-  var pushPullInterval: Duration {
+  package var pushPullInterval: Duration {
     knownCount <= 32
       ? configuration.pushPullInterval
       : configuration.pushPullInterval * (Logarithm.bitsUp(knownCount) - 4)
