@@ -98,7 +98,9 @@ def test_a_member_on_all_interfaces_advertises_its_route_to_the_cluster(processe
     add("docker0", "172.17.0.1/16")
     add("public", "198.51.100.2/24")
     assert advertised("--join", "198.51.100.1:7946") == "198.51.100.2"
+    assert advertised("--join", "172.17.0.2:7946") == "172.17.0.1"
     add("office", "192.168.1.2/24")
+    assert advertised("--join", "172.17.0.2:7946") == "192.168.1.2"
     add("cluster", "10.5.0.2/24")
     assert advertised("--join", "198.51.100.1:7946") == "192.168.1.2"
     assert advertised("--join", "198.51.100.1:7946,10.5.0.1:7946") == "10.5.0.2"

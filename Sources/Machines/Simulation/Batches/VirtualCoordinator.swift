@@ -97,7 +97,7 @@ final class VirtualCoordinator {
   var known: [Int: Known] = [:]
   /// Nodes that gossip holds alive or suspect, and those whose death may still be refuted.
   var polled: Set<Int> = []
-  /// Those of them whose death has not applied.
+  /// The polled nodes whose death has not applied.
   var liveNodes: Set<Int> = []
   var review = AccusationReview(probeInterval: .seconds(1))
   /// The names of the nodes whose latest report is from a released version.

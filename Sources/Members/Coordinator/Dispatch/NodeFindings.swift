@@ -2,7 +2,7 @@ import Batch
 import Gossip
 import Messages
 
-/// What polls and gossip have found wrong with nodes, for batches, results and the dashboard. An embedded coordinator
+/// The node problems that polls and gossip reveal, for batches, results and the dashboard. An embedded coordinator
 /// has neither, and so no findings.
 ///
 /// Guarded by: the loop's thread.

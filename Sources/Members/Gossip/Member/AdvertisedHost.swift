@@ -118,6 +118,7 @@ struct AdvertisedHost {
       let peers = try? await Resolver.resolve(host: seed.host, port: seed.port, on: loop, timeout: timeout)
       let sources = (peers ?? []).compactMap(LocalAddresses.source(toward:))
       let found = sources.filter { $0.isIPv6 == listening.isIPv6 && ($0.isPrivate || $0.isShared) }
+        .filter { !InterfaceChoice.isInferior($0, among: LocalAddresses.all) }
       if !found.isEmpty { return found }
     }
     return []

@@ -16,6 +16,17 @@ enum InterfaceChoice {
     return usable.min { rank($0) < rank($1) }?.address ?? SocketAddress(ip: isIPv6 ? "::1" : "127.0.0.1", port: 0)!
   }
 
+  /// Whether the address is on a container bridge although this machine has a private network. A seed member in a
+  /// local container reaches both, but members on other hosts reach only the latter.
+  static func isInferior(_ address: SocketAddress, among interfaces: [(interface: String, address: SocketAddress)])
+    -> Bool
+  {
+    interfaces.contains { $0.address.ip == address.ip && isContainerBridge($0.interface) }
+      && interfaces.contains {
+        $0.address.isIPv6 == address.isIPv6 && $0.address.isPrivate && !isContainerBridge($0.interface)
+      }
+  }
+
   /// Docker names a network's bridge `br-` and its ID, whereas `br0` or `br-lan` is usually the host's uplink.
   private static func isContainerBridge(_ name: String) -> Bool {
     bridgePrefixes.contains(where: name.hasPrefix)

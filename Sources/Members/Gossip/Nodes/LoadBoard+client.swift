@@ -31,7 +31,7 @@ extension LoadBoard {
     switch error.code {
     case .connect, .timeout, .dns:
       "If it is running, allow TCP from the coordinators to \(authority). Behind NAT or in a container, forward its "
-        + "HTTP and gossip ports and set --advertise, or connect the hosts with WireGuard"
+        + "HTTP and gossip ports for members only and set --advertise, or connect the hosts with WireGuard"
     case .tls: "Give it a certificate of this cluster's CA: `ignareo certs issue NAME`"
     default: nil
     }

@@ -12,11 +12,11 @@ package struct NodeProblem: Equatable, Sendable {
   package let severity: Severity
 }
 
-/// What this process has found wrong with a node: by polling it, and from the failures of its tasks.
+/// The evidence against a node, from this process's polls and from the failures of the node's tasks.
 package struct NodeFault: Sendable {
   /// The cause of its ejection.
   package var ejection: String?
-  /// What else is wrong with its tasks, with the fix.
+  /// Any other cause of failed tasks, with the fix.
   package var impairment: String?
   /// Why gossip fails although the node responds, with the fix.
   package var gossip: String?
