@@ -18,6 +18,7 @@ func fuzzBatchLogs(_ start: UnsafePointer<UInt8>?, _ count: Int) -> CInt {
   for cut in [Cut.uneven, .single] {
     require(scan(tasks, cut) == whole, "pieces of a log are read otherwise than the whole")
   }
+  checkSearch(tasks, whole)
   // More tasks than a small input can hold come from indices alone: they cost memory and show nothing.
   guard !(whole.records + scan(results, .whole).records).contains(where: { isFar($0.payload) }) else { return 0 }
   checkRecovery(tasks, results)
@@ -33,6 +34,21 @@ private func checkTerm(_ bytes: [UInt8]) {
   let next = JournalTerm(identity: term.identity, after: term, now: Timestamp(milliseconds: 0), token: 1)
   require(next.epoch > term.epoch && next.descends(from: term.token), "the next term does not follow")
   require(next.earlier.count <= JournalTerm.earlierKept && next.doubt == term.doubt, "the next term's history")
+}
+
+/// A search skips records without verifying them, and must still find only intact ones, and miss none of a sound log.
+private func checkSearch(_ log: [UInt8], _ scanned: Scanned) {
+  func index(_ record: JournalRecord?) -> Int? { if case .task(let task)? = record { Int(task.index) } else { nil } }
+  let indexes = scanned.records.compactMap { index(JournalRecord($0.payload[...])) }
+  let wanted = Set(indexes).filter { $0 % 3 != 1 }.sorted()
+  var search = RecordSearch(.task, wanted, in: wanted.map { _ in 0..<log.count })
+  while case let ranges = search.nextRanges, !ranges.isEmpty {
+    _ = search.search(ranges: ranges.count) { Array(log[ranges[$0]]) }
+  }
+  let found = search.found.compactMap(index)
+  require(found == wanted.filter(Set(found).contains), "a search finds a record twice, or one that is not wanted")
+  let isSound = scanned.damagedBytes == 0 && indexes == indexes.sorted() && indexes.count == scanned.records.count
+  require(!isSound || found == wanted, "a search misses a record of a sound log")
 }
 
 /// Two bytes say where the second log begins.

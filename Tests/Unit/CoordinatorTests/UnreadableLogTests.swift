@@ -209,6 +209,7 @@ private final class CountingEngine: JournalEngine {
   let trouble: JournalTrouble? = nil
   var onTrouble: () -> Void = {}
   let pendingBytes = 0
+  let fetches = FetchQueue()
 
   init(on loop: EventLoop) throws { memory = try MemoryEngine(on: loop) }
 
@@ -228,12 +229,12 @@ private final class CountingEngine: JournalEngine {
   func keep(workedTime: Int64) { memory.keep(workedTime: workedTime) }
 
   func read<Found: Sendable>(
-    _ log: LogID, from offset: Int, count: Int, look: @escaping @Sendable ([UInt8]?) -> Found,
+    _ log: LogID, _ ranges: [Range<Int>], look: @escaping @Sendable (LogRanges) -> Found,
     then: @escaping (Found) -> Void
   ) {
-    readBytes += min(count, memory.end(of: log) - offset)
-    largestRead = max(largestRead, count)
-    memory.read(log, from: offset, count: count, look: look) { [self] found in
+    readBytes += ranges.reduce(0) { $0 + $1.clamped(to: 0..<memory.end(of: log)).count }
+    largestRead = max(largestRead, ranges.reduce(0) { $0 + $1.count })
+    memory.read(log, ranges, look: look) { [self] found in
       onRead()
       then(found)
     }

@@ -40,9 +40,9 @@ extension SparsePlaces {
 }
 
 extension [SparsePlaces.Place] {
-  /// Samples more densely than `SparsePlaces`, which then keeps its spacing across chunks.
+  /// Samples as densely as `SparsePlaces` ever does, which then keeps its own spacing across chunks.
   mutating func sample(_ number: Int, at offset: Int) {
-    if let last, offset - last.offset < RecordLimits.placeBytes / 4 { return }
+    if let last, offset - last.offset < RecordLimits.densePlaceBytes { return }
     append(SparsePlaces.Place(number: number, offset: offset))
   }
 }

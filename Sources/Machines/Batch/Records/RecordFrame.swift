@@ -51,6 +51,16 @@ package enum RecordFrame {
     return crc == word(4) ? .record(place + headBytes..<end) : .damaged
   }
 
+  /// Where the payload is if the record is intact; nil if it is incomplete or its head is not valid.
+  @inline(__always)
+  static func unverifiedPayload(_ bytes: UnsafeRawBufferPointer, at place: Int) -> Range<Int>? {
+    let start = place + headBytes
+    guard start <= bytes.count, bytes.loadUnaligned(fromByteOffset: place, as: UInt32.self) == marker.littleEndian
+    else { return nil }
+    let end = start + Int(UInt32(littleEndian: bytes.loadUnaligned(fromByteOffset: place + 8, as: UInt32.self)))
+    return end <= bytes.count ? start..<end : nil
+  }
+
   /// Whether all that is left would be one whole record if its length said so: then the length is damaged, and nothing
   /// is missing.
   static func isWholeButForLength(_ bytes: UnsafeRawBufferPointer, at place: Int) -> Bool {
@@ -68,6 +78,12 @@ package enum RecordLimits {
   package static let payloadBytes = 272 << 20
   /// How many bytes of a log one remembered place stands for.
   package static let placeBytes = 8 << 10
+  /// The same at the beginning of a log, up to so many bytes.
+  static let densePlaceBytes = 2 << 10
+  static let denselyIndexedBytes = 64 << 20
+  /// A search merges adjacent spans into a read of so many bytes at most, and reads so many in one step.
+  static let mergedBytes = 256 << 10
+  package static let stepBytes = 1 << 20
   /// Damaged places that are described one by one.
   package static let damageTold = 20
 }

@@ -1,6 +1,7 @@
-/// Where numbered records stand in a log: one place for about 8 KiB, from which a reader counts on.
+/// Where numbered records are in a log: one offset for about 8 KiB, from which a reader counts on. The first 64 MiB
+/// have one for about 2 KiB, because a scattered record costs a read from one offset to the next.
 ///
-/// Twelve bytes a place: five megabytes for ten million records of 300 bytes.
+/// Twelve bytes each: five megabytes for ten million records of 300 bytes.
 package struct SparsePlaces: Sendable {
   package struct Place: Equatable, Sendable {
     package let number: Int
@@ -16,7 +17,8 @@ package struct SparsePlaces: Sendable {
 
   /// Takes note of a record, the numbers ascending.
   package mutating func note(_ number: Int, at offset: Int) {
-    if let last = offsets.last, offset - Int(last) < RecordLimits.placeBytes { return }
+    let spacing = offset < RecordLimits.denselyIndexedBytes ? RecordLimits.densePlaceBytes : RecordLimits.placeBytes
+    if let last = offsets.last, offset - Int(last) < spacing { return }
     numbers.append(UInt32(number))
     offsets.append(UInt64(offset))
   }

@@ -19,10 +19,7 @@ extension BatchJournal {
     let wanted = indexes.sorted()
     withIndex { [self] index in
       guard case .success = index else { return then(.failure(UnreadableLog())) }
-      let fetch = RecordFetch(engine, tasks, wanted, in: taskPlaces, from: nextTask) { record in
-        guard case .task(let task) = record else { return nil }
-        return Int(task.index)
-      } make: { found in
+      let fetch = RecordFetch(engine, tasks, .task, wanted, in: taskPlaces, from: nextTask) { found in
         make(JournalTasks(found.records))
       }
       fetch.start { [self] fetched in
@@ -38,12 +35,7 @@ extension BatchJournal {
       guard case .success(let parents) = read, case .known(_, let places) = index else {
         return then(.failure(UnreadableLog()))
       }
-      RecordFetch(engine, results, expansion.seqs, in: places) { record in
-        guard case .result(let result) = record else { return nil }
-        return Int(result.seq)
-      } make: {
-        $0.records
-      }.start { fetched in
+      RecordFetch(engine, results, .result, expansion.seqs, in: places) { $0.records }.start { fetched in
         guard case .success(let records) = fetched else { return then(.failure(UnreadableLog())) }
         SideThread.compute(expansion.byteCount + parents.byteCount, on: loop) {
           expansion.offer(of: records, parent: { parents[$0].map { JSONValue(trusted: $0.bytes) } })
@@ -113,12 +105,8 @@ extension BatchJournal {
       }
       guard !wanted.isEmpty || !lostResults.isEmpty else { return then(.success(([], range.upperBound))) }
       let positions = wanted.indices.sorted { wanted[$0] < wanted[$1] }
-      RecordFetch(
-        engine, results, positions.map { wanted[$0] }, byteLimit: range.count == 1 ? .max : bytes * 8, in: index.places
-      ) { record in
-        guard case .result(let result) = record else { return nil }
-        return Int(result.seq)
-      } make: { found in
+      let (seqs, byteLimit) = (positions.map { wanted[$0] }, range.count == 1 ? .max : bytes * 8)
+      RecordFetch(engine, results, .result, seqs, byteLimit: byteLimit, in: index.places) { found in
         (lines: Self.lines(found.records), isCutShort: found.isCutShort)
       }.start { [self] fetched in
         guard case .success(let found) = fetched else { return then(.failure(UnreadableLog())) }

@@ -4,7 +4,7 @@ import JSON
 
 /// The index of one batch's logs. Tasks are numbered from 0 by their index, results from 1 by their `seq`.
 ///
-/// Memory holds four bytes a task (the `seq` of its result) and a place for each 8 KiB of a log; of a batch that has
+/// Memory holds four bytes a task (the `seq` of its result) and the `SparsePlaces` of each log; of a batch that has
 /// ended, nothing until it is read.
 /// Guarded by: the loop's thread.
 final class BatchJournal: LogIndex {

@@ -49,6 +49,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   var onTrouble: () -> Void = {}
 
   let isDurable = true
+  let fetches = FetchQueue()
 
   init(_ store: any JournalStore, on loop: EventLoop, log: Log) throws(LoopError) {
     loop.assertCurrent()
@@ -282,33 +283,27 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
   func keep(workedTime: Int64) { store.keep(workedTime: workedTime) }
 
   func read<Found: Sendable>(
-    _ log: LogID, from offset: Int, count: Int, look: @escaping @Sendable ([UInt8]?) -> Found,
+    _ log: LogID, _ ranges: [Range<Int>], look: @escaping @Sendable (LogRanges) -> Found,
     then: @escaping (Found) -> Void
   ) {
     loop.assertCurrent()
-    guard let tail = tails[log] else { return then(look(nil)) }
-    let isHere = offset >= tail.bytes.start
-    if isHere, tail.reads == 0, min(count, tail.end - offset) <= JournalLimits.lookedAtOnce {
-      return then(look(tail.bytes.read(from: offset, count: count)))
+    guard let tail = tails[log] else { return then(look { _ in nil }) }
+    if tail.reads == 0, tail.bytes.isQuick(toRead: ranges) {
+      return then(look { tail.bytes.read(from: ranges[$0].lowerBound, count: ranges[$0].count) })
     }
-    let inFile = isHere ? 0 : max(0, min(count, tail.durable - offset))
-    // Taken now: by the time the file is read, memory may have let go of it.
-    let next = offset + inFile
-    let rest = inFile < count ? tail.bytes.read(from: next, count: count - inFile) : []
+    let excerpt = LogExcerpt(ranges, of: tail.bytes, durable: tail.durable)
     // Behind those under way of this log: they end in the order of the calls.
-    if tail.reads == 0 { tail.isLookedAt = isHere }
+    if tail.reads == 0 { tail.isLookedAt = excerpt.isInMemory }
     tail.reads += 1
     (tail.isLookedAt ? looker : reader).run(on: loop) { [folder] in
-      guard inFile > 0 else { return (found: look(rest), isUnreadable: false) }
-      let bytes = folder.read(log, from: offset, count: inFile)
-      return (look(bytes?.count == inFile && !rest.isEmpty ? bytes! + rest : bytes), bytes == nil)
-    } then: { [self] read in
+      excerpt.read(from: folder.path(of: log), look)
+    } then: { [self] found, isUnreadable in
       tail.reads -= 1
-      if read.isUnreadable, !tail.isUnreadable {
+      if isUnreadable, !tail.isUnreadable {
         self.log.warning("journal_unreadable", ["batch": log.owner.text, "log": log.kind.rawValue])
       }
-      tail.isUnreadable = read.isUnreadable
-      then(read.found)
+      tail.isUnreadable = isUnreadable
+      then(found)
     }
   }
 

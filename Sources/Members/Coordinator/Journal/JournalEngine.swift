@@ -18,6 +18,8 @@ protocol JournalEngine: AnyObject {
   var commitTimes: DurationHistogram { get }
   /// Called when `trouble` has come, changed or gone.
   var onTrouble: () -> Void { get set }
+  /// Shared by all of its logs.
+  var fetches: FetchQueue { get }
 
   /// Begins a log that is not there yet.
   func create(_ log: LogID)
@@ -36,15 +38,12 @@ protocol JournalEngine: AnyObject {
   /// Calls `then` once all that was appended to the log before survives the loss of the process. In trouble that takes
   /// until it is over.
   func makeDurable(_ log: LogID, _ then: @escaping () -> Void)
-  /// Reads up to `count` bytes, fewer only where the log ended when it was called. In the order of the calls of one
-  /// log.
-  ///
-  /// Gives nil where the log cannot be read now, which the engine has reported: that says nothing of what it holds.
+  /// Reads ranges of a log in one job. The reads of one log end in the order of the calls.
   ///
   /// - Parameter look: makes of the bytes what `then` gets; called beside the loop where they are many, so that others
   ///   do not wait while records are cut and checked.
   func read<Found: Sendable>(
-    _ log: LogID, from offset: Int, count: Int, look: @escaping @Sendable ([UInt8]?) -> Found,
+    _ log: LogID, _ ranges: [Range<Int>], look: @escaping @Sendable (LogRanges) -> Found,
     then: @escaping (Found) -> Void)
   /// Takes back what was appended from an offset on. Calls `then` once no later process can find it.
   func cut(_ log: LogID, at offset: Int, _ then: @escaping () -> Void)
@@ -64,7 +63,18 @@ protocol JournalEngine: AnyObject {
   func keep(workedTime: Int64)
 }
 
+/// Gives the bytes of a read's range, by its offset among the ranges. They are fewer only where the log ended when the
+/// read was requested. Nil if the log cannot be read now, which the engine reports; that says nothing about its records.
+typealias LogRanges = (Int) -> [UInt8]?
+
 extension JournalEngine {
+  func read<Found: Sendable>(
+    _ log: LogID, from offset: Int, count: Int, look: @escaping @Sendable ([UInt8]?) -> Found,
+    then: @escaping (Found) -> Void
+  ) {
+    read(log, [offset..<offset + count], look: { look($0(0)) }, then: then)
+  }
+
   func read(_ log: LogID, from offset: Int, count: Int, _ then: @escaping ([UInt8]?) -> Void) {
     read(log, from: offset, count: count, look: { $0 }, then: then)
   }

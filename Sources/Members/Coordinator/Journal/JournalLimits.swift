@@ -24,8 +24,10 @@ enum JournalLimits {
   static let scanBytes = 1 << 20
   /// Who asks how an ended batch is waits until so many bytes of its logs were looked through for damage, not more.
   static let checkedBytes = 64 << 20
-  /// Bytes of a log that are read at once for single records.
-  static let readBytes = 256 << 10
+  /// The least that is read at once for consecutive results.
+  static let resultReadBytes = 64 << 10
+  /// Bytes that all fetches of single records read at once; see `FetchQueue`.
+  static let fetchedBytes = 16 << 20
   /// So many bytes that are in memory are looked through on the loop, more of them beside it.
   static let lookedAtOnce = 8 << 10
   /// Tasks of ended batches whose results are found without reading their log first: four bytes each.

@@ -14,6 +14,7 @@ final class MemoryEngine: JournalEngine {
   private(set) var byteCount = 0
 
   let isDurable = false
+  let fetches = FetchQueue()
   let trouble: JournalTrouble? = nil
   var onTrouble: () -> Void = {}
 
@@ -44,13 +45,14 @@ final class MemoryEngine: JournalEngine {
   func makeDurable(_ log: LogID, _ then: @escaping () -> Void) { then() }
 
   func read<Found: Sendable>(
-    _ log: LogID, from offset: Int, count: Int, look: @escaping @Sendable ([UInt8]?) -> Found,
+    _ log: LogID, _ ranges: [Range<Int>], look: @escaping @Sendable (LogRanges) -> Found,
     then: @escaping (Found) -> Void
   ) {
-    let bytes = logs[log]?.read(from: offset, count: count)
-    guard (bytes?.count ?? 0) > JournalLimits.lookedAtOnce || reads[log] != nil else { return then(look(bytes)) }
+    let excerpt = logs[log].map { LogExcerpt(ranges, of: $0) }
+    let work: @Sendable () -> Found = { look { excerpt?.bytes(of: $0) } }
+    guard logs[log]?.isQuick(toRead: ranges) == false || reads[log] != nil else { return then(work()) }
     reads[log, default: 0] += 1
-    looker.run(on: loop, { look(bytes) }) { [self] found in
+    looker.run(on: loop, work) { [self] found in
       reads[log] = reads[log].flatMap { $0 > 1 ? $0 - 1 : nil }
       then(found)
     }

@@ -26,10 +26,7 @@ final class PoolJournal: LogIndex {
     _ numbers: [Int], upTo bytes: Int,
     _ then: @escaping (Result<(items: [Int: ArraySlice<UInt8>], isCut: Bool), UnreadableLog>) -> Void
   ) {
-    RecordFetch(engine, items, numbers, byteLimit: bytes, in: places) { record in
-      guard case .item(let number, _) = record else { return nil }
-      return Int(number)
-    } make: { records, isCutShort in
+    RecordFetch(engine, items, .item, numbers, byteLimit: bytes, in: places) { records, isCutShort in
       var found: [Int: ArraySlice<UInt8>] = [:]
       for case .item(let number, let bytes) in records { found[Int(number)] = bytes }
       return (items: found, isCut: isCutShort)

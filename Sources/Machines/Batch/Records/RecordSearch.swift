@@ -1,0 +1,195 @@
+import Clockwork
+
+/// Finds records of a log by their numbers. It names the ranges to read, and is given their bytes.
+///
+/// A node's tasks are scattered over the log, so most records in a range are not wanted. They are skipped by their
+/// length, and only the wanted ones are verified. If that misses a record, the range is scanned instead, because a
+/// corrupt length hides the records after it.
+package struct RecordSearch: Sendable {
+  /// The records whose payload has a number after its kind. The numbers ascend through the log.
+  package enum Kind: Sendable {
+    case task, result, item
+
+    fileprivate var byte: UInt8 {
+      switch self {
+      case .task: JournalRecord.Kind.task.rawValue
+      case .result: JournalRecord.Kind.result.rawValue
+      case .item: JournalRecord.Kind.item.rawValue
+      }
+    }
+  }
+
+  /// Adjacent spans of `SparsePlaces`, or one piece of a span that is longer than a step.
+  private struct Read: Sendable {
+    var range: Range<Int>
+    /// The offset in `wanted` after the last record that this read looks for.
+    var wantedEnd: Int
+    var isFirstPiece = true
+    var isLastPiece = true
+  }
+
+  private let kind: UInt8
+  private let wanted: [Int]
+  private let byteLimit: Int
+  private let reads: [Read]
+  private var nextRead = 0
+  private var nextWanted = 0
+  private var scanner = RecordScanner()
+  private var foundBytes = 0
+  /// Ascending. A record that is corrupt or does not exist is left out.
+  package private(set) var found: [JournalRecord] = []
+  /// Where the record after the last found one begins.
+  package private(set) var end: SparsePlaces.Place?
+
+  /// - Parameters:
+  ///   - wanted: ascending.
+  ///   - byteLimit: the search ends once it has found more.
+  ///   - spans: where each wanted record is, from `SparsePlaces`.
+  package init(_ kind: Kind, _ wanted: [Int], in spans: [Range<Int>], byteLimit: Int = .max) {
+    (self.kind, self.wanted, self.byteLimit) = (kind.byte, wanted, byteLimit)
+    reads = Self.plan(spans)
+    found.reserveCapacity(wanted.count)
+  }
+
+  /// How many bytes the search reads at most.
+  package var byteCount: Int { reads.reduce(0) { $0 + $1.range.count } }
+
+  /// Whether the byte limit has ended the search before its last record.
+  package var isCutShort: Bool { foundBytes > byteLimit && nextWanted < wanted.count }
+
+  private static func plan(_ spans: [Range<Int>]) -> [Read] {
+    var merged: [Read] = []
+    for (offset, span) in spans.enumerated() {
+      if let last = merged.last?.range, span.lowerBound <= last.upperBound,
+        span.upperBound <= max(last.upperBound, last.lowerBound + RecordLimits.mergedBytes)
+      {
+        merged[merged.count - 1] = Read(
+          range: last.lowerBound..<max(last.upperBound, span.upperBound), wantedEnd: offset + 1)
+      } else {
+        merged.append(Read(range: span, wantedEnd: offset + 1))
+      }
+    }
+    guard merged.contains(where: { $0.range.count > RecordLimits.stepBytes }) else { return merged }
+    return merged.flatMap(pieces)
+  }
+
+  private static func pieces(of read: Read) -> [Read] {
+    stride(from: read.range.lowerBound, to: read.range.upperBound, by: RecordLimits.stepBytes).map { start in
+      let range = read.range[start...].prefix(RecordLimits.stepBytes)
+      return Read(
+        range: range, wantedEnd: read.wantedEnd, isFirstPiece: start == read.range.lowerBound,
+        isLastPiece: range.upperBound == read.range.upperBound)
+    }
+  }
+
+  // MARK: Steps
+
+  /// The ranges of the next step, which are `RecordLimits.stepBytes` at most; empty once the search has ended.
+  package var nextRanges: [Range<Int>] {
+    guard foundBytes <= byteLimit else { return [] }
+    var (ranges, bytes) = ([Range<Int>](), 0)
+    for read in reads[nextRead...] {
+      bytes += read.range.count
+      guard bytes <= RecordLimits.stepBytes else { break }
+      ranges.append(read.range)
+    }
+    return ranges
+  }
+
+  /// Searches the ranges that `nextRanges` has named.
+  ///
+  /// - Parameter bytes: of the range with this offset, fewer only where the log ends; nil if they cannot be read.
+  /// - Returns: false if a range could not be read.
+  package mutating func search(ranges count: Int, bytes: (Int) -> [UInt8]?) -> Bool {
+    let first = nextRead
+    while nextRead < first + count, foundBytes <= byteLimit {
+      guard let bytes = bytes(nextRead - first) else { return false }
+      let read = reads[nextRead]
+      if !(read.isFirstPiece && read.isLastPiece && skim(bytes, of: read)) { scan(bytes, of: read) }
+      nextRead += 1
+      // The rest of a long span is of no use once its records are found.
+      while nextRead < reads.count, reads[nextRead].wantedEnd <= nextWanted { nextRead += 1 }
+    }
+    return true
+  }
+
+  // MARK: Skimming
+
+  /// - Returns: false if a wanted record was not found intact. Nothing has changed then.
+  private mutating func skim(_ bytes: [UInt8], of read: Read) -> Bool {
+    guard let (payloads, next) = bytes.withUnsafeBytes({ locate(in: $0, upTo: read.wantedEnd) }),
+      let last = payloads.last
+    else { return false }
+    let (countBefore, payloadBytes) = (found.count, payloads.reduce(0) { $0 + $1.count })
+    // A record keeps its buffer alive, so a few records of a long range get a buffer of their own.
+    let isSparse = payloadBytes * 2 < bytes.count
+    var buffer = isSparse ? [] : bytes
+    if isSparse {
+      buffer.reserveCapacity(payloadBytes)
+      for payload in payloads { buffer += bytes[payload] }
+    }
+    var offset = 0
+    for payload in payloads {
+      guard let record = JournalRecord(buffer[isSparse ? offset..<offset + payload.count : payload]) else {
+        found.removeSubrange(countBefore...)
+        return false
+      }
+      found.append(record)
+      offset += payload.count
+    }
+    (nextWanted, foundBytes) = (next, foundBytes + payloadBytes)
+    end = SparsePlaces.Place(number: wanted[next - 1] + 1, offset: read.range.lowerBound + last.upperBound)
+    return true
+  }
+
+  /// The payloads of the wanted records up to the byte limit, and the offset in `wanted` after them.
+  private func locate(in bytes: UnsafeRawBufferPointer, upTo wantedEnd: Int) -> ([Range<Int>], next: Int)? {
+    var (payloads, next, total) = ([Range<Int>](), nextWanted, foundBytes)
+    payloads.reserveCapacity(wantedEnd - next)
+    var offset = 0
+    while next < wantedEnd, total <= byteLimit {
+      guard let payload = RecordFrame.unverifiedPayload(bytes, at: offset) else { return nil }
+      defer { offset = payload.upperBound }
+      guard let number = number(UnsafeRawBufferPointer(rebasing: bytes[payload])), number >= wanted[next] else {
+        continue
+      }
+      guard number == wanted[next], RecordFrame.read(bytes, at: offset) == .record(payload) else { return nil }
+      payloads.append(payload)
+      total += payload.count
+      while next < wantedEnd, wanted[next] == number { next += 1 }
+    }
+    return (payloads, next)
+  }
+
+  /// Nil for a record of another kind.
+  @inline(__always)
+  private func number(_ payload: UnsafeRawBufferPointer) -> Int? {
+    guard payload.count >= 5, payload[0] == kind else { return nil }
+    return Int(UInt32(littleEndian: payload.loadUnaligned(fromByteOffset: 1, as: UInt32.self)))
+  }
+
+  // MARK: Scanning
+
+  private mutating func scan(_ bytes: [UInt8], of read: Read) {
+    var scanner = read.isFirstPiece ? RecordScanner(from: read.range.lowerBound) : exchange(&scanner, with: .init())
+    let wantsMore = scanner.take(bytes) { examine($1, at: $0, upTo: read.wantedEnd) }
+    guard wantsMore else { return }
+    guard read.isLastPiece || bytes.count < read.range.count else { return self.scanner = scanner }
+    // Records may follow a corrupt length that points beyond the range.
+    _ = scanner.finish { examine($1, at: $0, upTo: read.wantedEnd) }
+    if foundBytes <= byteLimit { nextWanted = read.wantedEnd }
+  }
+
+  /// - Returns: whether more records are wanted.
+  private mutating func examine(_ payload: ArraySlice<UInt8>, at offset: Int, upTo wantedEnd: Int) -> Bool {
+    guard let number = payload.withUnsafeBytes({ number($0) }) else { return true }
+    while nextWanted < wantedEnd, wanted[nextWanted] < number { nextWanted += 1 }
+    if nextWanted < wantedEnd, wanted[nextWanted] == number, let record = JournalRecord(payload) {
+      found.append(record)
+      foundBytes += payload.count
+      while nextWanted < wantedEnd, wanted[nextWanted] == number { nextWanted += 1 }
+      end = SparsePlaces.Place(number: number + 1, offset: offset + RecordFrame.headBytes + payload.count)
+    }
+    return nextWanted < wantedEnd && foundBytes <= byteLimit
+  }
+}

@@ -1,0 +1,67 @@
+import Batch
+
+/// Fetches results one behind the other until they are so many bytes.
+///
+/// Guarded by: as `RecordFetch`.
+final class ResultFetch: @unchecked Sendable {
+  private enum Step: Sendable { case readOn, end, fail }
+
+  private let engine: any JournalEngine
+  private let log: LogID
+  private let wantedBytes: Int
+  /// They stand in their order: what does not is there a second time.
+  private var newest: Int
+  private let last: Int
+  private var scanner: RecordScanner
+  private var offset: Int
+  private var found: [ResultLine] = []
+  private var foundBytes = 0
+  /// Where the record after the last found one begins.
+  private(set) var end: SparsePlaces.Place?
+
+  /// - Parameters:
+  ///   - start: a place before the first one that is wanted.
+  ///   - seq: they begin behind it, and end with `last`.
+  init(
+    _ engine: any JournalEngine, _ log: LogID, from start: Int, after seq: Int, through last: Int, bytes: Int
+  ) {
+    (self.engine, self.log, offset, wantedBytes) = (engine, log, start, bytes)
+    (newest, self.last) = (seq, last)
+    scanner = RecordScanner(from: start)
+  }
+
+  /// - Parameter then: gets those before a failure, if there are any.
+  func start(_ then: @escaping (Result<[ResultLine], UnreadableLog>) -> Void) {
+    let count = min(max(wantedBytes + wantedBytes / 4, JournalLimits.resultReadBytes), JournalLimits.scanBytes)
+    engine.read(log, from: offset, count: count) { [self] in
+      look($0)
+    } then: { [self] step in
+      switch step {
+      case .readOn: start(then)
+      case .fail where found.isEmpty: then(.failure(UnreadableLog()))
+      case .end, .fail: then(.success(found))
+      }
+    }
+  }
+
+  private func look(_ bytes: [UInt8]?) -> Step {
+    guard let bytes else { return .fail }
+    offset += bytes.count
+    let wantsMore = scanner.take(bytes) { take($1, at: $0) }
+    if wantsMore, !bytes.isEmpty { return .readOn }
+    // Behind a damaged length, others may lie.
+    if wantsMore { _ = scanner.finish { take($1, at: $0) } }
+    return .end
+  }
+
+  /// - Returns: whether more is wanted.
+  private func take(_ payload: ArraySlice<UInt8>, at offset: Int) -> Bool {
+    guard case .result(let result)? = JournalRecord(payload), result.seq > newest else { return true }
+    guard result.seq <= last else { return false }
+    newest = Int(result.seq)
+    found.append(ResultLine(seq: newest, status: result.status, bytes: result.line))
+    foundBytes += result.line.count
+    end = SparsePlaces.Place(number: newest + 1, offset: offset + RecordFrame.headBytes + payload.count)
+    return foundBytes < wantedBytes && newest < last
+  }
+}
