@@ -20,26 +20,35 @@ struct Agenda: Sendable {
     case storeFailed(on: NodeID)
   }
 
+  /// The nodes that may be able to take a shard now.
+  struct Touched: Sendable {
+    var nodes = NodeSet()
+    var includesAll = false
+    /// A lane has more tasks, which concerns all nodes if it is in a shared run queue.
+    var hasLongerLane = false
+
+    var isEmpty: Bool { nodes.isEmpty && !includesAll && !hasLongerLane }
+  }
+
   private var events: [Event] = []
   private var lanes: [LaneRef] = []
-  private var nodes: [NodeID] = []
-  private var touchesAllNodes = false
+  private var touched = Touched()
   private var cancellations: [ShardID: [Int]] = [:]
 
   mutating func add(_ event: Event) { events.append(event) }
   mutating func route(_ lane: LaneRef) { lanes.append(lane) }
   /// The node may have more credit.
-  mutating func touch(_ node: NodeID) { if nodes.last != node { nodes.append(node) } }
+  mutating func touch(_ node: NodeID) { touched.nodes.insert(node) }
+  mutating func touch(_ nodes: NodeSet) { touched.nodes.formUnion(nodes) }
   /// Any node may have something new to do.
-  mutating func touchAllNodes() { touchesAllNodes = true }
+  mutating func touchAllNodes() { touched.includesAll = true }
+  mutating func touchSharedQueues() { touched.hasLongerLane = true }
   /// The shard's node is to cancel the task.
   mutating func cancel(_ index: Int, in shard: ShardID) { cancellations[shard, default: []].append(index) }
 
   mutating func drainEvents() -> [Event] { exchange(&events, with: []) }
   mutating func drainLanes() -> [LaneRef] { exchange(&lanes, with: []) }
-  mutating func drainTouched() -> (all: Bool, nodes: [NodeID]) {
-    (exchange(&touchesAllNodes, with: false), exchange(&nodes, with: []))
-  }
+  mutating func drainTouched() -> Touched { exchange(&touched, with: Touched()) }
 
   mutating func drainCancellations() -> [(key: ShardID, value: [Int])] {
     cancellations.isEmpty ? [] : exchange(&cancellations, with: [:]).sorted { $0.key.slot < $1.key.slot }
@@ -56,6 +65,7 @@ enum SchedulerTimer: Sendable {
   case node(NodeID)
   case failedStore(String, NodeID)
   case routing
+  case dispatch
   case silence
   case review
 }

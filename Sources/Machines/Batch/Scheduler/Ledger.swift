@@ -91,7 +91,7 @@ struct Ledger: Sendable {
     countQueued(1, in: ref)
     switch batches[batch].lanes[ref.lane.offset].state {
     case .idle: reroute(ref)
-    case .ready: agenda.touchAllNodes()
+    case .ready: agenda.touchSharedQueues()
     case .pending, .unroutable, .parked: break
     }
   }

@@ -122,7 +122,8 @@ package struct Scheduler: Sendable {
       case .node(let node): if ledger.nodes.contains(node) { ledger.recheck(node) }
       case .failedStore(let store, let node): settlement.review(store, on: node, &ledger)
       case .review: isReviewDue = true
-      case .routing: planner.resumeRouting(&ledger)
+      case .routing: planner.resumeRouting()
+      case .dispatch: planner.resumeDispatch(&ledger)
       case .silence: break
       }
     }

@@ -128,6 +128,11 @@ enum SchedulerLimits {
 
   static let cancelSlice = 10_000
   static let timedSlice = 10_000
-  static let routingSlice = 10_000
+  /// Lanes. Ranking 128 nodes costs about as much as the rest of routing a lane.
+  static func routingSlice(nodes: Int) -> Int { max(128, 10_000 / (1 + nodes / 128)) }
   static let routingGap: Duration = .milliseconds(5)
+  static let shardsPerInput = 64
+  /// With so few nodes, ranking them costs no more than a lookup in the `HomeCache`.
+  static let nodesRankedAgain = 32
+  static let homesCached = 16_384
 }

@@ -11,8 +11,7 @@ struct TypeState: Sendable {
   let isFlow: Bool
   /// The stores that its tasks save to.
   let stores: [String]
-  /// In the order of their appearance.
-  fileprivate(set) var nodes: [NodeID] = []
+  fileprivate(set) var ranking = NodeRanking()
   /// Whether all of these nodes declare it repeatable. Nodes of the first release never do.
   fileprivate(set) var isRepeatable = false
   fileprivate var batches = 0
@@ -23,6 +22,9 @@ struct TypeState: Sendable {
     isFlow = FetchKind(type: constraint.type) == .flow
     stores = constraint.tags.compactMap(\.storeName)
   }
+
+  /// In the order of their appearance.
+  var nodes: [NodeID] { ranking.nodes }
 }
 
 /// The nodes, and which of the task types in use each of them can run.
@@ -46,6 +48,8 @@ struct NodeTable: Sendable {
   var typeIDs: [TypeID] { types.ids }
 
   func id(of name: String) -> NodeID? { byName[name] }
+
+  func id(at slot: Int) -> NodeID? { states.id(at: slot) }
 
   func contains(_ id: NodeID) -> Bool { states.contains(id) }
 
@@ -97,7 +101,7 @@ struct NodeTable: Sendable {
 
   mutating func remove(_ node: NodeID) {
     for type in exchange(&typesOfNode[Int(node.slot)], with: []) {
-      types[type].nodes.removeAll { $0 == node }
+      types[type].ranking.remove(node)
       updateRepeatable(type)
     }
     byName[states[node].name] = nil
@@ -142,7 +146,7 @@ struct NodeTable: Sendable {
       let isMet = types[type].constraint.isMet(by: states[node].report)
       if isMet, !self.node(node, runs: type) { link(node, type) }
       if !isMet, self.node(node, runs: type) {
-        types[type].nodes.removeAll { $0 == node }
+        types[type].ranking.remove(node)
         typesOfNode[Int(node.slot)].removeAll { $0 == type }
       }
       updateRepeatable(type)
@@ -150,7 +154,7 @@ struct NodeTable: Sendable {
   }
 
   private mutating func link(_ node: NodeID, _ type: TypeID) {
-    types[type].nodes.append(node)
+    types[type].ranking.append(node, seed: states[node].seed)
     typesOfNode[Int(node.slot)].append(type)
   }
 

@@ -14,13 +14,16 @@ struct Router: Sendable {
   }
 
   var queues = RunQueues()
-  /// Pending lanes beyond what one input routes.
-  private var deferred = FIFO<LaneRef>()
+  private var backlog = RoutingBacklog()
+  private var isSliceDue = false
+  private var homes = HomeCache()
   private var unroutable: [BatchID: [LaneID]] = [:]
 
   mutating func handle(_ event: Agenda.Event, _ ledger: inout Ledger) {
     switch event {
-    case .nodesChanged(let opened): rehome(opened: opened, &ledger)
+    case .nodesChanged(let opened):
+      homes = HomeCache()
+      rehome(opened: opened, &ledger)
     case .retired(let batch):
       queues.remove(batch)
       unroutable[batch] = nil
@@ -36,12 +39,12 @@ struct Router: Sendable {
   /// Routes the pending lanes, and the parked ones whose key has changed.
   mutating func run(_ ledger: inout Ledger) {
     let lanes = ledger.agenda.drainLanes()
-    for ref in lanes.prefix(SchedulerLimits.routingSlice) where ledger.batches.isActive(ref.batch) {
-      follow(route(ref, ledger), ref, &ledger)
-    }
-    if lanes.count > SchedulerLimits.routingSlice {
-      if deferred.isEmpty { ledger.timers.set(ledger.now + SchedulerLimits.routingGap, .routing) }
-      for ref in lanes.dropFirst(SchedulerLimits.routingSlice) { deferred.append(ref) }
+    if exchange(&isSliceDue, with: false) { routeSlice(backlog.nextSlice(&ledger)[...], &ledger) }
+    if case let slice = SchedulerLimits.routingSlice(nodes: ledger.nodes.ids.count), lanes.count > slice {
+      backlog.append(lanes.dropFirst(slice), &ledger)
+      routeSlice(lanes.prefix(slice), &ledger)
+    } else {
+      for ref in lanes where ledger.batches.isActive(ref.batch) { follow(route(ref, ledger), ref, &ledger) }
     }
     for key in ledger.keys.drainChanged() {
       if !ledger.keys[key].waiters.isEmpty { wakeWaiters(of: key, &ledger) }
@@ -50,20 +53,26 @@ struct Router: Sendable {
     }
   }
 
-  /// Moves the next slice of a large batch's lanes to the agenda, so that a million hosts do not block the loop.
-  mutating func resumeDeferred(_ ledger: inout Ledger) {
-    for _ in 0..<SchedulerLimits.routingSlice / 2 { if let ref = deferred.popFirst() { ledger.agenda.route(ref) } }
-    if deferred.isEmpty {
-      deferred = FIFO()
-    } else {
-      ledger.timers.set(ledger.now + SchedulerLimits.routingGap, .routing)
+  /// The next `run` routes another slice of the backlog.
+  mutating func resumeBacklog() { isSliceDue = true }
+
+  private mutating func routeSlice(_ lanes: ArraySlice<LaneRef>, _ ledger: inout Ledger) {
+    for ref in lanes where ledger.batches.isActive(ref.batch) {
+      let route = route(ref, ledger)
+      guard case .queue(let queue, _) = route, queue.home != .none else {
+        follow(route, ref, &ledger)
+        continue
+      }
+      append(ref, to: queue, &ledger)
+      backlog.add(tasks: Int(ledger.batches[ref.batch].lanes[ref.lane.offset].count), at: queue.home)
     }
+    backlog.endSlice(&ledger)
   }
 
   // MARK: Choosing
 
   /// Nil for an empty lane.
-  private func route(_ ref: LaneRef, _ ledger: borrowing Ledger) -> Route? {
+  private mutating func route(_ ref: LaneRef, _ ledger: borrowing Ledger) -> Route? {
     guard let admission = Admission(ref, ledger) else { return nil }
     let type = admission.profile.type
     guard !admission.runsAnywhere, let subject = admission.profile.target.subject else {
@@ -73,17 +82,13 @@ struct Router: Sendable {
       ledger.nodes[node].report.availability == .open && admission.permits(node, ledger)
     }
     func best(where isWanted: (NodeID) -> Bool) -> NodeID? {
-      var best: (node: NodeID, rank: UInt64)?
-      for node in ledger.nodes[type].nodes {
-        let rank = subject.rank(ofNodeWithSeed: ledger.nodes[node].seed)
-        if best.map({ rank > $0.rank }) ?? true, isEligible(node), isWanted(node) { best = (node, rank) }
-      }
-      return best?.node
+      ledger.nodes[type].ranking.highest(for: subject) { isEligible($0) && isWanted($0) }
     }
     let holder = admission.leaseHolder(ledger).flatMap {
       isEligible($0) && ledger.nodes.node($0, runs: type) ? $0 : nil
     }
-    guard let home = holder ?? best(where: { _ in true }) else { return routeWithoutOpenNode(admission, ledger) }
+    let usual = holder ?? homes.home(of: subject, type, ledger.nodes).flatMap { isEligible($0) ? $0 : nil }
+    guard let home = usual ?? best(where: { _ in true }) else { return routeWithoutOpenNode(admission, ledger) }
     switch admission.verdict(on: home, ledger) {
     case .send(let credit): return .queue(QueueID(type: type, home: home), credit: credit)
     case .wait(let obstacle):
@@ -106,22 +111,25 @@ struct Router: Sendable {
   }
 
   private mutating func follow(_ route: Route?, _ ref: LaneRef, _ ledger: inout Ledger) {
-    let lane = ledger.batches[ref.batch].lanes[ref.lane.offset]
     switch route {
     case nil: ledger.batches[ref.batch].setState(.idle, of: ref.lane)
     case .queue(let queue, _):
-      ledger.batches[ref.batch].setState(.ready, of: ref.lane)
-      queues.append(
-        ref, to: queue, priority: ledger.batches[ref.batch].priority(of: ref.lane), hasKey: lane.target.hasCustomKey)
-      ledger.agenda.touchAllNodes()
+      append(ref, to: queue, &ledger)
+      if queue.home == .none { ledger.agenda.touchAllNodes() } else { ledger.recheck(queue.home) }
     case .park(let obstacle):
-      let key = ledger.keys.open(obstacle.key)
+      let (key, lane) = (ledger.keys.open(obstacle.key), ledger.batches[ref.batch].lanes[ref.lane.offset])
       ledger.keys[key].waiters.append(ref, kind: lane.kind, port: lane.port)
       keepParked(ref, at: key, obstacle, &ledger)
     case .unroutable:
       ledger.batches[ref.batch].setState(.unroutable, of: ref.lane)
       unroutable[ref.batch, default: []].append(ref.lane)
     }
+  }
+
+  private mutating func append(_ ref: LaneRef, to queue: QueueID, _ ledger: inout Ledger) {
+    let hasKey = ledger.batches[ref.batch].lanes[ref.lane.offset].target.hasCustomKey
+    ledger.batches[ref.batch].setState(.ready, of: ref.lane)
+    queues.append(ref, to: queue, priority: ledger.batches[ref.batch].priority(of: ref.lane), hasKey: hasKey)
   }
 
   // MARK: Waiting for a key

@@ -34,7 +34,8 @@ struct RunQueues: Sendable {
   private var latestPass = 0.0
 
   var isEmpty: Bool { queues.isEmpty }
-  var hasHomeQueues: Bool { byHome.count > (byHome[.none] == nil ? 0 : 1) }
+  var hasSharedQueues: Bool { byHome[.none] != nil }
+  var hasHomeQueues: Bool { byHome.count > (hasSharedQueues ? 1 : 0) }
 
   /// In a reproducible order.
   var homeQueues: [QueueID] { byHome.filter { $0.key != .none }.sorted { $0.key.slot < $1.key.slot }.flatMap(\.value) }

@@ -3,19 +3,25 @@ import Messages
 
 /// Decides which node gets the next shard, of which batch, and how large it is.
 struct ShardPlanner: Sendable {
-  /// The node with most credit goes first; among equals the oldest.
+  /// The node with most credit goes first; among equals the first in the order given.
   private struct Candidate: Comparable {
     let credit: Int
-    let age: Int
+    let order: Int
     let node: NodeID
 
-    static func < (left: Candidate, right: Candidate) -> Bool { (right.credit, left.age) < (left.credit, right.age) }
+    static func < (left: Candidate, right: Candidate) -> Bool {
+      (right.credit, left.order) < (left.credit, right.order)
+    }
   }
 
   private var router = Router()
-  /// Of the current round.
+  private var relief = ReliefCandidates()
+  /// Of the current round, which takes several inputs if it has more shards than one input may send.
   private var shares: [BatchID: BatchShares] = [:]
-  /// Batches that were sent a shard in the current round.
+  /// The nodes of a round that continues with the `dispatch` timer.
+  private var postponed = NodeSet()
+  /// Of the current input: how many more shards it may send, and the batches that it has sent one of.
+  private var shardsLeft = 0
   private var served: [BatchID] = []
 
   mutating func register(_ batch: BatchID) { router.queues.register(batch) }
@@ -24,42 +30,57 @@ struct ShardPlanner: Sendable {
 
   mutating func route(_ ledger: inout Ledger) { router.run(&ledger) }
 
-  mutating func resumeRouting(_ ledger: inout Ledger) { router.resumeDeferred(&ledger) }
+  mutating func resumeRouting() { router.resumeBacklog() }
 
-  /// Sends all that can be sent.
+  mutating func resumeDispatch(_ ledger: inout Ledger) { ledger.agenda.touch(exchange(&postponed, with: NodeSet())) }
+
+  /// Sends what can be sent, up to `shardsPerInput`.
   ///
   /// - Returns: the batches that were sent a shard.
   mutating func dispatch(_ ledger: inout Ledger) -> [BatchID] {
-    if !shares.isEmpty { shares = [:] }
+    let isContinued = !shares.isEmpty
+    shardsLeft = SchedulerLimits.shardsPerInput
     Prober.sendProbes(from: &router.queues, &ledger)
-    while case let touched = ledger.agenda.drainTouched(), touched.all || !touched.nodes.isEmpty {
-      guard !router.queues.isEmpty else { break }
-      var isAnyStuck = touched.all
-      if touched.all {
-        serveAll(&ledger)
-      } else {
-        for node in touched.nodes where ledger.nodes.contains(node) {
-          if ledger.nodes[node].credit >= ledger.nodes[node].linger.awaitedCredit { while serve(node, &ledger) {} }
-          isAnyStuck = isAnyStuck || !router.queues.queues(at: node).isEmpty
-        }
-      }
-      if router.queues.hasHomeQueues { relieve(by: isAnyStuck ? ledger.nodes.ids : touched.nodes, &ledger) }
+    serveTouched(&ledger)
+    if isContinued, postponed.isEmpty {
+      // The shares may be older than some tasks, which no node would get.
+      shares = [:]
+      ledger.agenda.touchSharedQueues()
+      serveTouched(&ledger)
     }
+    if postponed.isEmpty, !shares.isEmpty { shares = [:] }
     return exchange(&served, with: [])
   }
 
   // MARK: Serving
 
-  private mutating func serveAll(_ ledger: inout Ledger) {
-    var candidates = MinHeap<Candidate>()
-    for (age, node) in ledger.nodes.ids.enumerated() {
-      ledger.nodes[node].linger.recheck()
-      guard ledger.nodes[node].acceptsShards(at: ledger.now) else { continue }
-      candidates.insert(Candidate(credit: ledger.nodes[node].credit, age: age, node: node))
+  private mutating func serveTouched(_ ledger: inout Ledger) {
+    while case let touched = ledger.agenda.drainTouched(), !touched.isEmpty {
+      let includesAll = touched.includesAll || touched.hasLongerLane && router.queues.hasSharedQueues
+      let set = includesAll ? NodeSet(ledger.nodes.ids) : touched.nodes
+      relief.addHelpers(set)
+      guard !router.queues.isEmpty else { break }
+      let nodes = includesAll ? ledger.nodes.ids : set.members(in: ledger.nodes)
+      if includesAll { for node in nodes { ledger.nodes[node].linger.recheck() } }
+      serve(nodes, &ledger)
+      if shardsLeft > 0, router.queues.hasHomeQueues { relieve(after: nodes, &ledger) }
+      guard shardsLeft <= 0 else { continue }
+      if postponed.isEmpty, !set.isEmpty { ledger.timers.set(ledger.now + .nanoseconds(1), .dispatch) }
+      postponed.formUnion(set)
     }
-    while let next = candidates.removeFirst(), !router.queues.isEmpty {
+  }
+
+  private mutating func serve(_ nodes: [NodeID], _ ledger: inout Ledger) {
+    var candidates = MinHeap<Candidate>()
+    for (order, node) in nodes.enumerated() where ledger.nodes[node].acceptsShards(at: ledger.now) {
+      guard case let credit = ledger.nodes[node].credit, credit >= ledger.nodes[node].linger.awaitedCredit else {
+        continue
+      }
+      candidates.insert(Candidate(credit: credit, order: order, node: node))
+    }
+    while shardsLeft > 0, !router.queues.isEmpty, let next = candidates.removeFirst() {
       guard serve(next.node, &ledger) else { continue }
-      candidates.insert(Candidate(credit: ledger.nodes[next.node].credit, age: next.age, node: next.node))
+      candidates.insert(Candidate(credit: ledger.nodes[next.node].credit, order: next.order, node: next.node))
     }
   }
 
@@ -140,23 +161,45 @@ struct ShardPlanner: Sendable {
   // MARK: Relief
 
   /// Lets nodes with nothing of their own to do serve the queues of homes that are a bottleneck.
-  private mutating func relieve(by helpers: [NodeID], _ ledger: inout Ledger) {
-    let stuck = router.queues.homeQueues.filter { isBottleneck($0.home, ledger) }
-    guard !stuck.isEmpty else { return }
-    for helper in helpers where ledger.nodes.contains(helper) {
-      for queue in stuck where queue.home != helper {
-        while !isBottleneck(helper, ledger), ledger.nodes[helper].acceptsShards(at: ledger.now),
-          canRun(queue, helper, ledger), let turn = router.queues.next(in: queue, ledger.batches)
-        {
-          let size = min(credit(of: helper, for: turn.batch, ledger), ledger.nodes[helper].shardSize)
-          guard fill(helper, from: [queue], of: turn.batch, size: size, &ledger) else { break }
-        }
-      }
+  ///
+  /// - Parameter served: if one of them has lanes left, any node may help. Otherwise only they have gained credit.
+  private mutating func relieve(after served: [NodeID], _ ledger: inout Ledger) {
+    let homes = served.filter { !router.queues.queues(at: $0).isEmpty }
+    for home in homes { relief.addHome(home) }
+    var stuck = relief.stuckHome(after: nil, in: router.queues, ledger)
+    guard stuck != nil else { return }
+    var helpers =
+      homes.isEmpty ? served.filter { !ReliefCandidates.isBottleneck($0, ledger) } : relief.allHelpers(ledger)
+    while let home = stuck, !helpers.isEmpty, shardsLeft > 0 {
+      for queue in router.queues.queues(at: home) { relieve(queue, by: &helpers, &ledger) }
+      stuck = relief.stuckHome(after: home, in: router.queues, ledger)
     }
   }
 
-  private func isBottleneck(_ node: NodeID, _ ledger: borrowing Ledger) -> Bool {
-    !ledger.nodes[node].isOpen(at: ledger.now) || ledger.nodes[node].isSaturated
+  /// - Parameter helpers: loses those that become a bottleneck.
+  private mutating func relieve(_ queue: QueueID, by helpers: inout [NodeID], _ ledger: inout Ledger) {
+    var next = 0
+    while next < helpers.count, shardsLeft > 0, let turn = router.queues.next(in: queue, ledger.batches),
+      firstLaneMayLeave(turn, ledger)
+    {
+      let helper = helpers[next]
+      let size = min(credit(of: helper, for: turn.batch, ledger), ledger.nodes[helper].shardSize)
+      guard ledger.nodes[helper].acceptsShards(at: ledger.now), canRun(queue, helper, ledger),
+        fill(helper, from: [queue], of: turn.batch, size: size, &ledger)
+      else {
+        next += 1
+        continue
+      }
+      if ReliefCandidates.isBottleneck(helper, ledger) { helpers.remove(at: next) }
+    }
+  }
+
+  /// If not, no helper needs to be tried.
+  private func firstLaneMayLeave(_ turn: Turn, _ ledger: borrowing Ledger) -> Bool {
+    guard let lane = router.queues.first(of: turn.batch, in: turn.queue)?.lane,
+      let admission = Admission(LaneRef(batch: turn.batch, lane: lane), ledger)
+    else { return true }
+    return mayLeave(turn.queue.home, admission, ledger)
   }
 
   /// A custom key exists to keep its tasks on one node, and a lease should not rotate without need.
@@ -205,6 +248,7 @@ struct ShardPlanner: Sendable {
     if hasMoved { ledger.nodes[node].linger.end() }
     if let sent = ledger.commit(shard, entries) {
       shares[batch]?.spend(entries.count, by: node)
+      shardsLeft -= 1
       ledger.effects.append(.send(sent))
       if served.last != batch { served.append(batch) }
     }

@@ -114,6 +114,11 @@ extension Scheduler {
     }
   }
 
+  /// Whether a shard is on its way to the node, or has tasks there.
+  package func hasShards(on node: String) -> Bool {
+    ledger.nodes.id(of: node).map { ledger.nodes[$0].exchanges > 0 } ?? false
+  }
+
   package var ejectedNodes: [EjectedNode] { ledger.outliers.ejections.map { EjectedNode($0.node, ledger) } }
 
   package var impairedNodes: [ImpairedNode] {

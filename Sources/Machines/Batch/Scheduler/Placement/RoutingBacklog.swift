@@ -1,0 +1,40 @@
+import Clockwork
+
+/// The lanes of large batches that wait to be routed in slices, so that a million hosts do not block the event loop.
+///
+/// One slice gives each node of a large fleet only a few tasks. Their homes are therefore not served until the slices
+/// add up to a shard for each node, or until the last slice.
+struct RoutingBacklog: Sendable {
+  private var lanes = FIFO<LaneRef>()
+  /// The homes that slices have queued tasks for, and the number of those tasks.
+  private var homes = NodeSet()
+  private var tasks = 0
+
+  mutating func append(_ more: ArraySlice<LaneRef>, _ ledger: inout Ledger) {
+    if lanes.isEmpty { ledger.timers.set(ledger.now + SchedulerLimits.routingGap, .routing) }
+    for ref in more { lanes.append(ref) }
+  }
+
+  /// Removes the next slice. Follow it with `endSlice`.
+  mutating func nextSlice(_ ledger: inout Ledger) -> [LaneRef] {
+    let size = SchedulerLimits.routingSlice(nodes: ledger.nodes.ids.count) / 2
+    let slice = (0..<size).compactMap { _ in lanes.popFirst() }
+    if lanes.isEmpty {
+      lanes = FIFO()
+    } else {
+      ledger.timers.set(ledger.now + SchedulerLimits.routingGap, .routing)
+    }
+    return slice
+  }
+
+  mutating func add(tasks count: Int, at home: NodeID) {
+    homes.insert(home)
+    tasks += count
+  }
+
+  mutating func endSlice(_ ledger: inout Ledger) {
+    guard lanes.isEmpty || tasks >= ledger.nodes.ids.count * SchedulerLimits.firstShardTasks else { return }
+    for home in exchange(&homes, with: NodeSet()).members(in: ledger.nodes) { ledger.recheck(home) }
+    tasks = 0
+  }
+}
