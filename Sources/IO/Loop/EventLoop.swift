@@ -13,6 +13,7 @@ import TLS
 ///
 /// A turn: wait for descriptors; for each few that are ready run their handlers, the jobs that these have made, and the
 /// flush of what was written; run the timers that are due, the jobs of these and of other threads, and flush again.
+/// `UrgentWatches` may interrupt a long turn.
 /// The clock is read once a turn. Guarded by: the inbox and other atomics, and for all else the loop's thread.
 package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable {
   enum Work {
@@ -161,7 +162,7 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     jobsLeft = LoopLimits.jobsPerTurn
     // What an event sets off is run and sent before the next event is looked at, while it is all in the processor's
     // caches; and the peer gets on with it meanwhile.
-    poller.dispatch {
+    poller.dispatch(afterEach: serveUrgent) {
       if localStart < local.count { runJobs() }
       if !flushes.isEmpty { flush() }
     }
@@ -173,12 +174,18 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
     lagMeter.note(turnClock, turnEnd)
   }
 
+  @inline(__always)
+  private func serveUrgent() { poller.urgent.serveIfDue(turnStart: turnClock) { flush() } }
+
   /// All that are due, and none that they set: who sets a timer for this moment from within a timer means the next
   /// turn, and would else keep the loop from everything else.
   private func fireTimers() {
     while let timer = timers.popDue(at: turnClock) { dueTimers.append(timer) }
     guard !dueTimers.isEmpty else { return }
-    for timer in dueTimers { timer.fire() }
+    for timer in dueTimers {
+      timer.fire()
+      serveUrgent()
+    }
     dueTimers.removeAll(keepingCapacity: dueTimers.count < LoopLimits.jobsPerTurn)
   }
 
@@ -200,6 +207,7 @@ package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable
       case .job(let job): job.runSynchronously(isolatedTo: serial, taskExecutor: task)
       case .call(let call): call()
       }
+      serveUrgent()
     }
     if localStart == local.count {
       dropSpent(keeping: [])

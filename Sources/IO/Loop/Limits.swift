@@ -10,6 +10,9 @@ package enum LoopLimits {
   static let eventsPerTurn = 512
   /// Events that are handled before what they have set off is run and sent.
   static let eventsPerBatch = 32
+  /// A long turn serves its `UrgentWatches` at this interval, so many of them in a round.
+  static let urgentInterval: Duration = .milliseconds(5)
+  static let urgentEvents = 8
   /// Jobs run before the descriptors get their turn again, so that a storm of jobs starves no socket.
   static let jobsPerTurn = 4096
   /// Turns that a stopping loop grants to the jobs it still holds.

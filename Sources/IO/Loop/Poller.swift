@@ -22,7 +22,7 @@ package final class Watch: @unchecked Sendable {
   private let loop: EventLoop
   fileprivate var key: UInt64
   fileprivate var handler: ((Readiness) -> Void)?
-  private var interest: Readiness
+  private(set) var interest: Readiness
 
   fileprivate init(
     _ descriptor: Int32, _ interest: Readiness, loop: EventLoop, key: UInt64, handler: @escaping (Readiness) -> Void
@@ -37,6 +37,15 @@ package final class Watch: @unchecked Sendable {
     self.interest = interest
     loop.poller.modify(self, interest)
   }
+
+  /// Lets the handler run in the middle of a long turn; see `UrgentWatches`. It may then be called once more for the
+  /// same event.
+  package func makeUrgent() {
+    loop.assertCurrent()
+    if handler != nil { loop.poller.urgent.add(self) }
+  }
+
+  func deliver(_ readiness: Readiness) { handler?(readiness) }
 
   /// From here on the handler is not called again, not even for an event that the kernel has already reported.
   package func cancel() {
@@ -73,6 +82,7 @@ final class Poller: @unchecked Sendable {
   private var freeSlots: [Int] = []
   @exclusivity(unchecked) private var events = [epoll_event](repeating: epoll_event(), count: LoopLimits.eventsPerTurn)
   private var readyCount = 0
+  let urgent = UrgentWatches()
 
   private static let wakeUpKey = UInt64.max
 
@@ -123,6 +133,7 @@ final class Poller: @unchecked Sendable {
   func remove(_ watch: Watch) {
     let slot = Int(watch.key >> 32)
     watches[slot] = nil
+    urgent.remove(watch)
     generations[slot] &+= 1
     freeSlots.append(slot)
     _ = epoll_ctl(epoll, EPOLL_CTL_DEL, watch.descriptor, nil)  // fails harmlessly where the owner closed it first
@@ -139,15 +150,16 @@ final class Poller: @unchecked Sendable {
     readyCount = max(0, Int(epoll_wait(epoll, &events, Int32(events.count), milliseconds)))  // EINTR: just a turn
   }
 
-  /// Calls the handlers of all that is ready, and `afterSome` behind so many of them.
+  /// Calls the handlers of all that is ready, `afterEach` after each, and `afterSome` after so many of them.
   @inline(__always)
-  func dispatch(afterSome: () -> Void) {
+  func dispatch(afterEach: () -> Void, afterSome: () -> Void) {
     for index in 0..<readyCount {
       let key = events[index].data.u64
       if key == Self.wakeUpKey { continue }
       let slot = Int(key >> 32)
       guard slot < watches.count, let watch = watches[slot], watch.key == key else { continue }
       watch.handler?(Readiness(rawValue: events[index].events))
+      afterEach()
       if (index + 1) % LoopLimits.eventsPerBatch == 0 { afterSome() }
     }
     readyCount = 0
@@ -157,6 +169,7 @@ final class Poller: @unchecked Sendable {
   /// resume later, and must not hold two descriptors for that.
   func close() {
     watches = []
+    urgent.removeAll()
     isOpen.withLock { isOpen in
       guard isOpen else { return }
       isOpen = false

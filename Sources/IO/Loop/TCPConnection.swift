@@ -34,7 +34,7 @@ package final class TCPConnection: @unchecked Sendable {
   @exclusivity(unchecked) package var delegate: (any TCPConnectionDelegate)?
   let descriptor: Int32
   private var state = State.open
-  private var watch: Watch?
+  private(set) var watch: Watch?
   private var interest: Readiness = []
   /// Since `stopReading()`.
   private var ignoresEnd = false

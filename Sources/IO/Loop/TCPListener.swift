@@ -12,6 +12,7 @@ package final class TCPListener: @unchecked Sendable {
   private var pause: LoopTimer?
   /// Whether others may wait in the kernel's queue.
   package private(set) var isResting = false
+  private var isUrgent = false
   private let accepted: (TCPConnection) -> Void
   /// Somebody waits, and the process has no descriptor for him. Told again as long as that is so.
   package var onExhausted: () -> Void = {}
@@ -38,6 +39,12 @@ package final class TCPListener: @unchecked Sendable {
       Glibc.close(descriptor)
       throw error
     }
+  }
+
+  /// Serves it, and the connections that it accepts from now on, in the middle of long turns.
+  package func makeUrgent() {
+    isUrgent = true
+    watch?.makeUrgent()
   }
 
   /// Frees the port; connections already accepted live on.
@@ -84,6 +91,7 @@ package final class TCPListener: @unchecked Sendable {
         Glibc.close(connected)
         continue
       }
+      if isUrgent { connection.watch?.makeUrgent() }
       accepted(connection)
       if watch == nil || isResting { return }
     }

@@ -70,6 +70,9 @@ package final class HTTPServer: @unchecked Sendable {
   /// Bytes of answers that were written and that their readers have not taken.
   package var queuedBytes: Int { connections.values.reduce(0) { $0 + $1.queuedBytes } }
 
+  /// Its requests do not wait while the loop works through a backlog of other events.
+  package func makeUrgent() { listener.makeUrgent() }
+
   /// Frees the port and lets the connections end: idle ones at once, the others behind the answer in progress. A
   /// WebSocket's delegate is told, and closes it once nothing is owed to its peer.
   package func stopAccepting() {

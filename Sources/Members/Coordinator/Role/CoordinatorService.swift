@@ -79,6 +79,7 @@ final class CoordinatorService: @unchecked Sendable {
   ) throws(LoopError) -> SocketAddress {
     let server = try HTTPServer(loop: loop, address: address, names: names, limits: serverLimits, handler: api)
     self.server = server
+    server.makeUrgent()
     locks?.close(server)
     dispatcher.authenticatesClients = locks?.isLocked ?? false
     return server.localAddress

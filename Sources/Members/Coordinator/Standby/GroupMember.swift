@@ -127,6 +127,7 @@ final class GroupMember: @unchecked Sendable {
       loop: loop, address: address, names: configuration.cluster.ownNames,
       limits: HTTPServerLimits(memory: configuration.cluster.memory), handler: api)
     self.server = server
+    server.makeUrgent()
     lifecycle.locks.close(server)
     return server.localAddress
   }
