@@ -55,28 +55,51 @@ package struct MemberLoad: Equatable, Sendable {
   private static func sane(_ number: Double) -> Double { number.isFinite ? max(0, min(number, 1e9)) : 0 }
 
   /// nil unless it is an object with a capacity: another program may listen at that address.
-  package init?(status: JSONValue) {
-    guard let capacity = status["capacity"]?.int, capacity >= 0 else { return nil }
-    func count(_ name: String) -> Int { max(0, status[name]?.int ?? 0) }
-    self.init(
-      capacity: capacity, running: count("running"), queued: count("queued"),
-      coordinators: count("coordinators"), done: count("done"),
-      failed: count("failed"), ratePerSecond: status["rate_per_s"]?.double ?? 0,
-      loopLagMilliseconds: status["loop_lag_ms"]?.double ?? 0, isSlow: status["slow"]?.bool ?? false,
-      isDraining: status["draining"]?.bool ?? false,
-      taskTypes: status["task_types"]?.elements?.compactMap(\.string) ?? [])
-    version = status[MessageVersion.name]?.int ?? 1
-    process = status["process"]?.int
-    shardHistory = status["shard_history"]?.string.flatMap { UInt64($0, radix: 16) }
-    clockMicroseconds = status["clock_us"]?.int.map { Int64(Self.sane($0, upTo: 1 << 53)) }
-    repeatableTypes = status["repeatable_types"]?.elements?.compactMap(\.string) ?? []
-    readStores = status["read_stores"]?.elements?.compactMap(\.string) ?? []
-    stores = status["stores"]?.elements?.compactMap(\.string) ?? []
-    connectionsPerHost = status["connections_per_host"]?.int.map { max(1, Self.sane($0)) }
-    for worker in status["workers"]?.elements ?? [] {
-      guard let name = worker["name"]?.string, let processes = worker["processes"]?.int, processes > 0 else { continue }
-      places[name] = Self.sane(Self.sane(processes) * min(10_000, max(1, worker["tasks_per_process"]?.int ?? 1)))
+  ///
+  /// It reads the bytes once, because a coordinator parses each node's status every second.
+  package init?(status bytes: [UInt8]) {
+    self.init(capacity: 0, running: 0)
+    var capacity: Int?
+    let status = try? JSONValue.parse(bytes[...]) { key, value in
+      if key == "capacity" { capacity = value.int } else { read(key, value) }
     }
+    guard status != nil, let capacity, capacity >= 0 else { return nil }
+    self.capacity = Self.sane(capacity)
+  }
+
+  private mutating func read(_ key: JSONKey, _ value: JSONValue) {
+    var strings: [String] { value.elements?.compactMap(\.string) ?? [] }
+    switch key {
+    case "running": running = Self.sane(value.int ?? 0)
+    case "queued": queued = Self.sane(value.int ?? 0)
+    case "coordinators": coordinators = Self.sane(value.int ?? 0)
+    case "done": done = Self.sane(value.int ?? 0, upTo: 1 << 53)
+    case "failed": failed = Self.sane(value.int ?? 0, upTo: 1 << 53)
+    case "rate_per_s": ratePerSecond = Self.sane(value.double ?? 0)
+    case "loop_lag_ms": loopLagMilliseconds = Self.sane(value.double ?? 0)
+    case "slow": isSlow = value.bool ?? false
+    case "draining": isDraining = value.bool ?? false
+    case "messages": version = value.int ?? 1
+    case "process": process = value.int
+    case "shard_history": shardHistory = value.string.flatMap { UInt64($0, radix: 16) }
+    case "clock_us": clockMicroseconds = value.int.map { Int64(Self.sane($0, upTo: 1 << 53)) }
+    case "task_types": taskTypes = strings
+    case "repeatable_types": repeatableTypes = strings
+    case "stores": stores = strings
+    case "read_stores": readStores = strings
+    case "connections_per_host": connectionsPerHost = value.int.map { max(1, Self.sane($0)) }
+    case "workers": places = Self.slots(ofWorkers: value)
+    default: break
+    }
+  }
+
+  private static func slots(ofWorkers workers: JSONValue) -> [String: Int] {
+    var slots: [String: Int] = [:]
+    for worker in workers.elements ?? [] {
+      guard let name = worker["name"]?.string, let processes = worker["processes"]?.int, processes > 0 else { continue }
+      slots[name] = sane(sane(processes) * min(10_000, max(1, worker["tasks_per_process"]?.int ?? 1)))
+    }
+    return slots
   }
 
   /// Continues the object of `GET /status`, but for the workers, which tell more of themselves.
@@ -105,10 +128,5 @@ package struct MemberLoad: Equatable, Sendable {
     object.member("loop_lag_ms", (loopLagMilliseconds * 1_000).rounded() / 1_000)
     object.member("slow", isSlow)
     object.member("draining", isDraining)
-  }
-
-  package init?(status bytes: [UInt8]) {
-    guard let value = try? JSONValue.parse(bytes) else { return nil }
-    self.init(status: value)
   }
 }

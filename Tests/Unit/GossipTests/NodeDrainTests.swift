@@ -55,7 +55,9 @@ import Testing
     try await first.sees("a", "b", "boss", "nowhere", "odd")
     let (client, api) = await loop.spawn { [membership = first.membership] in
       let client = HTTPClient(loop: loop)
-      let board = LoadBoard(membership: membership, mode: .onDemand) { _, _, _ in .none(reason: "") }
+      let board = LoadBoard(membership: membership, mode: .onDemand) { _, _, _, then in
+        membership.loop.schedule(after: .zero) { then(.none(reason: "")) }
+      }
       return (client, API(NodesView(membership: membership, board: board), client))
     }.value
     let server = try await loop.spawn { try HTTPServer(loop: loop, address: anywhere, handler: api) }.value

@@ -14,10 +14,10 @@ import Testing
   private final class Answers: Sendable {
     let count = Atomic<Int>(0)
 
-    var ask: LoadBoard.Ask {
-      { [self] _, authority, _ in
-        let asked = count.wrappingAdd(1, ordering: .relaxed).newValue
-        return authority.port == 55568 ? .load(MemberLoad(capacity: 100, running: asked)) : .none(reason: "refused")
+    func ask(on loop: EventLoop) -> LoadBoard.Ask {
+      { [self] _, authority, _, then in
+        let load = MemberLoad(capacity: 100, running: count.wrappingAdd(1, ordering: .relaxed).newValue)
+        loop.schedule(after: .zero) { then(authority.port == 55568 ? .load(load) : .none(reason: "refused")) }
       }
     }
   }
@@ -37,7 +37,7 @@ import Testing
   func follow() async throws {
     let coordinator = try await Party.start("c", role: .coordinator)
     let answers = Answers()
-    let board = await coordinator.on { LoadBoard(membership: $0, mode: .follow, ask: answers.ask) }
+    let board = await coordinator.on { LoadBoard(membership: $0, mode: .follow, ask: answers.ask(on: $0.loop)) }
     let node = try await Party.start("n", join: [coordinator.gossip])
     try await coordinator.waits("n was asked twice") { _ in
       answers.count.load(ordering: .relaxed) >= 2 && board.loads["n"]?.capacity == 100
@@ -54,7 +54,7 @@ import Testing
     let second = try await Party.start("b", join: [first.gossip])
     try await first.sees("a", "b")
     let answers = Answers()
-    let board = await first.on { LoadBoard(membership: $0, mode: .onDemand, ask: answers.ask) }
+    let board = await first.on { LoadBoard(membership: $0, mode: .onDemand, ask: answers.ask(on: $0.loop)) }
     let seen = Lock(0)
     await first.loop.spawn {
       for _ in 0..<10 {
@@ -78,9 +78,8 @@ import Testing
     let second = try await Party.start("b", join: [first.gossip])
     try await first.sees("a", "b")
     let board = await first.on { membership in
-      LoadBoard(membership: membership, mode: .onDemand) { _, _, _ in
-        try? await membership.loop.sleep(for: .seconds(20))
-        return .none(reason: "too late")
+      LoadBoard(membership: membership, mode: .onDemand) { _, _, _, then in
+        membership.loop.schedule(after: .seconds(20)) { then(.none(reason: "too late")) }
       }
     }
     let isAnswered = Lock(false)
@@ -134,7 +133,7 @@ import Testing
     let answers = Answers()
     let own = Array(#"{"capacity":7,"running":1}"#.utf8)
     let server = try await first.loop.spawn { [membership = first.membership, loop = first.loop] in
-      let board = LoadBoard(membership: membership, mode: .onDemand, ask: answers.ask)
+      let board = LoadBoard(membership: membership, mode: .onDemand, ask: answers.ask(on: loop))
       let api = API(NodesView(membership: membership, board: board) { own })
       return try HTTPServer(loop: loop, address: SocketAddress(ip: "127.0.0.1", port: 0)!, handler: api)
     }.value

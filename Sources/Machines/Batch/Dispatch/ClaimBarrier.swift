@@ -8,7 +8,7 @@ import Clockwork
 struct ClaimBarrier: Sendable {
   private enum State: Sendable {
     case pending
-    case closed(until: Instant, claimed: Set<String>)
+    case closed(until: Instant)
     case open
   }
 
@@ -18,6 +18,8 @@ struct ClaimBarrier: Sendable {
   static let reviewInterval = Duration.milliseconds(250)
 
   private var state: State
+  /// Since it has closed.
+  private var claimed: Set<String> = []
 
   init(isNeeded: Bool) { state = isNeeded ? .pending : .open }
 
@@ -28,23 +30,23 @@ struct ClaimBarrier: Sendable {
   /// - Returns: whether it has closed now.
   mutating func close(at now: Instant) -> Bool {
     guard case .pending = state else { return false }
-    state = .closed(until: now + Self.timeout, claimed: [])
+    state = .closed(until: now + Self.timeout)
     return true
   }
 
   mutating func noteClaim(of node: String) {
-    if case .closed(let until, let claimed) = state { state = .closed(until: until, claimed: claimed.union([node])) }
+    if isClosed { claimed.insert(node) }
   }
 
   /// - Parameters:
   ///   - alive: the nodes in the cluster.
   ///   - waiting: the nodes that have responded and are not admitted, including claimed ones that have restarted.
   /// - Returns: nil unless it opens now; then the nodes that it has given up on.
-  mutating func open(alive: [String], waiting: some Sequence<String>, at now: Instant) -> [String]? {
-    guard case .closed(let until, let claimed) = state else { return nil }
-    let missing = Set(alive).subtracting(claimed).union(waiting)
-    guard missing.isEmpty && !claimed.isEmpty || now >= until else { return nil }
+  mutating func open(alive: [String], waiting: some Collection<String>, at now: Instant) -> [String]? {
+    guard case .closed(let until) = state,
+      waiting.isEmpty && !claimed.isEmpty && alive.allSatisfy(claimed.contains) || now >= until
+    else { return nil }
     state = .open
-    return missing.sorted()
+    return Set(alive).subtracting(exchange(&claimed, with: [])).union(waiting).sorted()
   }
 }

@@ -79,12 +79,12 @@ extension DispatchMachine {
     takeover.noteOwn(wireID)
     let total = max(scheduler.taskCount(of: shard.batch) ?? 0, shard.entries.count)
     ways[shard.id] = ShardWay(shard, wireID: wireID, resultsAtMost: total)
-    if nodes[shard.node] != nil { attach(shard.id, into: &effects) }
+    guard nodes[shard.node] != nil else { return takeover.awaitNode(shard.node, for: shard.id) }
+    attach(shard.id, into: &effects)
   }
 
   mutating func attachUnseen(of node: String, at now: Instant, into effects: inout [Effect]) {
-    guard takeover.isUnderWay else { return }
-    for id in unseen.filter({ ways[$0]?.shard.node == node }) {
+    for id in takeover.removeShards(awaiting: node) where ways[id]?.isUnseen == true {
       attach(id, into: &effects)
       if ways[id]?.isUnwanted == true { cancelShard(id, into: &effects) }
     }

@@ -23,6 +23,7 @@ package struct Fence: Sendable {
     /// As of its latest response.
     var hearsTwin = false
 
+    var isInspected: Bool { if case .inspected = phase { true } else { false } }
     var record: ClaimRecord? { if case .inspected(let record) = phase { record } else { nil } }
   }
 
@@ -184,7 +185,7 @@ package struct Fence: Sendable {
 
   // MARK: Before the first claim
 
-  private var twinWitness: String? { nodes.filter(\.value.hearsTwin).keys.min() }
+  private var twinWitness: String? { nodes.lazy.filter(\.value.hearsTwin).map(\.key).min() }
 
   private func doubtsData(at now: Instant) -> Bool {
     hasRival || doubt.isRequested || now < quietUntil && (expectedNodes?.isEmpty == false || !nodes.isEmpty)
@@ -197,11 +198,12 @@ package struct Fence: Sendable {
       checkEnds = now + Self.checkWait
       timers.set(now + Self.checkWait, .review)
     }
-    let records = nodes.compactMapValues(\.record)
     // A journal that has never been used has nothing to compare.
     let isNew = term.earlier.isEmpty && durableBytes.isEmpty
-    let isComplete = records.count == nodes.count && expectedNodes?.allSatisfy { records[$0] != nil } ?? true
-    guard !records.isEmpty, isComplete || isNew || now >= checkEnds ?? now else { return }
+    let isComplete = nodes.values.allSatisfy(\.isInspected) && expectedNodes?.allSatisfy { nodes[$0] != nil } ?? true
+    guard isComplete || isNew || now >= checkEnds ?? now, case let records = nodes.compactMapValues(\.record),
+      !records.isEmpty
+    else { return }
     if let node = records.filter({ isNewer($0.value) }).keys.min() {
       guard choice != nil || hasLostCommits else { return hold(.stale(node: node), .stale, into: &effects) }
       requestDoubt(.stale, into: &effects)

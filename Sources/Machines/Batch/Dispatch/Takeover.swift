@@ -68,6 +68,8 @@ package struct Takeover: Sendable {
   var isLimited = false
   /// Names of the shards that this process sent or took up since it began.
   private var own: Set<UUIDv7> = []
+  /// By node that has not been seen yet, the shards that were adopted on it. Some may have ended since.
+  private var awaited: [String: [ShardID]] = [:]
 
   package var count: Int { waiting.count }
 
@@ -123,9 +125,17 @@ package struct Takeover: Sendable {
 
   mutating func begin() { isUnderWay = true }
 
-  mutating func end() { (isUnderWay, own, inquiries) = (false, [], [:]) }
+  mutating func end() { (isUnderWay, own, inquiries, awaited) = (false, [], [:], [:]) }
 
   mutating func noteOwn(_ shard: UUIDv7) { if isUnderWay { own.insert(shard) } }
+
+  mutating func awaitNode(_ node: String, for shard: ShardID) { awaited[node, default: []].append(shard) }
+
+  /// Ascending by slot.
+  mutating func removeShards(awaiting node: String) -> [ShardID] {
+    guard isUnderWay else { return [] }
+    return awaited.removeValue(forKey: node)?.sorted { $0.slot < $1.slot } ?? []
+  }
 
   // MARK: What the nodes say
 

@@ -28,7 +28,7 @@ extension Dispatcher {
   ///
   /// - Parameter body: nil where the journal cannot be read now.
   private func take(_ body: ShardBody?, of shard: Shard) {
-    guard machine.awaitsTasks(of: shard.id) else { return }
+    guard query({ $0.awaitsTasks(of: shard.id) }) else { return }
     if let lost = body?.lost, !lost.isEmpty {
       book[shard.batch]?.noteLost(lost.count, first: lost[0])
       log.warning("tasks_lost", ["batch": shard.batch.text, "count": "\(lost.count)", "first": "\(lost[0])"])
@@ -60,8 +60,8 @@ extension Dispatcher {
     }
     let done = acknowledgements.take(for: shard.node)
     let override = leases.enforcesLimits(shard.node) ? override(of: shard.batch) ?? .unchanged : nil
-    let knowsContexts = machine.version(of: shard.node) >= MessageVersion.scraping
-    let context = knowsContexts ? writer.machine.context(of: shard.batch) : nil
+    let (version, hasStorePeer) = query { ($0.version(of: shard.node), $0.scheduler.hasStorePeer(for: shard)) }
+    let context = version >= MessageVersion.scraping ? writer.machine.context(of: shard.batch) : nil
     // Such tasks go only to nodes that know the line. Without it, they would send their placeholders.
     let secrets = body.usesSecrets || context?.usesSecrets == true ? (secrets[shard.batch] ?? Secrets()).line : []
     let preamble = (override?.line ?? []) + secrets + (context?.line ?? [])
@@ -69,7 +69,7 @@ extension Dispatcher {
       preamble.isEmpty ? body.bytes : preamble + body.bytes, id: wireID, batch: shard.batch, done: done,
       trace: book[shard.batch]?.manifest.trace,
       beginWithin: beginWithin, durableBytes: durableBytes(of: shard.batch), history: shard.history,
-      hasStorePeer: machine.scheduler.hasStorePeer(for: shard), from: sender)
+      hasStorePeer: hasStorePeer, from: sender)
     begin(request, at: ResultReceipts.Cursor(shard: shard, wireID: wireID), since: body.chosen) { [weak self] answer in
       switch answer {
       case .refused, .unsent: self?.acknowledgements.add(done, of: shard.node, at: authority)

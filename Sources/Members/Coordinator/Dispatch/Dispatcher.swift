@@ -116,8 +116,7 @@ final class Dispatcher: @unchecked Sendable {
 
   /// What the scheduler needs to know of a node.
   func report(
-    of node: String, at authority: Authority, _ load: MemberLoad, _ availability: NodeReport.Availability,
-    tags: [String: String]
+    of node: String, _ load: MemberLoad, _ availability: NodeReport.Availability, tags: ReportedTags
   ) -> NodeReport {
     var report = NodeReport(
       name: node, availability: availability, capacity: load.capacity, load: load.running + load.queued,
@@ -125,7 +124,7 @@ final class Dispatcher: @unchecked Sendable {
     if !authenticatesClients { report.taskTypes.removeAll { $0 == ShippedCode.taskType } }
     (report.version, report.connectionsPerHost) = (load.version, load.connectionsPerHost)
     (report.enforcesLimits, report.shardHistory) = (load.version >= MessageVersion.leases, load.shardHistory)
-    (report.repeatableTypes, report.tags) = (load.repeatableTypes, tags.merging(NodeTag.features(of: load)) { $1 })
+    (report.repeatableTypes, report.tags) = (load.repeatableTypes, tags.all)
     return report
   }
 
@@ -133,8 +132,8 @@ final class Dispatcher: @unchecked Sendable {
     guard fencing.admits(report, at: authority) else { return }
     acknowledgements.sender = sender
     leases.nodeSeen(report.name, at: authority, version: report.version)
-    if authorities[report.name] == nil || machine.awaitsReturn(of: report.name) { mark(.nodeJoined, report.name) }
-    authorities[report.name] = authority
+    let isNew = authorities.updateValue(authority, forKey: report.name) == nil
+    if isNew || query({ $0.awaitsReturn(of: report.name) }) { mark(.nodeJoined, report.name) }
     feed(.node(report))
   }
 
@@ -219,6 +218,9 @@ final class Dispatcher: @unchecked Sendable {
   }
 
   // MARK: The machine
+
+  /// For what is asked with each poll or shard. A method call on the property copies the whole machine first.
+  func query<Value>(_ body: (inout DispatchMachine) -> Value) -> Value { body(&machine) }
 
   /// Hands an input to the machine and does what it asks for. An effect may bring the next input: that waits its turn.
   func feed(_ input: DispatchMachine.Input) {

@@ -13,6 +13,7 @@ final class NodeWatch: @unchecked Sendable {
   private struct Known {
     var report: NodeReport
     let authority: Authority
+    let tags: ReportedTags
   }
 
   /// A node that is alive and says nothing so often gets no new work until it does.
@@ -21,6 +22,8 @@ final class NodeWatch: @unchecked Sendable {
   private let membership: Membership
   private let dispatcher: Dispatcher
   private var known: [String: Known] = [:]
+  /// The names of `liveNodes`; nil after a change, until they are needed.
+  private var cachedNames: [String]?
   private var review: AccusationReview
   private var pendingEffects = FIFO<AccusationReview.Effect>()
   private var timer: LoopTimer?
@@ -32,6 +35,7 @@ final class NodeWatch: @unchecked Sendable {
     board.onLoad = { [weak self] in self?.take($1, of: $0) }
     board.onSilence = { [weak self] in self?.noteSilence(of: $0, times: $1, $2) }
     board.doubtsDeath = { [weak self] in self?.review.awaitsRefutation(by: $0, at: dispatcher.loop.now) ?? false }
+    board.hasTasks = { [weak dispatcher] name in dispatcher?.query { $0.scheduler.hasShards(on: name) } ?? false }
     membership.observe { [weak self] in self?.note($0, $1) }
     adoptAccusations()
   }
@@ -56,6 +60,13 @@ final class NodeWatch: @unchecked Sendable {
     membership.members.filter { $0.meta.role == .node && ($0.isListening || known[$0.name] != nil) }
   }
 
+  /// A coordinator that starts asks for them with every input, until all nodes have responded.
+  var liveNames: [String] {
+    let names = cachedNames ?? liveNodes.map(\.name)
+    cachedNames = names
+    return names
+  }
+
   /// Why gossip fails for a node that responds over HTTP, with the fix.
   func gossipProblem(of member: ClusterMember) -> String? {
     switch review.symptom(of: member.name, at: dispatcher.loop.now) {
@@ -78,11 +89,15 @@ final class NodeWatch: @unchecked Sendable {
     // `process` also changes after a blocked event loop.
     feed(.responded(member.name, process: load.shardHistory ?? process))
     guard review.state(of: member.name) != .dead else { return }
-    let awaited = dispatcher.machine.awaitsReturn(of: member.name) ? dispatcher.authorities[member.name] : nil
-    if let former = known[member.name]?.authority ?? awaited, former != authority { dispatcher.nodeGone(member.name) }
-    var report = dispatcher.report(
-      of: member.name, at: authority, load, availability(of: member, load), tags: member.meta.tags)
-    known[member.name] = Known(report: report, authority: authority)
+    let before = known[member.name]
+    var awaited: Authority? {
+      dispatcher.machine.awaitsReturn(of: member.name) ? dispatcher.authorities[member.name] : nil
+    }
+    if let former = before?.authority ?? awaited, former != authority { dispatcher.nodeGone(member.name) }
+    let tags = before?.tags.updated(member.meta.tags, load) ?? ReportedTags(member.meta.tags, load)
+    var report = dispatcher.report(of: member.name, load, availability(of: member, load), tags: tags)
+    known[member.name] = Known(report: report, authority: authority, tags: tags)
+    if before == nil, !member.isListening { cachedNames = nil }
     report.process = process
     dispatcher.nodeSeen(report, at: authority)
   }
@@ -105,10 +120,11 @@ final class NodeWatch: @unchecked Sendable {
   // MARK: Gossip
 
   private func note(_ change: MemberChange, _ member: ClusterMember) {
+    cachedNames = nil
     switch change {
     case .left:
       feed(.removed(member.name))
-      if let node = known.removeValue(forKey: member.name) { dispatcher.nodeLeft(node.report, at: node.authority) }
+      if let node = forget(member.name) { dispatcher.nodeLeft(node.report, at: node.authority) }
     case .forgotten:
       // A full table forgets members early, even before their death has applied.
       feed(.removed(member.name))
@@ -126,7 +142,7 @@ final class NodeWatch: @unchecked Sendable {
   private func noteMeta(of member: ClusterMember) {
     guard let node = known[member.name] else { return }
     if member.meta.http != node.authority {
-      known[member.name] = nil
+      forget(member.name)
       dispatcher.nodeGone(member.name)
     } else if member.meta.isDraining {
       set(.draining, of: member.name)
@@ -160,9 +176,15 @@ final class NodeWatch: @unchecked Sendable {
       set(availability(of: member, nil), of: name)
     case .suspect: set(.suspect, of: name)
     case .dead:
-      known[name] = nil
+      forget(name)
       dispatcher.nodeUnreachable(name)
     }
+  }
+
+  @discardableResult
+  private func forget(_ name: String) -> Known? {
+    cachedNames = nil
+    return known.removeValue(forKey: name)
   }
 
   private func set(_ availability: NodeReport.Availability, of name: String) {

@@ -45,7 +45,7 @@ final class ClusterView: @unchecked Sendable {
     keys = KeysView(membership: membership)
     startedAt = service.loop.now
     service.dispatcher.expectedNodes = { [weak watch] in
-      let nodes = (watch?.liveNodes ?? []).map(\.name)
+      let nodes = watch?.liveNames ?? []
       return nodes.isEmpty ? nil : nodes
     }
     service.dispatcher.findings = NodeFindings(board: board, nodes: nodes)

@@ -68,7 +68,7 @@ package final class EmbeddedCoordinator: @unchecked Sendable {
     guard let load = MemberLoad(status: status) else { preconditionFailure("the embedded node has no status") }
     node = (name, load)
     let (dispatcher, authority) = (service.dispatcher, Authority(host: "127.0.0.1", port: port))
-    dispatcher.nodeSeen(dispatcher.report(of: name, at: authority, load, .open, tags: tags), at: authority)
+    dispatcher.nodeSeen(dispatcher.report(of: name, load, .open, tags: ReportedTags(tags, load)), at: authority)
   }
 
   /// Whether the node has tasks whose results cannot be read yet.

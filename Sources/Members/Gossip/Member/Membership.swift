@@ -45,6 +45,7 @@ package final class Membership: @unchecked Sendable {
   package var onNameLost: (() -> Void)?
   private(set) var restarts = RestartWatch()
   private var calendar = SteadyCalendar()
+  private var metas = MetaCache()
   private var keyHinted: Instant?
   /// Why the cluster does not list this process, in words for people: another live member has its name. Nil when all
   /// is well.
@@ -173,7 +174,10 @@ package final class Membership: @unchecked Sendable {
   /// Every member that is listed, this process included, by name.
   package var members: [ClusterMember] {
     loop.assertCurrent()
-    return machine.members(at: loop.now).map(describe).sorted { $0.name < $1.name }
+    // Sorting the descriptions would move hundreds of bytes at each step.
+    let members = machine.members(at: loop.now)
+    let names = members.map(\.name)
+    return names.indices.sorted { names[$0] < names[$1] }.map { describe(members[$0]) }
   }
 
   package func member(named name: String) -> ClusterMember? {
@@ -355,9 +359,10 @@ package final class Membership: @unchecked Sendable {
     log(event)
     if case .joinFailing = event { firstWord?(.welcome) }
     guard let (change, member) = event.change else { return }
-    let started = MemberMeta(bytes: member.meta).started
+    let started = metas.meta(member.meta, of: member.name).started
     if restarts.note(change, member.name, started: started, at: loop.now) { logRestart(member) }
     let described = describe(member)
+    if change == .forgotten { metas.remove(member.name) }
     peers?.note(change, described)
     for observer in observers { observer(change, described) }
   }
@@ -369,7 +374,7 @@ package final class Membership: @unchecked Sendable {
       name: member.name,
       gossip: SocketAddress(ipBytes: member.address.ipBytes, port: member.address.port) ?? address,
       state: member.state, incarnation: member.incarnation, since: calendar.time(of: began, now: loop.now),
-      meta: MemberMeta(bytes: member.meta), suspectedBy: member.suspectedBy,
+      meta: metas.meta(member.meta, of: member.name), suspectedBy: member.suspectedBy,
       diesIn: member.state == .suspect ? machine.deathDue(of: member.name).map { $0 - loop.now } : nil,
       roundTrip: isListening ? member.roundTrip : nil, problem: problem(of: member),
       lacksUDP: isListening && member.streamOnlyProbes >= GossipLimits.notableStreamOnlyProbes,

@@ -38,6 +38,8 @@ struct ClockFilter: Sendable {
 
   /// Samples that contradict the new one are from before a clock was set.
   mutating func add(_ sample: ClockOffset) {
-    samples = samples.suffix(Self.sampleLimit - 1).filter(sample.agrees) + [sample]
+    if samples.count == Self.sampleLimit { samples.removeFirst() }
+    samples.removeAll { !sample.agrees(with: $0) }
+    samples.append(sample)
   }
 }

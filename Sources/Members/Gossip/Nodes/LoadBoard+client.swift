@@ -8,22 +8,23 @@ extension LoadBoard {
 
   /// Asks over HTTP: `GET /status`, on kept-alive connections.
   package convenience init(membership: Membership, client: HTTPClient, calls: MemberCalls, mode: Mode) {
-    self.init(membership: membership, mode: mode) { name, authority, timeout in
+    self.init(membership: membership, mode: mode) { name, authority, timeout, then in
       var request = calls.request("/status", of: name, at: authority)
       request.timeout = timeout
       request.maxBodyBytes = Self.bodyLimit
-      do throws(HTTPClientError) {
-        let response = try await client.fetch(request)
-        guard response.status == 200, let load = MemberLoad(status: response.body) else {
-          return .none(reason: "\(authority) did not respond to /status like a node (status \(response.status))")
-        }
-        return .load(load)
-      } catch {
-        guard mode == .follow, let fix = Self.fix(for: error, at: authority) else {
-          return .none(reason: error.message)
-        }
-        return .none(reason: "\(error.message). \(fix)")
-      }
+      var (status, body) = (0, [UInt8]())
+      client.start(
+        request, onHead: { status = $0.status }, onBody: { body += $0 },
+        onEnd: { result in
+          if case .failure(let error) = result {
+            let fix = mode == .follow ? Self.fix(for: error, at: authority) : nil
+            then(.none(reason: fix.map { "\(error.message). \($0)" } ?? error.message))
+          } else if status == 200, let load = MemberLoad(status: body) {
+            then(.load(load))
+          } else {
+            then(.none(reason: "\(authority) did not respond to /status like a node (status \(status))"))
+          }
+        })
     }
   }
 

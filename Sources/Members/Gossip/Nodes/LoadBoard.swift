@@ -9,7 +9,8 @@ import Swim
 /// Guarded by: the loop's thread; each entry asserts it.
 package final class LoadBoard: @unchecked Sendable {
   package enum Mode: Sendable {
-    /// Every living node each second, and at once when it appears: a coordinator's.
+    /// Every living node each second, and at once when it appears: a coordinator's. In a large fleet, the idle nodes
+    /// take turns.
     case follow
     /// Only when somebody wants to see it: a node's.
     case onDemand
@@ -22,11 +23,13 @@ package final class LoadBoard: @unchecked Sendable {
     case none(reason: String)
   }
 
-  /// Asks a member by its name for the status at an address, within a time.
-  package typealias Ask = @Sendable (String, Authority, Duration) async -> Answer
+  /// Asks a member by its name for the status at an address, within a time. It calls back on the loop, after it has
+  /// returned. A task for each poll would cost a quarter of an idle coordinator's CPU time.
+  package typealias Ask = (String, Authority, Duration, _ then: @escaping (Answer) -> Void) -> Void
 
-  private struct Entry {
-    var http: Authority
+  /// A class, so that a poll updates it without further lookups and copies.
+  private final class Entry {
+    let http: Authority
     /// Identifies the process that `history` is about.
     var started: Int64?
     var history: PollHistory
@@ -34,6 +37,18 @@ package final class LoadBoard: @unchecked Sendable {
     var clock = ClockFilter()
     /// The number of the poll that is queued or in progress.
     var poll: Int?
+    var lastPoll = 0
+    var accusedAt: Instant?
+
+    init(http: Authority, history: PollHistory) { (self.http, self.history) = (http, history) }
+
+    /// Whether its next poll is unlikely to bring news. A node that gossip has accused is likely to be accused again,
+    /// and only a recent response defends it.
+    func isIdle(at now: Instant) -> Bool {
+      guard let load, poll == nil, history.failures == 0 else { return false }
+      return load.running + load.queued == 0 && !load.isSlow && !load.isDraining
+        && accusedAt.map { now - $0 > accusationMemory } ?? true
+    }
   }
 
   private static let period: Duration = .seconds(1)
@@ -41,6 +56,9 @@ package final class LoadBoard: @unchecked Sendable {
   private static let followTimeout: Duration = .seconds(5)
   private static let demandTimeout: Duration = .milliseconds(500)
   private static let concurrency = 256
+  /// A poll costs about 100 µs of CPU time, so an idle fleet of any size costs a few percent of a core.
+  static let idlePollsPerRound = 256
+  private static let accusationMemory: Duration = .seconds(120)
   package static let notableSilences = PollHistory.notableFailures
 
   private let membership: Membership
@@ -66,6 +84,8 @@ package final class LoadBoard: @unchecked Sendable {
   package var onSilence: ((ClusterMember, _ times: Int, _ reason: String) -> Void)?
   /// Whether to keep polling a node that gossip has declared dead.
   package var doubtsDeath: (_ name: String) -> Bool = { _ in false }
+  /// Whether this process has sent the node tasks that its last load may not show.
+  package var hasTasks: (_ name: String) -> Bool = { _ in false }
 
   package init(membership: Membership, mode: Mode, ask: @escaping Ask) {
     membership.loop.assertCurrent()
@@ -118,12 +138,13 @@ package final class LoadBoard: @unchecked Sendable {
   /// Calls `done` once the loads are fresh, or half a second has passed. A table that shows what was running a second
   /// ago tells a user who has just seen the batch end that it has not; one that asks a large cluster anew for every
   /// viewer would be its own load, so that freshness is a tenth of a second or a millisecond a node, whichever is more.
+  /// A follower of more nodes than it polls at once does not wait: it polls busy nodes each second anyway.
   package func refresh(then done: @escaping () -> Void) {
     loop.assertCurrent()
-    guard !isClosed else { return done() }
+    guard !isClosed, mode == .onDemand || roundSize <= Self.concurrency else { return done() }
     if waiting.isEmpty {
       if let freshSince, loop.now - freshSince < freshness { return done() }
-      askEverybody()
+      beginRound()
       guard asking > 0 else { return done() }
       loop.schedule(after: Self.demandTimeout) { [weak self] in self?.finishWaiting() }
     }
@@ -134,7 +155,7 @@ package final class LoadBoard: @unchecked Sendable {
 
   private func tick() {
     guard !isClosed else { return }
-    askEverybody()
+    beginRound()
     timer = loop.schedule(after: Self.period) { [weak self] in self?.tick() }
   }
 
@@ -148,77 +169,98 @@ package final class LoadBoard: @unchecked Sendable {
       enqueue(member, hasJustJoined: true)
       askNext()
     case .died where mode == .onDemand, .left, .forgotten: entries[member.name] = nil
-    case .suspected, .died: break
+    case .suspected, .died:
+      guard mode == .follow, !isClosed, let entry = entries[member.name] else { return }
+      let mayBeStale = roundSize > Self.idlePollsPerRound && entry.isIdle(at: loop.now)
+      entry.accusedAt = loop.now
+      guard mayBeStale else { return }
+      enqueue(member, hasJustJoined: false)
+      askNext()
     }
   }
 
   private var freshness: Duration { max(.milliseconds(100), .milliseconds(roundSize)) }
 
-  private func askEverybody() {
+  func beginRound() {
     roundSize = 0
+    var idle: [(member: ClusterMember, lastPoll: Int)] = []
     for member in membership.members where !member.isSelf && member.meta.role == .node {
       guard member.isListening || doubtsDeath(member.name) else {
         entries[member.name]?.load = nil
         continue
       }
       roundSize += 1
-      enqueue(member, hasJustJoined: false)
+      if mode == .follow, member.isAlive, let entry = entries[member.name], entry.isIdle(at: loop.now),
+        !hasTasks(member.name)
+      {
+        idle.append((member, entry.lastPoll))
+      } else {
+        enqueue(member, hasJustJoined: false)
+      }
+    }
+    for offset in idle.indices.sorted(by: { idle[$0].lastPoll < idle[$1].lastPoll }).prefix(Self.idlePollsPerRound) {
+      enqueue(idle[offset].member, hasJustJoined: false)
     }
     askNext()
   }
 
   private func enqueue(_ member: ClusterMember, hasJustJoined: Bool) {
     guard member.meta.role == .node, let http = member.meta.http else { return }
-    let fresh = Entry(http: http, started: member.meta.started, history: PollHistory(hasJustJoined: hasJustJoined))
-    var entry = entries[member.name].flatMap { $0.http == http ? $0 : nil } ?? fresh
-    if entry.started != fresh.started { (entry.started, entry.history) = (fresh.started, fresh.history) }
-    if entry.poll == nil {
-      lastPoll += 1
-      entry.poll = lastPoll
-      queue.append((member.name, lastPoll))
-    }
-    entries[member.name] = entry
+    let (started, history) = (member.meta.started, PollHistory(hasJustJoined: hasJustJoined))
+    let entry = entries[member.name].flatMap { $0.http == http ? $0 : nil } ?? addEntry(member.name, http, history)
+    if entry.started != started { (entry.started, entry.history) = (started, history) }
+    guard entry.poll == nil else { return }
+    lastPoll += 1
+    (entry.poll, entry.lastPoll) = (lastPoll, lastPoll)
+    queue.append((member.name, lastPoll))
+  }
+
+  private func addEntry(_ name: String, _ http: Authority, _ history: PollHistory) -> Entry {
+    let entry = Entry(http: http, history: history)
+    entries[name] = entry
+    return entry
   }
 
   private func askNext() {
     while asking < Self.concurrency, let (name, poll) = queue.popFirst() {
       guard let entry = entries[name], entry.poll == poll else { continue }
       asking += 1
-      loop.spawn { [self, http = entry.http] in
-        let start = MonotonicClock.now
-        let answer = await ask(name, http, mode == .follow ? Self.followTimeout : Self.demandTimeout)
+      let start = MonotonicClock.now
+      ask(name, entry.http, mode == .follow ? Self.followTimeout : Self.demandTimeout) { [self] answer in
         asking -= 1
         // The node may have left or returned meanwhile.
-        if entries[name]?.poll == poll { take(answer, from: name, roundTrip: MonotonicClock.now - start) }
+        if entries[name] === entry, entry.poll == poll {
+          record(answer, from: name, in: entry, roundTrip: MonotonicClock.now - start)
+        }
         askNext()
         if asking == 0 { finishWaiting() }
       }
     }
   }
 
-  private func take(_ answer: Answer, from name: String, roundTrip: Duration) {
-    entries[name]?.poll = nil
+  private func record(_ answer: Answer, from name: String, in entry: Entry, roundTrip: Duration) {
+    entry.poll = nil
     guard !isClosed, let member = membership.member(named: name) else { return }
     switch answer {
     case .load(let load):
-      entries[name]?.load = load
-      entries[name]?.history.recordResponse(at: loop.now)
-      if mode == .follow { measureClock(of: name, load, roundTrip: roundTrip) }
+      entry.load = load
+      entry.history.recordResponse(at: loop.now)
+      if mode == .follow { measureClock(entry, load, roundTrip: roundTrip) }
       lastResponse = loop.now
       onLoad?(member, load)
     case .none(let reason):
-      entries[name]?.history.recordFailure(reason, took: roundTrip, at: loop.now)
-      onSilence?(member, entries[name]?.history.failures ?? 0, reason)
+      entry.history.recordFailure(reason, took: roundTrip, at: loop.now)
+      onSilence?(member, entry.history.failures, reason)
     }
   }
 
-  private func measureClock(of name: String, _ load: MemberLoad, roundTrip: Duration) {
+  private func measureClock(_ entry: Entry, _ load: MemberLoad, roundTrip: Duration) {
     guard let time = load.clockMicroseconds else {
-      entries[name]?.clock = ClockFilter()
+      entry.clock = ClockFilter()
       return
     }
     let sample = ClockOffset(nodeMicroseconds: time, ownMicroseconds: WallClock.microseconds, roundTrip: roundTrip)
-    entries[name]?.clock.add(sample)
+    entry.clock.add(sample)
   }
 
   private func finishWaiting() {

@@ -1,0 +1,13 @@
+/// Each member's decoded meta. A coordinator describes every member each second, and the bytes rarely change.
+struct MetaCache {
+  private var entries: [String: (bytes: [UInt8], meta: MemberMeta)] = [:]
+
+  mutating func meta(_ bytes: [UInt8], of name: String) -> MemberMeta {
+    if let entry = entries[name], entry.bytes == bytes { return entry.meta }
+    let meta = MemberMeta(bytes: bytes)
+    entries[name] = (bytes, meta)
+    return meta
+  }
+
+  mutating func remove(_ name: String) { entries[name] = nil }
+}
