@@ -7,16 +7,17 @@ and a third is interrupted by `kill -9`. FLEET_NODES=10,100,1000 sets the sizes,
 
 import asyncio
 import json
+import math
 import os
 import resource
 import tempfile
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from pathlib import Path
 
 from ..contest import Contest
 from ..figure import Figure, Goal
-from .trial import Trial, running, wait
+from .trial import WAIT_SECONDS, Trial, running
 
 SIZES = [int(size) for size in os.environ.get("FLEET_NODES", "10,100,1000").split(",")]
 TASKS = int(os.environ.get("FLEET_TASKS", "60000"))
@@ -56,28 +57,29 @@ def contender(size: int, tasks: Path) -> Callable[[], dict[str, float]]:
             measures["nodes"] = 1000 * await trial.slowest_response("/nodes", during=run_batch(trial, tasks))
             measures["memory"] = trial.coordinator.peak_bytes / 2**20
             measures["restart"] = await restart_seconds(trial, tasks)
+            measures["repeated"] = trial.repeated_tasks(TASKS)
             return measures
 
     return lambda: asyncio.run(run())
 
 
 async def run_batch(trial: Trial, tasks: Path) -> None:
-    await trial.settle(await trial.coordinator.submit(tasks), TASKS)
+    await trial.settle(await trial.coordinator.submit(tasks))
 
 
 async def cost(trial: Trial, tasks: Path) -> dict[str, float]:
     coordinator = trial.coordinator
 
-    async def usage(work: "asyncio.Future[None]") -> tuple[float, float]:
+    async def usage(work: Awaitable[None]) -> tuple[float, float]:
         cpu, wall = coordinator.cpu_seconds, time.monotonic()
         await work
         return coordinator.cpu_seconds - cpu, time.monotonic() - wall
 
     # The coordinator gossips the joins for a while.
     await asyncio.sleep(IDLE_SECONDS)
-    cpu, wall = await usage(asyncio.ensure_future(asyncio.sleep(IDLE_SECONDS)))
+    cpu, wall = await usage(asyncio.sleep(IDLE_SECONDS))
     idle, read = cpu / wall, coordinator.bytes_read
-    cpu, wall = await usage(asyncio.ensure_future(run_batch(trial, tasks)))
+    cpu, wall = await usage(run_batch(trial, tasks))
     return {
         "idle": 100 * idle,
         "cpu": (cpu - idle * wall) / TASKS * 1e6,
@@ -87,21 +89,22 @@ async def cost(trial: Trial, tasks: Path) -> dict[str, float]:
 
 
 async def restart_seconds(trial: Trial, tasks: Path) -> float:
-    """From a `kill -9` while all tasks of a batch run, until every node has a shard of a new batch."""
+    """From a `kill -9` while all tasks of a batch run, until a new batch is sent and every node has had a shard."""
     for node in trial.nodes:
         node.stall()
-    interrupted = await trial.coordinator.submit(tasks)
-    await wait("the batch to be sent", lambda: trial.tasks_received(interrupted) >= TASKS)
+    interrupted = await trial.send(tasks, TASKS)
     killed = time.monotonic()
     await trial.coordinator.kill()
     for node in trial.nodes:
         node.resume()
     await trial.coordinator.start()
-    batch = await trial.coordinator.submit(tasks)
-    await wait("a shard on each node", lambda: all(node.tasks_received[batch] for node in trial.nodes))
+    batches = [await trial.send(tasks, TASKS)]
+    while not all(any(node.tasks_received[batch] for batch in batches) for node in trial.nodes):
+        if time.monotonic() - killed > WAIT_SECONDS:
+            return math.inf
+        batches.append(await trial.send(tasks, TASKS))
     seconds = time.monotonic() - killed
-    await trial.settle(interrupted, TASKS)
-    await trial.settle(batch, TASKS)
+    await trial.settle(interrupted, *batches)
     return seconds
 
 
@@ -116,6 +119,7 @@ def summarize(contest: Contest, limit: str) -> list[Figure]:
         ("nodes", "ms", [Goal(limit=100)]),
         ("join", "CPU seconds", []),
         ("restart", "s", [Goal(limit=10)]),
+        ("repeated", "tasks", [Goal(limit=0)]),
     ]
     return [
         contest.figure(f"fleet-{limit}-{measure}", measure, unit, goals, ours=name(SIZES[-1]))

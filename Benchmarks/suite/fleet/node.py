@@ -18,7 +18,6 @@ STATUS = {
     "role": "node",
     "version": "0.5.0",
     "capacity": 10000,
-    "running": 0,
     "queued": 0,
     "coordinators": 0,
     "done": 0,
@@ -88,7 +87,8 @@ class Node:
     def serve(self, request: Request, connection: Connection) -> None:
         match request.method, request.path.split("/")[1:]:
             case "GET", ["status"]:
-                connection.respond({"name": self.name, **STATUS, "clock_us": time.time_ns() // 1000})
+                running = sum(len(shard.indexes) - len(shard.results) for shard in self.shards.values())
+                connection.respond(STATUS | {"name": self.name, "running": running, "clock_us": time.time_ns() // 1000})
             case "POST", ["leases"]:
                 self.gate.serve(json.loads(request.body), connection)
             case "POST", ["shards"]:
