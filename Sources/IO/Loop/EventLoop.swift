@@ -14,7 +14,7 @@ import TLS
 /// A turn: wait for descriptors; for each few that are ready run their handlers, the jobs that these have made, and the
 /// flush of what was written; run the timers that are due, the jobs of these and of other threads, and flush again.
 /// `UrgentWatches` may interrupt a long turn.
-/// The clock is read once a turn. Guarded by: the inbox and other atomics, and for all else the loop's thread.
+/// `now` is read once a turn. Guarded by: the inbox and other atomics, and for all else the loop's thread.
 package final class EventLoop: SerialExecutor, TaskExecutor, @unchecked Sendable {
   enum Work {
     case job(UnownedJob)

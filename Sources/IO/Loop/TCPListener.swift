@@ -76,6 +76,8 @@ package final class TCPListener: @unchecked Sendable {
   }
 
   private func accept() {
+    // The event may be older than the pause.
+    guard !isResting else { return }
     for _ in 0..<LoopLimits.acceptsPerEvent {
       let (connected, remote) = SocketAddress.read { shim_accept(descriptor, $0, $1) }
       if connected < 0 {

@@ -91,6 +91,7 @@ import Testing
     #expect(log.numbers(in: search) == [1, 2] && search.isCutShort)
     #expect(steps.joined().count == 1)
     #expect(!log.search([1, 2], byteLimit: 1_500).search.isCutShort)
+    #expect(RecordSearch(.item, [0], in: [0..<100 << 20], byteLimit: 1_500).byteCount < 2 << 20)
   }
 
   @Test("a range that cannot be read fails the search, and does not lose its records")

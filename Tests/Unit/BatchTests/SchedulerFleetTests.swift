@@ -89,6 +89,22 @@ import Testing
     #expect(driver.sent() == 900)
   }
 
+  @Test("a straggler is not hedged with credit that the rest of a round needs")
+  func hedgingWaits() {
+    var driver = Self.fleet(of: 100, capacity: 1)
+    let first = driver.batch(of: 20)
+    for shard in driver.open.dropFirst() { driver.complete(shard) }
+    driver.take(.held(driver.open[0].id, []))
+    driver.now += .seconds(1)
+    let second = driver.batch(of: 99)
+    driver.pass(.microseconds(1))
+    #expect(driver.sent(of: first) == 1 && driver.sent(of: second) == 99)
+    driver.complete(driver.open[1])
+    driver.gatedNode("n0", capacity: 1)
+    driver.pass(.seconds(1))
+    #expect(driver.sent(of: first) == 2)
+  }
+
   @Test("idle nodes relieve a saturated home, including those that have been quiet for long")
   func relief() {
     var driver = Self.fleet(of: 70, capacity: 20)

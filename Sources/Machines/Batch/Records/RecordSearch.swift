@@ -51,8 +51,11 @@ package struct RecordSearch: Sendable {
     found.reserveCapacity(wanted.count)
   }
 
-  /// How many bytes the search reads at most.
-  package var byteCount: Int { reads.reduce(0) { $0 + $1.range.count } }
+  /// About how many bytes the search holds at most: what it may find, and one step.
+  package var byteCount: Int {
+    let total = reads.reduce(0) { $0 + $1.range.count }
+    return total - RecordLimits.stepBytes > byteLimit ? byteLimit + RecordLimits.stepBytes : total
+  }
 
   /// Whether the byte limit has ended the search before its last record.
   package var isCutShort: Bool { foundBytes > byteLimit && nextWanted < wanted.count }

@@ -24,10 +24,10 @@ struct Agenda: Sendable {
   struct Touched: Sendable {
     var nodes = NodeSet()
     var includesAll = false
-    /// A lane has more tasks, which concerns all nodes if it is in a shared run queue.
-    var hasLongerLane = false
+    /// Counts as all nodes if a shared run queue has lanes.
+    var includesSharedQueues = false
 
-    var isEmpty: Bool { nodes.isEmpty && !includesAll && !hasLongerLane }
+    var isEmpty: Bool { nodes.isEmpty && !includesAll && !includesSharedQueues }
   }
 
   private var events: [Event] = []
@@ -42,7 +42,8 @@ struct Agenda: Sendable {
   mutating func touch(_ nodes: NodeSet) { touched.nodes.formUnion(nodes) }
   /// Any node may have something new to do.
   mutating func touchAllNodes() { touched.includesAll = true }
-  mutating func touchSharedQueues() { touched.hasLongerLane = true }
+  /// The nodes' shares of the shared run queues may have grown.
+  mutating func touchSharedQueues() { touched.includesSharedQueues = true }
   /// The shard's node is to cancel the task.
   mutating func cancel(_ index: Int, in shard: ShardID) { cancellations[shard, default: []].append(index) }
 

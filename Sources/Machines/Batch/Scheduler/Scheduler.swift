@@ -53,8 +53,10 @@ package struct Scheduler: Sendable {
     } else {
       _ = ledger.agenda.drainTouched()
     }
-    hedger.sendCopies(isFull: isFull, &ledger)
-    if exchange(&isReviewDue, with: false) { recaller.review(mayMove: !isFull, &ledger) }
+    if !planner.isInRound {
+      hedger.sendCopies(isFull: isFull, &ledger)
+      if exchange(&isReviewDue, with: false) { recaller.review(mayMove: !isFull, &ledger) }
+    }
     handleEvents()
     starts.arm(&ledger)
     if let due = ledger.timers.wake() { ledger.effects.append(.wake(at: due)) }

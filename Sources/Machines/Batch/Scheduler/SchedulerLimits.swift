@@ -131,8 +131,10 @@ enum SchedulerLimits {
   /// Lanes. Ranking 128 nodes costs about as much as the rest of routing a lane.
   static func routingSlice(nodes: Int) -> Int { max(128, 10_000 / (1 + nodes / 128)) }
   static let routingGap: Duration = .milliseconds(5)
+  /// How long routed slices wait for further ones before their homes are served.
+  static let routingLinger: Duration = .milliseconds(500)
   static let shardsPerInput = 64
   /// With so few nodes, ranking them costs no more than a lookup in the `HomeCache`.
-  static let nodesRankedAgain = 32
+  static let nodesWithoutHomeCache = 32
   static let homesCached = 16_384
 }

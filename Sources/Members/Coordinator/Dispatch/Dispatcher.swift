@@ -219,7 +219,8 @@ final class Dispatcher: @unchecked Sendable {
 
   // MARK: The machine
 
-  /// For what is asked with each poll or shard. A method call on the property copies the whole machine first.
+  /// For what is asked with each poll or shard. A method call on the property copies the whole machine first, which
+  /// only `inout` prevents. `body` must not change it.
   func query<Value>(_ body: (inout DispatchMachine) -> Value) -> Value { body(&machine) }
 
   /// Hands an input to the machine and does what it asks for. An effect may bring the next input: that waits its turn.

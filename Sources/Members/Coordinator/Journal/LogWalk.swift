@@ -14,7 +14,7 @@ final class LogWalk {
     (self.engine, self.log, self.visit) = (engine, log, visit)
   }
 
-  /// - Parameter then: told whether these were all.
+  /// - Parameter then: gets whether the whole log could be read.
   func start(_ then: @escaping (_ isWhole: Bool) -> Void) {
     engine.read(log, from: offset, count: JournalLimits.scanBytes) { [self] bytes in
       guard let bytes else { return then(false) }
@@ -24,7 +24,7 @@ final class LogWalk {
         return true
       }
       guard bytes.isEmpty else { return start(then) }
-      // Behind a damaged length, others may lie.
+      // Records may follow a corrupt length.
       _ = scanner.finish { offset, payload in
         if let record = JournalRecord(payload) { visit(record, offset) }
         return true

@@ -1,6 +1,6 @@
 import Batch
 
-/// Fetches results one behind the other until they are so many bytes.
+/// Fetches consecutive results until they are so many bytes.
 ///
 /// Guarded by: as `RecordFetch`.
 final class ResultFetch: @unchecked Sendable {
@@ -9,7 +9,7 @@ final class ResultFetch: @unchecked Sendable {
   private let engine: any JournalEngine
   private let log: LogID
   private let wantedBytes: Int
-  /// They stand in their order: what does not is there a second time.
+  /// Results ascend through the log, so a lower one is a duplicate.
   private var newest: Int
   private let last: Int
   private var scanner: RecordScanner
@@ -20,8 +20,8 @@ final class ResultFetch: @unchecked Sendable {
   private(set) var end: SparsePlaces.Place?
 
   /// - Parameters:
-  ///   - start: a place before the first one that is wanted.
-  ///   - seq: they begin behind it, and end with `last`.
+  ///   - start: an offset before the first wanted result.
+  ///   - seq: they begin after it, and end with `last`.
   init(
     _ engine: any JournalEngine, _ log: LogID, from start: Int, after seq: Int, through last: Int, bytes: Int
   ) {
@@ -49,7 +49,7 @@ final class ResultFetch: @unchecked Sendable {
     offset += bytes.count
     let wantsMore = scanner.take(bytes) { take($1, at: $0) }
     if wantsMore, !bytes.isEmpty { return .readOn }
-    // Behind a damaged length, others may lie.
+    // Records may follow a corrupt length.
     if wantsMore { _ = scanner.finish { take($1, at: $0) } }
     return .end
   }

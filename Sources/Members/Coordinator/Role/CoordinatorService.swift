@@ -79,7 +79,8 @@ final class CoordinatorService: @unchecked Sendable {
   ) throws(LoopError) -> SocketAddress {
     let server = try HTTPServer(loop: loop, address: address, names: names, limits: serverLimits, handler: api)
     self.server = server
-    server.makeUrgent()
+    // An embedded coordinator has one node, and shares its loop with the job.
+    if !address.isInProcess { server.makeUrgent() }
     locks?.close(server)
     dispatcher.authenticatesClients = locks?.isLocked ?? false
     return server.localAddress

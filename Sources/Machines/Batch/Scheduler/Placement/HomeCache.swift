@@ -14,7 +14,7 @@ struct HomeCache: Sendable {
 
   /// The node may be unable to run tasks now. Nil if no node has the type.
   mutating func home(of key: TaskKey, _ type: TypeID, _ nodes: borrowing NodeTable) -> NodeID? {
-    guard nodes[type].nodes.count > SchedulerLimits.nodesRankedAgain else {
+    guard nodes[type].nodes.count > SchedulerLimits.nodesWithoutHomeCache else {
       return nodes[type].ranking.highest(for: key) { _ in true }
     }
     if entries.isEmpty { entries = Array(repeating: nil, count: SchedulerLimits.homesCached) }

@@ -3,12 +3,13 @@ import Clockwork
 /// The lanes of large batches that wait to be routed in slices, so that a million hosts do not block the event loop.
 ///
 /// One slice gives each node of a large fleet only a few tasks. Their homes are therefore not served until the slices
-/// add up to a shard for each node, or until the last slice.
+/// add up to a shard for each node, until the last slice, or for `routingLinger`.
 struct RoutingBacklog: Sendable {
   private var lanes = FIFO<LaneRef>()
   /// The homes that slices have queued tasks for, and the number of those tasks.
   private var homes = NodeSet()
   private var tasks = 0
+  private var lingersSince: Instant?
 
   mutating func append(_ more: ArraySlice<LaneRef>, _ ledger: inout Ledger) {
     if lanes.isEmpty { ledger.timers.set(ledger.now + SchedulerLimits.routingGap, .routing) }
@@ -33,8 +34,11 @@ struct RoutingBacklog: Sendable {
   }
 
   mutating func endSlice(_ ledger: inout Ledger) {
-    guard lanes.isEmpty || tasks >= ledger.nodes.ids.count * SchedulerLimits.firstShardTasks else { return }
+    let since = lingersSince ?? ledger.now
+    lingersSince = since
+    let isEnough = tasks >= ledger.nodes.ids.count * SchedulerLimits.firstShardTasks
+    guard lanes.isEmpty || isEnough || ledger.now - since >= SchedulerLimits.routingLinger else { return }
     for home in exchange(&homes, with: NodeSet()).members(in: ledger.nodes) { ledger.recheck(home) }
-    tasks = 0
+    (tasks, lingersSince) = (0, nil)
   }
 }

@@ -22,7 +22,12 @@ struct ShardPlanner: Sendable {
   private var postponed = NodeSet()
   /// Of the current input: how many more shards it may send, and the batches that it has sent one of.
   private var shardsLeft = 0
-  private var served: [BatchID] = []
+  private var servedBatches: [BatchID] = []
+  /// Whether the cluster's load is below `loadBound`; nil until it is needed, and again after each shard.
+  private var isBelowLoadBound: Bool?
+
+  /// Whether nodes may have credit only because their turn has not come yet.
+  var isInRound: Bool { !postponed.isEmpty }
 
   mutating func register(_ batch: BatchID) { router.queues.register(batch) }
 
@@ -38,25 +43,25 @@ struct ShardPlanner: Sendable {
   ///
   /// - Returns: the batches that were sent a shard.
   mutating func dispatch(_ ledger: inout Ledger) -> [BatchID] {
-    let isContinued = !shares.isEmpty
-    shardsLeft = SchedulerLimits.shardsPerInput
+    let hasEarlierShares = !shares.isEmpty
+    (shardsLeft, isBelowLoadBound) = (SchedulerLimits.shardsPerInput, nil)
     Prober.sendProbes(from: &router.queues, &ledger)
     serveTouched(&ledger)
-    if isContinued, postponed.isEmpty {
+    if hasEarlierShares, postponed.isEmpty {
       // The shares may be older than some tasks, which no node would get.
       shares = [:]
       ledger.agenda.touchSharedQueues()
       serveTouched(&ledger)
     }
     if postponed.isEmpty, !shares.isEmpty { shares = [:] }
-    return exchange(&served, with: [])
+    return exchange(&servedBatches, with: [])
   }
 
   // MARK: Serving
 
   private mutating func serveTouched(_ ledger: inout Ledger) {
     while case let touched = ledger.agenda.drainTouched(), !touched.isEmpty {
-      let includesAll = touched.includesAll || touched.hasLongerLane && router.queues.hasSharedQueues
+      let includesAll = touched.includesAll || touched.includesSharedQueues && router.queues.hasSharedQueues
       let set = includesAll ? NodeSet(ledger.nodes.ids) : touched.nodes
       relief.addHelpers(set)
       guard !router.queues.isEmpty else { break }
@@ -195,7 +200,7 @@ struct ShardPlanner: Sendable {
   }
 
   /// If not, no helper needs to be tried.
-  private func firstLaneMayLeave(_ turn: Turn, _ ledger: borrowing Ledger) -> Bool {
+  private mutating func firstLaneMayLeave(_ turn: Turn, _ ledger: borrowing Ledger) -> Bool {
     guard let lane = router.queues.first(of: turn.batch, in: turn.queue)?.lane,
       let admission = Admission(LaneRef(batch: turn.batch, lane: lane), ledger)
     else { return true }
@@ -203,12 +208,18 @@ struct ShardPlanner: Sendable {
   }
 
   /// A custom key exists to keep its tasks on one node, and a lease should not rotate without need.
-  private func mayLeave(_ home: NodeID, _ admission: Admission, _ ledger: borrowing Ledger) -> Bool {
+  private mutating func mayLeave(_ home: NodeID, _ admission: Admission, _ ledger: borrowing Ledger) -> Bool {
     guard ledger.nodes[home].isOpen(at: ledger.now), admission.permits(home, ledger) else { return true }
     if admission.leaseHolder(ledger) == home, ledger.nodes[home].freeCapacity > ledger.nodes[home].reserve {
       return false
     }
     guard admission.profile.target.hasCustomKey else { return true }
+    let isBelow = isBelowLoadBound ?? Self.isBelowLoadBound(ledger)
+    isBelowLoadBound = isBelow
+    return isBelow
+  }
+
+  private static func isBelowLoadBound(_ ledger: borrowing Ledger) -> Bool {
     var (load, limit) = (0, 0)
     for node in ledger.nodes.ids
     where ledger.nodes[node].report.availability == .open && !ledger.outliers.isEjected(node) {
@@ -248,9 +259,9 @@ struct ShardPlanner: Sendable {
     if hasMoved { ledger.nodes[node].linger.end() }
     if let sent = ledger.commit(shard, entries) {
       shares[batch]?.spend(entries.count, by: node)
-      shardsLeft -= 1
+      (shardsLeft, isBelowLoadBound) = (shardsLeft - 1, nil)
       ledger.effects.append(.send(sent))
-      if served.last != batch { served.append(batch) }
+      if servedBatches.last != batch { servedBatches.append(batch) }
     }
     router.run(&ledger)
     return hasMoved
