@@ -2,7 +2,7 @@
 simulated, each doing a thousand tasks a second; the scheduler and the journal's records are the product's own, and take as much
 virtual time as they take of this machine's processor: the scheduler of the coordinator's loop, the records of the thread that
 writes them beside it. What the loop does besides for each task (sockets, HTTP, JSON) is measured first, on a real cluster, and
-counted as busy, too.
+counted as busy, too. Its tasks have no hosts and are never read from the journal, so `fleet` measures what a large fleet costs.
 
 Beside them a batch of one task is submitted every 20 ms; one that has not ended when the run does counts as if it had then.
 

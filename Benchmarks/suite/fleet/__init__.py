@@ -32,33 +32,35 @@ def measure(rounds: int, quiet: bool) -> list[Figure]:
     resource.setrlimit(resource.RLIMIT_NOFILE, (open_files, open_files))
     figures = []
     with tempfile.TemporaryDirectory() as directory:
-        tasks = Path(directory, "tasks.ndjson")
         for limit, fields in LIMITS.items():
-            urls = (f"http://h{number % HOSTS}.invalid/{number}" for number in range(TASKS))
-            tasks.write_text("".join(line({"task": "http", "args": {"url": url}} | fields) for url in urls))
-            contest = Contest(rounds, quiet).run({name(size): contender(size, tasks) for size in SIZES})
+            tasks = write_tasks(Path(directory, "tasks.ndjson"), fields)
+            # A hedged copy would count as a repeated task.
+            unhedged = write_tasks(Path(directory, "unhedged.ndjson"), fields | {"hedge": False})
+            contest = Contest(rounds, quiet).run({name(size): contender(size, tasks, unhedged) for size in SIZES})
             figures += summarize(contest, limit)
     return figures
 
 
-def line(value: object) -> str:
-    return json.dumps(value, separators=(",", ":")) + "\n"
+def write_tasks(path: Path, fields: dict[str, object]) -> Path:
+    with path.open("w") as file:
+        for number in range(TASKS):
+            task = {"task": "http", "args": {"url": f"http://h{number % HOSTS}.invalid/{number}"}, **fields}
+            print(json.dumps(task, separators=(",", ":")), file=file)
+    return path
 
 
 def name(size: int) -> str:
     return f"{size} nodes"
 
 
-def contender(size: int, tasks: Path) -> Callable[[], dict[str, float]]:
+def contender(size: int, tasks: Path, unhedged: Path) -> Callable[[], dict[str, float]]:
     async def run() -> dict[str, float]:
         async with running(size) as trial:
             measures = {"join": trial.coordinator.cpu_seconds}
             measures |= await cost(trial, tasks)
             measures["nodes"] = 1000 * await trial.slowest_response("/nodes", during=run_batch(trial, tasks))
             measures["memory"] = trial.coordinator.peak_bytes / 2**20
-            measures["restart"] = await restart_seconds(trial, tasks)
-            measures["repeated"] = trial.repeated_tasks(TASKS)
-            return measures
+            return measures | await restart(trial, unhedged)
 
     return lambda: asyncio.run(run())
 
@@ -88,7 +90,7 @@ async def cost(trial: Trial, tasks: Path) -> dict[str, float]:
     }
 
 
-async def restart_seconds(trial: Trial, tasks: Path) -> float:
+async def restart(trial: Trial, tasks: Path) -> dict[str, float]:
     """From a `kill -9` while all tasks of a batch run, until a new batch is sent and every node has had a shard."""
     for node in trial.nodes:
         node.stall()
@@ -101,11 +103,11 @@ async def restart_seconds(trial: Trial, tasks: Path) -> float:
     batches = [await trial.send(tasks, TASKS)]
     while not all(any(node.tasks_received[batch] for batch in batches) for node in trial.nodes):
         if time.monotonic() - killed > WAIT_SECONDS:
-            return math.inf
+            return {"restart": math.inf, "repeated": trial.tasks_received(interrupted) - TASKS}
         batches.append(await trial.send(tasks, TASKS))
     seconds = time.monotonic() - killed
     await trial.settle(interrupted, *batches)
-    return seconds
+    return {"restart": seconds, "repeated": trial.tasks_received(interrupted) - TASKS}
 
 
 def summarize(contest: Contest, limit: str) -> list[Figure]:

@@ -1,7 +1,6 @@
 """One real coordinator with its journal on disk, and the mock nodes that it drives."""
 
 import asyncio
-import collections
 import contextlib
 import functools
 import json
@@ -70,14 +69,12 @@ class Coordinator:
         flags = ["-X", "POST", "-T", str(tasks), "-H", "Content-Type: application/x-ndjson"]
         return str(json.loads(await self.curl("/batches", *flags))["id"])
 
-    async def succeed(self, batch: str) -> int:
-        """Returns how many stragglers were hedged."""
+    async def succeed(self, batch: str) -> None:
         deadline = time.monotonic() + WAIT_SECONDS
         while (status := await self.get(f"/batches/{batch}"))["state"] == "running" and time.monotonic() < deadline:
             await asyncio.sleep(0.25)
         if status["ok"] != status["total"]:
             raise RuntimeError(f"{status['ok']} of {status['total']} tasks succeeded")
-        return int(status["hedged"])
 
     @property
     def cpu_seconds(self) -> float:
@@ -99,24 +96,21 @@ class Coordinator:
 class Trial:
     def __init__(self, coordinator: Coordinator, nodes: list[Node]) -> None:
         self.coordinator, self.nodes = coordinator, nodes
-        self.hedged = 0
+
+    def tasks_received(self, batch: str) -> int:
+        return sum(node.tasks_received[batch] for node in self.nodes)
 
     async def send(self, tasks: Path, count: int) -> str:
         """Submits a batch of `count` tasks, and waits until the nodes have them."""
         batch = await self.coordinator.submit(tasks)
-        await wait("a batch to be sent", lambda: sum(node.tasks_received[batch] for node in self.nodes) >= count)
+        await wait("a batch to be sent", lambda: self.tasks_received(batch) >= count)
         return batch
 
     async def settle(self, *batches: str) -> None:
         """Waits until the batches have succeeded, and all shards are acknowledged."""
         for batch in batches:
-            self.hedged += await self.coordinator.succeed(batch)
+            await self.coordinator.succeed(batch)
         await wait("acknowledgements", lambda: not any(node.shards for node in self.nodes))
-
-    def repeated_tasks(self, batch_size: int) -> int:
-        """Those that were sent again although no node has lost them. Hedged copies are intended."""
-        received = sum((node.tasks_received for node in self.nodes), collections.Counter[str]())
-        return received.total() - len(received) * batch_size - self.hedged
 
     async def slowest_response(self, path: str, during: Awaitable[None]) -> float:
         work = asyncio.ensure_future(during)
