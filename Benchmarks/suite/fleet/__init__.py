@@ -32,11 +32,11 @@ def measure(rounds: int, quiet: bool) -> list[Figure]:
     resource.setrlimit(resource.RLIMIT_NOFILE, (open_files, open_files))
     figures = []
     with tempfile.TemporaryDirectory() as directory:
+        # These are never hedged, so each one that is sent twice is an error.
+        unrepeatable = write_tasks(Path(directory, "unrepeatable.ndjson"), {"repeatable": False})
         for limit, fields in LIMITS.items():
             tasks = write_tasks(Path(directory, "tasks.ndjson"), fields)
-            # A hedged copy would count as a repeated task.
-            unhedged = write_tasks(Path(directory, "unhedged.ndjson"), fields | {"hedge": False})
-            contest = Contest(rounds, quiet).run({name(size): contender(size, tasks, unhedged) for size in SIZES})
+            contest = Contest(rounds, quiet).run({name(size): contender(size, tasks, unrepeatable) for size in SIZES})
             figures += summarize(contest, limit)
     return figures
 
@@ -53,14 +53,14 @@ def name(size: int) -> str:
     return f"{size} nodes"
 
 
-def contender(size: int, tasks: Path, unhedged: Path) -> Callable[[], dict[str, float]]:
+def contender(size: int, tasks: Path, unrepeatable: Path) -> Callable[[], dict[str, float]]:
     async def run() -> dict[str, float]:
         async with running(size) as trial:
             measures = {"join": trial.coordinator.cpu_seconds}
             measures |= await cost(trial, tasks)
             measures["nodes"] = 1000 * await trial.slowest_response("/nodes", during=run_batch(trial, tasks))
             measures["memory"] = trial.coordinator.peak_bytes / 2**20
-            return measures | await restart(trial, unhedged)
+            return measures | await restart(trial, tasks, unrepeatable)
 
     return lambda: asyncio.run(run())
 
@@ -90,11 +90,11 @@ async def cost(trial: Trial, tasks: Path) -> dict[str, float]:
     }
 
 
-async def restart(trial: Trial, tasks: Path) -> dict[str, float]:
+async def restart(trial: Trial, tasks: Path, unrepeatable: Path) -> dict[str, float]:
     """From a `kill -9` while all tasks of a batch run, until a new batch is sent and every node has had a shard."""
     for node in trial.nodes:
         node.stall()
-    interrupted = await trial.send(tasks, TASKS)
+    interrupted = await trial.send(unrepeatable, TASKS)
     killed = time.monotonic()
     await trial.coordinator.kill()
     for node in trial.nodes:

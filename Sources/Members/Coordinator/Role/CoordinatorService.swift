@@ -22,6 +22,7 @@ final class CoordinatorService: @unchecked Sendable {
   private var retention: LoopTimer?
   private let api: CoordinatorAPI
   private let serverLimits: HTTPServerLimits
+  private let isEmbedded: Bool
   private var server: HTTPServer?
   private var drainTimer: LoopTimer?
   /// Called when a node has refused this term, because another coordinator has taken over.
@@ -35,7 +36,7 @@ final class CoordinatorService: @unchecked Sendable {
     secrets: (any SecretVault)? = nil, folder: JournalFolder? = nil, isEmbedded: Bool = false
   ) {
     loop.assertCurrent()
-    (self.loop, self.log, self.journal) = (loop, log, journal)
+    (self.loop, self.log, self.journal, self.isEmbedded) = (loop, log, journal, isEmbedded)
     var configuration = HTTPClientConfiguration()
     configuration.isInProcess = isEmbedded
     client = HTTPClient(loop: loop, configuration: configuration)
@@ -80,7 +81,7 @@ final class CoordinatorService: @unchecked Sendable {
     let server = try HTTPServer(loop: loop, address: address, names: names, limits: serverLimits, handler: api)
     self.server = server
     // An embedded coordinator has one node, and shares its loop with the job.
-    if !address.isInProcess { server.makeUrgent() }
+    if !isEmbedded { server.makeUrgent() }
     locks?.close(server)
     dispatcher.authenticatesClients = locks?.isLocked ?? false
     return server.localAddress
