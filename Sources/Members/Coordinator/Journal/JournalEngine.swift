@@ -64,7 +64,7 @@ protocol JournalEngine: AnyObject {
 }
 
 /// Gives the bytes of a read's range, by its offset among the ranges. They are fewer only where the log ended when the
-/// read was requested. Nil if the log cannot be read now, which the engine reports; that says nothing about its records.
+/// read was requested. Nil if the log cannot be read now, which the engine reports; its records may be intact.
 typealias LogRanges = (Int) -> [UInt8]?
 
 extension JournalEngine {

@@ -52,19 +52,19 @@ struct LogPieces {
     return bytes
   }
 
-  /// Whether all of these ranges are here, and so short that the event loop may search them itself.
-  func isQuick(toRead ranges: [Range<Int>]) -> Bool {
-    ranges.allSatisfy { $0.lowerBound >= start }
-      && ranges.reduce(0) { $0 + $1.clamped(to: start..<end).count } <= JournalLimits.lookedAtOnce
-  }
-
-  /// Like `read`, in slices. Only a piece that still grows is copied: a slice would make its next append copy all of it.
+  /// The same in slices. Only a piece that still grows is copied: a slice would make its next append copy all of it.
   func slices(from offset: Int, count: Int) -> [ArraySlice<UInt8>] {
     var slices: [ArraySlice<UInt8>] = []
     visit(from: offset, count: count) { slice, grows in
       slices.append(grows ? slice.withUnsafeBufferPointer { ArraySlice($0) } : slice)
     }
     return slices
+  }
+
+  /// Whether all of these ranges are here, and so short that the event loop may search them itself.
+  func isQuick(toRead ranges: [Range<Int>]) -> Bool {
+    ranges.allSatisfy { $0.lowerBound >= start }
+      && ranges.reduce(0) { $0 + $1.clamped(to: start..<end).count } <= JournalLimits.lookedAtOnce
   }
 
   private func visit(from offset: Int, count: Int, _ body: (ArraySlice<UInt8>, _ grows: Bool) -> Void) {
