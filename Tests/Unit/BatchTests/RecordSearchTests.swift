@@ -8,7 +8,7 @@ import Testing
     var bytes: [UInt8] = []
     var places = SparsePlaces()
     var items: [[UInt8]] = []
-    /// Of each item's record.
+    /// The byte range of each item's record.
     var ranges: [Range<Int>] = []
 
     init(sizes: [Int]) {

@@ -16,12 +16,13 @@ struct ShardPlanner: Sendable {
 
   private var router = Router()
   private var relief = ReliefCandidates()
-  /// Of the current round, which takes several inputs if it has more shards than one input may send.
+  /// The nodes' shares in the current round. A round takes several inputs if it exceeds `shardsPerInput`.
   private var shares: [BatchID: BatchShares] = [:]
   /// The nodes of a round that continues with the `dispatch` timer.
   private var postponed = NodeSet()
-  /// Of the current input: how many more shards it may send, and the batches that it has sent one of.
+  /// How many more shards the current input may send.
   private var shardsLeft = 0
+  /// The batches for which the current input has sent a shard.
   private var servedBatches: [BatchID] = []
   /// Whether the cluster's load is below `loadBound`; nil until it is needed, and again after each shard.
   private var isBelowLoadBound: Bool?
