@@ -32,7 +32,8 @@ class Clients:
         counts = []
         with tempfile.TemporaryDirectory() as directory:
             command = [*workshop.counted(workshop.product("Benchmark"), directory), "hosts", str(self.connections)]
-            command.insert(1, "--log-fd=1")
+            # The number of connections varies, and a handshake costs as much as hundreds of requests.
+            command[1:1] = ["--log-fd=1", "--toggle-collect=SSL_do_handshake", "--collect-atstart=yes"]
             for requests in (FEW, MANY):
                 urls = f"{self.url}\n" * requests
                 text, _ = workshop.output(command, workshop.CLIENT_CORE, self.environment, text=urls)

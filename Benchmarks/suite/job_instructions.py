@@ -36,12 +36,20 @@ def per_page() -> float:
     return total / pages
 
 
+def slow_clock(directory: str) -> Path:
+    library = Path(directory, "slow_clock.so")
+    source = Path(__file__).with_name("slow_clock.c")
+    subprocess.run(["gcc", "-O2", "-shared", "-fPIC", "-o", library, source], check=True)
+    return library
+
+
 def count(*arguments: str) -> tuple[int, list[dict[str, Any]]]:
     """The job's instructions, including its startup, and the values of its successful results."""
     with tempfile.TemporaryDirectory() as directory:
         output = Path(directory, "results.ndjson")
         command = [*workshop.counted(workshop.product("ignareo"), directory), *arguments, *REPEATABLE]
-        done = subprocess.run([*command, "-o", output], check=False, capture_output=True, text=True, timeout=1800)
+        command = ["env", f"LD_PRELOAD={slow_clock(directory)}", *command, "-o", str(output)]
+        done = subprocess.run(command, check=False, capture_output=True, text=True, timeout=1800)
         collected = re.search(r"Collected : (\d+)", done.stderr)
         # A failed task gives the status 1. The callers check the results that they need.
         if done.returncode not in (0, 1) or not collected or not output.exists():
