@@ -12,6 +12,8 @@ enum SchedulerLimits {
   /// A shard is about this much of its node's measured work.
   static let shardWork: Duration = .milliseconds(100)
   static let shardTasks = 1_000
+  /// From this size on, a shard's own cost is small beside that of its tasks.
+  static let efficientShardTasks = 120
   /// The size of a shard before a node's speed is known, unless a sixteenth of its capacity is more.
   static let firstShardTasks = 64
   /// While the queue is long, a node's capacity is filled with at most so many shards, because each is a connection.
@@ -53,6 +55,10 @@ enum SchedulerLimits {
   /// The starts per second that are assumed of an adaptive limit before any is reported.
   static let adaptiveQueuePerSecond = 8.0
   static let longestGateQueue = 4_096
+  /// The queues at gates are refilled on this grid, so that one shard serves many keys.
+  static let refillGrid: Duration = .milliseconds(500)
+  /// How old a node's report of its queue may be.
+  static let heldReportAge: Duration = .milliseconds(500)
 
   // MARK: Keys
 

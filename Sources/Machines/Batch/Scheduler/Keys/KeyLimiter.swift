@@ -83,6 +83,12 @@ struct KeyLimiter: Sendable {
     return retryAt == nil ? (credit, nil) : (0, retryAt)
   }
 
+  /// Whether the gate has tasks for that long under each limit, even at its full rate.
+  func hasQueue(for time: Duration) -> Bool {
+    !shares.isEmpty
+      && shares.allSatisfy { Double($0.occupancy.gated) >= ($0.limit.ratePerSecond ?? .infinity) * time.inSeconds }
+  }
+
   private func freeSlots(of share: Share) -> Int {
     guard let own = share.limit.concurrency else { return .max }
     var (highest, outstanding) = (own, 0)

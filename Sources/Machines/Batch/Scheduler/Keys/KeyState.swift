@@ -25,6 +25,8 @@ struct KeyState: Sendable {
   private(set) var holder = NodeID.none
   private var alarm = Instant.distantFuture
   private var isChanged = false
+  /// The period of `refillGrid` in which a refill was postponed, truncated to fit into the padding.
+  private var refillPeriod: UInt16?
 
   func isUnused(at now: Instant) -> Bool { connecting == 0 && waiters.isEmpty && pausedUntil <= now }
 
@@ -101,6 +103,20 @@ struct KeyState: Sendable {
   mutating func markChanged() -> Bool { !exchange(&isChanged, with: true) }
 
   mutating func clearChanged() { isChanged = false }
+
+  /// A refill is postponed only within one period, so the wakeup at its end always goes through.
+  ///
+  /// - Returns: until when lanes with a rate limit can wait while the gate has tasks; nil to wake them now.
+  mutating func postponeRefill(at now: Instant) -> Instant? {
+    let grid = SchedulerLimits.refillGrid.inNanoseconds
+    let period = UInt16(truncatingIfNeeded: now.nanoseconds / grid)
+    let due = Instant(nanoseconds: (now.nanoseconds / grid + 1) * grid)
+    let waits =
+      (refillPeriod == nil || refillPeriod == period)
+      && limiter.hasQueue(for: due - now + SchedulerLimits.heldReportAge)
+    refillPeriod = waits ? period : nil
+    return waits ? due : nil
+  }
 
   /// - Returns: whether a timer is needed, because none fires by then.
   mutating func setAlarm(_ due: Instant, at now: Instant) -> Bool {

@@ -84,8 +84,13 @@ struct NodeState: Sendable {
     return max(1, min(wanted, SchedulerLimits.shardTasks, pipelined))
   }
 
-  /// The least credit that is worth an exchange at once, while the queue is long.
-  var smallestShard: Int { min(shardSize, max(1, windowSize / 16)) }
+  /// The least credit that is worth an exchange at once, while the queue is long. If only the window is short, the node
+  /// has shards to pick up, and their acknowledgement soon makes room for a larger one.
+  var smallestShard: Int {
+    let size = shardSize
+    let awaited = credit < freeCapacity ? min(size - size / 4, SchedulerLimits.efficientShardTasks) : 1
+    return min(size, max(awaited, windowSize / 16))
+  }
 
   // MARK: Reports
 

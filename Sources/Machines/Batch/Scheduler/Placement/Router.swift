@@ -143,10 +143,17 @@ struct Router: Sendable {
 
   /// Every group gets lanes into the run queues, which then decide fairly who uses the credit.
   private mutating func wakeWaiters(of key: KeyID, _ ledger: inout Ledger) {
+    let refill = ledger.keys[key].postponeRefill(at: ledger.now)
     let groups = ledger.keys[key].waiters.removeFirst(SchedulerLimits.groupsPerWake)
     var isIncomplete = !ledger.keys[key].waiters.isEmpty
     for var group in groups where ledger.batches.isActive(group.batch) {
-      if wake(&group, at: key, &ledger) { isIncomplete = true }
+      if let refill, let lane = group.lanes.first,
+        ledger.batches[group.batch].profile(of: lane).limit?.ratePerSecond != nil
+      {
+        ledger.wake(key, at: refill)
+      } else if wake(&group, at: key, &ledger) {
+        isIncomplete = true
+      }
       ledger.keys[key].waiters.append(group)
     }
     // The woken lanes may be unable to go, and then nothing else would wake the others.

@@ -1,0 +1,71 @@
+import Batch
+import Clockwork
+import Messages
+import Testing
+
+/// A shard costs as much as many tasks, so a node that has work waits for a large one.
+@Suite struct RefillTests {
+  @Test("hosts with a rate limit share their shards, and no gate runs out of tasks")
+  func manyHosts() {
+    var driver = Driver()
+    driver.recounts = false
+    driver.gatedNode("a")
+    let (hosts, tasksPerHost) = (50, 20)
+    let id = driver.batch { table in
+      for host in 0..<hosts {
+        let address = HostAddress(integerLiteral: host)
+        let limit = TaskLimit(ratePerSecond: 2, concurrency: 2)
+        let traits = TaskTraits(NodeConstraint(type: "http"), key: address.key, limit: limit, host: address)
+        for _ in 0..<tasksPerHost { table.append(traits, attempts: 1, repeatable: true) }
+      }
+    }
+    var (shards, queues) = (Set<ShardID>(), Array(repeating: [(shard: ShardID, index: Int)](), count: hosts))
+    // Each host ends a task every half second, and no two at the same time.
+    for step in 0..<hosts * tasksPerHost {
+      for shard in driver.open where shards.insert(shard.id).inserted {
+        for entry in shard.entries { queues[Int(entry.index) / tasksPerHost].append((shard.id, Int(entry.index))) }
+        driver.hold(shard, .limit)
+      }
+      guard !queues[step % hosts].isEmpty else { return _ = Issue.record("a gate is idle at \(driver.now)") }
+      let (shard, index) = queues[step % hosts].removeFirst()
+      driver.take(.attempts(shard, [AttemptEnd(index: index, outcome: .ok([]), durationMilliseconds: 1)]))
+      driver.pass(.milliseconds(500 / hosts))
+    }
+    #expect(driver.ends[id]?.count == hosts * tasksPerHost)
+    #expect(shards.count <= 30)
+  }
+
+  @Test("tasks without a limit do not wait for the refills of a limited batch on their host")
+  func unlimitedNeighbor() {
+    var driver = Driver()
+    driver.gatedNode("a", connections: 10)
+    _ = driver.fetch(100, from: "shop", limit: TaskLimit(ratePerSecond: 2))
+    for shard in driver.open { driver.hold(shard, .limit) }
+    let id = driver.fetch(200, from: "shop")
+    while let shard = driver.open.first(where: { $0.batch == id }) { driver.complete(shard) }
+    #expect(driver.ended[id]?.counts.ok == 200)
+  }
+
+  @Test("a saturated node's window is not split into ever smaller shards, and a small batch still goes at once")
+  func saturatedNode() throws {
+    var driver = Driver()
+    driver.recounts = false
+    driver.gatedNode("a", capacity: 100_000)
+    _ = driver.batch(of: 100_000)
+    var (sizes, random) = ([Int](), SplitMix64(seed: 1))
+    // It picks up about 8,000 tasks a second, so its window hovers just above the minimum of 256.
+    while sizes.count < 200 {
+      let shard = try #require(driver.open.first)
+      sizes.append(shard.entries.count)
+      driver.pass(.microseconds(shard.entries.count * Int.random(in: 80...170, using: &random)))
+      driver.hold(shard, .capacity, started: .max)
+      // Long durations keep the results from passing for a slow network path.
+      let ends = shard.entries.map { AttemptEnd(index: Int($0.index), outcome: .ok([]), durationMilliseconds: 1e6) }
+      driver.take(.attempts(shard.id, ends))
+      driver.end(shard, .finished)
+    }
+    #expect(sizes.suffix(100).allSatisfy { $0 >= 64 }, "\(sizes)")
+    let small = driver.batch(of: 2)
+    #expect(driver.sent(of: small) == 2)
+  }
+}
