@@ -55,7 +55,7 @@ enum CoordinatorLimits {
   static let commitInterval: Duration = .milliseconds(100)
   /// Memory for the ids of dispatched tasks, and for results that followers read next.
   static let cachedIDBytes = 16 << 20
-  static let recentResultBytes = 8 << 20
+  static let recentResultBytes = 32 << 20
   /// Bytes of a node's refusal that are read.
   static let refusalBytes = 16 << 10
   /// How soon the journal is asked again for what it could not read, and how often before a reader's answer, which has

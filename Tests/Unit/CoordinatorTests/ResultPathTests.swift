@@ -71,5 +71,7 @@ import Testing
     let found = (0...8).map { recent.lines(of: batch, after: $0, upTo: 2)?.map(\.seq) }
     #expect(found == [nil, nil, [3, 4], [4, 5], [5], nil, [7, 8], [8], nil])
     #expect(recent.lines(of: other, after: 2, upTo: 2) == nil)
+    recent.forget(batch, through: 7)
+    #expect([4, 7].map { recent.lines(of: batch, after: $0, upTo: 2)?.map(\.seq) } == [nil, [8]])
   }
 }

@@ -84,7 +84,7 @@ struct BatchSimulationTests {
   func worlds() throws {
     func figures(_ name: String) throws -> BatchRunFigures {
       var sum = BatchRunFigures()
-      for seed in UInt64(1)...12 {
+      for seed in UInt64(1)...24 {
         let scenario = try #require(BatchScenario.named(name, seed: seed))
         let figures = BatchSimulation.run(seed: seed, nodes: 5, scenario: scenario).figures
         #expect(figures.tasks == figures.results)
@@ -99,7 +99,7 @@ struct BatchSimulationTests {
     let calm = try figures("calm")
     #expect(calm.recoveries == 0 && calm.unknown == 0 && calm.attempts >= calm.tasks)
     let power = try figures("power")
-    #expect(power.recoveries >= 12 * 5 && power.unknown > 0 && power.attempts > 0)
+    #expect(power.recoveries >= 24 * 5 && power.unknown > 0 && power.attempts > 0)
     #expect(try figures("slow").hedged > 0)
   }
 

@@ -161,7 +161,7 @@ extension JournalMachine {
     package var taskBytesPerTurn = 4 << 20
     package var itemBytesPerTurn = 1 << 20
     /// So many results, or bytes of them, do not wait for more.
-    package var coalescedResults = 256
+    package var coalescedResults = 1_024
     package var coalescedBytes = 512 << 10
     /// Results that have waited are encoded together up to about these sizes.
     package var groupResults = 2_000

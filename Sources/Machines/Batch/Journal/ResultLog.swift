@@ -1,18 +1,19 @@
 import Clockwork
 
-/// Writes the result log of a batch. Results, and the commits that must include them, keep their order of arrival while
-/// a group waits for more or is being encoded. Other records do not wait for them.
+/// Writes the result log of a batch. Results keep their order of arrival while a group waits for more or is being
+/// encoded, and a commit that must include them waits with them. Other records do not wait.
 struct ResultLog {
-  private enum Entry {
-    case results(ResultGroup)
-    case commit(JournalOutput.Step)
+  /// A group, and the steps that follow once it is durable. Later results may join it, so that a step adds no commit.
+  private struct Entry {
+    var group: ResultGroup
+    var steps: [JournalOutput.Step] = []
   }
 
   private enum Phase {
     case idle
     /// So much waits for `Input.flush`.
     case coalescing(results: Int, bytes: Int)
-    case encoding(ResultGroup)
+    case encoding(Entry)
   }
 
   private let created: Timestamp
@@ -80,21 +81,18 @@ struct ResultLog {
 
   /// Consecutive groups are encoded together, but large values by themselves.
   private mutating func enqueue(_ group: ResultGroup) {
-    guard let last = entries.popLast() else { return entries.append(.results(group)) }
-    switch consume last {
-    case .results(var earlier):
-      let fits = earlier.ends.count < limits.groupResults && earlier.byteCount + group.byteCount <= limits.groupBytes
-      if fits { earlier.append(group) }
-      entries.append(.results(earlier))
-      if fits { return }
-    case .commit(let step): entries.append(.commit(step))
-    }
-    entries.append(.results(group))
+    guard let last = entries.indices.last, entries[last].group.ends.count < limits.groupResults,
+      entries[last].group.byteCount + group.byteCount <= limits.groupBytes
+    else { return entries.append(Entry(group: group)) }
+    entries[last].group.append(group)
   }
 
   /// Commits after all results that have arrived.
   mutating func commitAfterResults(then step: JournalOutput.Step, into output: inout JournalOutput) {
-    if case .idle = phase { commit(then: step, into: &output) } else { entries.append(.commit(step)) }
+    if let last = entries.indices.last { return entries[last].steps.append(step) }
+    guard case .encoding(var entry) = phase else { return commit(then: step, into: &output) }
+    entry.steps.append(step)
+    phase = .encoding(entry)
   }
 
   mutating func flush(into output: inout JournalOutput) {
@@ -102,9 +100,10 @@ struct ResultLog {
   }
 
   mutating func take(_ encoded: ResultRecords.Encoded, into output: inout JournalOutput) {
-    guard case .encoding(let group) = phase, encoded.chunk.total == lastSeq else {
+    guard case .encoding(let entry) = phase, encoded.chunk.total == lastSeq else {
       preconditionFailure("results through \(encoded.chunk.total) of \(batch.text) were not asked to be encoded")
     }
+    let group = entry.group
     // First, because it names the nodes of these results.
     output.append(writer.takeChunk())
     output.append(encoded.chunk)
@@ -113,25 +112,19 @@ struct ResultLog {
       itemsEnds: usesItems ? group.ends.map { ($0.index, ItemsEnd($0)) } : [])
     output.commit(writer.log, then: .publish(results))
     output.didAppend(group)
+    for step in entry.steps { commit(then: step, into: &output) }
     advance(into: &output)
   }
 
   private mutating func advance(into output: inout JournalOutput) {
-    phase = .idle
-    while !entries.isEmpty {
-      switch entries.removeFirst() {
-      case .commit(let step): commit(then: step, into: &output)
-      case .results(let group): return encode(group, into: &output)
-      }
-    }
-  }
-
-  private mutating func encode(_ group: ResultGroup, into output: inout JournalOutput) {
+    guard !entries.isEmpty else { return phase = .idle }
+    let entry = entries.removeFirst()
+    let group = entry.group
     let numbers = group.ends.map { end in end.node.map { number(ofNode: $0) } }
     let records = ResultRecords(
       batch: batch, group: group, nodes: numbers, firstSeq: lastSeq + 1, created: created, usesItems: usesItems)
     lastSeq += group.ends.count
-    phase = .encoding(group)
+    phase = .encoding(entry)
     output.emit(.encode(records))
   }
 

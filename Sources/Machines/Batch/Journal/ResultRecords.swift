@@ -7,6 +7,8 @@ package struct ResultGroup: Sendable {
   package private(set) var counts = TaskCounts()
   /// The size of their values, errors, output and additions.
   package private(set) var byteCount = 0
+  /// The `arrivalMilliseconds` of its youngest task.
+  package private(set) var latestArrivalMilliseconds: Int64 = 0
   private var hasAdditions = false
   /// By task index, the additions that its record is to contain.
   private(set) var additions: [Int: [UInt8]] = [:]
@@ -17,6 +19,7 @@ package struct ResultGroup: Sendable {
       counts.count(end.status)
       byteCount += end.detail.byteCount + (end.worker?.byteCount ?? 0)
       hasAdditions = hasAdditions || end.additions != nil
+      latestArrivalMilliseconds = max(latestArrivalMilliseconds, end.arrivalMilliseconds)
     }
   }
 
@@ -42,6 +45,7 @@ package struct ResultGroup: Sendable {
     ends += later.ends
     counts.add(later.counts)
     byteCount += later.byteCount
+    latestArrivalMilliseconds = max(latestArrivalMilliseconds, later.latestArrivalMilliseconds)
     if !later.additions.isEmpty { additions.merge(later.additions) { $1 } }
   }
 }

@@ -115,6 +115,9 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
       case .seq(let seq): readNext(after: seq)
       case .index(let index): readNext(from: index)
       }
+    // In the order of index, all results come from the journal.
+    let read = if case .seq(let seq) = position { seq } else { Int.max }
+    dispatcher.keeper.didRead(batch, through: read)
     guard !hasNext else { return true }
     if wasOver || !follows {
       finish()

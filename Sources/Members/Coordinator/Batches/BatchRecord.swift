@@ -28,8 +28,8 @@ final class BatchRecord {
   var summary = ResultSummary(by: [])
   /// The same of each group that is encoded and not durable yet, oldest first.
   private var unseenSummaries = FIFO<ResultSummary>()
-  /// When tasks were last added, if any were after its creation.
-  private(set) var grewAt: Instant?
+  /// Of the latest group of results, how long after the batch its youngest task arrived.
+  var latestArrival = Duration.zero
   /// Nil while it runs.
   private(set) var outcome: Outcome?
   private(set) var attempts = AttemptNotes()
@@ -213,7 +213,6 @@ final class BatchRecord {
   /// More tasks are promised.
   func grow(by count: Int) {
     total += count
-    grewAt = MonotonicClock.now
     last.counts.grow(by: count)
   }
 

@@ -38,8 +38,9 @@ struct RecentResults {
     return next.isEmpty ? nil : Array(next)
   }
 
-  mutating func forget(_ batch: UUIDv7) {
-    groups.removeAll { $0.batch == batch }
+  /// Frees the groups that end by that `seq`.
+  mutating func forget(_ batch: UUIDv7, through seq: Int = .max) {
+    groups.removeAll { $0.batch == batch && $0.lines[$0.lines.count - 1].seq <= seq }
     byteCount = groups.reduce(0) { $0 + $1.bytes }
   }
 }

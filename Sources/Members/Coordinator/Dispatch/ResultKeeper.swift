@@ -48,6 +48,7 @@ final class ResultKeeper {
   func store(_ ends: [TaskEnd], of batch: BatchRecord) {
     let group = ResultGroup(ends)
     batch.hide(group.counts)
+    batch.latestArrival = .milliseconds(group.latestArrivalMilliseconds)
     writer.feed(.results(batch.id, group))
     // Results count against `--keep` while they wait.
     if isWriting { onStored() }
@@ -78,10 +79,15 @@ final class ResultKeeper {
     if !batch.isFollowed { recent.forget(batch.id) }
   }
 
+  /// A reader has no more use for the `recent` results through that `seq`.
+  func didRead(_ batch: BatchRecord, through seq: Int) {
+    if batch.reads.streams == 1 { recent.forget(batch.id, through: seq) }
+  }
+
   // MARK: Effects
 
   func coalesce(_ batch: BatchRecord) {
-    let waits = coalescer.postpone(for: batch, workSince: batch.grewAt ?? batch.createdInstant) {
+    let waits = coalescer.postpone(for: batch, workSince: batch.createdInstant + batch.latestArrival) {
       [weak self, id = batch.id] in self?.writer.feed(.flush(id))
     }
     if !waits { flush(batch) }

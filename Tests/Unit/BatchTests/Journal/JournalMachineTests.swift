@@ -147,13 +147,27 @@ import Testing
     accept(9)
     bench.feed(JournalBench.results([5], of: batch))
     bench.feed(.barrier(batch, bench.request()))
-    bench.feed(JournalBench.results([2], of: batch))
     #expect(bench.commits.isEmpty)
+    bench.respond()
+    bench.feed(JournalBench.results([2], of: batch))
     bench.respond()
     bench.complete(at: 1)
     #expect(bench.takeEvents() == ["publish results [1]", "acknowledge"])
     bench.commit(.results)
     #expect(bench.takeEvents() == ["publish results [2]"])
+  }
+
+  @Test("barriers do not split a group of results that waits for more")
+  func barriersInGroup() {
+    accept(9)
+    for index in 0..<3 {
+      bench.feed(JournalBench.results([index], of: batch))
+      bench.feed(.barrier(batch, bench.request()))
+    }
+    bench.respond()
+    #expect(bench.takeEvents().isEmpty)
+    bench.commit(.results)
+    #expect(bench.takeEvents() == ["publish results [1, 2, 3]", "acknowledge", "acknowledge", "acknowledge"])
   }
 
   @Test("tasks that could not be made of their items get their results after the scheduler has them")
