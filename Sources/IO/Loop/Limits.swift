@@ -31,6 +31,8 @@ package enum LoopLimits {
   static let sealedBytes = 65_536
   /// Room for sealed bytes that an idle connection keeps.
   static let keptSealBytes = 2048
+  /// From this size on, copying bytes into a connection's queue costs more than a system call of their own.
+  static let unqueuedBytes = 32_768
   /// Queued bytes above which a connection calls itself congested, and below which it asks for more.
   package static let congestedBytes = 262_144
   package static let drainedBytes = 65_536

@@ -53,6 +53,22 @@ enum Socket {
     }
   }
 
+  /// One gathering write.
+  ///
+  /// - Returns: how many bytes the kernel has taken; -1 with `errno` for none.
+  static func send(_ first: ArraySlice<UInt8>, then second: ArraySlice<UInt8>, to descriptor: Int32) -> Int {
+    first.withUnsafeBytes { first in
+      second.withUnsafeBytes { second in
+        var parts = [first, second].map { iovec(iov_base: .init(mutating: $0.baseAddress), iov_len: $0.count) }
+        return parts.withUnsafeMutableBufferPointer { parts in
+          var message = msghdr()
+          (message.msg_iov, message.msg_iovlen) = (parts.baseAddress, parts.count)
+          return sendmsg(descriptor, &message, Int32(MSG_NOSIGNAL))
+        }
+      }
+    }
+  }
+
   /// Asks the peer's machine after a minute of silence whether it is still there, and gives up after another.
   static func keepAlive(_ descriptor: Int32) {
     set(descriptor, SOL_SOCKET, SO_KEEPALIVE, 1)

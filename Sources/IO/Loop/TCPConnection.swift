@@ -40,8 +40,7 @@ package final class TCPConnection: @unchecked Sendable {
   private var ignoresEnd = false
   private var hasEnded = false
   // Unchecked: what fills it is handed nothing that could come back here.
-  @exclusivity(unchecked) private var output: [UInt8] = []
-  private var outputStart = 0
+  @exclusivity(unchecked) private var output = SendQueue()
   private var flushIsDue = false
   private var wasCongested = false
   /// Of a connection that closes; it also keeps it alive, whose owner may have let go.
@@ -216,33 +215,44 @@ package final class TCPConnection: @unchecked Sendable {
     repeat {
       seal.sent(try send(seal.stream.sealed, from: seal.start))
       guard !seal.hasOutput, seal.stream.isOpen else { return }
-      outputStart += try seal.close(over: output, from: outputStart)
-      if case .closing = state, outputStart == output.count { seal.stream.end() }
+      output.removeFirst(try seal.close(over: output.bytes, from: output.start))
+      if case .closing = state, output.count == 0 { seal.stream.end() }
     } while seal.hasOutput
   }
 
   // MARK: Writing
 
   /// Bytes written but not yet taken by the kernel.
-  package var queuedBytes: Int { output.count - outputStart + (seal?.pendingBytes ?? 0) }
-  /// Whether the owner should wait for `connectionDrained` before it writes more.
-  package var isCongested: Bool { queuedBytes > LoopLimits.congestedBytes }
+  package var queuedBytes: Int { output.count + (seal?.pendingBytes ?? 0) }
+  /// Whether the owner should wait for `connectionDrained` before it writes more. What has bypassed the queue counts
+  /// until the next flush, or a fast reader would keep the turn from ending.
+  package var isCongested: Bool { queuedBytes + output.bypassedBytes > LoopLimits.congestedBytes }
 
   /// Has a flush call `connectionDrained` as if the connection had been congested.
   package func requestDrainNotice() { wasCongested = true }
 
   package func write(_ bytes: [UInt8]) { write { $0.append(contentsOf: bytes) } }
 
+  /// Like `write`, but a long slice leaves at once and without a copy, as far as the kernel takes it.
+  package func write(slice bytes: ArraySlice<UInt8>) {
+    loop.assertCurrent()
+    guard bytes.count >= LoopLimits.unqueuedBytes, state == .open, seal == nil, !interest.contains(.write) else {
+      return write { $0 += bytes }
+    }
+    sentBytes += output.send(followedBy: bytes, to: descriptor)
+    flushSoon()
+  }
+
   /// Writes straight into the queue, which is sent when this turn ends. Ignored once the connection closes.
   package func write(_ body: (inout [UInt8]) -> Void) {
     loop.assertCurrent()
     guard state == .open else { return }
-    body(&output)
-    if isCongested { wasCongested = true }
+    body(&output.bytes)
     flushSoon()
   }
 
   private func flushSoon() {
+    if isCongested { wasCongested = true }
     guard !flushIsDue else { return }
     flushIsDue = true
     loop.flushAtTurnEnd(self)
@@ -252,7 +262,7 @@ package final class TCPConnection: @unchecked Sendable {
     flushIsDue = false
     guard state != .closed else { return }
     do throws(LoopError) {
-      if let seal { try send(seal) } else { outputStart += try send(output, from: outputStart) }
+      if let seal { try send(seal) } else { output.removeFirst(try send(output.bytes, from: output.start)) }
     } catch { return writeFailed(error) }
     afterFlush()
   }
@@ -272,20 +282,10 @@ package final class TCPConnection: @unchecked Sendable {
   }
 
   private func afterFlush() {
-    if queuedBytes == 0 {
-      // A burst's buffer is given back; a usual answer's is kept for the next one.
-      output.removeAll(keepingCapacity: output.capacity <= LoopLimits.drainedBytes)
-      outputStart = 0
-      setInterest(.write, false)
-      if case .closing = state { return waitForPeer() }
-    } else {
-      if outputStart > output.count / 2 {
-        output.removeFirst(outputStart)
-        outputStart = 0
-      }
-      // What waits for both sides to agree on TLS does not wait for the kernel.
-      setInterest(.write, seal?.hasOutput ?? true)
-    }
+    output.compact()
+    // What waits for both sides to agree on TLS does not wait for the kernel.
+    setInterest(.write, queuedBytes > 0 && (seal?.hasOutput ?? true))
+    if queuedBytes == 0, case .closing = state { return waitForPeer() }
     if wasCongested, queuedBytes <= LoopLimits.drainedBytes, state == .open {
       wasCongested = false
       delegate?.connectionDrained(self)
@@ -359,8 +359,7 @@ package final class TCPConnection: @unchecked Sendable {
     watch?.cancel()
     watch = nil
     Glibc.close(descriptor)
-    output = []
-    outputStart = 0
+    output = SendQueue()
     closingTimer.take()?.cancel()
     seal?.forgetCallback()
     delegate = nil

@@ -94,6 +94,32 @@ import Testing
     }
   }
 
+  @Test("long slices bypass the queue in order, and still count toward congestion", .timeLimit(.minutes(1)))
+  func slices() async throws {
+    try await onLoop { loop in
+      let echo = try Echo(loop)
+      echo.probe.onReceive = nil
+      let connection = try await Self.connect(echo.listener.localAddress, loop)
+      let probe = Probe()
+      connection.delegate = probe
+      // More than the kernel's buffers take, so that one slice is cut.
+      let payload = [UInt8](count: 8_000_000) { $0 / 7 }
+      var rest = payload[...]
+      while !rest.isEmpty {
+        for length in [5, 40_000] {
+          connection.write(slice: rest.prefix(length))
+          rest = rest.dropFirst(length)
+        }
+        #expect(connection.sentBytes > 0)
+        #expect(connection.isCongested == (payload.count - rest.count > LoopLimits.congestedBytes))
+      }
+      await probe.wait { $0.drained == 1 }
+      await echo.probe.wait { $0.received.count == payload.count }
+      #expect(echo.probe.received == payload && connection.sentBytes == payload.count)
+      for end in [connection] + echo.connections { end.close() }
+    }
+  }
+
   @Test(
     "what is written whenever a connection has drained is sent though no timer wakes the loop", .timeLimit(.minutes(1)))
   func writeOnDrain() async throws {

@@ -184,8 +184,8 @@ package final class HTTPExchange: @unchecked Sendable {
   /// Lets a stream notice a peer whose machine or network is gone. It applies to later exchanges on the connection too.
   package func limitUnacknowledgedData(to timeout: Duration) { connection?.limitUnacknowledgedData(to: timeout) }
 
-  /// Queues a piece of a stream; what is written within one turn of the loop leaves in one piece. A long one is copied
-  /// no faster than the peer takes it.
+  /// Queues a piece of a stream; the short ones of one turn of the loop leave together. A long one is handed to the
+  /// connection no faster than the peer takes it.
   package func write(_ bytes: ArraySlice<UInt8>) {
     loop.assertCurrent()
     guard connection != nil, case .streaming(let isChunked) = answer, !bytes.isEmpty, !request.methodIs("HEAD") else {
@@ -199,9 +199,9 @@ package final class HTTPExchange: @unchecked Sendable {
   package func write(_ bytes: [UInt8]) { write(bytes[...]) }
 
   private func queue(_ bytes: ArraySlice<UInt8>, _ isChunked: Bool) {
-    connection?.write { output in
-      if isChunked { HTTPWire.appendChunk(bytes, to: &output) } else { output += bytes }
-    }
+    if isChunked { connection?.write { HTTPWire.appendChunkHead(length: bytes.count, to: &$0) } }
+    connection?.write(slice: bytes)
+    if isChunked { connection?.write(HTTPWire.appendChunkEnd) }
   }
 
   private func sendBacklog() {

@@ -210,6 +210,15 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
 
   func write(_ body: (inout [UInt8]) -> Void) {
     connection.write(body)
+    watchWrite()
+  }
+
+  func write(slice bytes: ArraySlice<UInt8>) {
+    connection.write(slice: bytes)
+    watchWrite()
+  }
+
+  private func watchWrite() {
     if connection.queuedBytes > 0, deadline == nil { setDeadline(server.limits.writeTimeout) }
   }
 

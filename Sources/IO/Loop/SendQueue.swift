@@ -1,0 +1,35 @@
+/// What a connection has yet to hand to the kernel, or to its TLS.
+struct SendQueue {
+  var bytes: [UInt8] = []
+  /// The bytes before this offset have left.
+  private(set) var start = 0
+  /// What has left without being queued since the last `compact()`.
+  private(set) var bypassedBytes = 0
+
+  var count: Int { bytes.count - start }
+
+  mutating func removeFirst(_ count: Int) { start += count }
+
+  /// Sends the queue and then `more` in one call, and copies only the part that the kernel has no room for. A failure
+  /// is left to the next flush, which meets it again.
+  ///
+  /// - Returns: how many bytes the kernel has taken.
+  mutating func send(followedBy more: ArraySlice<UInt8>, to descriptor: Int32) -> Int {
+    let sent = max(0, Socket.send(bytes[start...], then: more, to: descriptor))
+    let bypassed = max(0, sent - count)
+    (start, bypassedBytes) = (start + sent - bypassed, bypassedBytes + bypassed)
+    bytes += more.dropFirst(bypassed)
+    return sent
+  }
+
+  /// Frees the room of what has left. A burst's buffer is given back; that of a usual response is kept.
+  mutating func compact() {
+    bypassedBytes = 0
+    if count == 0 {
+      bytes.removeAll(keepingCapacity: bytes.capacity <= LoopLimits.drainedBytes)
+      start = 0
+    } else if start > bytes.count / 2 {
+      bytes.removeFirst(exchange(&start, with: 0))
+    }
+  }
+}
