@@ -90,6 +90,23 @@ struct ConnectionPoolTests {
     }
   }
 
+  @Test("while many handshakes are under way, a new host gets one at a time")
+  func manyHosts() async throws {
+    var configuration = HTTPClientConfiguration()
+    configuration.prefersReuse = true
+    try await withClient(.both, configuration) { loop, client in
+      let servers = try (0..<10).map { _ in try Self.secureServer(loop, accepting: 0) { _ in } }
+      defer { for server in servers { server.close() } }
+      let transfers = servers.flatMap { server in
+        (0..<3).map { _ in client.start(Self.request(to: server), onBody: { _ in }, onEnd: { _ in }) }
+      }
+      // Four hosts with two handshakes each make the client busy.
+      #expect(transfers.count { if case .dial = $0.hop?.holder { true } else { false } } == 4 * 2 + 6)
+      for transfer in transfers { transfer.cancel() }
+      try await eventually(loop, "the bound is lifted") { client.http1.initialDials(isTLS: true) == 2 }
+    }
+  }
+
   @Test("a failed handshake retains nothing")
   func failedHandshake() async throws {
     try await withClient { loop, client in

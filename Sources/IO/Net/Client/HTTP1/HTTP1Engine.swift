@@ -64,6 +64,13 @@ final class HTTP1Engine {
     return min(perRequest * peakLoad.requests, ClientLimits.longestReuseWait)
   }
 
+  /// How many connections a new pool may dial at once.
+  func initialDials(isTLS: Bool) -> Int {
+    guard isTLS else { return ClientLimits.initialDials.plain }
+    // With the CPU busy, a second handshake delays all hosts more than it speeds up this one.
+    return configuration.prefersReuse && handshakes.isBusy ? 1 : ClientLimits.initialDials.tls
+  }
+
   /// The origin's addresses that the target rules allow this transfer to dial.
   func addresses(of origin: Origin, for transfer: HTTPTransfer) -> [SocketAddress] {
     if configuration.isInProcess { return [.inProcess(port: origin.port)] }

@@ -41,7 +41,7 @@ final class HostPool {
 
   init(_ key: PoolKey, at origin: Origin, in engine: HTTP1Engine) {
     (self.key, self.origin, self.engine) = (key, origin, engine)
-    dialCredit = key == .plain ? ClientLimits.initialDials.plain : ClientLimits.initialDials.tls
+    dialCredit = engine.initialDials(isTLS: key != .plain)
   }
 
   var isEmpty: Bool { openCount == 0 && queue.isEmpty && claimedDials.isEmpty && spareDials.isEmpty }
