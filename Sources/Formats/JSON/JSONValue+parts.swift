@@ -6,12 +6,10 @@ extension JSONValue {
   ) throws(Failure) {
     guard kind == .object else { return }
     let span = bytes.span
-    var place = Grammar.space(span, from: 1)
-    while span[place] != ASCII.closeBrace {
-      let member = Self.member(span, from: place)
-      let key = JSONKey(raw: bytes[offsets: member.key], hasEscape: member.hasEscape)
+    var cursor = MemberCursor(at: 0, in: span)
+    while let member = cursor.next(in: span) {
+      let key = JSONKey(raw: bytes[offsets: member.name], hasEscape: member.hasEscape)
       try body(key, JSONValue(trusted: bytes[offsets: member.value]))
-      place = member.next
     }
   }
 
@@ -22,7 +20,7 @@ extension JSONValue {
     while bytes.span[place] != ASCII.closeBracket {
       let end = Skip.value(bytes.span, from: place)
       try body(JSONValue(trusted: bytes[offsets: place..<end]))
-      place = Self.afterComma(bytes.span, from: end)
+      place = Skip.comma(bytes.span, from: end)
     }
   }
 
@@ -60,31 +58,13 @@ extension JSONValue {
   private func find(_ key: UnsafeBufferPointer<UInt8>) -> JSONValue? {
     let span = bytes.span
     var found: Range<Int>?
-    var place = Grammar.space(span, from: 1)
-    while span[place] != ASCII.closeBrace {
-      let member = Self.member(span, from: place)
-      if JSONKey.names(span.extracting(member.key), hasEscape: member.hasEscape, key) { found = member.value }
-      place = member.next
+    var cursor = MemberCursor(at: 0, in: span)
+    while let member = cursor.next(in: span) {
+      if member.isNamed(key, in: span) { found = member.value }
     }
-    return found.map { JSONValue(trusted: bytes[offsets: $0]) }
+    return found.map { self[offsets: $0] }
   }
 
-  /// The member whose name begins at `place`: its name between the quotes, its value, and where the next one begins.
-  @inline(__always)
-  private static func member(
-    _ span: Span<UInt8>, from place: Int
-  ) -> (key: Range<Int>, hasEscape: Bool, value: Range<Int>, next: Int) {
-    let stop = StringScan.plainRun(span, from: place &+ 1, isUTF8: true)
-    let keyEnd = Skip.restOfString(span, from: stop)
-    let colon = Grammar.space(span, from: keyEnd)
-    let start = Grammar.space(span, from: colon &+ 1)
-    let end = Skip.value(span, from: start)
-    return (place &+ 1..<keyEnd &- 1, stop != keyEnd &- 1, start..<end, afterComma(span, from: end))
-  }
-
-  @inline(__always)
-  private static func afterComma(_ span: Span<UInt8>, from end: Int) -> Int {
-    let place = Grammar.space(span, from: end)
-    return span[place] == ASCII.comma ? Grammar.space(span, from: place + 1) : place
-  }
+  /// The value at these offsets from its first byte, as a `MemberCursor` gives them.
+  package subscript(offsets range: Range<Int>) -> JSONValue { JSONValue(trusted: bytes[offsets: range]) }
 }

@@ -20,6 +20,13 @@ enum Skip {
     bytes[stop] == ASCII.quote ? stop &+ 1 : escapes(bytes, from: stop)
   }
 
+  /// From the end of a member or element to the next one, or to the closing bracket.
+  @inline(__always)
+  static func comma(_ bytes: Span<UInt8>, from end: Int) -> Int {
+    let place = Grammar.space(bytes, from: end)
+    return bytes[place] == ASCII.comma ? Grammar.space(bytes, from: place + 1) : place
+  }
+
   @inline(never)
   private static func escapes(_ bytes: Span<UInt8>, from start: Int) -> Int {
     var place = start

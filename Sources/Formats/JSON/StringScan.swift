@@ -64,3 +64,14 @@ enum StringScan {
     return state.is_invalid ? nil : state.has_non_ascii ? .unicode : .ascii
   }
 }
+
+extension JSONWriter.Repertoire {
+  /// Nil unless the bytes are UTF-8.
+  package init?(of bytes: Span<UInt8>) {
+    var hasNonASCII = false
+    guard bytes.withUnsafeBufferPointer({ jsonscan_is_utf8($0.baseAddress, $0.count, &hasNonASCII) }) else {
+      return nil
+    }
+    self = hasNonASCII ? .unicode : .ascii
+  }
+}

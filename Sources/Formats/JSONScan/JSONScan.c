@@ -55,6 +55,30 @@ static bool is_utf8(const uint8_t *bytes) {
   return !pack(errors);
 }
 
+typedef uint8_t padded_block[lookbehind + 2 * block];
+
+// The block at `offset`, with its lookbehind and another block after it. At both ends of the text that is a copy
+// among spaces, which need no escape and reveal a truncated last character.
+INLINE const uint8_t *block_at(const uint8_t *bytes, size_t count, size_t offset, padded_block padded) {
+  size_t left = count - offset;
+  if (offset > 0 && left >= 2 * block) return bytes + offset;
+  size_t before = offset > 0 ? lookbehind : 0, length = before + (left < block ? left : block);
+  memset(padded, ' ', sizeof(padded_block));
+  if (length > 0) memcpy(padded + lookbehind - before, bytes + offset - before, length);
+  return padded + lookbehind;
+}
+
+bool jsonscan_is_utf8(const uint8_t *bytes, size_t count, bool *has_non_ascii) {
+  padded_block padded;
+  for (size_t offset = 0; offset <= count; offset += block) {
+    const uint8_t *at = block_at(bytes, count, offset, padded);
+    if (is_ascii(at)) continue;
+    *has_non_ascii = true;
+    if (!is_utf8(at)) return false;
+  }
+  return true;
+}
+
 // The bytes that a backslash escapes. `carry` is 1 if the first one is, and is updated for the next block.
 INLINE uint64_t escaped_by(uint64_t backslashes, uint64_t *carry) {
   const uint64_t even = 0x5555555555555555;
@@ -131,19 +155,12 @@ INLINE uint8_t *escape_block(const uint8_t *bytes, uint8_t *output) {
 }
 
 size_t jsonscan_escape(const uint8_t *bytes, size_t count, uint8_t *output, size_t capacity, jsonscan_escaping *state) {
-  uint8_t *end = output, padded[lookbehind + 2 * block];
+  uint8_t *end = output;
+  padded_block padded;
   size_t offset = state->consumed;
   for (; capacity - (size_t)(end - output) >= jsonscan_escape_capacity; offset += block) {
     size_t left = count - offset;
-    const uint8_t *at = padded + lookbehind;
-    if (offset > 0 && left >= 2 * block) {
-      at = bytes + offset;
-    } else {
-      // Spaces need no escape, and reveal a truncated last character.
-      size_t before = offset > 0 ? lookbehind : 0, length = before + (left < block ? left : block);
-      memset(padded, ' ', sizeof padded);
-      if (length > 0) memcpy(padded + lookbehind - before, bytes + offset - before, length);
-    }
+    const uint8_t *at = block_at(bytes, count, offset, padded);
     if (!is_ascii(at)) {
       state->has_non_ascii = true;
       if (!is_utf8(at)) {

@@ -50,6 +50,7 @@ import Testing
           let found = writer.string(validating: text)
           let isValid = String(validating: sequence, as: UTF8.self) != nil
           #expect(found == (!isValid ? nil : sequence == [0x7f] ? .ascii : .unicode), "\(sequence) at \(before)")
+          #expect(JSONWriter.Repertoire(of: text.span) == found)
           #expect(writer.bytes.count == (isValid ? text.count + 2 : 0))
         }
       }

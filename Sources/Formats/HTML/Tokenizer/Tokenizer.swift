@@ -63,13 +63,32 @@ struct Tokenizer {
       let isEndTag = "/" ~= source[open &+ 1]
       let start = open &+ (isEndTag ? 2 : 1)
       guard source[start].isLetter else { return }
-      var index = Self.endOfName(from: start, in: source)
-      if !isEndTag, isWanted(source.part(start..<index)) { return }
-      while index < source.count, !(">" ~= source[index]) {
-        index = source[index].endsTagName ? index &+ 1 : Self.attribute(from: index, in: source).end
+      if isEndTag, case let close = source.find(">", "=", "=", from: start), source.has(">", at: close) {
+        open = close &+ 1
+        continue
       }
-      open = index &+ 1
+      let index = Self.endOfName(from: start, in: source)
+      if !isEndTag, isWanted(source.part(start..<index)) { return }
+      open = Self.endOfAttributes(from: index, in: source) &+ 1
     }
+  }
+
+  /// The index of a tag's `>`. Only a quoted value can hide one, so it searches for the `=` before those.
+  @inline(__always)
+  private static func endOfAttributes(from start: Int, in source: Bytes) -> Int {
+    var index = start
+    while index < source.count, !(">" ~= source[index]) {
+      let stop = source.find(">", "=", "=", from: index)
+      guard source.has("=", at: stop) else { return stop }
+      if stop > index, !source[stop &- 1].endsTagName, source.has("\"", at: stop &+ 1) {
+        index = source.find("\"", from: stop &+ 2) &+ 1
+        continue
+      }
+      while index <= stop {
+        index = source[index].endsTagName ? index &+ 1 : attribute(from: index, in: source).end
+      }
+    }
+    return index
   }
 
   /// The raw value of the last start tag's first attribute of this name.

@@ -66,5 +66,8 @@ enum { jsonscan_escape_capacity = 7 * 64 };
 /// Returns the number of bytes written.
 size_t jsonscan_escape(const uint8_t *bytes, size_t count, uint8_t *output, size_t capacity, jsonscan_escaping *state);
 
+/// Whether the bytes are UTF-8. Sets `has_non_ascii` if there is such a byte.
+bool jsonscan_is_utf8(const uint8_t *bytes, size_t count, bool *has_non_ascii);
+
 /// The offset of the first occurrence of `needle`, or `count` if there is none.
 size_t jsonscan_find(const uint8_t *bytes, size_t count, const uint8_t *needle, size_t needle_count);

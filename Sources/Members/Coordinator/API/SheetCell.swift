@@ -5,7 +5,7 @@ package import JSON
 /// Text that a spreadsheet would take for a formula has an apostrophe before it: it may come from any page.
 package enum SheetCell {
   package static func append(_ value: JSONValue, delimiter: UInt8, to bytes: inout [UInt8]) {
-    if value.isNull || appendIfPlain(value, delimiter: delimiter, to: &bytes) { return }
+    if appendIfPlain(value.bytes.span, delimiter: delimiter, to: &bytes) { return }
     guard value.kind == .string else {
       // Where semicolons part cells, commas part decimals.
       let isDecimal = value.kind == .number && delimiter == UInt8(ascii: ";") && value.bytes.contains(UInt8(ascii: "."))
@@ -18,14 +18,20 @@ package enum SheetCell {
     append(text: isPlain ? inside : Array((value.string ?? "").utf8)[...], delimiter: delimiter, to: &bytes)
   }
 
-  /// The usual cell in one pass: it begins with a letter or a digit, and has nothing to quote or to unescape.
-  private static func appendIfPlain(_ value: JSONValue, delimiter: UInt8, to bytes: inout [UInt8]) -> Bool {
-    value.bytes.withUnsafeBufferPointer { json in
+  /// The usual cell in one pass: it is `null`, or begins with a letter or a digit and has nothing to quote or unescape.
+  ///
+  /// - Parameter value: one checked JSON value.
+  package static func appendIfPlain(_ value: Span<UInt8>, delimiter: UInt8, to bytes: inout [UInt8]) -> Bool {
+    value.withUnsafeBufferPointer { json in
+      if json[0] == UInt8(ascii: "n") { return true }
       let isString = json[0] == UInt8(ascii: "\"")
       let text = isString ? UnsafeBufferPointer(rebasing: json[1..<json.count - 1]) : json
       guard let first = text.first, first &- 0x30 < 10 || (first | 0x20) &- 0x61 < 26 else { return false }
       let rewritten = !isString && delimiter == UInt8(ascii: ";") ? UInt8(ascii: ".") : UInt8(ascii: "\\")
-      guard !text.contains(where: { $0 == delimiter || $0 == rewritten }) else { return false }
+      // Without an early exit, the loop is vectorized.
+      guard text.reduce(0 as UInt8, { $0 | ($1 == delimiter ? 1 : 0) | ($1 == rewritten ? 1 : 0) }) == 0 else {
+        return false
+      }
       bytes.append(contentsOf: text)
       return true
     }

@@ -38,10 +38,9 @@ enum BodyText {
     }
     let named = type.flatMap { CharsetName.value(of: "charset", in: $0) }.flatMap { Charset(label: $0) }
     if named == nil || named == .utf8 || kind == .json {
-      let (isUTF8, isASCII) = validated.map { (true, $0 == .ascii) } ?? look(body)
-      if isUTF8 {
+      if let repertoire = validated ?? JSONWriter.Repertoire(of: body.span) {
         // A page that is all ASCII reads alike in every charset, but for one that works by escapes.
-        guard named == nil, !isASCII || hasEscape(body), kind.mayNameCharset else { return .plain(from: 0) }
+        guard named == nil, repertoire != .ascii || hasEscape(body), kind.mayNameCharset else { return .plain(from: 0) }
         let own = PageCharset.find(in: body, .first) ?? .utf8
         return own == .utf8 ? .plain(from: 0) : .coded(own, from: 0)
       }
@@ -52,42 +51,12 @@ enum BodyText {
     return (named ?? own ?? guess(body, kind)).map { .coded($0, from: 0) } ?? .none
   }
 
-  /// Validates only the runs of words that are not ASCII, since the standard library looks at each byte. No character
-  /// crosses an ASCII word.
-  private static func look(_ body: [UInt8]) -> (isUTF8: Bool, isASCII: Bool) {
-    let (bytes, lastWord) = (body.span.bytes, body.count - 8)
-    var (start, isASCII) = (0, true)
-    while start < body.count {
-      while start + blockBytes <= body.count, isASCIIBlock(at: start, of: bytes) { start += blockBytes }
-      while start <= lastWord, bytes.unsafeLoadUnaligned(fromByteOffset: start, as: UInt64.self) & highBits == 0 {
-        start += 8
-      }
-      var end = start
-      while end <= lastWord, bytes.unsafeLoadUnaligned(fromByteOffset: end, as: UInt64.self) & highBits != 0 {
-        end += 8
-      }
-      if end > lastWord { end = body.count }
-      guard let run = try? UTF8Span(validating: body.span.extracting(start..<end)) else { return (false, false) }
-      (start, isASCII) = (end, isASCII && run.isKnownASCII)
-    }
-    return (true, isASCII)
-  }
-
-  private static let blockBytes = MemoryLayout<SIMD8<UInt64>>.size
-  private static let highBits: UInt64 = 0x8080_8080_8080_8080
-
-  private static func isASCIIBlock(at start: Int, of bytes: RawSpan) -> Bool {
-    let words = bytes.unsafeLoadUnaligned(fromByteOffset: start, as: SIMD8<UInt64>.self)
-    let half = words.lowHalf | words.highHalf
-    return (half.x | half.y | half.z | half.w) & highBits == 0
-  }
-
   private static func hasEscape(_ body: [UInt8]) -> Bool {
     body.withUnsafeBytes { $0.baseAddress.map { start in memchr(start, 0x1b, body.count) != nil } ?? false }
   }
 
   private static func isUTF8(_ body: [UInt8], from start: Int) -> Bool {
-    (try? UTF8Span(validating: body.span.extracting(start...))) != nil
+    JSONWriter.Repertoire(of: body.span.extracting(start...)) != nil
   }
 
   private static func ownCharset(_ body: [UInt8]) -> Charset? {

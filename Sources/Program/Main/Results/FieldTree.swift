@@ -2,67 +2,104 @@ import JSON
 
 /// Fields by their steps, so that one walk over a result finds them all, however long the page is that it holds.
 ///
-/// A class, because a walk would copy a struct's arrays at each step. It does not change after `init`.
-final class FieldTree: Equatable {
-  /// The columns whose field this is.
-  @exclusivity(unchecked) private var columns: [Int] = []
-  /// The same for a name that may also be read in this way; the usual one wins.
-  @exclusivity(unchecked) private var otherColumns: [Int] = []
-  @exclusivity(unchecked) private var steps: [String] = []
-  /// Of `steps` in bytes, which rules out most names without touching a string.
-  @exclusivity(unchecked) private var lengths: [Int] = []
-  @exclusivity(unchecked) private var branches: [FieldTree] = []
+/// It is flat and deals in offsets, because references and slices would be counted at each step of each row.
+struct FieldTree: Equatable {
+  private struct Node: Equatable {
+    /// Of its step, in `names`.
+    var name = 0..<0
+    var children = 0..<0
+    /// In `columns`.
+    var columns = 0..<0
+  }
 
-  init(_ fields: [ResultField] = []) {
-    for (column, field) in fields.enumerated() {
-      add(field.path.tokens[...], column, isOther: false)
-      if let other = field.other { add(other.tokens[...], column, isOther: true) }
+  private struct Column: Equatable {
+    let index: Int
+    /// The name may also be read in this way; the usual one wins.
+    let isOther: Bool
+  }
+
+  private typealias Path = (steps: ArraySlice<String>, column: Column)
+
+  /// The root is first.
+  private var nodes = [Node()]
+  private var names: [UInt8] = []
+  private var columns: [Column] = []
+
+  init(_ fields: [ResultField]) {
+    var paths: [Path] = []
+    for (index, field) in fields.enumerated() {
+      paths.append((field.path.tokens[...], Column(index: index, isOther: false)))
+      if let other = field.other { paths.append((other.tokens[...], Column(index: index, isOther: true))) }
     }
+    add(paths, at: 0)
   }
 
-  static func == (left: FieldTree, right: FieldTree) -> Bool {
-    (left.columns, left.otherColumns, left.steps, left.branches)
-      == (right.columns, right.otherColumns, right.steps, right.branches)
-  }
-
-  private func add(_ path: ArraySlice<String>, _ column: Int, isOther: Bool) {
-    guard let step = path.first else {
-      if isOther { otherColumns.append(column) } else { columns.append(column) }
-      return
+  private mutating func add(_ paths: [Path], at node: Int) {
+    let firstColumn = columns.count
+    var branches: [(step: String, paths: [Path])] = []
+    for (steps, column) in paths {
+      guard let step = steps.first else {
+        columns.append(column)
+        continue
+      }
+      let branch = branches.firstIndex { $0.step.utf8.elementsEqual(step.utf8) } ?? branches.count
+      if branch == branches.count { branches.append((step, [])) }
+      branches[branch].paths.append((steps.dropFirst(), column))
     }
-    let place = steps.firstIndex(of: step) ?? steps.count
-    if place == steps.count {
-      steps.append(step)
-      lengths.append(step.utf8.count)
-      branches.append(FieldTree())
+    let children = nodes.count..<nodes.count + branches.count
+    (nodes[node].columns, nodes[node].children) = (firstColumn..<columns.count, children)
+    for (step, _) in branches {
+      nodes.append(Node(name: names.count..<names.count + step.utf8.count))
+      names += step.utf8
     }
-    branches[place].add(path.dropFirst(), column, isOther: isOther)
+    for (child, branch) in zip(children, branches) { add(branch.paths, at: child) }
   }
 
-  private func step(for key: borrowing JSONKey) -> Int? {
-    let count = key.count
-    for index in 0..<lengths.count where lengths[index] == count { if key == steps[index] { return index } }
-    return nil
-  }
-
-  /// Puts each field's value at its column; those that are not there stay as they are.
+  /// Puts the offsets of each field's value at its column; those that are not there stay as they are.
   ///
   /// - Returns: whether the tree has a step for every member of the objects below the root that it has entered.
   @discardableResult
-  func collect(from value: JSONValue, into cells: inout [JSONValue?], isRoot: Bool = true) -> Bool {
-    for index in columns.indices { cells[columns[index]] = value }
-    for index in otherColumns.indices where cells[otherColumns[index]] == nil { cells[otherColumns[index]] = value }
-    guard !branches.isEmpty else { return true }
-    var isCovered = value.kind == .object
-    if value.kind == .array {
-      for (place, step) in steps.enumerated() {
-        if let element = value.at(JSONPointer(tokens: [step])) { branches[place].collect(from: element, into: &cells) }
-      }
+  func collect(from result: JSONValue, into cells: inout [Range<Int>?]) -> Bool {
+    collect(0..<result.bytes.count, of: result, at: 0, into: &cells)
+  }
+
+  private func collect(_ value: Range<Int>, of result: JSONValue, at node: Int, into cells: inout [Range<Int>?]) -> Bool
+  {
+    for column in nodes[node].columns where !columns[column].isOther || cells[columns[column].index] == nil {
+      cells[columns[column].index] = value
     }
-    value.forEachMember { key, member in
-      let hasColumns = step(for: key).map { branches[$0].collect(from: member, into: &cells, isRoot: false) }
-      isCovered = isCovered && (hasColumns ?? isRoot)
+    guard !nodes[node].children.isEmpty else { return true }
+    let bytes = result.bytes.span
+    guard bytes[value.lowerBound] == UInt8(ascii: "{") else {
+      if bytes[value.lowerBound] == UInt8(ascii: "[") { collectElements(value, of: result, at: node, into: &cells) }
+      return false
+    }
+    var (cursor, isCovered) = (MemberCursor(at: value.lowerBound, in: bytes), true)
+    while let member = cursor.next(in: bytes) {
+      let hasColumns = child(of: node, for: member, in: bytes).map {
+        collect(member.value, of: result, at: $0, into: &cells)
+      }
+      isCovered = isCovered && (hasColumns ?? (node == 0))
     }
     return isCovered
+  }
+
+  private func child(of node: Int, for member: MemberCursor.Member, in bytes: Span<UInt8>) -> Int? {
+    for child in nodes[node].children where nodes[child].name.count == member.name.count || member.hasEscape {
+      let isNamed = names.span.extracting(nodes[child].name).withUnsafeBufferPointer { member.isNamed($0, in: bytes) }
+      if isNamed { return child }
+    }
+    return nil
+  }
+
+  private func collectElements(_ value: Range<Int>, of result: JSONValue, at node: Int, into cells: inout [Range<Int>?])
+  {
+    for child in nodes[node].children {
+      let step = String(decoding: names[nodes[child].name], as: UTF8.self)
+      guard let element = result[offsets: value].at(JSONPointer(tokens: [step]))?.bytes else { continue }
+      // Slices share the indexes of their base.
+      let start = element.startIndex - result.bytes.startIndex
+      _ = collect(start..<start + element.count, of: result, at: child, into: &cells)
+    }
   }
 }

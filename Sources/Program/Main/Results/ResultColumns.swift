@@ -19,8 +19,8 @@ struct ResultColumns: Equatable {
     tree = FieldTree(fields)
   }
 
-  private func cells(of result: JSONValue) -> (cells: [JSONValue?], isCovered: Bool) {
-    var cells = [JSONValue?](repeating: nil, count: fields.count)
+  private func cells(of result: JSONValue) -> (cells: [Range<Int>?], isCovered: Bool) {
+    var cells = [Range<Int>?](repeating: nil, count: fields.count)
     let isCovered = tree.collect(from: result, into: &cells)
     return (cells, isCovered)
   }
@@ -40,12 +40,14 @@ struct ResultColumns: Equatable {
   func appendRow(_ result: JSONValue, delimiter: UInt8, to bytes: inout [UInt8]) -> Bool {
     let (cells, isCovered) = cells(of: result)
     let start = bytes.count
-    for (place, value) in cells.enumerated() {
+    let json = result.bytes.span
+    for (place, cell) in cells.enumerated() {
       if place > 0 { bytes.append(delimiter) }
-      if place < inputCount, let text = value?.string {
+      guard let cell else { continue }
+      if place < inputCount, let text = result[offsets: cell].string {
         SheetCell.append(raw: Array(text.utf8)[...], delimiter: delimiter, to: &bytes)
-      } else if let value {
-        SheetCell.append(value, delimiter: delimiter, to: &bytes)
+      } else if !SheetCell.appendIfPlain(json.extracting(cell), delimiter: delimiter, to: &bytes) {
+        SheetCell.append(result[offsets: cell], delimiter: delimiter, to: &bytes)
       }
     }
     // Readers skip a line that holds nothing, and the rows below would move up.
@@ -59,7 +61,9 @@ struct ResultColumns: Equatable {
   func appendLine(_ result: JSONValue, to bytes: inout [UInt8]) {
     var writer = JSONWriter()
     writer.object { writer in
-      for (heading, value) in zip(headings, cells(of: result).cells) { writer.member(heading, value ?? .null) }
+      for (heading, cell) in zip(headings, cells(of: result).cells) {
+        writer.member(heading, cell.map { result[offsets: $0] } ?? .null)
+      }
     }
     writer.endLine()
     bytes += writer.bytes

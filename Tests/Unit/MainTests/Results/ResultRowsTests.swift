@@ -156,10 +156,19 @@ import Testing
       ("value.items.1.price", "2"), ("value.a.b", "3"), ("value.headers.x", "\"y\""), ("value.items.2.price", nil),
     ] as [(String, String?)] {
       #expect(ResultField(name).value(in: result)?.text == text)
-      var cells: [JSONValue?] = [nil]
+      var cells: [Range<Int>?] = [nil]
       FieldTree([ResultField(name)]).collect(from: result, into: &cells)
-      #expect(cells[0]?.text == text)
+      #expect(cells[0].map { result[offsets: $0].text } == text)
     }
+  }
+
+  @Test("fields are found behind spaces and escapes, in objects within lists, and in a line that is a slice")
+  func offsets() throws {
+    let text = Array(#"null {"value" : { "\u0061" : [0, {"b": [7 , "x"]}], "c": 1, "c": null }}"#.utf8)
+    let (result, names) = (try JSONValue.parse(text[5...]), ["value.a.1.b.1", "value.c", "value.a.0", "value.d"])
+    var cells = [Range<Int>?](repeating: nil, count: names.count)
+    FieldTree(names.map { ResultField($0) }).collect(from: result, into: &cells)
+    #expect(cells.map { $0.map { result[offsets: $0].text } } == ["\"x\"", "null", "0", nil])
   }
 
   @Test(arguments: [(#"{"status":200,"new":1}"#, "value.new."), ("7", "value."), ("[7]", "value."), ("null", nil)])
