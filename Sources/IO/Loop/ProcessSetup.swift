@@ -39,10 +39,11 @@ package enum ProcessSetup {
   }
 
   /// By default glibc returns memory to the kernel as soon as 128 KiB are free, so that every buffer for a web page
-  /// would be faulted in and zeroed again.
+  /// would be faulted in and zeroed again. It also grows a thread's heap by a system call for each page.
   package static func retainFreedPages() {
     mallopt(M_MMAP_THRESHOLD, 1 << 20)
     mallopt(M_TRIM_THRESHOLD, 4 << 20)
+    mallopt(M_TOP_PAD, 1 << 20)
   }
 
   /// A short process spends much of its time growing its heaps, by default a page at a time.

@@ -60,7 +60,7 @@ struct TimerHeap {
     timer.order = nextOrder
     nextOrder &+= 1
     entries.append(Entry(deadline: deadline, timer: timer))
-    rise(from: entries.count - 1)
+    settle(entries.count - 1)
   }
 
   mutating func popDue(at now: Instant) -> HeapTimer? {
@@ -72,42 +72,30 @@ struct TimerHeap {
   mutating func remove(_ timer: HeapTimer) { removeEntry(at: Int(timer.index)) }
 
   private mutating func removeEntry(at index: Int) {
-    entries[index].timer.index = HeapTimer.outside
-    let last = entries.removeLast()
-    guard index < entries.count else { return }
-    place(last, at: index)
-    rise(from: index)
-    sink(from: Int(last.timer.index))
+    entries.swapAt(index, entries.count - 1)
+    entries.removeLast().timer.index = HeapTimer.outside
+    if index < entries.count { settle(index) }
   }
 
-  private mutating func rise(from start: Int) {
-    var index = start
-    let entry = entries[index]
-    while index > 0 {
-      let parent = (index - 1) / 2
-      guard entry.isBefore(entries[parent]) else { break }
-      place(entries[parent], at: index)
-      index = parent
+  /// Moves an entry up or down to its place. It swaps, because copying an entry would retain its timer.
+  private mutating func settle(_ start: Int) {
+    entries.withUnsafeMutableBufferPointer { entries in
+      var index = start
+      while let next = Self.nextPlace(of: index, in: entries) {
+        entries.swapAt(index, next)
+        entries[index].timer.index = Int32(truncatingIfNeeded: index)
+        index = next
+      }
+      entries[index].timer.index = Int32(truncatingIfNeeded: index)
     }
-    place(entry, at: index)
   }
 
-  private mutating func sink(from start: Int) {
-    var index = start
-    let entry = entries[index]
-    while true {
-      var child = 2 * index + 1
-      guard child < entries.count else { break }
-      if child + 1 < entries.count, entries[child + 1].isBefore(entries[child]) { child += 1 }
-      guard entries[child].isBefore(entry) else { break }
-      place(entries[child], at: index)
-      index = child
-    }
-    place(entry, at: index)
-  }
-
-  private mutating func place(_ entry: Entry, at index: Int) {
-    entries[index] = entry
-    entry.timer.index = Int32(truncatingIfNeeded: index)
+  /// The parent or child with which an entry is out of order.
+  @inline(__always)
+  private static func nextPlace(of index: Int, in entries: UnsafeMutableBufferPointer<Entry>) -> Int? {
+    var (parent, child) = ((index - 1) / 2, 2 * index + 1)
+    if index > 0, entries[index].isBefore(entries[parent]) { return parent }
+    if child + 1 < entries.count, entries[child + 1].isBefore(entries[child]) { child += 1 }
+    return child < entries.count && entries[child].isBefore(entries[index]) ? child : nil
   }
 }

@@ -10,6 +10,7 @@ struct AdaptivePacer: Sendable {
   /// The limit's current values. Computing them on an element of an array would copy the whole limit.
   private(set) var concurrency = Int.max
   private(set) var ratePerSecond: Double?
+  private var notBefore = Instant.zero
 
   var isDown: Bool { !limit.isEmpty && limit[0].isDown }
   var isPacing: Bool { !limit.isEmpty && limit[0].isPacing }
@@ -32,13 +33,13 @@ struct AdaptivePacer: Sendable {
   @inline(__always)
   private mutating func update<Result>(_ change: (inout AdaptiveLimit) -> Result) -> Result? {
     guard !limit.isEmpty else { return nil }
-    defer { (concurrency, ratePerSecond) = Self.values(of: &limit[0]) }
+    defer { (concurrency, ratePerSecond, notBefore) = Self.values(of: &limit[0]) }
     return change(&limit[0])
   }
 
   @inline(never)
-  private static func values(of limit: inout AdaptiveLimit) -> (Int, Double?) {
-    (limit.concurrency, limit.ratePerSecond.map { max($0, 1e-6) })
+  private static func values(of limit: inout AdaptiveLimit) -> (Int, Double?, Instant) {
+    (limit.concurrency, limit.ratePerSecond.map { max($0, 1e-6) }, limit.notBefore)
   }
 
   mutating func share(hasLease: Bool, elsewhere: Int, at now: Instant) {
@@ -46,8 +47,7 @@ struct AdaptivePacer: Sendable {
   }
 
   func due(isStart: Bool) -> Instant {
-    guard !limit.isEmpty else { return .zero }
-    return max(limit[0].notBefore, ratePerSecond.map { (isStart ? starts : admissions).due(at: $0) } ?? .zero)
+    max(notBefore, ratePerSecond.map { (isStart ? starts : admissions).due(at: $0) } ?? .zero)
   }
 
   mutating func admit(waitingSince: Instant, at now: Instant) {

@@ -21,6 +21,8 @@ package struct HostGate: Sendable {
   /// Outside the dictionary, which would move these large values on every rehash and removal.
   private var gates: [KeyGate] = []
   private var vacancies: [Int] = []
+  /// The entry of `indices` that was used last: a task takes five steps at one key.
+  private var latest: (key: TaskKey, index: Int)?
   private var timers = Timers<TaskKey>()
   private var lastID = 0
   private var validUntil = Instant.zero
@@ -75,7 +77,7 @@ package struct HostGate: Sendable {
     update(key, at: now, into: &effects) { $0.pause(until: end) }
   }
 
-  package func pausedUntil(_ key: TaskKey) -> Instant { indices[key].map { gates[$0].pausedUntil } ?? .zero }
+  package func pausedUntil(_ key: TaskKey) -> Instant { existingIndex(of: key).map { gates[$0].pausedUntil } ?? .zero }
 
   /// Why the key's waiting claims wait.
   package func holdReason(_ key: TaskKey, at now: Instant) -> HoldReason {
@@ -137,8 +139,15 @@ package struct HostGate: Sendable {
   /// Dictionary order differs between processes, and simulations must be reproducible.
   private var sortedKeys: [TaskKey] { indices.keys.sorted { $0.hash < $1.hash } }
 
+  private func existingIndex(of key: TaskKey) -> Int? { latest?.key == key ? latest?.index : indices[key] }
+
   private mutating func index(of key: TaskKey) -> Int {
-    if let index = indices[key] { return index }
+    let index = existingIndex(of: key) ?? insert(key)
+    latest = (key, index)
+    return index
+  }
+
+  private mutating func insert(_ key: TaskKey) -> Int {
     let index = vacancies.popLast() ?? gates.count
     if index == gates.count { gates.append(KeyGate(key)) } else { gates[index] = KeyGate(key) }
     indices[key] = index
@@ -180,7 +189,7 @@ package struct HostGate: Sendable {
   }
 
   private mutating func remove(_ key: TaskKey, _ index: Int) {
-    (indices[key], gates[index]) = (nil, KeyGate(key))
+    (indices[key], gates[index], latest) = (nil, KeyGate(key), nil)
     vacancies.append(index)
     if indices.isEmpty { (indices, gates, vacancies) = ([:], [], []) }
   }

@@ -158,6 +158,7 @@ struct Meter: Sendable {
       lanes.removeAll(where: \.isEmpty)
       updateCeiling()
     }
+    guard admissionPacer.hasSeveralRates || startPacer.hasSeveralRates else { return }
     let lanes = lanes
     admissionPacer.prune(at: now) { rate in lanes.contains { $0.limit.ratePerSecond == rate } }
     startPacer.prune(at: now) { rate in lanes.contains { $0.limit.ratePerSecond == rate } }

@@ -33,9 +33,11 @@ struct Pacer: Sendable {
   /// When no debt is left.
   var settled: Instant { paces.reduce(.zero) { max($0, $1.pace.due(at: $1.rate)) } + GateLimits.settling }
 
+  var hasSeveralRates: Bool { paces.count > 1 }
+
   /// Drops settled rates that nothing uses, so that they no longer count as the highest.
   mutating func prune(at now: Instant, isInUse: (Double) -> Bool) {
-    guard paces.count > 1 else { return }
+    guard hasSeveralRates else { return }
     paces.removeAll { $0.pace.due(at: $0.rate) + GateLimits.settling <= now && !isInUse($0.rate) }
   }
 

@@ -67,7 +67,7 @@ final class SharedGate: @unchecked Sendable {
   func leave(_ claim: Claim, _ outcome: HostOutcome, url: UInt64) -> Bool {
     var isExcused = false
     perform { state, now in
-      state.waiting[claim.id] = nil
+      if !state.waiting.isEmpty { state.waiting[claim.id] = nil }
       isExcused = state.gate.leave(claim, outcome, url: url, at: now, into: &state.effects)
       return nil
     }
@@ -103,7 +103,7 @@ final class SharedGate: @unchecked Sendable {
           state.reports.append(report)
         }
       }
-      state.effects.removeAll(keepingCapacity: true)
+      if !state.effects.isEmpty { state.effects.removeAll(keepingCapacity: true) }
       if let asking, !work.isGranted { state.waiting[asking.claim.id] = asking.ticket }
       return now
     }

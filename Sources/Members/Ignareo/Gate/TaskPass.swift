@@ -32,7 +32,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
   private var isPage = false
   private var policy: ShardPolicy
   private var ticket: GateTicket?
-  @exclusivity(unchecked) private var hops: [ObjectIdentifier: GateTicket] = [:]
+  @exclusivity(unchecked) private var hops = TicketSet()
   private var hasStarted = false
   private var hasLeft = false
   private var hasSent = false
@@ -105,7 +105,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     self.policy = policy
     onChange?(context)
     ticket?.change(to: terms)
-    for hop in hops.values { hop.change(to: terms(at: hop.key)) }
+    for hop in hops.all { hop.change(to: terms(at: hop.key)) }
     guard ticket == nil, holdReason == nil, !hasLeft, isLimited, let key = task.key else { return }
     (ticket, hasStarted) = (GateTicket(key, terms, at: policy.gate, on: loop), true)
     ticket?.countRunningTask()
@@ -148,7 +148,7 @@ final class TaskPass: RequestGate, @unchecked Sendable {
     let terms = terms(at: key)
     guard terms.limit != TaskLimit() else { return HopPermit(self, nil) }
     let hop = GateTicket(key, terms, at: policy.gate, on: loop)
-    hops[ObjectIdentifier(hop)] = hop
+    hops.insert(hop)
     return HopPermit(self, hop)
   }
 
@@ -163,11 +163,27 @@ final class TaskPass: RequestGate, @unchecked Sendable {
 
   func finish(_ hop: GateTicket?, _ outcome: HostOutcome, wasSent: Bool) {
     hasSent = hasSent || wasSent
-    if let hop { hops[ObjectIdentifier(hop)] = nil }
+    if let hop { hops.remove(hop) }
     guard !isCheckingHealth else { return _ = hop?.leave(outcome, url: HealthCheck.identity) }
     isExcused = hop?.leave(outcome, url: identity) ?? false
     guard isExcused, let hop, let repeatable else { return }
     let check = policy.gate.read { $0.healthCheck(hop.key, after: identity, at: MonotonicClock.now) }
     healthCheckURL = check?.group == group && check?.headers == repeatable.headers ? check?.url : nil
+  }
+}
+
+/// A set that allocates nothing for one ticket, since most tasks make one request at a time.
+private struct TicketSet {
+  private var first: GateTicket?
+  private var others: [ObjectIdentifier: GateTicket] = [:]
+
+  var all: [GateTicket] { (first.map { [$0] } ?? []) + others.values }
+
+  mutating func insert(_ ticket: GateTicket) {
+    if first == nil { first = ticket } else { others[ObjectIdentifier(ticket)] = ticket }
+  }
+
+  mutating func remove(_ ticket: GateTicket) {
+    if first === ticket { first = nil } else { others[ObjectIdentifier(ticket)] = nil }
   }
 }

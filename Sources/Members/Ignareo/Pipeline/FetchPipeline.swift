@@ -43,7 +43,7 @@ struct FetchPipeline {
       wants: plan.wants, reading: plan.condition == nil ? reading : .everything, isLoggedIn: plan.request.login != nil)
   }
   /// A listing has checks of its own.
-  private var isWrite: Bool { plan.request.method != "GET" && plan.follower == nil }
+  @inline(__always) private var isWrite: Bool { plan.request.method != "GET" && plan.follower == nil }
 
   /// For a task: its value counts toward the node's memory budget until it is sent.
   func value() async throws -> JSONValue {

@@ -105,6 +105,8 @@ final class Attempt: @unchecked Sendable {
   /// Since when its body has waited, or had waited before it began.
   var heldSince: Instant?
 
+  var isHeld: Bool { if case .held = phase { true } else { false } }
+
   /// Nil for one that was stopped before it had begun.
   var spanUntilNow: AttemptSpan? {
     let now = MonotonicClock.now

@@ -170,6 +170,8 @@ package final class LoopRunner: @unchecked Sendable {
     (attempt.phase, attempt.heldSince) = (.held(run), attempt.heldSince ?? MonotonicClock.now)
     attempt.pass?.noteHold(.capacity)
     if !attempt.isToldToWait {
+      // Attempts that have begun would otherwise stay in memory until the timer, long after they have left the caches.
+      while holds.first?.0.isHeld == false { _ = holds.popFirst() }
       holds.append((attempt, delivery))
       lookAtHolds(after: Limits.heldToldAfter)
     }
@@ -220,7 +222,7 @@ package final class LoopRunner: @unchecked Sendable {
       let now = MonotonicClock.now
       while let (attempt, delivery) = holds.first, now - (attempt.heldSince ?? now) >= Limits.heldToldAfter {
         _ = holds.popFirst()
-        guard case .held = attempt.phase else { continue }
+        guard attempt.isHeld else { continue }
         attempt.isToldToWait = true
         report(.waitsForPlace(attempt, true), to: delivery)
       }

@@ -47,6 +47,8 @@ package final class LineFile: @unchecked Sendable {
   }
 
   private func flushIfFull() throws(JobError) {
+    // Pages that are only reserved cost nothing, whereas each doubling would copy all and touch new ones.
+    if descriptor == nil, tail.count >= Self.pieceBytes { tail.reserveCapacity(Self.memoryBytes + Self.pieceBytes) }
     if tail.count >= (descriptor == nil ? Self.memoryBytes : Self.pieceBytes) { try flush() }
   }
 
