@@ -1,9 +1,9 @@
-/// What a connection has yet to hand to the kernel, or to its TLS.
+/// The send buffer of a connection: bytes that are not yet written to the socket, or encrypted.
 struct SendQueue {
   var bytes: [UInt8] = []
   /// The bytes before this offset have left.
   private(set) var start = 0
-  /// What has left without being queued since the last `compact()`.
+  /// The bytes that were sent without being queued since the last `compact()`.
   private(set) var bypassedBytes = 0
 
   var count: Int { bytes.count - start }

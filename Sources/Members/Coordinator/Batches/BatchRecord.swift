@@ -28,7 +28,7 @@ final class BatchRecord {
   var summary = ResultSummary(by: [])
   /// The same of each group that is encoded and not durable yet, oldest first.
   private var unseenSummaries = FIFO<ResultSummary>()
-  /// Of the latest group of results, how long after the batch its youngest task arrived.
+  /// The arrival of the youngest task in the latest group of results, from the batch's creation.
   var latestArrival = Duration.zero
   /// Nil while it runs.
   private(set) var outcome: Outcome?

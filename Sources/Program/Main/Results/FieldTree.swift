@@ -5,7 +5,7 @@ import JSON
 /// It is flat and deals in offsets, because references and slices would be counted at each step of each row.
 struct FieldTree: Equatable {
   private struct Node: Equatable {
-    /// Of its step, in `names`.
+    /// The range of its step in `names`.
     var name = 0..<0
     var children = 0..<0
     /// In `columns`.
