@@ -55,7 +55,7 @@ enum CoordinatorLimits {
   static let commitInterval: Duration = .milliseconds(100)
   /// Memory for the ids of dispatched tasks, and for results that followers read next.
   static let cachedIDBytes = 16 << 20
-  static let recentResultBytes = 32 << 20
+  static let recentResultBytes = 16 << 20
   /// Bytes of a node's refusal that are read.
   static let refusalBytes = 16 << 10
   /// How soon the journal is asked again for what it could not read, and how often before a reader's answer, which has
@@ -64,6 +64,8 @@ enum CoordinatorLimits {
   static let readTries = 20
   /// Bytes of results that are read at once for a reader.
   static let readBytes = 128 << 10
+  /// Of long results, so many are read at once if they fit in so many bytes. One by one, a reader would never catch up.
+  static let longRead = (results: 16, bytes: 768 << 10)
   /// Results that a summary or a search looks at before the loop turns to others.
   static let resultsPerTurn = 2_000
   /// Different values that a summary counts one by one.

@@ -138,7 +138,8 @@ final class ResultStream: BatchFollower, @unchecked Sendable {
       take(lines)
       return true
     }
-    batch.journal.readResults(after: seq, through: last, upTo: CoordinatorLimits.readBytes) { [self] read in
+    let long = min(CoordinatorLimits.longRead.results * batch.journal.bytesPerResult, CoordinatorLimits.longRead.bytes)
+    batch.journal.readResults(after: seq, through: last, upTo: max(CoordinatorLimits.readBytes, long)) { [self] read in
       guard case .success(let lines) = read else { return readLater() }
       position = .seq(lines.last?.seq ?? last)
       take(lines)

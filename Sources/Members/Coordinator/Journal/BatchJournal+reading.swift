@@ -153,8 +153,11 @@ extension BatchJournal {
 
   /// About how many results are so many bytes.
   func resultsPerRead(of bytes: Int) -> Int {
-    max(1, min(CoordinatorLimits.resultsPerTurn, bytes * max(1, resultCount) / max(1, engine.end(of: results))))
+    max(1, min(CoordinatorLimits.resultsPerTurn, bytes / bytesPerResult))
   }
+
+  /// The average, and at least 1.
+  var bytesPerResult: Int { max(1, engine.end(of: results) / max(1, resultCount)) }
 
   private static func lines(_ records: [JournalRecord]) -> [ResultLine] {
     records.compactMap {
