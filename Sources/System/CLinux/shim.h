@@ -16,6 +16,7 @@
 #include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <sys/xattr.h>
 #include <unistd.h>
 
@@ -70,6 +71,12 @@ static inline int shim_limit_locks(pid_t process, unsigned long number) {
   if (syscall(SYS_prlimit64, process, 10 /* RLIMIT_LOCKS */, 0, &limit) != 0) return -1;
   limit.now = number;
   return (int)syscall(SYS_prlimit64, process, 10, &limit, 0);
+}
+
+// pwritev2 is hidden, too.
+static inline long shim_write_uncached(int descriptor, const void *bytes, long count, long offset) {
+  struct iovec part = {(void *)bytes, (size_t)count};
+  return syscall(SYS_pwritev2, descriptor, &part, 1L, offset, 0L, 0x80 /* RWF_DONTCACHE */);
 }
 
 // Hidden, too: waits until all that was written to the file system of `descriptor` is on its disk.

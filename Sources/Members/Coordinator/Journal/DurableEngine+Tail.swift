@@ -17,6 +17,8 @@ extension DurableEngine {
     var waiters: [Waiter] = []
     /// Reads under way, which later ones wait for.
     var reads = 0
+    /// `durable` when its file was last read.
+    var lengthAtFileRead = 0
     /// Whether the thread that looks through memory has them.
     var isLookedAt = false
     /// The last read failed, which was told.

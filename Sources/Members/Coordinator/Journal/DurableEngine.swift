@@ -160,7 +160,9 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
         continue
       }
       let parts = tail.bytes.slices(from: tail.durable, count: min(JournalLimits.partBytes, store.groupBytes))
-      let write = JournalWrite(log: tail.log, generation: tail.generation, offset: tail.durable, parts: parts)
+      let write = JournalWrite(
+        log: tail.log, generation: tail.generation, offset: tail.durable, parts: parts,
+        isCached: kind == .quick || tail.durable - tail.lengthAtFileRead < JournalLimits.cachedBytes)
       bytes += write.byteCount
       tail.place = .under(kind)
       writes.append(write)
@@ -292,6 +294,7 @@ final class DurableEngine: JournalEngine, @unchecked Sendable {
       return then(look { tail.bytes.read(from: ranges[$0].lowerBound, count: ranges[$0].count) })
     }
     let excerpt = LogExcerpt(ranges, of: tail.bytes, durable: tail.durable)
+    if !excerpt.isInMemory { tail.lengthAtFileRead = tail.durable }
     // Behind those under way of this log: they end in the order of the calls.
     if tail.reads == 0 { tail.isLookedAt = excerpt.isInMemory }
     tail.reads += 1

@@ -10,6 +10,8 @@ enum JournalLimits {
   static let quickBytes = 256 << 10
   /// What of a log stays in memory behind what was written last.
   static let keptBytes = 128 << 10
+  /// A log that has grown by so much without a read of its file bypasses the page cache with its large writes.
+  static let cachedBytes = 32 << 20
   /// Bytes of one submission that may wait for the disk before its sender is slowed down.
   static let submissionBytes = 16 << 20
   /// Bytes of results that may wait for the disk before nothing new is sent.

@@ -41,6 +41,8 @@ struct JournalWrite: Sendable {
   var generation: UInt64 = 0
   let offset: Int
   let parts: [ArraySlice<UInt8>]
+  /// False if nobody is likely to read the bytes soon, so that the page cache need not keep them.
+  var isCached = true
 
   var byteCount: Int { parts.reduce(0) { $0 + $1.count } }
 }

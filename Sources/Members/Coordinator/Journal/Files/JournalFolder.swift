@@ -89,7 +89,8 @@ struct JournalFolder: Sendable {
     do throws(JournalError) {
       var offset = write.offset
       for part in write.parts {
-        try Self.write(part, at: offset, to: file, path)
+        let done = write.isCached ? 0 : PageCache.writeUncached(part, at: offset, to: file)
+        try Self.write(part.dropFirst(done), at: offset + done, to: file, path)
         offset += part.count
       }
       guard fdatasync(file) == 0 else { throw JournalError("sync \(path)", errno) }
