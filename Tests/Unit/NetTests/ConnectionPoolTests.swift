@@ -90,20 +90,24 @@ struct ConnectionPoolTests {
     }
   }
 
-  @Test("while many handshakes are under way, a new host gets one at a time")
-  func manyHosts() async throws {
+  @Test(
+    "while many handshakes are under way, a new host gets one at a time, unless it is urgent", arguments: [false, true])
+  func manyHosts(hasStartTime: Bool) async throws {
     var configuration = HTTPClientConfiguration()
     configuration.prefersReuse = true
     try await withClient(.both, configuration) { loop, client in
       let servers = try (0..<10).map { _ in try Self.secureServer(loop, accepting: 0) { _ in } }
       defer { for server in servers { server.close() } }
       let transfers = servers.flatMap { server in
-        (0..<3).map { _ in client.start(Self.request(to: server), onBody: { _ in }, onEnd: { _ in }) }
+        var request = Self.request(to: server)
+        request.notBefore = hasStartTime ? loop.now : nil
+        return (0..<3).map { _ in client.start(request, onBody: { _ in }, onEnd: { _ in }) }
       }
       // Four hosts with two handshakes each make the client busy.
-      #expect(transfers.count { if case .dial = $0.hop?.holder { true } else { false } } == 4 * 2 + 6)
+      let dials = transfers.count { if case .dial = $0.hop?.holder { true } else { false } }
+      #expect(dials == (hasStartTime ? 10 * 2 : 4 * 2 + 6))
       for transfer in transfers { transfer.cancel() }
-      try await eventually(loop, "the bound is lifted") { client.http1.initialDials(isTLS: true) == 2 }
+      try await eventually(loop, "the bound is lifted") { !client.http1.handshakes.isBusy }
     }
   }
 

@@ -32,7 +32,17 @@ struct PoolGrowthTests {
     growth.responseDidEnd(latency: .seconds(3), at: now)
     #expect(growth.nextDial(queued: 50, connections: 2, patience: .seconds(4)) <= now)
     #expect(
-      growth.nextDial(queued: 50, connections: 2, patience: .seconds(4), trustsLatency: false) == now + .seconds(4))
+      growth.nextDial(queued: 50, connections: 2, patience: .seconds(4), load: .handshaking) == now + .seconds(4))
+  }
+
+  @Test("behind a congested consumer, a slow host's pool grows, but not that of a fast host which falls silent")
+  func congested() {
+    var (slow, fast) = (PoolGrowth(), PoolGrowth())
+    slow.responseDidEnd(latency: .seconds(1), at: now)
+    fast.responseDidEnd(latency: .milliseconds(50), at: now)
+    #expect(slow.nextDial(queued: 30, connections: 1, patience: .seconds(5), load: .congested) <= now)
+    #expect(fast.nextDial(queued: 30, connections: 1, patience: .seconds(5), load: .congested) == now + .seconds(5))
+    #expect(fast.nextDial(queued: 30, connections: 1, patience: .seconds(5)) < now + .seconds(1))
   }
 
   @Test("one fast host does not keep a proxy's pool small")
@@ -41,6 +51,13 @@ struct PoolGrowthTests {
     growth.responseDidEnd(latency: .milliseconds(1), isForwarded: true, at: now)
     for _ in 0..<50 { growth.responseDidEnd(latency: .seconds(1), isForwarded: true, at: now) }
     #expect(growth.nextDial(queued: 1000, connections: 100, patience: .seconds(1)) <= now)
+  }
+
+  @Test("a handshake must pay for more responses than a plain connection", arguments: [false, true])
+  func price(isTLS: Bool) {
+    var growth = PoolGrowth(isTLS: isTLS)
+    for _ in 0..<30 { growth.responseDidEnd(latency: .milliseconds(50), at: now) }
+    #expect((growth.nextDial(queued: 10, connections: 1, patience: .seconds(5)) > now) == isTLS)
   }
 
   @Test("a host in steady use gets all the connections that it can use")

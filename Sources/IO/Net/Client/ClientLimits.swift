@@ -71,7 +71,7 @@ package enum ClientLimits {
   static let reuseWaitPerRequest = (plain: Duration.microseconds(300), tls: Duration.milliseconds(3))
   static let longestReuseWait: Duration = .seconds(5)
   /// A pool may grow regardless once its connections have served so many responses each.
-  static let responsesPerDial = 16
+  static let responsesPerDial = (plain: 16, tls: 64)
   /// A dial that takes longer stops counting toward these bounds, so that dead hosts block no others.
   static let slowDial: Duration = .milliseconds(500)
   /// The pause before the next try when the process is out of descriptors or ports.
@@ -82,6 +82,8 @@ package enum ClientLimits {
   /// A younger connection is reused even if DNS no longer lists its address, because many hosts rotate their records.
   static let addressGrace: Duration = .seconds(5)
   static let congestionPoll: Duration = .milliseconds(5)
+  /// Congestion comes in waves, and pools grow cautiously for this long after one.
+  static let congestionMemory: Duration = .seconds(1)
   /// Once congestion ends, each poll starts one request more than the previous one, up to this number. Otherwise the
   /// responses of all connections would arrive at once.
   static let startsPerPoll = 256

@@ -1,3 +1,4 @@
+import Clockwork
 import Loop
 
 /// Keeps pools from starting requests while the consumer of the responses is congested, and restarts them gradually.
@@ -9,6 +10,7 @@ final class Backpressure {
   private let pools = PoolQueue()
   /// The consumer is on another thread, so it is polled while pools wait.
   private var timer: LoopTimer?
+  private var lastPoll: Instant?
   private var burst = 0
   /// The starts that are left until the next poll.
   private var allowance = Int.max
@@ -18,6 +20,7 @@ final class Backpressure {
   }
 
   var isHoldingBack: Bool { timer != nil }
+  var hasHeldBackRecently: Bool { lastPoll.map { loop.now - $0 < ClientLimits.congestionMemory } ?? false }
 
   /// Whether the pool may start one request. If not, it is served again when its turn comes.
   func admits(_ pool: HostPool) -> Bool {
@@ -35,6 +38,7 @@ final class Backpressure {
   }
 
   private func poll() {
+    lastPoll = loop.now
     timer = loop.schedule(after: ClientLimits.congestionPoll) { [self] in
       burst = isCongested() ? 0 : min(burst + 1, ClientLimits.startsPerPoll)
       allowance = burst

@@ -64,11 +64,8 @@ final class HTTP1Engine {
     return min(perRequest * peakLoad.requests, ClientLimits.longestReuseWait)
   }
 
-  /// How many connections a new pool may dial at once.
-  func initialDials(isTLS: Bool) -> Int {
-    guard isTLS else { return ClientLimits.initialDials.plain }
-    // With the CPU busy, a second handshake delays all hosts more than it speeds up this one.
-    return configuration.prefersReuse && handshakes.isBusy ? 1 : ClientLimits.initialDials.tls
+  var load: PoolGrowth.Load {
+    handshakes.isBusy ? .handshaking : backpressure?.hasHeldBackRecently == true ? .congested : .light
   }
 
   /// The origin's addresses that the target rules allow this transfer to dial.

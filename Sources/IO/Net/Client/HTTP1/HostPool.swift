@@ -34,14 +34,15 @@ final class HostPool {
   /// How many more dials may start. As in TCP's slow start, each one that completes makes room for two.
   @exclusivity(unchecked) private var dialCredit: Int
   @exclusivity(unchecked) private var openCount = 0
-  @exclusivity(unchecked) private var growth = PoolGrowth()
+  @exclusivity(unchecked) private var growth: PoolGrowth
   @exclusivity(unchecked) private var growthTimer: (due: Instant, handle: LoopTimer)?
   /// Whether the latest response left its connection open, so that waiting for a busy one makes sense.
   @exclusivity(unchecked) private var serverKeepsAlive = true
 
   init(_ key: PoolKey, at origin: Origin, in engine: HTTP1Engine) {
     (self.key, self.origin, self.engine) = (key, origin, engine)
-    dialCredit = engine.initialDials(isTLS: key != .plain)
+    dialCredit = key == .plain ? ClientLimits.initialDials.plain : ClientLimits.initialDials.tls
+    growth = PoolGrowth(isTLS: key != .plain)
   }
 
   var isEmpty: Bool { openCount == 0 && queue.isEmpty && claimedDials.isEmpty && spareDials.isEmpty }
@@ -142,13 +143,17 @@ final class HostPool {
 
   private func mayDial(for transfer: HTTPTransfer) -> Bool {
     guard dialCredit > 0, queue.count > spareDials.count else { return false }
-    let connections = openCount + claimedDials.count + spareDials.count
-    guard openCount > 0, serverKeepsAlive, transfer.mayReuseConnection,
-      transfer.request.mayBeSentTwice || origin.keepAlive.isSafe(after: .zero),
-      let patience = engine.patience(of: transfer, isTLS: key != .plain)
+    guard let patience = engine.patience(of: transfer, isTLS: key != .plain) else { return true }
+    guard openCount > 0 else {
+      // With the CPU busy, a second handshake delays all hosts more than it speeds up this one.
+      return key == .plain || dialCredit >= ClientLimits.initialDials.tls || !engine.handshakes.isBusy
+    }
+    guard serverKeepsAlive, transfer.mayReuseConnection,
+      transfer.request.mayBeSentTwice || origin.keepAlive.isSafe(after: .zero)
     else { return true }
+    let connections = openCount + claimedDials.count + spareDials.count
     let due = growth.nextDial(
-      queued: queue.count, connections: connections, patience: patience, trustsLatency: !engine.handshakes.isBusy)
+      queued: queue.count, connections: connections, patience: patience, load: engine.load)
     guard due > engine.loop.now else { return true }
     // The load changes without notice, so the decision is revisited sooner.
     let review = min(due, engine.loop.now + ClientLimits.slowDial)
