@@ -91,7 +91,7 @@ struct CrawlPosition: Sendable {
     case .external: (plan.save, plan.markdown) = (nil, nil)
     case .page, .moved: break
     }
-    var pipeline = FetchPipeline(plan, context)
+    let pipeline = FetchPipeline(plan, context)
     pipeline.placement.layout = crawl.sites.count - crawl.aliasCount > 1 ? .hostTree : .tree
     if step.kind == .sitemap {
       pipeline.add(SitemapStep(position: self), reading: .everything)

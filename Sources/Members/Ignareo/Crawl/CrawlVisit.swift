@@ -5,61 +5,94 @@ internal import Messages
 internal import Net
 
 /// Requests one URL of a crawl, with the crawl's cookies and the page that linked to it.
-struct CrawlVisit {
+///
+/// Guarded by: its task.
+final class CrawlVisit {
   /// A redirect leads back into its own chain after the site has set a cookie, which is how a site tests for cookies.
   /// The batch would drop a second task for that URL, so this one requests it.
   struct CookieTest: Error { let target: CrawlURL }
 
-  let plan: FetchPlan
-  let selectors: LinkSelectors?
-  let position: CrawlPosition
-  let context: TaskContext
+  private let template: HTTPTask.Template
+  private let selectors: LinkSelectors?
+  private let context: TaskContext
+  private let referrer: String?
+  @exclusivity(unchecked) private var position: CrawlPosition
 
-  private var referrer: String? { context.run.meta?["referrer"]?.string }
+  /// Nil unless the plan is a step of a crawl whose rules still allow its URL.
+  @inline(never)
+  init?(_ template: HTTPTask.Template, _ context: TaskContext) throws(TaskFailure) {
+    guard case .links(.step(let step, let url), let selectors, let hasCredentials) = template.plan.follower,
+      let position = try CrawlPosition(
+        step, at: url, hasCredentials: hasCredentials || !context.run.shared.masks.isEmpty, context)
+    else { return nil }
+    (self.template, self.selectors, self.context, self.position) = (template, selectors, context, position)
+    referrer = context.run.meta?["referrer"]?.string
+  }
+
   /// Whether it is a start URL, a link of `follow`, or where one of them redirects to.
   private var isChosen: Bool { position.step.kind == .start || selectors != nil && position.step.depth > 0 }
 
   func value() async throws -> JSONValue {
-    guard plan.request.keepsCookies, let site = position.crawl.site(of: position.url),
+    guard position.step.kind != .moved else { return try position.judgeAgain(context) }
+    if position.step.kind == .start { try await arrive() }
+    guard template.plan.request.keepsCookies, let site = position.crawl.site(of: position.url),
       let batch = context.run.shared.batch
     else {
-      return try await fetch(position, Visit(cookies: CookieJar(), referrer: referrer, traversal: .crawl(nil)))
+      return try await pipeline(at: position, Visit(cookies: CookieJar(), referrer: referrer, traversal: .crawl(nil)))
+        .value()
     }
-    return try await batch.cookieJars.withJar(login: plan.request.login) { jar in
+    return try await batch.cookieJars.withJar(login: template.plan.request.login) { jar in
       let cookies = CrawlCookies(jar, at: position.url, mayAct: position.mayAct, sharesLocale: isChosen)
-      let (sources, step) = (position.crawl.cookieSources, position.step)
-      let refill = CookieLayer.Refill(
-        jar: jar, urls: filled(sources.urls(for: site, before: step), in: batch),
-        pendingURLs: filled(sources.pendingURLs(for: site, before: step), in: batch),
-        ownURL: step.kind == .start ? position.url.text : nil)
-      var first = position
-      first.cookies = cookies
       let value: JSONValue
-      do {
-        value = try await fetch(
-          first, Visit(cookies: cookies, refill: refill, referrer: referrer, traversal: .crawl(jar.openedPages)))
-      } catch let test
-        as CookieTest
-      {
-        let second = position.returning(to: test.target)
-        value = try await fetch(
-          second, Visit(cookies: cookies.continuing(at: second), referrer: referrer, traversal: .crawl(jar.openedPages))
-        )
+      do { value = try await firstPipeline(cookies, jar, site: site, batch).value() } catch let test as CookieTest {
+        value = try await pipeline(after: test, cookies, jar).value()
       }
-      if let members = sources.changes(after: step, at: position.url, hasCookies: cookies.hasReceived) {
+      let sources = position.crawl.cookieSources
+      if let members = sources.changes(after: position.step, at: position.url, hasCookies: cookies.hasReceived) {
         try context.additions().addContextMembers(members)
       }
       return value
     }
   }
 
-  private func fetch(_ position: CrawlPosition, _ visit: Visit) async throws -> JSONValue {
-    var pipeline = position.pipeline(for: plan, following: selectors, context)
+  // These are not inlined, so that a suspended task keeps no copy of the plan in its frames.
+
+  @inline(never)
+  private func arrive() async throws { try await position.arrive(with: template.plan.request, context) }
+
+  @inline(never)
+  private func firstPipeline(_ cookies: CrawlCookies, _ jar: SharedCookieJar, site: CrawlSite, _ batch: ShardBatch)
+    throws
+    -> FetchPipeline
+  {
+    let (sources, step) = (position.crawl.cookieSources, position.step)
+    let refill = CookieLayer.Refill(
+      jar: jar, urls: filled(sources.urls(for: site, before: step), in: batch),
+      pendingURLs: filled(sources.pendingURLs(for: site, before: step), in: batch),
+      ownURL: step.kind == .start ? position.url.text : nil)
+    var first = position
+    first.cookies = cookies
+    return try pipeline(
+      at: first, Visit(cookies: cookies, refill: refill, referrer: referrer, traversal: .crawl(jar.openedPages)))
+  }
+
+  @inline(never)
+  private func pipeline(after test: CookieTest, _ cookies: CrawlCookies, _ jar: SharedCookieJar) throws -> FetchPipeline
+  {
+    let second = position.returning(to: test.target)
+    return try pipeline(
+      at: second, Visit(cookies: cookies.continuing(at: second), referrer: referrer, traversal: .crawl(jar.openedPages))
+    )
+  }
+
+  @inline(never)
+  private func pipeline(at position: CrawlPosition, _ visit: Visit) throws -> FetchPipeline {
+    let pipeline = position.pipeline(for: template.plan, following: selectors, context)
     pipeline.fetcher.visit = visit
     if position.url != self.position.url {
       pipeline.plan.request.target = try URLRules.client.target(Argument(.string(position.url.text)))
     }
-    return try await pipeline.value()
+    return pipeline
   }
 
   /// A start URL is stored with placeholders for its secrets, which this task's own arguments may not have.

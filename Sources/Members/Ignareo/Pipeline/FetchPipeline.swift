@@ -6,12 +6,14 @@ internal import Net
 /// One attempt at a `FetchPlan`: fetches into the sinks, runs the steps on the page, and publishes the file.
 ///
 /// The file is published last, so a page that a step rejects replaces nothing.
-struct FetchPipeline {
-  var plan: FetchPlan
-  var fetcher: Fetcher
+/// A class, because each call would leave a copy of a struct in the frame of a suspended task.
+/// Guarded by: its task.
+final class FetchPipeline {
+  @exclusivity(unchecked) var plan: FetchPlan
+  @exclusivity(unchecked) var fetcher: Fetcher
   var placement = StoreSink.Placement()
   private var reading = BufferSink.Reading.nothing
-  private var steps: [any PageStep] = []
+  @exclusivity(unchecked) private var steps: [any PageStep] = []
 
   init(_ compiled: consuming FetchPlan, _ context: TaskContext) {
     fetcher = Fetcher(context: context, isSaved: compiled.save != nil)
@@ -32,7 +34,7 @@ struct FetchPipeline {
   }
 
   /// Unless `ok_if` needs them all, the last step decides which bodies are read.
-  mutating func add(_ step: some PageStep, reading: BufferSink.Reading) {
+  func add(_ step: some PageStep, reading: BufferSink.Reading) {
     steps.append(step)
     self.reading = reading
   }
@@ -47,19 +49,31 @@ struct FetchPipeline {
 
   /// For a task: its value counts toward the node's memory budget until it is sent.
   func value() async throws -> JSONValue {
-    guard plan.save == nil else { return try await retaining(run()) }
+    guard plan.save == nil else { return try await savedValue() }
     let response = try await fetcher.response(to: plan.request, into: buffer)
-    if let share = response.share {
-      // JSON writes a control character as six, and the body is still in memory.
-      try await reserve(7 * response.body.count, in: share)
-    } else if steps.isEmpty, Page.isSmall(response),
+    if let value = valueWithoutSteps(response) { return value }
+    return try await processedValue(response)
+  }
+
+  @inline(never)
+  private func savedValue() async throws -> JSONValue { try await retaining(run()) }
+
+  /// Nil unless the response is short, and needs no decoding.
+  @inline(never)
+  private func valueWithoutSteps(_ response: HTTPClientResponse) -> JSONValue? {
+    guard response.share == nil, steps.isEmpty, Page.isSmall(response),
       let value = ResponseValue.withoutDecoding(response, plan.wants, fields: nil)
-    {
-      if isWrite, let warning = ErrorInBody.warning(response, to: plan.request) {
-        context.run.shared.warn(.errorInBody, warning)
-      }
-      return value
+    else { return nil }
+    if isWrite, let warning = ErrorInBody.warning(response, to: plan.request) {
+      context.run.shared.warn(.errorInBody, warning)
     }
+    return value
+  }
+
+  @inline(never)
+  private func processedValue(_ response: HTTPClientResponse) async throws -> JSONValue {
+    // JSON writes a control character as six, and the body is still in memory.
+    if let share = response.share { try await reserve(7 * response.body.count, in: share) }
     return try await retaining(finish(response, store: nil))
   }
 
@@ -92,30 +106,47 @@ struct FetchPipeline {
     }
   }
 
+  /// The steps' output, and the value without the file's members.
+  private typealias Processed = (output: PageOutput, value: JSONValue)
+
   private func finish(_ response: HTTPClientResponse, store: StoreSink?) async throws -> Fetched {
-    let page = Page(response, to: plan.request, masks: context.run.shared.masks, collectsLinks: reading == .pages)
+    let (output, value) = try await makePage(response).process(context, makeProcessor())
+    let file = try await store?.finish(
+      response, publishes: output.hasBody, markdown: output.isConverted ? output.markdown : nil)
+    return try Fetched(response: response, output: output, value: commit(output, response, value, file: file ?? .null))
+  }
+
+  @inline(never)
+  private func makePage(_ response: HTTPClientResponse) -> Page {
+    Page(response, to: plan.request, masks: context.run.shared.masks, collectsLinks: reading == .pages)
+  }
+
+  @inline(never)
+  private func makeProcessor() -> @Sendable (Page) throws -> Processed {
     let steps = isWrite ? steps + [ErrorInBody()] : steps
     let (wants, hasMarkdown) = (plan.wants, plan.markdown != nil)
-    let (output, described) = try await page.process(context) { page in
+    return { page in
       var output = PageOutput()
       for step in steps { try step.apply(to: page, &output) }
+      if let value = output.value { return (output, value) }
       let wanted = output.hasBody ? wants : wants.subtracting(.content)
       return (
-        output,
-        try output.value
-          ?? ResponseValue.of(page, wanted, fields: hasMarkdown ? output.fieldsWithMarkdown : output.fields)
+        output, try ResponseValue.of(page, wanted, fields: hasMarkdown ? output.fieldsWithMarkdown : output.fields)
       )
     }
-    let file =
-      try await store?.finish(response, publishes: output.hasBody, markdown: output.isConverted ? output.markdown : nil)
-      ?? .null
+  }
+
+  /// - Returns: the whole value.
+  @inline(never)
+  private func commit(_ output: PageOutput, _ response: HTTPClientResponse, _ value: JSONValue, file: JSONValue) throws
+    -> JSONValue
+  {
     if reading == .markup, plan.extraction != nil, response.bodyBytes > response.body.count {
       warnOfUnreadBody(response)
     }
     try output.commit(to: context)
-    var value = described.appending(membersOf: file.appending(membersOf: output.trailingFields ?? .null))
-    if let report = output.linkReport { value = value.appending(membersOf: report) }
-    return Fetched(response: response, output: output, value: value)
+    let value = value.appending(membersOf: file.appending(membersOf: output.trailingFields ?? .null))
+    return output.linkReport.map { value.appending(membersOf: $0) } ?? value
   }
 
   private func warnOfUnreadBody(_ response: HTTPClientResponse) {

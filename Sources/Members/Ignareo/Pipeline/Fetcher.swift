@@ -16,34 +16,54 @@ struct Fetcher {
   var addressLog: AddressLog?
 
   /// A response with an expected status.
+  ///
+  /// A waiting task keeps this function's frame, so all that needs no suspension is in functions that are not inlined.
   func response(to request: FetchRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
+    var outgoing = outgoing(for: request)
+    let upload = request.fileBody == nil ? nil : try await attachFiles(of: request, to: &outgoing)
+    let response: HTTPClientResponse
+    do { response = try await layers(for: request).send(&outgoing, into: sink) } catch {
+      throw failure(of: request, error, upload)
+    }
+    guard request.expected.contains(response.status) else { throw await failure(of: request, unexpected: response) }
+    if response.wasRedirected { try checkLoginRedirect(of: request, response) }
+    return response
+  }
+
+  @inline(never)
+  private func outgoing(for request: FetchRequest) -> HTTPClientRequest {
     var outgoing = HTTPClientRequest(request.target.url)
     outgoing.configure(for: request)
     (outgoing.cookies, outgoing.addressLog) = (CookieJar(), addressLog)
     context.run.shared.pass?.obeysRetryAfter = !request.expected.contains(429) && !request.expected.contains(503)
     context.run.shared.pass?.willFetch(request)
     if request.method == "POST" { checkRedirects(of: request, in: &outgoing) }
-    var upload: FileUpload?
-    if let body = request.fileBody { upload = try await FileUpload.attach(body, to: &outgoing, context) }
-    let response: HTTPClientResponse
-    do {
-      if visit == nil, request.authorization == nil, request.login == nil {
-        response = try await Transport(context: context).send(&outgoing, into: sink)
-      } else {
-        response = try await layers(for: request).send(&outgoing, into: sink)
-      }
-    } catch let error as HTTPClientError {
-      throw upload?.cause(of: error) ?? FetchFailure.of(error, request, hasTimedOut: context.cancellation == .timeout)
-    }
-    guard request.expected.contains(response.status) else {
-      await checkHealth(after: request)
-      throw FetchFailure.unexpected(response, request)
-    }
-    if response.wasRedirected, visit?.acceptsLoginPage != true || isSaved {
-      try LoginRedirect(request, endedAt: response.url, status: response.status, masks: context.run.shared.masks)?
-        .report(isSaved: isSaved, to: context.run.shared)
-    }
-    return response
+    return outgoing
+  }
+
+  @inline(never)
+  private func attachFiles(of request: FetchRequest, to outgoing: inout HTTPClientRequest) async throws -> FileUpload? {
+    guard let body = request.fileBody else { return nil }
+    return try await FileUpload.attach(body, to: &outgoing, context)
+  }
+
+  @inline(never)
+  private func failure(of request: FetchRequest, _ error: any Error, _ upload: FileUpload?) -> any Error {
+    guard let error = error as? HTTPClientError else { return error }
+    return upload?.cause(of: error) ?? FetchFailure.of(error, request, hasTimedOut: context.cancellation == .timeout)
+  }
+
+  @inline(never)
+  private func failure(of request: FetchRequest, unexpected response: HTTPClientResponse) async -> any Error {
+    await checkHealth(after: request)
+    return FetchFailure.unexpected(response, request)
+  }
+
+  @inline(never)
+  private func checkLoginRedirect(of request: FetchRequest, _ response: HTTPClientResponse) throws {
+    guard visit?.acceptsLoginPage != true || isSaved else { return }
+    try LoginRedirect(request, endedAt: response.url, status: response.status, masks: context.run.shared.masks)?
+      .report(isSaved: isSaved, to: context.run.shared)
   }
 
   /// From the innermost layer to the outermost.

@@ -104,7 +104,7 @@ final class FlowSession {
       plan.request.timeout = min(left, plan.request.timeout ?? left)
     }
     plan.request.login = overrides?.login
-    var pipeline = FetchPipeline(plan, context)
+    let pipeline = FetchPipeline(plan, context)
     // Django and others refuse a login over HTTPS that has no `Referer`.
     pipeline.fetcher.visit = Visit(
       cookies: cookies, referrer: trail?.referrer, acceptsLoginPage: true, readsCookies: true)

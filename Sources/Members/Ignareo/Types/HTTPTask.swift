@@ -29,16 +29,45 @@ enum HTTPTask {
       var task = PreparedTask(
         isRepeatable: isRepeatable, boundsDepth: true, waitsForPlace: true, authority: target.host
       ) { context in
-        if let follower = self.plan.follower { return try await run(self.plan, follower, context) }
-        var pipeline = FetchPipeline(self.plan, context)
-        pipeline.plan.request.target = target
-        return try await pipeline.value()
+        if self.plan.follower != nil { return try await self.follow(context) }
+        return try await self.pipeline(for: target, context).value()
       }
       task.observesStartTime = true
       if case .links(.step(let step, let url), _, _) = plan.follower { task.onceKey = step.onceKey(at: url) }
       // No total limit suits files of any size. The request's idle timeout ends a stalled transfer.
       if transfersFile { task.timeout = Limits.longestTimeout }
       return task
+    }
+
+    // These are not inlined, so that a suspended task keeps no copy of the plan in its frames.
+
+    @inline(never)
+    private func pipeline(for target: URLTarget, _ context: TaskContext) -> FetchPipeline {
+      let pipeline = FetchPipeline(plan, context)
+      pipeline.plan.request.target = target
+      return pipeline
+    }
+
+    @inline(never)
+    private func follow(_ context: TaskContext) async throws -> JSONValue {
+      // Without a batch, this fails before anything is sent.
+      _ = try context.additions()
+      guard case .links(.step, _, _) = plan.follower else { return try await beginTraversal(context) }
+      return try await CrawlVisit(self, context)?.value() ?? .object { $0.member("crawl", "skipped") }
+    }
+
+    @inline(never)
+    private func beginTraversal(_ context: TaskContext) async throws -> JSONValue {
+      switch plan.follower {
+      case .links(.seed(var seed), _, let hasCredentials):
+        seed.options.followsActions =
+          seed.options.followsActions ?? (!hasCredentials && context.run.shared.masks.isEmpty)
+        seed.options.hasLogin = plan.request.login != nil
+        return try await CrawlSeed(seed, plan.request, context).run()
+      case .pages(let paginator):
+        return try await ListingVisit(plan: plan, paginator: paginator, context: context).value()
+      case .links(.step, _, _), nil: preconditionFailure("neither a crawl's first task nor a listing's")
+      }
     }
   }
 
@@ -48,28 +77,6 @@ enum HTTPTask {
     case .links(.seed, _, _): false
     case .links(.step(let step, _), _, _): step.kind == .start || step.kind == .page
     case .pages, nil: true
-    }
-  }
-
-  private static func run(_ plan: FetchPlan, _ follower: FetchPlan.Follower, _ context: TaskContext) async throws
-    -> JSONValue
-  {
-    // Without a batch, this fails before anything is sent.
-    _ = try context.additions()
-    let masks = context.run.shared.masks
-    switch follower {
-    case .links(.seed(var seed), _, let hasCredentials):
-      seed.options.followsActions = seed.options.followsActions ?? (!hasCredentials && masks.isEmpty)
-      seed.options.hasLogin = plan.request.login != nil
-      return try await CrawlSeed(seed, plan.request, context).run()
-    case .links(.step(let step, let url), let followed, let hasCredentials):
-      guard var position = try CrawlPosition(step, at: url, hasCredentials: hasCredentials || !masks.isEmpty, context)
-      else { return .object { $0.member("crawl", "skipped") } }
-      guard step.kind != .moved else { return try position.judgeAgain(context) }
-      if step.kind == .start { try await position.arrive(with: plan.request, context) }
-      return try await CrawlVisit(plan: plan, selectors: followed, position: position, context: context).value()
-    case .pages(let paginator):
-      return try await ListingVisit(plan: plan, paginator: paginator, context: context).value()
     }
   }
 }

@@ -20,7 +20,7 @@ struct ListingVisit {
   }
 
   private func fetch(_ listing: UInt64, with jar: SharedCookieJar?) async throws -> JSONValue {
-    var pipeline = FetchPipeline(plan, context)
+    let pipeline = FetchPipeline(plan, context)
     pipeline.fetcher.visit = Visit(
       cookies: jar ?? CookieJar(), refill: jar.flatMap(refill), referrer: paginator.referrer,
       traversal: .listing(firstPage: isRepeatableRead ? paginator.countedFirstPage : nil))

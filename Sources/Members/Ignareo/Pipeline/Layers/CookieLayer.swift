@@ -18,6 +18,8 @@ struct CookieLayer: FetchLayer {
     var pendingURLs: [String] = []
     /// Set if the request is for a start URL itself.
     var ownURL: String?
+
+    var isComplete: Bool { ownURL == nil && urls.allSatisfy(jar.isFilled) && pendingURLs.allSatisfy(jar.isFilled) }
   }
 
   let cookies: any CookieSource
@@ -27,7 +29,15 @@ struct CookieLayer: FetchLayer {
 
   func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
     request.cookies = cookies
-    guard let refill else { return try await next.send(&request, into: sink) }
+    guard let refill, !refill.isComplete else { return try await next.send(&request, into: sink) }
+    return try await send(&request, into: sink, refill)
+  }
+
+  /// Not inlined, so that its copies of the request are in no frame of the usual path.
+  @inline(never)
+  private func send(_ request: inout HTTPClientRequest, into sink: any BodySink, _ refill: Refill) async throws
+    -> HTTPClientResponse
+  {
     let jar = refill.jar
     var obstacle: String?
     for url in refill.urls where url != refill.ownURL {

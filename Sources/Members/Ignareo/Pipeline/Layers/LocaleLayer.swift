@@ -9,9 +9,16 @@ struct LocaleLayer: FetchLayer {
 
   func send(_ request: inout HTTPClientRequest, into sink: any BodySink) async throws -> HTTPClientResponse {
     let response = try await next.send(&request, into: sink)
-    guard response.status == 404 || CookieLayer.mayLackCookie(response), let reserved = cookies.reserved,
-      case let need = reserved.need, need != .unlikely
-    else { return response }
+    guard response.status == 404 || CookieLayer.mayLackCookie(response) else { return response }
+    return try await retry(&request, after: response, into: sink)
+  }
+
+  /// Not inlined, so that its copies of the request are in no frame of the usual path.
+  @inline(never)
+  private func retry(_ request: inout HTTPClientRequest, after response: HTTPClientResponse, into sink: any BodySink)
+    async throws -> HTTPClientResponse
+  {
+    guard let reserved = cookies.reserved, case let need = reserved.need, need != .unlikely else { return response }
     var retry = request
     retry.cookies = cookies.adding(reserved.cookies)
     // Most such responses are dead links and ordinary redirects, which must not depend on a language.

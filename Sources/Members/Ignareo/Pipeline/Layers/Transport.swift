@@ -30,8 +30,7 @@ struct Transport: FetchLayer {
         try await context.sleep(pause)
       }
       pass?.isWithdrawn = false
-      transfer = Self.transfer(for: request, in: attempt)
-      transfer.sink = sink
+      transfer = makeTransfer(&request, into: sink)
       await context.runner.client.run(transfer)
     } while pass?.isWithdrawn == true && context.cancellation == nil
     if let late = transfer.lateness {
@@ -39,5 +38,13 @@ struct Transport: FetchLayer {
       attempt.remarks.recordLateness(late)
     }
     return try transfer.takeResponse()
+  }
+
+  /// Not inlined, and by reference: each copy of the request would stay in the frame of a suspended task.
+  @inline(never)
+  private func makeTransfer(_ request: inout HTTPClientRequest, into sink: any BodySink) -> HTTPTransfer {
+    let transfer = Self.transfer(for: request, in: context.run.shared)
+    transfer.sink = sink
+    return transfer
   }
 }
