@@ -12,7 +12,7 @@ package struct URLVariants: Sendable {
     package let url: JSONValue
     /// The indexes of `args` in the line.
     package let args: Range<Int>
-    /// The offset of the path in the URL; nil unless all before it is as in the model.
+    /// As `URLVariants.pathStart(of:)`.
     package let pathStart: Int?
   }
 
@@ -32,6 +32,35 @@ package struct URLVariants: Sendable {
 
   package init() {}
 
+  /// Nil if the task cannot be a model.
+  package init?(model task: JSONValue) {
+    guard task.bytes.count <= Self.lineLimit, task.isOneLine, !Secrets.areUsed(in: task.bytes),
+      let (id, args, url) = Self.parts(of: task)
+    else { return nil }
+    isIDFirst = id.map { $0.bytes.startIndex < url.bytes.startIndex } ?? false
+    let (first, last) = isIDFirst ? (id ?? url, url) : (url, id ?? url)
+    head = Array(task.bytes[..<first.bytes.startIndex])
+    middle = id == nil ? nil : Array(task.bytes[first.bytes.endIndex..<last.bytes.startIndex])
+    tail = Array(task.bytes[last.bytes.endIndex...])
+    margins = (url.bytes.startIndex - args.bytes.startIndex, args.bytes.endIndex - url.bytes.endIndex)
+    if let end = URLDestination(url.bytes)?.endIndex, url.bytes[end...].first == UInt8(ascii: "/") {
+      origin = Array(url.bytes[...end])
+    }
+  }
+
+  /// The model with these strings. It has the id only if the model has one.
+  package func task(url: JSONValue, id: JSONValue) -> [UInt8] {
+    var task = head
+    task += (isIDFirst ? id : url).bytes
+    if let middle { task += middle + (isIDFirst ? url : id).bytes }
+    return task + tail
+  }
+
+  /// The offset of the path in the URL; nil unless all before it is as in the model.
+  package func pathStart(of url: JSONValue) -> Int? {
+    !origin.isEmpty && url.bytes.hasPrefix(origin) ? origin.count - 2 : nil
+  }
+
   package mutating func match(_ line: ArraySlice<UInt8>) -> Variant? {
     misses += 1
     guard !head.isEmpty, line.count <= Self.lineLimit else { return nil }
@@ -46,28 +75,19 @@ package struct URLVariants: Sendable {
     misses = 0
     return Variant(
       id: id, url: url, args: url.bytes.startIndex - margins.before..<url.bytes.endIndex + margins.after,
-      pathStart: !origin.isEmpty && url.bytes.hasPrefix(origin) ? origin.count - 2 : nil)
+      pathStart: pathStart(of: url))
   }
 
-  /// Offers a task that did not match. It is examined only after 2, 4, 8… misses in a row, so inputs without
-  /// variants cost almost nothing.
+  /// Offers a task that did not match. It is examined only after 1, 2, 4… misses in a row, so inputs without variants
+  /// cost almost nothing. A single miss replaces no model.
   ///
-  /// - Parameter start: the index in the task's bytes at which the lines for `match` begin.
   /// - Returns: whether the task is the model now.
-  package mutating func adopt(_ task: JSONValue, from start: Int) -> Bool {
-    guard misses > 1, misses.nonzeroBitCount == 1, task.bytes.count <= Self.lineLimit, task.isOneLine,
-      !Secrets.areUsed(in: task.bytes), let (id, args, url) = Self.parts(of: task)
-    else { return false }
-    isIDFirst = id.map { $0.bytes.startIndex < url.bytes.startIndex } ?? false
-    let (first, last) = isIDFirst ? (id ?? url, url) : (url, id ?? url)
-    head = Array(task.bytes[start..<first.bytes.startIndex])
-    middle = id == nil ? nil : Array(task.bytes[first.bytes.endIndex..<last.bytes.startIndex])
-    tail = Array(task.bytes[last.bytes.endIndex...])
-    margins = (url.bytes.startIndex - args.bytes.startIndex, args.bytes.endIndex - url.bytes.endIndex)
-    origin = []
-    if let end = URLDestination(url.bytes)?.endIndex, url.bytes[end...].first == UInt8(ascii: "/") {
-      origin = Array(url.bytes[...end])
+  package mutating func adopt(_ task: JSONValue) -> Bool {
+    guard misses > 1 || head.isEmpty, misses.nonzeroBitCount == 1, var adopted = URLVariants(model: task) else {
+      return false
     }
+    adopted.misses = misses
+    self = adopted
     return true
   }
 

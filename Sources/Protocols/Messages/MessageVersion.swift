@@ -19,8 +19,11 @@
 /// - 11: a node knows `cookies`, and keeps those of a listing.
 /// - 12: a node knows `save.shared_names`.
 /// - 13: a node knows `markdown` and `::markdown`.
+/// - 14: a node reads `ShardVariant`s. No task needs that, so a node of version 13 is not outdated.
 package enum MessageVersion {
-  package static let current = 13
+  package static let current = 14
+  /// The first version with templates in shards.
+  package static let templates = 14
   /// The first version that writes Markdown.
   package static let markdown = 13
   /// The first version that keeps the names of downloads distinct across stores.
@@ -60,6 +63,9 @@ package enum MessageVersion {
     sharedNames: "distinct paths for downloads of the same name",
     markdown: "--markdown or ::markdown",
   ]
+
+  /// Whether a node of this version lacks any of them.
+  package static func isOutdated(_ version: Int) -> Bool { features.contains { $0.key > version } }
 
   package static func features(after version: Int) -> [String] { features.filter { $0.key > version }.map(\.value) }
 }

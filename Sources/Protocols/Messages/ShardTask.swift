@@ -10,17 +10,6 @@ package struct ShardTask: Sendable {
 
   package init() {}
 
-  /// Reads the beginning of a line exactly as `write` writes it. Nil for any other spelling.
-  ///
-  /// - Returns: as `end`, the index at which the submitter's members begin.
-  package static func start(of line: ArraySlice<UInt8>) -> (index: Int, attempt: Int, end: Int)? {
-    var layout = JSONLayout(line)
-    guard layout.skip("{\"index\":"), let index = layout.count(), layout.skip(",\"attempt\":"),
-      let attempt = layout.count(), layout.skip(",")
-    else { return nil }
-    return (index, max(1, attempt), layout.index)
-  }
-
   /// False for a member that is the submitter's. A second one of a name is his, too.
   package mutating func take(_ key: JSONKey, _ value: JSONValue) -> Bool {
     switch key {

@@ -45,10 +45,10 @@ import Testing
     let matches = (0..<10).count { number in
       let line = line(template, "http://a.example/\(number * 50)", id: "\(number)")
       if variants.match(line) != nil { return true }
-      _ = variants.adopt(JSONValue(trusted: line), from: 0)
+      _ = variants.adopt(JSONValue(trusted: line))
       return false
     }
-    #expect(matches == (Self.reusable.contains(template) ? 8 : 0))
+    #expect(matches == (Self.reusable.contains(template) ? 9 : 0))
     #expect(variants.match(line(template, #"http://a.example/","method":"DELETE"#, id: "1")) == nil)
     #expect(variants.match(line(template, "http://a.example/", id: "1") + [0x7d]) == nil)
   }
@@ -66,26 +66,51 @@ import Testing
     }
   }
 
+  private func shard(_ tasks: [ArraySlice<UInt8>], version: Int = MessageVersion.current) -> [ArraySlice<UInt8>] {
+    var (writer, bytes) = (ShardTaskWriter(version: version), [UInt8]())
+    for (index, task) in tasks.enumerated() {
+      writer.write(index: UInt32(index), attempt: UInt16(index % 3 + 1), task: task, into: &bytes)
+    }
+    return bytes.split(separator: 0x0a)
+  }
+
+  private func read(_ lines: [ArraySlice<UInt8>]) throws -> [ShardedTask] {
+    var reader = ShardedTaskReader(types: .builtIn, compiler: FetchCompiler(urls: .client))
+    return try lines.compactMap { try reader.read($0, secrets: nil) }
+  }
+
   @Test(arguments: reusable + others)
   func node(template: String) throws {
     func facts(_ line: ShardedTask) -> String {
       switch line.draft {
-      case .failure(let failure): failure.message
+      case .failure(let failure): "\(line.index) \(failure.message)"
       case .success(let task):
         "\(line.index) \(line.attempt) \(task.name ?? "") \(task.prepared.authority ?? "") \(task.policy) "
-          + "\(task.bytes) \(task.timeout) \(task.attempts) \(task.isRepeatable) \(task.meta ?? .null)"
+          + "\(task.timeout) \(task.attempts) \(task.isRepeatable) \(task.meta ?? .null)"
       }
     }
-    let (types, compiler) = (TaskTypes.builtIn, FetchCompiler(urls: .client))
-    for lines in inputs(template) {
-      var reader = ShardedTaskReader(types: types, compiler: compiler)
-      for (index, task) in lines.enumerated() {
-        var line: [UInt8] = []
-        ShardTask.write(index: UInt32(index), attempt: UInt16(index % 3 + 1), task: task, into: &line)
-        let read = try reader.read(line.dropLast(), secrets: nil)
-        #expect(try facts(read) == facts(ShardedTask(line.dropLast(), types: types, secrets: nil, compiler: compiler)))
+    for tasks in inputs(template) + [inputs(template)[0] + inputs(Self.reusable[1])[4] + inputs(template)[3]] {
+      let (short, whole) = try (read(shard(tasks)), read(shard(tasks, version: MessageVersion.templates - 1)))
+      #expect(short.count == tasks.count && short.map(facts) == whole.map(facts))
+      // The memory budget counts a variant as the whole task, and at most one URL and id more.
+      for case (.success(let short), .success(let whole)) in zip(short.map(\.draft), whole.map(\.draft)) {
+        #expect((0..<100).contains(short.bytes - whole.bytes + 16))
       }
     }
+  }
+
+  @Test("a shard has its template once, and an older node gets whole tasks")
+  func template() {
+    let tasks = (0..<4).map { line(Self.reusable[0], "http://a/\($0)", id: $0 < 3 ? "http://a/\($0)" : "last") }
+    let lines = shard(tasks).map { String(decoding: $0, as: UTF8.self) }
+    #expect(lines[1] == #"{"template":\#(String(decoding: tasks[0], as: UTF8.self))}"#)
+    #expect(lines[2...] == [#"[1,2,"http://a/1"]"#, #"[2,3,"http://a/2"]"#, #"[3,1,"http://a/3","last"]"#])
+    #expect(shard(tasks, version: MessageVersion.templates - 1).map(ShardLine.index) == [0, 1, 2, 3])
+  }
+
+  @Test(arguments: [#"{"index":0,"task":"echo"}"#, #"{"template":{"task":"echo"}}"#, #"{"template":7}"#])
+  func aVariantWithoutATemplateRefusesItsShard(first: String) {
+    #expect(throws: TaskFailure.self) { try read([ArraySlice(first.utf8), ArraySlice(#"[1,1,"http://a/"]"#.utf8)]) }
   }
 
   @Test(arguments: reusable + others)

@@ -13,7 +13,7 @@ package struct TaskSpecReader: Sendable {
   package mutating func read(_ line: ArraySlice<UInt8>) throws(TaskSpecError) -> TaskSpec {
     if let variant = variants.match(line), var task = model, task.become(variant, of: line) { return task }
     let task = try TaskSpec(parsing: line, defaults: defaults)
-    if defaults == nil, variants.adopt(JSONValue(trusted: task.bytes), from: task.bytes.startIndex) { model = task }
+    if defaults == nil, variants.adopt(JSONValue(trusted: task.bytes)) { model = task }
     return task
   }
 }

@@ -12,7 +12,10 @@ extension Dispatcher {
   func read(_ shard: Shard) {
     guard let batch = book[shard.batch] else { return }
     let (entries, code, chosen) = (shard.entries, writer.machine.code(of: batch.id), loop.now)
-    let make: @Sendable (JournalTasks) -> ShardBody = { ShardBody(entries, $0, code: code, chosen: chosen) }
+    let version = query { $0.version(of: shard.node) }
+    let make: @Sendable (JournalTasks) -> ShardBody = {
+      ShardBody(entries, $0, code: code, version: version, chosen: chosen)
+    }
     keeper.ids.readTasks(entries.map { Int($0.index) }, of: batch, make: make) { [weak self] read in
       guard let self else { return }
       guard let body = try? read.get(), !body.code.isEmpty, let authority = authorities[shard.node] else {

@@ -5,7 +5,7 @@ import Messages
 
 /// A shard's tasks on their way to its node: what the request carries that hands them over.
 struct ShardBody: Sendable {
-  /// A line for each task, with its index and attempt before the submitter's own members.
+  /// A line for each task, as `ShardTaskWriter` writes them.
   private(set) var bytes: [UInt8] = []
   /// How many of those that are there it holds, from the first on; the others go elsewhere.
   private(set) var count = 0
@@ -18,24 +18,30 @@ struct ShardBody: Sendable {
   /// When the node was chosen.
   let chosen: Instant
 
+  /// About what a task's index and attempt add to its line.
+  private static let placeBytes = 32
   private static let codeMarker = Array("\"\(ShippedCode.taskType)\"".utf8)
 
-  init(_ entries: [Shard.Entry], _ tasks: JournalTasks, code stored: BatchCode, chosen: Instant) {
+  /// - Parameter version: the node's `MessageVersion`.
+  init(_ entries: [Shard.Entry], _ tasks: JournalTasks, code stored: BatchCode, version: Int, chosen: Instant) {
     self.chosen = chosen
-    bytes.reserveCapacity(min(tasks.byteCount + tasks.count * 32, CoordinatorLimits.shardBodyBytes))
-    var isFull = false
+    bytes.reserveCapacity(min(tasks.byteCount + tasks.count * Self.placeBytes, CoordinatorLimits.shardBodyBytes))
+    var writer = ShardTaskWriter(version: version)
+    // Variants count in full, as they do in the node's memory budget.
+    var (taskBytes, isFull) = (0, false)
     for entry in entries {
       guard let task = tasks[Int(entry.index)] else {
         lost.append(Int(entry.index))
         continue
       }
-      isFull = isFull || count > 0 && bytes.count + task.bytes.count > CoordinatorLimits.shardBodyBytes
+      isFull = isFull || count > 0 && taskBytes + task.bytes.count > CoordinatorLimits.shardBodyBytes
       guard !isFull else { continue }
       guard addCode(of: task.bytes, from: stored) else {
         withoutCode.append(Int(entry.index))
         continue
       }
-      ShardTask.write(index: entry.index, attempt: entry.attempt, task: task.sentBytes, into: &bytes)
+      writer.write(index: entry.index, attempt: entry.attempt, task: task.sentBytes, into: &bytes)
+      taskBytes += task.bytes.count + Self.placeBytes
       count += 1
     }
     guard Secrets.areUsed(in: bytes[...]) else { return }
@@ -60,7 +66,9 @@ struct ShardBody: Sendable {
   mutating func drop(_ indexes: Set<Int>) {
     var left: [UInt8] = []
     left.reserveCapacity(bytes.count)
-    for line in bytes.split(separator: 0x0a) where ShardLine.index(atBeginningOf: line).map(indexes.contains) != true {
+    for line in bytes.split(separator: 0x0a) {
+      let index = ShardVariant(line).map { Int($0.index) } ?? ShardLine.index(atBeginningOf: line)
+      if let index, indexes.contains(index) { continue }
       left += line
       left.append(0x0a)
     }

@@ -65,7 +65,7 @@ package struct NodesReport: Sendable {
   /// The live nodes that lack features of this process's release.
   package var outdated: [ClusterMember] { members.filter(isOutdated) }
 
-  func isOutdated(_ member: ClusterMember) -> Bool { load(of: member)?.version ?? .max < MessageVersion.current }
+  func isOutdated(_ member: ClusterMember) -> Bool { MessageVersion.isOutdated(load(of: member)?.version ?? .max) }
 
   /// Nobody's load outlives it.
   package func load(of member: ClusterMember) -> MemberLoad? {
@@ -148,7 +148,7 @@ package struct NodesReport: Sendable {
   }
 
   private static func write(_ load: MemberLoad, into object: inout JSONWriter) {
-    if load.version < MessageVersion.current {
+    if MessageVersion.isOutdated(load.version) {
       object.member(MessageVersion.name, load.version)
       object.member("missing_features", MessageVersion.features(after: load.version))
     }

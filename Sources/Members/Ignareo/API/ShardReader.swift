@@ -58,7 +58,8 @@ final class ShardReader: LineTaker {
       return .next
     }
     do throws(TaskFailure) {
-      lines.append(try tasks.read(line, secrets: secrets))
+      guard let task = try tasks.read(line, secrets: secrets) else { return .next }
+      lines.append(task)
     } catch {
       return .refuse(Self.refusal(number, error))
     }

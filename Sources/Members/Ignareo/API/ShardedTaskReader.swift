@@ -3,8 +3,9 @@ internal import HTTP
 internal import JSON
 internal import Messages
 
-/// Parses the task lines of one shard. Those that differ only in their URL and id share one plan.
+/// Parses the task lines of one shard. The variants of a template share one plan.
 struct ShardedTaskReader {
+  /// The first valid variant of the template.
   private struct Model {
     let task: CheckedTask
     let template: HTTPTask.Template
@@ -14,38 +15,49 @@ struct ShardedTaskReader {
 
   private let types: TaskTypes
   private let compiler: FetchCompiler
-  private var variants = URLVariants()
+  private var variants: URLVariants?
   private var model: Model?
 
   init(types: TaskTypes, compiler: FetchCompiler) { (self.types, self.compiler) = (types, compiler) }
 
-  mutating func read(_ line: ArraySlice<UInt8>, secrets: ShardSecrets?) throws(TaskFailure) -> ShardedTask {
-    let start = ShardTask.start(of: line)
-    if let start, let variant = variants.match(line[start.end...]), let model,
-      let task = Self.task(variant, of: model, bytes: line.count)
-    {
-      return ShardedTask(index: start.index, attempt: start.attempt, task)
+  /// - Returns: nil for a template.
+  mutating func read(_ line: ArraySlice<UInt8>, secrets: ShardSecrets?) throws(TaskFailure) -> ShardedTask? {
+    if let variant = ShardVariant(line) {
+      guard let task = reuseModel(for: variant, bytes: line.count) else { return try parse(variant) }
+      return ShardedTask(index: Int(variant.index), attempt: Int(variant.attempt), task)
     }
-    let read = try ShardedTask(line, types: types, secrets: secrets, compiler: compiler)
-    if let start, case .success(let task) = read.draft, task.type === HTTPTask.type, line.last == UInt8(ascii: "}"),
-      case let json = JSONValue(trusted: line), variants.adopt(json, from: start.end)
-    {
-      model = json["args"].flatMap { model(task, args: $0.detached) }
+    guard let template = ShardVariant.template(in: line) else {
+      return try ShardedTask(line, types: types, secrets: secrets, compiler: compiler)
     }
+    (variants, model) = (URLVariants(model: template), nil)
+    return nil
+  }
+
+  /// Reads it as the whole task that it stands for, so that it fails as that would.
+  private mutating func parse(_ variant: ShardVariant) throws(TaskFailure) -> ShardedTask {
+    guard let whole = variants?.task(url: variant.url, id: variant.id ?? variant.url) else {
+      throw TaskFailure(.badArguments, "a list needs an earlier template that is an http task", pointer: "")
+    }
+    var line: [UInt8] = []
+    ShardTask.write(index: variant.index, attempt: variant.attempt, task: whole[...], into: &line)
+    let read = try ShardedTask(line.dropLast(), types: types, secrets: nil, compiler: compiler)
+    if model == nil, case .success(let task) = read.draft { adopt(task, JSONValue(trusted: whole[...])) }
     return read
   }
 
-  private func model(_ task: CheckedTask, args: JSONValue) -> Model? {
-    guard let plan = try? compiler.plan(args), var url = args["url"]?.string else { return nil }
+  private mutating func adopt(_ task: CheckedTask, _ json: JSONValue) {
+    guard task.type === HTTPTask.type, let adopted = URLVariants(model: json), let args = json["args"]?.detached,
+      let plan = try? compiler.plan(args), var url = args["url"]?.string
+    else { return }
     let host = url.withUTF8 { PlainURL.authority(of: $0.span) }
-    return Model(task: task, template: HTTPTask.Template(plan), plainHost: host)
+    (variants, model) = (adopted, Model(task: task, template: HTTPTask.Template(plan), plainHost: host))
   }
 
-  /// Nil for an invalid URL, whose error the full parser reports.
-  private static func task(_ variant: URLVariants.Variant, of model: Model, bytes: Int) -> CheckedTask? {
-    guard var url = variant.url.string else { return nil }
+  /// Nil without a model, and for an invalid URL.
+  private func reuseModel(for variant: ShardVariant, bytes: Int) -> CheckedTask? {
+    guard let model, var url = variant.url.string else { return nil }
     let target: URLTarget? =
-      if let host = model.plainHost, let start = variant.pathStart,
+      if let host = model.plainHost, let start = variants?.pathStart(of: variant.url),
         url.withUTF8({ PlainURL.isPlain($0.span, fromPath: start) })
       {
         URLTarget(url: url, host: host)
@@ -53,7 +65,8 @@ struct ShardedTaskReader {
         try? URLRules.client.target(Argument(variant.url))
       }
     guard let target else { return nil }
-    let name = variant.id.flatMap { $0.isIdentical(to: variant.url) ? url : $0.string }
-    return CheckedTask(like: model.task, model.template.prepared(for: target), name: name, bytes: bytes)
+    let name = model.task.name == nil ? nil : variant.id?.string ?? url
+    return CheckedTask(
+      like: model.task, model.template.prepared(for: target), name: name, bytes: model.task.bytes + bytes)
   }
 }

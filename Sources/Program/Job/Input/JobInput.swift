@@ -134,7 +134,7 @@ package struct JobInput: Sendable {
       return task
     }
     let task = TaskOutline(json)
-    if variants.adopt(json, from: json.bytes.startIndex) { model = task }
+    if variants.adopt(json) { model = task }
     return task
   }
 
