@@ -14,11 +14,14 @@ struct SendQueue {
   /// is left to the next flush, which meets it again.
   ///
   /// - Returns: how many bytes the kernel has taken.
-  mutating func send(followedBy more: ArraySlice<UInt8>, to descriptor: Int32) -> Int {
-    let sent = max(0, Socket.send(bytes[start...], then: more, to: descriptor))
-    let bypassed = max(0, sent - count)
+  mutating func send(followedBy more: [ArraySlice<UInt8>], to descriptor: Int32) -> Int {
+    let sent = max(0, Socket.send([bytes[start...]] + more, to: descriptor))
+    var bypassed = max(0, sent - count)
     (start, bypassedBytes) = (start + sent - bypassed, bypassedBytes + bypassed)
-    bytes += more.dropFirst(bypassed)
+    for part in more {
+      bytes += part.dropFirst(bypassed)
+      bypassed = max(0, bypassed - part.count)
+    }
     return sent
   }
 

@@ -53,20 +53,27 @@ enum Socket {
     }
   }
 
-  /// One gathering write.
+  /// One gathering write of a few parts.
   ///
   /// - Returns: how many bytes the kernel has taken; -1 with `errno` for none.
-  static func send(_ first: ArraySlice<UInt8>, then second: ArraySlice<UInt8>, to descriptor: Int32) -> Int {
-    first.withUnsafeBytes { first in
-      second.withUnsafeBytes { second in
-        var parts = [first, second].map { iovec(iov_base: .init(mutating: $0.baseAddress), iov_len: $0.count) }
-        return parts.withUnsafeMutableBufferPointer { parts in
+  static func send(_ parts: [ArraySlice<UInt8>], to descriptor: Int32) -> Int {
+    var vectors: [iovec] = []
+    vectors.reserveCapacity(parts.count)
+    // Recursive, because each pointer is valid only within its closure.
+    func gather() -> Int {
+      guard vectors.count < parts.count else {
+        return vectors.withUnsafeMutableBufferPointer { vectors in
           var message = msghdr()
-          (message.msg_iov, message.msg_iovlen) = (parts.baseAddress, parts.count)
+          (message.msg_iov, message.msg_iovlen) = (vectors.baseAddress, vectors.count)
           return sendmsg(descriptor, &message, Int32(MSG_NOSIGNAL))
         }
       }
+      return parts[vectors.count].withUnsafeBytes {
+        vectors.append(iovec(iov_base: .init(mutating: $0.baseAddress), iov_len: $0.count))
+        return gather()
+      }
     }
+    return gather()
   }
 
   /// Asks the peer's machine after a minute of silence whether it is still there, and gives up after another.

@@ -233,13 +233,14 @@ package final class TCPConnection: @unchecked Sendable {
 
   package func write(_ bytes: [UInt8]) { write { $0.append(contentsOf: bytes) } }
 
-  /// Like `write`, but a long slice leaves at once and without a copy, as far as the kernel takes it.
-  package func write(slice bytes: ArraySlice<UInt8>) {
+  /// Like `write` for a few parts. If one is long, they leave at once and without a copy, as far as the kernel has room.
+  package func write(slices: [ArraySlice<UInt8>]) {
     loop.assertCurrent()
-    guard bytes.count >= LoopLimits.unqueuedBytes, state == .open, seal == nil, !interest.contains(.write) else {
-      return write { $0 += bytes }
+    let hasLong = slices.contains { $0.count >= LoopLimits.unqueuedBytes }
+    guard hasLong, state == .open, seal == nil, !interest.contains(.write) else {
+      return write { for slice in slices { $0 += slice } }
     }
-    sentBytes += output.send(followedBy: bytes, to: descriptor)
+    sentBytes += output.send(followedBy: slices, to: descriptor)
     flushSoon()
   }
 

@@ -49,7 +49,7 @@ package enum Limits {
   static let coalescedResults = 64
   /// Bytes of large results without a receipt, for each loop, beyond which HTTP requests wait; and how long a result
   /// counts at least.
-  static let resultWindowBytes = 4 << 20
+  static let resultWindowBytes = 2 << 20
   static let receiptTimeout = Duration.milliseconds(500)
   /// The default of `--grace`: a coordinator that is back by then finds its tasks still running.
   static let shardGrace = Duration.seconds(60)

@@ -41,23 +41,13 @@ package enum HTTPWire {
     append("\r\n", to: &bytes)
   }
 
-  /// Appends one chunk of a chunked body; nothing for no bytes, as an empty chunk would end the body.
-  package static func appendChunk(_ chunk: some Collection<UInt8>, to bytes: inout [UInt8]) {
-    guard !chunk.isEmpty else { return }
-    // Otherwise the final line break may not fit, and the whole chunk would be copied again.
-    if bytes.isEmpty { bytes.reserveCapacity(chunk.count + 32) }
-    appendChunkHead(length: chunk.count, to: &bytes)
-    bytes.append(contentsOf: chunk)
-    appendChunkEnd(to: &bytes)
-  }
+  package static let chunkEnd = ArraySlice("\r\n".utf8)
 
   /// - Parameter length: at least 1, since an empty chunk ends the body.
   package static func appendChunkHead(length: Int, to bytes: inout [UInt8]) {
     bytes.append(contentsOf: String(length, radix: 16).utf8)
     append("\r\n", to: &bytes)
   }
-
-  package static func appendChunkEnd(to bytes: inout [UInt8]) { append("\r\n", to: &bytes) }
 
   /// Appends the end of a chunked body.
   package static func appendLastChunk(trailers: HTTPHeaders = HTTPHeaders(), to bytes: inout [UInt8]) {

@@ -260,6 +260,20 @@ extension AttemptEnd {
     writer.endLine()
   }
 
+  /// The line that `write` appends, in parts, so that the value is not copied.
+  package var lineParts: [ArraySlice<UInt8>] {
+    var (envelope, value) = (self, ArraySlice<UInt8>())
+    if case .ok(let bytes) = outcome { (envelope.outcome, value) = (.ok([]), bytes) }
+    var writer = JSONWriter()
+    writer.bytes.reserveCapacity(256 + (additions?.byteCount ?? 0))
+    envelope.write(into: &writer)
+    // Only the index and the status come before it.
+    let gap = writer.bytes[...].firstMatch(of: Self.valueName).map { $0 + Self.valueName.count } ?? 0
+    return [writer.bytes[..<gap], value, writer.bytes[gap...]]
+  }
+
+  private static let valueName = Array(#""value":"#.utf8)
+
   /// To microseconds: more digits would be noise in every line.
   private static func rounded(_ milliseconds: Double) -> Double { (milliseconds * 1_000).rounded() / 1_000 }
 }

@@ -143,3 +143,12 @@ private func repeated(by parser: inout HTTPRequestParser) -> HTTPError? {
     return nil
   } catch { return error }
 }
+
+extension HTTPWire {
+  static func appendChunk(_ chunk: some Collection<UInt8>, to bytes: inout [UInt8]) {
+    guard !chunk.isEmpty else { return }
+    appendChunkHead(length: chunk.count, to: &bytes)
+    bytes += chunk
+    bytes += chunkEnd
+  }
+}

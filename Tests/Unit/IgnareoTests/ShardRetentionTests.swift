@@ -240,13 +240,15 @@ struct ShardRetentionTests {
 
 @Suite("Lines that are kept")
 struct KeptLinesTests {
-  private func lines(_ numbers: ClosedRange<Int>) -> [UInt8] { Array(numbers.map { "\($0)\n" }.joined().utf8) }
+  private func lines(_ numbers: ClosedRange<Int>) -> ArraySlice<UInt8> {
+    ArraySlice(numbers.map { "\($0)\n" }.joined().utf8)
+  }
 
   /// All lines behind that one.
   private func all(_ kept: KeptLines, after number: Int) -> String {
     var (text, number) = ("", number)
     while let next = kept.next(after: number) {
-      text += String(decoding: next.bytes, as: UTF8.self)
+      text += String(decoding: Array(next.parts.joined()), as: UTF8.self)
       number = next.last
     }
     return text
@@ -256,7 +258,9 @@ struct KeptLinesTests {
   func behind() {
     var kept = KeptLines()
     #expect(kept.next(after: 0) == nil && kept.forgotten == 0)
-    for piece in [1...1, 2...4, 5...5, 6...9] { kept.append(lines(piece), count: piece.count) }
+    for piece in [1...1, 2...4, 5...5, 6...9] {
+      kept.append([lines(piece).prefix(1), lines(piece).dropFirst()], count: piece.count)
+    }
     for number in 0..<9 { #expect(all(kept, after: number).utf8.elementsEqual(lines(number + 1...9))) }
     #expect(kept.next(after: 9) == nil && kept.count == 9)
     kept.forget(through: 4, downTo: .max)
@@ -268,7 +272,7 @@ struct KeptLinesTests {
     #expect(kept.forgotten == 5 && kept.weight < weight && all(kept, after: 7).utf8.elementsEqual(lines(8...9)))
     kept.forget(through: 9, downTo: 0)
     #expect(kept.forgotten == 9 && kept.weight == 0 && kept.count == 9)
-    kept.append(lines(10...10), count: 1)
+    kept.append([lines(10...10)], count: 1)
     #expect(all(kept, after: 9) == "10\n")
   }
 }

@@ -107,7 +107,9 @@ import Testing
       var rest = payload[...]
       while !rest.isEmpty {
         for length in [5, 40_000] {
-          connection.write(slice: rest.prefix(length))
+          connection.write(slices: [
+            rest.prefix(2), [], rest.prefix(length - 1).dropFirst(2), rest.prefix(length).dropFirst(length - 1),
+          ])
           rest = rest.dropFirst(length)
         }
         #expect(connection.sentBytes > 0)

@@ -108,7 +108,7 @@ import Testing
     for end in ends {
       var writer = JSONWriter()
       end.write(into: &writer)
-      #expect(writer.bytes.last == 0x0a)
+      #expect(writer.bytes.last == 0x0a && end.lineParts.joined().elementsEqual(writer.bytes))
       guard case .attempt(let read)? = ShardLine(writer.bytes.dropLast()) else {
         Issue.record("\(String(decoding: writer.bytes, as: UTF8.self))")
         continue

@@ -186,22 +186,25 @@ package final class HTTPExchange: @unchecked Sendable {
 
   /// Queues a piece of a stream; the short ones of one turn of the loop leave together. A long one is handed to the
   /// connection no faster than the peer takes it.
-  package func write(_ bytes: ArraySlice<UInt8>) {
-    loop.assertCurrent()
-    guard connection != nil, case .streaming(let isChunked) = answer, !bytes.isEmpty, !request.methodIs("HEAD") else {
-      return
-    }
-    guard bytes.count > AnswerBacklog.pieceBytes || !backlog.isEmpty else { return queue(bytes, isChunked) }
-    backlog.append(bytes)
-    sendBacklog()
-  }
+  package func write(_ bytes: ArraySlice<UInt8>) { write(parts: [bytes]) }
 
   package func write(_ bytes: [UInt8]) { write(bytes[...]) }
 
-  private func queue(_ bytes: ArraySlice<UInt8>, _ isChunked: Bool) {
-    if isChunked { connection?.write { HTTPWire.appendChunkHead(length: bytes.count, to: &$0) } }
-    connection?.write(slice: bytes)
-    if isChunked { connection?.write(HTTPWire.appendChunkEnd) }
+  /// The same for a few parts, which need not be copied into one buffer first.
+  package func write(parts: [ArraySlice<UInt8>]) {
+    loop.assertCurrent()
+    let count = parts.reduce(0) { $0 + $1.count }
+    guard connection != nil, case .streaming(let isChunked) = answer, count > 0, !request.methodIs("HEAD") else {
+      return
+    }
+    guard count > AnswerBacklog.pieceBytes || !backlog.isEmpty else { return queue(parts, count: count, isChunked) }
+    for part in parts where !part.isEmpty { backlog.append(part) }
+    sendBacklog()
+  }
+
+  private func queue(_ parts: [ArraySlice<UInt8>], count: Int, _ isChunked: Bool) {
+    if isChunked { connection?.write { HTTPWire.appendChunkHead(length: count, to: &$0) } }
+    connection?.write(slices: isChunked ? parts + [HTTPWire.chunkEnd] : parts)
   }
 
   private func sendBacklog() {
@@ -215,7 +218,9 @@ package final class HTTPExchange: @unchecked Sendable {
   }
 
   private func moveBacklog(_ isChunked: Bool) {
-    while let connection, !connection.isCongested, let piece = backlog.next() { queue(piece, isChunked) }
+    while let connection, !connection.isCongested, let piece = backlog.next() {
+      queue([piece], count: piece.count, isChunked)
+    }
   }
 
   package func finish() {

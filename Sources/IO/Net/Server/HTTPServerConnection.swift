@@ -213,8 +213,8 @@ final class HTTPServerConnection: TCPConnectionDelegate, ServedConnection, @unch
     watchWrite()
   }
 
-  func write(slice bytes: ArraySlice<UInt8>) {
-    connection.write(slice: bytes)
+  func write(slices: [ArraySlice<UInt8>]) {
+    connection.write(slices: slices)
     watchWrite()
   }
 

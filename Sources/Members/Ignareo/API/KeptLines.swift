@@ -5,11 +5,11 @@ struct KeptLines {
   private struct Piece {
     let first: Int
     let count: Int
-    let bytes: [UInt8]
+    let parts: [ArraySlice<UInt8>]
+    /// In memory: small ones must count for what they cost, too.
+    let weight: Int
 
     var last: Int { first + count - 1 }
-    /// In memory: small ones must count for what they cost, too.
-    var weight: Int { bytes.capacity + 64 }
   }
 
   private var pieces: [Piece] = []
@@ -21,32 +21,23 @@ struct KeptLines {
   /// The number of the last line that was let go; 0 when all are there.
   var forgotten: Int { pieces.first.map { $0.first - 1 } ?? count }
 
-  /// - Parameter bytes: so many whole lines, at least one.
-  mutating func append(_ bytes: [UInt8], count lines: Int) {
-    let piece = Piece(first: count + 1, count: lines, bytes: Self.fitted(bytes))
+  /// - Parameter parts: together so many whole lines, at least one.
+  mutating func append(_ parts: [ArraySlice<UInt8>], count lines: Int) {
+    let piece = Piece(first: count + 1, count: lines, parts: parts, weight: parts.reduce(0) { $0 + $1.capacity + 64 })
     pieces.append(piece)
     count += lines
     weight += piece.weight
   }
 
-  /// Without the room that was left for more, where that is much.
-  private static func fitted(_ bytes: [UInt8]) -> [UInt8] {
-    guard bytes.count > 4_096, bytes.capacity - bytes.count > bytes.count / 4 else { return bytes }
-    var copy: [UInt8] = []
-    copy.reserveCapacity(bytes.count)
-    copy += bytes
-    return copy
-  }
-
   /// Some of the lines behind that one, and the number of the last of them; nil when there are none.
-  func next(after number: Int) -> (bytes: [UInt8], last: Int)? {
+  func next(after number: Int) -> (parts: [ArraySlice<UInt8>], last: Int)? {
     guard number < count, let place = place(after: number) else { return nil }
     let piece = pieces[place]
     let skipped = number - piece.first + 1
-    guard skipped > 0 else { return (piece.bytes, piece.last) }
-    var start = 0
-    for _ in 0..<skipped { start = (piece.bytes[start...].firstIndex(of: 0x0a) ?? piece.bytes.endIndex - 1) + 1 }
-    return (Array(piece.bytes[start...]), piece.last)
+    guard skipped > 0 else { return (piece.parts, piece.last) }
+    var rest = ArraySlice(piece.parts.joined())
+    for _ in 0..<skipped { rest = rest.drop { $0 != 0x0a }.dropFirst() }
+    return ([rest], piece.last)
   }
 
   /// Of the first piece that has a line behind that one.

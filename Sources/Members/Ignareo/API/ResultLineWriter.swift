@@ -8,7 +8,7 @@ internal import Messages
 /// Guarded by: the pool's loop.
 final class ResultLineWriter: @unchecked Sendable {
   struct Lines {
-    let bytes: [UInt8]
+    let parts: [ArraySlice<UInt8>]
     let count: Int
     /// Of the values among them that count toward a receipt.
     let largeValueBytes: Int
@@ -63,7 +63,7 @@ final class ResultLineWriter: @unchecked Sendable {
     }
   }
 
-  /// Copies a long value off the loop, and calls `then` after its line was delivered.
+  /// Serializes a long result off the loop, and calls `then` after its line was delivered.
   func writeLong(_ end: AttemptEnd, then: @escaping () -> Void) {
     let bytes = end.largeValueBytes + Limits.envelopeBytes
     bytesUnderWay += bytes
@@ -77,7 +77,7 @@ final class ResultLineWriter: @unchecked Sendable {
 
   func flush() {
     guard pendingLines > 0 else { return }
-    let lines = Lines(bytes: pending.bytes, count: pendingLines, largeValueBytes: pendingLargeBytes)
+    let lines = Lines(parts: [Self.fitted(pending.bytes[...])], count: pendingLines, largeValueBytes: pendingLargeBytes)
     lastPieceBytes = pending.bytes.count
     (pending, pendingLines, pendingLargeBytes) = (JSONWriter(), 0, 0)
     handOver(lines)
@@ -99,11 +99,13 @@ final class ResultLineWriter: @unchecked Sendable {
     deliver?(lines)
   }
 
-  /// In a buffer of its own size, so that the value is copied once.
   private static func line(of end: AttemptEnd) -> Lines {
-    var writer = JSONWriter()
-    writer.bytes.reserveCapacity(end.largeValueBytes + Limits.envelopeBytes)
-    end.write(into: &writer)
-    return Lines(bytes: writer.bytes, count: 1, largeValueBytes: end.largeValueBytes)
+    Lines(parts: end.lineParts.map(fitted), count: 1, largeValueBytes: end.largeValueBytes)
+  }
+
+  /// Lines are kept, so they are copied if their buffer has much spare capacity.
+  private static func fitted(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
+    guard bytes.count > 4_096, bytes.capacity - bytes.count > bytes.count / 4 else { return bytes }
+    return bytes.withUnsafeBufferPointer { ArraySlice($0) }
   }
 }

@@ -78,8 +78,8 @@ final class ShardOutlet {
     handOver()
   }
 
-  func append(_ bytes: [UInt8], count: Int) {
-    lines.append(bytes, count: count)
+  func append(_ parts: [ArraySlice<UInt8>], count: Int) {
+    lines.append(parts, count: count)
     handOver()
   }
 
@@ -128,7 +128,7 @@ final class ShardOutlet {
   private func handOver() {
     while case .reading(let reading) = reader, !reading.exchange.isCongested, let next = lines.next(after: sent) {
       sent = next.last
-      reading.exchange.write(next.bytes)
+      reading.exchange.write(parts: next.parts)
     }
     guard case .reading(let reading) = reader else { return }
     // What its reader has not taken yet still counts.

@@ -334,7 +334,7 @@ final class ShardRun: @unchecked Sendable {
       window?.add(line: outlet.count + lines.count, bytes: lines.largeValueBytes, at: pool.loop.now)
     }
     let before = weight
-    outlet.append(lines.bytes, count: lines.count)
+    outlet.append(lines.parts, count: lines.count)
     countUnsent()
     shelf?.grew(self, by: weight - before)
   }
