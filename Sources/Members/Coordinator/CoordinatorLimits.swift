@@ -64,7 +64,7 @@ enum CoordinatorLimits {
   static let readTries = 20
   /// Bytes of results that are read at once for a reader.
   static let readBytes = 128 << 10
-  /// Of long results, so many are read at once if they fit in so many bytes. One by one, a reader would never catch up.
+  /// Long results are read in groups up to both of these limits. One by one, a reader would never catch up.
   static let longRead = (results: 16, bytes: 768 << 10)
   /// Results that a summary or a search looks at before the loop turns to others.
   static let resultsPerTurn = 2_000

@@ -40,6 +40,8 @@ package enum Limits {
   /// A JSON body is checked in slices of so many tasks, or as soon as a slice has so many bytes.
   package static let tasksPerTurn = 1_000
   package static let taskBytesPerTurn = 1 << 20
+  /// Bytes of a shard's variants that are parsed as whole tasks before the loop turns to other work.
+  static let expandedBytesPerTurn = 64 << 10
   /// What a shard's line may have besides its task.
   package static let envelopeBytes = 1024
   /// Results of a shard that are gathered before they are handed to its connection.

@@ -64,7 +64,7 @@ package enum MessageVersion {
     markdown: "--markdown or ::markdown",
   ]
 
-  /// Whether a node of this version lacks any of them.
+  /// Whether a node of this version lacks any of the `features`.
   package static func isOutdated(_ version: Int) -> Bool { features.contains { $0.key > version } }
 
   package static func features(after version: Int) -> [String] { features.filter { $0.key > version }.map(\.value) }

@@ -269,7 +269,7 @@ extension AttemptEnd {
     envelope.write(into: &writer)
     // Only the index and the status come before it.
     let gap = writer.bytes[...].firstMatch(of: Self.valueName).map { $0 + Self.valueName.count } ?? 0
-    return [writer.bytes[..<gap], value, writer.bytes[gap...]]
+    return [Array(writer.bytes[..<gap])[...], value, writer.bytes[gap...]]
   }
 
   private static let valueName = Array(#""value":"#.utf8)

@@ -6,13 +6,14 @@ package import JSON
 ///     [7,1,"http://a/2"]
 ///     [8,1,"http://a/3","third"]
 ///
-/// The numbers are those of `ShardTask`. It is an array, so that an older node refuses the shard and fails no task.
+/// The numbers are those of `ShardTask`. Neither line has an `index`, so an older node refuses the shard and fails
+/// no task.
 package struct ShardVariant {
   private static let templateStart = Array(#"{"template":"#.utf8)
 
   package let index: UInt32
   package let attempt: UInt16
-  /// Both are strings of ASCII without escapes. Without an id of its own, the URL replaces the template's, if any.
+  /// Both are strings of ASCII without escapes. If the template has an id and this is nil, the URL is the id.
   package let url: JSONValue
   package let id: JSONValue?
 

@@ -103,9 +103,11 @@ final class ResultLineWriter: @unchecked Sendable {
     Lines(parts: end.lineParts.map(fitted), count: 1, largeValueBytes: end.largeValueBytes)
   }
 
-  /// Lines are kept, so they are copied if their buffer has much spare capacity.
+  /// Lines are kept, so a slice is copied unless it fills most of its buffer, which a worker's value may not.
   private static func fitted(_ bytes: ArraySlice<UInt8>) -> ArraySlice<UInt8> {
-    guard bytes.count > 4_096, bytes.capacity - bytes.count > bytes.count / 4 else { return bytes }
+    guard bytes.count > 4_096, bytes.startIndex > 0 || bytes.capacity - bytes.count > bytes.count / 4 else {
+      return bytes
+    }
     return bytes.withUnsafeBufferPointer { ArraySlice($0) }
   }
 }

@@ -15,6 +15,9 @@ final class ShardReader: LineTaker {
   @exclusivity(unchecked) private(set) var lines: [ShardedTask] = []
   private(set) var bytes = 0
   private var isFull = false
+  private weak var stream: LineStream?
+  /// `tasks.expandedBytes` at the last pause.
+  private var expandedBefore = 0
   private(set) var override: BatchOverride?
   private var secrets: ShardSecrets?
   private var context: SharedContext?
@@ -41,10 +44,23 @@ final class ShardReader: LineTaker {
 
   /// Its sender may not rest: nobody else can have the room that is kept for him.
   func read(_ exchange: HTTPExchange) {
-    LineStream(exchange, limit: Limits.taskBytes + Limits.envelopeBytes, taker: self).read()
+    let stream = LineStream(exchange, limit: Limits.taskBytes + Limits.envelopeBytes, taker: self)
+    self.stream = stream
+    stream.read()
   }
 
   func take(_ line: ArraySlice<UInt8>, number: Int) -> LineStream.Verdict {
+    let verdict = add(line, number: number)
+    // A variant of a few bytes may cost as much as its whole template, so the bytes read do not bound the turn.
+    guard case .next = verdict, tasks.expandedBytes - expandedBefore > Limits.expandedBytesPerTurn else {
+      return verdict
+    }
+    expandedBefore = tasks.expandedBytes
+    pool.loop.schedule(after: .zero) { [stream] in stream?.resume() }
+    return .pause
+  }
+
+  private func add(_ line: ArraySlice<UInt8>, number: Int) -> LineStream.Verdict {
     if lines.isEmpty, override == nil, let first = BatchOverride(line: line) {
       override = first
       return .next

@@ -17,6 +17,8 @@ struct ShardedTaskReader {
   private let compiler: FetchCompiler
   private var variants: URLVariants?
   private var model: Model?
+  /// The size of the variants that had to be parsed as whole tasks.
+  private(set) var expandedBytes = 0
 
   init(types: TaskTypes, compiler: FetchCompiler) { (self.types, self.compiler) = (types, compiler) }
 
@@ -25,6 +27,10 @@ struct ShardedTaskReader {
     if let variant = ShardVariant(line) {
       guard let task = reuseModel(for: variant, bytes: line.count) else { return try parse(variant) }
       return ShardedTask(index: Int(variant.index), attempt: Int(variant.attempt), task)
+    }
+    guard line.first != UInt8(ascii: "[") else {
+      let spelling = #"[index,attempt,"url"] or [index,attempt,"url","id"], in ASCII without spaces or escapes"#
+      throw TaskFailure(.badArguments, "a variant must be \(spelling)", pointer: "")
     }
     guard let template = ShardVariant.template(in: line) else {
       return try ShardedTask(line, types: types, secrets: secrets, compiler: compiler)
@@ -36,8 +42,9 @@ struct ShardedTaskReader {
   /// Reads it as the whole task that it stands for, so that it fails as that would.
   private mutating func parse(_ variant: ShardVariant) throws(TaskFailure) -> ShardedTask {
     guard let whole = variants?.task(url: variant.url, id: variant.id ?? variant.url) else {
-      throw TaskFailure(.badArguments, "a list needs an earlier template that is an http task", pointer: "")
+      throw TaskFailure(.badArguments, "a variant needs an earlier template that is an http task", pointer: "")
     }
+    expandedBytes += whole.count
     var line: [UInt8] = []
     ShardTask.write(index: variant.index, attempt: variant.attempt, task: whole[...], into: &line)
     let read = try ShardedTask(line.dropLast(), types: types, secrets: nil, compiler: compiler)

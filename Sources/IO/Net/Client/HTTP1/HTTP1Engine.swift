@@ -65,7 +65,8 @@ final class HTTP1Engine {
   }
 
   var load: PoolGrowth.Load {
-    handshakes.isBusy ? .handshaking : backpressure?.hasHeldBackRecently == true ? .congested : .light
+    if handshakes.isBusy { return .handshaking }
+    return backpressure?.hasHeldBackRecently == true ? .congested : .light
   }
 
   /// The origin's addresses that the target rules allow this transfer to dial.

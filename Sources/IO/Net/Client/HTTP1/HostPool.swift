@@ -146,7 +146,8 @@ final class HostPool {
     guard let patience = engine.patience(of: transfer, isTLS: key != .plain) else { return true }
     guard openCount > 0 else {
       // With the CPU busy, a second handshake delays all hosts more than it speeds up this one.
-      return key == .plain || dialCredit >= ClientLimits.initialDials.tls || !engine.handshakes.isBusy
+      let awaitsFirstHandshake = key != .plain && dialCredit < ClientLimits.initialDials.tls
+      return !(awaitsFirstHandshake && engine.handshakes.isBusy)
     }
     guard serverKeepsAlive, transfer.mayReuseConnection,
       transfer.request.mayBeSentTwice || origin.keepAlive.isSafe(after: .zero)
