@@ -233,7 +233,7 @@ package final class TCPConnection: @unchecked Sendable {
 
   package func write(_ bytes: [UInt8]) { write { $0.append(contentsOf: bytes) } }
 
-  /// Like `write` for a few parts. If one is long, they leave at once and without a copy, as far as the kernel has room.
+  /// Like `write` for a few parts. If one is long, they leave at once and without a copy, as far as they fit.
   package func write(slices: [ArraySlice<UInt8>]) {
     loop.assertCurrent()
     let hasLong = slices.contains { $0.count >= LoopLimits.unqueuedBytes }
