@@ -30,6 +30,8 @@ package struct LogChunk: Sendable {
   var offsets: [SparsePlaces.Place] = []
   /// For each result in the chunk, the index of its task.
   package var indexes: [UInt32] = []
+  /// For each task or item in the chunk.
+  var expectedResults: [ExpectedResults.Size] = []
 }
 
 extension SparsePlaces {
@@ -63,6 +65,7 @@ struct LogWriter {
   private(set) var total: Int
   private var records = RecordWriter()
   private var offsets: [SparsePlaces.Place] = []
+  private var expectedResults: [ExpectedResults.Size] = []
   private var flushedBytes = 0
 
   init(_ log: LogID, total: Int = 0) { (self.log, self.total) = (log, total) }
@@ -73,8 +76,10 @@ struct LogWriter {
 
   /// Appends a task or an item, whose number must be `total`.
   mutating func appendNumbered(_ write: (inout RecordWriter) -> Void) {
-    offsets.sample(total, at: records.bytes.count)
+    let start = records.bytes.count
+    offsets.sample(total, at: start)
     write(&records)
+    expectedResults.append(ExpectedResults.Size(taskBytes: records.bytes.count - start))
     total += 1
   }
 
@@ -82,7 +87,8 @@ struct LogWriter {
     guard !records.bytes.isEmpty else { return nil }
     flushedBytes += records.bytes.count
     return LogChunk(
-      log: log, bytes: exchange(&records.bytes, with: []), total: total, offsets: exchange(&offsets, with: []))
+      log: log, bytes: exchange(&records.bytes, with: []), total: total, offsets: exchange(&offsets, with: []),
+      expectedResults: exchange(&expectedResults, with: []))
   }
 
   mutating func takeFullChunk() -> LogChunk? {

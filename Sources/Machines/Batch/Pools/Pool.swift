@@ -23,6 +23,8 @@ package struct Pool: Sendable {
   package internal(set) var failed = 0
   /// How often items went back because their task had no effect.
   package internal(set) var returned = 0
+  /// Leased items whose tasks are not durable yet.
+  var unmade = 0
   /// The first item that nobody ever took.
   var next: UInt32 = 0
   /// Items that were taken and are free again, in the order in which they are to be taken: before fresh ones.
@@ -44,6 +46,10 @@ package struct Pool: Sendable {
     return count - Int(next) + back.count
   }
 
+  /// Items that have yet to become tasks. Those of a pool that lends do not count: other pools decide how many tasks
+  /// there will be.
+  package var pending: Int { isLent ? 0 : free + unmade }
+
   /// Whether nothing can be taken any more, ever. What is leased may come back.
   package var isExhausted: Bool {
     guard isClosed else { return false }
@@ -64,6 +70,7 @@ package struct Pool: Sendable {
   /// Takes an item of a pool that has one.
   mutating func take() -> ItemUse {
     leased += 1
+    unmade += 1
     guard case .lent(let most) = use else {
       if var item = back.popFirst() {
         item.use += 1
@@ -83,6 +90,7 @@ package struct Pool: Sendable {
   /// Takes back what was taken for a task that was not made. The use stays counted: what was written of it and taken
   /// back must never be mistaken for the next one.
   mutating func untake(_ item: ItemUse) {
+    unmade -= 1
     guard !isLent else { return putBack(item.item) }
     leased -= 1
     guard item.use < PoolLimits.uses else {

@@ -69,6 +69,7 @@ package struct PoolMachine: Sendable {
   private var served: UInt64 = 0
   /// Batches that may be able to make a task now, or may have ended.
   private var due: Set<Int> = []
+  private var changedPools: Set<UUIDv7> = []
 
   package init() {}
 
@@ -88,6 +89,9 @@ package struct PoolMachine: Sendable {
     return taker.pools.filter { pools[$0].map { $0.free == 0 } ?? true }
   }
 
+  /// Removes and returns a pool whose `pending` or `isExhausted` may have changed.
+  package mutating func popChangedPool() -> UUIDv7? { changedPools.popFirst() }
+
   package mutating func handle(_ input: Input, into effects: inout [Effect]) {
     switch input {
     case .poolAdded(let id, let pool):
@@ -103,9 +107,7 @@ package struct PoolMachine: Sendable {
       guard let number = number(id) else { break }
       takers[number]?.room = room
       due.insert(number)
-    case .made(let id, let first, let tasks):
-      guard let number = number(id) else { break }
-      for (place, items) in tasks.enumerated() { takers[number]?.leases[first + place] = items }
+    case .made(let id, let first, let tasks): lease(tasks, to: id, from: first)
     case .unmade(let id, let tasks): unmake(id, tasks)
     case .ended(let id, let ends): settle(id, ends, into: &effects)
     case .stopped(let id): if let number = number(id) { stop(number) }
@@ -117,7 +119,10 @@ package struct PoolMachine: Sendable {
 
   private func number(_ batch: UUIDv7) -> Int? { takerNumbers[batch] }
 
-  private mutating func touch(_ pool: UUIDv7) { due.formUnion(pools[pool]?.takers ?? []) }
+  private mutating func touch(_ pool: UUIDv7) {
+    due.formUnion(pools[pool]?.takers ?? [])
+    changedPools.insert(pool)
+  }
 
   private mutating func change(_ id: UUIDv7, into effects: inout [Effect], _ body: (inout Pool) -> Void) {
     guard pools[id] != nil else { return effects.append(.ignored) }
@@ -162,6 +167,13 @@ package struct PoolMachine: Sendable {
   }
 
   // MARK: Items
+
+  private mutating func lease(_ tasks: [[ItemUse]], to id: UUIDv7, from first: Int) {
+    guard let number = number(id), let sources = takers[number]?.pools else { return }
+    for (place, items) in tasks.enumerated() { takers[number]?.leases[first + place] = items }
+    for source in sources { pools[source]?.unmade -= tasks.count }
+    changedPools.formUnion(sources)
+  }
 
   private mutating func unmake(_ id: UUIDv7, _ tasks: [[ItemUse]]) {
     guard let number = number(id), let sources = takers[number]?.pools else { return }

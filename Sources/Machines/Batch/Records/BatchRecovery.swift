@@ -37,6 +37,7 @@ package struct BatchRecovery: Sendable {
   package private(set) var resultPlaces = SparsePlaces()
   /// By index: the `seq` of its result, 0 for none.
   package private(set) var seqs: [UInt32] = []
+  package private(set) var expectedResults = ExpectedResults()
   /// The greatest `seq`.
   package private(set) var resultCount = 0
   package private(set) var nodeNames: [UInt16: String] = [:]
@@ -98,7 +99,7 @@ package struct BatchRecovery: Sendable {
     case .lane(let number, let lane)?:
       lanes[number] = lane
       lanesWritten = max(lanesWritten, number)
-    case .task(let task)?: add(task, at: offset)
+    case .task(let task)?: add(task, at: offset, bytes: RecordFrame.headBytes + payload.count)
     case .accepted(let total, let json)?: accept(total, json, through: offset + RecordFrame.headBytes + payload.count)
     case .taken(let first, let width, let items)?: take(items, width, from: Int(first))
     case .keys(let keys)?: growth.take(keys: keys)
@@ -115,13 +116,14 @@ package struct BatchRecovery: Sendable {
   /// Whether more tasks may come.
   package var isOpen: Bool { manifest?.isOpen == true && !isClosed && !isCancelled }
 
-  private mutating func add(_ task: JournalRecord.TaskRecord, at offset: Int) {
+  private mutating func add(_ task: JournalRecord.TaskRecord, at offset: Int, bytes: Int) {
     guard Int(task.index) >= table.count, let traits = lanes[task.lane] else {
       strays += 1
       return
     }
     fill(upTo: Int(task.index))
     taskPlaces.note(Int(task.index), at: offset)
+    expectedResults.append(ExpectedResults.Size(taskBytes: bytes))
     if let key = task.once { growth.take(keys: CollectionOfOne(key)) }
     if task.isRefused { refusedTasks.append(table.count) }
     table.append(
@@ -143,6 +145,7 @@ package struct BatchRecovery: Sendable {
   private mutating func fill(upTo count: Int) {
     while table.count < count {
       lostTasks.append(table.count)
+      expectedResults.append(ExpectedResults.Size(taskBytes: 0))
       table.append(type: "", repeatable: false)
     }
   }
@@ -167,6 +170,7 @@ package struct BatchRecovery: Sendable {
   private mutating func dropUnpromised() {
     guard promisedTotal < table.count else { return }
     table.shorten(to: promisedTotal)
+    expectedResults.truncate(to: promisedTotal)
     lostTasks.removeAll { $0 >= promisedTotal }
     refusedTasks.removeAll { $0 >= promisedTotal }
     taskPlaces.cut(at: promisedEnd)
@@ -257,6 +261,7 @@ package struct BatchRecovery: Sendable {
     resultPlaces.note(Int(result.seq), at: offset)
     resultCount = Int(result.seq)
     seqs[index] = result.seq
+    expectedResults.finish(index)
     sent[result.index] = nil
     growth.take(result)
     if !heard.isEmpty { heard[result.index] = nil }

@@ -30,6 +30,16 @@ package struct SparsePlaces: Sendable {
     return Place(number: Int(numbers[next - 1]), offset: Int(offsets[next - 1]))
   }
 
+  /// About where a record begins, by interpolation.
+  ///
+  /// - Parameter end: the number of records, and the length of the log.
+  package func estimatedOffset(of number: Int, end: Place) -> Int {
+    guard number < end.number else { return end.offset }
+    let (start, next) = (before(number), partition(number))
+    let stop = next < numbers.count ? Place(number: Int(numbers[next]), offset: Int(offsets[next])) : end
+    return start.offset + (stop.offset - start.offset) * (number - start.number) / (stop.number - start.number)
+  }
+
   /// For each of these records, ascending, where it is to be looked for; up to `end` where the log's end comes first.
   ///
   /// - Parameter known: a place that a reader has found, which may be nearer.

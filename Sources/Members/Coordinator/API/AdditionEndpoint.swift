@@ -12,9 +12,10 @@ final class AdditionEndpoint {
   let dispatcher: Dispatcher
   private let journal: Journal
   fileprivate let room: CallRoom
+  fileprivate let quota: AdditionQuota
 
-  init(dispatcher: Dispatcher, journal: Journal, room: CallRoom) {
-    (self.dispatcher, self.journal, self.room) = (dispatcher, journal, room)
+  init(dispatcher: Dispatcher, journal: Journal, room: CallRoom, quota: AdditionQuota) {
+    (self.dispatcher, self.journal, self.room, self.quota) = (dispatcher, journal, room, quota)
   }
 
   func take(_ batch: BatchRecord, _ exchange: HTTPExchange) throws(Problem) {
@@ -59,6 +60,11 @@ final class AdditionEndpoint {
 
   fileprivate var isFull: Bool { !dispatcher.book.makeRoom() }
 
+  /// Without its code, which would use up the exemption of a Python program before its first task.
+  fileprivate func heldBytes(of batch: BatchRecord) -> Int {
+    batch.journal.account.footprint.stored - journal.writer.machine.code(of: batch.id).byteCount
+  }
+
   /// A batch that has ended takes nothing, but says of a call that it took what it said then.
   private func answerAgain(
     _ exchange: HTTPExchange, _ options: SubmissionOptions, of batch: BatchRecord
@@ -98,6 +104,7 @@ private final class Addition: TaskTaker {
   private final class Gathering {
     var offer = TaskOffer()
     var bytes = 0
+    var footprint = Footprint.zero
   }
 
   init(
@@ -112,6 +119,7 @@ private final class Addition: TaskTaker {
       let bytes = task.bytes.count + CoordinatorLimits.gatheredTaskBytes
       gathering.offer.append(task)
       gathering.bytes += bytes
+      gathering.footprint += Footprint(task: task.bytes)
       endpoint.room.held += bytes
     }
     draft.defaults = try Self.defaults(options.defaults, over: batch.manifest.defaults)
@@ -132,6 +140,9 @@ private final class Addition: TaskTaker {
     if let trouble = endpoint.trouble { return trouble }
     if endpoint.isFull { return .full }
     if gathering.bytes > CoordinatorLimits.callBytes { return .callTooLarge }
+    guard endpoint.quota.admits(gathering.footprint, heldBytes: endpoint.heldBytes(of: batch)) else {
+      return .overQuota(batch)
+    }
     return endpoint.room.isFull ? .callsHoldTooMuch : nil
   }
 
@@ -149,7 +160,9 @@ private final class Addition: TaskTaker {
     if let problem = obstacle { return refuse(problem) }
     let addition = options.scopedKey(of: exchange).map { BatchManifest.Addition($0, digest: digest.kept) }
     gathering.offer.addition = addition
+    endpoint.quota.reserve(gathering.footprint)
     intake.add(Swift.exchange(&gathering.offer, with: TaskOffer())) { [self] problem in
+      endpoint.quota.release(gathering.footprint)
       if let problem { return refuse(problem) }
       leave()
       let location: HTTPHeaders = ["Location": "/batches/\(batch.id.text)"]
@@ -176,6 +189,13 @@ extension Problem {
     return Problem(
       status: 409, code: "batch_closed", title: "The batch accepts no more tasks",
       detail: "Its tasks are created from pool items: add items to \(names) with POST /pools/{name}/items.")
+  }
+
+  fileprivate static func overQuota(_ batch: BatchRecord) -> Problem {
+    .overQuota(
+      instance: "/batches/\(batch.id.text)",
+      fix: "continue in a new batch and close this one (`ignareo close \(batch.id.text)`), which lets retention "
+        + "delete it and its results")
   }
 
   fileprivate static let callTooLarge = Problem(

@@ -66,6 +66,7 @@ enum BatchDocument {
       }
       if isDetailed { AwaitedHost(of: batch, dispatcher)?.write(into: &$0) }
       if isDetailed, batch.outcome == nil { SilentLease.write(of: batch, dispatcher, into: &$0) }
+      if isDetailed, counts.waiting > 0 || batch.feeder != nil { writeFullStorage(dispatcher.book, into: &$0) }
       if batch.outcome == nil { writeTrouble(batch, counts, dispatcher, into: &$0) }
       writeTimes(batch, progress, dispatcher.loop.now, into: &$0)
       $0.object("nodes") { nodes in
@@ -130,6 +131,16 @@ enum BatchDocument {
     writer.object("journal_error") {
       $0.member("code", trouble.code)
       $0.member("message", trouble.text)
+    }
+  }
+
+  private static func writeFullStorage(_ book: BatchBook, into writer: inout JSONWriter) {
+    guard book.isFull() else { return }
+    let largest = book.running.max { $0.journal.account.footprint.stored < $1.journal.account.footprint.stored }
+    writer.object("storage_full") {
+      StorageUsage(book).write(into: &$0)
+      $0.member("largest_batch", ifPresent: largest?.id.text)
+      $0.member("largest_batch_bytes", ifPresent: largest?.journal.account.footprint.stored)
     }
   }
 

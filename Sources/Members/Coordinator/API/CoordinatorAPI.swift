@@ -46,14 +46,14 @@ final class CoordinatorAPI: HTTPHandler, @unchecked Sendable {
     dispatcher: Dispatcher, journal: Journal, callbacks: Callbacks, pools book: PoolBook, memory: Int,
     folder: JournalFolder?
   ) {
-    let room = CallRoom(memory: memory)
+    let (room, quota) = (CallRoom(memory: memory), AdditionQuota(journal: journal, keep: dispatcher.book.keep))
     batches = BatchEndpoints(dispatcher: dispatcher)
     submissions = SubmissionEndpoint(dispatcher: dispatcher, journal: journal, callbacks: callbacks, pools: book)
-    additions = AdditionEndpoint(dispatcher: dispatcher, journal: journal, room: room)
+    additions = AdditionEndpoint(dispatcher: dispatcher, journal: journal, room: room, quota: quota)
     cancellations = CancellationEndpoint(dispatcher: dispatcher)
     code = CodeEndpoint(dispatcher: dispatcher, journal: journal, room: room)
     results = ResultEndpoints(dispatcher: dispatcher)
-    pools = PoolEndpoints(book, journal: journal, room: room)
+    pools = PoolEndpoints(book, journal: journal, room: room, quota: quota)
     backups = BackupEndpoint(folder: folder, pools: book)
     let names = dispatcher.keyNames
     hosts = HostListing(dispatcher, names)

@@ -10,6 +10,8 @@ final class ItemDraft: LineDraft {
   private(set) var items: [ArraySlice<UInt8>] = []
   /// What the items hold in memory.
   private(set) var bytes = 0
+  /// What they will take in the journal.
+  private(set) var footprint = Footprint.zero
   private var faults: [Problem.Fault] = []
   private var isTooLarge = false
   /// Told of each more that is held.
@@ -47,6 +49,7 @@ final class ItemDraft: LineDraft {
     items.append(Array(value.bytes)[...])
     let more = value.bytes.count + CoordinatorLimits.gatheredTaskBytes
     bytes += more
+    footprint += Footprint(item: value.bytes)
     hold(more)
   }
 

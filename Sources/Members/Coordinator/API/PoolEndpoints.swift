@@ -11,9 +11,10 @@ final class PoolEndpoints {
   let book: PoolBook
   fileprivate let journal: Journal
   fileprivate let room: CallRoom
+  fileprivate let quota: AdditionQuota
 
-  init(_ book: PoolBook, journal: Journal, room: CallRoom) {
-    (self.book, self.journal, self.room) = (book, journal, room)
+  init(_ book: PoolBook, journal: Journal, room: CallRoom, quota: AdditionQuota) {
+    (self.book, self.journal, self.room, self.quota) = (book, journal, room, quota)
   }
 
   private func find(_ name: String, _ exchange: HTTPExchange) throws(Problem) -> PoolRecord {
@@ -117,12 +118,20 @@ private final class ItemCall: TaskTaker {
 
   private var use: Pool.Use? { options.reuse.map { .lent($0) } }
 
+  /// Reusable items cause no tasks by themselves.
+  private var footprint: Footprint {
+    use != nil || endpoint.book[name]?.isLent == true ? Footprint(stored: draft.footprint.stored) : draft.footprint
+  }
+
   var obstacle: Problem? {
     if let trouble = endpoint.trouble { return trouble }
     if endpoint.isFull { return .full }
     if endpoint.book[name]?.intake.isClosed == true { return .closedPool(name) }
     if let problem = endpoint.book.obstacle(to: use, of: name) { return problem }
     if draft.bytes > CoordinatorLimits.callBytes { return .itemsTooLarge }
+    guard endpoint.quota.admits(footprint, heldBytes: endpoint.book.storedBytes(of: name)) else {
+      return .overQuota(pool: name)
+    }
     return endpoint.room.isFull ? .callsHoldTooMuch : nil
   }
 
@@ -144,7 +153,9 @@ private final class ItemCall: TaskTaker {
     let items = draft.takeItems()
     // Who brings the first ones says how they are used.
     let use = use ?? (items.isEmpty ? .undecided : .once)
-    pool.intake.add(ItemOffer(items, use, from: origin)) { [self] problem in
+    endpoint.quota.reserve(footprint)
+    pool.intake.add(ItemOffer(items, use, from: origin)) { [self, footprint] problem in
+      endpoint.quota.release(footprint)
       if let problem { return refuse(problem) }
       endpoint.room.held -= draft.bytes
       exchange.respond(
@@ -183,6 +194,13 @@ extension Problem {
       status: 409, code: "pool_in_use", title: "The pool receives the results of a batch",
       detail: "The batch \(batch.text) puts its results into \(name), and closes it when it ends. To end it now, "
         + "cancel that batch.")
+  }
+
+  fileprivate static func overQuota(pool name: String) -> Problem {
+    .overQuota(
+      instance: "/pools/\(name)",
+      fix: "continue with a new pool and batch and close this pool (`ignareo pool \(name) close`), which lets "
+        + "retention delete it and its batches once its items are used")
   }
 
   fileprivate static let itemsTooLarge = Problem(

@@ -165,7 +165,6 @@ final class SubmissionEndpoint {
     _ exchange: HTTPExchange, _ options: SubmissionOptions, _ read: (SubmissionOptions, BatchDraft) -> Void
   ) throws(Problem) {
     if let trouble = journal.engine.trouble { throw .noSpace(trouble) }
-    guard dispatcher.book.makeRoom() else { throw .full }
     if let key = options.scopedKey(of: exchange) {
       switch dispatcher.book.use(ofKey: key) {
       case .reading?: throw .keyInUse
@@ -174,6 +173,7 @@ final class SubmissionEndpoint {
       case nil: try dispatcher.book.lostKeys.check(key)
       }
     }
+    guard dispatcher.book.makeRoom() else { throw .full }
     if let caller = exchange.caller, caller.role < .operate,
       dispatcher.book.running(of: caller.name) >= CoordinatorLimits.batchesByToken
     {

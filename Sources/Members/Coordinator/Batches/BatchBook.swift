@@ -269,9 +269,11 @@ final class BatchBook {
   }
 
   /// Whether even a small batch would be refused. A batch counts toward the limit while it is still being read.
-  func refusesBatches() -> Bool {
-    let bytes = journal.byteCount + 2 * CoordinatorLimits.batchBytes
-    return retention.decide(bytes: bytes, at: worked.now, usage) == .full && !hasUsedUp()
+  func refusesBatches() -> Bool { isFull(adding: 2 * CoordinatorLimits.batchBytes) }
+
+  /// Whether the size limit is exceeded, and nothing can be deleted now.
+  func isFull(adding bytes: Int = 0) -> Bool {
+    retention.decide(bytes: journal.byteCount + bytes, at: worked.now, usage) == .full && !hasUsedUp()
   }
 
   private func tellDropped(_ count: Int, _ why: String) {

@@ -26,6 +26,7 @@ struct DashboardFrame {
     parts = [
       ("cluster", Self.cluster(dispatcher, report)), ("problems", problems),
       ("rate_per_s", Self.json { $0.double(Self.tenths(dispatcher.keeper.tally.rate(at: now))) }),
+      ("storage", Self.json { $0.object { StorageUsage(dispatcher.book).write(into: &$0) } }),
     ]
     parts += Self.sums(dispatcher, at: now)
     batchCount = dispatcher.book.count

@@ -4,8 +4,8 @@ import JSON
 
 /// The index of one batch's logs. Tasks are numbered from 0 by their index, results from 1 by their `seq`.
 ///
-/// Memory holds four bytes a task (the `seq` of its result) and the `SparsePlaces` of each log; of a batch that has
-/// ended, nothing until it is read.
+/// Memory holds five bytes a task (the `seq` and the expected size of its result) and the `SparsePlaces` of each log;
+/// of a batch that has ended, nothing until it is read.
 /// Guarded by: the loop's thread.
 final class BatchJournal: LogIndex {
   let id: UUIDv7
@@ -38,6 +38,9 @@ final class BatchJournal: LogIndex {
   /// Until the submission is complete, its tasks go to the engine from here; afterwards the journal machine writes.
   @exclusivity(unchecked) private var draft: TaskLog
   weak var writer: JournalWriter?
+  /// Empty once the batch has ended.
+  let account = StorageAccount()
+  @exclusivity(unchecked) private var expectedResults = ExpectedResults()
 
   /// What a reader needs to find results.
   enum ResultIndex {
@@ -53,6 +56,7 @@ final class BatchJournal: LogIndex {
     index = .known(seqs: [], places: SparsePlaces())
     engine.create(tasks)
     engine.create(results)
+    updateAccount(storing: CoordinatorLimits.batchBytes)
   }
 
   /// One that the engine has.
@@ -63,7 +67,9 @@ final class BatchJournal: LogIndex {
     taskCount = recovery.table.count
     resultCount = recovery.resultCount
     taskPlaces = recovery.taskPlaces
+    expectedResults = recovery.expectedResults
     index = .known(seqs: recovery.seqs, places: recovery.resultPlaces)
+    updateAccount(storing: CoordinatorLimits.batchBytes + engine.end(of: tasks) + engine.end(of: results))
   }
 
   init(_ id: UUIDv7, _ engine: any JournalEngine, ended outcome: BatchOutcome) {
@@ -109,6 +115,8 @@ final class BatchJournal: LogIndex {
   func append(_ record: JournalRecord, commits: Bool) { writer?.feed(.record(id, record, commits: commits)) }
 
   func appended(_ chunk: LogChunk, at offset: Int) {
+    expectedResults.update(with: chunk)
+    updateAccount(storing: chunk.bytes.count)
     if chunk.log.kind == .tasks {
       taskCount = chunk.total
       taskPlaces.note(chunk, at: offset)
@@ -126,15 +134,21 @@ final class BatchJournal: LogIndex {
     (index, resultCount) = (.known(seqs: seqs, places: places), chunk.total)
   }
 
-  func truncated(at offset: Int, total: Int) {
+  func truncated(by bytes: Int, at offset: Int, total: Int) {
     (taskCount, nextTask) = (total, nil)
     taskPlaces.cut(at: offset)
+    expectedResults.truncate(to: total)
+    updateAccount(storing: -bytes)
+  }
+
+  private func updateAccount(storing bytes: Int) {
+    account.footprint = Footprint(stored: account.footprint.stored + bytes, reserved: expectedResults.bytes)
   }
 
   // MARK: After its end
 
   func ended() {
-    hasEnded = true
+    (hasEnded, expectedResults, account.footprint) = (true, ExpectedResults(), .zero)
     onIndexed(self)
   }
 

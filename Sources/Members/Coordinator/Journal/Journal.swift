@@ -10,6 +10,7 @@ import Messages
 final class Journal {
   let engine: any JournalEngine
   let writer: JournalWriter
+  private let ledger = StorageLedger()
   private var batches: [UUIDv7: BatchJournal] = [:]
   private var pools: [UUIDv7: PoolJournal] = [:]
   /// Ended batches that hold their index, and how many tasks they have together.
@@ -42,6 +43,7 @@ final class Journal {
 
   private func hold(_ pool: PoolJournal) -> PoolJournal {
     pools[pool.id] = pool
+    ledger.add(pool.account)
     return pool
   }
 
@@ -65,6 +67,7 @@ final class Journal {
     journal.onLostResults = { [weak self] in self?.onLostResults($0, $1) }
     journal.onLostTasks = { [weak self] in self?.onLostTasks($0, $1, $2) }
     batches[journal.id] = journal
+    ledger.add(journal.account)
     return journal
   }
 
@@ -89,8 +92,9 @@ final class Journal {
   }
 
   private func forget(_ batch: UUIDv7) {
-    pools[batch] = nil
-    guard batches.removeValue(forKey: batch) != nil else { return }
+    if let pool = pools.removeValue(forKey: batch) { ledger.remove(pool.account) }
+    guard let journal = batches.removeValue(forKey: batch) else { return }
+    ledger.remove(journal.account)
     if let place = indexed.firstIndex(where: { $0.id == batch }) {
       indexedTasks -= indexed.remove(at: place).taskCount
     }
@@ -120,6 +124,9 @@ final class Journal {
     engine.byteCount + writer.machine.queued.bytes + shelved.bytes + (batches.count + shelved.batches)
       * CoordinatorLimits.batchBytes
   }
+
+  /// The part of `byteCount` that retention may not delete, and what those batches and pools will still write.
+  var running: Footprint { ledger.total + Footprint(stored: writer.machine.queued.bytes) }
 }
 
 /// Tasks that were read, to be found by their index.

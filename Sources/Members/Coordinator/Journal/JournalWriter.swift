@@ -6,7 +6,7 @@ import Loop
 protocol LogIndex: AnyObject {
   func appended(_ chunk: LogChunk, at offset: Int)
   /// The log of tasks or items ends at that offset again, with so many of them.
-  func truncated(at offset: Int, total: Int)
+  func truncated(by bytes: Int, at offset: Int, total: Int)
 }
 
 /// The journal machine's shell: performs its writes on the engine, and passes its other effects on.
@@ -79,7 +79,7 @@ final class JournalWriter {
       engine.makeDurable(commit.log) { [weak self] in self?.feed(.committed(commit)) }
     case .truncate(let log, let bytes, let total, let erasure):
       let offset = engine.end(of: log) - bytes
-      index(log.owner)?.truncated(at: offset, total: total)
+      index(log.owner)?.truncated(by: bytes, at: offset, total: total)
       engine.cut(log, at: offset) { [weak self] in self?.feed(.erased(erasure)) }
     case .drop(let id, let erasure):
       onDropped(id)

@@ -59,6 +59,13 @@ final class PoolBook: @unchecked Sendable {
 
   func batches(of pool: PoolRecord) -> [UUIDv7] { machine.batches(of: pool.id) }
 
+  /// Includes the batches that its items have become, where a pool of URLs has most of its bytes.
+  func storedBytes(of name: String) -> Int {
+    guard let pool = byName[name] else { return 0 }
+    let takers = pool.isLent ? [] : batches(of: pool).compactMap { dispatcher.book[$0] }
+    return takers.reduce(pool.journal.account.footprint.stored) { $0 + $1.journal.account.footprint.stored }
+  }
+
   /// The pool of this name, made where there is none.
   func open(_ name: String) throws(Problem) -> PoolRecord {
     if let pool = byName[name] { return pool }
@@ -198,6 +205,9 @@ final class PoolBook: @unchecked Sendable {
       effects.removeAll(keepingCapacity: true)
     }
     inputs.removeAll()
+    while let id = machine.popChangedPool() {
+      if let pool = byID[id] { pool.journal.updateAccount(for: state(of: pool)) }
+    }
   }
 
   private func perform(_ effect: PoolMachine.Effect) {

@@ -59,6 +59,7 @@ extension ClusterView {
       }
     }
     metrics.gauge("ignareo_journal_pending_bytes", "Journal bytes not yet on disk.", engine.pendingBytes)
+    StorageUsage(service.dispatcher.book).write(into: &metrics)
     let pools = service.pools.totals
     metrics.gauge("ignareo_pools", "Number of item pools.", pools.pools)
     metrics.gauge("ignareo_pool_items", "Items of all pools, by state.") {

@@ -51,6 +51,7 @@ struct BatchStatus {
   var unservable = 0
   /// Why results cannot be stored.
   var journalError: (isDiskFull: Bool, message: String)?
+  var fullStorage: FullStorage?
   /// What was changed since the batch began.
   var priority: Int?
   var limits: [(key: String, words: String)] = []
@@ -112,6 +113,8 @@ struct BatchStatus {
     if waitingFor == nil, let pools = value["missing_items"]?.elements?.compactMap(\.string), !pools.isEmpty {
       waitingFor = "items in \(pools.joined(separator: ", "))"
     }
+    fullStorage = value["storage_full"].map(FullStorage.init)
+    if fullStorage != nil { waitingFor = "storage (--keep)" }
     value["nodes"]?.forEachMember { node, tasks in
       if let tasks = tasks.int { nodes.append(NodeShare(node: node.string, tasks: tasks)) }
     }

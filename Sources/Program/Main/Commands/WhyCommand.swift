@@ -34,6 +34,8 @@ extension Command {
           text.insert(contentsOf: WhyCommand.failures(errors), at: 1)
           if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { text.append(advice) }
         }
+        // No other fix has an effect while the store is full.
+        text.insert(contentsOf: BatchStatus(answer)?.fullStorage?.sentences ?? [], at: 0)
         // The explanation of the batch stands even if the nodes cannot be listed.
         if let nodes = try? await client.poll("/nodes?role=node") { text += WhyCommand.problems(nodes) }
         let lines = text.map { Explained.folded(Table.printable($0), to: Terminal.outputColumns) + "\n" }
@@ -67,6 +69,7 @@ enum WhyCommand {
       return ["It waits for nothing: \(ended) have ended\(failed)."]
     }
     var lines = ["\(Quantity.count(batch.running)) running, \(Quantity.count(batch.queued)) queued."]
+    guard batch.fullStorage == nil || batch.isPaused else { return lines }
     if batch.isPaused {
       lines.append(batch.stopReason.map { "It is paused: \($0)." } ?? sentence("paused", answer))
     } else if let nodes = answer["unreachable_nodes"]?.elements {

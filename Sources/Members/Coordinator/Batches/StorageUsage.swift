@@ -1,0 +1,30 @@
+import Batch
+import JSON
+import Net
+
+/// The journal's size compared with `--keep`, as metrics, the dashboard and a stalled batch report it.
+struct StorageUsage {
+  private let limit: Int
+  /// Bytes that retention may not delete.
+  private let running: Int
+  private let finished: Int
+
+  init(_ book: BatchBook) {
+    (limit, running) = (book.keep.bytes, book.journal.running.stored)
+    finished = book.journal.byteCount - running
+  }
+
+  func write(into metrics: inout MetricsWriter) {
+    metrics.gauge("ignareo_storage_limit_bytes", "The size limit of --keep.", limit)
+    metrics.gauge("ignareo_stored_bytes", "Size of batches and pools. Retention may delete only `finished` ones.") {
+      $0.sample(running, ["state": "running"])
+      $0.sample(finished, ["state": "finished"])
+    }
+  }
+
+  func write(into object: inout JSONWriter) {
+    if limit < Retention.forever.bytes { object.member("limit_bytes", limit) }
+    object.member("running_bytes", running)
+    object.member("finished_bytes", finished)
+  }
+}

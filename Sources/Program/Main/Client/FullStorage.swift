@@ -1,0 +1,31 @@
+import JSON
+
+/// A batch's `storage_full`: the coordinator has reached the size limit of `--keep`, and dispatches nothing.
+struct FullStorage {
+  private let limit: Int
+  private let running: Int
+  private let largest: (id: String, bytes: Int)?
+
+  init(_ json: JSONValue) {
+    (limit, running) = (json["limit_bytes"]?.int ?? 0, json["running_bytes"]?.int ?? 0)
+    largest = json["largest_batch"]?.string.map { ($0, json["largest_batch_bytes"]?.int ?? 0) }
+  }
+
+  /// The cause, and then the fix.
+  var sentences: [String] {
+    let cause = "The storage limit is reached, so no task starts: --keep allows \(Quantity.bytes(limit))"
+    guard running > limit else {
+      return [
+        "\(cause), and finished batches that are not read yet hold the last of it.",
+        "Retention deletes such a batch a minute after its end or its latest read.",
+      ]
+    }
+    let fix = "Restart the coordinator with a larger --keep, or free space: drop a pool, or cancel a batch."
+    let batch = largest.map {
+      "The largest batch holds \(Quantity.bytes($0.bytes)). `ignareo cancel \($0.id)` gives up its unfinished tasks, "
+        + "and retention may then delete its results."
+    }
+    return ["\(cause), and running batches and pools hold \(Quantity.bytes(running)).", fix]
+      + [batch].compactMap(\.self)
+  }
+}
