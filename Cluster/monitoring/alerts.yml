@@ -46,6 +46,16 @@ groups:
             `deposed`, `twin_active`: another coordinator has a copy of its data; stop this one.
             `stale`: start the coordinator with the newest data, or run `ignareo takeover`.
 
+      - alert: IgnareoStorageFillsUp
+        expr: |
+          ignareo_stored_bytes{job="ignareo", state="running"}
+            / ignoring (state) ignareo_storage_limit_bytes{job="ignareo"} > 0.8
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "Running batches and pools use {{ $value | humanizePercentage }} of --keep on {{ $labels.instance }}"
+          action: "Close long-lived open batches and pools, so that retention can delete them, or raise --keep."
+
       - alert: IgnareoNoActiveCoordinator
         expr: |
           max by (journal) (ignareo_group_active{job="ignareo"}) == 0

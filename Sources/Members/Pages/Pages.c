@@ -96,6 +96,9 @@ BYTES(report_js) = {
 BYTES(results_js) = {
 #embed "Files/results.js"
 };
+BYTES(storage_js) = {
+#embed "Files/storage.js"
+};
 BYTES(style_css) = {
 #embed "Files/style.css"
 };
@@ -148,6 +151,7 @@ static const struct PageFile files[] = {
     FILE("problemtexts.js", problemtexts_js),
     FILE("report.js", report_js),
     FILE("results.js", results_js),
+    FILE("storage.js", storage_js),
     FILE("style.css", style_css),
     FILE("submit.js", submit_js),
     FILE("sum.js", sum_js),

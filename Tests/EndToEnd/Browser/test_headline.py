@@ -1,11 +1,13 @@
 """What the overview ranks first, and how outcomes that are not a success look."""
 
+import contextlib
 import importlib
 import pathlib
 import shutil
 import subprocess
 
 import pytest
+from conftest import Cluster, Page
 from test_roles import log_in
 
 
@@ -34,6 +36,20 @@ def test_a_requested_limit_is_green_and_hides_no_problem(solo, fresh):
     page.sees("h1", "1 node dead")
     page.click(".problems a", "Details")
     page.sees("td.state", "dead")
+
+
+def test_the_storage_is_shown_and_warns_before_it_is_full(harness, driver):
+    with contextlib.closing(harness.Cluster(coordinator_flags=("--keep", "1MB"))) as members:
+        page, api = Page(driver, members.url), Cluster({"coordinator": members.url, "children": []})
+        api.submit({"task": "echo", "args": "x" * 100_000}, open=True)
+        page.open("/")
+        assert "kB running and 0 B finished, of 1.0 MB" in page.sees(".storage", "Storage: 20")
+        assert page.count(".sign.good") == 1
+        api.submit({"task": "echo", "args": "x" * 320_000}, open=True)
+        page.sees("h1", "The storage is filling up")
+        page.sees(".problems li", "raise --keep")
+        page.check_log()
+        driver.get("about:blank")
 
 
 @pytest.fixture

@@ -102,6 +102,22 @@ def test_the_alert_for_an_ejected_node_names_it_and_the_cause():
     check_alerts(test)
 
 
+@pytest.mark.parametrize(("running", "count"), [(79, 0), (81, 1)])
+def test_the_storage_alert_counts_only_running_batches(running, count):
+    series = {
+        'ignareo_storage_limit_bytes{job="ignareo"}': 100,
+        'ignareo_stored_bytes{job="ignareo", state="running"}': running,
+        'ignareo_stored_bytes{job="ignareo", state="finished"}': 90,
+    }
+    firing = 'count(ALERTS{alertname="IgnareoStorageFillsUp", alertstate="firing"})'
+    test = {
+        "interval": "1m",
+        "input_series": [{"series": name, "values": f"{value}x5"} for name, value in series.items()],
+        "promql_expr_test": [{"expr": firing, "eval_time": "3m", "exp_samples": [{"value": 1}] * count}],
+    }
+    check_alerts(test)
+
+
 def test_the_failover_alerts():
     def check(coordinators, *alerts):
         series = []

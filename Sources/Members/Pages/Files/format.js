@@ -22,6 +22,13 @@ export function share(part, total) {
   return tenth.format(Math.min(99.9, Math.max(0.1, percent))) + " %";
 }
 
+/** In decimal units, as the command line prints sizes. */
+export function bytes(value) {
+  const units = ["B", "kB", "MB", "GB", "TB"];
+  const power = Math.min(units.length - 1, Math.floor(Math.log10(Math.max(1, value)) / 3));
+  return `${(power ? tenth : whole).format(value / 1000 ** power)} ${units[power]}`;
+}
+
 export function milliseconds(value) {
   if (value === null || value === undefined) return "–";
   if (value < 10) return (value < 0.05 ? "0" : tenth.format(value)) + " ms";

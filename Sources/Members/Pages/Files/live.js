@@ -10,6 +10,7 @@ export const live = {
   at: null,
   cluster: null,
   tasks: null,
+  storage: null,
   waiting: {},
   rate: 0,
   rates: [],
@@ -122,7 +123,9 @@ export function take(frame) {
     sums = { seconds: 0, results: 0 };
   }
   live.at = frame.at ?? live.at;
-  for (const name of ["cluster", "tasks", "waiting", "problems", "rates"]) if (frame[name]) live[name] = frame[name];
+  for (const name of ["cluster", "tasks", "storage", "waiting", "problems", "rates"]) {
+    if (frame[name]) live[name] = frame[name];
+  }
   if (frame.rate_per_s !== undefined) live.rate = frame.rate_per_s;
   if (!frame.full) takeRate();
   if (frame.names) takeNames(frame.names);

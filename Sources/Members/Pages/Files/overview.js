@@ -9,6 +9,7 @@ import { h, show, text } from "./dom.js";
 import { count, rate } from "./format.js";
 import { live } from "./live.js";
 import { problems } from "./problems.js";
+import { storageText } from "./storage.js";
 import { sum } from "./sum.js";
 import { submit } from "./submit.js";
 import { t } from "./texts.js";
@@ -23,12 +24,13 @@ export function overview(context) {
   const wide = ["created", "owner", "rate", "reason", "errors"];
   const batches = batchTable(["name", "created", "owner", "progress", "done", "rate", "eta", "reason", "errors"], wide);
   const shown = h("span.soft");
+  const storage = h("p.soft.storage");
   const first = empty(context);
   const more = page => h("a", { href: path(page) }, t("all_" + page));
   const work = h("div",
     h("section", { "aria-label": t("tasks") }, totals.node),
     h("section.throughput", h("div.heading", h("h2", t("throughput")), now, idle), line.node),
-    h("section", h("div.heading", h("h2", t("batches")), shown, more("batches")), batches.node));
+    h("section", h("div.heading", h("h2", t("batches")), shown, more("batches")), batches.node, storage));
   const problem = trouble();
   const page = h("div",
     verdict.node, first, work,
@@ -51,6 +53,7 @@ export function overview(context) {
       const rows = live.batches.order.slice(0, 20);
       batches.update(rows);
       text(shown, t("n_of_m", { n: count(rows.length), m: count(live.batches.count) }));
+      show(text(storage, live.storage && storageText(live.storage)), Boolean(live.storage));
     }
     cells.update();
   });

@@ -5,6 +5,7 @@ import { attribute, h, list, show, text } from "./dom.js";
 import { expiry } from "./expiry.js";
 import { count, limit, since, span, tasks } from "./format.js";
 import { live, nodeStates } from "./live.js";
+import { storageProblems } from "./storage.js";
 import { t } from "./texts.js";
 
 /** Kinds of problems by level, in order. The user asked for a limit, and upgrades take time: both only inform. */
@@ -13,7 +14,7 @@ const levels = {
     "journal", "expired", "dead", "unreachable", "ejected", "impaired", "task_type", "where", "errors", "retries",
     "host_down", "expiry_bad",
   ],
-  warn: ["suspect", "node", "degraded", "dns", "silent", "unknown", "expiry_warn", "failed"],
+  warn: ["suspect", "node", "degraded", "storage", "dns", "silent", "unknown", "expiry_warn", "failed"],
   info: ["limit", "outdated"],
 };
 const order = Object.values(levels).flat();
@@ -26,7 +27,10 @@ export function problems() {
   const headline = h("span");
   const items = h("ol.problems");
   function update(isEmpty) {
-    const found = [...reported(), ...nodeProblems(), ...outcomeProblems(), ...certificateProblems(), ...outdated()];
+    const found = [
+      ...reported(), ...nodeProblems(), ...outcomeProblems(), ...certificateProblems(), ...outdated(),
+      ...storageProblems(live.storage),
+    ];
     found.sort((a, b) => rank(a) - rank(b));
     const worst = found.find(problem => levelOf(problem) !== "info");
     sign.className = "sign " + (worst ? levelOf(worst) : "good");

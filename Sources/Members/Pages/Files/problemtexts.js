@@ -2,6 +2,7 @@
 
 export const problemTexts = {
   headline_journal: ["The journal cannot be written", "无法写入日志"],
+  headline_storage: ["The storage is filling up", "存储空间即将用尽"],
   headline_dead: ["{nodes} dead", "{nodes}失联"],
   headline_suspect: ["{nodes} not responding", "{nodes}无响应"],
   headline_unreachable: ["{node} is unreachable", "无法连接 {node}"],
@@ -41,6 +42,10 @@ export const problemTexts = {
   problem_where: ["No reachable node has the tags {tags}: {tasks} queued ({age})", "{tasks}：无可连接节点带有 {tags}（{age}）"],
   problem_node: ["{node} is {state} and has {tasks} ({age})", "{node} {state}，占有 {tasks}（{age}）"],
   problem_journal: ["Journal error: {text}", "磁盘有问题：{text}"],
+  problem_storage: [
+    "Running batches and pools use {share} of --keep ({limit}). Close long-lived ones, or raise --keep",
+    "运行中的批次和池占用了 --keep（{limit}）的 {share}。请关闭长期运行的批次和池，或调高 --keep",
+  ],
   problem_errors: ["Failures per minute: {count}, with {code}{host}", "每分钟 {count} 次失败：{code}{host}"],
   problem_retries: [
     "Failed attempts per minute: {count}, with {code}{host}; they are being retried",

@@ -111,6 +111,11 @@ const texts = {
   rate_chart: ["Results per second over the last 5 minutes", "最近 5 分钟每秒结果数"],
   nothing_left: ["idle", "没有待办任务"],
   batches: ["Batches", "批次"],
+  storage: ["Storage: {running} running, {finished} finished", "存储：运行中 {running}，已结束 {finished}"],
+  storage_limited: [
+    "Storage: {running} running and {finished} finished, of {limit} (--keep)",
+    "存储：运行中 {running}，已结束 {finished}，上限 {limit}（--keep）",
+  ],
   all_batches: ["All batches", "全部批次"],
   search_batches: ["Name, id or owner", "搜索名称、id 或提交者"],
   searched_batches: ["searched {n} batches", "已搜索 {n} 个批次"],
@@ -166,6 +171,10 @@ const texts = {
   total_grows: ["still growing", "总数仍在增长"],
   figure_retried: ["Retries", "重试次数"],
   why_waits: ["Why tasks are queued", "为什么等待"],
+  why_storage: [
+    "The storage limit is reached, so no task starts. Raise --keep, drop a pool or cancel a batch.",
+    "已达到存储上限，任务无法开始。请调高 --keep、删除池或取消批次。",
+  ],
   why_capacity: [
     "Waiting for capacity: all nodes are fully used. Add nodes to increase throughput.",
     "等待空位：节点已满负荷运行。增加节点会有帮助。",

@@ -37,6 +37,7 @@ export function waits(id, refresh = null, mayChange = () => false) {
   }
 
   function sentence(reason, batch) {
+    if (reason === "capacity" && batch.storage_full) return t("why_storage");
     if (reason === "limit" && line) {
       const end = line.eta_s ? t("about", { time: span(line.eta_s) }) : "";
       return t("why_limit_last", { key: line.key, limit: limit(line), end });
