@@ -81,6 +81,8 @@ class Coordinator:
         self.preferred = self.listed[0]
         self.journals: dict[Address, str] = {}
         """The `journal_id` of each coordinator that has reported one."""
+        self.is_private = False
+        """Whether it is this program's local cluster. Set before the first task."""
         has_tls = any(address.is_https for address in self.listed)
         self._context = ssl.create_default_context(cafile=self._ca) if has_tls else None
 

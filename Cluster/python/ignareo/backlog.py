@@ -1,4 +1,4 @@
-"""The tasks of one batch that have no result yet, shared by the program's threads, the sender and the reader."""
+"""The tasks of one chain that have no result yet, shared by the program's threads, the sender and the readers."""
 
 from __future__ import annotations
 
@@ -20,22 +20,22 @@ TASK_COST = 256
 QUEUED_BYTES = 16 << 20
 """Backpressure: `add` waits while more than that is unsent."""
 SENDER, READER = "ignareo-tasks", "ignareo-results"
-"""The names of a batch's threads."""
+"""The names of a chain's threads."""
 
 Outgoing = tuple[str, bytes, TaskFuture]
-"""A task's id, its line and its future."""
+"""A task's id, its JSON and its future."""
 Failure = Callable[[], BaseException]
 """Makes an error for each future, because raising one changes it."""
 
 
 class Work(NamedTuple):
     tasks: list[Outgoing]
-    unwanted: list[int]
-    """The indexes of sent tasks to cancel."""
+    unwanted: list[TaskFuture]
+    """Sent tasks to cancel."""
 
 
 class Closed(RuntimeError):
-    """The batch takes no more tasks; the cluster may have a newer one."""
+    """The chain takes no more tasks; the cluster may have a newer one."""
 
     def __str__(self) -> str:
         return "cannot submit to a cluster that was shut down"
@@ -57,7 +57,7 @@ class Backlog:
         self._queue: deque[tuple[bytes, TaskFuture]] = deque()
         self._queued_bytes = 0
         self._taken = 0
-        # By the id that each task has in the batch. The last ones may be in a request that has no response yet.
+        # By the id that each task has in its batch. The last ones may be in a request that has no response yet.
         self._sent: dict[str, TaskFuture] = {}
         self._unwanted: deque[TaskFuture] = deque()
         self._is_delivering = False
@@ -160,7 +160,7 @@ class Backlog:
         self.fail(CancelledError)
         self.loss = None
 
-    # For the sender and the reader.
+    # For the sender and the readers.
 
     def take(self, is_done: Callable[[], bool], timeout: float) -> Work | None:
         """Waits for work, which is empty after the timeout. None if there is none and `is_done`.
@@ -174,10 +174,10 @@ class Backlog:
             if self.cancelled.is_set():
                 raise Stopped
             tasks = self._take_tasks()
-            indexes = [self._unwanted.popleft().index for _ in range(len(self._unwanted))]
-            if not tasks and not indexes and is_done():
+            unwanted = [self._unwanted.popleft() for _ in range(len(self._unwanted))]
+            if not tasks and not unwanted and is_done():
                 return None
-        return Work(tasks, [index for index in indexes if index is not None])
+        return Work(tasks, unwanted)
 
     def _may_take(self) -> bool:
         return bool(self._queue) and (self._max_workers is None or len(self._sent) < self._max_workers)
@@ -193,11 +193,30 @@ class Backlog:
                 name = f"{self._prefix}-{self._taken}"
                 # From now on `fail` finds it here.
                 self._sent[name], future.is_sent = future, True
-                tasks.append((name, b'%b,"id":"%b"}\n' % (task[:-1], name.encode()), future))
+                tasks.append((name, task, future))
         self._queued_bytes -= size
         self._is_delivering = bool(tasks)
         self._progress.notify_all()
         return tasks
+
+    def put_back(self, tasks: list[Outgoing]) -> None:
+        """Returns tasks that the coordinator has not accepted to the front of the queue."""
+        withdrawn = []
+        with self._lock:
+            for name, task, future in reversed(tasks):
+                if self._sent.pop(name, None) is None:
+                    continue
+                if future.cancel_requests:
+                    withdrawn.append(future)
+                else:
+                    future.is_sent = False
+                    self._queue.appendleft((task, future))
+                    self._queued_bytes += len(task) + TASK_COST
+            failure = self.failure
+        for future in withdrawn:
+            future.set_cancelled()
+        if failure:
+            self.fail(failure, only_queued=True)
 
     def delivered(self) -> None:
         with self._lock:
@@ -214,6 +233,10 @@ class Backlog:
             if self._max_workers is not None:
                 self._wake_sender()
             return futures
+
+    def wake_sender(self) -> None:
+        with self._lock:
+            self._wake_sender()
 
     def end(self) -> None:
         with self._lock:

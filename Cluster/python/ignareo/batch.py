@@ -1,143 +1,88 @@
-"""One open batch at the coordinator, as the program's threads see it."""
+"""One open batch at the coordinator, and when the sender continues in a new one."""
 
 from __future__ import annotations
 
-import os
-import time
-import weakref
+from collections.abc import Sequence
+from typing import Any
 
-from ignareo.backlog import Backlog
-from ignareo.control import TaskControl
-from ignareo.futures import TaskFuture, log
+from ignareo.backlog import Outgoing
 from ignareo.reader import Reader
-from ignareo.sender import CANCEL_S, Sender
-from ignareo.settings import Settings
-from ignareo.tasks import Kind
 from ignareo.uploads import Uploads
 
 TASKS = 1_000_000
 """A batch that has had so many takes no more, so that the coordinator can forget it in a program that never ends."""
-START_REPORT_S = 0.25
-"""A batch's first tasks wait for a new worker process, and their node reports their start a little after it."""
-
-open_batches: weakref.WeakSet[Batch] = weakref.WeakSet()
+DELIVERED_BYTES = 64 << 20
+"""After so much of tasks and results, a batch is replaced as soon as the program would not notice."""
+OPERATOR_FIELDS = ("paused", "in_doubt", "limits", "priority", "stop_after")
+"""Fields of a batch that its successor would not have."""
 
 
 class Batch:
-    """Guarded by: its parts; a race for `_start_known_by` lets two callers wait."""
+    """Guarded by: the sender's thread."""
 
-    def __init__(self, settings: Settings, previous: Batch | None = None) -> None:
-        self._backlog: Backlog = Backlog(settings.max_workers, awaits_added=settings.on_added is not None)
-        self._uploads = Uploads()
-        self._control = TaskControl(settings.coordinator)
-        self._reader = Reader(settings, self._backlog)
-        # `max_workers` holds over all batches, so with it they run one after the other.
-        after = previous._backlog if previous and settings.max_workers else None
-        self._sender = Sender(settings, self._backlog, uploads=self._uploads, control=self._control, after=after)
-        self._pid = os.getpid()
-        self._start_known_by = 0.0
-        self.finishes = False
-        """Whether the program's end waits for it, and does not cancel it."""
+    def __init__(self, reader: Reader) -> None:
+        self.id = reader.batch
+        self.reader = reader
+        self.uploads = Uploads()
+        self._task_count = 0
+        self._task_bytes = 0
+        self._review_at = DELIVERED_BYTES
+        self._is_serial = False
+        self._may_add = False
 
     @property
     def is_full(self) -> bool:
-        return self._backlog.task_count >= TASKS or self._uploads.is_full
+        return self._task_count >= TASKS or self.uploads.is_full
 
     @property
-    def is_over(self) -> bool:
-        return self._backlog.over.is_set()
+    def adds_tasks(self) -> bool:
+        """Whether its tasks have added tasks, or call `ignareo.add`."""
+        return self._may_add or self.reader.has_added
 
     @property
-    def is_lost(self) -> bool:
-        return self._backlog.is_lost
+    def is_mostly_delivered(self) -> bool:
+        return 0 < self._task_count <= 2 * self.reader.result_count
 
     @property
-    def has_losses(self) -> bool:
-        return self._backlog.loss is not None
+    def is_review_due(self) -> bool:
+        """Whether the sender should ask the coordinator if the batch can be replaced."""
+        return self._delivered_bytes >= self._review_at
 
     @property
-    def unfinished(self) -> int:
-        return sum(not future.cancel_requests for future in self._backlog.futures())
+    def _delivered_bytes(self) -> int:
+        delivered = min(self.reader.result_count, self._task_count)
+        return self.reader.byte_count + self._task_bytes * delivered // max(1, self._task_count)
 
-    def add(self, task: bytes, kind: Kind) -> TaskFuture:
-        """Takes a task, a JSON object, and waits while too many are on their way already."""
-        future = TaskFuture()
-        future.owner, future.kind = self, kind
-        if kind is not self._reader.added_kind and kind.is_function:
-            for code in kind.code:
-                self._uploads.add(code)
-            self._reader.added_kind = kind
-        self._backlog.add(task, future)
-        if not self._sender.is_started:
-            open_batches.add(self)
-            self._sender.start(self._opened)
-        return future
+    def prepare(self, tasks: Sequence[Outgoing]) -> int:
+        """Queues the code of the first tasks for upload, and returns how many of them fit: at least one."""
+        last = None
+        fitting = tasks[: TASKS - self._task_count]
+        for count, (_, _, future) in enumerate(fitting, 1):
+            if future.kind is last:
+                continue
+            last = future.kind
+            self._is_serial |= last.is_serial
+            self._may_add |= last.may_add
+            if last.is_function:
+                self.reader.added_kind = last
+            for code in last.code:
+                self.uploads.add(code)
+            if self.uploads.is_full:
+                return count
+        return len(fitting)
 
-    def _opened(self, batch: str) -> None:
-        """The sender's reference to this method keeps the batch in `open_batches` until it is over."""
-        self._reader.start(batch)
+    def count_accepted(self, tasks: int, size: int) -> None:
+        self._task_count += tasks
+        self._task_bytes += size
 
-    def withdraw(self, future: TaskFuture, *, interrupts: bool = False) -> bool:
-        """Returns whether the task is cancelled, durably so if it was sent."""
-        if future.has_started and not interrupts:
-            return False
-        if self._backlog.withdraw(future):
-            return True
-        index = self._backlog.index_of(future, CANCEL_S)
-        state = None if index is None else self._control.cancel(self._sender.batch, index, interrupts=interrupts)
-        if state == "started":
-            self._backlog.keep(future)
-        return state == "cancelled"
+    def review(self, document: dict[str, Any]) -> bool:
+        """Whether a successor would run further tasks as this batch would. If not, the next review is due later.
 
-    def withdraw_later(self, future: TaskFuture) -> None:
-        self._backlog.withdraw_later(future)
-
-    def is_running(self, future: TaskFuture) -> bool:
-        if not future.is_sent or future.has_started:
-            return future.is_sent
-        index = self._backlog.index_of(future, CANCEL_S)
-        # Only the first call waits, so that asking about many queued tasks stays quick.
-        self._start_known_by = self._start_known_by or time.monotonic() + START_REPORT_S
-        while index is not None and (state := self._control.state(self._sender.batch, index)) not in ("running", None):
-            if state != "queued" or self._backlog.result_count or time.monotonic() > self._start_known_by:
-                return False
-            time.sleep(START_REPORT_S / 20)
-        return True
-
-    def close(self) -> None:
-        """Takes no more. The batch ends when its tasks have."""
-        self._backlog.close()
-
-    def abandon(self) -> None:
-        self._backlog.abandon()
-
-    def wait(self, timeout: float | None = None) -> None:
-        """Returns when every future is settled."""
-        self._backlog.over.wait(timeout)
-
-    def check(self) -> None:
-        """Raises what has kept results from coming, because the program may not have looked at the futures."""
-        if (loss := self._backlog.loss) and not self._backlog.cancelled.is_set():
-            raise loss()
-
-    def cancel(self) -> None:
-        self._sender.cancel()
-
-    def end_with_program(self) -> None:
-        """The program ends and has not closed it. A forked child leaves its parent's batch alone."""
-        if self._pid != os.getpid() or (self.is_over and not self.has_losses):
-            return
-        if self.finishes:
-            self.close()
-            self.wait()
-        elif self._backlog.futures() or self.has_losses or self._reader.has_added:
-            if unfinished := self.unfinished:
-                log.warning(
-                    "the program has ended and cancels %s; to wait for tasks, use `with Cluster(...)` or call "
-                    "shutdown()",
-                    "1 unfinished task" if unfinished == 1 else f"{unfinished} unfinished tasks",
-                )
-            self.cancel()
-        else:
-            self.close()
-            self._sender.wait()
+        `document` is the coordinator's description of the batch.
+        """
+        self._review_at = max(self._review_at, self._delivered_bytes + DELIVERED_BYTES // 8)
+        self._may_add |= bool(document.get("added") or document.get("skipped"))
+        # Batches take turns, so later tasks would overtake those that run one at a time.
+        keeps_order = not self._is_serial or document["queued"] + document["running"] == 0
+        is_unchanged = document["open"] and not any(name in document for name in OPERATOR_FIELDS)
+        return keeps_order and is_unchanged and not self.adds_tasks

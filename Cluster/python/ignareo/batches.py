@@ -11,7 +11,7 @@ from typing import Any
 
 from ignareo import local, unread
 from ignareo.backlog import READER, SENDER, Closed
-from ignareo.batch import Batch, open_batches
+from ignareo.chain import Chain, open_chains
 from ignareo.connection import Line, Refusal, Unavailable
 from ignareo.errors import ClusterError
 from ignareo.futures import AddedResult, TaskFuture, log
@@ -27,7 +27,7 @@ _open: weakref.WeakSet[Batches] = weakref.WeakSet()
 
 
 class Batches:
-    """The batch that takes the tasks now, and before it those that have not ended: full ones, and one for each crawl.
+    """The chain that takes the tasks now, and before it those that were lost, and one for each running crawl.
 
     Guarded by: `_lock`.
     """
@@ -42,7 +42,7 @@ class Batches:
         self._lock = threading.Lock()
         self._pid = os.getpid()
         self._is_closed = False
-        self._all = [Batch(self._settings)]
+        self._all = [Chain(self._settings)]
         _open.add(self)
         # A misspelled URL raises here, and not in the first future.
         line = Line(coordinator)
@@ -87,15 +87,15 @@ class Batches:
         if kind.is_crawl:
             return self._add_crawl(task, kind)
         while True:
-            batch = self._all[-1]
-            if batch.is_full or batch.is_lost:
-                batch = self._replace(batch)
+            chain = self._all[-1]
+            if chain.is_lost:
+                chain = self._replace(chain)
             try:
-                return batch.add(task, kind)
+                return chain.add(task, kind)
             except Closed:
-                # Another thread may have filled it up meanwhile, and holds the lock until it has replaced it.
+                # Another thread may have found it lost meanwhile, and holds the lock until it has replaced it.
                 with self._lock:
-                    if batch is self._all[-1]:
+                    if chain is self._all[-1]:
                         raise
 
     def _add_crawl(self, task: bytes, kind: Kind) -> TaskFuture:
@@ -106,27 +106,27 @@ class Batches:
             with self._lock:
                 self.check_open()
                 *others, current = self._all
-                running = [batch for batch in others if not batch.is_over]
+                running = [chain for chain in others if not chain.is_over]
                 if len(running) < CRAWLS or not may_wait:
-                    crawl = Batch(self._settings)
-                    self._all = [*(batch for batch in others if batch.has_losses or not batch.is_over), crawl, current]
+                    crawl = Chain(self._settings)
+                    self._all = [*(chain for chain in others if chain.has_losses or not chain.is_over), crawl, current]
                     try:
                         return crawl.add(task, kind)
                     finally:
                         crawl.close()
             running[0].wait(0.05)
 
-    def _replace(self, last: Batch) -> Batch:
+    def _replace(self, last: Chain) -> Chain:
         with self._lock:
             if last is self._all[-1] and not self._is_closed:
                 last.close()
-                kept = [batch for batch in self._all if batch.has_losses or not batch.is_over]
-                self._all = [*kept, Batch(self._settings, last)]
+                kept = [chain for chain in self._all if chain.has_losses or not chain.is_over]
+                self._all = [*kept, Chain(self._settings)]
             return self._all[-1]
 
     def __del__(self) -> None:
-        for batch in getattr(self, "_all", ()):
-            batch.abandon()
+        for chain in getattr(self, "_all", ()):
+            chain.abandon()
 
     def close(self, wait: bool) -> None:
         if os.getpid() != self._pid:
@@ -139,15 +139,15 @@ class Batches:
             for inputs in maps:
                 inputs.submit_all()
             with self._lock:
-                batches, self._is_closed = list(self._all), True
-            for batch in batches:
+                chains, self._is_closed = list(self._all), True
+            for chain in chains:
                 # Without `wait`, the program waits at its end, as with any Executor.
-                batch.finishes = True
-            batches[-1].close()
-            for batch in batches if wait else ():
-                batch.wait()
-            for batch in batches if wait else ():
-                batch.check()
+                chain.finishes = True
+            chains[-1].close()
+            for chain in chains if wait else ():
+                chain.wait()
+            for chain in chains if wait else ():
+                chain.check()
         except BaseException:
             self.cancel(reports=True)
             raise
@@ -160,13 +160,13 @@ class Batches:
         if os.getpid() != self._pid:
             return
         with self._lock:
-            batches, self._sized_maps, self._is_closed = list(self._all), [], True
-        if reports and (unfinished := sum(batch.unfinished for batch in batches)):
+            chains, self._sized_maps, self._is_closed = list(self._all), [], True
+        if reports and (unfinished := sum(chain.unfinished for chain in chains)):
             log.warning("%d unfinished tasks are cancelled because of an exception", unfinished)
-        for batch in batches:
+        for chain in chains:
             # What was lost may run on there.
-            if batch.has_losses or not batch.is_over:
-                batch.cancel()
+            if chain.has_losses or not chain.is_over:
+                chain.cancel()
 
 
 def one_at_a_time(callback: Callable[[AddedResult], object]) -> Callable[[AddedResult], object]:
@@ -184,8 +184,8 @@ def one_at_a_time(callback: Callable[[AddedResult], object]) -> Callable[[AddedR
 def _end_with_program() -> None:
     for batches in list(_open):
         batches.report_unsubmitted()
-    for batch in list(open_batches):
-        batch.end_with_program()
+    for chain in list(open_chains):
+        chain.end_with_program()
     for cluster in list(local.running):
         cluster.stop()
     unread.failures.report()

@@ -107,7 +107,7 @@ class Cluster(Executor):
         except BaseException:
             local.stop()
             raise
-        cluster._local = local
+        cluster._local, cluster._coordinator.is_private = local, True
         if cluster._shipper is not None:
             cluster._shipper.inherited = dict(os.environ)
         # Unfinished tasks keep the coordinator's address alive, and so the cluster.

@@ -48,6 +48,11 @@ class Refusal(ClusterError):
         return str(self.problem.get("type", "")).rpartition(":")[2]
 
     @property
+    def is_over_quota(self) -> bool:
+        """The batch takes no more tasks for now, although the coordinator takes other batches."""
+        return self.code == "full" and "instance" in self.problem
+
+    @property
     def passes(self) -> bool:
         """Whether the same call may be taken a little later."""
         return self.status in (429, 502, 503, 504) or self.code == "key_in_use"
@@ -124,7 +129,8 @@ class Line:
                     is_sent = True
                     document = self._exchange(address, method, path, body, key)
                 except (OSError, http.client.HTTPException, Refusal) as error:
-                    if isinstance(error, Refusal) and not error.passes:
+                    # After a quota's refusal, tasks are sent under a new key, so no copy of them may be under way.
+                    if isinstance(error, Refusal) and (not error.passes or (error.is_over_quota and not origin)):
                         self._coordinator.preferred = address
                         raise
                     if is_sent and may_have_arrived(error):

@@ -10,6 +10,7 @@ from typing import Any
 from ignareo.addresses import Coordinator
 from ignareo.connection import Line, Refusal
 from ignareo.errors import ClusterError
+from ignareo.futures import TaskFuture
 
 PATIENCE_S = 5.0
 CANCEL_REQUESTS = 5
@@ -41,8 +42,12 @@ class TaskControl:
                 break
         return state
 
-    def cancel_queued(self, batch: str, indexes: list[int]) -> None:
-        indexes = sorted(indexes)
+    def cancel_queued(self, futures: list[TaskFuture]) -> None:
+        accepted = sorted((future.batch, future.index) for future in futures if future.index is not None)
+        for batch, tasks in itertools.groupby(accepted, lambda task: task[0]):
+            self._cancel_queued(batch, [index for _, index in tasks])
+
+    def _cancel_queued(self, batch: str, indexes: list[int]) -> None:
         for start in range(0, len(indexes), TASKS_PER_REQUEST):
             ranges = list(_ranges(indexes[start : start + TASKS_PER_REQUEST]))
             for first in range(0, len(ranges), RANGES_PER_REQUEST):

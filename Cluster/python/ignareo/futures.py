@@ -13,7 +13,7 @@ from ignareo.errors import TaskError, UnknownOutcome
 from ignareo.tasks import PLAIN, Kind
 
 if TYPE_CHECKING:
-    from ignareo.batch import Batch
+    from ignareo.chain import Chain
 
 log = logging.getLogger("ignareo")
 _notifying = threading.Lock()
@@ -54,11 +54,12 @@ class TaskFuture(Future):  # type: ignore[type-arg]
     Guarded by: its backlog's lock, for the fields below; `_notifying` for `_is_notified`.
     """
 
-    owner: Batch
+    owner: Chain
     kind = PLAIN
     is_sent = False
+    batch = ""
     index: int | None = None
-    """In its batch; None until the coordinator has the task, and for good with an older coordinator."""
+    """In that batch; None until the coordinator has the task, and for good with an older coordinator."""
     cancel_requests = 0
     """Of this program, without those that came after its start."""
     has_started = False

@@ -1,4 +1,4 @@
-"""Warnings about a batch that no future would show."""
+"""Warnings about a chain's batches that no future would show."""
 
 from __future__ import annotations
 
@@ -20,6 +20,8 @@ class Notices:
         self._logged: set[tuple[str, ...]] = set()
 
     def check_waiting(self, batch: dict[str, Any]) -> None:
+        if "storage_full" in batch:
+            self._warn("tasks wait: the coordinator has reached its --keep; see `ignareo why %s`", batch["id"])
         for name in batch.get("missing_task_types", ()):
             if name == TASK_TYPE:
                 self._warn("tasks wait: no node runs code that clients send; start nodes with --python")
@@ -30,6 +32,9 @@ class Notices:
                     "`ignareo tasks` lists the task types",
                     name,
                 )
+
+    def over_quota(self) -> None:
+        self._warn("further tasks wait: the coordinator is near the size limit of its --keep")
 
     def check_source(self, kind: Kind, result: dict[str, Any]) -> None:
         source = result["worker"].get("source")

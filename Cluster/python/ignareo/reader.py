@@ -11,7 +11,7 @@ from typing import Any
 
 from ignareo.backlog import READER, Backlog
 from ignareo.connection import Line, Refusal, Stopped
-from ignareo.errors import ClusterError, Unreachable
+from ignareo.errors import Unreachable
 from ignareo.futures import AddedResult, error_of, log, resolve
 from ignareo.notices import Notices
 from ignareo.settings import Settings
@@ -22,35 +22,34 @@ from ignareo.values import TAG_BYTES
 class Reader:
     """Guarded by: its thread, except for the public fields, where an old value does no harm."""
 
-    def __init__(self, settings: Settings, backlog: Backlog) -> None:
+    def __init__(self, settings: Settings, backlog: Backlog, notices: Notices, batch: str) -> None:
         self._settings = settings
         self._backlog = backlog
-        self._notices = Notices()
+        self._notices = notices
         self._line = Line(settings.coordinator, backlog.cancelled)
-        self._batch = ""
         self._seq = 0
+        self.batch = batch
         self.added_kind = PLAIN
         """How the results of added tasks are decoded."""
         self.has_added = False
+        self.result_count = 0
+        self.byte_count = 0
+        self.last_state: str | None = None
+        """That of the batch, once its results are read."""
 
-    def start(self, batch: str) -> None:
-        self._batch = batch
+    def start(self) -> None:
         threading.Thread(target=self._run, name=READER, daemon=True).start()
 
     def _run(self) -> None:
-        backlog = self._backlog
         try:
-            state = self._follow()
-            if not backlog.is_closed or backlog.has_sent:
-                text = f"batch {self._batch} has ended ({state}) and accepts no more tasks"
-                backlog.fail(lambda: ClusterError(text))
+            self.last_state = self._follow()
         except Stopped:
             pass
         except BaseException as error:
-            backlog.lose(error)
+            self._backlog.lose(error)
         finally:
             self._line.close()
-            backlog.end()
+            self._backlog.wake_sender()
 
     def _follow(self) -> str:
         """Returns the batch's last state."""
@@ -62,7 +61,7 @@ class Reader:
             failure = self._read_stream()
             has_progressed = self._seq > start
             # This call finds the active coordinator, or waits for one; then the stream resumes.
-            batch = self._line.call("GET", f"/batches/{self._batch}", patience=patience)
+            batch = self._line.call("GET", f"/batches/{self.batch}", patience=patience)
             state: str = batch["state"]
             is_exhausted = had_ended and not has_progressed and failure is None
             if state != "running" and (self._seq == _ended(batch) or is_exhausted):
@@ -70,14 +69,14 @@ class Reader:
             if has_progressed or not had_ended:
                 progressed_at = time.monotonic()
             elif time.monotonic() - progressed_at > patience:
-                raise Unreachable(f"the results of batch {self._batch} cannot be read: {failure}")
+                raise Unreachable(f"the results of batch {self.batch} cannot be read: {failure}")
             had_ended = state != "running"
             if (not has_progressed and self._backlog.cancelled.wait(0.1)) or self._backlog.failure:
                 return state
 
     def _read_stream(self) -> Exception | None:
         """Returns the error if the stream broke off."""
-        path = f"/batches/{self._batch}/results?follow=true&after={self._seq}&heartbeat=true"
+        path = f"/batches/{self.batch}/results?follow=true&after={self._seq}&heartbeat=true"
         try:
             for lines in self._line.lines(path):
                 self._take_results(lines)
@@ -92,6 +91,8 @@ class Reader:
     def _take_results(self, lines: list[bytes]) -> None:
         text = b"[%b]" % b",".join(lines)
         results, may_have_tags = json.loads(text), TAG_BYTES in text
+        self.result_count += len(results)
+        self.byte_count += len(text)
         # A flow's `again` inherits the id, but its result follows that of its parent.
         futures = self._backlog.remove([result.get("id", "") for result in results])
         for future, result in zip(futures or (), results):
@@ -111,12 +112,12 @@ class Reader:
     def _take_added(self, result: dict[str, Any], may_have_tags: bool) -> None:
         self.has_added = True
         if self._settings.on_added is not None:
-            future = AddedResult(self._batch, result["index"])
+            future = AddedResult(self.batch, result["index"])
             resolve(future, result, self.added_kind, may_have_tags)
             try:
                 self._settings.on_added(future)
             except Exception:
-                log.exception("on_added failed for task %d of batch %s", future.index, self._batch)
+                log.exception("on_added failed for task %d of batch %s", future.index, self.batch)
         elif result["status"] != "ok":
             self._notices.added_task_failed(error_of(result))
 

@@ -53,6 +53,10 @@ class Kind(NamedTuple):
     code: tuple[Code, ...] = ()
     """Empty unless the function is shipped."""
     is_crawl: bool = False
+    is_serial: bool = False
+    """Whether a limit runs the tasks one at a time, and so in order."""
+    may_add: bool = False
+    """Whether shipped code refers to `ignareo.add`."""
 
 
 Prepared = Callable[[tuple[Any, ...], Mapping[str, Any]], tuple[bytes, Kind]]
@@ -101,6 +105,12 @@ def merged_fields(fn: Callee, declared: Mapping[str, Any], given: Mapping[str, A
         own = program_name() if "limit" in given or isinstance(fn, str) else declaration(fn).name
         fields["key"] = "@host" if isinstance(fn, str) and fn in ("http", "flow") else own
     return fields
+
+
+def is_serial(fn: Callee, given: Mapping[str, Any]) -> bool:
+    declared = getattr(fn, MARK, None)
+    limit = {**(declared.fields if isinstance(declared, Declaration) else {}), **given}.get("limit")
+    return limit is not None and limit.get("concurrency") == 1
 
 
 def program_name() -> str:
@@ -174,6 +184,7 @@ def prepare(fn: Callee, fields: Mapping[str, Any]) -> Prepared:
     else:
         name, declared = declaration(fn)
         kind = Kind(name, is_function=True, source=fingerprint(fn))
+    kind = kind._replace(is_serial=True) if is_serial(fn, fields) else kind
     head = task_head(name, merged_fields(fn, declared, fields))
 
     def encode(args: tuple[Any, ...], kwargs: Mapping[str, Any]) -> tuple[bytes, Kind]:

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import threading
 from collections import deque
 
 from ignareo.connection import Line, Refusal
@@ -15,20 +14,22 @@ BYTE_LIMIT = 32 << 20
 
 
 class Uploads:
-    """Guarded by: `_lock`; only the sender removes from `_unsent`."""
+    """Guarded by: the sender's thread."""
 
     def __init__(self) -> None:
-        self._lock = threading.Lock()
-        self._sizes: dict[str, int] = {}
+        self._hashes: set[str] = set()
         self._unsent: deque[Code] = deque()
-        self.is_full = False
+        self.byte_count = 0
+
+    @property
+    def is_full(self) -> bool:
+        return len(self._hashes) >= COUNT_LIMIT or self.byte_count >= BYTE_LIMIT
 
     def add(self, code: Code) -> None:
-        with self._lock:
-            if code.hash not in self._sizes:
-                self._unsent.append(code)
-                self._sizes[code.hash] = len(code.data)
-                self.is_full = len(self._sizes) >= COUNT_LIMIT or sum(self._sizes.values()) >= BYTE_LIMIT
+        if code.hash not in self._hashes:
+            self._hashes.add(code.hash)
+            self._unsent.append(code)
+            self.byte_count += len(code.data)
 
     def send(self, line: Line, batch: str, patience: float) -> None:
         try:

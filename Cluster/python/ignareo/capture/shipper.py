@@ -71,7 +71,8 @@ class ShippedFunction:
         code, closure = self._deployment.pack(self._fn, self._pickled, self._snapshot, self._task_count)
         stored = dict(zip(("code", "attachment"), (one.hash for one in code)))
         head = shipping.head(self._fn, self._fields, stored, closure, self._instance)
-        self._head = head, Kind(self._label, is_function=True, code=code)
+        is_serial, may_add = tasks.is_serial(self._fn, self._fields), self._snapshot.adds_tasks
+        self._head = head, Kind(self._label, is_function=True, code=code, is_serial=is_serial, may_add=may_add)
         self.is_reusable = self._is_shared and not (closure and closure.inline)
         self._revision = self._snapshot.revision
 

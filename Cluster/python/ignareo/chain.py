@@ -1,0 +1,126 @@
+"""Tasks that go to the coordinator in one batch after another, as the program's threads see them."""
+
+from __future__ import annotations
+
+import os
+import time
+import weakref
+
+from ignareo.backlog import Backlog
+from ignareo.control import TaskControl
+from ignareo.futures import TaskFuture, log
+from ignareo.sender import CANCEL_S, Sender
+from ignareo.settings import Settings
+from ignareo.tasks import Kind
+
+START_REPORT_S = 0.25
+"""The first tasks wait for a new worker process, and their node reports their start a little after it."""
+
+open_chains: weakref.WeakSet[Chain] = weakref.WeakSet()
+
+
+class Chain:
+    """Its batches share one backlog, and so `max_workers` and the order of sending.
+
+    Guarded by: its parts; a race for `_start_known_by` lets two callers wait.
+    """
+
+    def __init__(self, settings: Settings) -> None:
+        self._backlog: Backlog = Backlog(settings.max_workers, awaits_added=settings.on_added is not None)
+        self._control = TaskControl(settings.coordinator)
+        self._sender = Sender(settings, self._backlog, self._control)
+        self._pid = os.getpid()
+        self._start_known_by = 0.0
+        self.finishes = False
+        """Whether the program's end waits for it, and does not cancel it."""
+
+    @property
+    def is_over(self) -> bool:
+        return self._backlog.over.is_set()
+
+    @property
+    def is_lost(self) -> bool:
+        return self._backlog.is_lost
+
+    @property
+    def has_losses(self) -> bool:
+        return self._backlog.loss is not None
+
+    @property
+    def unfinished(self) -> int:
+        return sum(not future.cancel_requests for future in self._backlog.futures())
+
+    def add(self, task: bytes, kind: Kind) -> TaskFuture:
+        """Takes a task, a JSON object, and waits while too many are on their way already."""
+        future = TaskFuture()
+        future.owner, future.kind = self, kind
+        self._backlog.add(task, future)
+        if not self._sender.is_started:
+            open_chains.add(self)
+            self._sender.start(owner=self)
+        return future
+
+    def withdraw(self, future: TaskFuture, *, interrupts: bool = False) -> bool:
+        """Returns whether the task is cancelled, durably so if it was sent."""
+        if future.has_started and not interrupts:
+            return False
+        if self._backlog.withdraw(future):
+            return True
+        index = self._backlog.index_of(future, CANCEL_S)
+        state = None if index is None else self._control.cancel(future.batch, index, interrupts=interrupts)
+        if state == "started":
+            self._backlog.keep(future)
+        return state == "cancelled"
+
+    def withdraw_later(self, future: TaskFuture) -> None:
+        self._backlog.withdraw_later(future)
+
+    def is_running(self, future: TaskFuture) -> bool:
+        if not future.is_sent or future.has_started:
+            return future.is_sent
+        index = self._backlog.index_of(future, CANCEL_S)
+        # Only the first call waits, so that asking about many queued tasks stays quick.
+        self._start_known_by = self._start_known_by or time.monotonic() + START_REPORT_S
+        while index is not None and (state := self._control.state(future.batch, index)) not in ("running", None):
+            if state != "queued" or self._backlog.result_count or time.monotonic() > self._start_known_by:
+                return False
+            time.sleep(START_REPORT_S / 20)
+        return True
+
+    def close(self) -> None:
+        """Takes no more. Its batches end when their tasks have."""
+        self._backlog.close()
+
+    def abandon(self) -> None:
+        self._backlog.abandon()
+
+    def wait(self, timeout: float | None = None) -> None:
+        """Returns when every future is settled."""
+        self._backlog.over.wait(timeout)
+
+    def check(self) -> None:
+        """Raises what has kept results from coming, because the program may not have looked at the futures."""
+        if (loss := self._backlog.loss) and not self._backlog.cancelled.is_set():
+            raise loss()
+
+    def cancel(self) -> None:
+        self._sender.cancel()
+
+    def end_with_program(self) -> None:
+        """The program ends and has not closed it. A forked child leaves its parent's batches alone."""
+        if self._pid != os.getpid() or (self.is_over and not self.has_losses):
+            return
+        if self.finishes:
+            self.close()
+            self.wait()
+        elif self._backlog.futures() or self.has_losses or self._sender.has_added:
+            if unfinished := self.unfinished:
+                log.warning(
+                    "the program has ended and cancels %s; to wait for tasks, use `with Cluster(...)` or call "
+                    "shutdown()",
+                    "1 unfinished task" if unfinished == 1 else f"{unfinished} unfinished tasks",
+                )
+            self.cancel()
+        else:
+            self.close()
+            self._sender.wait()
