@@ -99,10 +99,16 @@ def test_tasks_that_were_accepted_before_a_node_arrived_all_run(cluster, source,
     body *= 5 if text == "x" else 1
     with concurrent.futures.ThreadPoolExecutor(4) as producers:
         accepted = sum(producers.map(lambda _: fill(main, path, body), range(4)))
+
+    def top_up():
+        """Items count for less once they are tasks."""
+        until(lambda: status(main, batch)["total"] == accepted)
+        return fill(main, path, body, lambda count: until(lambda: status(main, batch)["total"] == accepted + count))
+
+    accepted += top_up()
     if restarts:
         main.restart_coordinator()
-        assert fill(main, path, body) <= len(body)
-        accepted = status(main, batch)["total"] if source == "batch" else status(main, "/pools/text")["items"]
+        assert top_up() == 0
     assert accepted * (3 * len(text) + 1_200) > 0.8 * KEEP
     main.member("node", "--join", main.gossip)
     until(lambda: status(main, batch)["ok"] == accepted)
@@ -120,6 +126,14 @@ def test_items_without_a_batch_keep_space_for_their_tasks_and_results(cluster):
     main.call(batch, method="DELETE")
     finished(main, batch)
     assert main.call("/pools/text", method="DELETE")[0] == 204
+    assert stored(main)["running"] == 0
+
+
+def test_reusable_items_reserve_nothing_and_are_freed_as_the_refusal_says(cluster):
+    main = cluster(nodes=0, coordinator_flags=FLAGS)
+    assert fill(main, "/pools/text/items?reuse=1", [TEXT] * 50) * len(TEXT) > 0.85 * KEEP
+    assert "`ignareo pool text drop`" in post(main, "/pools/text/items", [TEXT] * 50)[1]["detail"]
+    assert ignareo("pool", "text", "drop", "--coordinator", main.url).returncode == 0
     assert stored(main)["running"] == 0
 
 
@@ -142,10 +156,11 @@ def test_why_names_the_limit_first_when_results_outgrow_it(cluster, source, fix)
     name = post(main, "/batches", submitted, key="large")[1]["id"]
     batch = f"/batches/{name}"
     until(lambda: "storage_full" in (now := status(main, batch)) and now["running"] == 0)
-    why = ignareo("why", name, "--coordinator", main.url).stdout
-    assert why.startswith("The storage limit is reached")
-    assert f"ignareo cancel {name}" in " ".join(why.split())
-    assert "nodes" not in why
+    for task in ([], [59]):
+        why = ignareo("why", name, *task, "--coordinator", main.url).stdout
+        assert why.startswith("The storage limit is reached")
+        assert f"ignareo cancel {name}" in " ".join(why.split())
+        assert "nodes" not in why
     assert post(main, "/batches", {"tasks": [TASK]})[0] == 503
     assert post(main, "/batches", submitted, key="large")[1]["id"] == name
 

@@ -21,7 +21,7 @@ import Testing
       let mark = writer.mark
       for _ in 0..<Int.random(in: 1...4, using: &random) {
         let payload = [UInt8](
-          repeating: 0, count: Int.random(in: 0...1 << .random(in: 0...14, using: &random), using: &random))
+          repeating: 0, count: Int.random(in: 0...1 << Int.random(in: 0...14, using: &random), using: &random))
         unfinished[writer.total] = payload.count + 512
         writer.appendNumbered { JournalRecord.item(number: 0, bytes: payload[...]).write(into: &$0) }
       }

@@ -66,7 +66,7 @@ enum BatchDocument {
       }
       if isDetailed { AwaitedHost(of: batch, dispatcher)?.write(into: &$0) }
       if isDetailed, batch.outcome == nil { SilentLease.write(of: batch, dispatcher, into: &$0) }
-      if isDetailed, counts.waiting > 0 || batch.feeder != nil { writeFullStorage(dispatcher.book, into: &$0) }
+      if isDetailed, counts.waiting > 0 || batch.isOpen { writeFullStorage(dispatcher.book, into: &$0) }
       if batch.outcome == nil { writeTrouble(batch, counts, dispatcher, into: &$0) }
       writeTimes(batch, progress, dispatcher.loop.now, into: &$0)
       $0.object("nodes") { nodes in

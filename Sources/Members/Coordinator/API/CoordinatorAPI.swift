@@ -275,8 +275,8 @@ extension Problem {
 
   static let full = Problem(
     status: 503, code: "full", title: "The coordinator is full",
-    detail:
-      "Running or unread batches use all the space that --keep allows; retry when one has finished and been read.",
+    detail: "Running or unread batches and pools use all the space that --keep allows. Retry when a batch has "
+      + "finished and been read; or raise --keep, cancel a batch, or drop an unused pool.",
     retryAfter: 10)
 
   static func badRequest(_ detail: String, pointer: String? = nil) -> Problem {

@@ -118,10 +118,10 @@ private final class ItemCall: TaskTaker {
 
   private var use: Pool.Use? { options.reuse.map { .lent($0) } }
 
+  private var isReusable: Bool { use != nil || endpoint.book[name]?.isLent == true }
+
   /// Reusable items cause no tasks by themselves.
-  private var footprint: Footprint {
-    use != nil || endpoint.book[name]?.isLent == true ? Footprint(stored: draft.footprint.stored) : draft.footprint
-  }
+  private var footprint: Footprint { isReusable ? Footprint(stored: draft.footprint.stored) : draft.footprint }
 
   var obstacle: Problem? {
     if let trouble = endpoint.trouble { return trouble }
@@ -130,7 +130,7 @@ private final class ItemCall: TaskTaker {
     if let problem = endpoint.book.obstacle(to: use, of: name) { return problem }
     if draft.bytes > CoordinatorLimits.callBytes { return .itemsTooLarge }
     guard endpoint.quota.admits(footprint, heldBytes: endpoint.book.storedBytes(of: name)) else {
-      return .overQuota(pool: name)
+      return .overQuota(pool: name, isReusable: isReusable)
     }
     return endpoint.room.isFull ? .callsHoldTooMuch : nil
   }
@@ -196,11 +196,13 @@ extension Problem {
         + "cancel that batch.")
   }
 
-  fileprivate static func overQuota(pool name: String) -> Problem {
-    .overQuota(
-      instance: "/pools/\(name)",
-      fix: "continue with a new pool and batch and close this pool (`ignareo pool \(name) close`), which lets "
-        + "retention delete it and its batches once its items are used")
+  fileprivate static func overQuota(pool name: String, isReusable: Bool) -> Problem {
+    let end =
+      isReusable
+      ? "delete this pool once its items are no longer needed (`ignareo pool \(name) drop`)"
+      : "close this pool (`ignareo pool \(name) close`), which lets retention delete it and its batches once its "
+        + "items are used"
+    return .overQuota(instance: "/pools/\(name)", fix: "continue with a new pool and batch and \(end)")
   }
 
   fileprivate static let itemsTooLarge = Problem(

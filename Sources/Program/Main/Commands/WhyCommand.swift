@@ -20,7 +20,9 @@ extension Command {
       if wantsJSON {
         Terminal.write(answer.line)
       } else {
-        var text = index == nil ? WhyCommand.batch(answer) : WhyCommand.task(answer)
+        let isQueuedTask = index != nil && answer["waiting_for"]?.string == "capacity"
+        let storage = BatchStatus(isQueuedTask ? try await client.ask("/batches/\(id)") : answer)?.fullStorage
+        var text = index == nil ? WhyCommand.batch(answer) : WhyCommand.task(answer, showsReason: storage == nil)
         if index == nil, let last = answer["last_in_line"]?.int {
           // It may have ended meanwhile: then there is nothing to tell of it.
           let task = try await client.ask("/batches/\(id)/tasks/\(last)")
@@ -35,7 +37,7 @@ extension Command {
           if let advice = await OverloadAdvice.text(for: batch, errors: errors, client) { text.append(advice) }
         }
         // No other fix has an effect while the store is full.
-        text.insert(contentsOf: BatchStatus(answer)?.fullStorage?.sentences ?? [], at: 0)
+        text.insert(contentsOf: storage?.sentences ?? [], at: 0)
         // The explanation of the batch stands even if the nodes cannot be listed.
         if let nodes = try? await client.poll("/nodes?role=node") { text += WhyCommand.problems(nodes) }
         let lines = text.map { Explained.folded(Table.printable($0), to: Terminal.outputColumns) + "\n" }
@@ -133,11 +135,11 @@ enum WhyCommand {
     }
   }
 
-  static func task(_ answer: JSONValue) -> [String] {
+  static func task(_ answer: JSONValue, showsReason: Bool = true) -> [String] {
     var lines = ["Task \(answer["index"]?.int ?? 0) is \(answer["state"]?.string ?? "?")."]
     if let lease = answer["silent_lease"] {
       lines += silentHolder(lease)
-    } else if let reason = answer["waiting_for"]?.string {
+    } else if showsReason, let reason = answer["waiting_for"]?.string {
       lines.append(limit(answer) ?? sentence(reason, answer))
     }
     for attempt in answer["attempts"]?.elements ?? [] {
