@@ -73,6 +73,8 @@ class Backlog:
         """The failure, if it has kept results from coming."""
         self.is_lost = False
         """The coordinator was away for too long, or has forgotten the batch: another one may do better."""
+        self.settling = threading.Lock()
+        """Readers hold it while they settle futures, so that the program's callbacks run one at a time."""
         self.cancelled = threading.Event()
         self.over = threading.Event()
         """Set when no more results are taken."""
@@ -136,6 +138,10 @@ class Backlog:
     @property
     def has_sent(self) -> bool:
         return bool(self._sent)
+
+    def has_serial_tasks(self, batch: str) -> bool:
+        with self._lock:
+            return any(future.kind.is_serial and future.batch == batch for future in self._sent.values())
 
     def futures(self) -> list[TaskFuture]:
         with self._lock:

@@ -27,7 +27,6 @@ class Batch:
         self._task_count = 0
         self._task_bytes = 0
         self._review_at = DELIVERED_BYTES
-        self._is_serial = False
         self._may_add = False
 
     @property
@@ -36,12 +35,12 @@ class Batch:
 
     @property
     def adds_tasks(self) -> bool:
-        """Whether its tasks have added tasks, or call `ignareo.add`."""
+        """Whether its tasks have added tasks, or look as if they might."""
         return self._may_add or self.reader.has_added
 
     @property
-    def is_mostly_delivered(self) -> bool:
-        return 0 < self._task_count <= 2 * self.reader.result_count
+    def delivered_share(self) -> float:
+        return min(1, self.reader.result_count / self._task_count) if self._task_count else 0
 
     @property
     def is_review_due(self) -> bool:
@@ -50,8 +49,7 @@ class Batch:
 
     @property
     def _delivered_bytes(self) -> int:
-        delivered = min(self.reader.result_count, self._task_count)
-        return self.reader.byte_count + self._task_bytes * delivered // max(1, self._task_count)
+        return self.reader.byte_count + int(self._task_bytes * self.delivered_share)
 
     def prepare(self, tasks: Sequence[Outgoing]) -> int:
         """Queues the code of the first tasks for upload, and returns how many of them fit: at least one."""
@@ -61,7 +59,6 @@ class Batch:
             if future.kind is last:
                 continue
             last = future.kind
-            self._is_serial |= last.is_serial
             self._may_add |= last.may_add
             if last.is_function:
                 self.reader.added_kind = last
@@ -75,14 +72,15 @@ class Batch:
         self._task_count += tasks
         self._task_bytes += size
 
+    def retire(self) -> None:
+        self.reader.final_count = self._task_count
+
     def review(self, document: dict[str, Any]) -> bool:
-        """Whether a successor would run further tasks as this batch would. If not, the next review is due later.
+        """Whether a successor would run further tasks as this batch would. The next review is due later.
 
         `document` is the coordinator's description of the batch.
         """
         self._review_at = max(self._review_at, self._delivered_bytes + DELIVERED_BYTES // 8)
         self._may_add |= bool(document.get("added") or document.get("skipped"))
-        # Batches take turns, so later tasks would overtake those that run one at a time.
-        keeps_order = not self._is_serial or document["queued"] + document["running"] == 0
         is_unchanged = document["open"] and not any(name in document for name in OPERATOR_FIELDS)
-        return keeps_order and is_unchanged and not self.adds_tasks
+        return is_unchanged and not self.adds_tasks

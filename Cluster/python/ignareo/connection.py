@@ -49,7 +49,8 @@ class Refusal(ClusterError):
 
     @property
     def is_over_quota(self) -> bool:
-        """The batch takes no more tasks for now, although the coordinator takes other batches."""
+        """The batch takes no more tasks for now, although the coordinator takes other batches. An earlier attempt has
+        stored nothing either, or this one would have got its receipt."""
         return self.code == "full" and "instance" in self.problem
 
     @property
@@ -129,8 +130,7 @@ class Line:
                     is_sent = True
                     document = self._exchange(address, method, path, body, key)
                 except (OSError, http.client.HTTPException, Refusal) as error:
-                    # After a quota's refusal, tasks are sent under a new key, so no copy of them may be under way.
-                    if isinstance(error, Refusal) and (not error.passes or (error.is_over_quota and not origin)):
+                    if isinstance(error, Refusal) and (not error.passes or error.is_over_quota):
                         self._coordinator.preferred = address
                         raise
                     if is_sent and may_have_arrived(error):

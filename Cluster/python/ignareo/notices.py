@@ -33,8 +33,10 @@ class Notices:
                     name,
                 )
 
-    def over_quota(self) -> None:
-        self._warn("further tasks wait: the coordinator is near the size limit of its --keep")
+    def over_quota(self, batch: str) -> None:
+        self._warn(
+            "further tasks for batch %s wait until others free storage, or the coordinator's --keep is raised", batch
+        )
 
     def check_source(self, kind: Kind, result: dict[str, Any]) -> None:
         source = result["worker"].get("source")

@@ -34,8 +34,14 @@ class Reader:
         self.has_added = False
         self.result_count = 0
         self.byte_count = 0
+        self.final_count: int | None = None
+        """The number of submitted tasks, once another batch has replaced this one."""
         self.last_state: str | None = None
         """That of the batch, once its results are read."""
+
+    @property
+    def _is_complete(self) -> bool:
+        return self.result_count == self.final_count and not self.has_added
 
     def start(self) -> None:
         threading.Thread(target=self._run, name=READER, daemon=True).start()
@@ -46,7 +52,11 @@ class Reader:
         except Stopped:
             pass
         except BaseException as error:
-            self._backlog.lose(error)
+            # Retention may delete a replaced batch as soon as it has sent the last result.
+            if isinstance(error, Refusal) and error.status == 404 and self._is_complete:
+                self.last_state = "done"
+            else:
+                self._backlog.lose(error)
         finally:
             self._line.close()
             self._backlog.wake_sender()
@@ -79,7 +89,8 @@ class Reader:
         path = f"/batches/{self.batch}/results?follow=true&after={self._seq}&heartbeat=true"
         try:
             for lines in self._line.lines(path):
-                self._take_results(lines)
+                with self._backlog.settling:
+                    self._take_results(lines)
                 # Else the last results stay in memory until the next ones come.
                 del lines
         except (OSError, http.client.HTTPException, Refusal) as error:

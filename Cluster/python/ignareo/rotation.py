@@ -67,15 +67,17 @@ class Rotation:
     def rotate_for_space(self) -> bool:
         """The coordinator has refused tasks for the current batch. Returns whether another one has replaced it.
 
-        A new batch is exempt from the quota, so this must free space, and not only fill the store with more batches.
+        A new batch is exempt from the quota, so only one replaced batch at a time may keep its space.
         """
         self.drop_ended()
-        if len(self._batches) > 1 or not self.current.is_mostly_delivered or not self._is_unnoticeable():
+        needed_share = 1 if len(self._batches) > 1 else 0.5
+        if self.current.delivered_share < needed_share or not self._is_unnoticeable():
             return False
         self._rotate()
         return True
 
     def _rotate(self) -> None:
+        self.current.retire()
         # In this order, because the coordinator may need the space of the finished batch for the new one.
         self.close(self.current)
         self.open()
@@ -87,8 +89,9 @@ class Rotation:
             return False
         if len(older) >= OLDER_BATCHES or sum(batch.uploads.byte_count for batch in older) > OLDER_CODE_BYTES:
             return False
-        path = f"/batches/{self.current.id}"
-        return self.current.review(self._line.call("GET", path, patience=self._settings.patience))
+        document = self._line.call("GET", f"/batches/{self.current.id}", patience=self._settings.patience)
+        # Batches take turns, so later tasks would overtake those that run one at a time.
+        return self.current.review(document) and not self._backlog.has_serial_tasks(self.current.id)
 
     def drop_ended(self) -> None:
         ended = [batch for batch in self._batches[:-1] if batch.reader.last_state]

@@ -126,6 +126,8 @@ class Sender:
             self._control.cancel_queued(work.unwanted)
             if work.tasks:
                 self._deliver(work.tasks)
+            else:
+                self._refused_since = self._stuck_since = None
             self._batches.drop_ended()
             if backlog.result_count != seen or not backlog.has_sent:
                 seen, seen_at = backlog.result_count, time.monotonic()
@@ -162,7 +164,7 @@ class Sender:
         if self._stuck_since and now - self._stuck_since >= self._settings.patience:
             raise Unavailable(f"the coordinator is not accepting tasks: {refusal}")
         if now - self._refused_since >= WATCH_S:
-            self._notices.over_quota()
+            self._notices.over_quota(self._batches.current.id)
         self._backlog.cancelled.wait(BACKOFF_S)
 
     def _post(self, tasks: list[Outgoing]) -> list[Outgoing]:

@@ -56,7 +56,7 @@ class Kind(NamedTuple):
     is_serial: bool = False
     """Whether a limit runs the tasks one at a time, and so in order."""
     may_add: bool = False
-    """Whether shipped code refers to `ignareo.add`."""
+    """Whether the code of the tasks looks as if it added tasks."""
 
 
 Prepared = Callable[[tuple[Any, ...], Mapping[str, Any]], tuple[bytes, Kind]]
@@ -111,6 +111,16 @@ def is_serial(fn: Callee, given: Mapping[str, Any]) -> bool:
     declared = getattr(fn, MARK, None)
     limit = {**(declared.fields if isinstance(declared, Declaration) else {}), **given}.get("limit")
     return limit is not None and limit.get("concurrency") == 1
+
+
+def refers_to_add(function: Callable[..., Any]) -> bool:
+    """Looks only at the function itself: the code on the nodes may differ anyway."""
+    function, package = inspect.unwrap(function), sys.modules["ignareo"]
+    if not inspect.isfunction(function):
+        return False
+    names = function.__code__.co_names
+    used = [function.__globals__.get(name) for name in names]
+    return any(value is package.add or (value is package and "add" in names) for value in used)
 
 
 def program_name() -> str:
@@ -183,7 +193,7 @@ def prepare(fn: Callee, fields: Mapping[str, Any]) -> Prepared:
         name, declared, kind = checked_name(fn), {}, PLAIN
     else:
         name, declared = declaration(fn)
-        kind = Kind(name, is_function=True, source=fingerprint(fn))
+        kind = Kind(name, is_function=True, source=fingerprint(fn), may_add=refers_to_add(fn))
     kind = kind._replace(is_serial=True) if is_serial(fn, fields) else kind
     head = task_head(name, merged_fields(fn, declared, fields))
 
@@ -194,7 +204,9 @@ def prepare(fn: Callee, fields: Mapping[str, Any]) -> Prepared:
             raise TypeError(f"the task type {fn!r} takes named arguments, or one value that is all of its args")
         given = args[0] if args else kwargs
         is_crawl = name == "http" and isinstance(given, dict) and given.get("crawl") is not None
-        return finished(name, head, encoded(name, values.dump, given)), CRAWL if is_crawl else kind
+        text = encoded(name, values.dump, given)
+        may_add = name == "flow" and b'"once":' in text
+        return finished(name, head, text), CRAWL if is_crawl else kind._replace(may_add=True) if may_add else kind
 
     return encode
 

@@ -144,6 +144,52 @@ def test_tasks_that_run_one_at_a_time_keep_their_order(local):
     assert starts == sorted(starts)
 
 
+def test_finished_serial_tasks_keep_no_batch(cluster):
+    cluster.options(limit=1).submit("echo", 1).result(WAIT_S)
+    slow = cluster.spawn("sleep", seconds=3_600)
+    assert len(serve(cluster)) > 3
+    slow.kill()
+
+
+def test_a_waiting_task_that_may_add_keeps_its_batch(url):
+    def adding():
+        ignareo.add("echo", once="same")
+
+    for task in (["flow", {"steps": [{"add": {"task": "echo", "once": "same"}}]}], [adding]):
+        cluster = Cluster(url)
+        cluster.options(delay_s=3_600).submit(*task)
+        ids = serve(cluster)
+        cluster.shutdown(cancel_futures=True)
+        assert len(ids) == 1
+
+
+@contextlib.contextmanager
+def in_last_callback(cluster):
+    """Yields the id of a replaced batch while the callback of its last task runs."""
+    entered, leave = threading.Event(), threading.Event()
+    old = cluster.submit("sleep", seconds=3_600)
+    old.add_done_callback(lambda _: (entered.set(), leave.wait(WAIT_S)))
+    assert len(serve(cluster)) > 1
+    call(cluster, "DELETE", f"/batches/{old.batch}/tasks/{old.index}")
+    assert entered.wait(WAIT_S)
+    yield old.batch
+    leave.set()
+
+
+def test_callbacks_of_different_batches_run_one_at_a_time(cluster):
+    with in_last_callback(cluster):
+        new = cluster.submit("echo", 1)
+        assert not wait([new], 0.3).done
+    assert new.result(WAIT_S) == 1
+
+
+def test_a_replaced_batch_may_be_deleted_after_its_last_result(cluster):
+    with in_last_callback(cluster) as batch:
+        until(lambda: call(cluster, "GET", f"/batches/{batch}")["state"] == "done")
+        call(cluster, "DELETE", f"/batches/{batch}?purge=true")
+    assert len(serve(cluster)) > 1
+
+
 def test_a_changed_batch_is_not_replaced(cluster):
     (batch,) = serve(cluster, 1)
     command = [PROGRAM, "change", batch, "--limit", "shop.example=1/s", "--coordinator", cluster.url]
@@ -153,39 +199,51 @@ def test_a_changed_batch_is_not_replaced(cluster):
 
 @pytest.fixture
 def small_store(program, tmp_path, monkeypatch):
-    """The URL of a coordinator that keeps 2 MB, and a function that starts its node."""
+    """The URL of a coordinator that keeps 2 MB, and functions that start its node and restart it."""
     monkeypatch.setattr(ignareo.batch, "DELIVERED_BYTES", 64 << 20)
     monkeypatch.setattr(ignareo.sender, "BACKOFF_S", 0.02)
     with contextlib.ExitStack() as members:
 
-        def start(*words):
-            command = [program, *words, "--http", "127.0.0.1:0", "--gossip", "127.0.0.1:0"]
+        def start(*words, http="127.0.0.1:0", gossip="127.0.0.1:0"):
+            command = [program, *words, "--http", http, "--gossip", gossip]
+            variables = environment(IGNAREO_JOURNAL="files")
             pipes = {"stdout": subprocess.PIPE, "stderr": subprocess.DEVNULL}
-            process = members.enter_context(subprocess.Popen(command, cwd=tmp_path, env=environment(), **pipes))
+            process = members.enter_context(subprocess.Popen(command, cwd=tmp_path, env=variables, **pipes))
             members.callback(process.kill)
-            return json.loads(process.stdout.readline())
+            return process, json.loads(process.stdout.readline())
 
-        ready = start("coordinator", "--keep", "2MB")
-        yield f"http://{ready['http']}", lambda: start("node", "--join", ready["gossip"])
+        def restart():
+            coordinator.kill()
+            coordinator.wait()
+            start("coordinator", "--keep", "2MB", http=ready["http"], gossip=ready["gossip"])
+
+        coordinator, ready = start("coordinator", "--keep", "2MB")
+        yield f"http://{ready['http']}", lambda: start("node", "--join", ready["gossip"]), restart
 
 
 def test_a_service_outlives_a_small_store(small_store):
-    url, start_node = small_store
+    url, start_node, _ = small_store
     start_node()
     with Cluster(url) as cluster:
-        for _ in range(60):
+        for number in range(60):
             assert list(cluster.map("echo", [TEXT] * 10)) == [TEXT] * 10
+            if number == 25:
+                # It keeps its batch from finishing.
+                slow = cluster.spawn("sleep", seconds=3_600)
+        slow.kill()
 
 
 def test_refused_tasks_wait_for_accepted_ones_beyond_the_timeout(small_store, monkeypatch):
-    url, start_node = small_store
+    url, start_node, restart = small_store
     monkeypatch.setattr(ignareo.backlog, "REQUEST_BYTES", 50_000)
-    monkeypatch.setattr(ignareo.sender, "WATCH_S", 1.2)
+    monkeypatch.setattr(ignareo.sender, "WATCH_S", 0.1)
     warned = threading.Event()
     monkeypatch.setattr(logging.getLogger("ignareo"), "warning", lambda text, *_: "--keep" in text and warned.set())
-    with Cluster(url, timeout=1) as cluster:
+    with Cluster(url, timeout=3) as cluster:
         futures = [cluster.submit("echo", [number, TEXT]) for number in range(300)]
         assert warned.wait(WAIT_S)
+        restart()
+        assert not wait(futures, 3.5, "FIRST_COMPLETED").done
         assert futures.pop().cancel()
         start_node()
         assert [future.result(WAIT_S)[0] for future in futures] == list(range(299))
