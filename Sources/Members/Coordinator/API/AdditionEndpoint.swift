@@ -192,7 +192,7 @@ extension Problem {
   }
 
   fileprivate static func overQuota(_ batch: BatchRecord) -> Problem {
-    .overQuota(
+    AdditionQuota.refusal(
       instance: "/batches/\(batch.id.text)",
       fix: "continue in a new batch and close this one (`ignareo close \(batch.id.text)`), which lets retention "
         + "delete it and its results")

@@ -25,11 +25,9 @@ final class AdditionQuota {
   /// Counts an admitted request until `release`, which follows its commit or its failure.
   func reserve(_ request: Footprint) { uncommitted += request }
   func release(_ request: Footprint) { uncommitted -= request }
-}
 
-extension Problem {
   /// The code is that of a full coordinator, which clients already retry. `instance` tells the two apart.
-  static func overQuota(instance: String, fix: String) -> Problem {
+  static func refusal(instance: String, fix: String) -> Problem {
     Problem(
       status: 503, code: "full", title: "The storage limit is nearly reached; nothing was stored",
       detail: "Running batches and pools, with the results that they will still write, would exceed 15/16 of --keep. "

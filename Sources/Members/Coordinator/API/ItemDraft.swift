@@ -10,7 +10,7 @@ final class ItemDraft: LineDraft {
   private(set) var items: [ArraySlice<UInt8>] = []
   /// What the items hold in memory.
   private(set) var bytes = 0
-  /// What they will take in the journal.
+  /// The items' size in the journal, with that of their future tasks and results.
   private(set) var footprint = Footprint.zero
   private var faults: [Problem.Fault] = []
   private var isTooLarge = false

@@ -202,7 +202,7 @@ extension Problem {
       ? "delete this pool once its items are no longer needed (`ignareo pool \(name) drop`)"
       : "close this pool (`ignareo pool \(name) close`), which lets retention delete it and its batches once its "
         + "items are used"
-    return .overQuota(instance: "/pools/\(name)", fix: "continue with a new pool and batch and \(end)")
+    return AdditionQuota.refusal(instance: "/pools/\(name)", fix: "continue with a new pool and batch and \(end)")
   }
 
   fileprivate static let itemsTooLarge = Problem(

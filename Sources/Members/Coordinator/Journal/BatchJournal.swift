@@ -4,8 +4,8 @@ import JSON
 
 /// The index of one batch's logs. Tasks are numbered from 0 by their index, results from 1 by their `seq`.
 ///
-/// Memory holds five bytes a task (the `seq` and the expected size of its result) and the `SparsePlaces` of each log;
-/// of a batch that has ended, nothing until it is read.
+/// Memory holds five bytes a task (the `seq` and the expected size of its result) and the `SparsePlaces` of each log.
+/// A finished batch uses no memory for these until it is read.
 /// Guarded by: the loop's thread.
 final class BatchJournal: LogIndex {
   let id: UUIDv7
