@@ -59,6 +59,8 @@ class Backlog:
         self._taken = 0
         # By the id that each task has in its batch. The last ones may be in a request that has no response yet.
         self._sent: dict[str, TaskFuture] = {}
+        # The preinstalled task types that have had a result.
+        self._finished: set[str] = set()
         self._unwanted: deque[TaskFuture] = deque()
         self._is_delivering = False
         self._is_sender_waiting = False
@@ -139,9 +141,15 @@ class Backlog:
     def has_sent(self) -> bool:
         return bool(self._sent)
 
-    def has_serial_tasks(self, batch: str) -> bool:
+    def needs_batch(self, batch: str) -> bool:
+        """Whether unfinished tasks would notice if later ones went to another batch.
+
+        Batches take turns, so those could overtake serial tasks. And `once` holds per batch, which matters for a
+        worker that has not shown yet whether it adds tasks.
+        """
         with self._lock:
-            return any(future.kind.is_serial and future.batch == batch for future in self._sent.values())
+            kinds = (future.kind for future in self._sent.values() if future.batch == batch)
+            return any(kind.is_serial or (kind.is_preinstalled and kind.name not in self._finished) for kind in kinds)
 
     def futures(self) -> list[TaskFuture]:
         with self._lock:
@@ -236,6 +244,7 @@ class Backlog:
                 return None
             futures = [self._sent.pop(name, None) for name in names]
             self.result_count += len(futures)
+            self._finished.update([future.kind.name for future in futures if future and future.kind.is_preinstalled])
             if self._max_workers is not None:
                 self._wake_sender()
             return futures

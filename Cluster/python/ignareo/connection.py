@@ -49,7 +49,7 @@ class Refusal(ClusterError):
 
     @property
     def is_over_quota(self) -> bool:
-        """The batch takes no more tasks for now, although the coordinator takes other batches. An earlier attempt has
+        """The batch exceeds the storage quota, although the coordinator accepts other batches. An earlier attempt has
         stored nothing either, or this one would have got its receipt."""
         return self.code == "full" and "instance" in self.problem
 

@@ -90,8 +90,7 @@ class Rotation:
         if len(older) >= OLDER_BATCHES or sum(batch.uploads.byte_count for batch in older) > OLDER_CODE_BYTES:
             return False
         document = self._line.call("GET", f"/batches/{self.current.id}", patience=self._settings.patience)
-        # Batches take turns, so later tasks would overtake those that run one at a time.
-        return self.current.review(document) and not self._backlog.has_serial_tasks(self.current.id)
+        return self.current.review(document) and not self._backlog.needs_batch(self.current.id)
 
     def drop_ended(self) -> None:
         ended = [batch for batch in self._batches[:-1] if batch.reader.last_state]

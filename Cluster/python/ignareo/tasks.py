@@ -57,6 +57,8 @@ class Kind(NamedTuple):
     """Whether a limit runs the tasks one at a time, and so in order."""
     may_add: bool = False
     """Whether the code of the tasks looks as if it added tasks."""
+    is_preinstalled: bool = False
+    """Whether a node's own worker runs the tasks, so that only their results show if they add any."""
 
 
 Prepared = Callable[[tuple[Any, ...], Mapping[str, Any]], tuple[bytes, Kind]]
@@ -64,6 +66,7 @@ Prepared = Callable[[tuple[Any, ...], Mapping[str, Any]], tuple[bytes, Kind]]
 
 PLAIN = Kind("")
 CRAWL = Kind("", is_crawl=True)
+BUILT_IN_TYPES = ("http", "flow", "echo", "sleep", "fail")
 to_json = values.Encoder(is_exact=False).dump
 
 
@@ -190,10 +193,11 @@ def prepare(fn: Callee, fields: Mapping[str, Any]) -> Prepared:
     """For a task type's name, or a function that nodes have as a worker. `fields` override those of its `@task`."""
     declared: dict[str, Any]
     if isinstance(fn, str):
-        name, declared, kind = checked_name(fn), {}, PLAIN
+        name, declared = checked_name(fn), {}
+        kind = PLAIN if name in BUILT_IN_TYPES else Kind(name, is_preinstalled=True)
     else:
         name, declared = declaration(fn)
-        kind = Kind(name, is_function=True, source=fingerprint(fn), may_add=refers_to_add(fn))
+        kind = Kind(name, is_function=True, source=fingerprint(fn), may_add=refers_to_add(fn), is_preinstalled=True)
     kind = kind._replace(is_serial=True) if is_serial(fn, fields) else kind
     head = task_head(name, merged_fields(fn, declared, fields))
 

@@ -155,12 +155,22 @@ def test_a_waiting_task_that_may_add_keeps_its_batch(url):
     def adding():
         ignareo.add("echo", once="same")
 
-    for task in (["flow", {"steps": [{"add": {"task": "echo", "once": "same"}}]}], [adding]):
+    flow = {"steps": [{"add": {"task": "echo", "once": "same"}}]}
+    for task in (["flow", flow], [adding], ["square", {"x": 1}]):
         cluster = Cluster(url)
         cluster.options(delay_s=3_600).submit(*task)
         ids = serve(cluster)
         cluster.shutdown(cancel_futures=True)
         assert len(ids) == 1
+
+
+def test_a_worker_that_has_added_nothing_keeps_no_batch(url):
+    cluster = Cluster(url)
+    assert cluster.submit("square", x=2).result(WAIT_S) == 4
+    cluster.options(delay_s=3_600).submit("square", x=3)
+    ids = serve(cluster)
+    cluster.shutdown(cancel_futures=True)
+    assert len(ids) > 3
 
 
 @contextlib.contextmanager
