@@ -15,7 +15,7 @@ package struct RetentionQueue: Sendable {
   }
 
   package struct Usage: Sendable {
-    let bytes: Int
+    package let bytes: Int
     let reads: Reads
     let awaitsCallback: Bool
 

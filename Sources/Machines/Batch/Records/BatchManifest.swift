@@ -42,6 +42,8 @@ package struct BatchManifest: Sendable, Equatable {
   package var joining: Joining?
   /// The pool that gets the values of its tasks that are ok.
   package var resultsTo: NamedPool?
+  /// Nil unless it is a segment of a queue.
+  package var queue: QueueMembership?
   /// The call that brought the tasks before this record, where it had a key: a second one adds nothing.
   package var addition: Addition?
   /// When the tasks before this record came, where that was later than the batch.
@@ -124,6 +126,7 @@ package struct BatchManifest: Sendable, Equatable {
     defaults = json["defaults"].map { Array($0.bytes) }
     joining = Joining(json)
     resultsTo = json["results_to"].flatMap { NamedPool.list($0).first }
+    queue = json["queue"].flatMap(QueueMembership.init)
     addedAt = json["added_ms"]?.int.map { Timestamp(milliseconds: Int64($0)) }
     if let key = json["added_key"]?.string, let digest = json["added_digest"].flatMap({ Digest($0) }) {
       addition = Addition(key: key, owner: json["added_by"]?.string, digest: digest)
@@ -151,6 +154,7 @@ package struct BatchManifest: Sendable, Equatable {
       writer.object("take") { take in for source in joining.sources { take.member(source.name, source.pool.text) } }
     }
     if let resultsTo { writer.object("results_to") { $0.member(resultsTo.name, resultsTo.pool.text) } }
+    if let queue { writer.object("queue") { queue.write(into: &$0) } }
     if let addedAt { writer.member("added_ms", addedAt.milliseconds) }
     if let addition {
       writer.member("added_key", addition.key)

@@ -1,0 +1,272 @@
+package import Clockwork
+
+/// The segments of a queue, which are ordinary open batches. Decides when the newest one gets a successor, what a
+/// cursor reads next, and which finished ones the queue no longer needs. Times are in milliseconds.
+package struct QueueChain: Sendable {
+  package struct Limits: Sendable {
+    package var segmentTasks = 100_000
+    /// Times within a batch are 32-bit milliseconds, and retention by age needs batches that end.
+    package var segmentAge: Int64 = 86_400_000
+    package var segmentBytes: Int
+    package var unfinishedSegments = 100
+    /// With `hold`.
+    package var unacknowledgedBytes: Int
+    /// How long the newest segment's predecessor stays, so that a restart finds its idempotency keys.
+    package var predecessorKept: Int64 = 600_000
+
+    package init(keepBytes: Int) {
+      (segmentBytes, unacknowledgedBytes) = (min(64 << 20, keepBytes / 16), keepBytes / 4)
+    }
+  }
+
+  package struct Segment: Sendable {
+    package let number: Int
+    package let id: UUIDv7
+    /// The last `seq` that is durable.
+    package fileprivate(set) var results = 0
+    /// Nil while it is unfinished.
+    package fileprivate(set) var end: End?
+    fileprivate var isAcknowledged = false
+    fileprivate var isReleased = false
+  }
+
+  package struct End: Sendable {
+    package let counts: TaskCounts
+    package let isCancelled: Bool
+    package let bytes: Int
+
+    package init(counts: TaskCounts, isCancelled: Bool, bytes: Int) {
+      (self.counts, self.isCancelled, self.bytes) = (counts, isCancelled, bytes)
+    }
+  }
+
+  /// Sums over the finished segments.
+  package struct Totals: Sendable {
+    package fileprivate(set) var counts = TaskCounts()
+    package fileprivate(set) var bytes = 0
+    package fileprivate(set) var unacknowledgedBytes = 0
+    /// Of those that are not released.
+    package fileprivate(set) var pinnedBytes = 0
+  }
+
+  /// The state of the newest segment.
+  package struct Head: Sendable {
+    let tasks: Int
+    let bytes: Int
+    let age: Int64
+    let isOpen: Bool
+    /// Also while it is in doubt.
+    let isPaused: Bool
+
+    package init(tasks: Int, bytes: Int, age: Int64, isOpen: Bool, isPaused: Bool) {
+      (self.tasks, self.bytes, self.age, self.isOpen, self.isPaused) = (tasks, bytes, age, isOpen, isPaused)
+    }
+  }
+
+  package enum Rotation: Sendable {
+    case notDue, due
+    /// It is due, but too many segments are unfinished.
+    case blocked
+  }
+
+  package struct Read: Sendable, Equatable {
+    package let segment: UUIDv7
+    package let after: Int
+    package let through: Int
+    fileprivate let number: Int
+  }
+
+  package enum CursorError: Error, Equatable {
+    /// It belongs to another queue, or is ahead of this one, which has lost commits.
+    case foreign
+    /// Results after it were deleted. The other cursor skips only those.
+    case expired(resume: QueueCursor)
+  }
+
+  private static let remembersDeleted = 1_000
+
+  package let holds: Bool
+  /// Ascending.
+  package private(set) var segments: [Segment] = []
+  /// The numbers of those without an end, ascending.
+  package private(set) var unfinished: [Int] = []
+  package private(set) var finished = Totals()
+  private let id: UUIDv7
+  private let limits: Limits
+  /// When the newest segment was created or restored.
+  private var rotatedAt: Int64 = 0
+  /// The last segments that were deleted. A cursor that had read all results of one has lost nothing.
+  private var deleted: [QueueCursor.Position] = []
+
+  package init(id: UUIDv7, holds: Bool, limits: Limits) { (self.id, self.holds, self.limits) = (id, holds, limits) }
+
+  package subscript(number: Int) -> Segment? { index(of: number).map { segments[$0] } }
+
+  // MARK: Changes to the segments
+
+  /// Adds a new or restored segment.
+  ///
+  /// - Precondition: the chain has no segment with that number.
+  package mutating func insert(_ id: UUIDv7, number: Int, at now: Int64) {
+    precondition(self[number] == nil, "a second segment \(number)")
+    segments.insert(Segment(number: number, id: id), at: firstIndex(from: number))
+    unfinished.insert(number, at: unfinished.firstIndex { $0 > number } ?? unfinished.count)
+    rotatedAt = now
+  }
+
+  package mutating func publish(_ number: Int, results: Int) { update(number) { $0.results = results } }
+
+  package mutating func finish(_ number: Int, _ end: End) {
+    unfinished.removeAll { $0 == number }
+    update(number) { $0.end = end }
+  }
+
+  package mutating func remove(_ number: Int) {
+    guard let index = index(of: number) else { return }
+    let segment = segments.remove(at: index)
+    unfinished.removeAll { $0 == number }
+    count(segment, sign: -1)
+    deleted.append(QueueCursor.Position(number: number, seq: segment.results))
+    if deleted.count > Self.remembersDeleted { deleted.removeFirst() }
+  }
+
+  // MARK: Additions
+
+  /// A paused segment gets no successor, which would let later tasks escape the pause.
+  package func rotation(of head: Head) -> Rotation {
+    let isFull = head.tasks >= limits.segmentTasks || head.bytes >= limits.segmentBytes || head.age >= limits.segmentAge
+    guard !head.isOpen || isFull && !head.isPaused else { return .notDue }
+    return unfinished.count < limits.unfinishedSegments ? .due : .blocked
+  }
+
+  /// Whether additions must wait for an acknowledgement.
+  package func exceedsShare(unfinishedBytes: Int) -> Bool {
+    holds && finished.unacknowledgedBytes + unfinishedBytes > limits.unacknowledgedBytes
+  }
+
+  // MARK: Reading
+
+  /// Starts at the oldest result that is kept.
+  package var oldestCursor: QueueCursor { skippingDeleted(QueueCursor(queue: id)) }
+
+  /// Moves the cursor past all that holds no result for it.
+  ///
+  /// - Returns: the results to read next; nil if there are none yet.
+  package func nextRead(_ cursor: inout QueueCursor) throws(CursorError) -> Read? {
+    try checkOrigin(of: cursor)
+    cursor.positions.removeAll(where: isExhausted)
+    guard cursor.positions.allSatisfy({ self[$0.number] != nil }), countDeleted(from: cursor.next) == cursor.skipped
+    else { throw .expired(resume: skippingDeleted(cursor)) }
+    if let read = cursor.positions.lazy.compactMap(unread).first { return read }
+    for segment in segments[firstIndex(from: cursor.next)...] {
+      cursor.skipped -= segment.number - cursor.next
+      (cursor.next, cursor.previous) = (segment.number + 1, QueueCursor.fingerprint(of: segment.id))
+      let position = QueueCursor.Position(number: segment.number, seq: 0)
+      if !isExhausted(position) { cursor.positions.append(position) }
+      if let read = unread(position) { return read }
+    }
+    return nil
+  }
+
+  /// Moves the cursor past the results of a read up to `seq`.
+  package func advance(_ cursor: inout QueueCursor, in read: Read, through seq: Int) {
+    guard let index = cursor.positions.firstIndex(where: { $0.number == read.number }) else { return }
+    cursor.positions[index].seq = seq
+    if isExhausted(cursor.positions[index]) { cursor.positions.remove(at: index) }
+  }
+
+  private func unread(_ position: QueueCursor.Position) -> Read? {
+    guard let segment = self[position.number], position.seq < segment.results else { return nil }
+    return Read(segment: segment.id, after: position.seq, through: segment.results, number: segment.number)
+  }
+
+  private func isExhausted(_ position: QueueCursor.Position) -> Bool {
+    self[position.number].map { $0.end != nil && $0.results == position.seq } ?? deleted.contains(position)
+  }
+
+  private func checkOrigin(of cursor: QueueCursor) throws(CursorError) {
+    let listed = Set(cursor.positions.map(\.number))
+    guard cursor.queue == QueueCursor.fingerprint(of: id), cursor.next - 1 <= segments.last?.number ?? 0,
+      self[cursor.next - 1].map({ QueueCursor.fingerprint(of: $0.id) == cursor.previous }) ?? true,
+      cursor.positions.allSatisfy({ $0.seq <= self[$0.number]?.results ?? .max }),
+      unfinished.allSatisfy({ $0 >= cursor.next || listed.contains($0) })
+    else { throw .foreign }
+  }
+
+  private func skippingDeleted(_ cursor: QueueCursor) -> QueueCursor {
+    var cursor = cursor
+    cursor.positions.removeAll { self[$0.number] == nil }
+    cursor.skipped = countDeleted(from: cursor.next)
+    return cursor
+  }
+
+  private func countDeleted(from number: Int) -> Int {
+    (segments.last?.number ?? 0) + 1 - number - (segments.count - firstIndex(from: number))
+  }
+
+  // MARK: Retention
+
+  /// Marks the segments that the cursor has read completely.
+  package mutating func acknowledge(_ cursor: QueueCursor) throws(CursorError) {
+    try checkOrigin(of: cursor)
+    for index in acknowledged(by: cursor) { update(at: index) { $0.isAcknowledged = true } }
+  }
+
+  /// Whether acknowledging the cursor would mark another segment.
+  package func isWorthAcknowledging(_ cursor: QueueCursor) -> Bool { !acknowledged(by: cursor).isEmpty }
+
+  private func acknowledged(by cursor: QueueCursor) -> [Int] {
+    guard holds else { return [] }
+    let listed = Set(cursor.positions.map(\.number))
+    return (0..<firstIndex(from: cursor.next)).filter {
+      !segments[$0].isAcknowledged && !listed.contains(segments[$0].number)
+    }
+  }
+
+  /// Returns up to `count` finished segments that the queue no longer needs, each of them once.
+  package mutating func release(upTo count: Int, at now: Int64) -> [UUIDv7] {
+    guard let newest = segments.last?.number else { return [] }
+    let firstNeeded = now - rotatedAt < limits.predecessorKept ? newest - 1 : newest
+    let indexes = (0..<firstIndex(from: firstNeeded)).lazy.filter { [segments, holds] in
+      segments[$0].end != nil && !segments[$0].isReleased && (segments[$0].isAcknowledged || !holds)
+    }
+    return Array(indexes.prefix(count)).map { index in
+      update(at: index) { $0.isReleased = true }
+      return segments[index].id
+    }
+  }
+
+  // MARK: The table
+
+  private func firstIndex(from number: Int) -> Int {
+    var (low, high) = (0, segments.count)
+    while low < high {
+      let middle = (low + high) / 2
+      if segments[middle].number < number { low = middle + 1 } else { high = middle }
+    }
+    return low
+  }
+
+  private func index(of number: Int) -> Int? {
+    let index = firstIndex(from: number)
+    return index < segments.count && segments[index].number == number ? index : nil
+  }
+
+  private mutating func update(_ number: Int, _ change: (inout Segment) -> Void) {
+    if let index = index(of: number) { update(at: index, change) }
+  }
+
+  private mutating func update(at index: Int, _ change: (inout Segment) -> Void) {
+    count(segments[index], sign: -1)
+    change(&segments[index])
+    count(segments[index], sign: 1)
+  }
+
+  private mutating func count(_ segment: Segment, sign: Int) {
+    guard let end = segment.end else { return }
+    if sign > 0 { finished.counts.add(end.counts) } else { finished.counts.subtract(end.counts) }
+    finished.bytes += sign * end.bytes
+    if !segment.isAcknowledged { finished.unacknowledgedBytes += sign * end.bytes }
+    if !segment.isReleased { finished.pinnedBytes += sign * end.bytes }
+  }
+}

@@ -1,0 +1,209 @@
+import Clockwork
+import Testing
+
+@testable import Batch
+
+@Suite("A queue's chain of segments") struct QueueChainTests {
+  @Test("with hold, a consumer reads each result once, in bounded space", arguments: 1...20 as ClosedRange<UInt64>)
+  func held(seed: UInt64) throws {
+    var world = QueueWorld(seed: seed, holds: true)
+    try world.run()
+    #expect(world.read == world.produced && world.lost.isEmpty && world.expirations == 0)
+    #expect(world.segments.count > 20 && world.chain.segments.count == 1)
+  }
+
+  @Test("without hold, no result is read twice, and none is lost silently", arguments: 1...20 as ClosedRange<UInt64>)
+  func unheld(seed: UInt64) throws {
+    var world = QueueWorld(seed: seed, holds: false)
+    try world.run()
+    #expect(world.read.union(world.lost) == world.produced && world.expirations > 0)
+  }
+
+  @Test("a segment rotates by tasks, bytes or age, but not while it is paused")
+  func rotation() {
+    var chain = QueueChain(id: QueueWorld.id(1), holds: false, limits: .init(keepBytes: 20 << 30))
+    func decide(tasks: Int = 99_999, bytes: Int = (64 << 20) - 1, age: Int64 = 86_399_999, isPaused: Bool = false)
+      -> QueueChain.Rotation
+    {
+      chain.rotation(of: .init(tasks: tasks, bytes: bytes, age: age, isOpen: true, isPaused: isPaused))
+    }
+    for number in 1...99 { chain.insert(QueueWorld.id(number), number: number, at: 0) }
+    #expect([decide(tasks: 100_000), decide(bytes: 64 << 20), decide(age: 86_400_000)] == [.due, .due, .due])
+    #expect([decide(), decide(tasks: 100_000, isPaused: true)] == [.notDue, .notDue])
+    chain.insert(QueueWorld.id(100), number: 100, at: 0)
+    #expect([decide(), decide(tasks: 100_000)] == [.notDue, .blocked])
+  }
+
+  @Test("a cursor that is ahead of a restored chain, or from another queue, neither reads nor acknowledges")
+  func foreign() throws {
+    func chain(queue: Int = 1, _ segments: [(id: Int, results: Int, isFinished: Bool)]) -> QueueChain {
+      var chain = QueueChain(id: QueueWorld.id(queue), holds: true, limits: .init(keepBytes: 1 << 20))
+      for (number, segment) in zip(1..., segments) {
+        chain.insert(QueueWorld.id(segment.id), number: number, at: 0)
+        chain.publish(number, results: segment.results)
+        if segment.isFinished { chain.finish(number, .init(counts: TaskCounts(), isCancelled: false, bytes: 1)) }
+      }
+      return chain
+    }
+    let original = chain([(1, 5, true), (2, 5, false)])
+    var cursor = original.oldestCursor
+    while let read = try original.nextRead(&cursor) { original.advance(&cursor, in: read, through: read.through) }
+    let others = [
+      chain(queue: 9, [(1, 5, true), (2, 5, false)]), chain([(1, 5, true)]), chain([(1, 5, true), (2, 4, false)]),
+      chain([(1, 5, true), (7, 5, false)]), chain([(1, 3, false), (2, 5, false)]),
+    ]
+    for var other in others {
+      #expect(throws: QueueChain.CursorError.foreign) { try other.nextRead(&cursor) }
+      #expect(throws: QueueChain.CursorError.foreign) { try other.acknowledge(cursor) }
+      #expect(other.release(upTo: 9, at: 1 << 40).isEmpty)
+    }
+    let text = cursor.text
+    #expect((0..<text.count).allSatisfy { QueueCursor(String(text.prefix($0))) == nil })
+  }
+}
+
+/// A queue's store, producer and consumer, which know nothing of how the chain works.
+private struct QueueWorld {
+  struct Segment {
+    var tasks = 0
+    var results = 0
+    var isClosed = false
+    var isFinished = false
+    var isDeleted = false
+    let createdAt: Int64
+    /// One task is delayed until then.
+    let delayedUntil: Int64
+  }
+
+  /// A segment's number, and a `seq`.
+  typealias Result = SIMD2<Int>
+
+  private(set) var chain: QueueChain
+  /// By number, from 1.
+  private(set) var segments: [Segment] = []
+  private(set) var (produced, read, lost) = (Set<Result>(), Set<Result>(), Set<Result>())
+  private(set) var expirations = 0
+  private var limits = QueueChain.Limits(keepBytes: 400)
+  private var random: SplitMix64
+  private var now: Int64 = 0
+  private var cursor: QueueCursor
+  /// Without hold, those that retention may delete.
+  private var released: [Int] = []
+  private var unreported = 0
+
+  static func id(_ number: Int) -> UUIDv7 { UUIDv7(at: Timestamp(milliseconds: 1), random: 0, UInt64(number) << 2) }
+
+  init(seed: UInt64, holds: Bool) {
+    (limits.segmentTasks, limits.unfinishedSegments, limits.predecessorKept) = (5, 4, 30)
+    (random, chain) = (SplitMix64(seed: seed), QueueChain(id: Self.id(1), holds: holds, limits: limits))
+    cursor = chain.oldestCursor
+    rotate()
+  }
+
+  private var kept: [Int] { (1...segments.count).filter { !segments[$0 - 1].isDeleted } }
+
+  mutating func run() throws {
+    for _ in 0..<1_500 {
+      now += 1
+      switch roll(40) {
+      case 0..<8: add()
+      case 8..<28: complete()
+      // Without hold it lags, so that retention overtakes it.
+      case 28..<39: if chain.holds || now % 200 < 120 { try consume(upTo: 1 + roll(8)) }
+      default: restart()
+      }
+      release()
+    }
+    now += 1_000
+    while segments.contains(where: { $0.results < $0.tasks || $0.isClosed && !$0.isFinished }) { complete() }
+    for _ in 0..<2 { try consume(upTo: .max) }
+    release()
+    #expect(unreported == 0)
+  }
+
+  private mutating func roll(_ sides: Int) -> Int { Int.random(in: 0..<sides, using: &random) }
+
+  private mutating func rotate() {
+    if !segments.isEmpty { segments[segments.count - 1].isClosed = true }
+    segments.append(Segment(createdAt: now, delayedUntil: roll(5) == 0 ? now + 150 : 0))
+    chain.insert(Self.id(segments.count), number: segments.count, at: now)
+  }
+
+  /// A task is one byte.
+  private mutating func add() {
+    let head = segments[segments.count - 1]
+    let rotation = chain.rotation(
+      of: .init(tasks: head.tasks, bytes: head.tasks, age: 0, isOpen: true, isPaused: false))
+    if rotation == .due { rotate() }
+    let unfinished = segments.filter { !$0.isFinished }
+    #expect(unfinished.count <= 4)
+    guard rotation != .blocked, !chain.exceedsShare(unfinishedBytes: unfinished.reduce(0) { $0 + $1.tasks }) else {
+      return
+    }
+    segments[segments.count - 1].tasks += 1 + roll(4)
+    let unread = kept.reduce(0) { $0 + segments[$1 - 1].tasks } - read.count { !segments[$0.x - 1].isDeleted }
+    #expect(!chain.holds || unread <= 400 / 4 + 4)
+  }
+
+  private mutating func complete() {
+    let number = chain.unfinished[roll(chain.unfinished.count)]
+    let segment = segments[number - 1]
+    if segment.results < segment.tasks - (now < segment.delayedUntil ? 1 : 0) {
+      segments[number - 1].results += 1
+      produced.insert([number, segment.results + 1])
+    } else if segment.isClosed, segment.results == segment.tasks {
+      segments[number - 1].isFinished = true
+    }
+    report(number)
+  }
+
+  private mutating func report(_ number: Int) {
+    let segment = segments[number - 1]
+    chain.publish(number, results: segment.results)
+    if segment.isFinished {
+      chain.finish(number, .init(counts: TaskCounts(), isCancelled: false, bytes: segment.tasks))
+    }
+  }
+
+  private mutating func restart() {
+    (chain, released) = (QueueChain(id: Self.id(1), holds: chain.holds, limits: limits), [])
+    for number in kept.shuffled(using: &random) {
+      chain.insert(Self.id(number), number: number, at: now)
+      report(number)
+    }
+  }
+
+  private mutating func consume(upTo count: Int) throws {
+    var left = count
+    do throws(QueueChain.CursorError) {
+      while left > 0, let next = try chain.nextRead(&cursor) {
+        let last = next.after + min(left, next.through - next.after)
+        for seq in next.after + 1...last { #expect(read.insert([Int(next.segment.low & 0xffff), seq]).inserted) }
+        left -= last - next.after
+        chain.advance(&cursor, in: next, through: last)
+      }
+      #expect(unreported == 0, "a page has skipped deleted results")
+      if left > 0 { #expect(read.union(lost) == produced, "a result is held up") }
+    } catch {
+      guard case .expired(let resume) = error else { throw error }
+      (cursor, expirations, unreported) = (resume, expirations + 1, 0)
+    }
+    #expect(QueueCursor(cursor.text) == cursor && cursor.positions.count <= 5)
+    // Some acknowledgements are lost.
+    if count == .max || roll(4) > 0 { try chain.acknowledge(cursor) }
+  }
+
+  private mutating func release() {
+    released += chain.release(upTo: .max, at: now).map { Int($0.low & 0xffff) }
+    let due = chain.holds || roll(10) == 0 ? exchange(&released, with: []) : []
+    for number in due {
+      let successor = segments[number]
+      #expect(segments[number - 1].isFinished && (successor.isClosed || now - successor.createdAt >= 30))
+      let unread = produced.filter { $0.x == number }.subtracting(read)
+      (lost, unreported, segments[number - 1].isDeleted) = (lost.union(unread), unreported + unread.count, true)
+      chain.remove(number)
+    }
+    let finished = kept.filter { segments[$0 - 1].isFinished }
+    #expect(chain.finished.bytes == finished.reduce(0) { $0 + segments[$1 - 1].tasks })
+  }
+}
